@@ -82,6 +82,11 @@ $(BUILD)/%.o: %.c | build/deps.stamp
 	@$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
 .PRECIOUS: $(BUILD)/%.o $(BUILD)/lib%.a
 
+# Called on processors that have these instructions, and on no others.
+ifneq ($(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),)
+$(BUILD)/src/base/hash_wide.o: CFLAGS += -mavx2
+endif
+
 # A new commit costs one small compilation and the links, the same one nothing.
 $(BUILD)/commit: FORCE
 	@mkdir -p $(@D)

@@ -5,11 +5,26 @@
 #include <xxhash.h>
 
 #include "base/assert.h"
+#include "base/hash_wide.h"
 #include "base/mem.h"
+
+/* Up to this size XXH3 has no use for vectors. */
+enum { SHORT_BYTES_MAX = 240 };
+
+static bool is_for_wide(struct slice bytes)
+{
+#ifdef __x86_64__
+    return bytes.size > SHORT_BYTES_MAX && __builtin_cpu_supports("avx2");
+#else
+    (void)bytes;
+    return false;
+#endif
+}
 
 uint64_t hash_bytes(uint64_t seed, struct slice bytes)
 {
-    return XXH3_64bits_withSeed(bytes.bytes, bytes.size, seed);
+    return is_for_wide(bytes) ? hash_wide_bytes(seed, bytes)
+                              : XXH3_64bits_withSeed(bytes.bytes, bytes.size, seed);
 }
 
 /* XXH3's state wants an alignment of its own, which its allocator gives. */
@@ -28,7 +43,11 @@ struct hash_stream *hash_stream_create(uint64_t seed)
 
 void hash_stream_add(struct hash_stream *stream, struct slice bytes)
 {
-    (void)XXH3_64bits_update(stream->state, bytes.bytes, bytes.size);
+    if (is_for_wide(bytes)) {
+        hash_wide_add(stream->state, bytes);
+    } else {
+        (void)XXH3_64bits_update(stream->state, bytes.bytes, bytes.size);
+    }
 }
 
 uint64_t hash_stream_finish(struct hash_stream *stream)

@@ -26,3 +26,20 @@ UNIT_TEST(hash, is_xxh3)
         CU_ASSERT_EQUAL(hash_bytes(0, slice_of(bytes, rows[i].size)), rows[i].digest);
     }
 }
+
+/* Short pieces and long ones are hashed by different code. */
+UNIT_TEST(hash, is_the_same_in_pieces_of_any_size)
+{
+    uint8_t bytes[BYTES];
+    for (size_t i = 0; i < BYTES; i++) {
+        bytes[i] = (uint8_t)(i * 7 + i / 256);
+    }
+    for (size_t piece = 1; piece < BYTES; piece = piece * 3 + 1) {
+        struct hash_stream *stream = hash_stream_create(77);
+        for (size_t at = 0, size = piece; at < BYTES;
+             at += size, size = size == piece ? 5 : piece) {
+            hash_stream_add(stream, slice_of(bytes + at, at + size < BYTES ? size : BYTES - at));
+        }
+        CU_ASSERT_EQUAL(hash_stream_finish(stream), hash_bytes(77, slice_of(bytes, BYTES)));
+    }
+}
