@@ -48,16 +48,17 @@ void bytes_put_slice(struct buf *buf, struct slice slice)
 
 void bytes_set_u32(uint8_t *at, uint32_t value)
 {
-    for (int i = 0; i < 4; i++) {
-        at[i] = (uint8_t)(value >> (8 * i));
-    }
+    /* Written out, it becomes one store. */
+    at[0] = (uint8_t)value;
+    at[1] = (uint8_t)(value >> 8);
+    at[2] = (uint8_t)(value >> 16);
+    at[3] = (uint8_t)(value >> 24);
 }
 
 void bytes_set_u64(uint8_t *at, uint64_t value)
 {
-    for (int i = 0; i < 8; i++) {
-        at[i] = (uint8_t)(value >> (8 * i));
-    }
+    bytes_set_u32(at, (uint32_t)value);
+    bytes_set_u32(at + 4, (uint32_t)(value >> 32));
 }
 
 uint32_t bytes_read_u32(const uint8_t *at)

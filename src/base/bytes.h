@@ -68,7 +68,14 @@ uint64_t bytes_get_long_varint(struct bytes_reader *reader);
 static inline uint64_t bytes_get_varint(struct bytes_reader *reader)
 {
     bool is_short = !reader->bad && reader->at != reader->end && *reader->at < 0x80;
-    return is_short ? *reader->at++ : bytes_get_long_varint(reader);
+    if (is_short) {
+        return *reader->at++;
+    }
+    struct bytes_reader copy = *reader; /* so that the caller's own can stay in registers */
+    uint64_t value = bytes_get_long_varint(&copy);
+    reader->at = copy.at;
+    reader->bad = copy.bad;
+    return value;
 }
 
 /* Borrows size bytes; an empty slice and bad when there are fewer. */

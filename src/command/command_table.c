@@ -67,14 +67,20 @@ static struct index_slot index_slots[INDEX_SLOTS];
 static uint32_t subcommands_count[COMMAND_ID_COUNT];
 static uint32_t commands_count;
 
-static struct folded_name fold(const uint8_t *bytes, size_t size)
+/* Byte by byte: a word that memcpy has just written in parts takes longer to be read. */
+static inline uint64_t fold_word(const uint8_t *bytes, size_t size, size_t from)
 {
-    struct folded_name name = {{0}};
-    memcpy(name.words, bytes, size);
-    for (uint32_t i = 0; i < NAME_WORDS; i++) {
-        name.words[i] |= 0x2020202020202020u;
+    uint64_t word = 0;
+    for (size_t i = from; i < size && i < from + sizeof(word); i++) {
+        word |= (uint64_t)bytes[i] << (8 * (i - from));
     }
-    return name;
+    return word | 0x2020202020202020u;
+}
+
+static inline struct folded_name fold(const uint8_t *bytes, size_t size)
+{
+    return (struct folded_name){
+        {fold_word(bytes, size, 0), fold_word(bytes, size, 8), fold_word(bytes, size, 16)}};
 }
 
 static uint32_t slot_of(const struct folded_name *name)

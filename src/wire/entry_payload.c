@@ -298,7 +298,8 @@ static uint32_t count_tail(uint32_t database)
 }
 
 /* Reads the numbers in front of a command's arguments. */
-static bool get_command_header(struct bytes_reader *reader, uint32_t *database, uint32_t *count)
+static inline bool get_command_header(struct bytes_reader *reader, uint32_t *database,
+                                      uint32_t *count)
 {
     uint64_t read_database = bytes_get_varint(reader);
     uint64_t read_count = bytes_get_varint(reader);
@@ -353,7 +354,7 @@ enum result batch_get_command(struct bytes_reader *commands, struct command_argu
     arguments->user = arguments->names_user ? arguments->slices[count - 1] : slice_of(NULL, 0);
     arguments->number =
         arguments->is_numbered ? arguments->slices[arguments->count] : slice_of(NULL, 0);
-    *commands = copy;
+    commands->at = copy.at;
     return RESULT_OK;
 }
 
