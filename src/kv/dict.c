@@ -227,18 +227,10 @@ static uint32_t visit_bucket(struct item *item, dict_visitor *visit, void *conte
     return count;
 }
 
-static uint64_t reverse_bits(uint64_t bits)
-{
-    bits = ((bits >> 1) & 0x5555555555555555u) | ((bits & 0x5555555555555555u) << 1);
-    bits = ((bits >> 2) & 0x3333333333333333u) | ((bits & 0x3333333333333333u) << 2);
-    bits = ((bits >> 4) & 0x0f0f0f0f0f0f0f0fu) | ((bits & 0x0f0f0f0f0f0f0f0fu) << 4);
-    return __builtin_bswap64(bits);
-}
-
 /* Adds one to the cursor's bits under mask, carrying from the most significant to the least. */
 static uint64_t next_cursor(uint64_t cursor, uint64_t mask)
 {
-    return reverse_bits(reverse_bits(cursor | ~mask) + 1);
+    return dict_scan_place(dict_scan_place(cursor | ~mask) + 1);
 }
 
 /* The mask of the smaller table. */
@@ -274,24 +266,22 @@ uint64_t dict_scan(const struct dict *dict, uint64_t cursor, dict_visitor *visit
     return next_cursor(cursor, mask);
 }
 
-void dict_scan_prefetch(const struct dict *dict, uint64_t cursor)
+uint64_t dict_scan_prefetch(const struct dict *dict, uint64_t cursor)
 {
     /* Without it each bucket costs two misses in a row. A resize is too short to matter. */
     if (dict->count == 0 || dict_is_resizing(dict)) {
-        return;
+        return 0;
     }
     const struct dict_table *table = &dict->tables[0];
-    for (int i = 0; i < DICT_PREFETCH_BUCKETS; i++) {
-        __builtin_prefetch(table->buckets[cursor & table->mask]);
-        cursor = next_cursor(cursor, table->mask);
-    }
+    prefetch_item(table->buckets[cursor & table->mask]);
+    return next_cursor(cursor, table->mask);
 }
 
 bool dict_scan_is_past(uint64_t cursor, uint64_t hash)
 {
     /* Read backwards, the cursor is a number that only grows, and the hashes that a bucket holds
      * are those from it up to the next bucket's. */
-    return reverse_bits(hash) < reverse_bits(cursor);
+    return dict_scan_place(hash) < dict_scan_place(cursor);
 }
 
 void dict_for_each(const struct dict *dict, dict_visitor *visit, void *context)

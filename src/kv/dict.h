@@ -83,9 +83,19 @@ typedef void dict_visitor(struct item *item, void *context);
  */
 uint64_t dict_scan(const struct dict *dict, uint64_t cursor, dict_visitor *visit, void *context);
 
-/* Fetches into the cache what the next DICT_PREFETCH_BUCKETS calls of dict_scan will read. */
-#define DICT_PREFETCH_BUCKETS 16
-void dict_scan_prefetch(const struct dict *dict, uint64_t cursor);
+/* Fetches into the cache what dict_scan will read at a cursor, and returns the next cursor; or
+ * 0, where it cannot. */
+uint64_t dict_scan_prefetch(const struct dict *dict, uint64_t cursor);
+
+/* Where in a scan a hash, or a cursor, comes: its bits backwards. And the cursor of such a place.
+ */
+static inline uint64_t dict_scan_place(uint64_t bits)
+{
+    bits = ((bits >> 1) & 0x5555555555555555u) | ((bits & 0x5555555555555555u) << 1);
+    bits = ((bits >> 2) & 0x3333333333333333u) | ((bits & 0x3333333333333333u) << 2);
+    bits = ((bits >> 4) & 0x0f0f0f0f0f0f0f0fu) | ((bits & 0x0f0f0f0f0f0f0f0fu) << 4);
+    return __builtin_bswap64(bits);
+}
 
 /* Whether a scan that goes on at cursor has all keys of this hash behind it, in whatever steps it
  * came there and whatever the table's size was and is. */

@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "kv/access.h"
 #include "kv/change_log.h"
+#include "kv/changed_map.h"
 #include "kv/container_limits.h"
 #include "kv/dict.h"
 #include "kv/expiry_heap.h"
@@ -37,6 +38,8 @@ struct database {
     struct removed_keys removed; /* since the last snapshot began: for the next one */
     struct removed_keys leaving; /* those of the running snapshot, unchanged until it ends */
     struct walk leaving_walk;
+    struct changed_map changed; /* since the last snapshot began: for the next one */
+    struct changed_map walked;  /* before that: where the running snapshot has to look */
 };
 
 struct snapshot {
@@ -146,6 +149,7 @@ void keyspace_encode_ahead(struct keyspace *keyspace, const struct spot *spot);
 
 static inline void keyspace_preserve(struct keyspace *keyspace, const struct spot *spot)
 {
+    changed_map_add(&spot->database->changed, spot->hash);
     if (!spot->database->walk.is_done && spot->link != NULL) {
         keyspace_encode_ahead(keyspace, spot);
     }

@@ -196,6 +196,9 @@ enum result keyspace_restore_end(struct keyspace *keyspace)
         const struct awaited_hash *awaited = &keyspace->awaited_hashes[i];
         keyspace_watch_fields(keyspace, awaited->database, awaited->item);
     }
+    for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
+        keyspace->databases[i].changed = changed_map_of(&keyspace->databases[i].dict);
+    }
     mem_free(keyspace->awaited_hashes);
     keyspace->awaited_hashes = NULL;
     keyspace->awaited_count = 0;

@@ -12,6 +12,9 @@
  * One about to change is encoded into images, and by its change leaves the first set. So each item
  * is encoded once. A flushed database is moved aside with its walk and walked there.
  *
+ * The walk passes over the buckets in which nothing has changed (changed_map.h), so a snapshot
+ * takes as long as its changes do, however many keys there are.
+ *
  * Removed keys. An item knows whether the store may hold a row under its key (is_stored: it was
  * encoded once, or came from a row, or its key had such an item before). When it goes, its key is
  * noted in database.removed; when the key comes again, that is forgotten, and the new item is taken
@@ -34,6 +37,9 @@
 
 /* The buffer for rows encoded ahead is kept up to this size while a snapshot runs. */
 enum { IMAGES_KEEP_BYTES = 4 * 1024 * 1024 };
+
+/* Buckets that are fetched into the cache together, before they are looked at. */
+enum { PREFETCH_BUCKETS = 16 };
 
 void keyspace_snapshot_init(struct keyspace *keyspace, uint64_t hash_seed)
 {
@@ -62,6 +68,7 @@ static void drop_detached(struct snapshot *snapshot)
     for (uint32_t i = 0; i < snapshot->detached_count; i++) {
         dict_clear(&snapshot->detached[i].dict);
         clear_removed(&snapshot->detached[i].leaving);
+        changed_map_deinit(&snapshot->detached[i].walked);
     }
     snapshot->detached_count = 0;
 }
@@ -71,6 +78,8 @@ void keyspace_snapshot_deinit(struct keyspace *keyspace)
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         clear_removed(&keyspace->databases[i].removed);
         clear_removed(&keyspace->databases[i].leaving);
+        changed_map_deinit(&keyspace->databases[i].changed);
+        changed_map_deinit(&keyspace->databases[i].walked);
     }
     drop_detached(&keyspace->snapshot);
     buf_deinit(&keyspace->window.images);
@@ -164,6 +173,7 @@ void keyspace_note_added(struct keyspace *keyspace, const struct spot *spot, str
 {
     struct removed_keys *removed = &spot->database->removed;
     struct item **link = dict_find(&removed->dict, spot->key, spot->hash);
+    changed_map_add(&spot->database->changed, spot->hash);
     /* A leaving key stays: its row is deleted, unless the snapshot is given up. */
     item->is_stored =
         link != NULL || dict_find(&spot->database->leaving.dict, spot->key, spot->hash) != NULL;
@@ -181,6 +191,7 @@ void keyspace_detach(struct keyspace *keyspace, struct database *database)
     large_containers_flush(&keyspace->large, database->slot);
     keyspace_forget_fields(keyspace, database);
     clear_removed(&database->removed);
+    changed_map_deinit(&database->changed);
     if (snapshot->is_merging || (database->walk.is_done && database->leaving_walk.is_done)) {
         dict_clear(&database->dict);
         clear_removed(&database->leaving);
@@ -190,6 +201,7 @@ void keyspace_detach(struct keyspace *keyspace, struct database *database)
         snapshot->detached[snapshot->detached_count++] = *database;
         dict_init(&database->dict, database->dict.hash_seed, database->dict.garbage);
         database->leaving = (struct removed_keys){.dict = database->dict};
+        database->walked = (struct changed_map){.words = NULL};
         database->walk.is_done = true;
         database->leaving_walk.is_done = true;
     }
@@ -266,6 +278,8 @@ void keyspace_snapshot_begin(struct keyspace *keyspace, struct keyspace_meta *me
         ASSERT(none.dict.count == 0);
         database->leaving = database->removed;
         database->removed = none;
+        database->walked = database->changed;
+        database->changed = changed_map_of(&database->dict);
         database->walk = (struct walk){0, database->dict.count == 0};
         database->leaving_walk = (struct walk){0, database->leaving.dict.count == 0};
         if (i < LIMIT_DATABASES) { /* the others' slots are always the same */
@@ -305,13 +319,27 @@ static void visit_leaving(struct item *item, void *context)
     state_row_encode(&row, step->budget.out);
 }
 
+static void prefetch(const struct dict *dict, const struct changed_map *changed, uint64_t cursor)
+{
+    for (uint32_t i = 0; i < PREFETCH_BUCKETS && changed_map_seek(changed, &cursor); i++) {
+        cursor = dict_scan_prefetch(dict, cursor);
+        if (cursor == 0) {
+            return;
+        }
+    }
+}
+
 static void go_on(struct step *step, struct walk *walk, const struct dict *dict,
-                  dict_visitor *visit)
+                  const struct changed_map *changed, dict_visitor *visit)
 {
     for (uint32_t i = 0; !walk->is_done && !encode_budget_is_spent(&step->budget); i++) {
         uint32_t looks = step->budget.looks;
-        if (i % DICT_PREFETCH_BUCKETS == 0) {
-            dict_scan_prefetch(dict, walk->cursor);
+        if (!changed_map_seek(changed, &walk->cursor)) {
+            walk->is_done = true;
+            return;
+        }
+        if (i % PREFETCH_BUCKETS == 0) {
+            prefetch(dict, changed, walk->cursor);
         }
         step->cursor = walk->cursor;
         walk->cursor = dict_scan(dict, walk->cursor, visit, step);
@@ -325,9 +353,10 @@ static void go_on(struct step *step, struct walk *walk, const struct dict *dict,
 /* Goes on with a database; true when it is all encoded. */
 static bool walk_database(struct step *step, struct database *database)
 {
+    static const struct changed_map all;
     step->database = database;
-    go_on(step, &database->leaving_walk, &database->leaving.dict, visit_leaving);
-    go_on(step, &database->walk, &database->dict, visit_item);
+    go_on(step, &database->leaving_walk, &database->leaving.dict, &all, visit_leaving);
+    go_on(step, &database->walk, &database->dict, &database->walked, visit_item);
     return database->leaving_walk.is_done && database->walk.is_done;
 }
 
@@ -389,6 +418,10 @@ void keyspace_snapshot_end(struct keyspace *keyspace, bool is_saved)
         struct database *database = &keyspace->databases[i];
         ASSERT(!is_saved || (database->walk.is_done && database->leaving_walk.is_done));
         database->walk.is_done = true;
+        changed_map_deinit(&database->walked);
+        if (!is_saved) {
+            changed_map_deinit(&database->changed); /* the next one looks everywhere */
+        }
         database->leaving_walk = (struct walk){0, is_saved || database->leaving.dict.count == 0};
         if (database->leaving_walk.is_done) {
             clear_removed(&database->leaving);
@@ -431,10 +464,13 @@ uint64_t keyspace_snapshot_overhead(const struct keyspace *keyspace)
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         bytes += dict_memory(&keyspace->databases[i].removed.dict);
         bytes += dict_memory(&keyspace->databases[i].leaving.dict);
+        bytes += changed_map_memory(&keyspace->databases[i].changed);
+        bytes += changed_map_memory(&keyspace->databases[i].walked);
     }
     for (uint32_t i = 0; i < snapshot->detached_count; i++) {
         bytes += dict_memory(&snapshot->detached[i].dict);
         bytes += dict_memory(&snapshot->detached[i].leaving.dict);
+        bytes += changed_map_memory(&snapshot->detached[i].walked);
     }
     return bytes;
 }

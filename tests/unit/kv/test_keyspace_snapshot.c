@@ -417,6 +417,8 @@ UNIT_TEST(keyspace_snapshot, a_step_looks_at_few_items)
     set_many(&fixture, 0, 4000);
     (void)save(&fixture);
     begin(&fixture);
+    finish(&fixture, false); /* so that the next one looks at every item */
+    begin(&fixture);
     uint32_t steps = 1;
     while (!keyspace_snapshot_step(fixture.keyspace, &fixture.store.pending, 1000000, 10)) {
         steps++;
@@ -435,6 +437,68 @@ static uint64_t memory_of(struct keyspace *keyspace)
     struct keyspace_stats stats;
     keyspace_get_stats(keyspace, &stats);
     return stats.memory_bytes;
+}
+
+/* Takes a whole snapshot; returns in how many steps of ten items. */
+static uint32_t count_steps(struct fixture *fixture)
+{
+    uint32_t steps = 1;
+    begin(fixture);
+    while (!keyspace_snapshot_step(fixture->keyspace, &fixture->store.pending, 100000, 10)) {
+        steps++;
+    }
+    finish(fixture, true);
+    return steps;
+}
+
+UNIT_TEST(keyspace_snapshot, takes_as_long_as_its_changes_however_many_keys_there_are)
+{
+    struct fixture fixture;
+    setup(&fixture);
+    set_many(&fixture, 0, 20000);
+    CU_ASSERT(count_steps(&fixture) >= 2000);
+    set(&fixture, 0, "key:7", "other");
+    set(&fixture, 0, "new", "one");
+    CU_ASSERT(count_steps(&fixture) <= 2);
+    CU_ASSERT_EQUAL(fixture.store.pending_rows, 2);
+    CU_ASSERT(holds_now(&fixture));
+    teardown(&fixture);
+}
+
+UNIT_TEST(keyspace_snapshot, few_changes_among_many_keys_outlast_one_given_up)
+{
+    struct fixture fixture;
+    setup(&fixture);
+    set_many(&fixture, 0, 5000);
+    (void)save(&fixture);
+    set(&fixture, 0, "key:7", "other");
+    begin(&fixture);
+    set(&fixture, 0, "key:8", "meanwhile");
+    finish(&fixture, false);
+    CU_ASSERT_EQUAL(save(&fixture), 2);
+    CU_ASSERT(holds_now(&fixture));
+    teardown(&fixture);
+}
+
+UNIT_TEST(keyspace_snapshot, changes_are_found_in_a_table_that_has_grown_or_shrunk_since)
+{
+    struct fixture fixture;
+    setup(&fixture);
+    set_many(&fixture, 0, 100);
+    (void)save(&fixture);
+    set_many(&fixture, 0, 5000);
+    CU_ASSERT_EQUAL(save(&fixture), 5000);
+    for (uint32_t i = 50; i < 5000; i++) {
+        char key[16];
+        (void)snprintf(key, sizeof(key), "key:%u", i);
+        delete_key(&fixture, 0, key);
+    }
+    while (keyspace_do_housekeeping(fixture.keyspace)) {
+    }
+    set_many(&fixture, 0, 20);
+    CU_ASSERT_EQUAL(save(&fixture), 4950 + 20);
+    CU_ASSERT(holds_now(&fixture));
+    teardown(&fixture);
 }
 
 UNIT_TEST(keyspace_snapshot, memory_is_counted_and_comes_back)
