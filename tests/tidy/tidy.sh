@@ -116,11 +116,12 @@ rule_pure_objects_call_nothing_impure() {
             echo "$archive is not built"
             continue
         }
-        undefined=$(nm -u "$archive" 2>&1) || echo "nm cannot read $archive"
+        # Not nm: of objects that gcc is to optimise at the link, it leaves out printf and its kin.
+        undefined=$(readelf -sW "$archive" 2>&1) || echo "readelf cannot read $archive"
         echo "$undefined" | awk -v banned="^($banned)\$" -v directory="$directory" '
-            /:$/ { object = $1; sub(/:$/, "", object) }
-            $1 == "U" {
-                symbol = $2; sub(/@.*/, "", symbol)
+            $1 == "File:" { object = $2; gsub(/.*\(|\)/, "", object) }
+            $7 == "UND" {
+                symbol = $8; sub(/@.*/, "", symbol)
                 if (object ~ /^(mem|arena)\.o$/ && symbol == "mmap") next
                 if (object == "lua.o") next
                 if (symbol ~ banned) print "src/" directory " (pure): " object " calls " symbol
