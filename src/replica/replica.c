@@ -435,6 +435,11 @@ bool replica_owes_answers(const struct replica *replica)
            read_rounds_are_waiting(&replica->rounds);
 }
 
+bool replica_may_answer_writes(const struct replica *replica)
+{
+    return replica->batches.sent_count > 0 && replica->applied_index < replica->commit_index;
+}
+
 /* ---- Creation ---- */
 
 uint64_t replica_hash_seed(const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES])

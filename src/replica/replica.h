@@ -187,6 +187,9 @@ bool replica_has_new_requests(const struct replica *replica);
 /* Requests of this node's clients that are not answered yet, or writes still to be sent. */
 bool replica_owes_answers(const struct replica *replica);
 
+/* Whether writes of this node's clients wait, and the end of this turn has something to apply. */
+bool replica_may_answer_writes(const struct replica *replica);
+
 /* ---- Looking at the node ---- */
 
 struct replica_status {

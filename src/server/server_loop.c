@@ -64,13 +64,17 @@ static void take_completed(struct server *server)
 }
 
 /* What a leader has sent is on its way to the disk, or acknowledged, before a follower applies what
- * was committed by then. Returns whether this thread is to write the log once more. */
+ * was committed by then; but the follower's own clients do not wait for that, they ask anew
+ * meanwhile. Returns whether this thread is still to write the log. */
 static bool hand_out_ahead(struct server *server)
 {
     struct replica_outgoing outgoing;
     replica_take_outgoing(server->loop.replica, &outgoing);
     if (!persist_and_send(server, &outgoing)) {
         return false;
+    }
+    if (replica_may_answer_writes(server->loop.replica)) {
+        return true;
     }
     write_log(server);
     take_completed(server);
