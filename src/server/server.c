@@ -19,6 +19,7 @@
 #include "server/pid_file.h"
 #include "server/server_internal.h"
 #include "server/server_options.h"
+#include "storage/sqlite_library.h"
 
 enum {
     /* Descriptors besides clients': listeners, peers, files. Redis reserves 32. */
@@ -335,6 +336,7 @@ int server_run(struct config *config, int argc, char *const *argv)
         return 1;
     }
     (void)signal(SIGPIPE, SIG_IGN);
+    sqlite_library_configure();
     server.reload = config_reload_create(argc, argv, environ, config);
     init_identity(&server);
     logger_log(LOGGER_NOTICE, "Quorum %s, node %s, data in %s, process %d", version_text(),
