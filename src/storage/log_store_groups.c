@@ -20,8 +20,9 @@
  * twice: then it stays as it is, and the log goes on in another file (raft_db.h), so that it is
  * written once.
  *
- * A flush costs twice where the WAL grows. So that of the next file is as long as it will get
- * before it is written to, unless commits are so large that this hardly counts beside their bytes.
+ * A flush costs twice where the WAL grows. One that small commits go round in is made as long as it
+ * will get before it is written to. For larger ones those zeros would cost more than they save:
+ * their WALs grow once, and are used again by later files.
  */
 #include "base/assert.h"
 #include "base/logger.h"
@@ -32,7 +33,6 @@ enum {
     FILE_WALS = 4,    /* a file of the log is full with so many times the bytes of wal_bytes_max */
     DENSE_FACTOR = 3, /* a WAL with more bytes than so many times its rows is worth folding */
     SMALL_COMMIT_BYTES = 32 * 1024,
-    LARGE_COMMIT_BYTES = 128 * 1024,
     GROUP_BYTES_MAX = 64 * 1024 * 1024, /* a unit that alone has more is a group of its own */
     FULL_PAUSE_MS = 100,                /* between two tries on a full disk */
     /* What a commit may take on a disk that the loop thread waits for. After one that took longer
@@ -125,10 +125,7 @@ static bool next_is_due(const struct log_store *store)
 
 static enum result prepare_next(struct log_store *store)
 {
-    uint64_t ready_bytes = store->wal_bytes_max * (has_small_commits(store) ? 1 : FILE_WALS);
-    if (raft_db_commit_bytes(&store->db) >= LARGE_COMMIT_BYTES) {
-        ready_bytes = 0;
-    }
+    uint64_t ready_bytes = has_small_commits(store) ? store->wal_bytes_max : 0;
     return raft_db_prepare_next(&store->db, (uint32_t)store->wal_bytes_max, ready_bytes);
 }
 
