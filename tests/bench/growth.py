@@ -15,17 +15,14 @@ import math
 import os
 import shutil
 import tempfile
-import time
 from typing import Callable, NamedTuple
 
 import loads
 import servers
 
 MICROSECONDS = 1000000
-NANOSECONDS = 1000000000
 MEGABYTE = 1000000
 COSTS = ("processor time, us", "written to disk, bytes", "memory, bytes")
-QUIET_S = 0.3
 
 
 class Series(NamedTuple):
@@ -33,35 +30,6 @@ class Series(NamedTuple):
     name: str
     counted: str  # what its sizes count
     points: list[tuple[int, tuple[float, float, float]]]
-
-
-class Usage(NamedTuple):
-    processor_s: float
-    written: int
-    resident: int
-
-
-def usage_of(quorum: servers.Quorum) -> Usage:
-    """Of all nodes, once what they write behind an answer is written."""
-    def total() -> Usage:
-        processor, written, resident = 0.0, 0, 0
-        for process in quorum.processes:
-            place = f"/proc/{process.process.pid}"
-            for thread in os.listdir(f"{place}/task"):
-                with open(f"{place}/task/{thread}/schedstat", encoding="utf-8") as times:
-                    processor += int(times.read().split()[0]) / NANOSECONDS
-            with open(f"{place}/io", encoding="utf-8") as numbers:
-                io = dict(line.split(": ") for line in numbers)
-            written += int(io["write_bytes"])
-            resident += process.resident_bytes()
-        return Usage(processor, written, resident)
-
-    now = total()
-    while True:
-        time.sleep(QUIET_S)
-        before, now = now, total()
-        if now.written == before.written:
-            return now
 
 
 class Growth:
@@ -79,9 +47,9 @@ class Growth:
         try:
             port = quorum.redis[quorum.leader()]
             prepare(port)
-            before = usage_of(quorum)
+            before = quorum.usage_at_rest()
             load(port)
-            after = usage_of(quorum)
+            after = quorum.usage_at_rest()
         finally:
             quorum.kill()
             shutil.rmtree(place)
@@ -92,9 +60,7 @@ class Growth:
 
     def series(self) -> list[Series]:
         def sets(count: int, size: int, keys: int, clients: int = 50) -> Callable[[int], object]:
-            return lambda port: loads.run(
-                ["redis-benchmark", "-p", str(port), "-t", "set", "-n", str(count), "-d", str(size),
-                 "-r", str(keys), "-c", str(clients), "-P", "16" if size < 1000 else "1", "-q"], 600)
+            return lambda port: loads.sets(port, count, size, keys, clients)
 
         powers = range(3, 7 if self.is_quick else 8)
         few = 100000

@@ -98,6 +98,12 @@ def fill(port, words, count):
          "-r", "1000000000", "-q", *words], 300)
 
 
+def sets(port, count, value_bytes, keys, clients=50):
+    """So many SETs of keys drawn by chance, as fast as they are taken."""
+    run(["redis-benchmark", "-p", str(port), "-t", "set", "-n", str(count), "-d", str(value_bytes),
+         "-r", str(keys), "-c", str(clients), "-P", "16" if value_bytes < 1000 else "1", "-q"], 600)
+
+
 def wrk(port, kind, seconds):
     """Requests a second over HTTP; kinds are those of http.lua."""
     output = run(["wrk", "-t1", f"-c{HTTP_CONNECTIONS}", f"-d{seconds}s",
@@ -116,9 +122,9 @@ class OwnBench:
         self.binary = binary
         self.directory = directory
 
-    def load(self, port, keys=KEYS, seconds=60):
+    def load(self, port, keys=KEYS, seconds=60, value_bytes=VALUE_BYTES):
         run([self.binary, "load"], seconds,
-            {"PORT": str(port), "KEYS": str(keys), "BYTES": str(VALUE_BYTES)})
+            {"PORT": str(port), "KEYS": str(keys), "BYTES": str(value_bytes)})
 
     def figures(self, part, seconds, *arguments, **choices):
         """Runs a part; returns its lines as {name: (value, unit)}."""

@@ -3,19 +3,22 @@ import csv
 import html
 import statistics
 
-COLUMNS = ("redis a", "redis b", "other", "quorum")
-HEADS = ("redis (a)", "redis (b)", "other", "quorum")
+COLUMNS = ("redis a", "redis b", "other", "bare", "quorum")
+HEADS = ("redis (a)", "redis (b)", "other", "bare", "quorum")
 NOTE = """\
 (a) redis-server without persistence; (b) appendonly yes, appendfsync always. Quorum: three nodes,
 two disks have every write when it is answered, every read is confirmed by ReadIndex unless local.
 Values are medians over the rounds. A ratio is the median of the rounds' ratios, each of two runs
 that followed each other, so that a machine that is busier in one round than in the next does not
 count; "low" and "high" are the least and the greatest. For bytes and seconds less is better.
+"bare" is three processes that only pass the same bytes on and flush them (bare_majority.c), and
+"of bare" their ratio: what a majority costs on this machine, whoever makes it.
 """
 
 
 class Row:
-    """One line of the main table: values of each column, one a round, and the issue's bars."""
+    """One line of the main table: values of each column, one a round, and the bars. Against None
+    the bars are for Quorum's values themselves."""
 
     def __init__(self, name, unit, against, at_least=None, aim=None, is_cost=False):
         self.name, self.unit, self.against = name, unit, against
@@ -29,12 +32,14 @@ class Row:
         values = self.values[column]
         return statistics.median(values) if values else None
 
-    def ratios(self):
-        pairs = zip(self.values["quorum"], self.values[self.against])
+    def ratios(self, column="quorum"):
+        if self.against is None:
+            return self.values[column]
+        pairs = zip(self.values[column], self.values[self.against])
         return [ours / theirs for ours, theirs in pairs]
 
-    def ratio(self):
-        ratios = self.ratios()
+    def ratio(self, column="quorum"):
+        ratios = self.ratios(column)
         return statistics.median(ratios) if ratios else None
 
     def verdict(self):
@@ -53,8 +58,8 @@ def number(value, unit):
     return f"{value:,.0f}" if unit == "/s" or value >= 1000 else f"{value:,.2f}"
 
 
-def factor(value):
-    return "-" if value is None else f"{value:.2f} x"
+def factor(value, row):
+    return "-" if value is None else f"{value:.2f}" if row.against is None else f"{value:.2f} x"
 
 
 # ---- Text ----
@@ -69,13 +74,14 @@ def layout(cells):
 
 
 def table(rows):
-    cells = [("work", "unit", *HEADS, "ratio", "low", "high", "at least", "aim", "met")]
+    cells = [("work", "unit", *HEADS, "ratio", "low", "high", "of bare", "bar", "aim", "met")]
     for row in rows:
         ratios = row.ratios()
         if ratios:
             cells.append((row.name, row.unit, *(number(row.median(c), row.unit) for c in COLUMNS),
-                          factor(row.ratio()), factor(min(ratios)), factor(max(ratios)),
-                          factor(row.at_least), factor(row.aim), row.verdict()))
+                          *(factor(value, row) for value in (
+                              row.ratio(), min(ratios), max(ratios), row.ratio("bare"),
+                              row.at_least, row.aim)), row.verdict()))
     return layout(cells)
 
 
@@ -101,7 +107,7 @@ def write_csv(path, rows, figures):
                                  row.ratio(), min(ratios), max(ratios), row.at_least, row.aim,
                                  row.verdict(), len(ratios)])
         for name, value, unit in figures:
-            writer.writerow([name, unit, "", "", "", value])
+            writer.writerow([name, unit, *[""] * (len(COLUMNS) - 1), value])
 
 
 # ---- Chart ----

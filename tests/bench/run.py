@@ -4,24 +4,46 @@
     tests/bench/run.py BUILD OUT [--quick] [--only PHASE,...]
 
 BUILD is the directory with quorum, bench and bare-http; results go to OUT/bench.txt, bench.csv and
-bench.svg, anew after every phase. The same work is given to each server in turn, round after round,
-so that what else the machine does meets all alike. Figures are no tests: nothing here fails for
-being slow. Data is kept under OUT while it runs, so on the disk of the checkout.
+bench.svg, anew after every phase. The same work is given to each server, round after round and in
+shuffled order, so that what else the machine does meets all alike. Figures are no tests: nothing
+here fails for being slow. Data is kept under OUT while it runs, so on the disk of the checkout.
 """
 import argparse
 import os
 import platform
+import random
 import shutil
 import sys
 import tempfile
 import time
+from typing import NamedTuple
 
 import loads
 import servers
+import storage
 from report import Row, write_csv, write_svg, write_text
 
 MILLION = 1000000
 BARE_BODY = '{"ok":true,"value":"%s"}' % ("v" * loads.VALUE_BYTES)
+
+
+class Work(NamedTuple):
+    """A row of the table, beside the durable redis-server."""
+    test: str
+    connections: int = 50
+    pipeline: int = 1
+    bars: tuple = ()  # the least that is asked, and the aim
+    way: str = "leader"  # or "follower", or "lease": a leader that trusts its clock
+    value_bytes: int = loads.VALUE_BYTES
+    keys: int = loads.KEYS
+    has_bare: bool = False
+
+    def name(self):
+        return (f"{self.test.upper()} c={self.connections}" +
+                (f" P={self.pipeline}" if self.pipeline > 1 else "") +
+                (f", {self.value_bytes} bytes" if self.value_bytes != loads.VALUE_BYTES else "") +
+                {"leader": "", "follower": " through a follower",
+                 "lease": " with reads lease"}[self.way])
 
 
 class Plan:
@@ -31,17 +53,17 @@ class Plan:
         self.rounds = 3 if is_quick else 5
         self.run_seconds = 0.5 if is_quick else 2
         self.http_seconds = 1 if is_quick else 3
-        self.resp_limit_s = 60 if is_quick else 400
+        self.resp_limit_s = 60 if is_quick else 500
         self.http_limit_s = 25 if is_quick else 150
         self.restarts = 1 if is_quick else 5
         self.kills = 8 if is_quick else 100
         self.latency_rates = (2000,) if is_quick else (1000, 5000, 20000)
         self.latency_seconds = 3 if is_quick else 10
         self.overload_seconds = 3 if is_quick else 10
-        self.phases = ["resp", "tls", "scripts", "http", "floor", "latency", "keys", "failover"]
+        self.phases = ["resp", "tls", "scripts", "http", "latency", "keys", "failover"]
         if not is_quick:
-            self.phases += ["overload", "types", "growth", "nodes", "values", "containers",
-                            "snapshots"]
+            self.phases += ["overload", "types", "growth", "nodes", "values", "storage", "start",
+                            "containers", "snapshots"]
 
 
 class Bench:
@@ -101,15 +123,14 @@ class Bench:
         return value
 
     def rounds(self, works, limit_s, count=None):
-        """Works are lists of (row, column, measure): in each round, each once, in turning order."""
+        """Works are lists of (row, column, measure): in each round, each once, in shuffled order."""
         end = time.monotonic() + limit_s
         for number in range(count or self.plan.rounds):
             if number > 0 and time.monotonic() > end:
                 break
             for work in works:
-                turn = number % len(work)
                 # A round counts as a whole, so that ratios are of neighbours.
-                for row, column, measure in work[turn:] + work[:turn]:
+                for row, column, measure in random.sample(work, len(work)):
                     row.add(column, measure())
 
     # ---- Phases ----
@@ -145,37 +166,46 @@ class Bench:
         """Values with elements."""
         self.compare_with_redis(TYPE_WORKS)
 
-    def compare_with_redis(self, resp_works):
+    def phase_values(self):
+        """Values of 16 bytes to 1 MB, a hundred keys."""
+        self.compare_with_redis(VALUE_WORKS)
+
+    def bare(self, work):
+        """The bare majority that does the same."""
+        place = self.place("bare")
+        arguments = () if work.test == "get" else (place,)
+        arguments += ("follower",) if work.way == "follower" else ()
+        return self.keep(servers.Bare(place, f"{self.build}/bare-majority", *arguments))
+
+    def compare_with_redis(self, works):
         a, b, quorum = self.redis(False), self.redis(True), self.quorum()
         for port in (a.port, b.port, quorum.redis[quorum.leader()]):
-            self.own.load(port)
+            self.own.load(port, max(work.keys for work in works))
             for text, *_ in loads.SCRIPTS.values():
                 servers.redis_call(port, "SCRIPT", "LOAD", text)
         benchmark = loads.RedisBenchmark(self.plan.run_seconds)
-        works = []
-        for test, connections, pipeline, bars, follower_bars, lease_bars in resp_works:
-            work = (test, connections, pipeline, loads.VALUE_BYTES, loads.KEYS)
-            name = f"{test.upper()} c={connections}" + (f" P={pipeline}" if pipeline > 1 else "")
-            row = self.row(name, "/s", "redis b", *bars)
-            works.append([
-                (row, "redis a", lambda w=work: benchmark.measure("a", a.port, w)),
-                (row, "redis b", lambda w=work: benchmark.measure("b", b.port, w)),
-                (row, "quorum", lambda w=work: self.on(quorum, True, lambda node: benchmark.measure(
-                    "leader", quorum.redis[node], w)))])
-            if follower_bars:
-                row = self.row(f"{name} through a follower", "/s", "redis b", *follower_bars)
-                works.append([
-                    (row, "redis b", lambda w=work: benchmark.measure("b", b.port, w)),
-                    (row, "quorum", lambda w=work: self.on(
-                        quorum, False, lambda node: benchmark.measure(
-                            "follower", quorum.redis[node], w)))])
-            if lease_bars:
-                row = self.row(f"{name} with reads lease", "/s", "redis b", *lease_bars)
-                works.append([
-                    (row, "redis b", lambda w=work: benchmark.measure("b", b.port, w)),
-                    (row, "quorum", lambda w=work: self.on(quorum, True, lambda node: by_lease(
-                        quorum.redis[node], lambda port: benchmark.measure("lease", port, w))))])
-        self.rounds(works, self.plan.resp_limit_s)
+
+        def sides(work):
+            load = (work.test, work.connections, work.pipeline, work.value_bytes, work.keys)
+            row = self.row(work.name(), "/s", "redis b", *work.bars)
+
+            def at(name, port):
+                return benchmark.measure(name, port, load)
+
+            def at_node(node):
+                if work.way == "lease":
+                    return by_lease(quorum.redis[node], lambda port: at(work.way, port))
+                return at(work.way, quorum.redis[node])
+
+            yield row, "redis b", lambda: at("b", b.port)
+            yield row, "quorum", lambda: self.on(quorum, work.way != "follower", at_node)
+            if work.way == "leader" and work.value_bytes == loads.VALUE_BYTES:
+                yield row, "redis a", lambda: at("a", a.port)
+            if work.has_bare:
+                bare = self.bare(work)
+                yield row, "bare", lambda: at(f"bare {work.way}", bare.port)
+
+        self.rounds([list(sides(work)) for work in works], self.plan.resp_limit_s)
 
     def phase_http(self):
         """The HTTP API beside etcd's, and beside a loop that does nothing."""
@@ -186,7 +216,7 @@ class Bench:
         works = []
         for kind, other, other_port, name, bars in (
                 ("quorum-put", "etcd-put", etcd_port, "POST /put c=50, to etcd's put", (3, 5)),
-                ("quorum-get", "etcd-get", etcd_port, "GET /get c=50, to etcd's range", (4, 6)),
+                ("quorum-get", "etcd-get", etcd_port, "GET /get c=50, to etcd's range", (7, 10)),
                 ("quorum-get-local", "quorum-get-local", bare.port,
                  "GET /get local c=50, to a bare evhttp", (0.7, 0.9))):
             row = self.row(name, "/s", "other", *bars)
@@ -195,25 +225,6 @@ class Bench:
                     p, k, self.plan.http_seconds)),
                 (row, "quorum", lambda k=kind: self.on(quorum, True, lambda node: loads.wrk(
                     quorum.http[node], k, self.plan.http_seconds)))])
-        self.rounds(works, self.plan.http_limit_s)
-
-    def phase_floor(self):
-        """Beside the hops and flushes that a majority cannot do without."""
-        quorum, place = self.quorum(), self.place("bare")
-        binary = f"{self.build}/bare-majority"
-        reading = self.keep(servers.Bare(place, binary))
-        writing = self.keep(servers.Bare(place, binary, place))
-        self.own.load(quorum.redis[quorum.leader()])
-        benchmark = loads.RedisBenchmark(self.plan.run_seconds)
-        works = []
-        for test, connections, bare in (("get", 1, reading), ("set", 1, writing),
-                                        ("set", 50, writing)):
-            row = self.row(f"{test.upper()} c={connections}, to a bare majority's", "/s", "other")
-            work = (test, connections, 1, loads.VALUE_BYTES, loads.KEYS)
-            works.append([
-                (row, "other", lambda b=bare, w=work: benchmark.measure("bare", b.port, w)),
-                (row, "quorum", lambda w=work: self.on(quorum, True, lambda node: benchmark.measure(
-                    "leader", quorum.redis[node], w)))])
         self.rounds(works, self.plan.http_limit_s)
 
     def phase_latency(self):
@@ -241,7 +252,8 @@ class Bench:
             port = quorum.redis[quorum.leader()]
             self.own.load(port)
             term = int(servers.redis_info(port)["raft_term"])
-            with servers.PeakMemory(quorum.processes) as memory:
+            with servers.Peak(lambda q=quorum: max(p.resident_bytes()
+                                                   for p in q.processes)) as memory:
                 figures = self.own.figures("overload", 10 * self.plan.overload_seconds, PORT=port,
                                            SECONDS=self.plan.overload_seconds, READ=reading)
             infos = [servers.redis_info(node) for node in quorum.redis]
@@ -317,20 +329,45 @@ class Bench:
                     for column, n in (("other", 3), ("quorum", count))])
         self.rounds(works, 120, 3)
 
-    def phase_values(self):
-        """Values of 16 bytes to 1 MB, a hundred keys."""
-        b, quorum = self.redis(True), self.quorum()
-        benchmark = loads.RedisBenchmark(self.plan.run_seconds)
-        works = []
-        for size, connections in ((16, 50), (1000, 50), (16000, 50), (128000, 10), (MILLION, 5)):
-            for test in ("set", "get"):
-                work = (test, connections, 1, size, 100)
-                row = self.row(f"{test.upper()} c={connections}, {size} bytes", "/s", "redis b")
-                works.append([
-                    (row, "redis b", lambda w=work: benchmark.measure("b", b.port, w)),
-                    (row, "quorum", lambda w=work: self.on(quorum, True, lambda node:
-                     benchmark.measure("leader", quorum.redis[node], w)))])
-        self.rounds(works, 150, 3)
+    def phase_storage(self):
+        """Bytes written, the room of the log, and a save: with many small values, then large ones."""
+        def note(name, unit, bars, value):
+            self.row(name, unit, None, *bars, is_cost=True).add("quorum", value)
+
+        keys, size = 5 * MILLION, 64
+        count = 3 * keys  # enough for the changes to be merged into a new base
+        quorum = self.quorum()
+        self.own.load(quorum.redis[quorum.leader()], keys, 900, size)
+        row = self.row("a save of 300,000 changed keys of 5,000,000: processor time", "s", None,
+                       0.8, 0.5, is_cost=True)
+        for _ in range(self.plan.rounds):  # 310,000 SETs find 300,000 different keys
+            row.add("quorum", storage.save_seconds(quorum, 310000, size, keys))
+        small = storage.written_by(quorum, lambda port: loads.sets(port, count, size, keys))
+        note("written for a byte of log, 5,000,000 keys", "bytes", (4, 3),
+             small.bytes / (count * (size + storage.SET_LOG_BYTES)))
+        note("files of the log, of snapshot-log-bytes, 64 bytes", "times", (3, 2), small.log_share)
+        quorum.kill()
+
+        keys, size, count = 10000, 64000, 40000
+        quorum = self.quorum()
+        large = storage.written_by(quorum, lambda port: loads.sets(port, count, size, keys))
+        note("written for a byte of value, 10,000 keys of 64000 bytes", "bytes", (2.5, 2.1),
+             large.bytes / (count * size))
+        note("files of the log, of snapshot-log-bytes, 64000 bytes", "times", (3, 2),
+             large.log_share)
+
+    def phase_start(self):
+        """With ten million keys, which both have saved: Redis reads them in its quickest form."""
+        keys = 10 * MILLION
+        b, quorum = self.redis(True), self.quorum(1)
+        for port in (b.port, quorum.redis[0]):
+            self.own.load(port, keys, seconds=900)
+        storage.save(quorum)
+        b.rewrite_log()
+        row = self.row("start, 10^7 keys", "s", "redis b", 0.7, 0.4, is_cost=True)
+        self.rounds([[(row, "redis b", lambda: restarted(b.process, b.wait_served)),
+                      (row, "quorum", lambda: restarted(quorum.processes[0],
+                                                        lambda: quorum.wait_served(0)))]], 120, 3)
 
     def phase_containers(self):
         """The longest turn of the loop in the life of a value with a million elements, without the
@@ -386,18 +423,27 @@ CONTAINER_FILLS = (
     ("XADD", "stream", "*", "field", "value:__rand_int__"),
 )
 
-# test, connections, pipeline, bars at the leader, through a follower, and with reads lease
 RESP_WORKS = (
-    ("set", 50, 32, (1.0, 1.3), None, None),
-    ("set", 50, 1, (0.65, 0.9), (0.55, 0.8), None),
-    ("set", 1, 1, (0.55, 0.7), None, None),
-    ("get", 50, 32, (1.1, 1.5), None, None),
-    ("get", 50, 1, (0.9, 1.0), (0.8, 1.0), (0.9, 1.0)),
-    ("get", 1, 1, (0.75, 0.9), None, (0.85, 1.0)),
+    Work("set", pipeline=32, bars=(1.1, 1.4), has_bare=True),
+    Work("set", bars=(0.95, 1.1), has_bare=True),
+    Work("set", bars=(0.75, 0.9), way="follower", has_bare=True),
+    Work("set", 1, bars=(0.55, 0.7), has_bare=True),
+    Work("get", pipeline=32, bars=(1.1, 1.5)),
+    Work("get", bars=(0.9, 1.0)),
+    Work("get", bars=(0.8, 1.0), way="follower"),
+    Work("get", bars=(0.9, 1.0), way="lease"),
+    Work("get", 1, bars=(0.5, 0.6), has_bare=True),
+    Work("get", 1, bars=(0.85, 1.0), way="lease"),
 )
-SCRIPT_WORKS = tuple((test, 50, 1, (0.8, 1.0), None, None) for test in loads.SCRIPTS)
-TYPE_WORKS = tuple((test, 50, 1, (0.8, 1.0), None, None) for test in (
+SCRIPT_WORKS = tuple(Work(test, bars=(0.8, 1.0), has_bare=True) for test in loads.SCRIPTS)
+TYPE_WORKS = tuple(Work(test, bars=(0.8, 1.0)) for test in (
     "lpush", "sadd", "hset", "zadd", "spop", "lrange_100", "mset"))
+VALUE_WORKS = tuple(
+    work for size, connections, bars in ((16, 50, ()), (1000, 50, (0.85, 1.0)),
+                                         (16000, 50, (0.6, 0.8)), (64000, 50, (0.5, 0.7)),
+                                         (MILLION, 5, ()))
+    for work in (Work("set", connections, bars=bars, value_bytes=size, keys=100, has_bare=bool(bars)),
+                 Work("get", connections, value_bytes=size, keys=100)))
 LAST_KEY = f"key:{MILLION - 1:012d}"
 
 

@@ -14,10 +14,13 @@ import subprocess
 import threading
 import time
 import urllib.request
+from typing import NamedTuple
 
 PATIENCE_S = 60
 STOP_S = 10
 POLL_S = 0.002
+QUIET_S = 0.3
+NANOSECONDS = 1000000000
 PR_SET_PDEATHSIG = 1
 NOISE = {"stdin": subprocess.DEVNULL, "stderr": subprocess.STDOUT}
 
@@ -47,6 +50,12 @@ def free_port():
 
 def die_with_parent():
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
+
+
+class Usage(NamedTuple):
+    processor_s: float
+    written: int  # bytes, to the disk
+    resident: int
 
 
 class Process:
@@ -90,14 +99,24 @@ class Process:
                     return int(line.split()[1]) * 1024
         raise ServerError("a process without VmRSS")
 
+    def usage(self) -> Usage:
+        place = f"/proc/{self.process.pid}"
+        nanoseconds = 0
+        for thread in os.listdir(f"{place}/task"):
+            with open(f"{place}/task/{thread}/schedstat", encoding="utf-8") as times:
+                nanoseconds += int(times.read().split()[0])
+        with open(f"{place}/io", encoding="utf-8") as numbers:
+            io = dict(line.split(": ") for line in numbers)
+        return Usage(nanoseconds / NANOSECONDS, int(io["write_bytes"]), self.resident_bytes())
 
-class PeakMemory:
-    """While it is entered: the most resident memory that any of the processes had."""
+
+class Peak:
+    """While it is entered: the most bytes that measure has told of."""
 
     PERIOD_S = 0.1
 
-    def __init__(self, processes):
-        self.processes = processes
+    def __init__(self, measure):
+        self.measure = measure
         self.peak_bytes = 0
         self.is_over = threading.Event()
         self.thread = threading.Thread(target=self.watch, daemon=True)
@@ -107,7 +126,7 @@ class PeakMemory:
             self.look()
 
     def look(self):
-        self.peak_bytes = max(self.peak_bytes, *(p.resident_bytes() for p in self.processes))
+        self.peak_bytes = max(self.peak_bytes, self.measure())
 
     def __enter__(self):
         self.thread.start()
@@ -204,6 +223,15 @@ class Redis:
             return answer is None or not answer.startswith("-LOADING")
         wait_until(is_served, "redis-server answers", [self.process])
 
+    def rewrite_log(self):
+        """Has all of its data stand at the head of its log, as in a dump.rdb."""
+        def is_at_rest():
+            info = redis_info(self.port)
+            return info["aof_rewrite_in_progress"] == info["aof_rewrite_scheduled"] == "0"
+        wait_until(is_at_rest, "redis-server rewrites nothing", [self.process])
+        redis_call(self.port, "BGREWRITEAOF")
+        wait_until(is_at_rest, "redis-server has rewritten its log", [self.process])
+
     def kill(self):
         self.process.kill()
 
@@ -218,9 +246,10 @@ class Quorum:
         self.redis = [free_port() for _ in range(nodes_count)]
         self.tls = [free_port() for _ in range(nodes_count)] if certificates is not None else []
         peers = ",".join(f"node-{i + 1}=127.0.0.1:{port}" for i, port in enumerate(self.raft))
+        self.data = [f"{directory}/node-{i + 1}/data" for i in range(nodes_count)]
         self.processes = [Process(f"{directory}/node-{i + 1}", [
             binary, f"--id=node-{i + 1}", f"--port={self.raft[i]}", f"--http={self.http[i]}",
-            f"--redis={self.redis[i]}", f"--data={directory}/node-{i + 1}/data",
+            f"--redis={self.redis[i]}", f"--data={self.data[i]}",
             f"--peers={peers}",
             *(("--tls-port", str(self.tls[i]), *certificates.of_server) if self.tls else ()),
             *(options[i] if options else ())])
@@ -243,6 +272,18 @@ class Quorum:
             answer = redis_call(self.redis[node], "GET", key)
             return answer is None or not answer.startswith("-")
         wait_until(is_served, "a node answers a read", self.processes)
+
+    def usage_at_rest(self) -> Usage:
+        """Of all nodes, once what they write behind an answer is written."""
+        def total() -> Usage:
+            return Usage(*map(sum, zip(*(process.usage() for process in self.processes))))
+
+        now = total()
+        while True:
+            time.sleep(QUIET_S)
+            before, now = now, total()
+            if now.written == before.written and now.processor_s - before.processor_s < QUIET_S / 4:
+                return now
 
     def kill(self):
         for process in self.processes:

@@ -1,0 +1,57 @@
+"""storage.py -- what a cluster writes for what it is given, and what a save costs."""
+import contextlib
+import glob
+import os
+from typing import Callable, NamedTuple
+
+import loads
+import servers
+
+SNAPSHOT_LOG_BYTES = 64 * 1024 * 1024  # the option's default
+# What the log has of a SET beside its value: the command's name, a key of 16 bytes, and lengths.
+SET_LOG_BYTES = 24
+
+
+class Written(NamedTuple):
+    """Of a node."""
+    bytes: float
+    log_share: float  # the most that the files of a log took, in snapshot-log-bytes
+
+
+def log_bytes(directory: str) -> int:
+    """All files of a log: also those that wait to be used."""
+    total = 0
+    for path in glob.glob(f"{directory}/raft.db*"):
+        with contextlib.suppress(FileNotFoundError):
+            total += os.path.getsize(path)
+    return total
+
+
+def save(quorum: servers.Quorum) -> servers.Usage:
+    """Has every node save its state; returns what all have used when they are at rest again."""
+    for node, port in enumerate(quorum.redis):
+        quorum.wait_served(node)
+        answer = servers.redis_call(port, "SAVE")
+        if answer != "+OK":
+            raise servers.ServerError(f"SAVE is answered with {answer}")
+    return quorum.usage_at_rest()
+
+
+def written_by(quorum: servers.Quorum, load: Callable[[int], None]) -> Written:
+    """For a load at the leader, until all of it is saved and the merges behind that are over."""
+    before = save(quorum)
+    with servers.Peak(lambda: max(map(log_bytes, quorum.data))) as log:
+        load(quorum.redis[quorum.leader()])
+    written = save(quorum).written - before.written
+    return Written(written / len(quorum.redis), log.peak_bytes / SNAPSHOT_LOG_BYTES)
+
+
+def save_seconds(quorum: servers.Quorum, count: int, value_bytes: int, keys: int) -> float:
+    """Processor time of all threads of the leader, for a save behind so many SETs."""
+    save(quorum)
+    leader = quorum.leader()
+    loads.sets(quorum.redis[leader], count, value_bytes, keys)
+    quorum.usage_at_rest()
+    before = quorum.processes[leader].usage()
+    servers.redis_call(quorum.redis[leader], "SAVE")
+    return quorum.processes[leader].usage().processor_s - before.processor_s
