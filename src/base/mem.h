@@ -41,6 +41,14 @@ void mem_unmap(void *memory, size_t size);
  * fault for each can take longer than what writes there. */
 void mem_populate(void *memory, size_t size);
 
+/* Begins to fetch memory into the cache; any address will do. To gcc a function that does nothing
+ * else has no effect, and calls of it are dropped: the empty statement is one. */
+static inline void mem_prefetch(const void *memory)
+{
+    __builtin_prefetch(memory);
+    __asm__ volatile("");
+}
+
 /* The size the allocator really set aside for memory, in bytes; 0 for NULL. */
 size_t mem_usable_size(const void *memory);
 

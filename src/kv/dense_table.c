@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/cell.h"
 #include "base/hash.h"
+#include "base/mem.h"
 #include "kv/dense_parts.h"
 
 /* Freeing a segment of the index takes as long as freeing so many entries. */
@@ -88,7 +89,7 @@ uint32_t dense_table_position(const struct dense_table *table, const struct dens
 static void prefetch_slot(const struct dense_table *table, uint32_t hash)
 {
     struct dense_probe probe = dense_index_probe(&table->index, hash);
-    __builtin_prefetch(&probe.slots[probe.at]);
+    mem_prefetch(&probe.slots[probe.at]);
 }
 
 uint32_t dense_table_prefetch_slot(const struct dense_table *table, struct slice member)
@@ -108,14 +109,14 @@ static struct dense_entry **find_place(const struct dense_table *table, uint32_t
 
 void dense_table_prefetch_place(const struct dense_table *table, uint32_t hash)
 {
-    __builtin_prefetch(find_place(table, hash));
+    mem_prefetch(find_place(table, hash));
 }
 
 void dense_table_prefetch_entry(const struct dense_table *table, uint32_t hash)
 {
     struct dense_entry **place = find_place(table, hash);
     if (place != NULL) {
-        __builtin_prefetch(*place);
+        mem_prefetch(*place);
     }
 }
 
@@ -123,7 +124,7 @@ void dense_table_prefetch_copy(const struct dense_table *table, const struct den
                                uint32_t position)
 {
     if (position + 2 * COPY_AHEAD < from->count) {
-        __builtin_prefetch(dense_table_at(from, position + 2 * COPY_AHEAD));
+        mem_prefetch(dense_table_at(from, position + 2 * COPY_AHEAD));
     }
     if (position + COPY_AHEAD < from->count && dense_index_holds_some(&table->index)) {
         struct dense_entry *entry = dense_table_at(from, position + COPY_AHEAD);
@@ -135,8 +136,8 @@ void dense_table_prefetch_removal(const struct dense_table *table,
                                   const struct dense_entry *const *entries, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        __builtin_prefetch(entries[i]);
-        __builtin_prefetch(dense_table_at(table, table->count - 1 - i));
+        mem_prefetch(entries[i]);
+        mem_prefetch(dense_table_at(table, table->count - 1 - i));
     }
     if (!dense_index_holds_some(&table->index)) {
         return;

@@ -14,6 +14,7 @@ enum {
     /* Two buckets a change: a doubled table is moved long before it is full itself. */
     BUCKETS_PER_CHANGE = 2,
     EMPTY_BUCKETS_PER_STEP = 16,
+    MOVE_AHEAD_BUCKETS = 8,
     PREFETCH_LINE_BYTES = 64,
 };
 
@@ -77,7 +78,7 @@ struct item **dict_find(struct dict *dict, struct slice key, uint64_t hash)
 void dict_prefetch_bucket(const struct dict *dict, uint64_t hash)
 {
     if (dict->count > 0) {
-        __builtin_prefetch(bucket_of(dict, hash));
+        mem_prefetch(bucket_of(dict, hash));
     }
 }
 
@@ -85,8 +86,8 @@ void dict_prefetch_bucket(const struct dict *dict, uint64_t hash)
 static void prefetch_item(const struct item *item)
 {
     if (item != NULL) {
-        __builtin_prefetch(item);
-        __builtin_prefetch((const uint8_t *)item + PREFETCH_LINE_BYTES);
+        mem_prefetch(item);
+        mem_prefetch((const uint8_t *)item + PREFETCH_LINE_BYTES);
     }
 }
 
@@ -130,8 +131,20 @@ static void resize_if_needed(struct dict *dict)
     dict->moved = 0;
 }
 
+/* Each item that is moved is a miss of the cache, and so is the one behind it in its chain. */
+static void prefetch_to_move(const struct dict *dict)
+{
+    const struct dict_table *old = &dict->tables[0];
+    prefetch_item(old->buckets[(dict->moved + 2 * MOVE_AHEAD_BUCKETS) & old->mask]);
+    const struct item *first = old->buckets[(dict->moved + MOVE_AHEAD_BUCKETS) & old->mask];
+    if (first != NULL) {
+        prefetch_item(first->next);
+    }
+}
+
 static void move_bucket(struct dict *dict)
 {
+    prefetch_to_move(dict);
     struct dict_table *new_table = &dict->tables[1];
     struct item *item = dict->tables[0].buckets[dict->moved];
     dict->tables[0].buckets[dict->moved] = NULL;

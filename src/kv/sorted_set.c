@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/cell.h"
+#include "base/mem.h"
 
 enum { REMOVED_AHEAD = 32 };
 
@@ -132,14 +133,14 @@ void sorted_set_note_removal_of_all(struct sorted_set *set)
 {
     struct sorted_place ahead = sorted_set_at(set, 0);
     for (uint32_t i = 0; i < REMOVED_AHEAD && sorted_place_exists(ahead); i++) {
-        __builtin_prefetch(sorted_place_entry(ahead));
+        mem_prefetch(sorted_place_entry(ahead));
         ahead = sorted_place_next(ahead);
     }
     for (struct sorted_place place = sorted_set_at(set, 0); sorted_place_exists(place);
          place = sorted_place_next(place)) {
         note_removal(set, sorted_place_entry(place));
         if (sorted_place_exists(ahead)) {
-            __builtin_prefetch(sorted_place_entry(ahead));
+            mem_prefetch(sorted_place_entry(ahead));
             ahead = sorted_place_next(ahead);
         }
     }

@@ -96,7 +96,7 @@ struct state_row row_batch_at(const struct row_batch *batch, size_t position)
     ASSERT(position < batch->count);
     const struct row_place *place = &batch->places[position];
     if (position + AHEAD < batch->count) {
-        __builtin_prefetch(batch->places[position + AHEAD].key);
+        mem_prefetch(batch->places[position + AHEAD].key);
     }
     struct bytes_reader reader =
         bytes_reader_of(slice_of(place->key - place->key_at, place->row_bytes));
