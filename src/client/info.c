@@ -146,6 +146,7 @@ static void snapshots(struct info *info)
          (u64)(info->figures.applied_index - save->index));
     LINE("log_memory_bytes:%llu\r\nlog_entries_read_back:%llu\r\n", (u64)save->recent.bytes,
          (u64)save->read_back);
+    LINE("snapshot_writes_delayed_ms:%llu\r\n", (u64)info->figures.writes_delayed_ms);
     LINE("snapshot_memory_bytes:%llu\r\n",
          (u64)keyspace_snapshot_memory(replica_keyspace(replica)));
     LINE("snapshots_installed:%llu\r\nsnapshot_receivers:%u\r\n",

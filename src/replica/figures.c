@@ -13,6 +13,7 @@ void replica_get_figures(const struct replica *replica, struct replica_figures *
         .leader_changes = replica->leader_changes,
         .leader_heard_ms = replica->clock.heard_ms,
         .peers_count = replica->peers_count,
+        .writes_delayed_ms = replica->throttle.delayed_us / 1000,
         .is_disk_low = replica->self_info.is_disk_low,
         .evicted_keys = replica->eviction.evicted_keys,
         .check_index = replica->divergence.check_index,

@@ -34,6 +34,7 @@ struct replica_figures {
     uint64_t snapshots_installed;
     uint64_t snapshots_resumed;   /* transfers to this node that had broken off and went on */
     uint64_t snapshot_bytes_sent; /* to other nodes */
+    uint64_t writes_delayed_ms;   /* for saves to keep up */
     bool is_fetching_snapshot;
 };
 void replica_get_figures(const struct replica *replica, struct replica_figures *out);

@@ -380,7 +380,7 @@ void propose_entries(struct replica *replica)
     if (propose_settings(replica, stamp_ms)) {
         return; /* likewise */
     }
-    if (pace_holds(replica)) {
+    if (pace_holds(replica) || throttle_holds(replica)) {
         return;
     }
     uint64_t last_index = replica->status.last_index;
@@ -392,6 +392,7 @@ void propose_entries(struct replica *replica)
     }
     if (replica->status.last_index > last_index) {
         pace_note_cut(replica);
+        throttle_note_cut(replica, bytes);
     }
     if (replica->assembly.capacity > 4 * LIMIT_TURN_ENTRY_BYTES) {
         buf_deinit(&replica->assembly);

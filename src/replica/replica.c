@@ -308,6 +308,7 @@ static uint64_t next_deadline(const struct replica *replica)
     uint64_t deadline_ms = replica->raft_deadline_ms;
     earlier(&deadline_ms, propose_clock_deadline_ms(replica));
     earlier(&deadline_ms, pace_deadline_ms(replica));
+    earlier(&deadline_ms, throttle_deadline_ms(replica));
     earlier(&deadline_ms, give_up_deadline_ms(replica));
     earlier(&deadline_ms, read_rounds_deadline_ms(&replica->rounds));
     earlier(&deadline_ms, forward_deadline_ms(replica));
@@ -377,6 +378,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     if (!replica_is_paused(replica)) {
         has_more = snapshot_save_turn(replica) || has_more;
     }
+    throttle_turn(replica);
     propose_entries(replica);
     forward_batches(replica);
     ask_reads(replica);

@@ -26,6 +26,7 @@
 #include "replica/settings.h"
 #include "replica/shared_options.h"
 #include "replica/snapshot.h"
+#include "replica/throttle.h"
 #include "replica/wall_clocks.h"
 #include "replica/work.h"
 
@@ -116,6 +117,7 @@ struct replica {
 
     struct inbox inbox;
     struct pace pace;
+    struct throttle throttle;
     bool is_own_first; /* our own batches came first in the last entry */
     /* Nodes whose clients have waited for elements: a leader tells them of every commit at once,
      * for they are to see a push when its client sees the reply. Only a hint, and never taken back.

@@ -12,6 +12,7 @@ enum {
     LOG_BYTES_DEFAULT = 64 * 1024 * 1024,
     LOG_ENTRIES_DEFAULT = 100 * 1000,
     STEP_ITEMS_DEFAULT = 250,
+    THROTTLE_BYTES_DEFAULT = 16 * 1024 * 1024, /* a file of the log */
     /* Of what a cluster with quick disks writes in a quarter of a second, more than any follower
      * lags that is well. */
     MEMORY_BYTES_DEFAULT = 8 * 1024 * 1024,
@@ -31,6 +32,7 @@ static void fill_defaults(struct replica_options *options)
     DEFAULT(snapshot->log_bytes, LOG_BYTES_DEFAULT);
     DEFAULT(snapshot->log_entries, LOG_ENTRIES_DEFAULT);
     DEFAULT(snapshot->step_items, STEP_ITEMS_DEFAULT);
+    DEFAULT(snapshot->throttle_bytes, THROTTLE_BYTES_DEFAULT);
     DEFAULT(snapshot->trailing_bytes, snapshot->log_bytes / 2);
     DEFAULT(snapshot->memory_bytes, MEMORY_BYTES_DEFAULT);
 #undef DEFAULT

@@ -17,6 +17,8 @@ struct replica;
 /* When a node saves its state by itself, and how much of its log stays behind that. */
 struct replica_snapshot_options {
     uint32_t step_items; /* keys looked at in a turn while one is taken; 0: 250 */
+    /* A shorter log slows no writes down, and none goes below so many bytes a second; 0: 16 MiB. */
+    uint32_t throttle_bytes;
 #define OPTION_snapshot(type, field) option_##type field;
 #include "base/node_options.h"
 };

@@ -29,7 +29,7 @@ enum {
     WAL_HEADER_BYTES = 32,
     FILL_BYTES = 512 * 1024, /* of zeros, in one step */
     PAGE_BYTES = 4096,
-    SPARE_WALS_MAX = 8, /* as many files as go behind one save of the usual size */
+    SPARE_WALS_MAX = 6, /* as many files as go behind one save of the usual size */
 };
 
 enum stage { STAGE_TABLES, STAGE_WAL, STAGE_CONNECT, STAGE_READY };

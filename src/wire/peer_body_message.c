@@ -51,6 +51,7 @@ void peer_body_put_node_info(struct buf *out, const struct peer_node_info *info)
         bytes_put_u64(out, info->tls_port);
         peer_body_put_flag(out, info->is_out_of_service);
         peer_body_put_text(out, info->sentinel_address, sizeof(info->sentinel_address));
+        peer_body_put_flag(out, info->is_save_behind);
     }
 }
 
@@ -72,6 +73,9 @@ static void get_more_info(struct bytes_reader *reader, struct peer_node_info *ou
     if (bytes_left(reader) > 0) { /* Likewise. */
         out->is_out_of_service = peer_body_get_flag(reader);
         peer_body_get_text(reader, out->sentinel_address, sizeof(out->sentinel_address));
+    }
+    if (bytes_left(reader) > 0) { /* Likewise. */
+        out->is_save_behind = peer_body_get_flag(reader);
     }
     (void)bytes_get_bytes(reader, bytes_left(reader));
 }

@@ -143,7 +143,9 @@ MESSAGE_FRAME(FORWARD_REFUSED, 13, 24, 0, URGENT, LEVEL_FIRST,
  *      992    8  tls_port
  *     1000    1  is_out_of_service
  *     1001    7  zero
- *     1008  264  sentinel_address */
+ *     1008  264  sentinel_address
+ *     1272    1  is_save_behind
+ *     1273    7  zero */
 MESSAGE_FRAME(NODE_INFO, 14, 944, 4096, URGENT, LEVEL_FIRST,
               struct peer_node_info, node_info, 0)
 

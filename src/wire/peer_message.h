@@ -62,6 +62,7 @@ struct peer_node_info {
     uint16_t tls_port; /* for Redis clients, on the host of redis_address; 0: none, or not told */
     bool is_out_of_service; /* clients should go elsewhere, whoever leads */
     char sentinel_address[LIMIT_ADDRESS_BYTES];
+    bool is_save_behind; /* its log outgrows its saves: a leader is to take writes more slowly */
 };
 
 /* A snapshot is told from any other by all four together. */

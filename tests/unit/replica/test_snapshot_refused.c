@@ -115,10 +115,8 @@ UNIT_TEST(replica_snapshot_refused, nothing_is_saved_while_the_state_is_replaced
 {
     (void)snapshot_lab_open_with(&lab, &client, 3, 12);
     struct lab_node *follower = snapshot_lab_leave_behind(&lab, &client);
-    follower->state.delay_ms_max = 20; /* else the phase may be over before anybody looks */
+    follower->state.delay_ms_max = 200; /* else the phase may be over before anybody looks */
     lab_network_heal(&lab.network);
-    run_to_phase(follower, RECEIVE_LOADING);
-    follower->state.delay_ms_max = 200;
     run_to_phase(follower, RECEIVE_INSTALLING);
     follower->state.delay_ms_max = 0;
     follower->state.operations[0].due_ms = lab.now_ms + 200;

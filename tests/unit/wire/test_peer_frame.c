@@ -229,6 +229,10 @@ UNIT_TEST(peer_frame, node_info_round_trips)
     sample_round_trip(&info, &scratch, &out, &frame);
     CU_ASSERT_TRUE(out.node_info.is_out_of_service);
     CU_ASSERT_STRING_EQUAL(out.node_info.sentinel_address, "localhost:26379");
+    CU_ASSERT_FALSE(out.node_info.is_save_behind);
+    info.node_info.is_save_behind = true;
+    sample_round_trip(&info, &scratch, &out, &frame);
+    CU_ASSERT_TRUE(out.node_info.is_save_behind);
     /* What stands in memory behind a NUL stays at home. */
     (void)snprintf(info.node_info.name + 8, 16, "secret");
     sample_round_trip(&info, &scratch, &out, &frame);
