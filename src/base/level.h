@@ -38,6 +38,8 @@ enum {
     LEVEL_LEASES = 3,
     /* A node's log goes on in further files, which earlier programs cannot read. */
     LEVEL_LOG_FILES = 3,
+    /* A snapshot is sent as the files that it lies in, and merged by who receives it. */
+    LEVEL_STATE_BUNDLES = 3,
     /* Writes that have a number, so that they are done once however often they are sent. */
     LEVEL_RETRIES = 3,
     /* A restored stream has its entries in the nodes that they came in. */

@@ -171,6 +171,8 @@ struct backup {
 struct snapshot_send {
     enum copy_phase phase;
     struct peer_snapshot snapshot; /* the copy, when it is ready */
+    bool is_whole;                 /* it is known to be one file, as others than members need it */
+    bool has_failed_member;        /* who fetched it could not use it: the next one is whole */
     uint64_t asked_ms;             /* when a piece of it was asked for last, or it was made */
     uint64_t needed_ms;            /* when somebody needed it last */
     uint64_t failures;             /* of making a copy, since the start */
@@ -201,7 +203,7 @@ void snapshot_send_asked(struct replica *replica, uint64_t from,
 void snapshot_send_turn(struct replica *replica);
 uint64_t snapshot_send_deadline_ms(const struct replica *replica);
 
-/* Whether there is a copy of that index or a later one. */
+/* Whether there is a copy of that index or a later one, in one file. */
 bool snapshot_send_has_copy(const struct replica *replica, uint64_t index);
 
 /* The size of the copy, while members that are behind can use it; else 0. */
@@ -214,7 +216,7 @@ uint64_t snapshot_send_log_needed_from(const struct replica *replica);
 /* The backup that a client takes. */
 struct backup *snapshot_send_backup(struct replica *replica);
 
-/* The copy, or NULL when there is none. */
+/* The copy, or NULL when there is none in one file. */
 const struct peer_snapshot *snapshot_send_copy(const struct replica *replica);
 
 /* How many snapshots and copies could not be made, since the start. */

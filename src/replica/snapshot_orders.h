@@ -89,7 +89,8 @@ struct replica_order {
             uint64_t number; /* echoed */
             uint64_t offset;
             uint32_t bytes;
-        } read;                        /* COPY_READ */
+        } read;        /* COPY_READ */
+        bool is_whole; /* COPY_MAKE: one file; else those that there are, which only members take */
         struct slice bytes;            /* RECEIVE_WRITE */
         struct peer_snapshot snapshot; /* RECEIVE_BEGIN; RECEIVE_VERIFY: what it must be */
     };

@@ -1,9 +1,10 @@
 /* snapshot_send.c -- a leader brings members that are too far behind the copy of a snapshot.
  *
- * DESIGN. One copy of state.db serves everybody: the members that need one, a client that takes a
- * backup, and replicas of Redis's kind. Copies are made of the newest snapshot, which by its making
- * (snapshot_save.c) is never behind the log's compaction point, so whoever has it goes on from the
- * log.
+ * DESIGN. One copy of the state serves everybody: the members that need one, a client that takes a
+ * backup, and replicas of Redis's kind. Members are sent its files as they are, which costs nothing
+ * to make; for the others they are merged into one. Copies are made of the newest snapshot, which
+ * by its making (snapshot_save.c) is never behind the log's compaction point, so whoever has it
+ * goes on from the log.
  *
  *   NONE ---- COPY_MAKE ----> MAKING ---- replica_on_copy_made ----> READY
  *     ^                         |                                      |
@@ -22,6 +23,7 @@
 #include <inttypes.h>
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/logger.h"
 #include "replica/replica_internal.h"
 
@@ -130,21 +132,26 @@ static void list_receivers(struct replica *replica)
 
 /* ---- The copy ---- */
 
-bool snapshot_send_has_copy(const struct replica *replica, uint64_t index)
+static bool has_any_copy(const struct replica *replica, uint64_t index)
 {
     const struct snapshot_send *send = &replica->send;
     return send->phase == COPY_READY && send->snapshot.index >= index;
 }
 
+bool snapshot_send_has_copy(const struct replica *replica, uint64_t index)
+{
+    return has_any_copy(replica, index) && replica->send.is_whole;
+}
+
 /* The log goes on from an index that the copy does not reach. */
 static bool is_useless(const struct replica *replica)
 {
-    return !snapshot_send_has_copy(replica, replica->status.first_index - 1);
+    return !has_any_copy(replica, replica->status.first_index - 1);
 }
 
 static bool serves(const struct replica *replica, const struct snapshot_receiver *receiver)
 {
-    return snapshot_send_has_copy(replica, receiver->index) && !is_useless(replica);
+    return has_any_copy(replica, receiver->index) && !is_useless(replica);
 }
 
 static void drop_copy(struct replica *replica)
@@ -156,6 +163,15 @@ static void drop_copy(struct replica *replica)
     if (send->backup.read == BACKUP_READ_WAITS) {
         send->backup.read = BACKUP_READ_FAILED;
     }
+}
+
+/* Merging reads every row, so a node learns by it whether its own files are damaged; and the whole
+ * takes less room at a member that has too little. */
+static bool needs_whole(const struct replica *replica)
+{
+    const struct snapshot_send *send = &replica->send;
+    return send->backup.client != 0 || send->export_index != 0 || send->has_failed_member ||
+           keyspace_level(replica->keyspace) < LEVEL_STATE_BUNDLES;
 }
 
 /* Makes a copy of index or later; it takes a snapshot first when the newest one is older. */
@@ -175,7 +191,9 @@ static void make_copy(struct replica *replica, uint64_t index)
     if (send->phase == COPY_READY) {
         drop_copy(replica);
     }
-    orders_add_type(&replica->orders, REPLICA_ORDER_COPY_MAKE);
+    send->is_whole = needs_whole(replica);
+    struct replica_order order = {.type = REPLICA_ORDER_COPY_MAKE, .is_whole = send->is_whole};
+    orders_add(&replica->orders, &order);
     send->phase = COPY_MAKING;
 }
 
@@ -234,6 +252,7 @@ void replica_on_copy_made(struct replica *replica, enum result result,
                snapshot->index, snapshot->bytes);
     send->snapshot = *snapshot;
     send->phase = COPY_READY;
+    send->has_failed_member = false;
     forget_asked(send);
     send->asked_ms = replica->now_ms - ASKED_LATELY_MS;
     send->needed_ms = replica->now_ms;
@@ -315,6 +334,7 @@ void snapshot_send_asked(struct replica *replica, uint64_t from,
     if (receiver != NULL) {
         receiver->asked_ms = replica->now_ms;
         if (ask->offset == 0 && begins_again(replica, receiver)) {
+            send->has_failed_member = true;
             drop_copy(replica);
             send_piece(replica, from, &ask->snapshot, 0, slice_of(NULL, 0));
             return;
@@ -504,7 +524,7 @@ struct backup *snapshot_send_backup(struct replica *replica)
 
 const struct peer_snapshot *snapshot_send_copy(const struct replica *replica)
 {
-    return replica->send.phase == COPY_READY ? &replica->send.snapshot : NULL;
+    return snapshot_send_has_copy(replica, 0) ? &replica->send.snapshot : NULL;
 }
 
 uint64_t snapshot_send_failures(const struct replica *replica)

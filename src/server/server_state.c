@@ -52,7 +52,8 @@ static void carry_out(struct server *server, const struct replica_order *order)
         log_store_read(server->store, order->index);
         break;
     case REPLICA_ORDER_COPY_MAKE:
-        state_store_copy(state, snapshot_files_copy_path(files));
+        (order->is_whole ? state_store_copy : state_store_bundle)(state,
+                                                                  snapshot_files_copy_path(files));
         break;
     case REPLICA_ORDER_COPY_READ:
         snapshot_files_read(files, order->read.number, order->read.offset, order->read.bytes);

@@ -7,25 +7,25 @@
  * The copy is opened by the loop thread at the first read, and renamed by it when it is dropped:
  * the name is free for the next copy at once, and a read that was queued before still reads what it
  * was meant to. Only removing it, which takes long for a large file, is the thread's.
+ *
+ * Several files that were received as one (state_bundle.h) are merged when they are verified. What
+ * came stays as it is until the rows are loaded: a restart before that need not fetch it again.
  */
 #include "storage/snapshot_files.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/logger.h"
 #include "base/mem.h"
 #include "storage/bounded_queue.h"
-#include "storage/file_copy.h"
 #include "storage/received_file.h"
 #include "storage/snapshot_note.h"
-#include "storage/state_db.h"
+#include "storage/state_bundle.h"
 #include "storage/worker.h"
 
 enum { OUTCOMES_MAX = 8, LOAD_BLOB_BYTES = 256 * 1024 };
@@ -44,7 +44,7 @@ enum job_kind {
 struct job {
     struct worker_job job;
     enum job_kind kind;
-    int descriptor;                /* READ, DROP_COPY: of the copy; -1: it could not be opened */
+    struct state_bundle *copy;     /* READ, DROP_COPY; NULL: it could not be opened */
     uint64_t number;               /* READ */
     uint64_t offset;               /* READ */
     uint64_t bytes;                /* READ */
@@ -67,14 +67,16 @@ struct snapshot_files {
     char *copy_path;
     char *copy_note_path;
     char *dropped_path;
+    char *merged_path;
     struct snapshot_kept kept_copy; /* when it was opened, as is the next */
     struct snapshot_kept kept_received;
     struct worker *worker;
     struct bounded_queue *outcomes;
-    int copy_descriptor;           /* loop thread only, as are the next two; -1: not open */
+    struct state_bundle *copy;     /* loop thread only, as are the next two; NULL: not open */
     struct verified *verified;     /* of the outcome taken last */
     uint64_t unwritten_bytes;      /* of pieces that are not known to be written */
     struct received_file received; /* the thread's, but for its path */
+    bool is_merged;                /* the thread's: the rows of that are in merged_path */
     bool is_closing;               /* under the worker's mutex */
 };
 
@@ -102,34 +104,16 @@ static bool report(struct snapshot_files *files, struct item values)
     return is_to_go_on;
 }
 
-static bool read_whole(int descriptor, uint8_t *out, uint64_t size, uint64_t offset)
-{
-    uint64_t done = 0;
-    while (done < size) {
-        ssize_t got = pread(descriptor, out + done, size - done, (off_t)(offset + done));
-        if (got < 0 && errno == EINTR) {
-            continue;
-        }
-        if (got <= 0) {
-            errno = got == 0 ? ENODATA : errno;
-            return false;
-        }
-        done += (uint64_t)got;
-    }
-    return true;
-}
-
 static void read_piece(struct snapshot_files *files, const struct job *job)
 {
     struct snapshot_files_outcome outcome = {
         .type = SNAPSHOT_FILES_READ_DONE, .result = RESULT_IO, .number = job->number};
     struct blob *bytes = blob_create((uint32_t)job->bytes);
-    if (job->descriptor >= 0 &&
-        read_whole(job->descriptor, bytes->bytes, job->bytes, job->offset)) {
+    if (job->copy != NULL && state_bundle_read(job->copy, job->offset, bytes->bytes, job->bytes)) {
         outcome.result = RESULT_OK;
         outcome.bytes = bytes;
     } else {
-        if (job->descriptor >= 0) {
+        if (job->copy != NULL) {
             (void)failed("read", files->copy_path);
         }
         blob_release(bytes); /* No other thread has seen it. */
@@ -139,11 +123,30 @@ static void read_piece(struct snapshot_files *files, const struct job *job)
 
 static void drop_copy(struct snapshot_files *files, const struct job *job)
 {
-    if (job->descriptor >= 0) {
-        (void)close(job->descriptor);
-    }
+    state_bundle_close(job->copy);
     snapshot_note_remove(files->copy_note_path);
     (void)unlink(files->dropped_path);
+}
+
+/* The state file that what was received comes to. */
+static const char *whole_path(const struct snapshot_files *files)
+{
+    return files->is_merged ? files->merged_path : files->received.path;
+}
+
+static void drop_merged(struct snapshot_files *files)
+{
+    if (files->is_merged) {
+        files->is_merged = false;
+        (void)state_file_remove(files->merged_path);
+    }
+}
+
+static enum result merge_received(struct snapshot_files *files)
+{
+    enum result result = state_bundle_merge(files->received.path, files->merged_path);
+    files->is_merged = result == RESULT_OK;
+    return result == RESULT_NOT_FOUND ? RESULT_OK : result;
 }
 
 static void verify(struct snapshot_files *files, const struct job *job)
@@ -153,8 +156,11 @@ static void verify(struct snapshot_files *files, const struct job *job)
     outcome.result =
         received_file_finish(&files->received, job->snapshot.bytes, job->snapshot.hash);
     if (outcome.result == RESULT_OK) {
+        outcome.result = merge_received(files);
+    }
+    if (outcome.result == RESULT_OK) {
         outcome.result =
-            state_file_verify(files->received.path, &verified->meta, verified->replica_state);
+            state_file_verify(whole_path(files), &verified->meta, verified->replica_state);
     }
     if (outcome.result == RESULT_OK) {
         outcome.meta = &verified->meta;
@@ -187,7 +193,7 @@ static void load(struct snapshot_files *files)
 {
     struct load load = {.files = files};
     struct state_db db;
-    enum result result = state_db_open_file(&db, files->received.path);
+    enum result result = state_db_open_file(&db, whole_path(files));
     if (result == RESULT_OK) {
         result = state_db_load(&db, load_row, &load);
     }
@@ -197,6 +203,10 @@ static void load(struct snapshot_files *files)
     }
     if (result == RESULT_OK) {
         received_file_let_go(&files->received); /* Next it becomes this node's own. */
+    }
+    if (result == RESULT_OK && files->is_merged) {
+        result = state_file_put_in_place(files->merged_path, files->received.path);
+        drop_merged(files);
     }
     buf_deinit(&load.rows);
     struct snapshot_files_outcome end = {
@@ -217,6 +227,7 @@ static void run_job(struct snapshot_files *files, const struct job *job)
         drop_copy(files, job);
         break;
     case JOB_BEGIN:
+        drop_merged(files);
         received_file_begin(&files->received, &job->snapshot);
         break;
     case JOB_WRITE:
@@ -229,6 +240,7 @@ static void run_job(struct snapshot_files *files, const struct job *job)
         load(files);
         break;
     case JOB_DROP:
+        drop_merged(files);
         received_file_drop(&files->received);
         bounded_queue_resume(files->outcomes);
         break;
@@ -268,10 +280,12 @@ static void destroy(struct snapshot_files *files)
     worker_destroy(files->worker);
     bounded_queue_destroy(files->outcomes);
     mem_free(files->verified);
+    drop_merged(files);
     received_file_close(&files->received);
     mem_free(files->copy_path);
     mem_free(files->copy_note_path);
     mem_free(files->dropped_path);
+    mem_free(files->merged_path);
     mem_free(files);
 }
 
@@ -283,9 +297,11 @@ static void find_copy(struct snapshot_files *files)
     (void)unlink(unfinished);
     (void)unlink(files->dropped_path);
     files->kept_copy = snapshot_note_read(files->copy_note_path);
-    if (files->kept_copy.index == 0 || file_bytes(files->copy_path) != files->kept_copy.bytes) {
+    if (files->kept_copy.index == 0 ||
+        state_bundle_bytes(files->copy_path) != files->kept_copy.bytes) {
         files->kept_copy = (struct snapshot_kept){.index = 0};
         snapshot_note_remove(files->copy_note_path);
+        state_bundle_unlink_changes(files->copy_path);
         (void)unlink(files->copy_path);
     }
 }
@@ -298,7 +314,7 @@ enum result snapshot_files_open(const char *directory, struct snapshot_files **o
         path_in(directory, STATE_FILE_SNAPSHOT "copy.note" STATE_FILE_TEMPORARY);
     files->dropped_path =
         path_in(directory, STATE_FILE_SNAPSHOT "copy.dropped" STATE_FILE_TEMPORARY);
-    files->copy_descriptor = -1;
+    files->merged_path = path_in(directory, "state.received" STATE_FILE_TEMPORARY);
     files->outcomes = bounded_queue_create(OUTCOMES_MAX);
     find_copy(files);
     received_file_open(&files->received, directory);
@@ -340,17 +356,20 @@ static void submit(struct snapshot_files *files, struct job values)
     worker_submit(files->worker, &job->job);
 }
 
+static bool open_copy(struct snapshot_files *files)
+{
+    files->copy = files->copy == NULL ? state_bundle_open(files->copy_path) : files->copy;
+    return files->copy != NULL;
+}
+
 void snapshot_files_read(struct snapshot_files *files, uint64_t number, uint64_t offset,
                          uint32_t bytes)
 {
-    if (files->copy_descriptor < 0) {
-        files->copy_descriptor = open(files->copy_path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    }
-    if (files->copy_descriptor < 0) {
+    if (!open_copy(files)) {
         (void)failed("open", files->copy_path);
     }
     submit(files, (struct job){.kind = JOB_READ,
-                               .descriptor = files->copy_descriptor,
+                               .copy = files->copy,
                                .number = number,
                                .offset = offset,
                                .bytes = bytes});
@@ -363,13 +382,16 @@ void snapshot_files_note_copy(struct snapshot_files *files, const struct snapsho
 
 void snapshot_files_drop_copy(struct snapshot_files *files)
 {
+    (void)open_copy(
+        files); /* Files that are open give their room back when the thread closes them. */
+    state_bundle_unlink_changes(files->copy_path);
     if (rename(files->copy_path, files->dropped_path) != 0 && errno != ENOENT) {
         (void)failed("rename", files->copy_path);
     }
     /* Of two names of one file, as the copy before may have been, rename leaves both. */
     (void)unlink(files->copy_path);
-    submit(files, (struct job){.kind = JOB_DROP_COPY, .descriptor = files->copy_descriptor});
-    files->copy_descriptor = -1;
+    submit(files, (struct job){.kind = JOB_DROP_COPY, .copy = files->copy});
+    files->copy = NULL;
 }
 
 void snapshot_files_receive_begin(struct snapshot_files *files, const struct snapshot_kept *name)
@@ -454,9 +476,7 @@ void snapshot_files_close(struct snapshot_files *files)
         blob_release(outcome.bytes);
     }
     collect_jobs(files);
-    if (files->copy_descriptor >= 0) {
-        (void)close(files->copy_descriptor);
-    }
+    state_bundle_close(files->copy);
     find_copy(files);
     destroy(files);
 }

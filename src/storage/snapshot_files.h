@@ -2,11 +2,11 @@
  * the file that is being received; both ends in a thread of their own, so that the loop never waits
  * for a disk (faults X4-X6).
  *
- * What is sent is a copy made by state_store_copy. What is received lies in the data directory
- * under a temporary name until it is verified whole. Both survive a restart, so that a transfer
- * goes on; whoever receives has the hash of the whole to tell what a crash has spoilt.
- * Calls are queued and done in order; outcomes come back in order. No failure here stops the
- * process: a file that cannot be written or does not verify is an outcome.
+ * What is sent is a copy made by state_store_copy or state_store_bundle. What is received lies in
+ * the data directory under a temporary name until it is verified whole. Both survive a restart, so
+ * that a transfer goes on; whoever receives has the hash of the whole to tell what a crash has
+ * spoilt. Calls are queued and done in order; outcomes come back in order. No failure here stops
+ * the process: a file that cannot be written or does not verify is an outcome.
  */
 #ifndef QUORUM_STORAGE_SNAPSHOT_FILES_H
 #define QUORUM_STORAGE_SNAPSHOT_FILES_H

@@ -282,11 +282,20 @@ static enum result read_connected(struct state_db *db, int version_max)
 
 enum result state_db_open_still(struct state_db *db, const char *path)
 {
+    return state_db_open_span(db, path, (struct still_span){0, 0});
+}
+
+enum result state_db_open_span(struct state_db *db, const char *path, struct still_span span)
+{
     *db = (struct state_db){.file = {0}};
     sqlite_file_init(&db->file, path, STATE_DB_REMEDY_CORRUPT);
     db->file.vfs = still_vfs_name();
     enum result result = sqlite_file_connect(&db->file);
-    return result == RESULT_OK ? read_connected(db, STATE_DB_FORMAT_VERSION) : result;
+    if (result != RESULT_OK) {
+        return result;
+    }
+    still_vfs_narrow(db->file.connection, span);
+    return read_connected(db, STATE_DB_FORMAT_VERSION);
 }
 
 enum result state_db_open_file(struct state_db *db, const char *path)

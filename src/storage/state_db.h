@@ -30,6 +30,7 @@
 #include "base/buf.h"
 #include "storage/sqlite_file.h"
 #include "storage/state_store.h"
+#include "storage/still_vfs.h"
 
 /* Version 1 had no slots of large values (base/state_row.h), and is read as it is. */
 enum {
@@ -78,10 +79,13 @@ MUST_CHECK enum result state_db_settle(const struct state_store_options *options
 /* Opens an existing file of any node and loads meta. Logs each failure, after which the caller
  * still calls state_db_close.
  *   state_db_open_still: one that nobody changes; nothing is locked, written or made beside it
+ *   state_db_open_span: the same of one that is a part of such a file
  *   state_db_open_file: one that may be changed, of which meta and identity are; it may be a
  *                       difference between backups, too
  *   state_db_open_as_is: one with the write-ahead log it may have, which is scanned first */
 MUST_CHECK enum result state_db_open_still(struct state_db *db, const char *path);
+MUST_CHECK enum result state_db_open_span(struct state_db *db, const char *path,
+                                          struct still_span span);
 MUST_CHECK enum result state_db_open_file(struct state_db *db, const char *path);
 MUST_CHECK enum result state_db_open_as_is(struct state_db *db, const char *path);
 

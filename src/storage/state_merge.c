@@ -151,6 +151,17 @@ enum result state_merge_open_paths(const char *const *paths, uint32_t count,
     return begin(merge, result, out);
 }
 
+enum result state_merge_open_spans(const char *path, const struct still_span *spans, uint32_t count,
+                                   struct state_merge **out)
+{
+    struct state_merge *merge = create(count);
+    enum result result = RESULT_OK;
+    for (uint32_t i = 0; i < count && result == RESULT_OK; i++) {
+        result = state_db_open_span(&merge->sources[merge->count++].db, path, spans[i]);
+    }
+    return begin(merge, result, out);
+}
+
 const struct state_meta *state_merge_meta(const struct state_merge *merge)
 {
     return &merge->sources[merge->count - 1].db.meta;

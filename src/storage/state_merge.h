@@ -22,6 +22,10 @@ MUST_CHECK enum result state_merge_open(const struct state_files *files, uint32_
 MUST_CHECK enum result state_merge_open_paths(const char *const *paths, uint32_t count,
                                               struct state_merge **out);
 
+/* The same with parts of one file. */
+MUST_CHECK enum result state_merge_open_spans(const char *path, const struct still_span *spans,
+                                              uint32_t count, struct state_merge **out);
+
 /* The next row in the order of slots and keys, borrowed until the next call; *row is NULL at the
  * end. Every row of every part is verified on the way. */
 MUST_CHECK enum result state_merge_next(struct state_merge *merge, const struct state_row **row);

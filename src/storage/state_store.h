@@ -85,10 +85,14 @@ void state_store_commit(struct state_store *store, const struct state_meta *meta
 uint64_t state_store_backlog(const struct state_store *store);
 
 /* Merges the state as of the last commit into one file, and gives that a second name, path, synced,
- * directory included; what a follower, a backup and a restore are given. Nobody may write to it:
+ * directory included; what a backup and a restore are given. Nobody may write to it:
  * the store goes on in the same file. Done between snapshots, in the thread. path must not exist.
  * May fail (full disk): the outcome comes with state_store_completed. One at a time. */
 void state_store_copy(struct state_store *store, const char *path);
+
+/* The same without the merge, so that nothing is written: the copy is all files as they are, which
+ * only snapshot_files.h reads and takes. */
+void state_store_bundle(struct state_store *store, const char *path);
 
 /* Puts a verified state file in the place of state.db, in the thread, and goes on with it: gives up
  * what was begun, closes, state_file_install, opens. The outcome comes with state_store_completed;

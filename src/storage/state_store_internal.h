@@ -25,6 +25,7 @@ struct state_job {
     struct blob *rows;       /* PUT */
     struct state_meta *meta; /* COMMIT; its replica_state lie behind it in the same memory */
     char *path;              /* COPY, INSTALL */
+    bool is_bundle;          /* COPY */
 };
 
 /* Rows on their way to whoever loads them. */

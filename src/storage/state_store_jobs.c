@@ -16,6 +16,7 @@
 #include "storage/disk_reserve.h"
 #include "storage/file_copy.h"
 #include "storage/offline.h"
+#include "storage/state_bundle.h"
 #include "storage/state_store_internal.h"
 #include "storage/storage_fatal.h"
 
@@ -215,14 +216,23 @@ static enum result make_copy(struct state_store *store, const char *path)
 
 static void copy(struct state_store *store, const struct state_job *job)
 {
-    enum result result = make_copy(store, job->path);
+    uint64_t bytes = 0;
+    uint64_t hash = 0;
+    enum result result;
+    if (job->is_bundle) {
+        result = state_bundle_link(&store->files, job->path, &bytes, &hash);
+    } else {
+        result = make_copy(store, job->path);
+        bytes = store->files.parts[0].bytes;
+        hash = store->files.parts[0].hash;
+    }
     worker_lock(store->worker);
     store->outcome.is_copy_done = true;
     store->outcome.copy_result = result;
     store->outcome.copy_index = store->files.meta.index;
     store->outcome.copy_term = store->files.meta.term;
-    store->outcome.copy_bytes = store->files.parts[0].bytes;
-    store->outcome.copy_hash = store->files.parts[0].hash;
+    store->outcome.copy_bytes = bytes;
+    store->outcome.copy_hash = hash;
     worker_unlock(store->worker);
 }
 

@@ -8,7 +8,20 @@
 #ifndef QUORUM_STORAGE_STILL_VFS_H
 #define QUORUM_STORAGE_STILL_VFS_H
 
+#include <sqlite3.h>
+#include <stdint.h>
+
+/* A part of a file. */
+struct still_span {
+    uint64_t offset;
+    uint64_t bytes;
+};
+
 /* Registers it, if need be, and returns its name for sqlite3_open_v2. Any thread. */
 const char *still_vfs_name(void);
+
+/* Has a connection through it, which has read no table yet, take a part of its file for the whole.
+ */
+void still_vfs_narrow(sqlite3 *connection, struct still_span span);
 
 #endif

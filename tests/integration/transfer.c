@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "integration/load.h"
 #include "integration/suite.h"
@@ -333,12 +334,30 @@ void test_killed_sender_resumes(struct cluster *cluster)
     cluster_check_agreement(cluster);
 }
 
-/* What is sent is the state file itself. A disk that spoils it is found out: the receiver compares
- * the whole with the hash from when it was made, and the sender does so before it sends it again.
- * It stops then, and takes the state from the others at its next start. */
+/* Flips the byte at three quarters of the files that a node sends. */
+static void spoil_copy(struct cluster *cluster, uint32_t node)
+{
+    enum { FILES_MAX = 64 };
+    char paths[FILES_MAX][CLUSTER_PATH_BYTES + 64];
+    off_t left = 0;
+    for (int i = 0; i < FILES_MAX; i++) {
+        char name[32];
+        (void)snprintf(name, sizeof(name), i == 0 ? "snapshot.copy" : "snapshot.copy.%d", i);
+        cluster_path(cluster, node, name, paths[i]);
+        left += access(paths[i], F_OK) == 0 ? (off_t)files_size(paths[i]) * 3 / 4 : 0;
+    }
+    int at = 0;
+    while (left >= (off_t)files_size(paths[at])) {
+        left -= (off_t)files_size(paths[at++]);
+    }
+    files_flip(paths[at], left);
+}
+
+/* What is sent are the files of the state themselves. A disk that spoils it is found out: the
+ * receiver compares the whole with the hash from when it was made, and the sender does so before it
+ * sends it again. It stops then, and takes the state from the others at its next start. */
 void test_spoilt_copy(struct cluster *cluster)
 {
-    char path[CLUSTER_PATH_BYTES + 64];
     struct tcp_proxy *proxies[CLUSTER_NODES_MAX];
     start(cluster, proxies);
     struct tcp_proxy *proxy = proxies[VICTIM];
@@ -349,8 +368,7 @@ void test_spoilt_copy(struct cluster *cluster)
     tcp_proxy_set_rate(proxy, RATE / 4); /* The byte below is some 8 s away when it is spoilt. */
     cluster_launch(cluster, VICTIM);
     wait_bytes(proxy, begin + STATE_BYTES / 16);
-    cluster_path(cluster, peace.leader, "snapshot.copy", path);
-    files_flip(path, (off_t)files_size(path) * 3 / 4);
+    spoil_copy(cluster, peace.leader);
     tcp_proxy_set_rate(proxy, 4 * RATE);
     int status = cluster_wait_end(cluster, peace.leader);
     CHECK(status == STORAGE_FATAL_EXIT_CODE);

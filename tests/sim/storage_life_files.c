@@ -1,16 +1,18 @@
 /* storage_life_files.c -- a copy of the state, sent to a node and received there, and installed: as
  * the server does it, with one node on both ends.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "base/assert.h"
 #include "sim/simvfs_disk.h"
 #include "sim/storage_life_internal.h"
 #include "sim/storage_threads.h"
+#include "storage/state_bundle.h"
 
 #define COPY_NAME "snapshot.copy"
 
-enum { PIECE_BYTES_MIN = 1000, PIECE_BYTES_RANGE = 40000 };
+enum { PIECE_BYTES_MIN = 1000, PIECE_BYTES_RANGE = 40000, CHANGES_MAX = 64 };
 
 /* Whether something that may fail without the process stopping had a cause to. */
 static bool had_cause(void)
@@ -24,20 +26,28 @@ static bool had_cause(void)
            living.life->had_full_disk;
 }
 
-/* A copy that was reported is whole, and of the last snapshot. */
-static void check_copy(void)
+/* The copy is made of the state's own files, or of those that they were. */
+static bool is_copy_damaged(void)
+{
+    char name[32];
+    bool is_damaged = simvfs_disk_is_damaged(COPY_NAME);
+    for (int i = 1; i < CHANGES_MAX; i++) {
+        (void)snprintf(name, sizeof(name), COPY_NAME ".%d", i);
+        is_damaged = is_damaged || simvfs_disk_is_damaged(name);
+    }
+    return is_damaged;
+}
+
+/* One file that was reported is whole, and of the last snapshot. Of several who receives them
+ * tells.
+ */
+static bool is_whole_copy(void)
 {
     static uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
     struct state_meta meta;
-    uint64_t size = 0;
-    bool is_directory;
-    if (!simvfs_disk_exists(COPY_NAME, &size, &is_directory) || size != living.outcome.copy_bytes) {
-        model_fail(living.model, "a copy that was reported has another size, or is not there");
-    }
     enum result result =
         state_file_verify(snapshot_files_copy_path(living.files), &meta, replica_state);
-    bool may_fail =
-        had_cause() || simvfs_disk_state_is_damaged() || simvfs_disk_is_damaged(COPY_NAME);
+    bool may_fail = had_cause() || simvfs_disk_state_is_damaged() || is_copy_damaged();
     if (result != RESULT_OK && !may_fail) {
         model_fail(living.model, "a copy that was reported does not verify");
     }
@@ -45,7 +55,15 @@ static void check_copy(void)
         (meta.index != living.model->snapshot.index || !model_meta_fits(&meta))) {
         model_fail(living.model, "a copy is of another snapshot");
     }
-    living.has_copy = result == RESULT_OK;
+    return result == RESULT_OK;
+}
+
+static void check_copy(bool is_bundle)
+{
+    if (state_bundle_bytes(snapshot_files_copy_path(living.files)) != living.outcome.copy_bytes) {
+        model_fail(living.model, "a copy that was reported has another size, or is not there");
+    }
+    living.has_copy = is_bundle || is_whole_copy();
     living.life->copied = living.model->snapshot;
     living.life->copy = (struct snapshot_kept){.index = living.outcome.copy_index,
                                                .term = living.outcome.copy_term,
@@ -71,12 +89,14 @@ void life_copy(void)
     if (living.model->snapshot.index == 0 || living.is_begun) {
         return; /* A copy waits for the snapshot that was begun. */
     }
-    state_store_copy(living.state, snapshot_files_copy_path(living.files));
+    bool is_bundle = living.model->snapshot.index % 3 != 0;
+    (is_bundle ? state_store_bundle : state_store_copy)(living.state,
+                                                        snapshot_files_copy_path(living.files));
     life_settle();
     if (!living.outcome.is_copy_done) {
         model_fail(living.model, "a copy never ends");
     } else if (living.outcome.copy_result == RESULT_OK) {
-        check_copy();
+        check_copy(is_bundle);
     } else if (!had_cause() && !simvfs_disk_state_is_damaged()) {
         model_fail(living.model, "a copy failed without a cause");
     }
@@ -136,7 +156,7 @@ static bool is_verified(bool is_whole)
         return false;
     }
     if (outcome.result != RESULT_OK) {
-        if (is_whole && !had_cause() && !simvfs_disk_is_damaged(COPY_NAME)) {
+        if (is_whole && !had_cause() && !is_copy_damaged()) {
             model_fail(living.model, "what was received does not verify, without a cause");
         }
         return false;

@@ -173,13 +173,24 @@ void state_fixture_wait(struct state_fixture *fixture, uint64_t index)
     } while (fixture->outcome.index < index);
 }
 
-enum result state_fixture_copy(struct state_fixture *fixture, const char *name)
+static enum result wait_copied(struct state_fixture *fixture)
 {
-    state_store_copy(fixture->store, fixture_path(&fixture->base, name));
     do {
         wait_once(fixture);
     } while (!fixture->outcome.is_copy_done);
     return fixture->outcome.copy_result;
+}
+
+enum result state_fixture_copy(struct state_fixture *fixture, const char *name)
+{
+    state_store_copy(fixture->store, fixture_path(&fixture->base, name));
+    return wait_copied(fixture);
+}
+
+enum result state_fixture_bundle(struct state_fixture *fixture, const char *name)
+{
+    state_store_bundle(fixture->store, fixture_path(&fixture->base, name));
+    return wait_copied(fixture);
 }
 
 void state_fixture_part_copy(struct state_fixture *fixture, const char *name)

@@ -62,6 +62,7 @@ void state_fixture_leave_in_wal(struct state_fixture *fixture, uint64_t index);
 /* Waits until the snapshot of an index is durable; until a copy is done. */
 void state_fixture_wait(struct state_fixture *fixture, uint64_t index);
 enum result state_fixture_copy(struct state_fixture *fixture, const char *name);
+enum result state_fixture_bundle(struct state_fixture *fixture, const char *name);
 
 /* A copy is another name of the store's own file: makes it a file of its own, to be damaged. */
 void state_fixture_part_copy(struct state_fixture *fixture, const char *name);

@@ -311,3 +311,80 @@ UNIT_TEST(snapshot_files, a_note_that_does_not_fit_is_passed_over)
         finish(&transfer);
     }
 }
+
+/* A base, and changes with pages of both sizes, as the copy. */
+static void prepare_bundle(struct transfer *transfer)
+{
+    static char large[2 * 1024 * 1024];
+    memset(large, 'l', sizeof(large) - 1);
+    prepare(transfer);
+    snapshot_files_drop_copy(transfer->files);
+    for (uint64_t index = 2; index <= 4; index++) {
+        state_fixture_work(&transfer->state, index);
+        if (index == 2) {
+            state_fixture_set(&transfer->state, 1, "large", large);
+        } else if (index == 4) {
+            state_fixture_remove(&transfer->state, 1, "large");
+        }
+        state_fixture_commit(&transfer->state, index);
+    }
+    CU_ASSERT_EQUAL_FATAL(state_fixture_bundle(&transfer->state, "snapshot.copy"), RESULT_OK);
+}
+
+static bool is_same_file(struct transfer *transfer, const char *name, const char *other_name)
+{
+    struct stat one;
+    struct stat other;
+    return stat(fixture_path(&transfer->state.base, name), &one) == 0 &&
+           stat(fixture_path(&transfer->state.base, other_name), &other) == 0 &&
+           one.st_ino == other.st_ino;
+}
+
+UNIT_TEST(snapshot_files, several_files_are_sent_as_they_are_and_merged_by_who_gets_them)
+{
+    struct transfer transfer;
+    prepare_bundle(&transfer);
+    CU_ASSERT(is_same_file(&transfer, "snapshot.copy", "state.db"));
+    CU_ASSERT(is_same_file(&transfer, "snapshot.copy.3", "state.db.4-4"));
+    /* The node goes on, and its files give way to another. */
+    state_fixture_work(&transfer.state, 5);
+    state_fixture_commit(&transfer.state, 5);
+    struct state_store_outcome bundled = transfer.state.outcome;
+    CU_ASSERT_EQUAL(state_fixture_copy(&transfer.state, "merged"), RESULT_OK);
+    CU_ASSERT_EQUAL(fixture_file_size(&transfer.state.base, "state.db.4-4"), -1);
+    transfer.state.outcome = bundled;
+    send_all(&transfer);
+    verify(&transfer);
+    CU_ASSERT_EQUAL_FATAL(transfer.outcome.result, RESULT_OK);
+    CU_ASSERT_EQUAL(transfer.outcome.meta->index, 4);
+    CU_ASSERT(load(&transfer) > 0);
+    CU_ASSERT_EQUAL(transfer.outcome.result, RESULT_OK);
+    state_fixture_close(&transfer.state);
+    CU_ASSERT_EQUAL(
+        state_file_install(&transfer.state.options, snapshot_files_received_path(transfer.files)),
+        RESULT_OK);
+    CU_ASSERT_EQUAL_FATAL(state_fixture_open(&transfer.state), RESULT_OK);
+    CU_ASSERT_EQUAL(state_fixture_load(&transfer.state), RESULT_OK);
+    CU_ASSERT(state_fixture_worked(&transfer.state, 4));
+    snapshot_files_drop_copy(transfer.files);
+    CU_ASSERT_EQUAL(fixture_file_size(&transfer.state.base, "snapshot.copy.1"), -1);
+    finish(&transfer);
+}
+
+UNIT_TEST(snapshot_files, several_files_are_kept_over_a_restart_only_if_all_are_there)
+{
+    struct transfer transfer;
+    prepare_bundle(&transfer);
+    struct snapshot_kept name = name_of(&transfer);
+    snapshot_files_note_copy(transfer.files, &name);
+    wait_written(&transfer);
+    for (int round = 0; round < 2; round++) {
+        snapshot_files_close(transfer.files);
+        CU_ASSERT_EQUAL_FATAL(snapshot_files_open(transfer.state.base.directory, &transfer.files),
+                              RESULT_OK);
+        CU_ASSERT_EQUAL(snapshot_files_kept_copy(transfer.files)->index, round == 0 ? 4 : 0);
+        (void)unlink(fixture_path(&transfer.state.base, "snapshot.copy.2"));
+    }
+    CU_ASSERT_EQUAL(fixture_file_size(&transfer.state.base, "snapshot.copy.3"), -1);
+    finish(&transfer);
+}
