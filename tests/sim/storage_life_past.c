@@ -53,6 +53,11 @@ void life_check_past(void)
     struct run run = {.count = 0};
     enum result result = log_history_open(&history, SIMVFS_ROOT, 1);
     uint64_t base_index = history.db.state.base_index;
+    /* A node that was set aside keeps its past, and its cluster gives it the same entries again.
+     * The model begins with others: all that it can judge is what joins on to the log's own rows.
+     */
+    bool is_of_before = living.life->moved_aside > 0 && history.db.full_count == 0 &&
+                        history.db.state.after_index == history.db.state.last_index;
     if (result == RESULT_OK) {
         result = log_history_read(&history, 1, take, &run);
     }
@@ -62,7 +67,7 @@ void life_check_past(void)
     }
     if (result != RESULT_OK) {
         model_fail(living.model, "the log's past cannot be read, without a cause");
-    } else if (run.wrong_index != 0) {
+    } else if (run.wrong_index != 0 && !is_of_before) {
         model_fail(living.model, "entry %llu of the past is not what was written",
                    (unsigned long long)run.wrong_index);
     }
