@@ -153,7 +153,13 @@ struct snapshot_read {
  */
 enum { SNAPSHOT_READS_MAX = LIMIT_MEMBERS * RECEIVE_WINDOW };
 
-enum backup_read { BACKUP_READ_NONE, BACKUP_READ_WAITS, BACKUP_READ_DONE, BACKUP_READ_FAILED };
+enum backup_read {
+    BACKUP_READ_NONE,
+    BACKUP_READ_WANTED,
+    BACKUP_READ_WAITS,
+    BACKUP_READ_DONE,
+    BACKUP_READ_FAILED
+};
 
 /* A client that copies the state of this node, one at a time. */
 struct backup {

@@ -160,7 +160,7 @@ static void drop_copy(struct replica *replica)
     orders_add_type(&replica->orders, REPLICA_ORDER_COPY_DROP);
     send->phase = COPY_NONE;
     send->reads_count = 0;
-    if (send->backup.read == BACKUP_READ_WAITS) {
+    if (send->backup.read == BACKUP_READ_WANTED || send->backup.read == BACKUP_READ_WAITS) {
         send->backup.read = BACKUP_READ_FAILED;
     }
 }
@@ -357,8 +357,10 @@ void snapshot_send_read_for_backup(struct replica *replica, uint64_t offset, uin
     struct backup *backup = &replica->send.backup;
     backup->read_offset = offset;
     backup->read_bytes = bytes;
-    backup->read =
-        order_read(replica, RAFT_ID_NONE, offset, bytes) ? BACKUP_READ_WAITS : BACKUP_READ_FAILED;
+    /* Not ordered here: clients are served behind the turn, too, when its orders have been taken.
+     */
+    backup->read = BACKUP_READ_WANTED;
+    replica->has_new_requests = true;
 }
 
 static void backup_was_read(struct backup *backup, struct slice bytes)
@@ -442,6 +444,11 @@ static void serve_backup(struct replica *replica)
         buf_deinit(&backup->bytes);
         *backup = (struct backup){0};
         return;
+    }
+    if (backup->read == BACKUP_READ_WANTED) {
+        bool is_ordered =
+            order_read(replica, RAFT_ID_NONE, backup->read_offset, backup->read_bytes);
+        backup->read = is_ordered ? BACKUP_READ_WAITS : BACKUP_READ_FAILED;
     }
     if (!backup->is_begun && !snapshot_send_has_copy(replica, backup->index)) {
         make_copy(replica, backup->index);

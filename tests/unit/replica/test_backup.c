@@ -168,3 +168,16 @@ UNIT_TEST(replica_backup, any_node_will_do)
     CU_ASSERT_EQUAL(leader->state.copies, 2);
     close_one();
 }
+
+/* The second one is taken when the first is answered, behind the end of the replica's turn. */
+UNIT_TEST(replica_backup, pieces_may_be_asked_for_in_a_pipeline)
+{
+    (void)open_one(9);
+    (void)ask("QUORUM BACKUP BEGIN", 100);
+    client.replies_count = 0;
+    lab_client_say(&client, "QUORUM BACKUP READ 0 10");
+    lab_client_say(&client, "QUORUM BACKUP READ 10 10");
+    lab_run_for(&lab, 100);
+    CU_ASSERT_EQUAL(client.replies_count, 2);
+    close_one();
+}
