@@ -132,7 +132,7 @@ test-metrics: metrics-programs           ## Prometheus watches nodes in trouble:
 	tests/metrics/run.sh $(BUILD) build/prometheus
 test-contract: $(BUILD)/quorum $(BUILD)/quorumctl    ## all that the released version offered is offered
 	tests/contract/contract.py check $(BUILD)
-test-console: $(BUILD)/quorum            ## the console in a browser, with pictures of it: PICTURES=all
+test-console: $(BUILD)/quorum $(BUILD)/quorumctl    ## the console in a browser, with pictures of it: PICTURES=all
 	PICTURES=$(PICTURES) tests/console/console.py $(BUILD) build/console
 test-links: $(BUILD)/quorum              ## a running cluster's links get TLS, then a secret, node by node
 	tests/tls/links.sh $(BUILD)

@@ -25,7 +25,8 @@ export function hasUser() {
   return sessionStorage.getItem(STORED) !== null;
 }
 
-async function fetchText(path, options, milliseconds) {
+/** read makes the answer's body of the response. Without milliseconds it may take any time. */
+async function fetchBody(path, options, milliseconds, read) {
   const authorization = sessionStorage.getItem(STORED);
   const headers = {'Content-Type': 'application/json'};
   if (authorization !== null) {
@@ -35,16 +36,16 @@ async function fetchText(path, options, milliseconds) {
     // Without the browser's own credentials it asks for no password by itself, either.
     const response = await fetch(path, {
       ...options, headers, credentials: 'omit', cache: 'no-store',
-      signal: AbortSignal.timeout(milliseconds),
+      signal: milliseconds && AbortSignal.timeout(milliseconds),
     });
-    return [response.status, await response.text()];
+    return [response.status, await read(response)];
   } catch {
     throw new Refusal(0, `${location.host} does not answer`);
   }
 }
 
 async function ask(path, options = {}, milliseconds = ANSWER_MS) {
-  const [status, text] = await fetchText(path, options, milliseconds);
+  const [status, text] = await fetchBody(path, options, milliseconds, (response) => response.text());
   let answer;
   try {
     // Numbers that JavaScript would round stay as they are written: "#" stands in no base64.
@@ -62,6 +63,17 @@ async function ask(path, options = {}, milliseconds = ANSWER_MS) {
 /** What a GET route answers. */
 export function get(path, milliseconds) {
   return ask(path, {}, milliseconds);
+}
+
+/** The File that a GET route answers. */
+export async function download(path) {
+  const [status, body] = await fetchBody(path, {}, undefined, async (response) => response.ok
+    ? new File([await response.blob()], response.headers.get('Content-Disposition').split('"')[1])
+    : response.json());
+  if (status !== 200) {
+    throw new Refusal(status, body.error);
+  }
+  return body;
 }
 
 function decode(value) {

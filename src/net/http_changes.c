@@ -9,21 +9,6 @@
 #include "base/utf8.h"
 #include "net/http_internal.h"
 
-/* The elements of one message. */
-struct elements {
-    struct slice rest;
-};
-
-static struct reply_element next(struct elements *elements)
-{
-    struct reply_element element;
-    size_t consumed = 0;
-    enum parse parsed = reply_read(elements->rest, &element, &consumed);
-    ASSERT(parsed == PARSE_DONE); /* the executor wrote it, and it is whole */
-    elements->rest = slice_of(elements->rest.bytes + consumed, elements->rest.size - consumed);
-    return element;
-}
-
 /* A string of any bytes, or null; and how it is written, if that is not as it is. */
 static void put_string(struct buf *out, const char *name, const struct reply_element *element,
                        const char *encoding_name)
@@ -40,17 +25,17 @@ static void put_string(struct buf *out, const char *name, const struct reply_ele
     }
 }
 
-static void put_change(struct buf *out, struct elements *elements)
+static void put_change(struct buf *out, struct slice *elements)
 {
-    uint64_t count = next(elements).count;
+    uint64_t count = reply_take(elements).count;
     buf_append_format(out, "data: {\"event\":");
-    utf8_append_json(out, next(elements).text);
-    buf_append_format(out, ",\"database\":%lld", (long long)next(elements).integer);
-    struct reply_element key = next(elements);
+    utf8_append_json(out, reply_take(elements).text);
+    buf_append_format(out, ",\"database\":%lld", (long long)reply_take(elements).integer);
+    struct reply_element key = reply_take(elements);
     put_string(out, "key", &key, "keyEncoding");
     if (count > 3) {
-        struct reply_element type = next(elements);
-        struct reply_element value = next(elements);
+        struct reply_element type = reply_take(elements);
+        struct reply_element value = reply_take(elements);
         put_string(out, "type", &type, "typeEncoding");
         put_string(out, "value", &value, "encoding");
     }
@@ -60,15 +45,15 @@ static void put_change(struct buf *out, struct elements *elements)
 /* Writes a message as an event. */
 static void put_event(struct buf *out, struct slice message)
 {
-    struct elements elements = {message};
-    (void)next(&elements); /* the header */
-    struct slice kind = next(&elements).text;
-    struct slice place = next(&elements).text;
+    struct slice elements = message;
+    (void)reply_take(&elements); /* the header */
+    struct slice kind = reply_take(&elements).text;
+    struct slice place = reply_take(&elements).text;
     if (slice_equals(kind, SLICE_LITERAL("gap"))) {
         buf_append_format(out, "event: gap\ndata: {\"after\":");
         utf8_append_json(out, place);
         buf_append_format(out, ",\"error\":");
-        utf8_append_json(out, next(&elements).text);
+        utf8_append_json(out, reply_take(&elements).text);
         buf_append_format(out, "}\n\n");
         return;
     }

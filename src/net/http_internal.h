@@ -325,6 +325,8 @@ bool http_stream_has_room(const struct http_request *request);
 void http_stream_write(struct http_request *request, struct slice part);
 /* That was all. Destroys the request. */
 void http_stream_end(struct http_request *request);
+/* Destroys the request and has the connection end, so that the client sees that something lacks. */
+void http_stream_break(struct http_request *request);
 
 /* ---- http_command.c ---- */
 
@@ -352,6 +354,7 @@ bool http_console_has(const struct http_request *request);
 void http_console(struct http_request *request);
 
 void http_changes(struct http_request *request);
+void http_backup(struct http_request *request);
 
 void http_status_status(struct http_request *request);
 void http_status_health(struct http_request *request);

@@ -19,6 +19,7 @@ static const struct http_route ROUTES[] = {
     {"/delete", POST_ONLY, HTTP_GUARDED, BY_ITSELF, HTTP_BODY_NONE, http_data_delete},
     {"/cmd", POST_ONLY, HTTP_GUARDED, BY_ITSELF, HTTP_BODY_WORDS, http_any_command},
     {"/changes", GET_ONLY, HTTP_GUARDED, BY_ITSELF, HTTP_BODY_NONE, http_changes},
+    {"/backup", GET_ONLY, HTTP_GUARDED, COMMAND_QUORUM_BACKUP, HTTP_BODY_NONE, http_backup},
     {"/status", GET_ONLY, HTTP_GUARDED, COMMAND_INFO, HTTP_BODY_NONE, http_status_status},
     {"/health", GET_ONLY, HTTP_PUBLIC, BY_ITSELF, HTTP_BODY_NONE, http_status_health},
     {"/version", GET_ONLY, HTTP_PUBLIC, BY_ITSELF, HTTP_BODY_NONE, http_status_version},

@@ -51,3 +51,9 @@ void http_stream_end(struct http_request *request)
     http_request_destroy(request);
     connection_send(&connection->socket);
 }
+
+void http_stream_break(struct http_request *request)
+{
+    request->connection->is_closing = true;
+    http_request_destroy(request);
+}

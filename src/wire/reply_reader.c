@@ -6,6 +6,7 @@
  */
 #include "wire/reply_reader.h"
 
+#include "base/assert.h"
 #include "base/number.h"
 
 enum { NUMBER_LINE_BYTES_MAX = 32, VERBATIM_PREFIX_BYTES = 4 };
@@ -244,4 +245,14 @@ enum parse reply_skip(struct slice bytes, size_t *consumed)
     }
     *consumed = offset;
     return PARSE_DONE;
+}
+
+struct reply_element reply_take(struct slice *bytes)
+{
+    struct reply_element element;
+    size_t consumed = 0;
+    enum parse parsed = reply_read(*bytes, &element, &consumed);
+    ASSERT(parsed == PARSE_DONE);
+    *bytes = slice_of(bytes->bytes + consumed, bytes->size - consumed);
+    return element;
 }

@@ -38,6 +38,9 @@ struct reply_element {
 /* Reads one element at the start of bytes and sets consumed. PARSE_MORE when bytes end early. */
 MUST_CHECK enum parse reply_read(struct slice bytes, struct reply_element *out, size_t *consumed);
 
+/* Takes one element off bytes that this program wrote, in which it is whole. */
+struct reply_element reply_take(struct slice *bytes);
+
 /* Finds the end of one whole reply, nested elements included. */
 MUST_CHECK enum parse reply_skip(struct slice bytes, size_t *consumed);
 

@@ -119,6 +119,9 @@ class Browser:
         shot = self._ask("Page.captureScreenshot", format="png")
         file.write_bytes(base64.b64decode(shot["data"]))
 
+    def download_to(self, directory: Path) -> None:
+        self._ask("Page.setDownloadBehavior", behavior="allow", downloadPath=str(directory))
+
     def open(self, address: str) -> None:
         self._ask("Page.navigate", url=address)
 

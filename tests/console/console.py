@@ -9,7 +9,9 @@ on a phone and a wide screen, by day and at night. Ends in "N passed, N failed".
 """
 
 import os
+import subprocess
 import sys
+import tempfile
 import time
 import traceback
 from pathlib import Path
@@ -18,7 +20,7 @@ from typing import Callable
 sys.dont_write_bytecode = True  # before the next ones: the sources stay as they are
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "contract"))
-from browser import Browser  # noqa: E402
+from browser import PATIENCE_SECONDS, Browser  # noqa: E402
 from nodes import Cluster  # noqa: E402
 
 ALL_PICTURES = os.environ.get("PICTURES") == "all"
@@ -29,7 +31,8 @@ WIDE = (1920, 1000)
 class Person:
     """At a follower's page, which node-1 leads."""
 
-    def __init__(self, cluster: Cluster, browser: Browser, pictures: Path) -> None:
+    def __init__(self, cluster: Cluster, browser: Browser, build: Path, pictures: Path) -> None:
+        self.build = build
         self.cluster = cluster
         self.browser = browser
         self.pictures = pictures
@@ -138,7 +141,20 @@ class Person:
         self.keep("activity")
         self.browser.click("Backup")
         self.browser.reads(f"-p {self.cluster.redis[1]}")
-        self.keep("backup")
+
+    def downloads_a_backup(self) -> None:
+        with tempfile.TemporaryDirectory() as directory:
+            self.browser.download_to(Path(directory))
+            self.browser.click("Download a backup")
+            self.browser.reads("is among your downloads")
+            self.keep("backup")
+            end = time.monotonic() + PATIENCE_SECONDS
+            while not (files := list(Path(directory).glob("quorum-*.db"))):
+                assert time.monotonic() < end, "nothing was downloaded"
+                time.sleep(0.05)
+            verified = subprocess.run([self.build / "quorumctl", "verify", files[0]], text=True,
+                                      capture_output=True, check=False)
+            assert verified.returncode == 0, verified.stdout + verified.stderr
 
     def logs_in(self) -> None:
         browser = self.browser
@@ -174,7 +190,8 @@ class Person:
         before = far.ask("CONFIG", "GET", "disk-free-min")[1][1][1].decode()
         said = far.text("CONFIG", "SET", "disk-free-min", "1000gb")  # more than it has
         assert said == "OK", said
-        self.browser.reads("The disk of node-3 is nearly full: it refuses writes.")
+        seconds = self.browser.reads("The disk of node-3 is nearly full: it refuses writes.")
+        print(f"       {seconds:.1f} s after it became so")
         self.keep("disk")
         far.text("CONFIG", "SET", "disk-free-min", before)
         self.browser.reads("All is well")
@@ -211,6 +228,7 @@ STEPS: list[Callable[[Person], None]] = [
     Person.goes_through_keys_of_all_types,
     Person.runs_commands,
     Person.sees_who_is_there,
+    Person.downloads_a_backup,
     Person.logs_in,
     Person.learns_what_a_user_may_not,
     Person.sees_that_a_disk_is_full,
@@ -226,7 +244,7 @@ def main() -> int:
     pictures.mkdir(parents=True, exist_ok=True)
     passed = 0
     with Cluster(build, 3) as cluster, Browser() as browser:
-        person = Person(cluster, browser, pictures)
+        person = Person(cluster, browser, build, pictures)
         for step in STEPS:
             name = step.__name__.replace("_", " ")
             begin = time.monotonic()

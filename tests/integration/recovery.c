@@ -134,6 +134,16 @@ void test_recover(struct cluster *cluster)
 /* ---- Backups ---- */
 
 /* An online copy from each node in turn, while it is written to, into a new cluster. */
+/* As the manual says, by curl. */
+static void download_backup(struct cluster *cluster, uint32_t node, const char *file)
+{
+    char address[64];
+    (void)snprintf(address, sizeof(address), "http://127.0.0.1:%u/backup",
+                   cluster->nodes[node].http_port);
+    const char *const curl[] = {"/usr/bin/curl", "-fsS", "-D", "-", "-o", file, address, NULL};
+    expect_in(program_expect(0, curl, NULL), "Content-Disposition: attachment; filename=\"quorum-");
+}
+
 void test_backup_and_restore(struct cluster *cluster)
 {
     cluster_start(cluster);
@@ -147,7 +157,11 @@ void test_backup_and_restore(struct cluster *cluster)
         (void)snprintf(port, sizeof(port), "%u", cluster->nodes[node].redis_port);
         load_write(cluster, node, &meanwhile);
         const char *const backup[] = {program_quorumctl(cluster), "backup", file, "-p", port, NULL};
-        (void)program_expect(0, backup, NULL);
+        if (node == 1) {
+            download_backup(cluster, node, file);
+        } else {
+            (void)program_expect(0, backup, NULL);
+        }
         CHECK(files_size(file) > (uint64_t)load.keys_count * load.value_bytes);
         CHECK(program_run(backup, NULL)->status != 0); /* it overwrites nothing */
 
