@@ -232,6 +232,7 @@ static enum execute_result refuse_data(struct session *session, const struct com
     }
     node_wait_end(session); /* it may have been offered before */
     node_migrate_forget(session);
+    node_slot_keys_forget(session);
     if (!session_take_silence(session)) {
         reply_error(&session->reply, error);
     }

@@ -265,7 +265,7 @@ static bool end_turn(void *context)
     executor_wake_stalled(executor);
     executor_sample(executor);
     sentinel_turn(executor);
-    return has_more;
+    return has_more || executor->slot_walks_count > 0;
 }
 
 static uint64_t earlier(uint64_t a_ms, uint64_t b_ms)

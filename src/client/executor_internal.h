@@ -47,7 +47,8 @@ struct executor {
     uint32_t held_back_count; /* sessions whose command a pause holds back, or did until it ended */
     struct list monitors;     /* sessions in MONITOR, oldest first */
     uint32_t waiting_count;   /* sessions in WAIT, SAVE and the like */
-    struct blocked blocked;   /* sessions in BLPOP and the like */
+    uint32_t slot_walks_count;       /* of those, that look through keys in every turn */
+    struct blocked blocked;          /* sessions in BLPOP and the like */
     struct blocked_key_table absent; /* keys that are watched and not there: absences.h */
     struct readers readers;
     struct resting resting;

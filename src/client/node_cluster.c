@@ -168,6 +168,47 @@ static void reply_info(const struct view *view)
     buf_deinit(&text);
 }
 
+static uint32_t reply_link(const struct view *view, const struct roster_node *node,
+                           const char *direction, const struct host_link *link)
+{
+    struct reply *reply = &view->session->reply;
+    const struct replica_host *host = node_host(view->session);
+    if (!link->is_up) {
+        return 0;
+    }
+    reply_map(reply, 6);
+    reply_bulk_string(reply, "direction");
+    reply_bulk_string(reply, direction);
+    reply_bulk_string(reply, "node");
+    reply_bulk_string(reply, node->id);
+    reply_bulk_string(reply, "create-time");
+    reply_integer(reply, host->wall_us(host->context) / 1000 - (int64_t)link->age_ms);
+    reply_bulk_string(reply, "events");
+    reply_bulk_string(reply, link->unsent_bytes > 0 ? "rw" : "r");
+    reply_bulk_string(reply, "send-buffer-allocated");
+    reply_integer(reply, (int64_t)link->buffer_bytes);
+    reply_bulk_string(reply, "send-buffer-used");
+    reply_integer(reply, (int64_t)link->unsent_bytes);
+    return 1;
+}
+
+static void reply_links(const struct view *view)
+{
+    const struct replica_host *host = node_host(view->session);
+    size_t begin = reply_deferred_begin(&view->session->reply);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < view->roster.count; i++) {
+        const struct roster_node *node = &view->roster.nodes[i];
+        struct host_peer peer;
+        if (!node->is_self) {
+            host->get_peer(host->context, node->member->id, &peer);
+            count += reply_link(view, node, "to", &peer.to);
+            count += reply_link(view, node, "from", &peer.from);
+        }
+    }
+    reply_deferred_array(&view->session->reply, begin, count);
+}
+
 static void reply_id(const struct view *view)
 {
     roster_reply_own_id(&view->roster, &view->session->reply);
@@ -176,12 +217,20 @@ static void reply_id(const struct view *view)
 static void reply_cluster_help(struct session *session)
 {
     static const char *const lines[] = {
+        "COUNTKEYSINSLOT <slot>",
+        "    Count the keys of a hash slot.",
+        "GETKEYSINSLOT <slot> <count>",
+        "    List keys of a hash slot.",
         "INFO",
         "    Tell how the cluster does.",
         "KEYSLOT <key>",
         "    Tell the hash slot of a key.",
+        "LINKS",
+        "    Describe the connections to the other nodes, and from them.",
         "MYID",
         "    Tell the id of this node.",
+        "MYSHARDID",
+        "    Tell the id of the one shard.",
         "NODES",
         "    Describe the nodes, a line each.",
         "REPLICAS <node-id>",
@@ -217,8 +266,12 @@ static bool answer(struct session *session, enum command_id id, const struct sli
         reply_info(&view);
     } else if (id == COMMAND_CLUSTER_KEYSLOT) {
         reply_integer(&session->reply, hash_slot(arguments[2]));
+    } else if (id == COMMAND_CLUSTER_LINKS) {
+        reply_links(&view);
     } else if (id == COMMAND_CLUSTER_MYID) {
         reply_id(&view);
+    } else if (id == COMMAND_CLUSTER_MYSHARDID) {
+        reply_bulk_string(&session->reply, view.roster.shard_id);
     } else if (id == COMMAND_CLUSTER_NODES) {
         reply_nodes(&view);
     } else if (id == COMMAND_CLUSTER_REPLICAS || id == COMMAND_CLUSTER_SLAVES) {
@@ -242,6 +295,11 @@ enum execute_result node_cluster(struct session *session, const struct slice *ar
                                  uint32_t arguments_count)
 {
     const struct command *command = command_lookup_words(arguments, arguments_count);
+    bool is_of_keys = command->id == COMMAND_CLUSTER_COUNTKEYSINSLOT ||
+                      command->id == COMMAND_CLUSTER_GETKEYSINSLOT;
+    if (is_of_keys && (node_is_in_cluster_mode(session) || node_waits(session))) {
+        return node_slot_keys(session, arguments, arguments_count);
+    }
     if (!node_is_in_cluster_mode(session)) {
         reply_error(&session->reply, "ERR This instance has cluster support disabled");
     } else if (!answer(session, command->id, arguments)) {

@@ -27,6 +27,11 @@ enum { NODE_MOVED_BYTES = LIMIT_ADDRESS_BYTES + 32 };
 bool node_cluster_redirects(struct session *session, const struct command *command,
                             const struct slice *arguments, uint32_t arguments_count, char *error);
 
+/* node_slot_keys.c */
+node_command node_slot_keys;
+/* Gives up what a session has under way there; no effect on one that has none. */
+void node_slot_keys_forget(struct session *session);
+
 /* transaction.c */
 node_command node_discard, node_multi, node_unwatch;
 

@@ -53,6 +53,7 @@ void roster_look(const struct replica *replica, bool has_tls, struct roster *out
     const struct raft_member *members[LIMIT_MEMBERS];
     *out =
         (struct roster){.count = replica_members_by_name(replica, members), .term = status->term};
+    write_id(RAFT_ID_NONE, configuration->cluster_id, out->shard_id);
     for (uint32_t i = 0; i < out->count; i++) {
         struct roster_node *node = &out->nodes[i];
         uint64_t id = members[i]->id;

@@ -35,6 +35,7 @@ struct roster {
     /* It has committed an entry of its term, and clients can reach it. NULL: there is none. */
     const struct roster_node *leader;
     uint64_t term;
+    char shard_id[ROSTER_ID_BYTES]; /* of the cluster, in the form of a node's */
 };
 
 /* As of now. has_tls: who asks speaks TLS, and is told where others do. Borrows the replica's

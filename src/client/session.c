@@ -80,6 +80,7 @@ void session_close(struct session *session)
         membership_abandon(session->executor->replica, session->change_ticket);
     }
     node_migrate_forget(session);
+    node_slot_keys_forget(session);
     export_leave(session);
     client_memory_end(session);
     client_pause_forget(session);

@@ -105,6 +105,7 @@ struct session {
     uint64_t awaited_index; /* SAVE waits for a snapshot of this index */
     uint64_t awaited_round; /* QUORUM CHANGES waits for it */
     uint64_t awaited_failures;    /* and failures that happened before it do not count */
+    struct slot_walk *slot_walk;  /* of CLUSTER COUNTKEYSINSLOT and its kin; NULL: there is none */
     struct migration *migration;  /* MIGRATE's; NULL: there is none */
     struct export_client *export; /* NULL: it is no replica of Redis's kind */
     uint64_t change_ticket;       /* QUORUM ADD and the like: membership_request's; 0: none */

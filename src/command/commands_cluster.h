@@ -1,4 +1,4 @@
-/* commands_cluster.h -- the commands of Redis Cluster, which is not used here.
+/* commands_cluster.h -- the commands of Redis Cluster, and those of Quorum's own cluster.
  * Rows of commands.h; no include guard on purpose. */
 /* clang-format off */
 COMMAND(ASKING, "asking", NODE, handle_cluster, 1, 0, 0, 0, FAST,
@@ -31,7 +31,7 @@ SUBCOMMAND(CLUSTER_COUNT_FAILURE_REPORTS, "cluster", "count-failure-reports", NO
         .summary = "Counts the reports that a node has failed.")
 SUBCOMMAND(CLUSTER_COUNTKEYSINSLOT, "cluster", "countkeysinslot", NODE, handle_cluster, 3, 0, 0, 0,
         STALE,
-        .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
+        .since = "3.0.0", .group = "cluster", .complexity = "O(N), N being all keys.",
         .syntax = "slot:integer",
         .summary = "Counts the keys of a hash slot.")
 SUBCOMMAND(CLUSTER_DELSLOTS, "cluster", "delslots", NODE, handle_cluster, -3, 0, 0, 0,
@@ -60,7 +60,7 @@ SUBCOMMAND(CLUSTER_FORGET, "cluster", "forget", NODE, handle_cluster, 3, 0, 0, 0
         .summary = "Removes a node.")
 SUBCOMMAND(CLUSTER_GETKEYSINSLOT, "cluster", "getkeysinslot", NODE, handle_cluster, 4, 0, 0, 0,
         STALE,
-        .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
+        .since = "3.0.0", .group = "cluster", .complexity = "O(N), N being all keys.",
         .tips = "nondeterministic_output",
         .syntax = "slot:integer count:integer",
         .summary = "Lists keys of a hash slot.")

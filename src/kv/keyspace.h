@@ -246,6 +246,16 @@ uint64_t keyspace_scan(struct keyspace *keyspace, uint32_t database, uint64_t cu
 uint64_t keyspace_scan_alike(struct keyspace *keyspace, uint32_t database, uint64_t cursor,
                              keyspace_visitor *visit, void *context);
 
+struct slot_visitor {
+    uint32_t slot;
+    keyspace_visitor *visit;
+    void *context;
+};
+
+/* As keyspace_scan, but only keys of one of Redis Cluster's hash slots, and none of them twice. */
+uint64_t keyspace_scan_slot(struct keyspace *keyspace, uint32_t database, uint64_t cursor,
+                            const struct slot_visitor *visitor);
+
 /* Visits all keys of a database that are not due, in no order. */
 void keyspace_for_each(struct keyspace *keyspace, uint32_t database, keyspace_visitor *visit,
                        void *context);

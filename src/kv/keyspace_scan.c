@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/buf.h"
+#include "base/hash_slot.h"
 #include "kv/container_types.h"
 #include "kv/keyspace.h"
 #include "kv/keyspace_internal.h"
@@ -28,6 +29,29 @@ uint64_t keyspace_scan(struct keyspace *keyspace, uint32_t database, uint64_t cu
     ASSERT(database < KEYSPACE_DATABASES);
     struct living_visitor visitor = {keyspace, visit, context};
     return dict_scan(&keyspace->databases[database].dict, cursor, visit_if_living, &visitor);
+}
+
+struct slot_scan {
+    const struct slot_visitor *visitor;
+    const struct dict *dict;
+    uint64_t cursor;
+};
+
+/* A table that shrank meanwhile is visited again in part. */
+static void visit_if_of_slot(const struct item *item, void *context)
+{
+    const struct slot_scan *scan = context;
+    if (hash_slot(item_key(item)) == scan->visitor->slot &&
+        !dict_scan_is_past(scan->cursor, dict_hash(scan->dict, item_key(item)))) {
+        scan->visitor->visit(item, scan->visitor->context);
+    }
+}
+
+uint64_t keyspace_scan_slot(struct keyspace *keyspace, uint32_t database, uint64_t cursor,
+                            const struct slot_visitor *visitor)
+{
+    struct slot_scan scan = {visitor, &keyspace->databases[database].dict, cursor};
+    return keyspace_scan(keyspace, database, cursor, visit_if_of_slot, &scan);
 }
 
 /* The keys of a cell, which has few. */

@@ -366,6 +366,29 @@ void peer_net_get_stats(const struct peer_net *net, struct peer_net_stats *out)
     out->output_bytes = net->traffic.output_bytes;
 }
 
+void peer_net_get_links(const struct peer_net *net, uint64_t peer, struct host_link *to,
+                        struct host_link *from)
+{
+    const struct peer_link *link = peer_net_find_answered(net, peer);
+    *to = (struct host_link){.is_up = false};
+    *from = *to;
+    if (link != NULL && link->state == PEER_LINK_UP) {
+        *to = (struct host_link){.is_up = true,
+                                 .age_ms = net->loop->now_ms - link->socket.opened_ms,
+                                 .unsent_bytes = buf_size(&link->output) + buf_size(&link->urgent) +
+                                                 buf_size(&link->bulk) + link->payload_bytes,
+                                 .buffer_bytes = link->output.capacity + link->urgent.capacity +
+                                                 link->bulk.capacity + link->payload_bytes};
+    }
+    for (struct list *at = net->conns.next; at != &net->conns; at = at->next) {
+        const struct peer_conn *conn = CONN_OF(at);
+        if (conn->is_identified && conn->hello.from == peer) { /* Nothing is sent on it. */
+            *from = (struct host_link){.is_up = true,
+                                       .age_ms = net->loop->now_ms - conn->socket.opened_ms};
+        }
+    }
+}
+
 const struct peer_link_stats *peer_net_link_stats(const struct peer_net *net, uint64_t peer)
 {
     const struct peer_link *link = peer_net_find_answered(net, peer);

@@ -178,6 +178,8 @@ struct peer_net_stats {
 };
 void peer_net_get_stats(const struct peer_net *net, struct peer_net_stats *out);
 
+struct host_link;
+
 struct peer_link_stats {
     uint64_t sent_bytes;
     uint64_t frames_dropped;
@@ -185,6 +187,10 @@ struct peer_link_stats {
 };
 /* NULL: there is no link to the peer. Borrowed until the next turn. */
 const struct peer_link_stats *peer_net_link_stats(const struct peer_net *net, uint64_t peer);
+
+/* Both connections between this node and a peer, as they are now. */
+void peer_net_get_links(const struct peer_net *net, uint64_t peer, struct host_link *to,
+                        struct host_link *from);
 
 /* Whether a working dialled link to the peer is up. */
 bool peer_net_is_connected(const struct peer_net *net, uint64_t peer);

@@ -63,8 +63,17 @@ struct host_facts {
 };
 
 /* The link to another node, for metrics. */
+/* A connection to another node, or from it. */
+struct host_link {
+    bool is_up;
+    uint64_t age_ms;
+    uint64_t unsent_bytes;
+    uint64_t buffer_bytes; /* that those lie in */
+};
+
 struct host_peer {
     bool is_connected;
+    struct host_link to, from;
     uint64_t sent_bytes;
     uint64_t frames_dropped;        /* for want of a connection, or of room in its queue */
     struct histogram round_trip_us; /* there and back, program to program */

@@ -144,6 +144,7 @@ static void host_get_peer(void *context, uint64_t peer, struct host_peer *out)
     const struct server *server = context;
     const struct peer_link_stats *stats = peer_net_link_stats(server->peers, peer);
     *out = (struct host_peer){0};
+    peer_net_get_links(server->peers, peer, &out->to, &out->from);
     if (stats != NULL) {
         out->is_connected = peer_net_is_connected(server->peers, peer);
         out->sent_bytes = stats->sent_bytes;

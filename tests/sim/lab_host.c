@@ -53,7 +53,11 @@ static void get_peer(void *context, uint64_t peer, struct host_peer *out)
     uint32_t number = lab_number_of(node->lab, peer);
     bool is_cut =
         number < node->lab->nodes_count && node->lab->network.is_cut[node->number][number];
-    *out = (struct host_peer){.is_connected = !is_cut, .sent_bytes = 5000, .frames_dropped = 2};
+    *out = (struct host_peer){.is_connected = !is_cut,
+                              .to = {.is_up = !is_cut, .unsent_bytes = 7},
+                              .from = {.is_up = !is_cut},
+                              .sent_bytes = 5000,
+                              .frames_dropped = 2};
 }
 
 static void count_descriptors(void *context, uint64_t *open, uint64_t *max)

@@ -112,6 +112,59 @@ UNIT_TEST(client_cluster_mode, followers_send_to_the_leader_if_they_are_to)
     four_close();
 }
 
+UNIT_TEST(client_cluster_mode, all_nodes_are_of_one_shard_and_tell_their_links)
+{
+    struct lab_node *leader = four_open(5);
+    char shard[64];
+    set_options(false);
+    (void)snprintf(shard, sizeof(shard), "%s", four_ask(0, "CLUSTER MYSHARDID"));
+    CU_ASSERT(unit_begins(shard, "$40\r\n"));
+    for (uint32_t i = 0; i < 3; i++) {
+        EXPECT(i, "CLUSTER MYSHARDID", shard);
+        CU_ASSERT_STRING_NOT_EQUAL(four_ask(i, "CLUSTER MYID"), shard);
+        const char *links = four_ask(i, "CLUSTER LINKS");
+        CU_ASSERT(unit_begins(links, "*4\r\n*12\r\n$9\r\ndirection\r\n$2\r\nto\r\n$4\r\nnode"));
+        CU_ASSERT_EQUAL(count(links, "$4\r\nfrom\r\n"), 2);
+        CU_ASSERT_EQUAL(count(links, "send-buffer-used\r\n:7\r\n"), 2);
+    }
+    lab_isolate(lab_follower(&four.lab));
+    CU_ASSERT(unit_begins(four_ask(leader->number, "CLUSTER LINKS"), "*2\r\n"));
+    four_close();
+}
+
+UNIT_TEST(client_cluster_mode, keys_of_a_slot_are_counted_and_listed)
+{
+    enum { OTHERS = 20000 }; /* more than one turn looks at */
+    char words[96];
+    (void)four_open(6);
+    set_options(false);
+    for (int i = 0; i < OTHERS; i += 2) {
+        (void)snprintf(words, sizeof(words), "MSET {b}%d 1 {b}%d 1", i, i + 1);
+        lab_client_say(&four.clients[3], words);
+        lab_run_for(&four.lab, i % 200 == 0 ? 20 : 0);
+    }
+    lab_run_for(&four.lab, 100);
+    EXPECT(0, "MSET foo 1 {foo}2 2 x{foo} 3", "+OK\r\n");
+    for (uint32_t i = 0; i < 3; i++) {
+        EXPECT(i, "CLUSTER COUNTKEYSINSLOT 12182", ":3\r\n");
+        EXPECT(i, "CLUSTER COUNTKEYSINSLOT 3300", ":20000\r\n");
+        EXPECT(i, "CLUSTER COUNTKEYSINSLOT 0", ":0\r\n");
+        const char *keys = four_ask(i, "CLUSTER GETKEYSINSLOT 12182 10");
+        CU_ASSERT(unit_begins(keys, "*3\r\n") && has(keys, "$3\r\nfoo\r\n") &&
+                  has(keys, "$6\r\n{foo}2\r\n") && has(keys, "$6\r\nx{foo}\r\n"));
+        CU_ASSERT_EQUAL(count(four_ask(i, "CLUSTER GETKEYSINSLOT 3300 5"), "{b}"), 5);
+        EXPECT(i, "CLUSTER GETKEYSINSLOT 3300 0", "*0\r\n");
+    }
+    EXPECT(1, "MULTI", "+OK\r\n");
+    EXPECT(1, "DEL foo", "+QUEUED\r\n");
+    EXPECT(1, "CLUSTER COUNTKEYSINSLOT 12182", "+QUEUED\r\n");
+    EXPECT(1, "EXEC", "*2\r\n:1\r\n:2\r\n");
+    EXPECT(1, "CLUSTER COUNTKEYSINSLOT 16384", "-ERR Invalid slot\r\n");
+    EXPECT(1, "CLUSTER COUNTKEYSINSLOT x", "-ERR value is not an integer or out of range\r\n");
+    EXPECT(1, "CLUSTER GETKEYSINSLOT 1 -1", "-ERR Invalid slot or number of keys\r\n");
+    four_close();
+}
+
 UNIT_TEST(client_cluster_mode, slots_are_those_of_redis)
 {
     CU_ASSERT_EQUAL(hash_slot(SLICE_LITERAL("123456789")), 0x31c3 % HASH_SLOTS);
