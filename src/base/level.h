@@ -42,6 +42,8 @@ enum {
     LEVEL_STATE_BUNDLES = 3,
     /* Writes that have a number, so that they are done once however often they are sent. */
     LEVEL_RETRIES = 3,
+    /* Expiry can be paused. */
+    LEVEL_EXPIRY_PAUSE = 3,
     /* A restored stream has its entries in the nodes that they came in. */
     LEVEL_STREAM_NODES = 3,
 

@@ -223,6 +223,8 @@ static void stats_section(struct info *info)
     LINE("expired_keys:%llu\r\nevicted_keys:%llu\r\nevicted_clients:%llu\r\n",
          (u64)stats.expired_keys, (u64)info->figures.evicted_keys,
          (u64)info->executor->client_memory.evicted_clients);
+    LINE("expiry_paused_ms:%lld\r\n",
+         (long long)keyspace_paused_ms(replica_keyspace(info->executor->replica)));
     LINE("keyspace_hits:%llu\r\nkeyspace_misses:%llu\r\n", (u64)stats.hits, (u64)stats.misses);
     const struct pubsub_topics *topics = info->executor->pubsub.kinds;
     LINE("pubsub_channels:%u\r\npubsub_patterns:%u\r\npubsubshard_channels:%u\r\n",

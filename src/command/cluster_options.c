@@ -39,6 +39,10 @@ static const struct option_row rows[] = {
 enum { ROWS = sizeof(rows) / sizeof(rows[0]) };
 _Static_assert(sizeof(rows) / sizeof(rows[0]) <= CLUSTER_OPTIONS_MAX, "a change can set all");
 
+/* Kept like them, but not among them: only QUORUM PAUSE-EXPIRY may set it. */
+static const struct option_row pause_row = {
+    "expiry-paused-until", offsetof(struct cluster_options, paused_until_ms), RANGE_LONG, NULL};
+
 static const struct option_row *find_row(struct slice name)
 {
     for (uint32_t i = 0; i < ROWS; i++) {
@@ -85,19 +89,29 @@ static const struct item *find_item(struct keyspace *keyspace, const struct opti
     return keyspace_lookup_write(keyspace, KEYSPACE_LIBRARY, key_of(row, key));
 }
 
+/* False: it was never set. */
+static bool read_option(struct keyspace *keyspace, const struct option_row *row,
+                        struct cluster_options *out)
+{
+    const struct item *item = find_item(keyspace, row);
+    if (item != NULL) {
+        struct value value = keyspace_item_value(item);
+        char scratch[NUMBER_INT64_BYTES];
+        (void)take_value(row, value_text(&value, scratch), out);
+    }
+    return item != NULL;
+}
+
 void cluster_options_read(struct keyspace *keyspace, struct cluster_options *out)
 {
     *out = (struct cluster_options){.limits = container_limits_default,
                                     .memory_policy = EVICT_NOTHING};
     for (uint32_t i = 0; i < ROWS; i++) {
-        const struct item *item = find_item(keyspace, &rows[i]);
-        if (item != NULL) {
-            struct value value = keyspace_item_value(item);
-            char scratch[NUMBER_INT64_BYTES];
-            (void)take_value(&rows[i], value_text(&value, scratch), out);
+        if (read_option(keyspace, &rows[i], out)) {
             out->has_memory |= rows[i].offset == offsetof(struct cluster_options, memory_bytes_max);
         }
     }
+    (void)read_option(keyspace, &pause_row, out);
 }
 
 void cluster_options_follow(struct keyspace *keyspace)
@@ -105,6 +119,15 @@ void cluster_options_follow(struct keyspace *keyspace)
     struct cluster_options options;
     cluster_options_read(keyspace, &options);
     keyspace_set_limits(keyspace, &options.limits);
+    keyspace_pause_expiry(keyspace, options.paused_until_ms);
+}
+
+void cluster_options_pause_expiry(struct keyspace *keyspace, int64_t until_ms)
+{
+    char key[KEY_BYTES_MAX];
+    struct value kept = value_of_integer(until_ms);
+    keyspace_set_option(keyspace, key_of(&pause_row, key), &kept);
+    keyspace_pause_expiry(keyspace, until_ms);
 }
 
 bool cluster_options_know(struct slice name, struct slice value)

@@ -23,7 +23,8 @@ struct cluster_options {
     /* False: each node still goes by its own maxmemory (replica/shared_options.h). */
     bool has_memory;
     int64_t memory_bytes_max;
-    uint32_t memory_policy; /* enum eviction_policy */
+    uint32_t memory_policy;  /* enum eviction_policy */
+    int64_t paused_until_ms; /* expiry, by the log's clock */
 };
 
 /* Those of a keyspace. */
@@ -31,6 +32,9 @@ void cluster_options_read(struct keyspace *keyspace, struct cluster_options *out
 
 /* Has a keyspace go by what it holds: after a change, and when it was read back. */
 void cluster_options_follow(struct keyspace *keyspace);
+
+/* As keyspace_pause_expiry, and so that snapshots have it. */
+void cluster_options_pause_expiry(struct keyspace *keyspace, int64_t until_ms);
 
 /* Whether there is such an option and this is a value of it. */
 bool cluster_options_know(struct slice name, struct slice value);

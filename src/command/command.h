@@ -88,7 +88,7 @@ struct command_context {
     bool is_full;        /* of a script: it may not run commands with COMMAND_FLAG_DENYOOM */
     bool lacks_replicas; /* nor may it write */
     bool is_disk_low;    /* nor what needs room on disks */
-    int64_t now_ms;      /* the log's clock: decides about expiry; equals keyspace_clock */
+    int64_t now_ms;      /* the log's clock: times to live count from it; equals keyspace_clock */
     int64_t estimate_ms; /* where that clock probably is by now (>= now_ms): only for when a key was
                             last used; equals now_ms when applying */
     int64_t told_ms;     /* the same as this node's clients see it: only for what TTL and PTTL

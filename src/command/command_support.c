@@ -206,7 +206,7 @@ void command_reply_string(struct command_context *context, const struct command_
 
 void command_expire(struct command_context *context, struct slice key, int64_t expiry_ms)
 {
-    if (expiry_ms <= context->now_ms) {
+    if (expiry_ms <= keyspace_due_ms(context->keyspace)) {
         (void)keyspace_delete(context->keyspace, context->database, key);
         command_notify(context, NOTIFY_GENERIC, "del", key);
     } else {

@@ -184,6 +184,11 @@ SUBCOMMAND(QUORUM_MEMBERS, "quorum", "members", NODE, NO_HANDLER, 2, 0, 0, 0,
         .since = "7.0.15", .group = "cluster", .complexity = "O(N), N being the members.",
         .tips = "nondeterministic_output",
         .summary = "Lists the members and how far each has got.")
+SUBCOMMAND(QUORUM_PAUSE_EXPIRY, "quorum", "pause-expiry", WRITE, handle_quorum_pause_expiry,
+           3, 0, 0, 0, ADMIN | NOSCRIPT | STALE,
+        .level = LEVEL_EXPIRY_PAUSE, .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
+        .syntax = "milliseconds:integer",
+        .summary = "Lets no key expire for so long, as an import needs it; 0 ends that.")
 SUBCOMMAND(QUORUM_PROMOTE, "quorum", "promote", NODE, NO_HANDLER, -3, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",

@@ -13,7 +13,7 @@
 struct timed_reader {
     struct dump_reader *reader;
     int64_t epoch_ms;
-    int64_t now_ms;
+    int64_t due_ms;
 };
 
 /* unix_ms: 0 for none. */
@@ -24,7 +24,7 @@ static void add_field(const struct timed_reader *timed, struct slice field, stru
     struct hash_table *hash = hash_table_of(reader->container);
     int64_t time_ms = (int64_t)unix_ms + timed->epoch_ms;
     reader->bad = reader->bad || reader->bytes.bad || unix_ms > FIELD_TIME_MAX;
-    if (reader->bad || (unix_ms > 0 && time_ms <= timed->now_ms)) {
+    if (reader->bad || (unix_ms > 0 && time_ms <= timed->due_ms)) {
         return;
     }
     reader->bad = !hash_table_set(hash, field, value, reader->limits) ||
@@ -90,7 +90,7 @@ static uint64_t read_packed(const struct timed_reader *timed)
 bool dump_get_timed_hash(struct dump_reader *reader, const struct keyspace *keyspace,
                          bool is_packed)
 {
-    struct timed_reader timed = {reader, keyspace_epoch(keyspace), keyspace_clock(keyspace)};
+    struct timed_reader timed = {reader, keyspace_epoch(keyspace), keyspace_due_ms(keyspace)};
     uint64_t count = is_packed ? read_packed(&timed) : read_plain(&timed);
     return count > 0 && reader->container->count == 0;
 }

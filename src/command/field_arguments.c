@@ -58,7 +58,7 @@ bool command_read_field_time(struct command_context *context, uint32_t argument,
     bool is_late =
         number > FIELD_TIME_MAX / unit_ms || base_ms - epoch_ms + number * unit_ms > FIELD_TIME_MAX;
     int64_t sum_ms = is_late ? 0 : base_ms + number * unit_ms;
-    if (is_late || (sum_ms > context->now_ms && !hash_table_is_time(sum_ms))) {
+    if (is_late || (sum_ms > keyspace_due_ms(context->keyspace) && !hash_table_is_time(sum_ms))) {
         command_refuse_expiry(context);
         return false;
     }
@@ -82,7 +82,7 @@ bool command_take_field_unit(const struct command_context *context, struct slice
 bool command_expire_field(const struct command_context *context, struct hash_table *hash,
                           struct slice field, int64_t time_ms)
 {
-    if (time_ms <= context->now_ms) {
+    if (time_ms <= keyspace_due_ms(context->keyspace)) {
         (void)hash_table_remove(hash, field, true);
         return false;
     }

@@ -92,7 +92,8 @@ static void put_value(struct command_context *context, struct dump_value *value,
                       bool is_taken)
 {
     struct slice key = context->arguments[1];
-    if (expiry_ms <= context->now_ms) { /* it is over already: only the old value goes */
+    if (expiry_ms <=
+        keyspace_due_ms(context->keyspace)) { /* it is over already: only the old value goes */
         if (is_taken) {
             (void)keyspace_delete(context->keyspace, context->database, key);
             command_notify(context, NOTIFY_GENERIC, "del", key);
@@ -150,9 +151,10 @@ void handle_restore(struct command_context *context)
     }
     struct dump_value value;
     if (dump_read(context->keyspace, context->arguments[3], &value) == RESULT_OK) {
-        expiry_ms = value.is_over ? context->now_ms : expiry_ms;
+        int64_t due_ms = keyspace_due_ms(context->keyspace);
+        expiry_ms = value.is_over ? due_ms : expiry_ms;
         put_value(context, &value, expiry_ms, is_taken);
-        if (expiry_ms > context->now_ms) {
+        if (expiry_ms > due_ms) {
             set_use(context, &options);
         }
         reply_ok(context->reply);

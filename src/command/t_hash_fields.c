@@ -224,7 +224,7 @@ void handle_hsetex(struct command_context *context)
         hash_table_of(command_change_begin(context, 1, VALUE_TYPE_HASH, &change));
     const struct container_limits *limits = keyspace_limits(context->keyspace);
     const struct slice *pairs = &context->arguments[options.pairs.first];
-    bool is_over = options.has_time && options.time_ms <= context->now_ms;
+    bool is_over = options.has_time && options.time_ms <= keyspace_due_ms(context->keyspace);
     for (uint32_t i = 0; i < 2 * options.pairs.count; i += 2) {
         if (options.keeps_times) {
             (void)hash_table_set_value(hash, pairs[i], pairs[i + 1], limits);

@@ -33,7 +33,7 @@ static void set_text_at(struct command_context *context, uint32_t key_argument,
 {
     struct slice key = context->arguments[key_argument];
     bool has_time = expiry_ms != KEYSPACE_KEEP_EXPIRY && expiry_ms != KEYSPACE_NEVER;
-    bool is_over = has_time && expiry_ms <= context->now_ms;
+    bool is_over = has_time && expiry_ms <= keyspace_due_ms(context->keyspace);
     if (is_over) {
         (void)keyspace_delete(context->keyspace, context->database, key);
     } else {

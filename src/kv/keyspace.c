@@ -64,11 +64,34 @@ void keyspace_bury(struct keyspace *keyspace, struct keyspace *old)
     mem_free(old);
 }
 
+static void find_due(struct keyspace *keyspace)
+{
+    keyspace->due_ms = keyspace_paused_ms(keyspace) > 0 ? 0 : keyspace->clock_ms;
+}
+
 void keyspace_set_clock(struct keyspace *keyspace, int64_t now_ms)
 {
     if (now_ms > keyspace->clock_ms) {
         keyspace->clock_ms = now_ms;
+        find_due(keyspace);
     }
+}
+
+void keyspace_pause_expiry(struct keyspace *keyspace, int64_t until_ms)
+{
+    keyspace->paused_until_ms = until_ms;
+    find_due(keyspace);
+}
+
+int64_t keyspace_paused_ms(const struct keyspace *keyspace)
+{
+    int64_t left_ms = keyspace->paused_until_ms - keyspace->clock_ms;
+    return left_ms > 0 ? left_ms : 0;
+}
+
+int64_t keyspace_due_ms(const struct keyspace *keyspace)
+{
+    return keyspace->due_ms;
 }
 
 int64_t keyspace_clock(const struct keyspace *keyspace)
@@ -125,7 +148,7 @@ struct spot keyspace_spot(struct keyspace *keyspace, uint32_t database, struct s
 
 bool keyspace_is_due(const struct keyspace *keyspace, const struct item *item)
 {
-    return (item->is_volatile && item_volatile_const(item)->expiry_ms <= keyspace->clock_ms) ||
+    return (item->is_volatile && item_volatile_const(item)->expiry_ms <= keyspace->due_ms) ||
            (item_is_timed(item) && keyspace_fields_are_over(item));
 }
 
@@ -172,7 +195,7 @@ void keyspace_discard(struct keyspace *keyspace, const struct spot *spot)
 static void expire(struct keyspace *keyspace, const struct spot *spot)
 {
     int64_t expiry_ms = keyspace_item_expiry(*spot->link);
-    bool is_due = expiry_ms <= keyspace->clock_ms;
+    bool is_due = expiry_ms <= keyspace->due_ms;
     struct mutation mutation = {
         .kind = is_due ? MUTATION_EXPIRED : MUTATION_DELETE,
         .database = spot->number,
@@ -213,7 +236,7 @@ uint32_t keyspace_remove_due(struct keyspace *keyspace, uint32_t count_max)
     for (; removed < count_max; removed++) {
         struct database *database = earliest_database(keyspace);
         if (database == NULL ||
-            expiry_heap_top(&database->expiries)->expiry_ms > keyspace->clock_ms) {
+            expiry_heap_top(&database->expiries)->expiry_ms > keyspace->due_ms) {
             break;
         }
         uint32_t number = (uint32_t)(database - keyspace->databases);
@@ -232,13 +255,19 @@ const struct item *keyspace_earliest(const struct keyspace *keyspace, uint32_t d
     return expiries->count == 0 ? NULL : expiry_heap_top(expiries)->item;
 }
 
+/* When an expiry time takes effect. */
+static int64_t behind_pause(const struct keyspace *keyspace, int64_t time_ms)
+{
+    return time_ms > keyspace->paused_until_ms ? time_ms : keyspace->paused_until_ms;
+}
+
 int64_t keyspace_next_expiry(const struct keyspace *keyspace)
 {
     const struct database *database = earliest_database(keyspace);
     int64_t field_ms = keyspace_next_field_time(keyspace);
     int64_t key_ms =
         database == NULL ? KEYSPACE_NEVER : expiry_heap_top(&database->expiries)->expiry_ms;
-    return key_ms < field_ms ? key_ms : field_ms;
+    return behind_pause(keyspace, key_ms < field_ms ? key_ms : field_ms);
 }
 
 int64_t keyspace_next_expiry_ahead(const struct keyspace *keyspace)
@@ -248,12 +277,12 @@ int64_t keyspace_next_expiry_ahead(const struct keyspace *keyspace)
         const struct expiry_heap *heap = &keyspace->databases[i].expiries;
         for (uint32_t j = 0; j < heap->count; j++) {
             int64_t expiry_ms = expiry_heap_at(heap, j)->expiry_ms;
-            if (expiry_ms > keyspace->clock_ms && expiry_ms < next_ms) {
+            if (expiry_ms > keyspace->due_ms && expiry_ms < next_ms) {
                 next_ms = expiry_ms;
             }
         }
     }
-    return next_ms;
+    return behind_pause(keyspace, next_ms);
 }
 
 bool keyspace_do_housekeeping(struct keyspace *keyspace)

@@ -51,6 +51,14 @@ void keyspace_bury(struct keyspace *keyspace, struct keyspace *old);
 void keyspace_set_clock(struct keyspace *keyspace, int64_t now_ms);
 int64_t keyspace_clock(const struct keyspace *keyspace);
 
+/* Until the clock shows until_ms no key or field expires, whatever its time is. What is due and
+ * still in memory would be there again: the caller sees to it that nothing is. */
+void keyspace_pause_expiry(struct keyspace *keyspace, int64_t until_ms);
+/* How long that pause lasts yet; 0: there is none. */
+int64_t keyspace_paused_ms(const struct keyspace *keyspace);
+/* Expiry times up to this one have come: the clock, or 0 in a pause. */
+int64_t keyspace_due_ms(const struct keyspace *keyspace);
+
 /* The cluster's level (base/level.h), LEVEL_FIRST at first, and what the clock shows at Unix time
  * 0: 0, unless it was found to be far from the time of day. Set by entries and snapshots. */
 void keyspace_set_settings(struct keyspace *keyspace, uint32_t level, int64_t epoch_ms);
@@ -95,7 +103,7 @@ uint32_t keyspace_remove_due(struct keyspace *keyspace, uint32_t count_max);
  */
 const struct item *keyspace_earliest(const struct keyspace *keyspace, uint32_t database);
 
-/* The earliest expiry time of all keys and fields, or KEYSPACE_NEVER. */
+/* When the first of all keys and fields expires, or KEYSPACE_NEVER. */
 int64_t keyspace_next_expiry(const struct keyspace *keyspace);
 
 /* The same of those that are not due yet. Slow: looks at all that expire. */

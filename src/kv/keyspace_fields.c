@@ -27,7 +27,7 @@ void keyspace_watch_fields(struct keyspace *keyspace, struct database *database,
     if (database->timed == NULL) {
         database->timed = sorted_set_operations.create(database->dict.hash_seed);
     }
-    field_expiry_set_clock(hash->expiry, &keyspace->clock_ms);
+    field_expiry_set_clock(hash->expiry, &keyspace->due_ms);
     item_set_timed(item, true);
     (void)sorted_set_put(sorted_set_of(database->timed), item_key(item),
                          (double)hash_table_next_time(hash), &container_limits_default);
@@ -106,7 +106,7 @@ uint32_t keyspace_remove_due_fields(struct keyspace *keyspace, uint32_t keys_max
     uint32_t removed = 0;
     while (removed < count_max) {
         uint32_t number = earliest(keyspace);
-        if (first_time(&keyspace->databases[number]) > keyspace->clock_ms) {
+        if (first_time(&keyspace->databases[number]) > keyspace->due_ms) {
             break;
         }
         removed += remove_some(keyspace, number, count_max - removed);

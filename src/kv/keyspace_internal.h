@@ -63,6 +63,8 @@ struct keyspace {
     struct database databases[KEYSPACE_DATABASES];
     struct garbage garbage;
     int64_t clock_ms;
+    int64_t paused_until_ms; /* expiry is, while the clock is before it */
+    int64_t due_ms;          /* follows from both: keyspace_due_ms */
     int64_t epoch_ms;
     uint32_t level;
     uint64_t state_hash;

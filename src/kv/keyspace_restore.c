@@ -9,7 +9,7 @@
 struct keyspace *keyspace_restore(uint64_t hash_seed, const struct keyspace_meta *meta)
 {
     struct keyspace *keyspace = keyspace_create(hash_seed);
-    keyspace->clock_ms = meta->clock_ms;
+    keyspace_set_clock(keyspace, meta->clock_ms);
     keyspace->access.begun_ms = meta->clock_ms;
     keyspace->state_hash = meta->state_hash;
     keyspace->snapshot.next_slot = meta->next_slot;
