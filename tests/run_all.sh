@@ -165,7 +165,7 @@ stage redis "${make[@]}" "BUILD=$root/release" test-redis
 stage "redis suite (sample)" redis-tests/suite/quick.sh "$root/release" "$root/redis-suite"
 beside reload tests/reload/run.sh "$root/release"
 beside "audit log" tests/audit/run.sh "$root/release"
-beside "export" tests/export/run.sh "$root/release"
+beside "export and import" tests/export/run.sh "$root/release"
 beside "tls clients" tests/tls/run.sh "$root/release"
 beside "tls links" tests/tls/links.sh "$root/release"
 beside "cluster secret" tests/tls/secret.sh "$root/release"

@@ -1,8 +1,8 @@
 # tests.mk -- everything about tests, searches, benchmarks and checks; the root Makefile includes it.
 
 .PHONY: test unit integration-programs test-integration test-redis test-redis-suite test-programs \
-        test-finding test-links side-by-side test-package test-console test-compose upgrade-programs \
-        test-upgrade test-contract \
+        test-finding test-links test-moving side-by-side test-package test-console test-compose \
+        upgrade-programs test-upgrade test-contract \
         contract-list test-kubernetes metrics-programs test-metrics sim sim-storage mutants chaos fuzz \
         fuzz-targets fuzz-replay coverage bench bench-quick bench-growth bench-snapshots tidy check-format \
         lint format
@@ -134,6 +134,8 @@ test-contract: $(BUILD)/quorum $(BUILD)/quorumctl    ## all that the released ve
 	tests/contract/contract.py check $(BUILD)
 test-console: $(BUILD)/quorum $(BUILD)/quorumctl    ## the console in a browser, with pictures of it: PICTURES=all
 	PICTURES=$(PICTURES) tests/console/console.py $(BUILD) build/console
+test-moving: $(BUILD)/quorum $(BUILD)/quorumctl    ## replicas of Redis's; a Redis moves in and out again: KEYS=12000
+	tests/export/run.sh $(BUILD)
 test-links: $(BUILD)/quorum              ## a running cluster's links get TLS, then a secret, node by node
 	tests/tls/links.sh $(BUILD)
 	tests/tls/secret.sh $(BUILD)

@@ -13,7 +13,11 @@
 static enum ctl_exit find_room(struct import_target *target, bool may_empty, bool *must_empty)
 {
     static const char *info[] = {"INFO", "keyspace"};
-    redisReply *reply = import_target_ask(target, 2, info);
+    static const char *size[] = {"DBSIZE"};
+    /* INFO tells what its node has; behind a read that is all that was written before. */
+    redisReply *read = import_target_ask(target, 1, size);
+    redisReply *reply = read == NULL ? NULL : import_target_ask(target, 2, info);
+    freeReplyObject(read);
     if (reply == NULL) {
         return CTL_NO;
     }

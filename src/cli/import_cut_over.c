@@ -140,6 +140,9 @@ static enum ctl_exit run(const struct control *control)
         (!pause_writes(control, pause_long) || !catch_up(control))) {
         answer = CTL_NO;
     }
+    if (answer == CTL_OK) {
+        answer = import_target_resume_expiry(&control->live->target);
+    }
     if (answer != CTL_OK) {
         if (is_paused) {
             go_on(control);

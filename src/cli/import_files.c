@@ -221,7 +221,7 @@ enum ctl_exit import_files_load(const struct import_files *files, struct import_
 {
     struct import_stream stream;
     struct import_picks *picks = mem_alloc_zeroed(1, sizeof(*picks));
-    enum ctl_exit answer = CTL_OK;
+    enum ctl_exit answer = files->has_commands ? import_target_pause_expiry(target) : CTL_OK;
     uint64_t before = 0;
     import_stream_begin(&stream, 0);
     import_report_begin(target->report, 0);
@@ -236,6 +236,9 @@ enum ctl_exit import_files_load(const struct import_files *files, struct import_
             answer = load_commands(file, target, &stream, before, files->bytes);
         }
         before += file->bytes.size;
+    }
+    if (answer == CTL_OK) {
+        answer = import_target_resume_expiry(target);
     }
     if (answer == CTL_OK && target->report->commands == 0) {
         answer = import_picks_compare(picks, target);

@@ -44,6 +44,9 @@ static enum ctl_exit load(struct import_live *live)
         answer = import_target_empty(&live->target);
     }
     if (answer == CTL_OK) {
+        answer = import_target_pause_expiry(&live->target);
+    }
+    if (answer == CTL_OK) {
         import_report_begin(live->source.report, 0);
         answer = import_load(&live->target, file, NULL, 0, file.size);
     }
@@ -225,5 +228,6 @@ enum ctl_exit import_live_run(struct import_live *live, bool cuts_over)
     }
     import_report_say(live->source.report, "Ended. What the source is told from now on is missing "
                                            "in the cluster.");
-    return import_live_remove_lost(live);
+    answer = import_live_remove_lost(live);
+    return answer == CTL_OK ? import_target_resume_expiry(&live->target) : answer;
 }

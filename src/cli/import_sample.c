@@ -20,6 +20,7 @@ struct question {
     const char *words[WORDS_MAX]; /* NULL in the place of the key */
     int count;
     size_t unordered; /* strings that belong together where order says nothing; 0: it does */
+    bool has_scores;  /* every second string is one */
 };
 
 /* How each type is asked for its size and its elements. */
@@ -28,12 +29,12 @@ static const struct type {
     const char *size;
     struct question elements;
 } types[] = {
-    {"string", "STRLEN", {{"GETRANGE", NULL, "0", "1048575"}, 4, 0}},
-    {"list", "LLEN", {{"LRANGE", NULL, "0", "999"}, 4, 0}},
-    {"set", "SCARD", {{"SMEMBERS", NULL}, 2, 1}},
-    {"hash", "HLEN", {{"HGETALL", NULL}, 2, 2}},
-    {"zset", "ZCARD", {{"ZRANGE", NULL, "0", "999", "WITHSCORES"}, 5, 0}},
-    {"stream", "XLEN", {{"XRANGE", NULL, "-", "+", "COUNT", "1000"}, 6, 0}},
+    {"string", "STRLEN", {{"GETRANGE", NULL, "0", "1048575"}, 4, 0, false}},
+    {"list", "LLEN", {{"LRANGE", NULL, "0", "999"}, 4, 0, false}},
+    {"set", "SCARD", {{"SMEMBERS", NULL}, 2, 1, false}},
+    {"hash", "HLEN", {{"HGETALL", NULL}, 2, 2, false}},
+    {"zset", "ZCARD", {{"ZRANGE", NULL, "0", "999", "WITHSCORES"}, 5, 0, true}},
+    {"stream", "XLEN", {{"XRANGE", NULL, "-", "+", "COUNT", "1000"}, 6, 0, false}},
 };
 
 /* Both sides, in the same database. */
@@ -92,6 +93,19 @@ static bool are_same(const redisReply *a, const redisReply *b)
     return true;
 }
 
+/* As numbers: Redis 7.2 writes 0.1 where 7.0 writes 0.10000000000000001. */
+static bool have_same_scores(const redisReply *a, const redisReply *b)
+{
+    bool is_same = a->elements == b->elements;
+    for (size_t i = 0; is_same && i + 1 < a->elements; i += 2) {
+        const char *ours = a->element[i + 1]->str;
+        const char *theirs = b->element[i + 1]->str;
+        is_same = are_same(a->element[i], b->element[i]) && ours != NULL && theirs != NULL &&
+                  strtod(ours, NULL) == strtod(theirs, NULL);
+    }
+    return is_same;
+}
+
 /* Brings elements into the order of their bytes; size strings belong together. */
 static void sort(redisReply *reply, size_t size)
 {
@@ -113,7 +127,7 @@ static bool agree(struct pair *pair, const struct question *question, const redi
     if (is_same) {
         sort(there, question->unordered);
         sort(here, question->unordered);
-        is_same = are_same(there, here);
+        is_same = question->has_scores ? have_same_scores(there, here) : are_same(there, here);
         *number = there->integer;
     }
     freeReplyObject(there);
@@ -148,12 +162,12 @@ static const struct type *find_type(struct pair *pair, const redisReply *key)
 /* Why a key is not the same; NULL: it is, or it is of a type that no cluster has. */
 static const char *find_difference(struct pair *pair, const redisReply *key)
 {
-    static const struct question ask_type = {{"TYPE", NULL}, 2, 0};
+    static const struct question ask_type = {{"TYPE", NULL}, 2, 0, false};
     const struct type *type = find_type(pair, key);
     if (type == NULL) {
         return NULL;
     }
-    const struct question ask_size = {{type->size, NULL}, 2, 0};
+    const struct question ask_size = {{type->size, NULL}, 2, 0, false};
     long long size = 0;
     long long unused;
     if (!agree(pair, &ask_type, key, &unused)) {

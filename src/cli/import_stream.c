@@ -1,7 +1,8 @@
 /* import_stream.c -- see import_stream.h.
  *
- * Commands are sent on as they are. SELECT is followed. MULTI and EXEC fall away, as each batch is
- * a transaction itself (import_target.h) and none ends between them.
+ * Commands are sent on as they are, but for a LIMIT that means nothing. SELECT is followed. MULTI
+ * and EXEC fall away, as each batch is a transaction itself (import_target.h) and none ends between
+ * them.
  */
 #include "cli/import_stream.h"
 
@@ -77,6 +78,45 @@ static const char *find_obstacle(const struct import_stream *stream,
     return stream->database >= LIMIT_DATABASES ? import_no_such_database : NULL;
 }
 
+/* Redis writes "MAXLEN ~ 100 LIMIT 10" down as "MAXLEN = 130 LIMIT 10", and takes that from no
+ * client. Returns where such a LIMIT stands; 0: nowhere. */
+static uint32_t find_idle_limit(const struct resp_command *command)
+{
+    const struct slice *words = command->arguments;
+    bool is_exact = false;
+    uint32_t limit = 0;
+    if (!slice_is_word(words[0], "xadd") && !slice_is_word(words[0], "xtrim")) {
+        return 0;
+    }
+    for (uint32_t at = 2; at + 1 < command->arguments_count; at++) {
+        if (slice_is_word(words[at], "maxlen") || slice_is_word(words[at], "minid")) {
+            is_exact = slice_is_word(words[at + 1], "=");
+            at += is_exact || slice_is_word(words[at + 1], "~") ? 2 : 1;
+        } else if (slice_is_word(words[at], "limit")) {
+            limit = at++;
+        } else if (!slice_is_word(words[at], "nomkstream")) {
+            break;
+        }
+    }
+    return is_exact ? limit : 0;
+}
+
+static void put_command(struct buf *out, const struct resp_command *command, struct slice bytes)
+{
+    uint32_t limit = find_idle_limit(command);
+    if (limit == 0) {
+        buf_append(out, bytes.bytes, command->consumed);
+        return;
+    }
+    struct reply writer = {.out = out, .protocol = REPLY_RESP2};
+    reply_array(&writer, command->arguments_count - 2);
+    for (uint32_t i = 0; i < command->arguments_count; i++) {
+        if (i != limit && i != limit + 1) {
+            reply_bulk(&writer, command->arguments[i]);
+        }
+    }
+}
+
 enum parse import_stream_take(struct import_stream *stream, struct import_target *target,
                               struct slice bytes, size_t *consumed)
 {
@@ -101,8 +141,8 @@ enum parse import_stream_take(struct import_stream *stream, struct import_target
         struct slice name = command.arguments[command.arguments_count > 1 ? 1 : 0];
         import_report_lose(target->report, stream->database, name, obstacle);
     } else {
-        buf_append(import_target_add(target, stream->database, &target->report->commands),
-                   bytes.bytes, command.consumed);
+        put_command(import_target_add(target, stream->database, &target->report->commands),
+                    &command, bytes);
     }
     return PARSE_DONE;
 }

@@ -11,6 +11,7 @@
 
 #include "base/mem.h"
 #include "base/number.h"
+#include "cli/import_target_internal.h"
 #include "wire/reply_reader.h"
 #include "wire/resp_parser.h"
 
@@ -19,17 +20,10 @@ enum {
     BATCH_COMMANDS = 10000,
     BATCH_COMMANDS_ONCE = 2000, /* the cluster does a transaction in one go */
     TICK_MS = 500,
-    ANSWER_MS = 30000,   /* without a byte from the cluster the connection is given up */
     PATIENCE_MS = 60000, /* for a cluster that cannot serve now */
-    PAUSE_MS = 200,
+    REST_MS = 200,
     PIECE_BYTES = 64 * 1024,
-    FRAME_BEFORE = 3, /* replies to what goes before a batch that is done once */
-};
-
-enum outcome {
-    OUTCOME_DONE,
-    OUTCOME_AGAIN, /* not done, or nobody knows */
-    OUTCOME_END,   /* the next try would fail, too: see error */
+    FRAME_BEFORE = 4, /* replies to what goes before a batch that is done once */
 };
 
 /* ---- Waiting ---- */
@@ -108,6 +102,10 @@ enum ctl_exit import_target_open(struct import_target *target)
 
 void import_target_close(struct import_target *target)
 {
+    if (target->is_paused && target->context != NULL) {
+        static const char *resume[] = {"QUORUM", "PAUSE-EXPIRY", "0"};
+        freeReplyObject(import_target_ask(target, 3, resume));
+    }
     if (target->has_marker && target->context != NULL) {
         static const char *select[] = {"SELECT", "0"};
         const char *remove[] = {"DEL", target->marker};
@@ -242,8 +240,7 @@ static bool begins_with_any(struct slice text, const char *const *words)
     return false;
 }
 
-/* What an error says about the whole batch; OUTCOME_DONE: it is about this command alone. */
-static enum outcome judge(struct slice text, char *error)
+enum outcome import_target_judge(struct slice text, char *error)
 {
     static const char *const passing[] = {"CLUSTERDOWN", "UNKNOWN ", "LOADING",
                                           "TRYAGAIN",    "BUSY ",    NULL};
@@ -291,7 +288,8 @@ static enum outcome take_reply(struct slice *replies, char *error)
         return OUTCOME_AGAIN;
     }
     *replies = slice_of(replies->bytes + size, replies->size - size);
-    return element.kind == REPLY_KIND_ERROR ? judge(element.text, error) : OUTCOME_DONE;
+    return element.kind == REPLY_KIND_ERROR ? import_target_judge(element.text, error)
+                                            : OUTCOME_DONE;
 }
 
 static void count_taken(const struct import_command *command)
@@ -370,6 +368,7 @@ static void put_transaction(struct import_target *target, bool is_first, struct 
     const char *const multi[] = {"MULTI"};
     /* The time is for a program that is killed: nobody else would remove the key. */
     const char *const set[] = {"SET", target->marker, count, "EX", "3600"};
+    const char *const remove[] = {"DEL", target->marker};
     const char *const exec[] = {"EXEC"};
     put_select(out, 0);
     if (is_first) {
@@ -378,6 +377,7 @@ static void put_transaction(struct import_target *target, bool is_first, struct 
         put_command(out, 1, ping); /* it is watched already */
     }
     put_command(out, 1, multi);
+    put_command(out, 2, remove); /* SWAPDB would take it elsewhere */
     buf_append_slice(out, buf_slice(&target->batch));
     put_select(out, 0);
     put_command(out, 5, set);
@@ -416,12 +416,15 @@ static enum outcome send_once(struct import_target *target, bool is_first, char 
         struct reply_element header = {.kind = REPLY_KIND_NULL};
         size_t size = 0;
         if (outcome == OUTCOME_DONE && reply_read(replies, &header, &size) == PARSE_DONE) {
-            outcome = header.kind == REPLY_KIND_ERROR ? judge(header.text, error) : OUTCOME_DONE;
+            outcome = header.kind == REPLY_KIND_ERROR ? import_target_judge(header.text, error)
+                                                      : OUTCOME_DONE;
         }
         if (outcome == OUTCOME_DONE && header.kind != REPLY_KIND_ARRAY) {
             outcome = OUTCOME_AGAIN; /* the marker has changed: an earlier try was done */
         } else if (outcome == OUTCOME_DONE) {
-            settle(target, slice_of(replies.bytes + size, replies.size - size));
+            replies = slice_of(replies.bytes + size, replies.size - size);
+            (void)take_reply(&replies, error); /* of DEL */
+            settle(target, replies);
         }
     }
     buf_deinit(&in);
@@ -431,11 +434,8 @@ static enum outcome send_once(struct import_target *target, bool is_first, char 
 
 /* ---- Until it is done ---- */
 
-static enum outcome try_once(struct import_target *target, bool is_first, char *error)
+static enum outcome try_batch(struct import_target *target, bool is_first, char *error)
 {
-    if (target->context == NULL && !connect_to(target, error)) {
-        return OUTCOME_AGAIN;
-    }
     if (!target->is_once) {
         return send_plainly(target, error);
     }
@@ -457,13 +457,14 @@ static enum outcome try_once(struct import_target *target, bool is_first, char *
     return send_once(target, is_first, error);
 }
 
-enum ctl_exit import_target_flush(struct import_target *target)
+enum ctl_exit import_target_persist(struct import_target *target, import_attempt *try)
 {
     char error[CTL_ERROR_BYTES] = "";
     int64_t end_ms = import_now_ms() + PATIENCE_MS;
-    enum outcome outcome = target->commands_count == 0 ? OUTCOME_DONE : OUTCOME_AGAIN;
+    enum outcome outcome = OUTCOME_AGAIN;
     for (bool is_first = true; outcome == OUTCOME_AGAIN; is_first = false) {
-        outcome = try_once(target, is_first, error);
+        bool is_connected = target->context != NULL || connect_to(target, error);
+        outcome = is_connected ? try(target, is_first, error) : OUTCOME_AGAIN;
         if (outcome == OUTCOME_AGAIN) {
             disconnect(target);
             if (import_now_ms() > end_ms) {
@@ -474,16 +475,24 @@ enum ctl_exit import_target_flush(struct import_target *target)
                     PATIENCE_MS / 1000);
                 outcome = OUTCOME_END;
             } else {
-                rest(target, is_first ? 0 : PAUSE_MS);
+                rest(target, is_first ? 0 : REST_MS);
             }
         }
     }
-    if (outcome == OUTCOME_END) {
-        return complain(target, error);
+    return outcome == OUTCOME_END ? complain(target, error) : CTL_OK;
+}
+
+enum ctl_exit import_target_flush(struct import_target *target)
+{
+    enum ctl_exit answer = import_target_keep_paused(target);
+    if (answer == CTL_OK && target->commands_count > 0) {
+        answer = import_target_persist(target, try_batch);
     }
-    target->done += target->is_once && target->commands_count > 0;
-    import_target_drop(target);
-    return CTL_OK;
+    if (answer == CTL_OK) {
+        target->done += target->is_once && target->commands_count > 0;
+        import_target_drop(target);
+    }
+    return answer;
 }
 
 enum ctl_exit import_target_empty(struct import_target *target)

@@ -45,6 +45,8 @@ struct import_target {
     uint64_t database; /* of the last command */
     uint64_t bulk_max; /* bytes that an argument may have there */
     uint64_t done;     /* batches that went once */
+    bool is_paused;    /* expiry, by us */
+    int64_t paused_ms; /* when that was last asked for */
     bool has_marker;
     char marker[48]; /* the key that counts them */
 };
@@ -68,6 +70,14 @@ bool import_target_is_full(const struct import_target *target);
 /* Sends the batch and waits until all of it is answered. What the cluster refuses is told to the
  * report. Any but CTL_OK has been said, and is the end of the import. */
 enum ctl_exit import_target_flush(struct import_target *target);
+
+/* From now on no key expires in the cluster but by the source's DEL, as on a replica: a command
+ * that comes late must find what it found there. Each import_target_flush, also of nothing, keeps
+ * that up. Answers as that. */
+enum ctl_exit import_target_pause_expiry(struct import_target *target);
+
+/* Ends it, if it was begun; fails if it did not hold all the time. */
+enum ctl_exit import_target_resume_expiry(struct import_target *target);
 
 /* Removes all keys of the cluster, and forgets what was not sent. Answers as import_target_flush.
  */

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # run.sh -- data out of Quorum by Redis's replication: redis-cli --rdb, and servers of Redis's that are
-# replicas of a leader and of a follower while all nodes are written to.
+# replicas of a leader and of a follower while all nodes are written to. At last the whole way: a Redis
+# that is written to moves in, and out again into another.
 #
-#     tests/export/run.sh build/release        the directory with quorum
+#     tests/export/run.sh build/release        the directory with quorum and quorumctl
 #
-# SEED and STEPS (of each node's client) choose what is written.
+# SEED and STEPS (of each node's client) choose what is written, KEYS how many move.
 set -uo pipefail
 build=$(cd "${1:?the directory with quorum is missing}" && pwd) || exit 1
 cd "$(dirname "$0")/../.." || exit 1
@@ -15,9 +16,11 @@ for variable in $(compgen -e | grep '^QUORUM_'); do unset "$variable"; done
 mirrored=$PWD/tests/export/mirrored.py
 seed=${SEED:-$RANDOM}
 steps=${STEPS:-1500}
-echo "SEED=$seed STEPS=$steps"
+keys=${KEYS:-12000}
+echo "SEED=$seed STEPS=$steps KEYS=$keys"
 directory=$(mktemp -d) || exit 1
 pids=()
+end() { kill -KILL "$@" && wait "$@"; } 2>/dev/null # processes
 stop() {
     kill -KILL "${pids[@]}" 2>/dev/null
     wait 2>/dev/null
@@ -44,6 +47,7 @@ start_copy() { # number, node
 ask() { timeout 15 redis-cli -p "$@" 2>&1; } # port, command...
 field() { ask "$1" INFO | sed -n "s/^$2:\([^\r]*\).*/\1/p"; } # port, name
 write() { timeout 120 "$mirrored" write "$seed/$1" "$2" "${redis[@]}"; } # part, steps
+tee_to() { "${@:2}" 2>&1 | tee -a "$1"; } # file, command...
 is_up() { [ "$(field "$1" master_link_status)" = up ]; }
 has_all() { [ "$(field "$1" cluster_level_behind)" = '' ] && [ "$(ask "$1" EVAL 'return 1' 0)" = 1 ]; }
 for node in 0 1 2; do start_node $node; done
@@ -83,9 +87,35 @@ check 'the replica holds the same' "$mirrored" compare "${redis[leader]}" "${cop
 check 'for it went on where it was' prints 1 field "${redis[leader]}" export_partial_syncs
 
 echo '== a node that dies'
-kill -KILL "${pids[follower]}"
-wait "${pids[follower]}" 2>/dev/null
+end "${pids[follower]}"
 ask "${redis[leader]}" SET written meanwhile
 start_node "$follower"
 check 'its replica comes back whole' "$mirrored" compare "${redis[leader]}" "${copies[1]}"
+
+echo '== in, and out again'
+end "${pids[@]:3}"
+ask "${redis[0]}" FLUSHALL
+ask "${redis[0]}" FUNCTION FLUSH
+old=${copies[2]}
+redis-server --port "$old" --save '' --dir . --dbfilename old.rdb --logfile old \
+    --repl-diskless-sync-delay 0 &
+pids[5]=$!
+check 'a Redis runs' wait_until 20 prints PONG ask "$old" PING
+check 'and is filled' "$mirrored" fill "$old" "$keys"
+filled=$(field "$old" rdb_changes_since_last_save)
+is_written_to() { [ "$(field "$old" rdb_changes_since_last_save)" -gt "$filled" ]; }
+"$mirrored" write-on "$seed/old" "$old" 2>/dev/null & # the cut-over makes it wait
+pids[4]=$!
+check 'and written to' wait_until 20 is_written_to
+check 'it moves in' tee_to import timeout 600 "$build/quorumctl" import "redis://127.0.0.1:$old" \
+    --cut-over -p "${redis[0]}"
+end "${pids[4]}"
+cat import
+check 'with the changes made meanwhile' grep -q 'taken: .* changes' import
+check 'the cluster holds the same' tee_to same "$mirrored" compare-told "$old" "${redis[follower]}"
+start_copy 0 "$follower"
+check 'another Redis fetches it' wait_until 120 is_up "${copies[0]}"
+check 'and holds what the first does' tee_to same "$mirrored" compare-told "$old" "${copies[0]}"
+cat same
+check 'of which none was lost before' test "$(cut -d ' ' -f 1 same | tail -1)" -ge "$keys"
 checks_end

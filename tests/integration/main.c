@@ -125,6 +125,7 @@ static const struct test tests[] = {
     {"quorumctl status from every node", test_status, 60, false},
     {"quorumctl top and doctor when a node dies", test_watching, 60, false},
     {"import: a Redis that is written to", test_moving_in, 90, false},
+    {"import: a key is renewed just in time", test_moving_in_late, 60, false},
     {"import over broken connections", test_moving_in_over_broken_connections, 120, false},
     {"import: files and refusals", test_moving_in_from_files_and_refusals, 90, false},
     {"X8 BGSAVE, SAVE, LASTSAVE and INFO persistence", test_saving, 60, false},

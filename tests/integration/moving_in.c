@@ -198,6 +198,12 @@ void test_moving_in(struct cluster *cluster)
     expect(source.client, "+OK", "EVAL %s 0 %u",
            "for i=1,tonumber(ARGV[1]) do redis.call('SET','before:'..i,i) end return {ok='OK'}",
            KEYS_BEFORE);
+    /* Scores that read otherwise in the cluster, as most of later versions do: there it is "0". */
+    expect(source.client, "+OK", "EVAL %s 0 %u",
+           "for i=1,tonumber(ARGV[1]) do local key='scores:'..i local long=string.rep('m',99) "
+           "redis.call('ZADD',key,1,long) redis.call('ZADD',key,'-0','m') "
+           "redis.call('ZREM',key,long) end return {ok='OK'}",
+           KEYS_BEFORE / 20);
     start_writers(writers, source.port);
     const char *const import[] = {
         program_quorumctl(cluster), "import", source.address, "--cut-over", "-p", port, NULL};
@@ -207,6 +213,38 @@ void test_moving_in(struct cluster *cluster)
     end_writers(writers);
     compare(&source, cluster);
     cluster_check_agreement(cluster);
+    redisFree(source.client);
+}
+
+/* The source renews a key in time, but the cluster hears of that only when the time has come. */
+void test_moving_in_late(struct cluster *cluster)
+{
+    enum { LIFE_MS = 2000 };
+    struct source source;
+    char port[8];
+    int status = 0;
+    cluster_start(cluster);
+    node_port(cluster, port);
+    start_source(cluster, &source);
+    const char *const import[] = {
+        program_quorumctl(cluster), "import", source.address, "-p", port, NULL};
+    pid_t program = program_start(import);
+    redisContext *node = redis_client_open(cluster->nodes[1].redis_port);
+    do { /* the first ones may go while it still loads */
+        expect(source.client, "+OK", "SET session here PX %d", LIFE_MS);
+    } while (redis_client_integer(source.client, "WAIT 1 %d", LIFE_MS / 4) == 0);
+    CHECK(kill(program, SIGSTOP) == 0);
+    bool is_renewed = redis_client_integer(source.client, "EXPIRE session 1000") == 1;
+    expect(source.client, "+OK", "SWAPDB 0 1");
+    check_sleep_ms(LIFE_MS + 100);
+    CHECK(kill(program, SIGCONT) == 0);
+    CHECK(redis_client_integer(source.client, "WAIT 1 %d", CLUSTER_PATIENCE_MS / 2) == 1);
+    CHECK(kill(program, SIGINT) == 0);
+    CHECK(waitpid(program, &status, 0) == program && WIFEXITED(status) && WEXITSTATUS(status) == 0);
+    expect(node, ":0", "QUORUM PAUSE-EXPIRY 0");
+    expect(node, "+OK", "SELECT 1");
+    expect(node, is_renewed ? "[\"session\"]" : "[]", "KEYS *");
+    redisFree(node);
     redisFree(source.client);
 }
 
@@ -339,6 +377,43 @@ static void check_commands(struct cluster *cluster, const struct source *source)
     redisFree(node);
 }
 
+/* What was done to a key while it lived counts, though its time has long come. */
+static void check_past_times(struct cluster *cluster, const struct source *source)
+{
+    static const char *const lines[] = {"SET kept 1 PXAT 1000000",
+                                        "PERSIST kept",
+                                        "RPUSH renewed a",
+                                        "PEXPIREAT renewed 1000000",
+                                        "RPUSH renewed b",
+                                        "PEXPIREAT renewed 9000000000000",
+                                        "SET gone 1 PXAT 1000000",
+                                        "INCR gone",
+                                        "XADD x MAXLEN = 5 LIMIT 1 1-1 limit 1",
+                                        "XADD x NOMKSTREAM LIMIT 9 MINID = 1 2-1 f v",
+                                        "XTRIM x MAXLEN = 2 LIMIT 1"};
+    char path[CLUSTER_PATH_BYTES + 32];
+    char port[8];
+    node_port(cluster, port);
+    (void)snprintf(path, sizeof(path), "%s/past.aof", source->directory);
+    FILE *file = fopen(path, "we");
+    CHECK(file != NULL);
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        char *bytes = NULL;
+        int size = redisFormatCommand(&bytes, lines[i]);
+        CHECK(size > 0 && fwrite(bytes, 1, (size_t)size, file) == (size_t)size);
+        redisFreeCommand(bytes);
+    }
+    CHECK(fclose(file) == 0);
+    const char *const import[] = {program_quorumctl(cluster), "import", path, "-p", port, NULL};
+    expect_in(program_expect(0, import, NULL), "not taken: 0");
+    redisContext *node = redis_client_open(cluster->nodes[1].redis_port);
+    expect(node, "[\"1\", (nil)]", "MGET kept gone");
+    expect(node, "[\"a\", \"b\"]", "LRANGE renewed 0 -1");
+    expect(node, "[[\"1-1\", [\"limit\", \"1\"]], [\"2-1\", [\"f\", \"v\"]]]", "XRANGE x - +");
+    expect(node, "+OK", "FLUSHALL");
+    redisFree(node);
+}
+
 void test_moving_in_from_files_and_refusals(struct cluster *cluster)
 {
     struct source source;
@@ -347,6 +422,7 @@ void test_moving_in_from_files_and_refusals(struct cluster *cluster)
     start_source(cluster, &source);
     check_files(cluster, &source);
     check_commands(cluster, &source);
+    check_past_times(cluster, &source);
     expect(source.client, "+OK", "ACL SETUSER weak on >secret +ping +replconf");
     (void)snprintf(address, sizeof(address), "redis://weak:wrong@127.0.0.1:%u", source.port);
     expect_refused(cluster, address, "WRONGPASS");

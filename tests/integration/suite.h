@@ -165,6 +165,7 @@ void test_any_moment(struct cluster *cluster);
 
 /* moving_in.c */
 void test_moving_in(struct cluster *cluster);
+void test_moving_in_late(struct cluster *cluster);
 void test_moving_in_over_broken_connections(struct cluster *cluster);
 void test_moving_in_from_files_and_refusals(struct cluster *cluster);
 

@@ -48,10 +48,10 @@ static void answer(int client, const char *text)
 
 static void *play(void *context)
 {
-    /* To SELECT, PING, MULTI, the batch of two, SELECT, SET, and EXEC. */
+    /* To SELECT, PING, MULTI, DEL, the batch of two, SELECT, SET, and EXEC. */
     static const char replies[] =
         "+OK\r\n+PONG\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n"
-        "*4\r\n+OK\r\n:1\r\n+OK\r\n+OK\r\n";
+        "+QUEUED\r\n*5\r\n:0\r\n+OK\r\n:1\r\n+OK\r\n+OK\r\n";
     int client = accept(node.listener, NULL, NULL);
     node.done += read_up_to(client, "EXEC\r\n", "EXEC\r\n") != NULL && node.does_first;
     (void)close(client);
