@@ -142,13 +142,6 @@ static void drop_merged(struct snapshot_files *files)
     }
 }
 
-static enum result merge_received(struct snapshot_files *files)
-{
-    enum result result = state_bundle_merge(files->received.path, files->merged_path);
-    files->is_merged = result == RESULT_OK;
-    return result == RESULT_NOT_FOUND ? RESULT_OK : result;
-}
-
 static void verify(struct snapshot_files *files, const struct job *job)
 {
     struct verified *verified = mem_alloc_zeroed(1, sizeof(*verified));
@@ -156,7 +149,8 @@ static void verify(struct snapshot_files *files, const struct job *job)
     outcome.result =
         received_file_finish(&files->received, job->snapshot.bytes, job->snapshot.hash);
     if (outcome.result == RESULT_OK) {
-        outcome.result = merge_received(files);
+        outcome.result =
+            state_bundle_merge(files->received.path, files->merged_path, &files->is_merged);
     }
     if (outcome.result == RESULT_OK) {
         outcome.result =

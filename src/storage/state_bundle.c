@@ -196,39 +196,42 @@ enum result state_bundle_link(const struct state_files *files, const char *path,
 
 /* ---- Receiving ---- */
 
-/* The length of the SQLite file that begins there; 0: none does. Source:
- * sqlite.org/fileformat.html, 1.3. */
-static uint64_t length_at(int descriptor, uint64_t offset)
+enum { HEAD_BYTES = 32 };
+
+/* The length of the SQLite file that begins so; 0: none does. Source: sqlite.org/fileformat.html,
+ * 1.3. */
+static uint64_t length_of(const uint8_t head[HEAD_BYTES])
 {
     static const char magic[] = "SQLite format 3";
-    uint8_t head[32];
-    if (!read_whole(descriptor, offset, head, sizeof(head)) ||
-        memcmp(head, magic, sizeof(magic)) != 0) {
+    if (memcmp(head, magic, sizeof(magic)) != 0) {
         return 0;
     }
     uint64_t page_bytes = (uint64_t)head[16] << 8 | (uint64_t)head[17] << 16; /* 1 means 65,536 */
     return page_bytes * (uint32_t)bytes_read_u64_big_endian(head + 24);
 }
 
-/* The files that lie in one; returns how many. What is no such row of files counts as one, which
- * is found out when it is read. */
-static uint32_t find_spans(const char *path, struct still_span **spans)
+/* The files that lie in one, as far as one follows the other; if the first is none, that is found
+ * out when it is read. */
+static enum result find_spans(const char *path, struct still_span **spans, uint32_t *count)
 {
-    uint32_t count = 0;
     uint32_t capacity = 0;
     uint64_t offset = 0;
     uint64_t bytes;
+    uint8_t head[HEAD_BYTES];
     int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (descriptor < 0) {
-        return 1;
+        return failed("open", path);
     }
-    while ((bytes = length_at(descriptor, offset)) > 0) {
-        *spans = mem_grow(*spans, count, &capacity, sizeof(**spans));
-        (*spans)[count++] = (struct still_span){offset, bytes};
+    errno = ENODATA;
+    while (read_whole(descriptor, offset, head, sizeof(head)) && (bytes = length_of(head)) > 0) {
+        *spans = mem_grow(*spans, *count, &capacity, sizeof(**spans));
+        (*spans)[(*count)++] = (struct still_span){offset, bytes};
         offset += bytes;
+        errno = ENODATA;
     }
+    enum result result = errno == ENODATA ? RESULT_OK : failed("read", path);
     (void)close(descriptor);
-    return offset == file_bytes(path) ? count : 1;
+    return result;
 }
 
 static enum result write_whole(struct state_merge *merge, const char *path, uint64_t bytes)
@@ -248,17 +251,18 @@ static enum result write_whole(struct state_merge *merge, const char *path, uint
     return state_db_finish(&db, state_merge_meta(merge), state_merge_built_on(merge));
 }
 
-enum result state_bundle_merge(const char *path, const char *whole_path)
+enum result state_bundle_merge(const char *path, const char *whole_path, bool *is_merged)
 {
     struct still_span *spans = NULL;
     struct state_merge *merge = NULL;
-    uint32_t count = find_spans(path, &spans);
-    enum result result =
-        count <= 1 ? RESULT_NOT_FOUND : state_merge_open_spans(path, spans, count, &merge);
-    if (result == RESULT_OK) {
-        result = write_whole(merge, whole_path, file_bytes(path));
+    uint32_t count = 0;
+    enum result result = find_spans(path, &spans, &count);
+    if (result == RESULT_OK && count > 1) {
+        result = state_merge_open_spans(path, spans, count, &merge);
+        result = result == RESULT_OK ? write_whole(merge, whole_path, file_bytes(path)) : result;
     }
-    if (result != RESULT_OK) {
+    *is_merged = result == RESULT_OK && count > 1;
+    if (!*is_merged) {
         (void)state_file_remove(whole_path);
     }
     state_merge_close(merge);

@@ -43,7 +43,8 @@ void state_bundle_close(struct state_bundle *bundle);
 /* ---- Receiving ---- */
 
 /* Merges what a file holds into a state file at whole_path, every row verified on the way; logs why
- * not, and leaves nothing behind then. RESULT_NOT_FOUND, not logged: it holds no more than one. */
-MUST_CHECK enum result state_bundle_merge(const char *path, const char *whole_path);
+ * not, and leaves nothing behind then. If it holds no more than one, there is nothing to merge. */
+MUST_CHECK enum result state_bundle_merge(const char *path, const char *whole_path,
+                                          bool *is_merged);
 
 #endif

@@ -39,7 +39,7 @@ struct life {
     /* The copy that was noted, and what of it is received, for the next life to go on with. */
     struct model_snapshot copied;
     struct snapshot_kept copy; /* index 0: none */
-    bool is_piece_changed;     /* on its way: that has to be found out */
+    uint64_t sound_bytes; /* up to the first piece that was changed on its way, or UINT64_MAX */
     /* Reported back. */
     enum result open_result;
     const char *opened; /* what could not be opened */

@@ -118,8 +118,10 @@ static bool send_pieces(uint64_t end)
 {
     uint32_t piece = PIECE_BYTES_MIN + (uint32_t)prng_below(&living.prng, PIECE_BYTES_RANGE);
     uint64_t offset = living.received_bytes;
+    if (offset <= living.life->sound_bytes) { /* What had not reached the disk comes again. */
+        living.life->sound_bytes = UINT64_MAX;
+    }
     if (offset == 0) {
-        living.life->is_piece_changed = false;
         living.is_taken_up = false;
         snapshot_files_receive_begin(living.files, &living.life->copy);
     }
@@ -138,13 +140,14 @@ static bool send_pieces(uint64_t end)
         }
         if (prng_below(&living.prng, 100) == 0) {
             outcome.bytes->bytes[0] ^= 1;
-            living.life->is_piece_changed = true;
+            uint64_t *sound = &living.life->sound_bytes;
+            *sound = offset < *sound ? offset : *sound;
         }
         snapshot_files_receive_write(living.files, blob_slice(outcome.bytes));
         blob_release(outcome.bytes);
     }
     living.received_bytes = end;
-    return !living.life->is_piece_changed;
+    return living.life->sound_bytes == UINT64_MAX;
 }
 
 static bool is_verified(bool is_whole)
