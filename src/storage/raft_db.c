@@ -17,6 +17,7 @@
 #include "storage/gather_vfs.h"
 #include "storage/still_vfs.h"
 #include "storage/storage_fatal.h"
+#include "storage/wal_renew.h"
 
 enum { MESSAGE_BYTES = 512 };
 
@@ -239,13 +240,16 @@ static bool is_used(const struct raft_db *db, uint32_t number)
         probe.file.vfs = still_vfs_name();
     }
     int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX;
-    bool is_used = sqlite3_open_v2(probe.file.path, &probe.file.connection, flags,
-                                   probe.file.vfs) == SQLITE_OK &&
-                   sqlite3_exec(probe.file.connection, "PRAGMA locking_mode = EXCLUSIVE", NULL,
-                                NULL, NULL) == SQLITE_OK &&
-                   sqlite3_prepare_v2(probe.file.connection, "SELECT 1 FROM state", -1, &statement,
-                                      NULL) == SQLITE_OK &&
-                   sqlite3_step(statement) == SQLITE_ROW;
+    bool is_used =
+        sqlite3_open_v2(probe.file.path, &probe.file.connection, flags, probe.file.vfs) ==
+            SQLITE_OK &&
+        sqlite3_db_config(probe.file.connection, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL) ==
+            SQLITE_OK &&
+        sqlite3_exec(probe.file.connection, "PRAGMA locking_mode = EXCLUSIVE", NULL, NULL, NULL) ==
+            SQLITE_OK &&
+        sqlite3_prepare_v2(probe.file.connection, "SELECT 1 FROM state", -1, &statement, NULL) ==
+            SQLITE_OK &&
+        sqlite3_step(statement) == SQLITE_ROW;
     (void)sqlite3_finalize(statement);
     raft_db_close(&probe, false);
     return is_used;
@@ -312,6 +316,18 @@ static enum result create_new(struct raft_db *db, const struct log_store_options
     return data_dir_sync(options->directory);
 }
 
+/* Until a file is written to, nothing shows that the end of the one before it was flushed: the
+ * process that wrote it may have been killed before. */
+static enum result secure_change_of_file(const struct raft_db *db)
+{
+    char path[PATH_MAX];
+    if (db->has_row || db->full_count == 0) {
+        return RESULT_OK;
+    }
+    raft_db_wal_path(db->directory, db->full[db->full_count - 1].number, path);
+    return wal_renew(path);
+}
+
 static enum result prepare_connected(struct raft_db *db, struct opening *opening)
 {
     const struct log_store_options *options = opening->options;
@@ -325,7 +341,10 @@ static enum result prepare_connected(struct raft_db *db, struct opening *opening
         result =
             sqlite_file_prepare(&db->file, raft_db_sql, RAFT_DB_STATEMENTS_COUNT, db->statements);
     }
-    return result == RESULT_OK ? load_state(db, opening) : result;
+    if (result == RESULT_OK) {
+        result = load_state(db, opening);
+    }
+    return result == RESULT_OK ? secure_change_of_file(db) : result;
 }
 
 enum result raft_db_open(struct raft_db *db, const struct log_store_options *options, bool *created)

@@ -225,7 +225,8 @@ static enum result connect_next(struct raft_db *db, struct raft_db_next *next)
         result = sqlite_file_step(&new->file, new->statements[RAFT_DB_COMMIT], "flush");
     }
     next->stage = STAGE_READY;
-    return result;
+    /* SQLite flushes the name of a new WAL, too, but says nothing if that fails. */
+    return result == RESULT_OK ? sync_directory(db) : result;
 }
 
 static enum result step(struct raft_db *db, struct raft_db_next *next)

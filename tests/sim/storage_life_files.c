@@ -146,6 +146,7 @@ static bool send_pieces(uint64_t end)
         snapshot_files_receive_write(living.files, blob_slice(outcome.bytes));
         blob_release(outcome.bytes);
     }
+    storage_threads_settle(); /* or chance decides whether the life ends before the last write */
     living.received_bytes = end;
     return living.life->sound_bytes == UINT64_MAX;
 }

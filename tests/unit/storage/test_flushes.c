@@ -14,6 +14,7 @@
 
 #include "lib/unit.h"
 #include "storage/data_dir.h"
+#include "storage/raft_db.h"
 #include "unit/storage/state_fixture.h"
 
 enum { RECORD_BYTES = 16 * 1024, LINK_BYTES = 64, PATH_BYTES = 1024 };
@@ -113,6 +114,55 @@ UNIT_TEST(flushes, a_new_data_directory_is_flushed_in_its_parent)
     data_dir_unlock(&lock);
     CU_ASSERT_EQUAL(unlink(fixture_path(&fixture, "a/b/lock")), 0);
     CU_ASSERT_EQUAL(rmdir(fixture_path(&fixture, "a/b")), 0);
+    fixture_deinit(&fixture);
+}
+
+/* Opens a new log, and records how its second file is made ready. */
+static void prepare_second_file(struct fixture *fixture, struct raft_db *db)
+{
+    bool created = false;
+    fixture_init(fixture);
+    fixture->options.wal_bytes_max = 1024 * 1024;
+    CU_ASSERT_EQUAL_FATAL(raft_db_open(db, &fixture->options, &created), RESULT_OK);
+    record_from_here();
+    while (!raft_db_has_next(db)) {
+        CU_ASSERT_EQUAL_FATAL(raft_db_prepare_next(db, fixture->options.wal_bytes_max, 0),
+                              RESULT_OK);
+    }
+    record_to_here();
+}
+
+/* SQLite does so behind the first of its two flushes, and goes on if that fails. */
+UNIT_TEST(flushes, the_name_of_a_new_wal_is_flushed_by_who_heeds_a_failure)
+{
+    struct fixture fixture;
+    struct raft_db db;
+    prepare_second_file(&fixture, &db);
+    const char *first = find(record.text, "flush", "raft.db.1-wal");
+    CU_ASSERT_PTR_NOT_NULL_FATAL(first);
+    const char *second = find(first + 1, "flush", "raft.db.1-wal");
+    CU_ASSERT_PTR_NOT_NULL(find(second, "flush", directory_name(&fixture)));
+    raft_db_close(&db, false);
+    fixture_deinit(&fixture);
+}
+
+/* Who wrote it may have been killed before the flush. */
+UNIT_TEST(flushes, the_end_of_a_full_file_is_flushed_before_the_next_is_written)
+{
+    struct fixture fixture;
+    struct raft_db db;
+    bool created = false;
+    prepare_second_file(&fixture, &db);
+    CU_ASSERT_EQUAL(raft_db_begin(&db), RESULT_OK);
+    CU_ASSERT_EQUAL(raft_db_end_file(&db), RESULT_OK);
+    CU_ASSERT_EQUAL(raft_db_commit(&db), RESULT_OK);
+    raft_db_close(&db, false);
+    record_from_here();
+    CU_ASSERT_EQUAL(raft_db_open(&db, &fixture.options, &created), RESULT_OK);
+    record_to_here();
+    CU_ASSERT_EQUAL(db.number, 1);
+    CU_ASSERT_PTR_NOT_NULL(find(record.text, "flush", "raft.db-wal"));
+    raft_db_close(&db, false);
     fixture_deinit(&fixture);
 }
 
