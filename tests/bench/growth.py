@@ -63,14 +63,15 @@ class Growth:
             return lambda port: loads.sets(port, count, size, keys, clients)
 
         powers = range(3, 7 if self.is_quick else 8)
+        key_counts = [10 ** p for p in powers] + ([] if self.is_quick else [3 * 10 ** 7])
         few = 100000
         all_series = [
             Series("SET, by nodes", "nodes", [
                 (nodes, self.measure(nodes, sets(few, 32, few), few)) for nodes in (1, 3, 5, 7)]),
             Series("SET, by keys there are", "keys", [
-                (10 ** p, self.measure(1, sets(few, 32, 10 ** p), few, self.filled(10 ** p)))
-                for p in powers])]
-        sizes = [16 * 8 ** p for p in range(0, 7 if self.is_quick else 8)]
+                (keys, self.measure(1, sets(few, 32, keys), few, self.filled(keys)))
+                for keys in key_counts])]
+        sizes = [16 * 16 ** p for p in range(6)] + ([] if self.is_quick else [64 * 2 ** 20])
         points = []
         for size in sizes:
             count = max(min(few, 64 * MEGABYTE // size), 3)
