@@ -32,7 +32,8 @@ void kept_log_open(struct kept_log *kept, const char *data_directory)
     }
     raft_db_numbers_deinit(&wals);
     for (uint32_t i = 0; i < kept->files.count; i++) {
-        kept->bytes += raft_db_bytes(kept->directory, kept->files.numbers[i]);
+        kept->newest = kept->files.numbers[i];
+        kept->bytes += raft_db_bytes(kept->directory, kept->newest);
     }
 }
 
@@ -87,7 +88,7 @@ static bool link_both(const struct kept_log *kept, const char *data_directory, u
     }
     raft_db_path(data_directory, number, from);
     raft_db_path(kept->directory, as, to);
-    if (link(from, to) != 0 && errno != EEXIST) {
+    if (link(from, to) != 0 && errno != EEXIST) { /* It is that very file. */
         return failed("link", to);
     }
     return data_dir_sync(kept->directory) == RESULT_OK;
@@ -166,22 +167,31 @@ static void leave_room(struct kept_log *kept)
     }
 }
 
-/* The newest may be that very file: a crash came before the log had removed it. */
+/* The number that a file is kept by: behind all others, also those that a failure left uncounted.
+ * The newest may be that very file: a crash came before the log had removed it. */
+static uint32_t find_number(const struct kept_log *kept, const char *path)
+{
+    char other[PATH_MAX];
+    struct stat status;
+    for (uint32_t number = kept->newest;; number++) {
+        raft_db_path(kept->directory, number, other);
+        if (kept_log_is_same(path, other) || (number > kept->newest && stat(other, &status) != 0)) {
+            return number;
+        }
+    }
+}
+
 void kept_log_take(struct kept_log *kept, const char *data_directory, uint32_t number)
 {
     char path[PATH_MAX];
-    char newest_path[PATH_MAX];
-    uint32_t count = kept->files.count;
-    uint32_t newest = count == 0 ? 0 : kept->files.numbers[count - 1];
     if (!kept->is_on || !make_directory(kept, data_directory)) {
         return;
     }
     raft_db_path(data_directory, number, path);
-    raft_db_path(kept->directory, newest, newest_path);
-    bool is_there = count > 0 && kept_log_is_same(path, newest_path);
-    if (link_both(kept, data_directory, number, is_there ? newest : newest + 1) && !is_there) {
-        raft_db_numbers_add(&kept->files, newest + 1);
-        kept->bytes += raft_db_bytes(kept->directory, newest + 1);
+    uint32_t as = kept->newest = find_number(kept, path);
+    if (link_both(kept, data_directory, number, as) && !raft_db_numbers_has(&kept->files, as)) {
+        raft_db_numbers_add(&kept->files, as);
+        kept->bytes += raft_db_bytes(kept->directory, as);
         leave_room(kept);
     }
 }

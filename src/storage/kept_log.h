@@ -21,6 +21,7 @@ struct kept_log {
     char *directory; /* DIR/kept-log */
     struct raft_db_numbers files;
     uint64_t bytes;  /* of them, on the disk */
+    uint32_t newest; /* the highest number that was given, though its file may be gone */
     bool is_on;      /* kept_log_take keeps */
     bool is_bounded; /* files went for want of room, which was logged */
 };

@@ -69,6 +69,18 @@ void raft_db_numbers_add(struct raft_db_numbers *list, uint32_t number)
     list->numbers[at] = number;
 }
 
+bool raft_db_numbers_remove(struct raft_db_numbers *list, uint32_t number)
+{
+    uint32_t count = list->count;
+    list->count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (list->numbers[i] != number) {
+            list->numbers[list->count++] = list->numbers[i];
+        }
+    }
+    return list->count < count;
+}
+
 void raft_db_numbers_deinit(struct raft_db_numbers *list)
 {
     mem_free(list->numbers);

@@ -25,6 +25,8 @@ struct raft_db_numbers {
 
 bool raft_db_numbers_has(const struct raft_db_numbers *list, uint32_t number);
 void raft_db_numbers_add(struct raft_db_numbers *list, uint32_t number);
+/* Returns whether it was there. */
+bool raft_db_numbers_remove(struct raft_db_numbers *list, uint32_t number);
 void raft_db_numbers_deinit(struct raft_db_numbers *list);
 
 /* Adds the numbers behind 0 of the files in a directory; wals: of the WALs without a file, which a

@@ -161,7 +161,8 @@ static enum result make_file(const struct raft_db *db, uint32_t number, enum raf
     return sync_directory(db);
 }
 
-/* A WAL of a file that is gone, if there is one, gets the name of the new one's. */
+/* A WAL of a file that is gone, if there is one, gets the name of the new one's. One that has that
+ * name already must be the one, or it would pass for spare while it is in use. */
 static enum result take_spare_wal(struct raft_db *db, uint32_t number)
 {
     if (db->spare_wals.count == 0) {
@@ -169,7 +170,9 @@ static enum result take_spare_wal(struct raft_db *db, uint32_t number)
     }
     char from[PATH_MAX];
     char to[PATH_MAX];
-    raft_db_wal_path(db->directory, db->spare_wals.numbers[--db->spare_wals.count], from);
+    struct raft_db_numbers *spare = &db->spare_wals;
+    bool has_name = raft_db_numbers_remove(spare, number);
+    raft_db_wal_path(db->directory, has_name ? number : spare->numbers[--spare->count], from);
     raft_db_wal_path(db->directory, number, to);
     if (has_other_name(from)) { /* A crash came before it went. */
         remove_file(from);

@@ -296,3 +296,18 @@ UNIT_TEST(kept_log, another_log_leads_nowhere)
     CU_ASSERT(fixture_message_has("is of another cluster than the backup"));
     fixture_deinit(&fixture);
 }
+
+/* As one that was linked when the flush of its directory failed: it must not get another's WAL. */
+UNIT_TEST(kept_log, a_file_that_it_does_not_know_of_is_left_alone)
+{
+    struct fixture fixture;
+    open_kept(&fixture);
+    FILE *stranger = fopen(fixture_path(&fixture, "kept-log/raft.db.6"), "w");
+    CU_ASSERT_PTR_NOT_NULL_FATAL(stranger);
+    (void)fclose(stranger);
+    append_upto(&fixture, 2 * ENTRIES);
+    log_store_compact(fixture.store, 2 * ENTRIES - 1);
+    CU_ASSERT(becomes(&fixture, "kept-log/raft.db.8", true));
+    CU_ASSERT_FALSE(is_there(&fixture, "kept-log/raft.db.6-wal"));
+    fixture_deinit(&fixture);
+}

@@ -130,6 +130,26 @@ UNIT_TEST(log_files, a_kill_loses_nothing)
     fixture_deinit(&fixture);
 }
 
+/* A power failure may bring them back when a damaged log was moved aside. They are used again, but
+ * never one that is in use. */
+UNIT_TEST(log_files, wals_of_an_earlier_log_do_no_harm)
+{
+    static const char *const left[] = {"raft.db.1-wal", "raft.db.7-wal"};
+    struct fixture fixture;
+    char messages[1024];
+    fixture_init(&fixture);
+    fixture.options.wal_bytes_max = WAL_BYTES;
+    for (size_t i = 0; i < sizeof(left) / sizeof(left[0]); i++) {
+        FILE *wal = fopen(fixture_path(&fixture, left[i]), "w");
+        CU_ASSERT_PTR_NOT_NULL_FATAL(wal);
+        (void)fclose(wal);
+    }
+    CU_ASSERT_EQUAL(fixture_in_child(&fixture, fill_and_die, messages, sizeof(messages)), 0);
+    CU_ASSERT_EQUAL_FATAL(fixture_open(&fixture), RESULT_OK);
+    CU_ASSERT(holds(&fixture, 0, ENTRIES));
+    fixture_deinit(&fixture);
+}
+
 UNIT_TEST(log_files, entries_of_every_file_are_read_back)
 {
     struct fixture fixture;
