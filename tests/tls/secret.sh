@@ -49,8 +49,9 @@ check 'nor one that asks to join' wait_until 20 grep 'demands the cluster-secret
 stop_node 4
 QUORUM_CLUSTER_SECRET=$new start_alone 4 "$build/quorum" --join "localhost:${free_ports[0]}"
 check 'which joins when it knows the secret' wait_until 30 serves 4
+# While it runs: it may be becoming a voter, and with the third refused no majority would be left.
+check 'and is removed again' wait_until 20 eval '[ "$(ask 1 QUORUM REMOVE n4)" -gt 0 ]'
 stop_node 4
-check 'and is removed again' eval '[ "$(ask 1 QUORUM REMOVE n4)" -gt 0 ]'
 
 echo '== a record of a call'
 stop_node 3
