@@ -52,14 +52,20 @@ static bool becomes(const struct fixture *fixture, const char *name, bool is_wan
     return is_there(fixture, name) == is_wanted;
 }
 
-/* A log whose first files are kept. */
-static void open_kept(struct fixture *fixture)
+/* A log of several files, which will be kept. */
+static void open_keeping(struct fixture *fixture)
 {
     fixture_init(fixture);
     fixture->options.wal_bytes_max = WAL_BYTES;
     fixture->options.keep_days = KEEP_DAYS;
     CU_ASSERT_EQUAL_FATAL(fixture_open(fixture), RESULT_OK);
     append_upto(fixture, ENTRIES);
+}
+
+/* A log whose first files are kept; the store's thread may be keeping more of them. */
+static void open_kept(struct fixture *fixture)
+{
+    open_keeping(fixture);
     log_store_compact(fixture->store, ENTRIES - 1);
     CU_ASSERT_FATAL(becomes(fixture, "raft.db.4", false));
     CU_ASSERT_FATAL(is_there(fixture, "kept-log/raft.db.5"));
@@ -301,13 +307,14 @@ UNIT_TEST(kept_log, another_log_leads_nowhere)
 UNIT_TEST(kept_log, a_file_that_it_does_not_know_of_is_left_alone)
 {
     struct fixture fixture;
-    open_kept(&fixture);
-    FILE *stranger = fopen(fixture_path(&fixture, "kept-log/raft.db.6"), "w");
+    open_keeping(&fixture);
+    CU_ASSERT_EQUAL(mkdir(fixture_path(&fixture, "kept-log"), S_IRWXU), 0);
+    FILE *stranger = fopen(fixture_path(&fixture, "kept-log/raft.db.2"), "w");
     CU_ASSERT_PTR_NOT_NULL_FATAL(stranger);
     (void)fclose(stranger);
-    append_upto(&fixture, 2 * ENTRIES);
-    log_store_compact(fixture.store, 2 * ENTRIES - 1);
-    CU_ASSERT(becomes(&fixture, "kept-log/raft.db.8", true));
-    CU_ASSERT_FALSE(is_there(&fixture, "kept-log/raft.db.6-wal"));
+    log_store_compact(fixture.store, ENTRIES - 1);
+    CU_ASSERT(becomes(&fixture, "kept-log/raft.db.4", true));
+    CU_ASSERT(is_there(&fixture, "kept-log/raft.db.3-wal"));
+    CU_ASSERT_FALSE(is_there(&fixture, "kept-log/raft.db.2-wal"));
     fixture_deinit(&fixture);
 }
