@@ -155,6 +155,9 @@ UNIT_TEST(replica_snapshot_save, a_follower_that_lags_may_ask_once_more)
     snapshot_lab_write(&client, 1, 200);
     CU_ASSERT_TRUE(leader->state.commits >= 3);
     CU_ASSERT_TRUE(leader->disk.base_index > 0);
+    /* The crash below loses as much as chance wills; it may be all that is not on disk now. */
+    CU_ASSERT_TRUE(leader->disk.base_index <=
+                   follower->disk.base_index + follower->disk.entries_count);
     follower->disk.stalls_until_ms = 0;
     snapshot_lab_restart(follower);
     CU_ASSERT_TRUE(snapshot_lab_converge(&lab, 10000));
