@@ -285,23 +285,31 @@ static bool has_applied_enough(const struct replica *replica, size_t bytes, uint
            replica->arguments_applied - arguments >= LIMIT_TURN_APPLY_ARGUMENTS;
 }
 
-/* False: what comes next is of a later version. */
+/* False: what comes next is of a later version.
+ *
+ * Nothing is given up or saved in the middle of a script, so a row of entries that pause has to end
+ * somewhere. Not behind the first: who waited for one long script is owed an answer, not UNKNOWN. */
 static bool apply_some(struct replica *replica)
 {
+    enum { PAUSED_ENTRIES_MAX = 2 };
+    uint32_t paused_entries = 0;
     size_t bytes = 0;
     uint64_t arguments = replica->arguments_applied;
     uint64_t held_from = replica->patience.held_from;
     uint64_t last_index = replica->commit_index;
     last_index = held_from != 0 && held_from <= last_index ? held_from - 1 : last_index;
     while (replica->applied_index < last_index && !has_applied_enough(replica, bytes, arguments) &&
-           !replica->divergence.has_diverged && !replica->work.is_ending) {
+           paused_entries < PAUSED_ENTRIES_MAX && !replica->divergence.has_diverged &&
+           !replica->work.is_ending) {
         const struct raft_entry *entry = raft_entry_at(replica->raft, replica->applied_index + 1);
         if (!settings_know(entry)) {
             replica->is_outdated = true;
             return false;
         }
         bytes += blob_slice(entry->payload).size + sizeof(*entry);
+        uint64_t pauses = replica->work.pauses;
         apply_entry(replica, entry);
+        paused_entries += replica->work.pauses != pauses;
     }
     return true;
 }

@@ -84,6 +84,7 @@ static void go_on(struct replica *replica, bool is_new)
     bool is_paused = is_new ? fiber_run(work->fiber, run, replica) : fiber_resume(work->fiber);
     work->is_running = false;
     if (is_paused) {
+        work->pauses++;
         audience->pause(audience->context, true);
     }
 }

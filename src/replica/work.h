@@ -25,6 +25,7 @@ struct work {
     bool waits;         /* a script does, for what comes behind it in the log: script_permit.h */
     uint64_t waited_ms; /* so, in this job */
     bool kills_read;    /* the script that a client's read runs is to end */
+    uint64_t pauses;    /* ever */
     uint64_t begun_us;  /* the present slice */
     uint64_t looked_us; /* replica_looked_us */
     uint32_t looks;     /* at the time, in this slice */

@@ -101,6 +101,28 @@ UNIT_TEST(resting, nobody_sees_the_middle)
     close_three();
 }
 
+/* A node that has many scripts to catch up with is in the middle of one at the end of each turn. */
+UNIT_TEST(resting, a_request_is_given_up_in_time_behind_many_scripts)
+{
+    enum { SCRIPTS = 100, TIMEOUT_MS = 1000, SOME_SCRIPTS_MS = 300 };
+    (void)open_three();
+    struct lab_node *behind = lab_follower(&lab);
+    SET_OPTION(behind->replica, request_timeout_ms, TIMEOUT_MS);
+    lab_isolate(behind);
+    for (int i = 0; i < SCRIPTS; i++) {
+        eval("EVAL", COUNT_UP);
+        CU_ASSERT_EQUAL(lab_client_hear(&client, 500)[0], '$');
+    }
+    lab_client_deinit(&other);
+    lab_client_open(&other, behind, NULL);
+    lab_client_say(&other, "SET a 1");
+    lab_network_heal(&lab.network);
+    const char *reply = lab_client_hear(&other, TIMEOUT_MS + SOME_SCRIPTS_MS);
+    CU_ASSERT_NSTRING_EQUAL(reply, "-UNKNOWN ", strlen("-UNKNOWN "));
+    CU_ASSERT(behind->replica->applied_index < SCRIPTS);
+    close_three();
+}
+
 UNIT_TEST(resting, a_client_may_leave_meanwhile)
 {
     struct lab_node *node = open_three();
