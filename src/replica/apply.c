@@ -288,7 +288,8 @@ static bool has_applied_enough(const struct replica *replica, size_t bytes, uint
 /* False: what comes next is of a later version.
  *
  * Nothing is given up or saved in the middle of a script, so a row of entries that pause has to end
- * somewhere. Not behind the first: who waited for one long script is owed an answer, not UNKNOWN. */
+ * somewhere. Not behind the first: who waited for one long script is owed an answer, not UNKNOWN.
+ */
 static bool apply_some(struct replica *replica)
 {
     enum { PAUSED_ENTRIES_MAX = 2 };

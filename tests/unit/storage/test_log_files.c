@@ -6,6 +6,7 @@
 
 #include "lib/unit.h"
 #include "storage/offline.h"
+#include "storage/sqlite_file.h"
 #include "unit/storage/fixture.h"
 
 enum {
@@ -150,25 +151,59 @@ UNIT_TEST(log_files, wals_of_an_earlier_log_do_no_harm)
     fixture_deinit(&fixture);
 }
 
+/* Has the store read from an index on, and returns the term of that entry. */
+static uint64_t read_back(struct fixture *fixture, uint64_t index)
+{
+    const struct raft_entry *entries = NULL;
+    uint32_t count = 0;
+    struct timespec pause = {.tv_nsec = POLL_MICROSECONDS * 1000};
+    log_store_read(fixture->store, index);
+    for (int i = 0; i < POLLS_MAX && count == 0; i++) {
+        (void)nanosleep(&pause, NULL);
+        (void)log_store_completed(fixture->store);
+        (void)log_store_get_read(fixture->store, &entries, &count);
+    }
+    CU_ASSERT_FATAL(count > 0);
+    for (uint32_t i = 0; i < count; i++) {
+        CU_ASSERT(is_right(&entries[i], index + i));
+    }
+    return entries[0].term;
+}
+
 UNIT_TEST(log_files, entries_of_every_file_are_read_back)
 {
     struct fixture fixture;
     open_filled(&fixture);
     for (uint64_t index = 1; index <= ENTRIES; index += 7) {
-        const struct raft_entry *entries = NULL;
-        uint32_t count = 0;
-        struct timespec pause = {.tv_nsec = POLL_MICROSECONDS * 1000};
-        log_store_read(fixture.store, index);
-        for (int i = 0; i < POLLS_MAX && count == 0; i++) {
-            (void)nanosleep(&pause, NULL);
-            (void)log_store_completed(fixture.store);
-            (void)log_store_get_read(fixture.store, &entries, &count);
-        }
-        CU_ASSERT_FATAL(count > 0);
-        for (uint32_t i = 0; i < count; i++) {
-            CU_ASSERT(is_right(&entries[i], index + i));
-        }
+        CU_ASSERT_EQUAL(read_back(&fixture, index), 1);
     }
+    fixture_deinit(&fixture);
+}
+
+/* A full file still has the rows that a truncation has cut off. */
+UNIT_TEST(log_files, what_was_cut_off_is_not_read_back)
+{
+    struct fixture fixture;
+    open_filled(&fixture);
+    fixture.term = 2;
+    write_from(&fixture, 50, 52);
+    CU_ASSERT_EQUAL(read_back(&fixture, 49), 1);
+    CU_ASSERT_EQUAL(read_back(&fixture, 50), 2);
+    fixture_deinit(&fixture);
+}
+
+/* SQLite opens a WAL with the first read, and before that reports a checkpoint that did nothing. */
+UNIT_TEST(log_files, a_checkpoint_before_any_read_empties_the_wal)
+{
+    struct fixture fixture;
+    struct sqlite_file file;
+    prepare_killed(&fixture);
+    CU_ASSERT(fixture_file_size(&fixture, "raft.db.2-wal") > 0);
+    sqlite_file_init(&file, fixture_path(&fixture, "raft.db.2"), "it is a test's");
+    CU_ASSERT_EQUAL_FATAL(sqlite_file_connect(&file), RESULT_OK);
+    CU_ASSERT_EQUAL(sqlite_file_checkpoint(&file, SQLITE_CHECKPOINT_TRUNCATE), RESULT_OK);
+    CU_ASSERT_EQUAL(fixture_file_size(&fixture, "raft.db.2-wal"), 0);
+    sqlite_file_close(&file, false);
     fixture_deinit(&fixture);
 }
 
