@@ -320,17 +320,21 @@ static void loaded(struct replica *replica, enum result result)
 
 /* No other state takes the place of this one while a script is at work on it. But one that waits
  * for what comes behind it in the log never gets that if the others have dropped it: then what
- * there is of the state is given up. */
+ * there is of the state is given up. A snapshot that is no good makes way for the next at once. */
 static void install_if_possible(struct replica *replica)
 {
     const struct snapshot_receive *receive = &replica->receive;
-    if (receive->is_loaded && replica->work.waits && receive->load_result == RESULT_OK &&
-        !receive->is_unsound && is_of_use(replica, receive->snapshot.index)) {
+    if (!receive->is_loaded) {
+        return;
+    }
+    bool is_good = receive->load_result == RESULT_OK && !receive->is_unsound &&
+                   is_of_use(replica, receive->snapshot.index);
+    if (is_good && replica->work.waits) {
         replica->is_state_missing = true;
         work_give_up(replica);
     }
-    if (replica->receive.is_loaded && !replica_is_paused(replica)) {
-        loaded(replica, replica->receive.load_result);
+    if (!is_good || !replica_is_paused(replica)) {
+        loaded(replica, receive->load_result);
     }
 }
 

@@ -311,6 +311,43 @@ UNIT_TEST(resting, reads_end_on_a_node_that_is_cut_off)
     close_three();
 }
 
+/* A follower's script waits for a permit that the others have dropped from their logs, and the
+ * snapshots that it fetches instead fail, also at the last step before they are installed. */
+UNIT_TEST(resting, a_node_whose_script_waits_fetches_again_after_a_failure)
+{
+    struct lab_node *node = open_three();
+    struct lab_node *behind = lab_follower(&lab);
+    for (uint32_t i = 0; i < 3; i++) {
+        lab.nodes[i].replica->options.script_part_steps = 5000;
+        lab.nodes[i].replica->options.snapshot.log_entries = 10;
+        lab.nodes[i].replica->options.snapshot.trailing_bytes = 100;
+    }
+    eval("EVAL", "for i = 1, 100000 do end return redis.call('INCR', 'k')");
+    while (!replica_is_paused(behind->replica)) {
+        lab_run_for(&lab, 1);
+    }
+    lab_isolate(behind);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&client, 2000), ":1\r\n");
+    for (int i = 0; i < 50; i++) {
+        (void)ask_for(&client, "INCR k", 20);
+    }
+    CU_ASSERT_TRUE(replica_waits_for_log(behind->replica));
+    lab_network_heal(&lab.network);
+    const struct snapshot_receive *receive = &behind->replica->receive;
+    behind->state.delay_ms_max = 20;
+    for (int ms = 0; ms < 5000 && receive->phase != RECEIVE_LOADING; ms++) {
+        lab_run_for(&lab, 1);
+    }
+    CU_ASSERT_EQUAL(receive->phase, RECEIVE_LOADING);
+    behind->state.fails_per_mille = 1000;
+    lab_run_for(&lab, 100);
+    behind->state.fails_per_mille = 0;
+    CU_ASSERT_EQUAL(behind->state.installs, 0);
+    lab_run_for(&lab, 5000);
+    CU_ASSERT_EQUAL(behind->replica->applied_index, node->replica->applied_index);
+    close_three();
+}
+
 /* The time of both is over while a script is at rest: the write is given up after that, and the
  * read behind it may not be forgotten, whose leader was never confirmed. */
 UNIT_TEST(resting, reads_behind_a_write_end_with_it)
