@@ -361,6 +361,13 @@ static enum result open_both(struct server *server, struct server_data *data)
 
 bool server_data_open(struct server *server, struct server_data *data)
 {
+    if (data_dir_has_mark(server->config->data, DATA_DIR_RESTORING)) {
+        logger_log(LOGGER_ERROR,
+                   "'quorumctl restore' into %s did not come to its end: remove what is in that "
+                   "directory, and restore again",
+                   server->config->data);
+        return false;
+    }
     if (!open_reserve(server, data)) {
         return false;
     }

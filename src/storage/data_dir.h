@@ -48,4 +48,7 @@ bool data_dir_has_mark(const char *directory, const char *name);
  * not. Says nothing once the directory holds an entry or a state. */
 #define DATA_DIR_JOINS "joins"
 
+/* A backup is being restored into it, or was when its program died: no node starts on it. */
+#define DATA_DIR_RESTORING "restoring"
+
 #endif

@@ -1,8 +1,7 @@
 /* offline_restore.c -- a new cluster of one out of a backup, and perhaps of the log behind it.
  *
- * state.db comes first and raft.db last, whole: a directory with a state.db and no raft.db is not
- * taken for a new one by anybody (damaged_dir.h), so a crash half-way cannot start an empty node,
- * or one that has a part of its past.
+ * The directory is marked until all is in place, so a crash half-way cannot start an empty node, or
+ * one that has a part of its past.
  *
  * Entries that are added must do what they once did. So the old members stay in them and in the
  * snapshot, under the new cluster's name: nodes pass over what comes from others (sequences.h). The
@@ -210,6 +209,23 @@ static enum result make_log(const struct offline_restore *options,
     return result == RESULT_OK ? put_in_place(directory, options->directory) : result;
 }
 
+static enum result fill(const struct offline_restore *options,
+                        const struct raft_configuration *alone, struct state_meta *meta)
+{
+    enum result result = data_dir_set_mark(options->directory, DATA_DIR_RESTORING);
+    if (result != RESULT_OK) {
+        return result;
+    }
+    result = install_state(options, alone, meta);
+    if (result != RESULT_OK) { /* Nothing is left of it, and another backup may be tried. */
+        enum result cleared = data_dir_clear_mark(options->directory, DATA_DIR_RESTORING);
+        return cleared == RESULT_OK ? result : cleared;
+    }
+    result = make_log(options, alone, meta);
+    return result == RESULT_OK ? data_dir_clear_mark(options->directory, DATA_DIR_RESTORING)
+                               : result;
+}
+
 enum result offline_restore(const struct offline_restore *options, struct state_meta *meta)
 {
     ASSERT(raft_db_cluster_id_is_set(options->cluster_id));
@@ -228,10 +244,7 @@ enum result offline_restore(const struct offline_restore *options, struct state_
     struct state_meta found = {.index = 0};
     result = check_is_empty(options->directory);
     if (result == RESULT_OK) {
-        result = install_state(options, &alone, &found);
-    }
-    if (result == RESULT_OK) {
-        result = make_log(options, &alone, &found);
+        result = fill(options, &alone, &found);
     }
     data_dir_unlock(&lock);
     if (result == RESULT_OK) {

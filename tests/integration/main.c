@@ -119,6 +119,7 @@ static const struct test tests[] = {
     {"M9 --join: a fresh node asks to be added", test_join, 90, false},
     {"M13 recover after a lost quorum", test_recover, 90, false},
     {"O6 backup and restore", test_backup_and_restore, 120, false},
+    {"X4 O6 kill -9 during a restore", test_kills_in_restore, 90, false},
     {"O6 O1 R7 backups in series", test_backup_series, 120, false},
     {"O10 the state of any past moment", test_any_moment, 180, false},
     {"O6 S2 verify and log of a data directory", test_verify, 60, false},

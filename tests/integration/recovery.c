@@ -133,7 +133,6 @@ void test_recover(struct cluster *cluster)
 
 /* ---- Backups ---- */
 
-/* An online copy from each node in turn, while it is written to, into a new cluster. */
 /* As the manual says, by curl. */
 static void download_backup(struct cluster *cluster, uint32_t node, const char *file)
 {
@@ -144,6 +143,7 @@ static void download_backup(struct cluster *cluster, uint32_t node, const char *
     expect_in(program_expect(0, curl, NULL), "Content-Disposition: attachment; filename=\"quorum-");
 }
 
+/* An online copy from each node in turn, while it is written to, into a new cluster. */
 void test_backup_and_restore(struct cluster *cluster)
 {
     cluster_start(cluster);
@@ -195,6 +195,66 @@ void test_backup_and_restore(struct cluster *cluster)
         CHECK(program_run(restore, NULL)->status == 1);
     }
     cluster_check_agreement(cluster);
+}
+
+/* What a restore that was killed leaves behind is whole, or nothing, or no node starts on it.
+ * Returns whether it was whole; if not it is done again. */
+static bool finish_restore(struct cluster *other, const char *const *restore)
+{
+    const char *data = other->nodes[0].data;
+    bool is_begun =
+        files_exist(data) && files_count(data, "restor") + files_count(data, "state") > 0;
+    if (is_begun && files_count(data, "raft.db") > 0 && files_count(data, "restoring") == 0) {
+        return true;
+    }
+    if (is_begun) {
+        uint32_t refusals = cluster_count_in_log(other, 0, "restore again");
+        cluster_launch(other, 0);
+        CHECK(cluster_wait_end(other, 0) != 0);
+        CHECK(cluster_count_in_log(other, 0, "restore again") > refusals);
+        files_remove_tree(data);
+    }
+    (void)program_expect(0, restore, NULL);
+    return false;
+}
+
+void test_kills_in_restore(struct cluster *cluster)
+{
+    enum { KILLS_DEFAULT = 6 };
+    static const struct load large = {"restored", 1, 4000, 1000};
+    char directory[CLUSTER_PATH_BYTES + 64], file[CLUSTER_PATH_BYTES + 64], port[16], address[64];
+    struct cluster other;
+    cluster_start(cluster);
+    load_write(cluster, 0, &large);
+    (void)snprintf(directory, sizeof(directory), "%s/restored", cluster->directory);
+    (void)snprintf(file, sizeof(file), "%s/backup", cluster->directory);
+    (void)snprintf(port, sizeof(port), "%u", cluster->nodes[0].redis_port);
+    const char *tool = program_quorumctl(cluster);
+    (void)program_expect(0, (const char *const[]){tool, "backup", file, "-p", port, NULL}, NULL);
+    cluster_kill_all(cluster);
+
+    cluster_init(&other, cluster->binary, directory, 1);
+    other.peers[0] = '\0';
+    (void)snprintf(address, sizeof(address), "127.0.0.1:%u", other.nodes[0].raft_port);
+    const char *const restore[] = {tool,     "restore", file, other.nodes[0].data, "--id", "node-1",
+                                   "--raft", address,   NULL};
+    uint64_t random = check_now_ms();
+    uint64_t begin_ms = check_now_ms();
+    (void)program_expect(0, restore, NULL);
+    uint32_t takes_ms = (uint32_t)(check_now_ms() - begin_ms) + 1;
+    uint32_t kills = kills_wanted(KILLS_DEFAULT);
+    uint32_t whole = 0;
+    for (uint32_t i = 0; i < kills; i++) {
+        files_remove_tree(other.nodes[0].data);
+        pid_t pid = program_start(restore);
+        check_sleep_ms(check_random(&random, takes_ms));
+        CHECK(kill(pid, SIGKILL) == 0 && waitpid(pid, NULL, 0) == pid);
+        whole += finish_restore(&other, restore);
+        launch_alone(&other, 0);
+        load_check(&other, 0, &large);
+        cluster_kill_all(&other);
+    }
+    check_note("%u kills, %u of them when all was in place", kills, whole);
 }
 
 /* ---- Backups in series ---- */

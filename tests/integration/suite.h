@@ -153,6 +153,7 @@ void test_quorum_command(struct cluster *cluster);
 /* recovery.c */
 void test_recover(struct cluster *cluster);
 void test_backup_and_restore(struct cluster *cluster);
+void test_kills_in_restore(struct cluster *cluster);
 void test_backup_series(struct cluster *cluster);
 void test_verify(struct cluster *cluster);
 void test_status(struct cluster *cluster);

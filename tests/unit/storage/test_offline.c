@@ -409,6 +409,7 @@ UNIT_TEST(offline, restore_refuses_a_damaged_backup_and_leaves_the_directory_emp
     CU_ASSERT_EQUAL(fixture_file_size(&target, "raft.db"), -1);
     CU_ASSERT_EQUAL(fixture_file_size(&target, "state.db"), -1);
     CU_ASSERT_EQUAL(fixture_file_size(&target, "restored.part"), -1);
+    CU_ASSERT_EQUAL(fixture_file_size(&target, "restoring"), -1);
     fixture_deinit(&target);
     state_fixture_deinit(&fixture);
 }
