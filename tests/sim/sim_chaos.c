@@ -473,6 +473,7 @@ void sim_chaos_end(struct sim_chaos *chaos)
         node->state.fails_per_mille = 0;
         node->state.crash_at = 0;
     }
+    sim->lab.heavy_index = 0; /* It may lie ahead, and be that of the last check's write. */
     chaos->is_quiet = false;
     chaos->calm_ms = sim->lab.now_ms;
     bring_back(chaos, true);
