@@ -302,20 +302,18 @@ void replica_on_received_verified(struct replica *replica, enum result result,
     orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_LOAD);
 }
 
-static void loaded(struct replica *replica, enum result result)
+/* Why the snapshot that was loaded is no good; NULL: it is. */
+static const char *find_objection(const struct replica *replica)
 {
-    struct snapshot_receive *receive = &replica->receive;
-    receive->is_loaded = false;
+    const struct snapshot_receive *receive = &replica->receive;
+    enum result result = receive->load_result;
     if (result != RESULT_OK || receive->is_unsound) {
-        give_up(replica, result_text(result == RESULT_OK ? RESULT_CORRUPT : result));
-        return;
+        return result_text(result == RESULT_OK ? RESULT_CORRUPT : result);
     }
     if (!is_of_use(replica, receive->snapshot.index)) {
-        give_up(replica, "this node went on from the log");
-        return;
+        return "this node went on from the log";
     }
-    receive->phase = RECEIVE_INSTALLING;
-    orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_INSTALL);
+    return NULL;
 }
 
 /* No other state takes the place of this one while a script is at work on it. But one that waits
@@ -323,18 +321,24 @@ static void loaded(struct replica *replica, enum result result)
  * there is of the state is given up. A snapshot that is no good makes way for the next at once. */
 static void install_if_possible(struct replica *replica)
 {
-    const struct snapshot_receive *receive = &replica->receive;
+    struct snapshot_receive *receive = &replica->receive;
     if (!receive->is_loaded) {
         return;
     }
-    bool is_good = receive->load_result == RESULT_OK && !receive->is_unsound &&
-                   is_of_use(replica, receive->snapshot.index);
-    if (is_good && replica->work.waits) {
+    const char *objection = find_objection(replica);
+    if (objection != NULL) {
+        receive->is_loaded = false;
+        give_up(replica, objection);
+        return;
+    }
+    if (replica->work.waits) {
         replica->is_state_missing = true;
         work_give_up(replica);
     }
-    if (!is_good || !replica_is_paused(replica)) {
-        loaded(replica, receive->load_result);
+    if (!replica_is_paused(replica)) {
+        receive->is_loaded = false;
+        receive->phase = RECEIVE_INSTALLING;
+        orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_INSTALL);
     }
 }
 

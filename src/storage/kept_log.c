@@ -115,8 +115,7 @@ bool kept_log_remove_oldest(struct kept_log *kept)
     }
     uint32_t number = files->numbers[0];
     kept->bytes -= raft_db_bytes(kept->directory, number);
-    files->count--;
-    memmove(files->numbers, files->numbers + 1, files->count * sizeof(files->numbers[0]));
+    (void)raft_db_numbers_remove(files, number);
     raft_db_path(kept->directory, number, path);
     if (remove_for_good(kept, path)) {
         raft_db_wal_path(kept->directory, number, path);
