@@ -169,7 +169,7 @@ $(BUILD)/bare-http: $(BUILD)/tests/bench/bare_http.o
 $(BUILD)/bare-majority: $(BUILD)/tests/bench/bare_majority.o
 	$(call link,)
 BENCHED := $(addprefix $(BUILD)/,quorum bench bare-http bare-majority)
-bench: $(BENCHED)    ## beside Redis and etcd: about 25 minutes
+bench: $(BENCHED)    ## beside Redis and etcd: about 35 minutes
 	@deps/install.sh build test bench
 	@tests/bench/run.py $(BUILD) build/bench
 bench-quick: $(BENCHED)    ## its main table, in under 3 minutes
