@@ -40,7 +40,7 @@ struct watch {
     atomic_bool is_saving; /* any node */
     atomic_bool is_over;
     uint64_t snapshots_count;
-    uint64_t raft_bytes_max, wal_bytes_max;
+    uint64_t log_bytes_max;
 };
 
 static uint64_t info_number(redisContext *client, const char *field)
@@ -55,14 +55,8 @@ static uint64_t info_number(redisContext *client, const char *field)
 static void measure_files(struct watch *watch)
 {
     for (uint32_t node = 0; node < NODES; node++) {
-        char path[CLUSTER_PATH_BYTES + 64];
-        cluster_path(watch->cluster, node, "raft.db", path);
-        uint64_t raft_bytes = files_size(path);
-        cluster_path(watch->cluster, node, "raft.db-wal", path);
-        uint64_t wal_bytes = files_size(path);
-        watch->raft_bytes_max =
-            raft_bytes > watch->raft_bytes_max ? raft_bytes : watch->raft_bytes_max;
-        watch->wal_bytes_max = wal_bytes > watch->wal_bytes_max ? wal_bytes : watch->wal_bytes_max;
+        uint64_t bytes = files_size_of(watch->cluster->nodes[node].data, "raft.db");
+        watch->log_bytes_max = bytes > watch->log_bytes_max ? bytes : watch->log_bytes_max;
     }
 }
 
@@ -214,8 +208,7 @@ static void bench_load_latency(struct cluster *cluster)
     printf("\n%-36s %.0f/s, then %.0f/s\n", "answered", without.answered_per_second,
            with.answered_per_second);
     printf("%-36s %llu on three nodes\n", "snapshots", (unsigned long long)watch.snapshots_count);
-    printf("%-36s %.1f MB and %.1f MB\n", "raft.db and its WAL at most",
-           (double)watch.raft_bytes_max / MEBIBYTE, (double)watch.wal_bytes_max / MEBIBYTE);
+    printf("%-36s %.1f MB\n", "files of a log at most", (double)watch.log_bytes_max / MEBIBYTE);
 }
 
 /* ---- Restart ---- */

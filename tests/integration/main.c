@@ -133,6 +133,7 @@ static const struct test tests[] = {
     {"S20 X10 the log is compacted and stays bounded", test_log_is_bounded, 90, false},
     {"X3 S19 started from state.db and log equals live", test_start_equals_live, 120, false},
     {"X4 S20 kill -9 while state is saved", test_kills_while_saving, 90, false},
+    {"X4 kill -9 while saved files are merged", test_kills_in_merges, 120, false},
     {"X1 X7 far behind: a snapshot while writes go on", test_far_behind_under_writers, 90, false},
     {"X10 N4 a slow transfer under heavy writes", test_slow_transfer_under_load, 90, false},
     {"X1 two of five far behind at once", test_two_far_behind, 90, false},

@@ -78,13 +78,9 @@ void test_saving(struct cluster *cluster)
 static void check_sizes(const struct cluster *cluster, uint64_t bytes_max, uint64_t *seen)
 {
     for (uint32_t node = 0; node < cluster->nodes_count; node++) {
-        char path[CLUSTER_PATH_BYTES + 64];
-        cluster_path(cluster, node, "raft.db", path);
-        uint64_t bytes = files_size(path);
-        cluster_path(cluster, node, "raft.db-wal", path);
-        bytes += files_size(path);
+        uint64_t bytes = files_size_of(cluster->nodes[node].data, "raft.db");
         if (bytes > bytes_max) {
-            FAIL("raft.db and its write-ahead log have %llu bytes on node-%u",
+            FAIL("the files of the log have %llu bytes on node-%u",
                  (unsigned long long)bytes, node + 1);
         }
         *seen = bytes > *seen ? bytes : *seen;
@@ -213,4 +209,48 @@ void test_kills_while_saving(struct cluster *cluster)
     uint64_t acknowledged = writers_finish(writers);
     cluster_check_agreement(cluster);
     check_note("%u kills, %llu writes acknowledged", kills, (unsigned long long)acknowledged);
+}
+
+/* ---- kill -9 while the files of the state are merged ---- */
+
+/* Kills the node as soon as it is seen to merge; returns whether it had not ended by then. */
+static bool kill_in_merge(struct cluster *cluster, uint32_t node)
+{
+    char path[CLUSTER_PATH_BYTES + 64];
+    cluster_path(cluster, node, "state.merged.part", path);
+    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    while (!files_exist(path)) {
+        CHECK(check_now_ms() < end_ms);
+        check_sleep_ms(1);
+    }
+    cluster_kill(cluster, node);
+    return files_exist(path);
+}
+
+/* Saves follow each other, so merges do; only those kills count that leave one half done. */
+void test_kills_in_merges(struct cluster *cluster)
+{
+    enum { KILLS_DEFAULT = 4 };
+    uint64_t random = check_now_ms();
+    uint32_t kills = kills_wanted(KILLS_DEFAULT);
+    struct load load = {"merged", 0, 2000, 4000};
+    cluster_add_option(cluster, "--snapshot-entries=20");
+    cluster_add_option(cluster, "--request-timeout=15000");
+    cluster_start(cluster);
+    struct writers *writers = writers_start(cluster);
+    for (uint32_t hits = 0; hits < kills; load.generation++) {
+        uint32_t node = check_random(&random, cluster->nodes_count);
+        load_write(cluster, cluster_other(cluster, node), &load);
+        writers_expect_loss(writers, node);
+        hits += kill_in_merge(cluster, node);
+        cluster_restart(cluster, node);
+        writers_expect_service(writers, node);
+        (void)cluster_wait_leader(cluster);
+        load_check(cluster, node, &load);
+    }
+    writers_wait_rounds(writers, 10);
+    uint64_t acknowledged = writers_finish(writers);
+    cluster_check_agreement(cluster);
+    check_note("%u of %u kills in a merge, %llu writes acknowledged", kills, load.generation,
+               (unsigned long long)acknowledged);
 }

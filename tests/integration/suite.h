@@ -175,6 +175,7 @@ void test_saving(struct cluster *cluster);
 void test_log_is_bounded(struct cluster *cluster);
 void test_start_equals_live(struct cluster *cluster);
 void test_kills_while_saving(struct cluster *cluster);
+void test_kills_in_merges(struct cluster *cluster);
 
 /* transfer.c */
 void test_far_behind_under_writers(struct cluster *cluster);
