@@ -192,6 +192,7 @@ static void on_readable(evutil_socket_t descriptor, short what, void *context)
     if (is_client(connection) && !turn_share_admits(share, &connection->read_round)) {
         return;
     }
+    transport->has_heard_peer = transport->has_heard_peer || !is_client(connection);
     /* Peers are few, and what one sends in a turn is often more than a shared read takes. */
     if (!is_client(connection) || is_shaking || connection->reads_much ||
         buf_size(&connection->input) > 0) {

@@ -23,6 +23,9 @@ struct transport {
     uint8_t *scratch;           /* where bytes land that need not be kept */
     struct list readers;        /* to be read from behind the callbacks of this turn, */
     struct event readers_event; /* which is when this comes */
+    bool awaits_peers;          /* transport_await_peers */
+    bool has_heard_peer;        /* in this turn */
+    bool has_put_off_readers;   /* in the last one that had any */
     struct list openers;        /* with TLS: more text to be had, without a further read */
     struct list writers[TRANSPORT_LANES_COUNT];
     /* In the system call under way, or whose protocols are told of it; NULL: closed meanwhile. */

@@ -62,12 +62,30 @@ static void read_together(struct transport *transport)
     }
 }
 
+/* Their sockets stay readable. Never twice in a row: peers may have something to say all the time.
+ */
+static void put_off_readers_if_due(struct transport *transport)
+{
+    transport->has_put_off_readers =
+        transport->awaits_peers && transport->has_heard_peer && !transport->has_put_off_readers;
+    while (transport->has_put_off_readers && !list_is_empty(&transport->readers)) {
+        (void)list_pop_front(&transport->readers);
+    }
+}
+
+void transport_await_peers(struct transport *transport, bool is_awaiting)
+{
+    transport->awaits_peers = is_awaiting;
+    transport->has_heard_peer = false;
+}
+
 static void on_readers(evutil_socket_t descriptor, short what, void *context)
 {
     (void)descriptor;
     (void)what;
     struct transport *transport = context;
     loop_wake(transport->loop);
+    put_off_readers_if_due(transport);
     while (!list_is_empty(&transport->readers)) {
         read_together(transport);
     }

@@ -26,6 +26,11 @@ void transport_destroy(struct transport *transport);
 /* Sends all that connections of the lane have asked to have sent (connection_send). */
 void transport_flush(struct transport *transport, enum transport_lane lane);
 
+/* At the end of each turn: whether clients wait for what a peer is going to say. If so, and one
+ * says something in the next turn, the small requests of that turn are read in the one after it:
+ * the answers leave sooner, and fewer calls read more. */
+void transport_await_peers(struct transport *transport, bool is_awaiting);
+
 /* Whether several connections share a system call (socket_batch.h). */
 bool transport_has_io_uring(const struct transport *transport);
 

@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 
 #include "base/assert.h"
+#include "base/buf.h"
 #include "base/mem.h"
 
 #define ARENA_ALIGNMENT ((size_t)4 << 30)
@@ -21,6 +22,8 @@ enum {
     CLASSES = SMALL_CLASSES + STEPS * (30 - SMALL_DOUBLINGS) + 1,
     /* Taken from the system at a time, and kept when a script is over. */
     MAPPED_STEP_BYTES = 1024 * 1024,
+    /* Fewer free bytes between two blocks are copied sooner than another copy is begun. */
+    GAP_BYTES_MIN = 256,
 };
 
 /* What an image covers begins with this. */
@@ -36,9 +39,16 @@ struct arena {
     size_t bytes_max;
 };
 
+/* Bytes of the world that are in use, or lie in small gaps. */
+struct span {
+    uint32_t offset;
+    uint32_t size;
+};
+
 struct arena_image {
-    size_t size; /* of the world */
-    uint8_t bytes[];
+    size_t end;      /* of the world */
+    size_t size;     /* of the spans */
+    uint8_t spans[]; /* each with its bytes behind it */
 };
 
 /* A part of the world can be used, or nothing there takes memory any more. */
@@ -109,6 +119,16 @@ static uint32_t class_of(size_t size, size_t *bytes)
     return SMALL_CLASSES + STEPS * (doubling - SMALL_DOUBLINGS) + (uint32_t)steps - 1;
 }
 
+/* The reverse of class_of. */
+static size_t bytes_of_class(uint32_t class)
+{
+    if (class < SMALL_CLASSES) {
+        return ((size_t) class + 1) * BLOCK_ALIGNMENT;
+    }
+    size_t below = (size_t)1 << (SMALL_DOUBLINGS + (class - SMALL_CLASSES) / STEPS);
+    return below + ((class - SMALL_CLASSES) % STEPS + 1) * (below / STEPS);
+}
+
 static void give_back(struct world *world, void *block, size_t size)
 {
     size_t bytes;
@@ -173,22 +193,69 @@ void *arena_reallocate(void *context, void *block, size_t old_size, size_t size)
     return moved;
 }
 
-struct arena_image *arena_save(const struct arena *arena)
+/* ---- Images ---- */
+
+/* Empties the lists of free blocks. Returns for every BLOCK_ALIGNMENT bytes of the world whether
+ * they were in one; the caller frees that. */
+static bool *drop_free_blocks(struct world *world)
 {
-    size_t size = arena->world->end;
-    struct arena_image *image = mem_alloc(sizeof(*image) + size);
-    image->size = size;
-    memcpy(image->bytes, arena->world, size);
+    bool *is_free = mem_alloc_zeroed(world->end / BLOCK_ALIGNMENT, sizeof(bool));
+    for (uint32_t class = 0; class < CLASSES; class ++) {
+        while (world->free_blocks[class] != NULL) {
+            const uint8_t *block = world->free_blocks[class];
+            memcpy(&world->free_blocks[class], block, sizeof(void *));
+            memset(is_free + (block - (uint8_t *)world) / BLOCK_ALIGNMENT, true,
+                   bytes_of_class(class) / BLOCK_ALIGNMENT);
+        }
+    }
+    return is_free;
+}
+
+static void add_span(struct buf *spans, const struct world *world, size_t from, size_t to)
+{
+    const struct span span = {(uint32_t)from, (uint32_t)(to - from)};
+    buf_append(spans, &span, sizeof(span));
+    buf_append(spans, (const uint8_t *)world + from, span.size);
+}
+
+struct arena_image *arena_save(struct arena *arena)
+{
+    struct world *world = arena->world;
+    struct buf spans = {0};
+    bool *is_free = drop_free_blocks(world);
+    size_t from = 0;
+    size_t to = 0;
+    for (size_t at = 0; at < world->end; at += BLOCK_ALIGNMENT) {
+        if (is_free[at / BLOCK_ALIGNMENT]) {
+            continue;
+        }
+        if (at - to >= GAP_BYTES_MIN) {
+            add_span(&spans, world, from, to);
+            from = at;
+        }
+        to = at + BLOCK_ALIGNMENT;
+    }
+    add_span(&spans, world, from, to);
+    mem_free(is_free);
+    struct arena_image *image = mem_alloc(sizeof(*image) + buf_size(&spans));
+    image->end = world->end;
+    image->size = buf_size(&spans);
+    memcpy(image->spans, buf_slice(&spans).bytes, image->size);
+    buf_deinit(&spans);
     return image;
 }
 
 void arena_restore(struct arena *arena, const struct arena_image *image)
 {
-    size_t kept = image->size + MAPPED_STEP_BYTES;
+    size_t kept = image->end + MAPPED_STEP_BYTES;
     if (arena->mapped > kept + MAPPED_STEP_BYTES || arena->mapped < kept) {
         map(arena, (kept + MAPPED_STEP_BYTES - 1) / MAPPED_STEP_BYTES * MAPPED_STEP_BYTES);
     }
-    memcpy(arena->world, image->bytes, image->size);
+    struct span span;
+    for (size_t at = 0; at < image->size; at += sizeof(span) + span.size) {
+        memcpy(&span, image->spans + at, sizeof(span));
+        memcpy((uint8_t *)arena->world + span.offset, image->spans + at + sizeof(span), span.size);
+    }
 }
 
 size_t arena_image_bytes(const struct arena_image *image)

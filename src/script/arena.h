@@ -26,8 +26,9 @@ size_t arena_used_bytes(const struct arena *arena);
 /* Lua's allocator (lua_Alloc): context is the arena. */
 void *arena_reallocate(void *context, void *block, size_t old_size, size_t size);
 
-/* Keeps what the arena holds, and has it hold just that again. */
-struct arena_image *arena_save(const struct arena *arena);
+/* Keeps what the arena holds, and has it hold just that again. Blocks that are free when it is
+ * saved are not handed out any more, so that they need not be copied. */
+struct arena_image *arena_save(struct arena *arena);
 void arena_restore(struct arena *arena, const struct arena_image *image);
 size_t arena_image_bytes(const struct arena_image *image);
 void arena_image_destroy(struct arena_image *image);

@@ -28,9 +28,15 @@ void engine_digest(const struct engine_source *source, char digest[SCRIPT_DIGEST
     }
 }
 
+struct compiling {
+    const struct engine_source *source;
+    bool is_debugged; /* then anything may be asked for */
+};
+
 static int compile(lua_State *lua)
 {
-    const struct engine_source *source = lua_touserdata(lua, 1);
+    const struct compiling *compiling = lua_touserdata(lua, 1);
+    const struct engine_source *source = compiling->source;
     /* The first line, if it says what the script needs, is an empty one to Lua. */
     struct slice text = source->text;
     if (text.size > 1 && memcmp(text.bytes, "#!", 2) == 0) {
@@ -43,6 +49,9 @@ static int compile(lua_State *lua)
         return lua_error(lua);
     }
     lua_rawseti(lua, LUA_REGISTRYINDEX, REGISTRY_SCRIPT);
+    if (!compiling->is_debugged) {
+        world_narrow(lua, text);
+    }
     if (!source->is_library) { /* the table of all global variables grows here, not in each run */
         lua_pushboolean(lua, 0);
         world_set(lua, "KEYS");
@@ -107,7 +116,8 @@ static bool compile_source(struct script_engine *engine, const struct engine_sou
                            (source->is_library ? LIBRARY_CHUNK : SCRIPT_CHUNK) + 1);
         return false;
     }
-    if (lua_cpcall(engine->lua, compile, (void *)(uintptr_t)source) != 0) {
+    struct compiling compiling = {source, engine->redis.debugger != NULL};
+    if (lua_cpcall(engine->lua, compile, &compiling) != 0) {
         reply_error_format(reply, "ERR Error compiling %s: %s", what, error_text(engine->lua));
         return false;
     }

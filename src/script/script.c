@@ -118,6 +118,7 @@ void script_engine_set_rest(struct script_engine *engine, bool (*ask)(void *cont
 void script_engine_set_debugger(struct script_engine *engine, struct debugger *debugger)
 {
     engine->redis.debugger = debugger;
+    prepared_clear(&engine->prepared); /* they have only what their texts name */
 }
 
 void script_engine_give_up(struct script_engine *engine, bool is_on)

@@ -232,6 +232,8 @@ void world_open(lua_State *lua, struct lua_redis *redis)
     lua_pop(lua, 1);
     lua_redis_open(lua, redis);
     lua_setglobal(lua, "redis");
+    lua_pushnil(lua); /* Lua's own list of the libraries would keep those that nobody can reach */
+    lua_setfield(lua, LUA_REGISTRYINDEX, "_LOADED");
     lua_settop(lua, 0);
 
     lua_pushvalue(lua, LUA_GLOBALSINDEX);
@@ -263,6 +265,54 @@ void world_open(lua_State *lua, struct lua_redis *redis)
     lua_pop(lua, 1);
     lua_replace(lua, LUA_GLOBALSINDEX);
 }
+
+/* ---- What a text cannot reach ---- */
+
+static bool names(struct slice text, const char *name)
+{
+    return text.size > 0 && memmem(text.bytes, text.size, name, strlen(name)) != NULL;
+}
+
+/* A variable is reached by its name, which Lua has no escapes for; or through _G, or by a text
+ * that is put together for load or loadstring. A long text is not worth the search. */
+static bool may_reach_all(struct slice text)
+{
+    enum { SEARCHED_BYTES_MAX = 64 * 1024 };
+    return text.size > SEARCHED_BYTES_MAX || names(text, "_G") || names(text, "load");
+}
+
+/* The methods of strings, what the engine itself looks up, and the veil of the variables. */
+static bool is_always_needed(const char *name)
+{
+    return strcmp(name, "string") == 0 || strcmp(name, "redis") == 0 ||
+           strcmp(name, "tostring") == 0 || strcmp(name, "_G") == 0;
+}
+
+void world_narrow(lua_State *lua, struct slice text)
+{
+    if (may_reach_all(text)) {
+        return;
+    }
+    lua_getfield(lua, LUA_REGISTRYINDEX, VEILS);
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
+    const int globals = lua_gettop(lua);
+    const int veils = globals - 1;
+    lua_pushnil(lua);
+    while (lua_next(lua, globals) != 0) {
+        const char *name = lua_tostring(lua, -2);
+        if (is_always_needed(name) || names(text, name)) {
+            lua_pop(lua, 1);
+            continue;
+        }
+        lua_pushnil(lua);
+        lua_rawset(lua, veils);
+        lua_pushnil(lua);
+        lua_setfield(lua, globals, name); /* an existing field: the walk may go on */
+    }
+    lua_pop(lua, 2);
+}
+
+/* ---- Libraries of functions ---- */
 
 /* Has the global variables be those of the table on top, and pops it. */
 static void show_globals(lua_State *lua)

@@ -4,10 +4,15 @@
 
 #include <lua5.1/lua.h>
 
+#include "base/slice.h"
 #include "script/lua_redis.h"
 
 /* Fills an empty Lua state. */
 void world_open(lua_State *lua, struct lua_redis *redis);
+
+/* Takes away the global variables that a text has no way to reach, so that there is less to copy
+ * for each of its runs. The next collection frees them. */
+void world_narrow(lua_State *lua, struct slice text);
 
 /* Between the two calls the global variables are those of a library that is being loaded: redis
  * alone, with register_function and what tells of the server. Behind them they are those of its

@@ -218,6 +218,7 @@ static void end_turn(struct server *server)
     server->has_more_work = ready.has_more_work || replica_has_new_requests(server->loop.replica) ||
                             executor_has_touched(executor_of(server->loop.replica));
     server->is_gathering = ready.is_gathering;
+    transport_await_peers(server->loop.transport, ready.is_gathering);
     if (is_to_write) {
         write_log(server);
         event_active(server->store_event, EV_READ, 0); /* The next turn begins with that. */

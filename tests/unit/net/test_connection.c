@@ -252,3 +252,32 @@ UNIT_TEST(connection, tells_of_an_end_and_of_a_break)
     CU_ASSERT_EQUAL(fixture.clients[1].broken_count, 1);
     end(&fixture);
 }
+
+UNIT_TEST(connection, reads_clients_a_turn_after_the_peer_that_they_wait_for)
+{
+    struct fixture fixture;
+    struct connection_protocol of_peers = PROTOCOL;
+    of_peers.lane = TRANSPORT_PEERS;
+    begin(&fixture);
+    struct client *peer = &fixture.clients[0];
+    struct client *client = &fixture.clients[1];
+    peer->socket.protocol = &of_peers;
+    static const struct {
+        bool is_awaited, peer_speaks;
+        uint32_t messages_count; /* of the client, which sends one in each turn */
+    } turns[] = {{false, true, 1}, {true, false, 2}, {true, true, 2},
+                 {true, true, 4},  {true, true, 4},  {false, false, 6}};
+    for (size_t i = 0; i < sizeof(turns) / sizeof(turns[0]); i++) {
+        uint32_t heard = peer->messages_count;
+        transport_await_peers(fixture.loop.transport, turns[i].is_awaited);
+        say(client, "", 1);
+        if (turns[i].peer_speaks) {
+            say(peer, "", 1);
+        }
+        (void)event_base_loop(fixture.loop.base, EVLOOP_ONCE); /* as the server: one look */
+        loop_sleep(&fixture.loop);
+        CU_ASSERT_EQUAL(peer->messages_count, heard + turns[i].peer_speaks);
+        CU_ASSERT_EQUAL(client->messages_count, turns[i].messages_count);
+    }
+    end(&fixture);
+}

@@ -57,6 +57,34 @@ UNIT_TEST(script_arena, goes_back_to_an_image)
     arena_destroy(arena);
 }
 
+/* Blocks of many sizes, of which every second one is free. */
+UNIT_TEST(script_arena, leaves_free_blocks_out_of_an_image)
+{
+    enum { COUNT = 120, STEP_BYTES = 37 };
+    struct arena *arena = arena_create(BYTES_MAX);
+    uint8_t *blocks[COUNT];
+    for (size_t i = 0; i < COUNT; i++) {
+        blocks[i] = memset(take(arena, 1 + i * STEP_BYTES), (int)i, 1 + i * STEP_BYTES);
+    }
+    struct arena_image *whole = arena_save(arena);
+    for (size_t i = 0; i < COUNT; i += 2) {
+        (void)arena_reallocate(arena, blocks[i], 1 + i * STEP_BYTES, 0);
+    }
+    struct arena_image *image = arena_save(arena);
+    CU_ASSERT(arena_image_bytes(image) < arena_image_bytes(whole) * 2 / 3);
+    void *next = take(arena, 1);
+    memset(blocks[0], 0xff, (size_t)((uint8_t *)next - blocks[0]));
+    arena_restore(arena, image);
+    for (size_t i = 1; i < COUNT; i += 2) {
+        CU_ASSERT_EQUAL(blocks[i][0], i);
+        CU_ASSERT_EQUAL(memcmp(blocks[i], blocks[i] + 1, i * STEP_BYTES), 0);
+    }
+    CU_ASSERT_PTR_EQUAL(take(arena, 1), next); /* the first run is as all later ones */
+    arena_image_destroy(image);
+    arena_image_destroy(whole);
+    arena_destroy(arena);
+}
+
 UNIT_TEST(script_arena, refuses_beyond_its_limit)
 {
     struct arena *arena = arena_create(BYTES_MAX);

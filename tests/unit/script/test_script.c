@@ -92,6 +92,37 @@ UNIT_TEST(script, walks_tables_by_address_in_one_order)
     close_pair(pair);
 }
 
+UNIT_TEST(script, finds_every_library_that_its_text_can_reach)
+{
+    static const char *const texts[] = {
+        "return cjson.decode('7')",
+        "return _G['cj' .. 'son'].decode('7')",
+        "return loadstring('return cj' .. 'son.decode([[7]])')()",
+        "local s = 'return ma' .. 'th.abs(-7)' "
+        "return load(function() local t = s s = nil return t end)()",
+        "return #('a'):rep(7)",
+    };
+    struct pair pair = open_pair();
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        CU_ASSERT_STRING_EQUAL(run(pair.fresh, texts[i]), ":7\r\n");
+        CU_ASSERT_STRING_EQUAL(run(pair.used, texts[i]), ":7\r\n");
+    }
+    CU_ASSERT_PTR_NOT_NULL(strstr(run(pair.used, "error(true)"), "-ERR true script"));
+    close_pair(pair);
+}
+
+UNIT_TEST(script, begins_without_the_libraries_that_it_cannot_reach)
+{
+    struct script_engine *engine = script_engine_create();
+    CU_ASSERT_STRING_EQUAL(run(engine, "return _G and 1"), ":1\r\n");
+    size_t with_all = script_engine_memory(engine);
+    script_engine_destroy(engine);
+    engine = script_engine_create();
+    CU_ASSERT_STRING_EQUAL(run(engine, "return 1"), ":1\r\n");
+    CU_ASSERT(script_engine_memory(engine) + 20000 < with_all);
+    script_engine_destroy(engine);
+}
+
 UNIT_TEST(script, shows_the_same_addresses_and_chance)
 {
     struct pair pair = open_pair();
