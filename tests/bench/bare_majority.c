@@ -1,14 +1,15 @@
 /* bare_majority.c -- the least that three members do for their clients, without any server:
  *
  *     bare-majority PORT                      reads: a word to another member and back
- *     bare-majority PORT DIRECTORY            writes: their bytes to the others, and into three
- * files bare-majority PORT DIRECTORY follower   the same, where clients talk to one that does not
- * lead
+ *     bare-majority PORT DIRECTORY            writes: their bytes to the others, and into files
+ *     bare-majority PORT DIRECTORY follower   the same, with clients at one that does not lead
+ *     bare-majority PORT DIRECTORY saves      each byte also goes to a second file, as it has to
+ *                                             where the log is not to grow for ever
  *
  * What Quorum is measured against where it is slower than a lone Redis: the same hops between
  * processes, the same bytes and the same flushes, once for all clients that wait at that time. The
- * third member gets what has gathered every 10 ms, and nobody waits for it. There is no checksum,
- * no keyspace and no saved state: commands are only counted, and each is answered with +OK, which
+ * third member gets what has gathered every 10 ms, and nobody waits for it. There is no checksum
+ * and no keyspace: commands are only counted, and each is answered with +OK, which
  * is enough for redis-benchmark.
  */
 #include <arpa/inet.h>
@@ -48,15 +49,18 @@ static void fail(const char *what)
 /* ---- A member's file ---- */
 
 struct log {
-    int file; /* -1: nothing is written */
+    int file;  /* -1: nothing is written */
+    int saved; /* -1: nothing is written a second time */
     off_t offset;
 };
+
+static bool saves;
 
 /* The file has its full size before it is measured. */
 static struct log open_log(const char *directory, const char *name)
 {
     static const char zeros[PAGE_BYTES];
-    struct log log = {.file = -1, .offset = 0};
+    struct log log = {.file = -1, .saved = -1, .offset = 0};
     if (directory == NULL) {
         return log;
     }
@@ -69,6 +73,10 @@ static struct log open_log(const char *directory, const char *name)
         }
     }
     if (fsync(log.file) != 0) {
+        fail(path);
+    }
+    (void)snprintf(path, sizeof(path), "%s/%s.saved", directory, name);
+    if (saves && (log.saved = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)) < 0) {
         fail(path);
     }
     return log;
@@ -85,7 +93,12 @@ static void flush_batch(struct log *log, const struct batch *batch)
     if (log->file < 0) {
         return;
     }
-    log->offset = log->offset + batch->size > FILE_BYTES ? 0 : log->offset;
+    bool is_full = log->offset + batch->size > FILE_BYTES;
+    if (log->saved >= 0 && ((is_full && fdatasync(log->saved) != 0) ||
+                            write(log->saved, batch->bytes, batch->size) != (ssize_t)batch->size)) {
+        fail("bare-majority: cannot save");
+    }
+    log->offset = is_full ? 0 : log->offset;
     if (pwrite(log->file, batch->bytes, batch->size, log->offset) != (ssize_t)batch->size ||
         fdatasync(log->file) != 0) {
         fail("bare-majority: cannot write");
@@ -355,12 +368,13 @@ int main(int argc, char **argv)
 {
     static struct front front;
     if (argc < 2 || argc > 4) {
-        (void)fprintf(stderr, "usage: bare-majority PORT [DIRECTORY [follower]]\n");
+        (void)fprintf(stderr, "usage: bare-majority PORT [DIRECTORY [follower|saves]]\n");
         return 2;
     }
     const char *directory = argc > 2 ? argv[2] : NULL;
     struct sockaddr_in clients;
-    front.leads = argc < 4;
+    saves = argc == 4 && strcmp(argv[3], "saves") == 0;
+    front.leads = argc < 4 || saves;
     front.other = start_member(front.leads ? be_follower : be_leader, directory);
     front.third = front.leads ? start_member(be_third, directory) : -1;
     front.log = open_log(directory, "front");

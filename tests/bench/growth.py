@@ -19,6 +19,7 @@ from typing import Callable, NamedTuple
 
 import loads
 import servers
+import storage
 
 MICROSECONDS = 1000000
 MEGABYTE = 1000000
@@ -41,15 +42,16 @@ class Growth:
 
     def measure(self, nodes: int, load: Callable[[int], object], things: int,
                 prepare: Callable[[int], object] = lambda port: None) -> tuple[float, float, float]:
-        """What one of so many things costs a node, made by load at the leader."""
+        """What one of so many things costs a node, made by load at the leader and saved: so no size
+        is spared a save, or pays for that of what was prepared."""
         place = tempfile.mkdtemp(dir=self.directory)
         quorum = servers.Quorum(place, f"{self.build}/quorum", nodes)
         try:
             port = quorum.redis[quorum.leader()]
             prepare(port)
-            before = quorum.usage_at_rest()
+            before = storage.save(quorum)
             load(port)
-            after = quorum.usage_at_rest()
+            after = storage.save(quorum)
         finally:
             quorum.kill()
             shutil.rmtree(place)
@@ -74,8 +76,10 @@ class Growth:
         sizes = [16 * 16 ** p for p in range(6)] + ([] if self.is_quick else [64 * 2 ** 20])
         points = []
         for size in sizes:
-            count = max(min(few, 64 * MEGABYTE // size), 3)
-            costs = self.measure(1, sets(count, size, 100, min(count, 50)), count * size)
+            # As many bytes for all large sizes, and each value has a key of its own.
+            count = min(few, (64 if self.is_quick else 1100) * MEGABYTE // size)
+            clients = max(min(50, 64 * MEGABYTE // size), 1)
+            costs = self.measure(1, sets(count, size, 10 ** 9, clients), count * size)
             points.append((size, costs))
         all_series.append(Series("SET, for each byte of a value", "bytes", points))
         for words in (("RPUSH", "list", "element:__rand_int__"),

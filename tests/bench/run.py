@@ -21,6 +21,7 @@ from typing import NamedTuple
 import loads
 import servers
 import storage
+from profiles import Profiles
 from report import Row, write_csv, write_svg, write_text
 
 MILLION = 1000000
@@ -72,6 +73,7 @@ class Bench:
         self.directory = tempfile.mkdtemp(prefix="data-", dir=out)
         self.own = loads.OwnBench(f"{build}/bench", self.directory)
         self.rows, self.figures, self.texts = [], [], []
+        self.profiles = Profiles()
         self.running = []
         self.is_whole = True
         self.began = time.monotonic()
@@ -107,7 +109,8 @@ class Bench:
         facts = [f"Quorum bench, {time.strftime('%Y-%m-%d %H:%M')}, {os.cpu_count()} cores, "
                  f"{platform.system()} {platform.release()}, load average "
                  f"{os.getloadavg()[0]:.1f}, {time.monotonic() - self.began:.0f} s"]
-        write_text(f"{self.out}/bench.txt", facts, self.rows, self.figures, self.texts)
+        write_text(f"{self.out}/bench.txt", facts, self.rows, self.figures,
+                   self.profiles.texts() + self.texts)
         write_csv(f"{self.out}/bench.csv", self.rows, self.figures)
         write_svg(f"{self.out}/bench.svg", self.rows)
 
@@ -195,6 +198,9 @@ class Bench:
             def at_node(node):
                 if work.way == "lease":
                     return by_lease(quorum.redis[node], lambda port: at(work.way, port))
+                if work.has_bare:
+                    return self.profiles.measure(work.name(), quorum,
+                                                 lambda: at(work.way, quorum.redis[node]))
                 return at(work.way, quorum.redis[node])
 
             yield row, "redis b", lambda: at("b", b.port)
@@ -332,7 +338,9 @@ class Bench:
     def phase_storage(self):
         """Bytes written, the room of the log, and a save: with many small values, then large ones."""
         def note(name, unit, bars, value):
-            self.row(name, unit, None, *bars, is_cost=True).add("quorum", value)
+            row = self.row(name, unit, None, *bars, is_cost=True)
+            row.add("quorum", value)
+            return row
 
         keys, size = 5 * MILLION, 64
         count = 3 * keys  # enough for the changes to be merged into a new base
@@ -351,10 +359,19 @@ class Bench:
         keys, size, count = 10000, 64000, 40000
         quorum = self.quorum()
         large = storage.written_by(quorum, lambda port: loads.sets(port, count, size, keys))
-        note("written for a byte of value, 10,000 keys of 64000 bytes", "bytes", (2.5, 2.1),
-             large.bytes / (count * size))
+        row = note("written for a byte of value, 10,000 keys of 64000 bytes", "bytes", (2.5, 2.1),
+                   large.bytes / (count * size))
+        self.figures += [(f"written for a byte of value: {what}", part / (count * size), "bytes")
+                         for what, part in (("saves and merges", large.state_bytes),
+                                            ("the log", large.bytes - large.state_bytes))]
         note("files of the log, of snapshot-log-bytes, 64000 bytes", "times", (3, 2),
              large.log_share)
+        quorum.kill()
+        place = self.place("bare")
+        bare = self.keep(servers.Bare(place, f"{self.build}/bare-majority", place, "saves"))
+        before = bare.process.usage().written
+        loads.sets(bare.port, count, size, keys)
+        row.add("bare", (bare.process.usage().written - before) / (count * size))
 
     def phase_start(self):
         """With ten million keys, which both have saved: Redis reads them in its quickest form."""

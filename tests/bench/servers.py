@@ -6,6 +6,7 @@ with the process that started it. Nothing is killed but what was started here.
 import ctypes
 import json
 import os
+import pathlib
 import random
 import shutil
 import signal
@@ -99,15 +100,25 @@ class Process:
                     return int(line.split()[1]) * 1024
         raise ServerError("a process without VmRSS")
 
+    def threads(self) -> dict[str, Usage]:
+        """What its threads have used, by their names; the first one is the "loop". Memory is
+        nobody's alone."""
+        used = {}
+        for thread in os.listdir(f"/proc/{self.process.pid}/task"):
+            place = pathlib.Path(f"/proc/{self.process.pid}/task/{thread}")
+            name = "loop" if int(thread) == self.process.pid else (place / "comm").read_text().strip()
+            io = dict(line.split(": ") for line in (place / "io").read_text().splitlines())
+            seconds = int((place / "schedstat").read_text().split()[0]) / NANOSECONDS
+            before = used.get(name, Usage(0, 0, 0))
+            used[name] = Usage(before.processor_s + seconds,
+                               before.written + int(io["write_bytes"]), 0)
+        return used
+
     def usage(self) -> Usage:
-        place = f"/proc/{self.process.pid}"
-        nanoseconds = 0
-        for thread in os.listdir(f"{place}/task"):
-            with open(f"{place}/task/{thread}/schedstat", encoding="utf-8") as times:
-                nanoseconds += int(times.read().split()[0])
-        with open(f"{place}/io", encoding="utf-8") as numbers:
+        seconds = sum(thread.processor_s for thread in self.threads().values())
+        with open(f"/proc/{self.process.pid}/io", encoding="utf-8") as numbers:
             io = dict(line.split(": ") for line in numbers)
-        return Usage(nanoseconds / NANOSECONDS, int(io["write_bytes"]), self.resident_bytes())
+        return Usage(seconds, int(io["write_bytes"]), self.resident_bytes())
 
 
 class Peak:

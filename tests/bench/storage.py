@@ -15,6 +15,7 @@ SET_LOG_BYTES = 24
 class Written(NamedTuple):
     """Of a node."""
     bytes: float
+    state_bytes: float  # of those, in saves and merges
     log_share: float  # the most that the files of a log took, in snapshot-log-bytes
 
 
@@ -39,11 +40,17 @@ def save(quorum: servers.Quorum) -> servers.Usage:
 
 def written_by(quorum: servers.Quorum, load: Callable[[int], None]) -> Written:
     """For a load at the leader, until all of it is saved and the merges behind that are over."""
+    def of_state() -> int:
+        return sum(process.threads()["state-db"].written for process in quorum.processes)
+
     before = save(quorum)
+    state_before = of_state()
     with servers.Peak(lambda: max(map(log_bytes, quorum.data))) as log:
         load(quorum.redis[quorum.leader()])
     written = save(quorum).written - before.written
-    return Written(written / len(quorum.redis), log.peak_bytes / SNAPSHOT_LOG_BYTES)
+    nodes = len(quorum.redis)
+    return Written(written / nodes, (of_state() - state_before) / nodes,
+                   log.peak_bytes / SNAPSHOT_LOG_BYTES)
 
 
 def save_seconds(quorum: servers.Quorum, count: int, value_bytes: int, keys: int) -> float:
