@@ -80,8 +80,8 @@ static void check_sizes(const struct cluster *cluster, uint64_t bytes_max, uint6
     for (uint32_t node = 0; node < cluster->nodes_count; node++) {
         uint64_t bytes = files_size_of(cluster->nodes[node].data, "raft.db");
         if (bytes > bytes_max) {
-            FAIL("the files of the log have %llu bytes on node-%u",
-                 (unsigned long long)bytes, node + 1);
+            FAIL("the files of the log have %llu bytes on node-%u", (unsigned long long)bytes,
+                 node + 1);
         }
         *seen = bytes > *seen ? bytes : *seen;
     }
