@@ -237,10 +237,12 @@ struct arena_image *arena_save(struct arena *arena)
     }
     add_span(&spans, world, from, to);
     mem_free(is_free);
-    struct arena_image *image = mem_alloc(sizeof(*image) + buf_size(&spans));
+    const struct slice all = buf_slice(&spans);
+    ASSERT(all.bytes != NULL);
+    struct arena_image *image = mem_alloc(sizeof(*image) + all.size);
     image->end = world->end;
-    image->size = buf_size(&spans);
-    memcpy(image->spans, buf_slice(&spans).bytes, image->size);
+    image->size = all.size;
+    memcpy(image->spans, all.bytes, all.size);
     buf_deinit(&spans);
     return image;
 }
