@@ -98,8 +98,7 @@ UNIT_TEST(script, finds_every_library_that_its_text_can_reach)
         "return cjson.decode('7')",
         "return _G['cj' .. 'son'].decode('7')",
         "return loadstring('return cj' .. 'son.decode([[7]])')()",
-        "local s = 'return ma' .. 'th.abs(-7)' "
-        "return load(function() local t = s s = nil return t end)()",
+        "local t = {'th.abs(7)','return ma'} return load(function() return table.remove(t) end)()",
         "return #('a'):rep(7)",
     };
     struct pair pair = open_pair();
