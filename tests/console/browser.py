@@ -150,16 +150,19 @@ class Browser:
     # ---- What a person does ----
 
     def _find(self, name: str, kinds: str) -> None:
-        """Waits for the element, scrolls to it and clicks it; again, if the page has put another one in
-        its place just then."""
+        """Waits for the element, scrolls to it and clicks it; again, if the click has missed it. One that
+        the page has put in its place just then counts as well."""
         end = time.monotonic() + PATIENCE_SECONDS
         place = f"""(() => {{
-          const [element] = ({FIND})({json.dumps(name)}, {json.dumps(kinds)});
+          const find = () => ({FIND})({json.dumps(name)}, {json.dumps(kinds)})[0];
+          const element = find();
           element?.scrollIntoView({{block: 'center'}});
           const box = element?.getBoundingClientRect();
           const [x, y] = box ? [box.x + box.width / 2, box.y + box.height / 2] : [0, 0];
           window.isClicked = false;
-          element?.addEventListener('click', () => {{ window.isClicked = true; }}, {{capture: true}});
+          window.removeEventListener('click', window.onClick, true);
+          window.onClick = (event) => {{ window.isClicked ||= !!find()?.contains(event.target); }};
+          window.addEventListener('click', window.onClick, true);
           return box && element.contains(document.elementFromPoint(x, y)) ? [x, y] : null;
         }})()"""
         while not ((found := self.evaluate(place)) and self._click_at(*found)):
