@@ -181,6 +181,15 @@ void test_start_equals_live(struct cluster *cluster)
 
 /* ---- kill -9 while state is saved ---- */
 
+static void restart_and_check(struct cluster *cluster, uint32_t node, struct writers *writers,
+                              const struct load *load)
+{
+    cluster_restart(cluster, node);
+    writers_expect_service(writers, node);
+    (void)cluster_wait_leader(cluster);
+    load_check(cluster, node, load);
+}
+
 /* Snapshots follow each other all the time; any node goes at any moment. */
 void test_kills_while_saving(struct cluster *cluster)
 {
@@ -200,10 +209,7 @@ void test_kills_while_saving(struct cluster *cluster)
         check_sleep_ms(check_random(&random, PAUSE_MS_MAX));
         writers_expect_loss(writers, node);
         cluster_kill(cluster, node);
-        cluster_restart(cluster, node);
-        writers_expect_service(writers, node);
-        (void)cluster_wait_leader(cluster);
-        load_check(cluster, node, &load);
+        restart_and_check(cluster, node, writers, &load);
     }
     writers_wait_rounds(writers, 10);
     uint64_t acknowledged = writers_finish(writers);
@@ -243,10 +249,7 @@ void test_kills_in_merges(struct cluster *cluster)
         load_write(cluster, cluster_other(cluster, node), &load);
         writers_expect_loss(writers, node);
         hits += kill_in_merge(cluster, node);
-        cluster_restart(cluster, node);
-        writers_expect_service(writers, node);
-        (void)cluster_wait_leader(cluster);
-        load_check(cluster, node, &load);
+        restart_and_check(cluster, node, writers, &load);
     }
     writers_wait_rounds(writers, 10);
     uint64_t acknowledged = writers_finish(writers);
