@@ -68,7 +68,8 @@ static uint64_t bytes_of(const struct raft_entry *entry)
 }
 
 /* What stays of the log behind the last snapshot, for followers. Saving cuts it, so it grows on
- * while that finds no room on the disk. */
+ * while that finds no room on the disk, and what a save has held for a transfer stays until the
+ * next one (seed 732033134301). */
 static void check_kept_log(struct lab_node *node)
 {
     const struct replica *replica = node->replica;
@@ -89,6 +90,7 @@ static void check_kept_log(struct lab_node *node)
     uint64_t limit = options->log_bytes * HELD_FACTOR;
     uint64_t copy_bytes = buf_size(&node->state.copy);
     limit = limit > copy_bytes ? limit : copy_bytes;
+    limit = limit > node->state.copy_bytes_at_save ? limit : node->state.copy_bytes_at_save;
     limit = limit > options->trailing_bytes ? limit : options->trailing_bytes;
     if (bytes > CYCLES * (limit + largest)) {
         lab_fail(node->lab,

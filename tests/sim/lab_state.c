@@ -504,6 +504,7 @@ static void tell(struct lab_node *node, const struct lab_operation *operation,
     switch (operation->type) {
     case REPLICA_ORDER_STATE_COMMIT:
         if (outcome->result == RESULT_OK) {
+            state->copy_bytes_at_save = buf_size(&state->copy);
             replica_on_state_saved(node->replica, operation->meta->index);
         } else {
             state->given_up++;

@@ -52,6 +52,7 @@ struct lab_state {
     enum lab_alteration staged_alteration;
     bool is_begun;
     struct buf copy;
+    uint64_t copy_bytes_at_save; /* its size when the log was last cut */
     struct peer_snapshot copy_snapshot;
     struct buf received;
     struct peer_snapshot received_snapshot; /* index 0: a crash leaves nothing of it */
