@@ -50,9 +50,8 @@ static void write_log(struct server *server)
     server->writing_us += loop_monotonic_us() - begun_us;
 }
 
-static void take_completed(struct server *server)
+static void take_completed(struct server *server, uint64_t persist_id)
 {
-    uint64_t persist_id = log_store_completed(server->store);
     if (persist_id != 0) {
         replica_on_persisted(server->loop.replica, persist_id);
     }
@@ -77,7 +76,7 @@ static bool hand_out_ahead(struct server *server)
         return true;
     }
     write_log(server);
-    take_completed(server);
+    take_completed(server, log_store_collect(server->store));
     replica_take_outgoing(server->loop.replica, &outgoing);
     return persist_and_send(server, &outgoing);
 }
@@ -221,7 +220,7 @@ static void end_turn(struct server *server)
     transport_await_peers(server->loop.transport, ready.is_gathering);
     if (is_to_write) {
         write_log(server);
-        event_active(server->store_event, EV_READ, 0); /* The next turn begins with that. */
+        event_active(server->store_event, EV_WRITE, 0); /* The next turn begins with that. */
     }
     arm_deadline(server, ready.deadline_ms);
     server->is_done = is_stopped(server);
@@ -262,13 +261,14 @@ static void on_deadline(evutil_socket_t descriptor, short what, void *context)
     loop_wake(&server->loop);
 }
 
+/* EV_READ: by the store's thread; EV_WRITE: by this one. */
 static void on_persisted(evutil_socket_t descriptor, short what, void *context)
 {
     (void)descriptor;
-    (void)what;
     struct server *server = context;
     loop_wake(&server->loop);
-    take_completed(server);
+    take_completed(server, (what & EV_READ) != 0 ? log_store_completed(server->store)
+                                                 : log_store_collect(server->store));
 }
 
 static void on_second(evutil_socket_t descriptor, short what, void *context)

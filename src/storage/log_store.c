@@ -300,6 +300,11 @@ int log_store_descriptor(const struct log_store *store)
 uint64_t log_store_completed(struct log_store *store)
 {
     worker_clear(store->worker);
+    return log_store_collect(store);
+}
+
+uint64_t log_store_collect(struct log_store *store)
+{
     worker_lock(store->worker);
     struct worker_job *done = worker_collect(store->worker);
     uint64_t durable_id = store->durable_id;

@@ -97,7 +97,7 @@ void log_store_submit(struct log_store *store, const struct raft_persist *persis
  * woken by it: add the turn's units, then ask. log_store_is_for_caller: whether little was added,
  * the thread has nothing to do, and the disk has been quick of late; if not, the thread is
  * woken and writes it. log_store_write: writes what was added, to be called in the same turn when
- * it was for the caller; log_store_completed then tells what is durable. What finds no room on the
+ * it was for the caller; log_store_collect then tells what is durable. What finds no room on the
  * disk goes to the thread.
  */
 void log_store_add(struct log_store *store, const struct raft_persist *persist);
@@ -141,6 +141,9 @@ int log_store_descriptor(const struct log_store *store);
 /* Clears the descriptor, releases payloads that are durable now, and returns the highest durable
  * persist id (0 before the first). Loop thread only. */
 uint64_t log_store_completed(struct log_store *store);
+
+/* The same without the system call that clears the descriptor: log_store_write does not set it. */
+uint64_t log_store_collect(struct log_store *store);
 
 /* Figures for INFO and metrics; may be called from the loop thread at any time. */
 struct log_store_stats {
