@@ -28,10 +28,7 @@ struct script_key {
 static struct slice key_of(const char *digest, struct script_key *key)
 {
     key->text[0] = 's';
-    for (uint32_t i = 0; i < SCRIPT_DIGEST_BYTES; i++) {
-        char digit = digest[i];
-        key->text[i + 1] = digit >= 'A' && digit <= 'F' ? (char)(digit - 'A' + 'a') : digit;
-    }
+    script_digest_fold(digest, key->text + 1);
     return slice_of(key->text, KEY_BYTES);
 }
 

@@ -46,9 +46,7 @@ void handle_evalsha(struct command_context *context)
         return;
     }
     char digest[SCRIPT_DIGEST_BYTES];
-    for (uint32_t i = 0; i < SCRIPT_DIGEST_BYTES; i++) {
-        digest[i] = (char)(context->arguments[1].bytes[i] | 0x20); /* digits keep this bit */
-    }
+    script_digest_fold(context->arguments[1].bytes, digest);
     struct script_run_options options = {.digest = digest, .has_flags = script_run_has_flags(text)};
     if (script_read_flags(text, &options.flags, context->reply)) {
         script_run_text(context, text, &options);

@@ -30,7 +30,7 @@ void engine_digest(const struct engine_source *source, char digest[SCRIPT_DIGEST
 
 struct compiling {
     const struct engine_source *source;
-    bool is_debugged; /* then anything may be asked for */
+    struct lua_redis *redis;
 };
 
 static int compile(lua_State *lua)
@@ -44,20 +44,16 @@ static int compile(lua_State *lua)
         size_t skipped = end == NULL ? text.size : (size_t)(end - text.bytes);
         text = slice_of(text.bytes + skipped, text.size - skipped);
     }
+    /* In a debugger anything may be asked for. */
+    const struct reach reach = compiling->redis->debugger == NULL ? reach_of(text) : REACH_ALL;
+    (void)lua_gc(lua, LUA_GCSTOP, 0); /* what stays is not to be strewn among the garbage */
+    world_fill(lua, compiling->redis, &reach);
     if (lua_loader_load(lua, text.size == 0 ? "" : (const char *)text.bytes, text.size,
                         source->is_library ? LIBRARY_CHUNK : SCRIPT_CHUNK) != 0) {
         return lua_error(lua);
     }
     lua_rawseti(lua, LUA_REGISTRYINDEX, REGISTRY_SCRIPT);
-    if (!compiling->is_debugged) {
-        world_narrow(lua, text);
-    }
-    if (!source->is_library) { /* the table of all global variables grows here, not in each run */
-        lua_pushboolean(lua, 0);
-        world_set(lua, "KEYS");
-        lua_pushboolean(lua, 0);
-        world_set(lua, "ARGV");
-    }
+    engine_make_runner(lua, source->is_library ? NULL : &reach);
     /* Else each run of the script would begin with a collection of the parser's garbage. */
     (void)lua_gc(lua, LUA_GCCOLLECT, 0);
     return 0;
@@ -116,7 +112,7 @@ static bool compile_source(struct script_engine *engine, const struct engine_sou
                            (source->is_library ? LIBRARY_CHUNK : SCRIPT_CHUNK) + 1);
         return false;
     }
-    struct compiling compiling = {source, engine->redis.debugger != NULL};
+    struct compiling compiling = {source, &engine->redis};
     if (lua_cpcall(engine->lua, compile, &compiling) != 0) {
         reply_error_format(reply, "ERR Error compiling %s: %s", what, error_text(engine->lua));
         return false;

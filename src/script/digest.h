@@ -10,4 +10,7 @@ enum { SCRIPT_DIGEST_BYTES = 40 };
 /* SHA-1 in lower-case digits. */
 void script_digest(struct slice text, char digest[SCRIPT_DIGEST_BYTES]);
 
+/* A digest as a client wrote it, in small letters. What was no digest does not become one. */
+void script_digest_fold(const void *given, char digest[SCRIPT_DIGEST_BYTES]);
+
 #endif

@@ -39,6 +39,10 @@ void engine_begin(struct script_engine *engine);
 /* What a source is known by here: the same text may be a script and a library. */
 void engine_digest(const struct engine_source *source, char digest[SCRIPT_DIGEST_BYTES]);
 
+/* Makes what runs the source that was just compiled. reach: NULL for a library, whose functions get
+ * keys and arguments as parameters. */
+void engine_make_runner(lua_State *lua, const struct reach *reach);
+
 /* Leaves the arena as the script or library needs it to begin; false after having replied with the
  * error. */
 MUST_CHECK bool engine_prepare(struct script_engine *engine, const struct engine_source *source,

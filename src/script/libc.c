@@ -38,12 +38,18 @@ int script_libc_sprintf(char *out, int flag, size_t size, const char *format, ..
     va_start(arguments, format);
     int written;
     if (strcmp(format, "%.14g") == 0) {
-        written = snprintf(out, size, "%.14g", lua_number_normalize(va_arg(arguments, double)));
+        ASSERT(size >= LUA_NUMBER_TEXT_BYTES);
+        written = (int)lua_number_format(va_arg(arguments, double), 14, out);
     } else {
         written = vsnprintf(out, size, format, arguments);
     }
     va_end(arguments);
     return written;
+}
+
+double script_libc_strtod(const char *text, char **end)
+{
+    return lua_number_parse(text, end);
 }
 
 int script_libc_strcoll(const char *a, const char *b)

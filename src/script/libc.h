@@ -20,6 +20,8 @@ void script_libc_use(struct budget *budget);
 double script_libc_pow(double base, double exponent);
 /* Numbers as text: what is no number has one sign. */
 int script_libc_sprintf(char *out, int flag, size_t size, const char *format, ...);
+/* The same numbers, sooner. */
+double script_libc_strtod(const char *text, char **end);
 int script_libc_strcoll(const char *a, const char *b);
 void *script_libc_malloc(size_t size);
 void *script_libc_realloc(void *memory, size_t size);

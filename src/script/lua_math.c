@@ -155,7 +155,10 @@ uint64_t lua_math_generator(lua_State *lua)
 
 void lua_math_set_generator(lua_State *lua, uint64_t bits)
 {
-    *find_generator(lua) = bits;
+    uint64_t *generator = find_generator(lua);
+    if (generator != NULL) {
+        *generator = bits;
+    }
 }
 
 /* A number from 0 up to 1, without it. */

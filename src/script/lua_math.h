@@ -15,7 +15,8 @@
 /* Leaves the table on the stack; returns 1. */
 int lua_math_open(lua_State *lua);
 
-/* The generator's 48 bits, from which all later numbers follow. Of a state with an open library. */
+/* The generator's 48 bits, from which all later numbers follow. A state without the library has
+ * none to read, and setting them does nothing. */
 uint64_t lua_math_generator(lua_State *lua);
 void lua_math_set_generator(lua_State *lua, uint64_t bits);
 

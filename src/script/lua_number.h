@@ -37,4 +37,11 @@ static inline lua_Number lua_number_normalize(lua_Number number)
     return isnan(number) ? copysign(NAN, -1) : number;
 }
 
+enum { LUA_NUMBER_TEXT_BYTES = LUAI_MAXNUMBER2STR };
+
+/* As "%.*g" with 14 to 17 digits, of the normalized number; and as strtod. Most numbers of scripts
+ * are whole, and for those the C library takes as long as the rest of a small script. */
+size_t lua_number_format(lua_Number number, int digits, char out[LUA_NUMBER_TEXT_BYTES]);
+lua_Number lua_number_parse(const char *text, char **end);
+
 #endif

@@ -3,18 +3,20 @@
 #include "script/lua_redis.h"
 
 #include <lua5.1/lauxlib.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/logger.h"
 #include "script/budget.h"
 #include "script/debugger.h"
 #include "script/digest.h"
+#include "script/lua_number.h"
 #include "script/lua_reply.h"
 
 enum {
-    /* Of a number given as an argument: "%.17g". */
-    NUMBER_BYTES = 32,
+    /* Of a number given as an argument. */
+    NUMBER_DIGITS = 17,
+    /* So many arguments need no memory of Lua's. */
+    FEW_ARGUMENTS = 8,
     /* A command of redis.call counts as so many instructions. */
     CALL_STEPS = 100,
     REPLICATE_NONE = 0,
@@ -47,19 +49,30 @@ static int raise_error(lua_State *lua, const char *text)
 
 /* ---- redis.call, redis.pcall ---- */
 
-/* Takes the arguments off the Lua stack into an array that is Lua's own memory, which an error or
- * the end of the budget cannot leak; it stays on the stack. NULL: one is no text. */
-static struct slice *take_arguments(lua_State *lua, uint32_t count)
+struct few_arguments {
+    struct slice arguments[FEW_ARGUMENTS];
+    char numbers[FEW_ARGUMENTS * LUA_NUMBER_TEXT_BYTES];
+};
+
+/* Takes the arguments off the Lua stack into an array that an error or the end of the budget cannot
+ * leak: the caller's, or for more of them one in Lua's own memory, which stays on the stack. NULL:
+ * one is no text. */
+static struct slice *take_arguments(lua_State *lua, uint32_t count, struct few_arguments *few)
 {
-    struct slice *arguments = lua_newuserdata(lua, count * (sizeof(struct slice) + NUMBER_BYTES));
-    char *numbers = (char *)(arguments + count);
+    struct slice *arguments = few->arguments;
+    char *numbers = few->numbers;
+    if (count > FEW_ARGUMENTS) {
+        arguments = lua_newuserdata(lua, count * (sizeof(struct slice) + LUA_NUMBER_TEXT_BYTES));
+        numbers = (char *)(arguments + count);
+    }
     for (uint32_t i = 0; i < count; i++) {
         int index = (int)i + 1;
-        if (lua_type(lua, index) == LUA_TNUMBER) {
-            char *text = numbers + (size_t)i * NUMBER_BYTES;
-            int size = snprintf(text, NUMBER_BYTES, "%.17g", lua_tonumber(lua, index));
-            arguments[i] = slice_of(text, (size_t)size);
-        } else if (lua_type(lua, index) == LUA_TSTRING) {
+        int type = lua_type(lua, index);
+        if (type == LUA_TNUMBER) {
+            char *text = numbers + (size_t)i * LUA_NUMBER_TEXT_BYTES;
+            arguments[i] =
+                slice_of(text, lua_number_format(lua_tonumber(lua, index), NUMBER_DIGITS, text));
+        } else if (type == LUA_TSTRING) {
             size_t size;
             const char *text = lua_tolstring(lua, index, &size);
             arguments[i] = slice_of(text, size);
@@ -79,7 +92,8 @@ static void push_call(lua_State *lua)
         push_error(lua, SLICE_LITERAL(NO_ARGUMENT));
         return;
     }
-    const struct slice *arguments = take_arguments(lua, (uint32_t)count);
+    struct few_arguments few;
+    const struct slice *arguments = take_arguments(lua, (uint32_t)count, &few);
     if (arguments == NULL) {
         push_error(lua, SLICE_LITERAL(WRONG_ARGUMENT));
         return;
@@ -252,7 +266,8 @@ static int redis_acl_check_cmd(lua_State *lua)
     if (count == 0) {
         return raise_error(lua, NO_ARGUMENT);
     }
-    const struct slice *arguments = take_arguments(lua, (uint32_t)count);
+    struct few_arguments few;
+    const struct slice *arguments = take_arguments(lua, (uint32_t)count, &few);
     if (arguments == NULL) {
         return raise_error(lua, WRONG_ARGUMENT);
     }
@@ -264,7 +279,7 @@ static int redis_acl_check_cmd(lua_State *lua)
     return 1;
 }
 
-void lua_redis_open(lua_State *lua, struct lua_redis *redis)
+void lua_redis_open(lua_State *lua, struct lua_redis *redis, const struct reach *reach)
 {
     static const luaL_Reg functions[] = {
         {"acl_check_cmd", redis_acl_check_cmd},
@@ -292,14 +307,20 @@ void lua_redis_open(lua_State *lua, struct lua_redis *redis)
     };
     lua_newtable(lua);
     for (size_t i = 0; i < sizeof(functions) / sizeof(functions[0]); i++) {
-        lua_pushlightuserdata(lua, redis);
-        lua_pushcclosure(lua, functions[i].func, 1);
-        lua_setfield(lua, -2, functions[i].name);
+        if (reach_has_of_redis(reach, functions[i].name)) {
+            lua_pushlightuserdata(lua, redis);
+            lua_pushcclosure(lua, functions[i].func, 1);
+            lua_setfield(lua, -2, functions[i].name);
+        }
     }
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-        lua_pushinteger(lua, numbers[i].value);
-        lua_setfield(lua, -2, numbers[i].name);
+        if (reach_has_of_redis(reach, numbers[i].name)) {
+            lua_pushinteger(lua, numbers[i].value);
+            lua_setfield(lua, -2, numbers[i].name);
+        }
     }
-    lua_pushliteral(lua, "7.0.15");
-    lua_setfield(lua, -2, "REDIS_VERSION");
+    if (reach_has_of_redis(reach, "REDIS_VERSION")) {
+        lua_pushliteral(lua, "7.0.15");
+        lua_setfield(lua, -2, "REDIS_VERSION");
+    }
 }

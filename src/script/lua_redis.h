@@ -6,6 +6,7 @@
 
 #include "base/buf.h"
 #include "script/host.h"
+#include "script/reach.h"
 
 struct debugger;
 
@@ -17,7 +18,7 @@ struct lua_redis {
     struct buf reply;             /* to the newest call */
 };
 
-/* Pushes the table. */
-void lua_redis_open(lua_State *lua, struct lua_redis *redis);
+/* Pushes the table, with the fields that are within reach. */
+void lua_redis_open(lua_State *lua, struct lua_redis *redis, const struct reach *reach);
 
 #endif

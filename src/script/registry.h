@@ -6,6 +6,7 @@
 enum registry_place {
     REGISTRY_SCRIPT = 1, /* the one that is compiled */
     REGISTRY_GLOBALS,    /* the table behind the global variables' veil */
+    REGISTRY_RUNNER,     /* the function that runs the script, given a struct run */
     REGISTRY_GENERATOR,  /* of random numbers */
 };
 

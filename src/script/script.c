@@ -86,7 +86,7 @@ static int on_panic(lua_State *lua)
 
 static int open_world(lua_State *lua)
 {
-    world_open(lua, lua_touserdata(lua, 1));
+    world_open(lua);
     return 0;
 }
 
@@ -96,7 +96,8 @@ static void create_state(struct script_engine *engine)
     engine->lua = lua_newstate(budget_reallocate, &engine->budget);
     ASSERT(engine->lua != NULL);
     (void)lua_atpanic(engine->lua, on_panic);
-    int result = lua_cpcall(engine->lua, open_world, &engine->redis);
+    (void)lua_gc(engine->lua, LUA_GCSTOP, 0); /* what stays is not to be strewn among the garbage */
+    int result = lua_cpcall(engine->lua, open_world, NULL);
     ASSERT(result == 0);
     (void)lua_gc(engine->lua, LUA_GCCOLLECT, 0);
     (void)lua_sethook(engine->lua, on_steps, LUA_MASKCOUNT, HOOK_STEPS);
@@ -281,6 +282,25 @@ static void reply_failure(lua_State *lua, const struct run *run)
     }
 }
 
+/* What run_protected has at hand, so that it need neither make it nor look for it. */
+enum {
+    RUNNER_EXPLAINER = lua_upvalueindex(1), /* explain_error */
+    RUNNER_SCRIPT = lua_upvalueindex(2),
+    RUNNER_GLOBALS = lua_upvalueindex(3), /* the table behind their veil */
+    RUNNER_KEYS = lua_upvalueindex(4),    /* the variable's name; nil: it is out of reach */
+    RUNNER_ARGV = lua_upvalueindex(5),
+    RUNNER_UPVALUES = 5,
+};
+
+static void set_texts(lua_State *lua, int name, const struct slice *texts, uint32_t count)
+{
+    if (!lua_isnil(lua, name)) {
+        lua_pushvalue(lua, name);
+        push_texts(lua, texts, count);
+        lua_rawset(lua, RUNNER_GLOBALS);
+    }
+}
+
 /* Pushes the script, or the function with its arguments; returns their number. */
 static int push_script(lua_State *lua, const struct script_call *call)
 {
@@ -290,11 +310,9 @@ static int push_script(lua_State *lua, const struct script_call *call)
         push_texts(lua, call->arguments, call->arguments_count);
         return 2;
     }
-    push_texts(lua, call->keys, call->keys_count);
-    world_set(lua, "KEYS");
-    push_texts(lua, call->arguments, call->arguments_count);
-    world_set(lua, "ARGV");
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, REGISTRY_SCRIPT);
+    set_texts(lua, RUNNER_KEYS, call->keys, call->keys_count);
+    set_texts(lua, RUNNER_ARGV, call->arguments, call->arguments_count);
+    lua_pushvalue(lua, RUNNER_SCRIPT);
     return 0;
 }
 
@@ -315,7 +333,7 @@ static int run_protected(lua_State *lua)
 {
     const struct run *run = lua_touserdata(lua, 1);
     lua_math_set_generator(lua, run->call->chance);
-    lua_pushcfunction(lua, explain_error);
+    lua_pushvalue(lua, RUNNER_EXPLAINER);
     int arguments = push_script(lua, run->call);
     bool has_failed = lua_pcall(lua, arguments, 1, 2) != 0;
     run->engine->repeats_error = is_error_of_call(lua);
@@ -325,6 +343,29 @@ static int run_protected(lua_State *lua)
         lua_reply_write(lua, run->reply, run->engine->redis.protocol == REPLY_RESP3);
     }
     return 0;
+}
+
+/* The table of all global variables grows for one here, not in each run. */
+static void push_variable(lua_State *lua, const struct reach *reach, const char *name)
+{
+    if (reach == NULL || !reach_has_variable(reach, name)) {
+        lua_pushnil(lua);
+        return;
+    }
+    lua_pushboolean(lua, 0);
+    world_set(lua, name);
+    lua_pushstring(lua, name);
+}
+
+void engine_make_runner(lua_State *lua, const struct reach *reach)
+{
+    lua_pushcfunction(lua, explain_error);
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, REGISTRY_SCRIPT);
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
+    push_variable(lua, reach, "KEYS");
+    push_variable(lua, reach, "ARGV");
+    lua_pushcclosure(lua, run_protected, RUNNER_UPVALUES);
+    lua_rawseti(lua, LUA_REGISTRYINDEX, REGISTRY_RUNNER);
 }
 
 static void note_steps(struct script_engine *engine, uint64_t steps)
@@ -369,7 +410,9 @@ static bool run_prepared(const struct run *run, const struct script_host *host)
         buf_truncate(run->reply->out, before);
         return reply_end(run);
     }
-    if (lua_cpcall(engine->lua, run_protected, (void *)(uintptr_t)run) != 0) {
+    lua_rawgeti(engine->lua, LUA_REGISTRYINDEX, REGISTRY_RUNNER);
+    lua_pushlightuserdata(engine->lua, (void *)(uintptr_t)run);
+    if (lua_pcall(engine->lua, 1, 0, 0) != 0) {
         buf_truncate(run->reply->out, before);
         reply_failure(engine->lua, run);
     }

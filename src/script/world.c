@@ -27,6 +27,9 @@ int luaopen_bit(lua_State *lua);
 /* A key of the registry: a text, for addresses differ between processes. */
 #define VEILS "quorum.veils" /* veil -> the table behind it */
 
+/* Of the global variables, redis, string, and one more. */
+enum { VEILS_USUAL = 4 };
+
 #define READ_ONLY "Attempt to modify a readonly table"
 
 /* ---- Veils ---- */
@@ -142,28 +145,6 @@ static void refuse_unknown_fields(lua_State *lua)
     lua_setmetatable(lua, -2);
 }
 
-static void open_library(lua_State *lua, const char *name, lua_CFunction open)
-{
-    lua_pushcfunction(lua, open);
-    lua_pushstring(lua, name);
-    lua_call(lua, 1, 1);
-    lua_setglobal(lua, name);
-}
-
-static void open_basic_functions(lua_State *lua)
-{
-    (void)lua_base_open(lua);
-    lua_pushnil(lua);
-    while (lua_next(lua, -2) != 0) {
-        lua_pushvalue(lua, -2);
-        lua_insert(lua, -2);
-        lua_settable(lua, LUA_GLOBALSINDEX);
-    }
-    lua_pop(lua, 1);
-    lua_pushvalue(lua, LUA_GLOBALSINDEX);
-    lua_setglobal(lua, "_G");
-}
-
 /* Debian's bit.tohex writes past its buffer when it is asked for -2^31 digits. There are 8. */
 static int bit_tohex(lua_State *lua)
 {
@@ -175,68 +156,37 @@ static int bit_tohex(lua_State *lua)
     return lua_original_call(lua);
 }
 
-static bool is_offered(const char *name)
+static int open_bit(lua_State *lua)
 {
-    static const char *const names[] = {
-        "_G",           "_VERSION",       "assert",    "bit",          "cjson",
-        "cmsgpack",     "collectgarbage", "coroutine", "error",        "gcinfo",
-        "getmetatable", "ipairs",         "load",      "loadstring",   "math",
-        "next",         "pairs",          "pcall",     "rawequal",     "rawget",
-        "rawset",       "redis",          "select",    "setmetatable", "string",
-        "struct",       "table",          "tonumber",  "tostring",     "type",
-        "unpack",       "xpcall",
-    };
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (strcmp(name, names[i]) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Takes away what Redis's scripts do not see, and veils the libraries. The global table is on top.
- */
-static void select_globals(lua_State *lua)
-{
-    lua_pushnil(lua);
-    while (lua_next(lua, -2) != 0) {
-        const char *name = lua_tostring(lua, -2);
-        bool is_library = lua_istable(lua, -1) && !lua_rawequal(lua, -1, -3);
-        if (!is_offered(name)) {
-            lua_pop(lua, 1);
-            lua_pushnil(lua);
-        } else if (is_library) {
-            veil(lua);
-        } else {
-            lua_pop(lua, 1);
-            continue;
-        }
-        lua_setfield(lua, -3, name); /* an existing field: the walk may go on */
-    }
-}
-
-void world_open(lua_State *lua, struct lua_redis *redis)
-{
-    lua_newtable(lua);
-    lua_setfield(lua, LUA_REGISTRYINDEX, VEILS);
-    open_basic_functions(lua);
-    open_library(lua, "string", lua_string_open);
-    open_library(lua, "table", lua_table_open);
-    open_library(lua, "math", lua_math_open);
-    open_library(lua, "cjson", luaopen_cjson);
-    open_library(lua, "bit", luaopen_bit);
-    open_library(lua, "cmsgpack", lua_msgpack_open);
-    open_library(lua, "struct", lua_struct_open);
-    lua_getglobal(lua, "bit");
+    lua_pushcfunction(lua, luaopen_bit);
+    lua_call(lua, 0, 1);
     lua_original_replace(lua, "tohex", bit_tohex);
-    lua_pop(lua, 1);
-    lua_redis_open(lua, redis);
-    lua_setglobal(lua, "redis");
-    lua_pushnil(lua); /* Lua's own list of the libraries would keep those that nobody can reach */
-    lua_setfield(lua, LUA_REGISTRYINDEX, "_LOADED");
-    lua_settop(lua, 0);
+    return 1;
+}
 
-    lua_pushvalue(lua, LUA_GLOBALSINDEX);
+/* Pushes the veil of a library. */
+static void open_library(lua_State *lua, const char *name, lua_CFunction open)
+{
+    lua_pushcfunction(lua, open);
+    lua_pushstring(lua, name);
+    lua_call(lua, 1, 1);
+    veil(lua);
+}
+
+void world_open(lua_State *lua)
+{
+    lua_createtable(lua, 0, VEILS_USUAL);
+    lua_setfield(lua, LUA_REGISTRYINDEX, VEILS);
+    open_library(lua, "string", lua_string_open);
+
+    /* Methods of strings are the functions that scripts see. */
+    lua_pushliteral(lua, "");
+    (void)lua_getmetatable(lua, -1);
+    lua_pushvalue(lua, -3);
+    lua_setfield(lua, -2, "__index");
+    lua_pop(lua, 2);
+
+    (void)lua_base_open(lua);
     lua_original_replace(lua, "next", call_behind);
     lua_original_replace(lua, "pairs", call_behind);
     lua_original_replace(lua, "rawget", call_behind);
@@ -244,72 +194,63 @@ void world_open(lua_State *lua, struct lua_redis *redis)
     lua_original_replace(lua, "setmetatable", call_unless_veiled);
     lua_pushcfunction(lua, base_getmetatable);
     lua_setfield(lua, -2, "getmetatable");
-    select_globals(lua);
+    lua_insert(lua, -2);
+    lua_setfield(lua, -2, "string");
+    lua_rawseti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
+}
 
-    /* Methods of strings are the functions that scripts see. */
-    lua_pushliteral(lua, "");
-    if (lua_getmetatable(lua, -1)) {
-        lua_getfield(lua, 1, "string");
-        lua_setfield(lua, -2, "__index");
-        lua_pop(lua, 1);
+/* Gives the table on top those of world_open's variables that can be reached. */
+static void take_basics(lua_State *lua, const struct reach *reach)
+{
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
+    lua_pushnil(lua);
+    while (lua_next(lua, -2) != 0) {
+        const char *name = lua_tostring(lua, -2);
+        /* Errors are explained with tostring. */
+        if (!reach_has_variable(reach, name) && strcmp(name, "tostring") != 0) {
+            lua_pop(lua, 1);
+            continue;
+        }
+        if (strcmp(name, "coroutine") == 0) {
+            veil(lua);
+        }
+        lua_setfield(lua, -4, name);
     }
     lua_pop(lua, 1);
+}
 
+/* The same for the other libraries. */
+static void take_libraries(lua_State *lua, const struct reach *reach)
+{
+    static const luaL_Reg libraries[] = {
+        {"bit", open_bit},       {"cjson", luaopen_cjson},    {"cmsgpack", lua_msgpack_open},
+        {"math", lua_math_open}, {"struct", lua_struct_open}, {"table", lua_table_open},
+    };
+    for (size_t i = 0; i < sizeof(libraries) / sizeof(libraries[0]); i++) {
+        if (reach_has_variable(reach, libraries[i].name)) {
+            open_library(lua, libraries[i].name, libraries[i].func);
+            lua_setfield(lua, -2, libraries[i].name);
+        }
+    }
+    lua_pushnil(lua); /* Lua's own list of the libraries, which nobody can reach */
+    lua_setfield(lua, LUA_REGISTRYINDEX, "_LOADED");
+}
+
+void world_fill(lua_State *lua, struct lua_redis *redis, const struct reach *reach)
+{
+    lua_newtable(lua);
+    take_basics(lua, reach);
+    take_libraries(lua, reach);
+    lua_redis_open(lua, redis, reach);
+    veil(lua);
+    lua_setfield(lua, -2, "redis");
     refuse_unknown_fields(lua);
     lua_pushvalue(lua, -1);
     lua_rawseti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
     veil(lua);
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
-    lua_pushvalue(lua, -2);
-    lua_setfield(lua, -2, "_G");
-    lua_pop(lua, 1);
+    lua_pushvalue(lua, -1);
+    world_set(lua, "_G");
     lua_replace(lua, LUA_GLOBALSINDEX);
-}
-
-/* ---- What a text cannot reach ---- */
-
-static bool names(struct slice text, const char *name)
-{
-    return text.size > 0 && memmem(text.bytes, text.size, name, strlen(name)) != NULL;
-}
-
-/* A variable is reached by its name, which Lua has no escapes for; or through _G, or by a text
- * that is put together for load or loadstring. A long text is not worth the search. */
-static bool may_reach_all(struct slice text)
-{
-    enum { SEARCHED_BYTES_MAX = 64 * 1024 };
-    return text.size > SEARCHED_BYTES_MAX || names(text, "_G") || names(text, "load");
-}
-
-/* The methods of strings, what the engine itself looks up, and the veil of the variables. */
-static bool is_always_needed(const char *name)
-{
-    return strcmp(name, "string") == 0 || strcmp(name, "redis") == 0 ||
-           strcmp(name, "tostring") == 0 || strcmp(name, "_G") == 0;
-}
-
-void world_narrow(lua_State *lua, struct slice text)
-{
-    if (may_reach_all(text)) {
-        return;
-    }
-    lua_getfield(lua, LUA_REGISTRYINDEX, VEILS);
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
-    const int globals = lua_gettop(lua);
-    const int veils = globals - 1;
-    lua_pushnil(lua);
-    while (lua_next(lua, globals) != 0) {
-        const char *name = lua_tostring(lua, -2);
-        if (is_always_needed(name) || names(text, name)) {
-            lua_pop(lua, 1);
-            continue;
-        }
-        lua_pushnil(lua);
-        lua_rawset(lua, veils);
-        lua_pushnil(lua);
-        lua_setfield(lua, globals, name); /* an existing field: the walk may go on */
-    }
-    lua_pop(lua, 2);
 }
 
 /* ---- Libraries of functions ---- */

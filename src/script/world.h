@@ -4,15 +4,15 @@
 
 #include <lua5.1/lua.h>
 
-#include "base/slice.h"
 #include "script/lua_redis.h"
+#include "script/reach.h"
 
-/* Fills an empty Lua state. */
-void world_open(lua_State *lua, struct lua_redis *redis);
+/* Gives an empty Lua state what all worlds are made from. */
+void world_open(lua_State *lua);
 
-/* Takes away the global variables that a text has no way to reach, so that there is less to copy
- * for each of its runs. The next collection frees them. */
-void world_narrow(lua_State *lua, struct slice text);
+/* Makes the global variables of such a state, once: those alone that are within a text's reach, so
+ * that there is little to copy for each of its runs. The next collection frees the rest. */
+void world_fill(lua_State *lua, struct lua_redis *redis, const struct reach *reach);
 
 /* Between the two calls the global variables are those of a library that is being loaded: redis
  * alone, with register_function and what tells of the server. Behind them they are those of its

@@ -1,5 +1,7 @@
 /* test_script.c -- scripts give the same on every node, and end. What they answer is in
  * tests/plays/commands/scripts.txt. */
+#include <ctype.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -19,8 +21,10 @@ static uint32_t calls;
 static bool call(void *context, const struct slice *arguments, uint32_t count, struct reply *reply)
 {
     (void)context;
-    (void)arguments;
-    (void)count;
+    if (slice_is_word(arguments[0], "last")) {
+        reply_bulk(reply, arguments[count - 1]);
+        return true;
+    }
     calls++;
     reply_integer(reply, calls);
     return true;
@@ -100,6 +104,15 @@ UNIT_TEST(script, finds_every_library_that_its_text_can_reach)
         "return loadstring('return cj' .. 'son.decode([[7]])')()",
         "local t = {'th.abs(7)','return ma'} return load(function() return table.remove(t) end)()",
         "return #('a'):rep(7)",
+        "return #('a')['r' .. 'ep']('a', 7)",
+        "local r = redis return r['LOG_' .. 'WARNING'] + 4",
+        "return redis['LOG_' .. 'WARNING'] + 4",
+        "return redis --[[ . ]] .LOG_WARNING + 4",
+        "return redis..setmetatable({}, {__concat = function(r) return r['REPL_' .. 'ALL'] + 4 "
+        "end})",
+        "local payload, mathematics = 1, 2 return math.max(payload, mathematics, 7)",
+        "return #_G['KE' .. 'YS'] + #_G['AR' .. 'GV'] + 7",
+        "return tonumber'7'",
     };
     struct pair pair = open_pair();
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
@@ -110,16 +123,58 @@ UNIT_TEST(script, finds_every_library_that_its_text_can_reach)
     close_pair(pair);
 }
 
-UNIT_TEST(script, begins_without_the_libraries_that_it_cannot_reach)
+static size_t memory_behind(const char *text)
 {
     struct script_engine *engine = script_engine_create();
-    CU_ASSERT_STRING_EQUAL(run(engine, "return _G and 1"), ":1\r\n");
-    size_t with_all = script_engine_memory(engine);
+    CU_ASSERT_STRING_EQUAL(run(engine, text), ":1\r\n");
+    size_t bytes = script_engine_memory(engine);
     script_engine_destroy(engine);
-    engine = script_engine_create();
-    CU_ASSERT_STRING_EQUAL(run(engine, "return 1"), ":1\r\n");
-    CU_ASSERT(script_engine_memory(engine) + 20000 < with_all);
+    return bytes;
+}
+
+UNIT_TEST(script, begins_without_what_it_cannot_reach)
+{
+    const size_t with_all = memory_behind("return _G and 1");
+    CU_ASSERT(memory_behind("return 1") + 20000 < with_all);
+    CU_ASSERT(memory_behind("local payload, loaded = 1 return payload") + 20000 < with_all);
+    CU_ASSERT(memory_behind("return redis.call('x')") + 2000 < memory_behind("return redis and 1"));
+}
+
+UNIT_TEST(script, gives_commands_few_and_many_arguments)
+{
+    struct script_engine *engine = script_engine_create();
+    for (int count = 1; count < 20; count++) {
+        char text[128];
+        (void)snprintf(text, sizeof(text),
+                       "local t = {} for i = 1, %d do t[i] = i + 0.5 end "
+                       "return redis.call('last', unpack(t)) == '%d.5'",
+                       count, count);
+        CU_ASSERT_STRING_EQUAL(run(engine, text), ":1\r\n");
+    }
     script_engine_destroy(engine);
+}
+
+/* Which of the two has the sign differs between processors. */
+UNIT_TEST(script, gives_commands_one_text_for_what_is_no_number)
+{
+    struct script_engine *engine = script_engine_create();
+    CU_ASSERT_STRING_EQUAL(run(engine, "return redis.call('last', 0/0)"), "$4\r\n-nan\r\n");
+    CU_ASSERT_STRING_EQUAL(run(engine, "return redis.call('last', -(0/0))"), "$4\r\n-nan\r\n");
+    script_engine_destroy(engine);
+}
+
+UNIT_TEST(script, digests_are_folded_and_none_is_made_of_other_bytes)
+{
+    for (int byte = 0; byte <= UCHAR_MAX; byte++) {
+        char given[SCRIPT_DIGEST_BYTES];
+        char digest[SCRIPT_DIGEST_BYTES];
+        memset(given, byte, sizeof(given));
+        script_digest_fold(given, digest);
+        for (size_t i = 0; i < sizeof(digest); i++) {
+            int folded = (unsigned char)digest[i];
+            CU_ASSERT(isxdigit(byte) ? folded == tolower(byte) : !isxdigit(folded));
+        }
+    }
 }
 
 UNIT_TEST(script, shows_the_same_addresses_and_chance)

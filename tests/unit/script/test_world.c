@@ -10,7 +10,8 @@
 
 static int open_all(lua_State *lua)
 {
-    world_open(lua, lua_touserdata(lua, 1));
+    world_open(lua);
+    world_fill(lua, lua_touserdata(lua, 1), &REACH_ALL);
     functions_begin(lua);
     functions_end(lua);
     return 0;
