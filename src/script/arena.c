@@ -22,6 +22,10 @@ enum {
     CLASSES = SMALL_CLASSES + STEPS * (30 - SMALL_DOUBLINGS) + 1,
     /* Taken from the system at a time, and kept when a script is over. */
     MAPPED_STEP_BYTES = 1024 * 1024,
+    /* An image is copied in whole lines of the processor's cache, and few enough of them at a time
+     * that memcpy uses vectors: its string instruction takes twice as long here. */
+    LINE_BYTES = 64,
+    SPAN_BYTES_MAX = 2048,
     /* Fewer free bytes between two blocks are copied sooner than another copy is begun. */
     GAP_BYTES_MIN = 256,
 };
@@ -46,9 +50,11 @@ struct span {
 };
 
 struct arena_image {
-    size_t end;      /* of the world */
-    size_t size;     /* of the spans */
-    uint8_t spans[]; /* each with its bytes behind it */
+    size_t end;     /* of the world */
+    size_t size;    /* of all this */
+    uint8_t *bytes; /* of the spans, behind them, from the begin of a line on */
+    size_t spans_count;
+    struct span spans[];
 };
 
 /* A part of the world can be used, or nothing there takes memory any more. */
@@ -211,39 +217,47 @@ static bool *drop_free_blocks(struct world *world)
     return is_free;
 }
 
-static void add_span(struct buf *spans, const struct world *world, size_t from, size_t to)
+/* Appends the spans of a world to a buffer; returns how many bytes they have. */
+static size_t find_spans(struct world *world, struct buf *spans)
 {
-    const struct span span = {(uint32_t)from, (uint32_t)(to - from)};
+    bool *is_free = drop_free_blocks(world);
+    struct span span = {0, 0};
+    size_t bytes = 0;
+    for (uint32_t at = 0; at < world->end; at += BLOCK_ALIGNMENT) {
+        const uint32_t line = at - at % LINE_BYTES;
+        if (is_free[at / BLOCK_ALIGNMENT] || line < span.offset + span.size) {
+            continue;
+        }
+        if (line - span.offset - span.size >= GAP_BYTES_MIN ||
+            line - span.offset >= SPAN_BYTES_MAX) {
+            buf_append(spans, &span, sizeof(span));
+            bytes += span.size;
+            span.offset = line;
+        }
+        span.size = line + LINE_BYTES - span.offset;
+    }
     buf_append(spans, &span, sizeof(span));
-    buf_append(spans, (const uint8_t *)world + from, span.size);
+    mem_free(is_free);
+    return bytes + span.size;
 }
 
 struct arena_image *arena_save(struct arena *arena)
 {
-    struct world *world = arena->world;
-    struct buf spans = {0};
-    bool *is_free = drop_free_blocks(world);
-    size_t from = 0;
-    size_t to = 0;
-    for (size_t at = 0; at < world->end; at += BLOCK_ALIGNMENT) {
-        if (is_free[at / BLOCK_ALIGNMENT]) {
-            continue;
-        }
-        if (at - to >= GAP_BYTES_MIN) {
-            add_span(&spans, world, from, to);
-            from = at;
-        }
-        to = at + BLOCK_ALIGNMENT;
+    struct buf found = {0};
+    const size_t bytes = find_spans(arena->world, &found);
+    const struct slice spans = buf_slice(&found);
+    ASSERT(spans.bytes != NULL);
+    const size_t size = sizeof(struct arena_image) + spans.size + LINE_BYTES + bytes;
+    struct arena_image *image = mem_alloc(size);
+    uint8_t *to = (uint8_t *)image + size - bytes;
+    to -= (uintptr_t)to % LINE_BYTES;
+    *image = (struct arena_image){arena->world->end, size, to, spans.size / sizeof(struct span)};
+    memcpy(image->spans, spans.bytes, spans.size);
+    buf_deinit(&found);
+    for (size_t i = 0; i < image->spans_count; i++) {
+        memcpy(to, (const uint8_t *)arena->world + image->spans[i].offset, image->spans[i].size);
+        to += image->spans[i].size;
     }
-    add_span(&spans, world, from, to);
-    mem_free(is_free);
-    const struct slice all = buf_slice(&spans);
-    ASSERT(all.bytes != NULL);
-    struct arena_image *image = mem_alloc(sizeof(*image) + all.size);
-    image->end = world->end;
-    image->size = all.size;
-    memcpy(image->spans, all.bytes, all.size);
-    buf_deinit(&spans);
     return image;
 }
 
@@ -253,16 +267,16 @@ void arena_restore(struct arena *arena, const struct arena_image *image)
     if (arena->mapped > kept + MAPPED_STEP_BYTES || arena->mapped < kept) {
         map(arena, (kept + MAPPED_STEP_BYTES - 1) / MAPPED_STEP_BYTES * MAPPED_STEP_BYTES);
     }
-    struct span span;
-    for (size_t at = 0; at < image->size; at += sizeof(span) + span.size) {
-        memcpy(&span, image->spans + at, sizeof(span));
-        memcpy((uint8_t *)arena->world + span.offset, image->spans + at + sizeof(span), span.size);
+    const uint8_t *from = image->bytes;
+    for (size_t i = 0; i < image->spans_count; i++) {
+        memcpy((uint8_t *)arena->world + image->spans[i].offset, from, image->spans[i].size);
+        from += image->spans[i].size;
     }
 }
 
 size_t arena_image_bytes(const struct arena_image *image)
 {
-    return sizeof(*image) + image->size;
+    return image->size;
 }
 
 void arena_image_destroy(struct arena_image *image)

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
+#include "base/number.h"
 #include "script/budget.h"
 #include "script/lua_loader.h"
 #include "script/lua_number.h"
@@ -49,7 +50,14 @@ static int base_tostring(lua_State *lua)
 static int base_tonumber(lua_State *lua)
 {
     if (lua_type(lua, 1) == LUA_TSTRING) {
-        budget_charge(lua, lua_objlen(lua, 1) / LUA_BYTES_READ_A_STEP);
+        size_t size;
+        const char *text = lua_tolstring(lua, 1, &size);
+        budget_charge(lua, size / LUA_BYTES_READ_A_STEP);
+        int64_t whole; /* the usual case, an element of ARGV, which Lua would read twice */
+        if (lua_gettop(lua) == 1 && number_parse_int64(slice_of(text, size), &whole)) {
+            lua_pushnumber(lua, (lua_Number)whole);
+            return 1;
+        }
     }
     lua_original_fix_integer(lua, 2);
     return lua_original_call(lua);
