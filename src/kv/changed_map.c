@@ -4,8 +4,8 @@
 #include "base/mem.h"
 
 /* Of the number of bits, to the base of 2. A smaller dict is looked through in no time; the largest
- * map has 4 MB, and is made, searched or freed in a part of a turn. */
-enum { LOG_BITS_MIN = 6, LOG_BITS_MAX = 25 };
+ * map has 2 MB, and is made, searched or freed in a part of a turn. */
+enum { LOG_BITS_MIN = 6, LOG_BITS_MAX = 24 };
 
 static uint64_t words_count(const struct changed_map *map)
 {
