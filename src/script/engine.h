@@ -39,8 +39,8 @@ void engine_begin(struct script_engine *engine);
 /* What a source is known by here: the same text may be a script and a library. */
 void engine_digest(const struct engine_source *source, char digest[SCRIPT_DIGEST_BYTES]);
 
-/* Makes what runs the source that was just compiled. reach: NULL for a library, whose functions get
- * keys and arguments as parameters. */
+/* Makes what runs the source that was just compiled: REGISTRY_RUNNER. reach: NULL for a library,
+ * whose functions get keys and arguments as parameters. */
 void engine_make_runner(lua_State *lua, const struct reach *reach);
 
 /* Leaves the arena as the script or library needs it to begin; false after having replied with the

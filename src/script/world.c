@@ -196,7 +196,7 @@ void world_open(lua_State *lua)
     lua_setfield(lua, -2, "getmetatable");
     lua_insert(lua, -2);
     lua_setfield(lua, -2, "string");
-    lua_rawseti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS);
+    lua_rawseti(lua, LUA_REGISTRYINDEX, REGISTRY_GLOBALS); /* until world_fill has chosen */
 }
 
 /* Gives the table on top those of world_open's variables that can be reached. */

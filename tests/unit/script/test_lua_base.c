@@ -40,6 +40,9 @@ UNIT_TEST(lua_base, functions_answer_as_in_redis)
         {"pcall(tostring)", "false,bad argument #1 to '?' (value expected)"},
         {"tonumber('0x10'), tonumber('z', 36), tonumber(' 5 '), tonumber('5 5'), tonumber('10', 2)",
          "16,35,5,nil,2"},
+        {"tonumber('-12'), 1 / tonumber('-0'), tonumber('9007199254740993') - 2^53, "
+         "tonumber('5\\0x')",
+         "-12,-inf,0,5"},
         {"pcall(tonumber, 'z', 37)", "false,bad argument #2 to '?' (base out of range)"},
         {"pcall(collectgarbage, 'foo')", "false,bad argument #1 to '?' (invalid option 'foo')"},
         {"collectgarbage()", "0"},

@@ -24,7 +24,8 @@ static bool is_written_alike(double number)
 UNIT_TEST(lua_number, is_written_as_by_printf)
 {
     uint32_t wrong = !is_written_alike(0.0) + !is_written_alike(-0.0);
-    for (double power = 1; power < 1e22; power *= 10) {
+    for (int exponent = 0; exponent < 22; exponent++) {
+        const double power = pow(10, exponent);
         for (int halves = -4; halves <= 4; halves++) {
             wrong += !is_written_alike(power + halves / 2.0);
             wrong += !is_written_alike(-power + halves / 2.0);

@@ -108,8 +108,7 @@ UNIT_TEST(script, finds_every_library_that_its_text_can_reach)
         "local r = redis return r['LOG_' .. 'WARNING'] + 4",
         "return redis['LOG_' .. 'WARNING'] + 4",
         "return redis --[[ . ]] .LOG_WARNING + 4",
-        "return redis..setmetatable({}, {__concat = function(r) return r['REPL_' .. 'ALL'] + 4 "
-        "end})",
+        "return redis..setmetatable({}, {__concat = function(r) return r['REPL'..'_ALL'] + 4 end})",
         "local payload, mathematics = 1, 2 return math.max(payload, mathematics, 7)",
         "return #_G['KE' .. 'YS'] + #_G['AR' .. 'GV'] + 7",
         "return tonumber'7'",
