@@ -1,4 +1,4 @@
-/* buf.c -- growable bytes. Growth at least doubles, so appending costs a constant a byte in the
+/* buf.c -- growable bytes. Growth is by a factor, so appending costs a constant a byte in the
  * long run. */
 #include "base/buf.h"
 
@@ -26,7 +26,8 @@ void buf_deinit(struct buf *buf)
     buf_init(buf);
 }
 
-uint8_t *buf_reserve_slow(struct buf *buf, size_t size)
+/* If it has to grow, then by at least so many bytes. */
+static uint8_t *make_room(struct buf *buf, size_t size, size_t growth)
 {
     size_t used = buf_size(buf);
     ASSERT(size <= SIZE_MAX / 4 && used <= SIZE_MAX / 4);
@@ -37,7 +38,7 @@ uint8_t *buf_reserve_slow(struct buf *buf, size_t size)
         buf->tail = used;
         return buf->bytes + used;
     }
-    size_t capacity = buf->capacity < BUF_CAPACITY_MIN ? BUF_CAPACITY_MIN : buf->capacity * 2;
+    size_t capacity = buf->capacity < BUF_CAPACITY_MIN ? BUF_CAPACITY_MIN : buf->capacity + growth;
     if (capacity < used + size) {
         capacity = used + size; /* one large piece: no more than it needs */
     }
@@ -53,6 +54,17 @@ uint8_t *buf_reserve_slow(struct buf *buf, size_t size)
     mem_free(buf->bytes);
     *buf = (struct buf){bytes, 0, used, capacity};
     return bytes + used;
+}
+
+uint8_t *buf_reserve_slow(struct buf *buf, size_t size)
+{
+    return make_room(buf, size, buf->capacity);
+}
+
+uint8_t *buf_reserve_sparingly(struct buf *buf, size_t size)
+{
+    bool is_short = buf->capacity - buf->tail < size;
+    return is_short ? make_room(buf, size, buf->capacity / 4) : buf_reserve(buf, size);
 }
 
 void buf_append_format(struct buf *buf, const char *format, ...)

@@ -50,6 +50,9 @@ static inline uint8_t *buf_reserve(struct buf *buf, size_t size)
     return buf->bytes + buf->tail;
 }
 
+/* The same, but it grows by a quarter where that is enough, and does not double. */
+uint8_t *buf_reserve_sparingly(struct buf *buf, size_t size);
+
 /* Makes the first size reserved bytes part of the buffer. */
 static inline void buf_commit(struct buf *buf, size_t size)
 {

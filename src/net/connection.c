@@ -136,7 +136,10 @@ struct socket_transfer connection_place(struct connection *connection, uint8_t *
     size_t size = connection->protocol->room(connection);
     ASSERT(size > 0);
     if (kept > KEPT_BYTES_LITTLE || input->capacity - input->tail >= size) {
-        return (struct socket_transfer){connection->descriptor, buf_reserve(input, size), size, 0};
+        /* One message that fills the buffer may be near its end; a stream of them goes on. */
+        uint8_t *room =
+            input->head == 0 ? buf_reserve_sparingly(input, size) : buf_reserve(input, size);
+        return (struct socket_transfer){connection->descriptor, room, size, 0};
     }
     if (kept > 0) {
         memcpy(scratch, buf_slice(input).bytes, kept);

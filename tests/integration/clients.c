@@ -309,3 +309,30 @@ void test_greedy_client(struct cluster *cluster)
     (void)close(spared);
     redisFree(small);
 }
+
+/* What counts against maxmemory-clients is what the buffer takes. */
+void test_begun_command_takes_little_more(struct cluster *cluster)
+{
+    cluster_start(cluster);
+    uint16_t port = cluster->nodes[1].redis_port;
+    redisContext *asking = redis_client_open(port);
+    for (long long size = 1100000; size < 5000000; size += size / 2) {
+        long long held = ask_info(asking, "mem_clients_normal");
+        long long read = ask_info(asking, "total_net_input_bytes");
+        int socket = raw_open(port);
+        char *bytes = calloc(1, (size_t)size);
+        CHECK(bytes != NULL);
+        (void)snprintf(bytes, (size_t)size, "*2\r\n$4\r\nECHO\r\n$%lld\r\n", size);
+        raw_send(socket, bytes, (size_t)size);
+        free(bytes);
+        while (ask_info(asking, "total_net_input_bytes") < read + size) {
+            (void)usleep(1000);
+        }
+        CHECK(ask_info(asking, "mem_clients_normal") - held < size + size / 2);
+        (void)close(socket);
+        while (ask_info(asking, "mem_clients_normal") - held > size / 2) {
+            (void)usleep(1000);
+        }
+    }
+    redisFree(asking);
+}

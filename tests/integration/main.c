@@ -72,6 +72,8 @@ static const struct test tests[] = {
     {"R8 a monitor that does not read is closed", test_monitor_that_does_not_read, 60, false},
     {"R1 P3 maxclients and limits before AUTH", test_limits, 60, false},
     {"R8 maxmemory-clients closes the greediest", test_greedy_client, 60, false},
+    {"R8 a begun command takes little more than it has", test_begun_command_takes_little_more, 60,
+     false},
     {"O1 C7 kill -9 of the leader under writers", test_leader_killed_under_writers, 120, false},
     {"retried writes are done once", test_retried_writes_are_done_once, 120, false},
     {"O1 C31 restart of one, two, all", test_restart_of_one_two_all, 90, false},

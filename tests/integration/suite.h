@@ -26,6 +26,7 @@ void test_big_and_binary(struct cluster *cluster);
 void test_password(struct cluster *cluster);
 void test_limits(struct cluster *cluster);
 void test_greedy_client(struct cluster *cluster);
+void test_begun_command_takes_little_more(struct cluster *cluster);
 
 /* large.c */
 void test_large_values(struct cluster *cluster);
