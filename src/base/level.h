@@ -47,8 +47,21 @@ enum {
     /* A restored stream has its entries in the nodes that they came in. */
     LEVEL_STREAM_NODES = 3,
 
+    /* Commands, transactions and scripts pay for their work and for the growth of the state. */
+    LEVEL_BUDGETS = 4,
+    /* Applied commands cannot reach what only one node knows. */
+    LEVEL_NO_LOCAL_FACTS = 4,
+    /* Text that scripts make of numbers is the same on amd64 and arm64. */
+    LEVEL_PORTABLE_SCRIPTS = 4,
+    /* QUORUM SKIP makes a command of the log fail on every node. */
+    LEVEL_SKIP = 4,
+    /* Stored replies have a memory budget of their own, and an operator can free them. */
+    LEVEL_RETRY_BUDGET = 4,
+    /* WATCH notices a key that was created and deleted again. */
+    LEVEL_WATCH_ABSENT = 4,
+
     /* The highest one that this program knows. */
-    LEVEL_LATEST = 3,
+    LEVEL_LATEST = 4,
 };
 
 /* What a node says that meets a higher one. */

@@ -7,7 +7,8 @@
  *
  * owner    whose struct gets the field: server (struct config, server/config.h), replica (struct
  *          replica_options, replica/replica_options.h), memory and snapshot (structs in that one),
- *          limits (struct container_limits, kv/container_limits.h)
+ *          limits (struct container_limits, kv/container_limits.h), budgets (struct budgets,
+ *          kv/budgets.h)
  * type     of the field (below), and how the value is written (enum config_type)
  * default  as it is written; NULL: found out when everything has been read
  * section, argument, summary: for --help and the manual page
@@ -62,6 +63,9 @@ typedef struct percentiles option_PERCENTILES;
 #endif
 #ifndef OPTION_limits
 #define OPTION_limits(type, field)
+#endif
+#ifndef OPTION_budgets
+#define OPTION_budgets(type, field)
 #endif
 /* clang-format off */
 
@@ -319,6 +323,16 @@ OPTION(server, oom_score_adj_values, STRING, "oom-score-adj-values", "0 200 800"
        "what it is told of this node, and two that only Redis uses",
        .flags = CONFIG_MUTABLE | CONFIG_SEVERAL, .check = config_check_oom_scores)
 
+OPTION(budgets, steps_max, LONG, "command-max-steps", "500000000", budgets, "N",
+       "work of one command, transaction or script; a step is about one Lua instruction",
+       RANGE(BUDGET_STEPS_MIN, INT64_MAX), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
+OPTION(budgets, growth_bytes_max, BYTES, "command-max-growth", "1gb", budgets, "BYTES",
+       "data that one command, transaction or script may add",
+       RANGE(BUDGET_BYTES_MIN, INT64_MAX), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
+OPTION(budgets, retry_bytes_max, BYTES, "retry-max-memory", "64mb", budgets, "BYTES",
+       "stored replies of CLIENT SESSION and Idempotency-Key; the oldest are dropped",
+       RANGE(BUDGET_BYTES_MIN, INT64_MAX), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
+
 OPTION(limits, hash_fields_max, LONG, "hash-max-listpack-entries", "512", encodings, "N",
        "a hash of more fields is a hashtable to OBJECT ENCODING",
        .alias = "hash-max-ziplist-entries", RANGE(0, INT64_MAX),
@@ -445,4 +459,5 @@ OPTION(server, supervised, WORD, "supervised", "auto", diagnostics, "auto|system
 #undef OPTION_memory
 #undef OPTION_snapshot
 #undef OPTION_limits
+#undef OPTION_budgets
 /* clang-format on */

@@ -3,7 +3,7 @@
 #define QUORUM_BASE_VERSION_H
 
 /* Raised by hand with each release; the commit tells apart what is built in between. */
-#define QUORUM_VERSION "0.2.0"
+#define QUORUM_VERSION "0.3.0"
 
 /* The Redis whose behaviour clients may expect. */
 #define QUORUM_REDIS_VERSION "7.0.15"

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/number.h"
 #include "kv/keyspace.h"
 #include "kv/keyspace_limits.h"
@@ -17,6 +18,7 @@ struct option_row {
     size_t offset; /* in struct cluster_options: 8 bytes, or of words 4 */
     int64_t min, max;
     const char *const *words; /* NULL: a number */
+    uint32_t level;
 };
 
 #define RANGE_LONG 0, INT64_MAX
@@ -27,21 +29,29 @@ struct option_row {
 #define ROW_memory(...)
 #define ROW_snapshot(...)
 #define ROW_limits(field, type, name)                                                              \
-    {(name), offsetof(struct cluster_options, limits.field), RANGE_##type, NULL},
+    {(name), offsetof(struct cluster_options, limits.field), RANGE_##type, NULL,                   \
+     LEVEL_CLUSTER_OPTIONS},
+#define LEAST_LONG BUDGET_STEPS_MIN
+#define LEAST_BYTES BUDGET_BYTES_MIN
+#define ROW_budgets(field, type, name)                                                             \
+    {(name),       offsetof(struct cluster_options, budgets.field), LEAST_##type, INT64_MAX, NULL, \
+     LEVEL_BUDGETS},
 #define OPTION(owner, field, type, name, ...) ROW_##owner(field, type, name)
 
 static const struct option_row rows[] = {
 #include "base/node_options.h"
-    {"maxmemory", offsetof(struct cluster_options, memory_bytes_max), RANGE_BYTES, NULL},
+    {"maxmemory", offsetof(struct cluster_options, memory_bytes_max), RANGE_BYTES, NULL,
+     LEVEL_CLUSTER_OPTIONS},
     {"maxmemory-policy", offsetof(struct cluster_options, memory_policy), 0, 0,
-     eviction_policy_names},
+     eviction_policy_names, LEVEL_CLUSTER_OPTIONS},
 };
 enum { ROWS = sizeof(rows) / sizeof(rows[0]) };
 _Static_assert(sizeof(rows) / sizeof(rows[0]) <= CLUSTER_OPTIONS_MAX, "a change can set all");
 
 /* Kept like them, but not among them: only QUORUM PAUSE-EXPIRY may set it. */
-static const struct option_row pause_row = {
-    "expiry-paused-until", offsetof(struct cluster_options, paused_until_ms), RANGE_LONG, NULL};
+static const struct option_row pause_row = {"expiry-paused-until",
+                                            offsetof(struct cluster_options, paused_until_ms),
+                                            RANGE_LONG, NULL, LEVEL_EXPIRY_PAUSE};
 
 static const struct option_row *find_row(struct slice name)
 {
@@ -105,6 +115,7 @@ static bool read_option(struct keyspace *keyspace, const struct option_row *row,
 void cluster_options_read(struct keyspace *keyspace, struct cluster_options *out)
 {
     *out = (struct cluster_options){.limits = container_limits_default,
+                                    .budgets = budgets_default,
                                     .memory_policy = EVICT_NOTHING};
     for (uint32_t i = 0; i < ROWS; i++) {
         if (read_option(keyspace, &rows[i], out)) {
@@ -119,6 +130,7 @@ void cluster_options_follow(struct keyspace *keyspace)
     struct cluster_options options;
     cluster_options_read(keyspace, &options);
     keyspace_set_limits(keyspace, &options.limits);
+    keyspace_set_budgets(keyspace, &options.budgets);
     keyspace_pause_expiry(keyspace, options.paused_until_ms);
 }
 
@@ -130,11 +142,11 @@ void cluster_options_pause_expiry(struct keyspace *keyspace, int64_t until_ms)
     keyspace_pause_expiry(keyspace, until_ms);
 }
 
-bool cluster_options_know(struct slice name, struct slice value)
+uint32_t cluster_options_level(struct slice name, struct slice value)
 {
     const struct option_row *row = find_row(name);
     struct cluster_options options;
-    return row != NULL && take_value(row, value, &options);
+    return row != NULL && take_value(row, value, &options) ? row->level : 0;
 }
 
 void cluster_options_keep(struct keyspace *keyspace, struct slice name, struct slice value,
@@ -187,14 +199,17 @@ void cluster_options_change_add_memory(struct cluster_options_change *change, ui
 }
 
 void cluster_options_change_add_limits(struct cluster_options_change *change,
-                                       const struct container_limits *limits)
+                                       const struct container_limits *limits,
+                                       const struct budgets *budgets, uint32_t level)
 {
-    const struct cluster_options options = {.limits = *limits};
-    const struct cluster_options usual = {.limits = container_limits_default};
+    const struct cluster_options options = {.limits = *limits, .budgets = *budgets};
+    const struct cluster_options usual = {.limits = container_limits_default,
+                                          .budgets = budgets_default};
     for (uint32_t i = 0; i < ROWS; i++) {
         int64_t number = 0;
         int64_t usual_number = 0;
-        if (rows[i].offset < sizeof(options.limits)) {
+        if (rows[i].offset < offsetof(struct cluster_options, has_memory) &&
+            rows[i].level <= level) {
             memcpy(&number, (const char *)&options + rows[i].offset, sizeof(number));
             memcpy(&usual_number, (const char *)&usual + rows[i].offset, sizeof(number));
         }

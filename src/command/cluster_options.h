@@ -14,12 +14,14 @@
 
 #include "base/eviction_policy.h"
 #include "base/slice.h"
+#include "kv/budgets.h"
 #include "kv/container_limits.h"
 
 struct keyspace;
 
 struct cluster_options {
     struct container_limits limits; /* container_limits_default where none was set */
+    struct budgets budgets;         /* budgets_default where none was set */
     /* False: each node still goes by its own maxmemory (replica/shared_options.h). */
     bool has_memory;
     int64_t memory_bytes_max;
@@ -36,8 +38,9 @@ void cluster_options_follow(struct keyspace *keyspace);
 /* As keyspace_pause_expiry, and so that snapshots have it. */
 void cluster_options_pause_expiry(struct keyspace *keyspace, int64_t until_ms);
 
-/* Whether there is such an option and this is a value of it. */
-bool cluster_options_know(struct slice name, struct slice value);
+/* The feature level from which all nodes know an option; 0: there is no such option, or the value
+ * is not valid for it. */
+uint32_t cluster_options_level(struct slice name, struct slice value);
 
 /* Keeps a value that is known; only_new: unless the option was set before. cluster_options_follow
  * puts it in force. */
@@ -62,10 +65,12 @@ void cluster_options_change_begin(struct cluster_options_change *change, bool on
 void cluster_options_change_add(struct cluster_options_change *change, struct slice name,
                                 struct slice value);
 
-/* Adds maxmemory and its policy; and the limits that are not the default ones. */
+/* Adds maxmemory and its policy. */
 void cluster_options_change_add_memory(struct cluster_options_change *change, uint64_t bytes_max,
                                        enum eviction_policy policy);
+/* Adds the limits and budgets that differ from their defaults and exist at a feature level. */
 void cluster_options_change_add_limits(struct cluster_options_change *change,
-                                       const struct container_limits *limits);
+                                       const struct container_limits *limits,
+                                       const struct budgets *budgets, uint32_t level);
 
 #endif

@@ -22,7 +22,8 @@ void handle_quorum_set(struct command_context *context)
         return;
     }
     for (uint32_t i = first; i < context->arguments_count; i += 2) {
-        if (!cluster_options_know(arguments[i], arguments[i + 1])) {
+        uint32_t level = cluster_options_level(arguments[i], arguments[i + 1]);
+        if (level == 0 || level > keyspace_level(context->keyspace)) {
             command_refuse_argument(context->reply,
                                     "ERR '%.*s' is no option of the cluster, or cannot be that",
                                     arguments[i]);

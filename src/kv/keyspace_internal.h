@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/limits.h"
 #include "kv/access.h"
+#include "kv/budgets.h"
 #include "kv/change_log.h"
 #include "kv/changed_map.h"
 #include "kv/container_limits.h"
@@ -79,6 +80,8 @@ struct keyspace {
     uint32_t awaited_capacity;
     struct access_rule access;
     bool is_unnoted; /* keyspace_set_unnoted */
+    struct budgets budgets;
+    bool has_budgets; /* else budgets_default apply */
     struct container_limits limits;
     bool has_limits;             /* else container_limits_default are in force */
     keyspace_listener *listener; /* NULL: none */

@@ -14,6 +14,17 @@ void keyspace_set_limits(struct keyspace *keyspace, const struct container_limit
     keyspace->has_limits = true;
 }
 
+const struct budgets *keyspace_budgets(const struct keyspace *keyspace)
+{
+    return keyspace->has_budgets ? &keyspace->budgets : &budgets_default;
+}
+
+void keyspace_set_budgets(struct keyspace *keyspace, const struct budgets *budgets)
+{
+    keyspace->budgets = *budgets;
+    keyspace->has_budgets = true;
+}
+
 void keyspace_set_option(struct keyspace *keyspace, struct slice key, const struct value *value)
 {
     uint64_t mutations = keyspace->stats.mutations;

@@ -7,6 +7,7 @@
 #define QUORUM_KV_KEYSPACE_LIMITS_H
 
 #include "base/slice.h"
+#include "kv/budgets.h"
 #include "kv/container_limits.h"
 
 struct keyspace;
@@ -18,6 +19,10 @@ const struct container_limits *keyspace_limits(const struct keyspace *keyspace);
 
 /* What is there keeps its encoding until it is changed. */
 void keyspace_set_limits(struct keyspace *keyspace, const struct container_limits *limits);
+
+/* The current budgets, budgets_default until they are set. Borrowed for the keyspace's life. */
+const struct budgets *keyspace_budgets(const struct keyspace *keyspace);
+void keyspace_set_budgets(struct keyspace *keyspace, const struct budgets *budgets);
 
 /* Keys of KEYSPACE_LIBRARY that begin with it hold the cluster's options
  * (command/cluster_options.h). */

@@ -35,6 +35,9 @@ static void fill_defaults(struct replica_options *options)
     DEFAULT(snapshot->throttle_bytes, THROTTLE_BYTES_DEFAULT);
     DEFAULT(snapshot->trailing_bytes, snapshot->log_bytes / 2);
     DEFAULT(snapshot->memory_bytes, MEMORY_BYTES_DEFAULT);
+    DEFAULT(options->budgets.steps_max, budgets_default.steps_max);
+    DEFAULT(options->budgets.growth_bytes_max, budgets_default.growth_bytes_max);
+    DEFAULT(options->budgets.retry_bytes_max, budgets_default.retry_bytes_max);
 #undef DEFAULT
 }
 

@@ -9,6 +9,7 @@
 
 #include <stdint.h>
 
+#include "kv/budgets.h"
 #include "kv/container_limits.h"
 #include "replica/memory_options.h"
 
@@ -53,6 +54,7 @@ struct replica_options {
 #include "base/node_options.h"
     struct replica_snapshot_options snapshot;
     struct container_limits limits; /* that a cluster begins with which this node founds */
+    struct budgets budgets;         /* of a cluster that this node bootstraps (0: the default) */
     /* The other nodes are told: followers refuse what the leader could not take. */
     struct replica_memory_options memory;
 };

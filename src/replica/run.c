@@ -5,6 +5,7 @@
 #include "command/acl_users.h"
 #include "replica/exec.h"
 #include "replica/replica_internal.h"
+#include "script/script.h"
 
 /* The user who gave the command that replica->arguments hold; NULL: a node itself. */
 static const struct acl_user *find_user(const struct replica *replica)
@@ -27,6 +28,7 @@ void run_begin(struct replica *replica, struct applied_command *command, struct 
     run->prng = prng;
     run->bulk_bytes_max = LIMIT_BULK_BYTES;
     run->scripts = replica->scripts;
+    script_engine_set_level(run->scripts, keyspace_level(run->keyspace));
     run->users = replica->users;
     run->user = find_user(replica);
     replica->audience.begin_command(replica->audience.context, command);

@@ -2,6 +2,7 @@
 #include "replica/service.h"
 
 #include "replica/replica_internal.h"
+#include "script/script.h"
 
 uint64_t replica_write(struct replica *replica, const struct waiter *waiter,
                        const struct given_command *given)
@@ -91,6 +92,7 @@ void replica_prepare_read(const struct replica *replica, struct command_context 
     context->told_ms = told_ms > now_ms ? told_ms : now_ms;
     context->bulk_bytes_max = replica->options.bulk_bytes_max;
     context->scripts = replica->scripts;
+    script_engine_set_level(context->scripts, keyspace_level(context->keyspace));
     context->users = replica->users;
 }
 

@@ -75,7 +75,9 @@ void shared_options_turn(struct replica *replica)
     cluster_options_change_add_memory(&change, memory->bytes_max,
                                       (enum eviction_policy)memory->policy);
     if (founds) {
-        cluster_options_change_add_limits(&change, &replica->options.limits);
+        cluster_options_change_add_limits(&change, &replica->options.limits,
+                                          &replica->options.budgets,
+                                          keyspace_level(replica->keyspace));
     }
     shared->batch =
         batches_add_watched(&replica->batches, 0, change.arguments, change.arguments_count);

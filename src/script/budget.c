@@ -30,6 +30,16 @@ _Noreturn void budget_end(struct budget *budget)
     longjmp(*budget->spent, 1);
 }
 
+void budget_end_if_over(lua_State *lua)
+{
+    void *context;
+    (void)lua_getallocf(lua, &context);
+    struct budget *budget = context;
+    if (budget->is_over) {
+        budget_end(budget);
+    }
+}
+
 void budget_rest(lua_State *lua)
 {
     void *context;

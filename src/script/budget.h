@@ -17,7 +17,8 @@
 struct budget {
     struct arena *arena; /* first: what is allocated is charged, too */
     uint64_t left;
-    jmp_buf *spent;                                      /* where to go when nothing is left */
+    bool is_over;   /* a command found that the script has to end: script_engine_spend */
+    jmp_buf *spent; /* where to go when nothing is left */
     void (*rest)(struct budget *budget, lua_State *lua); /* NULL: no need */
 };
 
@@ -31,6 +32,9 @@ void budget_charge(lua_State *lua, uint64_t steps);
 
 /* The same for a script that cannot go on. */
 _Noreturn void budget_end(struct budget *budget);
+
+/* Ends the script if a command that it called found that it has to end. */
+void budget_end_if_over(lua_State *lua);
 
 /* Lets others have a turn, when it is time for that. */
 void budget_rest(lua_State *lua);

@@ -12,6 +12,7 @@ struct script_engine {
     struct budget budget;       /* first: rest() finds the engine by it */
     bool (*ask)(void *context); /* script_engine_set_rest; NULL: nobody */
     void *ask_context;
+    uint32_t level;
     bool is_given_up;
     bool is_running; /* a script that is compiled */
     uint64_t steps_max;

@@ -104,6 +104,7 @@ static void push_call(lua_State *lua)
     struct reply reply = {.out = &redis->reply, .protocol = redis->protocol};
     debugger_show_call(redis->debugger, arguments, (uint32_t)count);
     bool has_run = redis->host->call(redis->host->context, arguments, (uint32_t)count, &reply);
+    budget_end_if_over(lua);
     debugger_show_reply(redis->debugger, buf_slice(&redis->reply), has_run);
     lua_settop(lua, 0); /* there may be no room for the reply beside thousands of arguments */
     lua_reply_push(lua, buf_slice(&redis->reply), redis->protocol);

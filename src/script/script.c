@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "script/debugger.h"
 #include "script/engine.h"
@@ -37,21 +38,39 @@ static void note_killed(struct script_engine *engine, lua_State *lua, const char
     engine->killed_by = killed_by;
 }
 
-static void rest(struct budget *budget, lua_State *lua)
+/* Lets the node do other work; false: the script has to end. */
+static bool may_continue(struct script_engine *engine, lua_State *lua)
 {
-    struct script_engine *engine = (struct script_engine *)budget;
     if (engine->ask == NULL) {
-        return;
+        return true;
     }
     script_libc_use(NULL);
     bool goes_on = engine->ask(engine->ask_context);
-    script_libc_use(budget);
+    script_libc_use(&engine->budget);
     if (!goes_on && !engine->is_given_up) {
         note_killed(engine, lua, "Script killed by user with SCRIPT KILL...");
     }
-    if (!goes_on || engine->is_given_up) {
+    return goes_on && !engine->is_given_up;
+}
+
+static void rest(struct budget *budget, lua_State *lua)
+{
+    if (!may_continue((struct script_engine *)budget, lua)) {
         budget_end(budget);
     }
+}
+
+bool script_engine_spend(struct script_engine *engine, uint64_t steps)
+{
+    struct budget *budget = &engine->budget;
+    if (budget->is_over || steps > budget->left) {
+        budget->left = 0;
+        budget->is_over = true;
+        return false;
+    }
+    budget->left -= steps;
+    budget->is_over = !may_continue(engine, engine->lua);
+    return !budget->is_over;
 }
 
 static void on_steps(lua_State *lua, lua_Debug *activation)
@@ -107,6 +126,7 @@ struct script_engine *script_engine_create(void)
 {
     struct script_engine *engine = mem_alloc_zeroed(1, sizeof(*engine));
     engine->budget.rest = rest;
+    engine->level = LEVEL_LATEST;
     return engine;
 }
 
@@ -114,6 +134,11 @@ void script_engine_set_rest(struct script_engine *engine, bool (*ask)(void *cont
 {
     engine->ask = ask;
     engine->ask_context = context;
+}
+
+void script_engine_set_level(struct script_engine *engine, uint32_t level)
+{
+    engine->level = level;
 }
 
 void script_engine_set_debugger(struct script_engine *engine, struct debugger *debugger)
@@ -399,6 +424,7 @@ static bool run_prepared(const struct run *run, const struct script_host *host)
     engine->redis.host = host;
     engine->redis.protocol = REPLY_RESP2;
     engine->budget.left = run->call->steps_max;
+    engine->budget.is_over = false;
     engine->steps_max = run->call->steps_max;
     engine->is_running = true;
     if (engine->redis.debugger != NULL) {

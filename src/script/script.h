@@ -51,6 +51,15 @@ void script_engine_destroy(struct script_engine *engine);
 void script_engine_set_rest(struct script_engine *engine, bool (*rest)(void *context),
                             void *context);
 
+/* The cluster's feature level (base/level.h), set before every use of the engine. Scripts of an
+ * older level keep their results and their step counts. */
+void script_engine_set_level(struct script_engine *engine, uint32_t level);
+
+/* For a command that the running script has called: charges steps to the script, and may pause as
+ * script_engine_set_rest describes. Always returns to the caller. False: the budget is used up or
+ * the script was killed; the command should stop, and the script ends when the command returns. */
+bool script_engine_spend(struct script_engine *engine, uint64_t steps);
+
 /* The next scripts run in a debugger (debugger.h); NULL: no longer. */
 void script_engine_set_debugger(struct script_engine *engine, struct debugger *debugger);
 

@@ -16,6 +16,7 @@ void config_show(const struct config *config, const struct cluster_options *clus
         return;
     }
     out->replica.limits = cluster->limits;
+    out->replica.budgets = cluster->budgets;
     if (cluster->has_memory) {
         out->replica.memory.bytes_max = (uint64_t)cluster->memory_bytes_max;
         out->replica.memory.policy = cluster->memory_policy;

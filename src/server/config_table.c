@@ -9,6 +9,7 @@
 #define IN_memory(field) offsetof(struct config, replica.memory.field)
 #define IN_snapshot(field) offsetof(struct config, replica.snapshot.field)
 #define IN_limits(field) offsetof(struct config, replica.limits.field)
+#define IN_budgets(field) offsetof(struct config, replica.budgets.field)
 #define ROW(owner, field, kind, word, text, heading, value, ...)                                   \
     {.name = (word),                                                                               \
      .type = CONFIG_TYPE_##kind,                                                                   \
@@ -53,6 +54,7 @@ static const char cluster[] = "The cluster";
 static const char clients[] = "Clients";
 static const char tls[] = "TLS";
 static const char memory[] = "Memory";
+static const char budgets[] = "Budgets";
 static const char encodings[] = "Small values, and nodes of streams";
 static const char raft[] = "Raft and its log";
 static const char snapshots[] = "Snapshots and the disk";

@@ -98,7 +98,7 @@ static bool config_set(void *context, const struct slice *pairs, uint32_t pairs_
     uint32_t shared = 0;
     cluster_options_change_begin(change, false);
     for (uint32_t i = 0; i < pairs_count && has_cluster; i++) {
-        if (cluster_options_know(pairs[2 * i], pairs[2 * i + 1])) {
+        if (cluster_options_level(pairs[2 * i], pairs[2 * i + 1]) != 0) {
             cluster_options_change_add(change, pairs[2 * i], pairs[2 * i + 1]);
             shared++;
         }

@@ -1,6 +1,7 @@
 /* test_config_cluster.c -- options of the cluster beside what a node was told of them. */
 #include <string.h>
 
+#include "base/level.h"
 #include "lib/unit.h"
 #include "server/config_cluster.h"
 #include "server/config_internal.h"
@@ -37,15 +38,16 @@ UNIT_TEST(config_cluster, the_tables_agree)
         struct buf value = {0};
         config_value_format(&config_table[i], &config, &value);
         bool is_known =
-            cluster_options_know(slice_of_string(config_table[i].name), buf_slice(&value));
+            cluster_options_level(slice_of_string(config_table[i].name), buf_slice(&value)) != 0;
         CU_ASSERT_EQUAL(is_known, (config_table[i].flags & CONFIG_CLUSTER) != 0);
         count += is_known;
         buf_deinit(&value);
     }
-    CU_ASSERT_EQUAL(count, 11);
+    CU_ASSERT_EQUAL(count, 14);
     struct cluster_options_change change;
     cluster_options_change_begin(&change, false);
-    cluster_options_change_add_limits(&change, &config.replica.limits);
+    cluster_options_change_add_limits(&change, &config.replica.limits, &config.replica.budgets,
+                                      LEVEL_LATEST);
     CU_ASSERT_EQUAL(change.arguments_count, 2);
     config_deinit(&config);
 }
