@@ -3,6 +3,7 @@
 #define QUORUM_BASE_GLOB_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/slice.h"
 
@@ -16,9 +17,16 @@
  * matches only the empty pattern: callers treat a lone "*" as "all" themselves, as Redis does.
  *
  * A pattern that needs more than 1,000 '*', counted without their repetitions, matches nothing, as
- * in Redis. Takes time of at most pattern * text and no memory: one '*' is ever tried again, the
- * last.
+ * in Redis. The time is linear in pattern + text, except that a part between two '*' that contains
+ * '?', a class or an escape, or that ignores case, costs text * part / 64.
  */
 bool glob_matches(struct slice pattern, struct slice text, bool ignore_case);
+
+/*
+ * An upper bound for the cost of one case-sensitive glob_matches against a text of this size, in
+ * steps of about 5 ns. It depends only on its arguments, and takes less time than it reports.
+ * Applied commands are charged by it, so a change to its results needs a feature level.
+ */
+uint64_t glob_steps(struct slice pattern, uint64_t text_bytes);
 
 #endif
