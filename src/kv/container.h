@@ -30,6 +30,7 @@ struct container {
     enum value_encoding encoding;  /* replicated: what OBJECT ENCODING answers */
     uint64_t count;                /* elements; a key with none does not exist */
     uint64_t bytes;                /* of memory, this struct included, about right */
+    uint64_t text_bytes;           /* of its elements; replicated: container_data_bytes */
     uint64_t changes;              /* noted since it was made or a change began */
     uint64_t digest;               /* of these changes, in their order */
     struct container_parts *parts; /* of a large one (container_parts.h), else NULL */

@@ -39,6 +39,33 @@ bool container_free_some(struct container *container, uint32_t elements_max)
     return container_operations_of(container->type)->free_some(container, elements_max);
 }
 
+uint64_t container_data_bytes(const struct container *container)
+{
+    /* Roughly what memory an element takes beside its text. Part of the replicated behaviour. */
+    static const uint8_t element_bytes[VALUE_TYPE_COUNT] = {[VALUE_TYPE_LIST] = 1,
+                                                            [VALUE_TYPE_HASH] = 48,
+                                                            [VALUE_TYPE_SET] = 48,
+                                                            [VALUE_TYPE_ZSET] = 88,
+                                                            [VALUE_TYPE_STREAM] = 64};
+    uint64_t count = container->count;
+    if (container->type == VALUE_TYPE_STREAM) { /* its entries are packed, and count as text */
+        count -= stream_head(stream_of_const(container))->length;
+    }
+    return CONTAINER_EMPTY_DATA_BYTES + container->text_bytes +
+           count * element_bytes[container->type];
+}
+
+uint64_t container_change_steps(enum value_type type)
+{
+    /* Part of the replicated behaviour. */
+    static const uint8_t steps[VALUE_TYPE_COUNT] = {[VALUE_TYPE_LIST] = 8,
+                                                    [VALUE_TYPE_HASH] = 30,
+                                                    [VALUE_TYPE_SET] = 30,
+                                                    [VALUE_TYPE_ZSET] = 80,
+                                                    [VALUE_TYPE_STREAM] = 60};
+    return steps[type];
+}
+
 void container_encode(const struct container *container, struct buf *out)
 {
     bytes_put_u8(out, (uint8_t)container->encoding);

@@ -19,6 +19,13 @@ void container_free(struct container *container);
 /* As container_free, in steps: true when it is all gone. Keeps bytes up to date. */
 bool container_free_some(struct container *container, uint32_t elements_max);
 
+/* Its share of keyspace_data_bytes: the same on every node, however the node stores it. */
+uint64_t container_data_bytes(const struct container *container);
+enum { CONTAINER_EMPTY_DATA_BYTES = 160 };
+
+/* What it costs to add, change or remove an element, in steps of a work budget. */
+uint64_t container_change_steps(enum value_type type);
+
 /* Appends the value of its row in a snapshot: encoding (u8), count (varint), elements. */
 void container_encode(const struct container *container, struct buf *out);
 

@@ -17,9 +17,9 @@ void dense_table_init(struct dense_table *table, uint64_t hash_seed, const struc
 }
 
 /* A pointer to it would cost every hash and set eight bytes. */
-static const struct container *owner_of(const struct dense_table *table)
+static struct container *owner_of(const struct dense_table *table)
 {
-    return (const struct container *)((uintptr_t)table - sizeof(struct container));
+    return (struct container *)((uintptr_t)table - sizeof(struct container));
 }
 
 static uint32_t hash_of(const struct dense_table *table, struct slice member)
@@ -172,12 +172,14 @@ static struct dense_entry *entry_create(struct dense_table *table, uint32_t hash
         memcpy(entry->bytes + member.size, value.bytes, value.size);
     }
     table->bytes += cell_size(entry_size(entry));
+    owner_of(table)->text_bytes += member.size + value.size;
     return entry;
 }
 
 static void entry_free(struct dense_table *table, struct dense_entry *entry)
 {
     table->bytes -= cell_size(entry_size(entry));
+    owner_of(table)->text_bytes -= (uint64_t)entry->member_size + entry->value_size;
     cell_free(entry, entry_size(entry));
 }
 

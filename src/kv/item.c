@@ -218,6 +218,19 @@ static void *pointer_of(const struct item *item)
     return pointer;
 }
 
+uint64_t item_data_bytes(const struct item *item)
+{
+    enum { KEY_BYTES = 48 }; /* header and bucket; part of the replicated behaviour */
+    uint64_t bytes = KEY_BYTES + (uint64_t)item->key_size;
+    if (item->type != VALUE_TYPE_STRING) {
+        return bytes + container_data_bytes(item_container(item));
+    }
+    if (item->encoding == VALUE_ENCODING_INT) {
+        return bytes;
+    }
+    return bytes + (item->is_boxed ? item_box(item)->size : item->inline_size);
+}
+
 struct container *item_container(const struct item *item)
 {
     return item->type == VALUE_TYPE_STRING ? NULL : pointer_of(item);

@@ -89,6 +89,9 @@ uint8_t *item_bytes(struct item *item);
 /* Bytes that the item and its box or container occupy, as the allocator counts. */
 size_t item_memory(const struct item *item);
 
+/* The item's share of keyspace_data_bytes. */
+uint64_t item_data_bytes(const struct item *item);
+
 /* The container, or NULL if it is a string. */
 struct container *item_container(const struct item *item);
 

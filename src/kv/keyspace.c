@@ -157,12 +157,16 @@ static bool is_change_of_key(enum mutation_kind kind)
     return kind != MUTATION_EXPIRED && kind != MUTATION_SWAP_DATABASES && kind != MUTATION_FLUSH;
 }
 
+/* For keyspace_steps. Part of the replicated behaviour. */
+enum { MUTATION_STEPS = 20, BYTES_A_STEP = 16 };
+
 void keyspace_note(struct keyspace *keyspace, const struct mutation *mutation)
 {
     /* Else no snapshot would ever hold it. */
     ASSERT(keyspace->window.applied_index >= keyspace->snapshot.fresh_index);
     keyspace->state_hash = state_hash_mix(keyspace->state_hash, mutation);
     keyspace->stats.mutations++;
+    keyspace->steps += MUTATION_STEPS + (mutation->key.size + mutation->bytes.size) / BYTES_A_STEP;
     if (keyspace->changes != NULL) {
         keyspace_log_change(keyspace, mutation);
     }
@@ -189,6 +193,7 @@ void keyspace_discard(struct keyspace *keyspace, const struct spot *spot)
     }
     dict_remove(&spot->database->dict, spot->link);
     keyspace->item_bytes -= item_memory(item);
+    keyspace_resize_data(keyspace, spot->database, item_data_bytes(item), 0);
     garbage_add_item(&keyspace->garbage, item);
 }
 

@@ -38,6 +38,7 @@ struct container *keyspace_change_begin(struct keyspace_change *change, struct k
                                        .key = key,
                                        .item = item,
                                        .bytes_before = item_memory(item),
+                                       .data_bytes_before = container_data_bytes(container),
                                        .images_before = images_before};
     if (keyspace->recorder != NULL) {
         container_listen(container, database, key, keyspace->recorder->on_element,
@@ -53,6 +54,9 @@ bool keyspace_change_end(struct keyspace_change *change)
     bool is_removed = container->count == 0 || change->is_emptied;
     keyspace->item_bytes += item_memory(change->item);
     keyspace->item_bytes -= change->bytes_before;
+    keyspace_resize_data(keyspace, &keyspace->databases[change->database],
+                         change->data_bytes_before, container_data_bytes(container));
+    keyspace->steps += container->changes * container_change_steps(container->type);
     container_listen(NULL, 0, slice_of(NULL, 0), NULL, NULL);
     if (container->changes > 0) {
         struct value value = {

@@ -25,6 +25,7 @@ struct keyspace_change {
     struct slice key; /* borrowed until the end */
     struct item *item;
     uint64_t bytes_before;
+    uint64_t data_bytes_before;
     size_t images_before; /* bytes of rows encoded ahead, before this key's */
     /* Of a stream that was there: WATCH passes over the change, as Redis has it for all but the
      * entries. Set by the caller between the two calls. */

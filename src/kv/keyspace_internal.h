@@ -34,6 +34,7 @@ struct database {
     struct dict dict;
     struct walk walk;
     uint32_t slot;               /* where it is stored */
+    uint64_t data_bytes;         /* its share of keyspace_data_bytes */
     struct expiry_heap expiries; /* exactly the volatile items of dict */
     struct container *timed;     /* hashes with fields that expire: keyspace_fields.h; or NULL */
     struct removed_keys removed; /* since the last snapshot began: for the next one */
@@ -69,6 +70,8 @@ struct keyspace {
     int64_t epoch_ms;
     uint32_t level;
     uint64_t state_hash;
+    uint64_t data_bytes;     /* keyspace_data_bytes */
+    uint64_t steps;          /* keyspace_steps */
     uint64_t item_bytes;     /* of all items, also removed keys and those in the garbage */
     uint64_t item_bytes_max; /* of the largest one so far */
     struct keyspace_stats stats;
@@ -120,6 +123,14 @@ static inline void keyspace_tell_gone(const struct keyspace *keyspace, const str
     if (container != NULL && container->type == VALUE_TYPE_STREAM) {
         keyspace_tell(keyspace, KEYSPACE_STREAM_GONE, spot);
     }
+}
+
+/* Updates keyspace_data_bytes for something in a database whose size has changed. */
+static inline void keyspace_resize_data(struct keyspace *keyspace, struct database *database,
+                                        uint64_t bytes_before, uint64_t bytes)
+{
+    database->data_bytes += bytes - bytes_before;
+    keyspace->data_bytes += bytes - bytes_before;
 }
 
 /* Mixes a mutation into the state hash and counts it. */

@@ -189,8 +189,20 @@ enum result keyspace_restore_row(struct keyspace *keyspace, const struct state_r
     return RESULT_OK;
 }
 
+/* Large containers were empty when their keys were attached. */
+static void count_restored_parts(struct keyspace *keyspace)
+{
+    for (uint32_t i = 0; i < keyspace->large.restored_count; i++) {
+        const struct container_parts *parts = keyspace->large.restored[i];
+        uint32_t number = database_of_slot(keyspace, parts->database_slot);
+        keyspace_resize_data(keyspace, &keyspace->databases[number], CONTAINER_EMPTY_DATA_BYTES,
+                             container_data_bytes(parts->container));
+    }
+}
+
 enum result keyspace_restore_end(struct keyspace *keyspace)
 {
+    count_restored_parts(keyspace);
     enum result result = large_containers_restore_end(&keyspace->large);
     for (uint32_t i = 0; result == RESULT_OK && i < keyspace->awaited_count; i++) {
         const struct awaited_hash *awaited = &keyspace->awaited_hashes[i];

@@ -34,6 +34,7 @@ void keyspace_attach(struct keyspace *keyspace, const struct spot *spot, struct 
     }
     keyspace_watch_fields(keyspace, spot->database, item);
     count_memory(keyspace, item);
+    keyspace_resize_data(keyspace, spot->database, 0, item_data_bytes(item));
 }
 
 /* Puts an item in the place of the one at the spot's link, which is returned: now the caller's. */
@@ -55,6 +56,7 @@ static struct item *exchange(struct keyspace *keyspace, const struct spot *spot,
     }
     count_memory(keyspace, item);
     keyspace->item_bytes -= item_memory(old);
+    keyspace_resize_data(keyspace, spot->database, item_data_bytes(old), item_data_bytes(item));
     return old;
 }
 
@@ -92,7 +94,10 @@ static void store(struct keyspace *keyspace, struct spot *spot, const struct val
         return;
     }
     struct item *item = *spot->link;
-    if (item->is_volatile != is_volatile || !item_overwrite(item, value)) {
+    uint64_t bytes_before = item_data_bytes(item);
+    if (item->is_volatile == is_volatile && item_overwrite(item, value)) {
+        keyspace_resize_data(keyspace, spot->database, bytes_before, item_data_bytes(item));
+    } else {
         item = item_create(spot->key, value, is_volatile);
         supplant(keyspace, spot, item, expiry_ms);
     }
@@ -151,6 +156,7 @@ static uint8_t *extend(struct keyspace *keyspace, struct spot *spot, uint64_t si
     struct item *item = *spot->link;
     ASSERT(size <= LIMIT_BULK_BYTES);
     if (item->is_boxed) {
+        keyspace_resize_data(keyspace, spot->database, item_box(item)->size, size);
         return resize_box(keyspace, item, size);
     }
     char scratch[NUMBER_INT64_BYTES];
@@ -287,6 +293,7 @@ void keyspace_move(struct keyspace *keyspace, uint32_t from_database, struct sli
     }
     keyspace_unwatch_fields(keyspace, source.database, old);
     keyspace->item_bytes -= item_memory(old);
+    keyspace_resize_data(keyspace, source.database, item_data_bytes(old), 0);
     dict_remove(&source.database->dict, source.link);
     struct spot target = keyspace_spot(keyspace, to_database, to);
     if (target.link != NULL) {
@@ -315,6 +322,8 @@ void keyspace_flush(struct keyspace *keyspace, uint32_t database)
     ASSERT(database < LIMIT_DATABASES);
     struct mutation mutation = {.kind = MUTATION_FLUSH, .database = database};
     keyspace_note(keyspace, &mutation);
-    expiry_heap_clear(&keyspace->databases[database].expiries);
-    keyspace_detach(keyspace, &keyspace->databases[database]);
+    struct database *flushed = &keyspace->databases[database];
+    keyspace_resize_data(keyspace, flushed, flushed->data_bytes, 0);
+    expiry_heap_clear(&flushed->expiries);
+    keyspace_detach(keyspace, flushed);
 }

@@ -164,6 +164,7 @@ void list_value_push(struct list_value *list, bool at_head, struct slice element
         push_tail(list, element);
     }
     list->container.count++;
+    list->container.text_bytes += packed_size(element);
 }
 
 /* Moves the elements from a position on to a chunk of their own behind it. */
@@ -215,6 +216,7 @@ static void cut(struct list_value *list, struct chunk *chunk, uint32_t position,
         (void)unpack(chunk, &to);
     }
     chunk->count -= number;
+    list->container.text_bytes -= to - from;
     if (chunk->count == 0) {
         list_chunk_unlink(list, chunk);
         list_chunk_free(list, chunk);
@@ -229,22 +231,51 @@ static void cut(struct list_value *list, struct chunk *chunk, uint32_t position,
     join(list, chunk);
 }
 
-void list_value_remove(struct list_value *list, uint64_t index, uint64_t number)
+static void note_removal(struct list_value *list, uint64_t index, uint64_t number)
 {
-    ASSERT(number <= list->container.count && index <= list->container.count - number);
     uint8_t text[sizeof(uint64_t)];
     bytes_set_u64(text, number);
     container_note(&list->container, CONTAINER_REMOVE_AT, index, slice_of(NULL, 0),
                    slice_of(text, sizeof(text)));
+}
+
+/* The chunk after another one, or the first after NULL. A cut may move or free its own chunk and
+ * the next one, but never the chunk before it, so this finds the place again without a search. */
+static struct chunk *chunk_after(const struct list_value *list, const struct chunk *previous)
+{
+    return previous == NULL ? list->head : previous->next;
+}
+
+void list_value_remove(struct list_value *list, uint64_t index, uint64_t number)
+{
+    ASSERT(number <= list->container.count && index <= list->container.count - number);
+    note_removal(list, index, number);
+    uint32_t position = 0;
+    struct chunk *chunk = number == 0 ? NULL : find(list, index, &position);
     while (number > 0) {
-        uint32_t position = 0;
-        struct chunk *chunk = find(list, index, &position);
+        if (position == chunk->count) {
+            chunk = chunk->next;
+            position = 0;
+        }
+        const struct chunk *previous = chunk->previous;
         uint32_t here = chunk->count - position;
         here = here < number ? here : (uint32_t)number;
         cut(list, chunk, position, here);
         list->container.count -= here;
         number -= here;
+        chunk = chunk_after(list, previous);
     }
+}
+
+uint64_t list_value_seek_steps(const struct list_value *list, uint64_t index)
+{
+    /* The layout differs between nodes, so this assumes half-full chunks. */
+    enum { CHUNK_STEPS = 2 };
+    uint64_t count = list->container.count;
+    uint64_t distance = index < count / 2 ? index : count - index;
+    uint64_t per_chunk = count * (CHUNK_BYTES_MAX / 2) / (list->container.text_bytes + 1);
+    per_chunk = per_chunk < CHUNK_ELEMENTS_MAX / 2 ? per_chunk : CHUNK_ELEMENTS_MAX / 2;
+    return distance / (per_chunk + 1) * CHUNK_STEPS + (index == 0 ? 0 : per_chunk);
 }
 
 /* Puts an element before the one at index, without a note. */
@@ -280,6 +311,7 @@ static void insert(struct list_value *list, uint64_t index, struct slice element
         }
     }
     list->container.count++;
+    list->container.text_bytes += packed_size(element);
 }
 
 void list_value_insert(struct list_value *list, uint64_t index, struct slice element)
@@ -315,7 +347,21 @@ void list_walk_begin(struct list_walk *walk, const struct list_value *list, uint
     walk->is_backward = is_backward;
     walk->left = is_backward ? index + 1 : list->container.count - index;
     walk->chunk = find(list, index, &walk->position);
-    walk->offset = offset_of(walk->chunk, walk->position);
+    walk->offset = is_backward ? 0 : offset_of(walk->chunk, walk->position);
+    walk->has_offsets = false;
+}
+
+/* Elements can only be read forwards, so a backward walk reads each chunk once in advance. */
+static void note_offsets(struct list_walk *walk)
+{
+    _Static_assert(LIST_WALK_OFFSETS >= (int)CHUNK_ELEMENTS_MAX, "one for each element");
+    const struct chunk *chunk = walk->chunk;
+    uint32_t offset = chunk->start;
+    for (uint32_t i = 0; i <= walk->position; i++) {
+        walk->offsets[i] = offset;
+        (void)unpack(chunk, &offset);
+    }
+    walk->has_offsets = true;
 }
 
 bool list_walk_next(struct list_walk *walk, struct slice *out)
@@ -326,9 +372,13 @@ bool list_walk_next(struct list_walk *walk, struct slice *out)
     const struct chunk *chunk = walk->chunk;
     walk->left--;
     if (walk->is_backward) {
-        uint32_t offset = offset_of(chunk, walk->position);
+        if (!walk->has_offsets) {
+            note_offsets(walk);
+        }
+        uint32_t offset = walk->offsets[walk->position];
         *out = unpack(chunk, &offset);
         if (walk->position-- == 0 && walk->left > 0) {
+            walk->has_offsets = false;
             walk->chunk = chunk->previous;
             walk->position = chunk->previous->count - 1;
         }
@@ -341,6 +391,37 @@ bool list_walk_next(struct list_walk *walk, struct slice *out)
         walk->offset = chunk->next->start;
     }
     return true;
+}
+
+void list_walk_remove(struct list_walk *walk, struct list_value *list)
+{
+    ASSERT(walk->list == list);
+    uint64_t index = walk->is_backward ? walk->left : list->container.count - walk->left - 1;
+    struct chunk *chunk = (struct chunk *)(uintptr_t)walk->chunk;
+    /* The walk has moved on by one element, possibly into another chunk. */
+    uint32_t position = walk->is_backward ? walk->position + 1 : walk->position - 1;
+    if (position >= chunk->count) {
+        chunk = walk->is_backward ? chunk->next : chunk->previous;
+        position = walk->is_backward ? 0 : chunk->count - 1;
+    }
+    const struct chunk *previous = chunk->previous;
+    note_removal(list, index, 1);
+    cut(list, chunk, position, 1);
+    list->container.count--;
+    if (walk->left == 0 || (walk->is_backward && position == 0)) {
+        return;
+    }
+    chunk = chunk_after(list, previous);
+    if (walk->is_backward) {
+        walk->has_offsets = false;
+        position--;
+    } else if (position == chunk->count) {
+        chunk = chunk->next;
+        position = 0;
+    }
+    walk->chunk = chunk;
+    walk->position = position;
+    walk->offset = walk->is_backward ? 0 : offset_of(chunk, position);
 }
 
 /* ---- As a container ---- */
@@ -381,6 +462,7 @@ static void copy(struct container *container, const struct container *from)
         }
         list_chunk_link(list, copied, list->tail);
         container->count += copied->count;
+        container->text_bytes += used;
     }
 }
 

@@ -35,6 +35,11 @@ void list_value_insert(struct list_value *list, uint64_t index, struct slice ele
 /* Replaces the element at an index below the count. */
 void list_value_set(struct list_value *list, uint64_t index, struct slice element);
 
+/* What it costs to reach an index, in steps of a work budget: the same on every node. */
+uint64_t list_value_seek_steps(const struct list_value *list, uint64_t index);
+
+enum { LIST_WALK_OFFSETS = 128 };
+
 /* A walk over elements, forwards or backwards; void after any change of the list. */
 struct list_walk {
     const struct list_value *list;
@@ -43,6 +48,8 @@ struct list_walk {
     uint32_t position; /* in the chunk, and its offset (forwards only) */
     uint32_t offset;
     bool is_backward;
+    bool has_offsets;
+    uint32_t offsets[LIST_WALK_OFFSETS]; /* backwards: of the chunk's elements up to position */
 };
 
 /* Begins at index (below the count); the next call gives that element. */
@@ -51,6 +58,9 @@ void list_walk_begin(struct list_walk *walk, const struct list_value *list, uint
 
 /* The next element, borrowed until the list changes; false at the end. */
 bool list_walk_next(struct list_walk *walk, struct slice *out);
+
+/* Removes the element that list_walk_next returned last; the walk stays valid. */
+void list_walk_remove(struct list_walk *walk, struct list_value *list);
 
 extern const struct container_operations list_operations;
 

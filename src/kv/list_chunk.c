@@ -102,6 +102,7 @@ enum result list_parts_restore(struct container_parts *parts, uint64_t number,
     }
     list_chunk_link(list, chunk, list->tail);
     list->container.count += count;
+    list->container.text_bytes += row->value.size;
     parts->number_last = number;
     chunk->number = number;
     chunk->modified_index = row->modified_index & INT64_MAX;

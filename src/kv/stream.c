@@ -180,6 +180,7 @@ void stream_add_node(struct stream *stream, struct stream_node *node, uint64_t n
     stream_part_add(stream, STREAM_PART_NODE, &node->part, number);
     stream->head.length += node->live;
     stream->container.count += node->live + 1;
+    stream->container.text_bytes += node->listpack_size;
 }
 
 uint32_t stream_drop_node(struct stream *stream, uint32_t position)
@@ -189,6 +190,7 @@ uint32_t stream_drop_node(struct stream *stream, uint32_t position)
     stream_part_touch(stream, &node->part);
     stream->head.length -= node->live;
     stream->container.count -= elements;
+    stream->container.text_bytes -= node->listpack_size;
     stream->container.bytes -= stream_node_memory(node);
     pointer_list_remove(&stream->nodes, position);
     stream_part_remove(stream, &node->part);
@@ -233,7 +235,9 @@ void stream_append(struct stream *stream, struct stream_id id, const struct slic
     } else {
         node->is_kept = false;
         stream->container.bytes -= stream_node_memory(node);
+        stream->container.text_bytes -= node->listpack_size;
         packed = stream_node_append(node, id, texts, pairs_count);
+        stream->container.text_bytes += node->listpack_size;
         stream->container.bytes += stream_node_memory(node);
         mix_entry(stream, stream_id_bytes(id, id_bytes), packed);
         stream->head.length++;

@@ -82,8 +82,9 @@ static void add_named(struct stream *stream, enum stream_part_kind kind, struct 
 }
 
 /* Frees a group or consumer that was touched and holds nothing any more. */
-static void drop_named(struct stream *stream, struct stream_part *part)
+static void drop_named(struct stream *stream, struct stream_part *part, uint32_t name_size)
 {
+    stream->container.text_bytes -= name_size;
     pointer_list_remove(&stream->named, place_of_number(stream, part->number));
     stream_part_remove(stream, part);
     stream->container.bytes -= mem_usable_size(part);
@@ -121,6 +122,7 @@ struct stream_group *stream_add_group(struct stream *stream, struct slice name, 
                                        .has_parts = true};
     memcpy(group->name, name.bytes, name.size);
     pointer_list_insert(&stream->groups, place.position, group, &stream->container.bytes);
+    stream->container.text_bytes += name.size;
     add_named(stream, STREAM_PART_GROUP, &group->part, number);
     return group;
 }
@@ -158,7 +160,7 @@ static bool free_some_of_group(struct stream_group *group, uint64_t *elements_le
         }
         pointer_list_remove(&group->consumers, last);
         stream_part_touch(stream, &consumer->part);
-        drop_named(stream, &consumer->part);
+        drop_named(stream, &consumer->part, consumer->name_size);
         (*elements_left)--;
     }
     pointer_list_clear(&group->consumers, &stream->container.bytes);
@@ -172,7 +174,7 @@ static bool free_some_of_group(struct stream_group *group, uint64_t *elements_le
     struct name_place place = place_of_name(&stream->groups, group_name, stream_group_name(group));
     pointer_list_remove(&stream->groups, place.position);
     stream_part_touch(stream, &group->part);
-    drop_named(stream, &group->part);
+    drop_named(stream, &group->part, group->name_size);
     return true;
 }
 
@@ -321,6 +323,7 @@ struct stream_consumer *stream_add_consumer(struct stream_group *group, struct s
         .stream = stream, .group = group, .record_bytes = sizeof(struct stream_id)};
     memcpy(consumer->name, name.bytes, name.size);
     pointer_list_insert(&group->consumers, place.position, consumer, &stream->container.bytes);
+    stream->container.text_bytes += name.size;
     add_named(stream, STREAM_PART_CONSUMER, &consumer->part, number);
     return consumer;
 }
@@ -345,7 +348,7 @@ void stream_consumer_remove(struct stream_consumer *consumer)
     pointer_list_remove(&group->consumers,
                         place_of_name(&group->consumers, consumer_name, name).position);
     stream_part_touch(stream, &consumer->part);
-    drop_named(stream, &consumer->part);
+    drop_named(stream, &consumer->part, consumer->name_size);
 }
 
 struct slice stream_consumer_name(const struct stream_consumer *consumer)
