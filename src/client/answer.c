@@ -147,6 +147,10 @@ void executor_drain(struct session *session, enum drain_mode mode)
             session->awaits_debugger = true;
             break;
         }
+        bool may_wait = mode == DRAIN_READY || mode == DRAIN_BEHIND_WRITE;
+        if (fate == FATE_RUN && may_wait && long_reads_defer(session, request.command)) {
+            break;
+        }
         if (fetched == 0) {
             fetched = session_prefetch(session, replica_keyspace(session->executor->replica));
         }

@@ -15,6 +15,7 @@
 #include "client/transaction.h"
 #include "command/acl_user.h"
 #include "command/command_wait.h"
+#include "command/meter.h"
 #include "replica/command_level.h"
 #include "replica/disk_full.h"
 #include "replica/eviction.h"
@@ -504,7 +505,12 @@ void executor_run_again(struct executor *executor, struct command_context *conte
         context->client == NULL ? NULL : login_user((struct session *)(uintptr_t)context->client);
     if (acl_allows(context->user, command_as_named(context->command, context->arguments),
                    context->arguments, context->arguments_count, &context->denial)) {
-        context->command->handler(context);
+        struct meter meter;
+        replica_meter_read(executor->replica, &meter);
+        context->meter = &meter;
+        command_run(context);
+        context->meter = NULL;
+        executor->long_reads.steps += meter.steps;
     } else { /* his rights changed since it was taken */
         acl_refuse(context->reply, &context->denial);
         audit_note_run(context->client, context, before, NULL, 0);

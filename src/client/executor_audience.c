@@ -238,6 +238,7 @@ static bool answer_reads(void *context)
 {
     struct executor *executor = context;
     executor->has_more_reads = readers_serve(executor);
+    long_reads_serve(executor);
     return executor->has_more_reads;
 }
 
@@ -252,6 +253,7 @@ static bool end_turn(void *context)
     struct executor *executor = context;
     if (replica_is_paused(executor->replica)) {
         readers_give_up(executor);
+        long_reads_give_up(executor);
         (void)blocked_turn(executor);    /* for those whose time is over */
         executor_wake_stalled(executor); /* to be told that a script is at work */
         return true;
@@ -260,6 +262,8 @@ static bool end_turn(void *context)
     export_turn(executor);
     bool has_more = executor->has_more_reads || readers_serve(executor);
     executor->has_more_reads = false;
+    has_more = long_reads_end_turn(executor) || has_more;
+    executor->resting.busy_since_ms = 0;
     has_more = tracking_turn(executor) || has_more;
     has_more = change_feeds_turn(executor) || has_more;
     executor_wake_stalled(executor);

@@ -14,6 +14,7 @@
 #include "client/guesses.h"
 #include "client/latency.h"
 #include "client/lifetime.h"
+#include "client/long_reads.h"
 #include "client/notify.h"
 #include "client/pubsub.h"
 #include "client/readers.h"
@@ -52,6 +53,7 @@ struct executor {
     struct blocked_key_table absent; /* keys that are watched and not there: absences.h */
     struct readers readers;
     struct resting resting;
+    struct long_reads long_reads;
     bool has_more_reads; /* than were answered in this turn */
     struct pubsub pubsub;
     struct sentinel sentinel;

@@ -74,6 +74,7 @@ enum result executor_create(const struct replica_start *start, uint64_t now_ms, 
 void executor_destroy(struct executor *executor)
 {
     /* Sessions that end with their reads ask the replica whether that is to be written down. */
+    long_reads_deinit(&executor->long_reads);
     readers_deinit(&executor->readers);
     replica_destroy(executor->replica);
     deinit(executor);

@@ -15,6 +15,7 @@ static enum execute_result kill_script(struct session *session, bool is_function
     const struct resting *resting = &executor->resting;
     bool has_asked = node_waits(session);
     bool is_over = !replica_is_paused(executor->replica) ||
+                   !command_runs_script(resting->run->command) ||
                    (has_asked && session->awaited_index != resting->runs);
     const char *error = NULL;
     if (has_asked && resting->killed_run == session->awaited_index) {

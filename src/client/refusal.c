@@ -10,6 +10,10 @@ const char *refusal_find_reason(struct replica *replica)
     if (status.raft.leader == RAFT_ID_NONE) {
         return ERROR_NO_LEADER;
     }
+    if (replica_is_paused(replica) && !replica_is_cut_off(replica)) {
+        return "CLUSTERDOWN A long script or command kept this node busy for longer than "
+               "request-timeout; nothing was done: try again";
+    }
     return status.raft.leader == status.raft.id
                ? "CLUSTERDOWN This node leads, and larger requests kept it busy for longer than "
                  "request-timeout; nothing was done: try again"

@@ -15,6 +15,7 @@ void resting_begin(struct executor *executor, struct session *client, bool is_he
 {
     struct resting *resting = &executor->resting;
     resting->client = client;
+    replica_note_client(executor->replica, client);
     resting->session = is_heard ? client : NULL;
     resting->waiter = waiter;
     resting->is_given_up = false;
@@ -50,6 +51,7 @@ struct session *resting_end(struct executor *executor, size_t *reply_start)
     }
     struct session *client = resting->client;
     resting->client = NULL;
+    replica_note_client(executor->replica, NULL);
     resting->session = NULL;
     if (resting->begun_ms != 0 && script_was_killed(replica_scripts(executor->replica))) {
         resting->killed_run = resting->runs;
@@ -71,6 +73,9 @@ void resting_pause(void *context, bool is_begin)
     if (is_begin && resting->begun_ms == 0) {
         resting->begun_ms = executor_now_ms(executor);
     }
+    if (is_begin && resting->busy_since_ms == 0) {
+        resting->busy_since_ms = resting->begun_ms;
+    }
     if (resting->session == NULL) {
         return;
     }
@@ -87,7 +92,7 @@ bool resting_is_busy(const struct executor *executor)
 {
     uint64_t threshold_ms = replica_options(executor->replica)->busy_reply_ms;
     return replica_is_paused(executor->replica) && threshold_ms > 0 &&
-           executor_now_ms(executor) - executor->resting.begun_ms >= threshold_ms;
+           executor_now_ms(executor) - executor->resting.busy_since_ms >= threshold_ms;
 }
 
 static bool is_of(const struct command *command, const char *container)
@@ -119,6 +124,10 @@ bool resting_runs_function(const struct resting *resting)
 
 const char *resting_refusal(const struct resting *resting)
 {
+    if (!command_runs_script(resting->run->command)) {
+        return "BUSY Redis is busy running a long command. It ends within command-max-steps: try "
+               "again.";
+    }
     return resting_runs_function(resting)
                ? "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN "
                  "NOSAVE."

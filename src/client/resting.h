@@ -25,12 +25,13 @@ struct resting {
     struct session *client;
     struct session *session; /* client, if the command replies to its output; or NULL */
     const struct waiter
-        *waiter;         /* of the log's command that runs; NULL: another node's, or a read */
-    bool is_given_up;    /* that client was answered already */
-    size_t reply_start;  /* where in it */
-    uint64_t begun_ms;   /* when it rested first; 0: it did not */
-    uint64_t runs;       /* commands that have begun so */
-    uint64_t killed_run; /* the last whose script was killed */
+        *waiter;            /* of the log's command that runs; NULL: another node's, or a read */
+    bool is_given_up;       /* that client was answered already */
+    size_t reply_start;     /* where in it */
+    uint64_t begun_ms;      /* when it rested first; 0: it did not */
+    uint64_t busy_since_ms; /* since then every turn has ended in a pause; 0: the last did not */
+    uint64_t runs;          /* commands that have begun so */
+    uint64_t killed_run;    /* the last whose script was killed */
     const struct command_context *run; /* the command that runs, or the one in EXEC */
     /* The session's output for the network while the script is at rest, and meanwhile, when it goes
      * on, what is left of that. */

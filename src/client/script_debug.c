@@ -4,6 +4,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/readers.h"
+#include "command/meter.h"
 #include "script/debugger.h"
 #include "script/script.h"
 
@@ -71,18 +72,21 @@ static void run(void *context, const struct dialogue *client)
 {
     struct command_context *eval = context;
     const struct session *session = eval->client;
-    const struct replica *replica = session->executor->replica;
+    struct replica *replica = session->executor->replica;
+    struct meter meter;
     struct debugger *debugger = debugger_create(eval->arguments[1], client);
     struct buf out = {0};
     struct reply reply = {.out = &out, .protocol = session->reply.protocol};
     replica_prepare_read(replica, eval);
     eval->prng = &session->executor->prng;
     eval->reply = &reply;
+    replica_meter_read(replica, &meter);
+    eval->meter = &meter;
     /* As if by the next entry, for a snapshot may have begun behind the last one. */
     keyspace_set_applied_index(eval->keyspace, replica_applied_index(replica) + 1);
     script_engine_set_rest(eval->scripts, NULL, NULL); /* nobody else has to have a turn */
     script_engine_set_debugger(eval->scripts, debugger);
-    eval->command->handler(eval);
+    command_run(eval);
     debugger_end(debugger);
     client->tell(client->context, buf_slice(&out));
 }

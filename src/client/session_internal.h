@@ -86,6 +86,7 @@ struct session {
     struct buf output;
     size_t output_hold_bytes; /* from so many on, replies of reads wait */
     bool has_held_replies;    /* some do */
+    bool is_deferred;         /* its next read waits in long_reads.h */
     struct buf requests;      /* reads */
     uint64_t requests_pushed; /* bytes, ever */
     uint64_t weighed_to;      /* of them: reply_weight.h */

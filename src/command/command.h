@@ -49,6 +49,7 @@ enum command_class {
 struct acl_user;
 struct acl_users;
 struct command_events;
+struct meter;
 struct script_engine;
 
 /* What a user lacks who may not run a command (acl_user.h), in the order in which one is said
@@ -85,6 +86,9 @@ struct command_context {
     struct command_events *events; /* command_events.h; NULL: nobody listens */
     enum command_miss miss;        /* set by the handler; the reply is what a transaction gets */
     bool is_in_script;             /* a script runs it */
+    bool is_applied;               /* every node runs it, so it must not see facts of this node */
+    bool needs_node;     /* set by an applied read-only script that asked for such a fact */
+    struct meter *meter; /* meter.h; NULL: no budgets apply, as to entries of older levels */
     bool is_full;        /* of a script: it may not run commands with COMMAND_FLAG_DENYOOM */
     bool lacks_replicas; /* nor may it write */
     bool is_disk_low;    /* nor what needs room on disks */
@@ -172,6 +176,9 @@ uint32_t command_level(const struct command *command);
  * out by itself, nor to what is about one of them. Scripts and transactions are as what they run.
  */
 bool command_replies_alike(const struct command *command);
+
+/* Whether the reply depends on how this node has used or stored a key. */
+bool command_tells_of_node(const struct command *command);
 
 /* The row of an id. */
 const struct command *command_by_id(enum command_id id);

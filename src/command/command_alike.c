@@ -28,3 +28,9 @@ bool command_replies_alike(const struct command *command)
         return true;
     }
 }
+
+bool command_tells_of_node(const struct command *command)
+{
+    return command->id == COMMAND_OBJECT_FREQ || command->id == COMMAND_OBJECT_IDLETIME ||
+           command->id == COMMAND_MEMORY_USAGE;
+}

@@ -3,6 +3,7 @@
 #define QUORUM_COMMAND_LIST_SUPPORT_H
 
 #include "command/command_support.h"
+#include "command/meter.h"
 #include "kv/list.h"
 
 /* Looks a key argument up: NULL when it is not there; false: has replied with WRONGTYPE. */
@@ -31,5 +32,11 @@ void command_list_push(struct command_context *context, uint32_t argument, bool 
 
 /* Reads LEFT or RIGHT: a syntax error. */
 MUST_CHECK bool command_read_end(struct command_context *context, uint32_t argument, bool *at_head);
+
+/* The price of walking over an element and comparing it (meter.h). */
+static inline uint64_t list_compare_steps(struct slice element)
+{
+    return 2 + element.size / (2 * METER_BYTES_A_STEP);
+}
 
 #endif

@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "command/meter.h"
 
 /* A bit a position. Sets count bits by chance; at most half of them, so two tries each on average
  * at most. */
@@ -20,13 +21,14 @@ static void mark(struct prng *prng, uint64_t *bits, uint32_t size, uint32_t coun
     }
 }
 
-uint32_t *random_positions(struct prng *prng, uint32_t size, uint32_t count)
+uint32_t *random_positions(const struct command_context *context, uint32_t size, uint32_t count)
 {
     ASSERT(count <= size);
+    command_charge(context, size / 4);
     uint64_t *bits = mem_alloc_zeroed((size_t)size / 64 + 1, sizeof(*bits));
     uint32_t *positions = mem_alloc((count + (size_t)1) * sizeof(*positions));
     bool marks_left_out = count > size / 2;
-    mark(prng, bits, size, marks_left_out ? size - count : count);
+    mark(context->prng, bits, size, marks_left_out ? size - count : count);
     uint32_t found = 0;
     for (uint32_t i = 0; i < size; i++) {
         bool is_marked = (bits[i / 64] >> (i % 64) & 1) != 0;
@@ -51,11 +53,16 @@ bool random_picks_allowed(struct command_context *context, uint64_t count)
     return true;
 }
 
-bool random_picks_fit(struct command_context *context, size_t begin)
+struct random_picks random_picks_begin(const struct command_context *context)
 {
-    struct buf *out = context->reply->out;
-    if (buf_size(out) - begin > LIMIT_BULK_BYTES) {
-        buf_truncate(out, begin);
+    return (struct random_picks){buf_size(context->reply->out), reply_full_size(context->reply)};
+}
+
+bool random_picks_fit(struct command_context *context, struct random_picks begin)
+{
+    /* By the full size: a cut reply must not change how many random numbers are drawn. */
+    if (reply_full_size(context->reply) - begin.full_size > LIMIT_BULK_BYTES) {
+        buf_truncate(context->reply->out, begin.offset);
         reply_error_format(context->reply,
                            "ERR the elements picked are more than %u bytes: ask for fewer at once",
                            LIMIT_BULK_BYTES);

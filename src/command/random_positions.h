@@ -13,13 +13,19 @@
 
 /* Chooses count different positions below size (count <= size), each set of them equally likely,
  * in no particular order. Returns an array of count; the caller frees with mem_free. */
-uint32_t *random_positions(struct prng *prng, uint32_t size, uint32_t count);
+uint32_t *random_positions(const struct command_context *context, uint32_t size, uint32_t count);
 
 /* Whether a reply may have count elements picked with repetition; else replies with an error. */
 MUST_CHECK bool random_picks_allowed(struct command_context *context, uint64_t count);
 
-/* Behind each pick of a reply that began at an offset of its buffer: false when it has become too
- * long, and an error has taken its place. */
-MUST_CHECK bool random_picks_fit(struct command_context *context, size_t begin);
+/* Where such a reply begins. */
+struct random_picks {
+    size_t offset;
+    uint64_t full_size;
+};
+struct random_picks random_picks_begin(const struct command_context *context);
+
+/* After each pick: false when the reply has become too long, and an error has replaced it. */
+MUST_CHECK bool random_picks_fit(struct command_context *context, struct random_picks begin);
 
 #endif

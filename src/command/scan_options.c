@@ -4,6 +4,7 @@
 #include "base/buf.h"
 #include "base/glob.h"
 #include "command/listed.h"
+#include "command/meter.h"
 #include "kv/hash_table.h"
 
 /* Reads a cursor as strtoul would: a sign is allowed, a negative number wraps, no digits at all are
@@ -74,9 +75,12 @@ bool scan_read_options(struct command_context *context, uint32_t first_option, b
     return true;
 }
 
-bool scan_matches(const struct scan_options *options, struct slice name)
+bool scan_matches(const struct command_context *context, const struct scan_options *options,
+                  struct slice name)
 {
-    return options->matches_all || glob_matches(options->pattern, name, false);
+    uint64_t steps = options->matches_all ? 0 : glob_steps(options->pattern, name.size);
+    return command_spend(context, METER_LOOKUP_STEPS + steps) &&
+           (options->matches_all || glob_matches(options->pattern, name, false));
 }
 
 void scan_put_cursor_before(struct reply *reply, size_t begin, uint64_t cursor)
@@ -93,6 +97,7 @@ void scan_put_cursor_before(struct reply *reply, size_t begin, uint64_t cursor)
 }
 
 struct element_filter {
+    const struct command_context *context;
     struct reply *reply;
     const struct scan_options *options;
     scan_reply_entry *reply_entry;
@@ -104,7 +109,7 @@ struct element_filter {
 static void filter_element(struct element_filter *filter, const struct dense_entry *entry)
 {
     if ((filter->hash != NULL && !hash_table_is_living(filter->hash, entry)) ||
-        !scan_matches(filter->options, dense_entry_member(entry))) {
+        !scan_matches(filter->context, filter->options, dense_entry_member(entry))) {
         return;
     }
     if (filter->options->is_without_values) {
@@ -158,7 +163,8 @@ void scan_elements(struct command_context *context, enum value_type type,
     if (!scan_read_options(context, 3, false, &options)) {
         return;
     }
-    struct element_filter filter = {.reply = context->reply,
+    struct element_filter filter = {.context = context,
+                                    .reply = context->reply,
                                     .options = &options,
                                     .reply_entry = reply_entry,
                                     .hash = type == VALUE_TYPE_HASH ? hash_table_of_const(container)

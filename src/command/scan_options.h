@@ -28,7 +28,8 @@ MUST_CHECK bool scan_read_options(struct command_context *context, uint32_t firs
                                   bool allows_type, struct scan_options *out);
 
 /* Whether a name passes MATCH. */
-bool scan_matches(const struct scan_options *options, struct slice name);
+bool scan_matches(const struct command_context *context, const struct scan_options *options,
+                  struct slice name);
 
 /* Makes the one element at begin the second of an array of two, the cursor the first: it comes
  * first in the reply and is known last. */

@@ -1,18 +1,24 @@
 /* script_run.c -- see script_run.h. */
 #include "command/script_run.h"
 
+#include "base/level.h"
 #include "base/number.h"
 #include "command/acl_user.h"
 #include "command/command_support.h"
 #include "command/command_wait.h"
 #include "command/debug_protocol.h"
+#include "command/meter.h"
 
 /* Scripts with one of these run though there is no memory for writes. */
 #define NEEDS_NO_MEMORY (SCRIPT_FLAG_ALLOW_OOM | SCRIPT_FLAG_NO_WRITES)
 
 enum {
-    /* What a script may do: some seconds of a processor. Part of the replicated behaviour. */
-    STEPS_MAX = 500 * 1000 * 1000,
+    /* The budget of every script below LEVEL_BUDGETS. */
+    UNMETERED_STEPS_MAX = 500 * 1000 * 1000,
+    /* A larger reply to redis.call would not fit into the script's memory. */
+    CALL_REPLY_BYTES_MAX = 256 * 1024 * 1024,
+    /* What a killed script counts for: the engine does not say how far it got. */
+    KILLED_STEPS = 20 * 1000 * 1000,
 };
 
 /* A script while it runs. */
@@ -21,6 +27,7 @@ struct running {
     uint32_t flags;                  /* that the script asks for */
     uint32_t database;               /* SELECTed by the script */
     bool reads_only;
+    struct meter meter; /* of its commands, if the context has one */
 };
 
 #define FULL "OOM command not allowed when used memory > 'maxmemory'."
@@ -77,12 +84,17 @@ static bool waits(const struct command *command, const struct slice *arguments, 
            command_wait_read(command, arguments, count, &wait);
 }
 
-/* Answered by each node as it has used and stored the key, so that a script would write another
- * thing on each. */
-static bool tells_of_one_node(const struct command *command)
+/* Even a read-only script that all nodes run must not see a fact of one node: its steps and its
+ * random numbers would differ. The client's node runs such a script again, alone. */
+static bool hides_node(const struct running *running)
 {
-    return command->id == COMMAND_OBJECT_FREQ || command->id == COMMAND_OBJECT_IDLETIME ||
-           command->id == COMMAND_MEMORY_USAGE;
+    struct command_context *context = running->context;
+    if (!running->reads_only) {
+        return true;
+    }
+    context->needs_node =
+        context->is_applied && keyspace_level(context->keyspace) >= LEVEL_NO_LOCAL_FACTS;
+    return context->needs_node;
 }
 
 /* Why a script may not run a command, or NULL. */
@@ -103,7 +115,7 @@ static const char *find_refusal(const struct running *running, const struct comm
     if (is_write && running->reads_only) {
         return "ERR Write commands are not allowed from read-only scripts.";
     }
-    if (!running->reads_only && tells_of_one_node(command)) {
+    if (command_tells_of_node(command) && hides_node(running)) {
         return "ERR This command tells of one node alone, and all nodes run a script that may "
                "write: use EVAL_RO or FCALL_RO, or ask outside of the script";
     }
@@ -134,7 +146,7 @@ static bool run(struct running *running, struct command_context *inner)
             script_engine_note_write(running->context->scripts);
             keyspace_set_cause(inner->keyspace, (uint16_t)command->id);
         }
-        command->handler(inner);
+        command_run(inner);
     } else if (!run_connection_command(running, inner)) {
         reply_error(inner->reply, "ERR This Redis command is not allowed from script");
         return false;
@@ -170,6 +182,10 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     inner.reply = reply;
     inner.miss = COMMAND_MISS_NONE;
     inner.is_in_script = true;
+    if (inner.meter != NULL) {
+        inner.meter = &running->meter;
+        reply->bytes_max = CALL_REPLY_BYTES_MAX;
+    }
     const char *refusal = find_refusal(running, inner.command, arguments, arguments_count);
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
     if (refusal != NULL) {
@@ -181,6 +197,9 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     bool has_run = run(running, &inner);
     inner.database = running->database;
     note(&inner, has_run ? COMMAND_ENDED : COMMAND_REFUSED);
+    if (reply->is_cut) {
+        (void)script_engine_spend(inner.scripts, UINT64_MAX);
+    }
     return has_run;
 }
 
@@ -228,6 +247,37 @@ bool script_run_has_keys(struct command_context *context)
     return read_keys_count(context, &keys_count);
 }
 
+static void reply_ended(const struct command_context *context)
+{
+    bool has_written = script_engine_has_written(context->scripts);
+    reply_error_format(context->reply,
+                       "ERR The script was ended, for it took more steps or memory than a script "
+                       "may. %s%s",
+                       has_written ? "What it had written by then stays written"
+                                   : "It had written nothing",
+                       context->meter == NULL ? ""
+                                              : ". Look for an endless loop, split the work, or "
+                                                "raise command-max-steps");
+}
+
+static void run_script(struct running *running, struct script_call *script)
+{
+    struct command_context *context = running->context;
+    const struct script_host host = {running, call, may_call};
+    script->steps_max = UNMETERED_STEPS_MAX;
+    if (context->meter != NULL) {
+        script->steps_max = meter_steps_left(context->meter);
+        running->meter = meter_for_script(context);
+    }
+    if (!script_run(context->scripts, script, &host, context->reply)) {
+        reply_ended(context);
+    }
+    context->repeats_error = script_repeats_error(context->scripts);
+    command_charge(context, script_was_killed(context->scripts)
+                                ? KILLED_STEPS
+                                : script_engine_steps(context->scripts) + running->meter.steps);
+}
+
 void script_run_text(struct command_context *context, struct slice text,
                      const struct script_run_options *options)
 {
@@ -252,26 +302,16 @@ void script_run_text(struct command_context *context, struct slice text,
                               .database = context->database,
                               .reads_only =
                                   only_reads || (options->flags & SCRIPT_FLAG_NO_WRITES) != 0};
-    const struct script_host host = {&running, call, may_call};
     const struct slice *keys = context->arguments + 3;
-    const struct script_call script = {.text = text,
-                                       .digest = options->digest,
-                                       .function = options->function,
-                                       .keys = keys,
-                                       .keys_count = keys_count,
-                                       .arguments = keys + keys_count,
-                                       .arguments_count = context->arguments_count - 3 - keys_count,
-                                       .chance = prng_next(context->prng),
-                                       .steps_max = STEPS_MAX};
-    if (!script_run(context->scripts, &script, &host, context->reply)) {
-        reply_error(context->reply,
-                    script_engine_has_written(context->scripts)
-                        ? "ERR The script was ended, for it took more steps or memory than a "
-                          "script may. What it had written by then stays written"
-                        : "ERR The script was ended, for it took more steps or memory than a "
-                          "script may. It had written nothing");
-    }
-    context->repeats_error = script_repeats_error(context->scripts);
+    struct script_call script = {.text = text,
+                                 .digest = options->digest,
+                                 .function = options->function,
+                                 .keys = keys,
+                                 .keys_count = keys_count,
+                                 .arguments = keys + keys_count,
+                                 .arguments_count = context->arguments_count - 3 - keys_count,
+                                 .chance = prng_next(context->prng)};
+    run_script(&running, &script);
 }
 
 void script_run_reply_flags(struct reply *reply, uint32_t flags)

@@ -79,4 +79,7 @@ void command_reply_stream_delivery(struct reply *reply, struct stream_entry *ent
 /* The entries of a walk, count_max at most (0: all of them), as an array. */
 void command_reply_stream_walk(struct reply *reply, struct stream_walk *walk, uint64_t count_max);
 
+/* The price of finding an entry, for which its node is searched (meter.h). */
+enum { STREAM_FIND_STEPS = 150 };
+
 #endif

@@ -21,6 +21,7 @@ MUST_CHECK bool command_read_trim_options(struct command_context *context, bool 
                                           struct trim_options *out);
 
 /* Trims a stream that is being changed; returns how many entries went. */
-uint64_t command_trim_stream(struct stream *stream, const struct trim_options *options);
+uint64_t command_trim_stream(const struct command_context *context, struct stream *stream,
+                             const struct trim_options *options);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "command/later_commands.h"
+#include "command/meter.h"
 
 enum { DIGEST_DIGITS = 16 };
 
@@ -66,9 +67,12 @@ bool string_condition_check(struct string_condition *condition, struct command_c
     return false;
 }
 
-bool string_condition_holds(const struct string_condition *condition, bool is_there,
-                            struct slice text)
+bool string_condition_holds(const struct string_condition *condition,
+                            const struct command_context *context, bool is_there, struct slice text)
 {
+    if (condition->kind >= STRING_CONDITION_DIGEST) {
+        command_charge(context, text.size / METER_BYTES_A_STEP);
+    }
     switch (condition->kind) {
     case STRING_CONDITION_NONE:
         return true;

@@ -43,7 +43,8 @@ static inline bool string_condition_compares(const struct string_condition *cond
 }
 
 /* Whether it holds. text: the value, where it is looked at. */
-bool string_condition_holds(const struct string_condition *condition, bool is_there,
+bool string_condition_holds(const struct string_condition *condition,
+                            const struct command_context *context, bool is_there,
                             struct slice text);
 
 #endif

@@ -5,6 +5,7 @@
 #include "command/bit_support.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
+#include "command/meter.h"
 
 bool command_read_bit_offset(struct command_context *context, struct slice text, uint32_t bits,
                              uint64_t *out)
@@ -52,6 +53,9 @@ void handle_setbit(struct command_context *context)
         return;
     }
     uint64_t at = offset >> 3;
+    if (!command_may_extend(context, string.text.size, at)) {
+        return;
+    }
     uint8_t byte = at < string.text.size ? string.text.bytes[at] : 0;
     uint8_t mask = (uint8_t)(1u << (7 - (offset & 7)));
     reply_integer(context->reply, (byte & mask) != 0);
@@ -75,6 +79,9 @@ void handle_getbit(struct command_context *context)
 }
 
 /* ---- Ranges ---- */
+
+/* Counted or searched for one step of the budget. */
+enum { BITS_A_STEP = 64 };
 
 /* Unlike command_clip_range: ends before the first element are made the first one. */
 static uint64_t clip(int64_t start, int64_t stop, uint64_t count, uint64_t *first)
@@ -164,7 +171,8 @@ void handle_bitcount(struct command_context *context)
         command_refuse_syntax(context);
         return;
     }
-    if (read_range(context, 2, string.text.size, &first, &end)) {
+    if (read_range(context, 2, string.text.size, &first, &end) &&
+        command_spend(context, (end - first) / BITS_A_STEP)) {
         reply_integer(context->reply, (int64_t)count_bits(string.text, first, end));
     }
 }
@@ -206,6 +214,7 @@ void handle_bitpos(struct command_context *context)
         return;
     }
     uint64_t found = find_bit(string.text, bit == 1, first, end);
+    command_charge(context, (found - first) / BITS_A_STEP);
     /* Behind a string whose end was not given, zeros go on. */
     bool is_behind = found == end && first < end && bit == 0 && context->arguments_count < 5;
     reply_integer(context->reply, found < end || is_behind ? (int64_t)found : -1);

@@ -7,6 +7,7 @@
 #include "command/bit_support.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
+#include "command/meter.h"
 
 enum { FIELD_BYTES_MAX = 9 };
 
@@ -262,7 +263,8 @@ static void run_all(struct command_context *context, const struct field_operatio
 {
     struct command_string string;
     bool has_changed = false;
-    if (!command_find_string(context, 1, &string)) {
+    if (!command_find_string(context, 1, &string) ||
+        !command_may_extend(context, string.text.size, operations->write_end)) {
         return;
     }
     reply_array(context->reply, operations->count);

@@ -5,6 +5,7 @@
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 #include "command/later_commands.h"
+#include "command/meter.h"
 
 enum operation {
     OPERATION_AND,
@@ -76,12 +77,18 @@ static void combine(enum operation operation, uint8_t *result, uint64_t size, st
     }
 }
 
+/* Pays for one source, which is combined over the whole length of the result. */
+static bool may_combine(const struct command_context *context, uint64_t size)
+{
+    return command_spend(context, size / sizeof(uint64_t));
+}
+
 /* Leaves the bits that are set in exactly one string. */
 static void combine_one(struct command_context *context, uint8_t *result, uint64_t size)
 {
     uint8_t *repeated = mem_alloc_zeroed(size + 1, 1);
     struct command_string string;
-    for (uint32_t i = 3; i < context->arguments_count; i++) {
+    for (uint32_t i = 3; i < context->arguments_count && may_combine(context, size); i++) {
         bool is_string = command_find_string(context, i, &string);
         ASSERT(is_string);
         for (uint64_t at = 0; at < string.text.size; at++) {
@@ -100,7 +107,8 @@ static void combine_all(struct command_context *context, enum operation operatio
 {
     bool is_first_last = operation >= OPERATION_DIFF;
     struct command_string string;
-    for (uint32_t i = is_first_last ? 4 : 3; i < context->arguments_count; i++) {
+    for (uint32_t i = is_first_last ? 4 : 3;
+         i < context->arguments_count && may_combine(context, size); i++) {
         bool is_string = command_find_string(context, i, &string);
         ASSERT(is_string);
         bool is_joined = is_first_last || (i == 3 && operation != OPERATION_NOT);
@@ -152,7 +160,7 @@ void handle_bitop(struct command_context *context)
         reply_error(context->reply, "ERR BITOP NOT must be called with a single source key.");
         return;
     }
-    if (!find_size(context, &size)) {
+    if (!find_size(context, &size) || !command_may_extend(context, 0, size)) {
         return;
     }
     uint8_t *result = mem_alloc_zeroed(size + 1, 1);
@@ -161,7 +169,9 @@ void handle_bitop(struct command_context *context)
     } else {
         combine_all(context, operation, result, size);
     }
-    store(context, result, size);
+    if (!command_is_stopped(context)) {
+        store(context, result, size);
+    }
     mem_free(result);
     reply_integer(context->reply, (int64_t)size);
 }

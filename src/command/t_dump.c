@@ -4,14 +4,26 @@
 #include "command/command_support.h"
 #include "command/dump.h"
 #include "command/later_commands.h"
+#include "command/meter.h"
+#include "kv/container_types.h"
+#include "kv/keyspace_cost.h"
 
-enum { FREQUENCY_MAX = 255 };
+enum {
+    FREQUENCY_MAX = 255,
+    /* A payload is copied and has a checksum. */
+    PAYLOAD_BYTES_A_STEP = 4,
+};
 
 void handle_dump(struct command_context *context)
 {
     const struct item *item = command_find(context, 1);
     if (item == NULL) {
         reply_null(context->reply);
+        return;
+    }
+    uint64_t bytes = keyspace_item_data_bytes(item);
+    if (!command_may_allocate(context, bytes) ||
+        !command_spend(context, bytes / PAYLOAD_BYTES_A_STEP)) {
         return;
     }
     struct value value = keyspace_item_value(item);
@@ -129,6 +141,16 @@ static void set_use(struct command_context *context, const struct restore_option
     }
 }
 
+/* A compressed payload can be much smaller than its value. */
+static bool may_store(const struct command_context *context, const struct dump_value *value)
+{
+    if (value->type == VALUE_TYPE_STRING) {
+        return command_may_grow(context, buf_size(&value->text));
+    }
+    command_charge(context, value->container->count * container_change_steps(value->type));
+    return command_may_grow(context, container_data_bytes(value->container));
+}
+
 void handle_restore(struct command_context *context)
 {
     struct restore_options options;
@@ -144,13 +166,16 @@ void handle_restore(struct command_context *context)
     if (!read_expiry(context, options.is_absolute, &expiry_ms)) {
         return;
     }
+    command_charge(context, context->arguments[3].size / PAYLOAD_BYTES_A_STEP);
     if (!dump_is_intact(context->arguments[3]) ||
         (dump_is_later(context->arguments[3]) && !command_knows_later(context))) {
         reply_error(context->reply, "ERR DUMP payload version or checksum are wrong");
         return;
     }
     struct dump_value value;
-    if (dump_read(context->keyspace, context->arguments[3], &value) == RESULT_OK) {
+    if (dump_read(context->keyspace, context->arguments[3], &value) != RESULT_OK) {
+        reply_error(context->reply, "ERR Bad data format");
+    } else if (may_store(context, &value)) {
         int64_t due_ms = keyspace_due_ms(context->keyspace);
         expiry_ms = value.is_over ? due_ms : expiry_ms;
         put_value(context, &value, expiry_ms, is_taken);
@@ -158,8 +183,6 @@ void handle_restore(struct command_context *context)
             set_use(context, &options);
         }
         reply_ok(context->reply);
-    } else {
-        reply_error(context->reply, "ERR Bad data format");
     }
     dump_release(&value);
 }

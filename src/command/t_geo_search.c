@@ -10,6 +10,7 @@
 #include "command/command_extent.h"
 #include "command/command_handlers.h"
 #include "command/geo_support.h"
+#include "command/meter.h"
 #include "kv/keyspace_limits.h"
 #include "kv/keyspace_peek.h"
 
@@ -276,6 +277,9 @@ static bool read_options(struct command_context *context, struct search *search)
 
 /* ---- Finding ---- */
 
+/* The price of testing a point and sorting it in, and of writing its coordinates. */
+enum { POINT_STEPS = 50, COORDINATES_STEPS = 300 };
+
 static void add_found(struct results *results, const struct found *found)
 {
     results->found =
@@ -286,12 +290,13 @@ static void add_found(struct results *results, const struct found *found)
 }
 
 /* Adds the points of the shape whose scores are in a range; stops at limit results, 0: none. */
-static void find_in_range(const struct search *search, const struct geo_range *range,
-                          uint64_t limit, struct results *results)
+static void find_in_range(const struct command_context *context, const struct search *search,
+                          const struct geo_range *range, uint64_t limit, struct results *results)
 {
     uint64_t first = sorted_set_below_score(search->set, range->first, false);
     struct sorted_place place = sorted_set_at(search->set, first);
-    for (; sorted_place_exists(place) && sorted_place_score(place) < range->end;
+    for (; sorted_place_exists(place) && sorted_place_score(place) < range->end &&
+           command_spend(context, POINT_STEPS);
          place = sorted_place_next(place)) {
         struct found found = {.member = sorted_place_member(place),
                               .score = sorted_place_score(place)};
@@ -324,17 +329,18 @@ static int compare_descending(const void *left, const void *right)
 }
 
 /* Finds, sorts and cuts. */
-static void find(const struct search *search, struct results *results)
+static void find(const struct command_context *context, const struct search *search,
+                 struct results *results)
 {
     struct geo_range ranges[GEO_RANGES_MAX];
     uint32_t ranges_count = geo_find_ranges(&search->shape, ranges);
     uint64_t limit = search->takes_any ? (uint64_t)search->count : 0;
     for (uint32_t i = 0; i < ranges_count && (limit == 0 || results->count < limit); i++) {
-        find_in_range(search, &ranges[i], limit, results);
+        find_in_range(context, search, &ranges[i], limit, results);
     }
     /* The first so many are the nearest. */
     bool is_sorted = search->order != SEARCH_UNSORTED || (search->count > 0 && !search->takes_any);
-    if (is_sorted && results->count > 0) {
+    if (is_sorted && results->count > 0 && !command_is_stopped(context)) {
         qsort(results->found, results->count, sizeof(*results->found),
               search->order == SEARCH_DESCENDING ? compare_descending : compare_ascending);
     }
@@ -370,7 +376,8 @@ static void give_out(struct command_context *context, const struct search *searc
 {
     if (search->stores == 0) {
         reply_array(context->reply, results->count);
-        for (uint32_t i = 0; i < results->count; i++) {
+        uint64_t steps = search->with_point || search->with_distance ? COORDINATES_STEPS : 1;
+        for (uint32_t i = 0; i < results->count && command_spend(context, steps); i++) {
             reply_found(context, search, &results->found[i]);
         }
         return;
@@ -378,6 +385,9 @@ static void give_out(struct command_context *context, const struct search *searc
     struct container *stored = keyspace_create_container(context->keyspace, VALUE_TYPE_ZSET);
     for (uint32_t i = 0; i < results->count; i++) {
         const struct found *found = &results->found[i];
+        if (!command_may_add(context, stored, found->member)) {
+            break;
+        }
         (void)sorted_set_put(sorted_set_of(stored), found->member,
                              search->stores_distances ? found->distance : found->score,
                              keyspace_limits(context->keyspace));
@@ -413,7 +423,7 @@ static void run(struct command_context *context)
     }
     if (search.set != NULL) {
         geo_shape_prepare(&search.shape);
-        find(&search, &results);
+        find(context, &search, &results);
     }
     give_out(context, &search, &results);
     mem_free(results.found);

@@ -121,7 +121,7 @@ static void reply_picks(struct command_context *context, const struct candidates
 {
     uint32_t size = all->count;
     if (count < 0) {
-        size_t begin = buf_size(context->reply->out);
+        struct random_picks begin = random_picks_begin(context);
         bool fits = random_picks_allowed(context, (uint64_t)-count);
         if (fits) {
             begin_picks(context, (uint64_t)-count, with_values);
@@ -133,7 +133,7 @@ static void reply_picks(struct command_context *context, const struct candidates
         return;
     }
     uint32_t wanted = count < size ? (uint32_t)count : size;
-    uint32_t *positions = random_positions(context->prng, size, wanted);
+    uint32_t *positions = random_positions(context, size, wanted);
     begin_picks(context, wanted, with_values);
     for (uint32_t i = 0; i < wanted; i++) {
         reply_pick(context, candidate_at(all, positions[i]), with_values);

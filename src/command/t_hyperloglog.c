@@ -10,6 +10,7 @@
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 #include "command/hyperloglog.h"
+#include "command/meter.h"
 #include "kv/keyspace_limits.h"
 
 static void refuse_corrupt(struct command_context *context)
@@ -28,6 +29,15 @@ static bool find(struct command_context *context, uint32_t argument, struct comm
         return false;
     }
     return true;
+}
+
+/* The price of going through all registers. */
+enum { REGISTERS_STEPS = HYPERLOGLOG_REGISTERS / 2 };
+
+/* The price of raising a register: a sparse form is searched from its beginning. */
+static uint64_t raise_steps(const struct buf *bytes)
+{
+    return hyperloglog_is_dense(buf_slice(bytes)) ? METER_LOOKUP_STEPS : buf_size(bytes) / 2;
 }
 
 static uint64_t sparse_bytes_max(const struct command_context *context)
@@ -60,10 +70,12 @@ void handle_pfadd(struct command_context *context)
     }
     struct buf bytes = {0};
     copy_or_make(&string, &bytes);
+    command_charge(context, buf_size(&bytes) / METER_BYTES_A_STEP);
     bool is_changed = string.item == NULL;
     enum result result = RESULT_OK;
     for (uint32_t i = 2; i < context->arguments_count && result == RESULT_OK; i++) {
         bool grew = false;
+        command_charge(context, raise_steps(&bytes));
         result = hyperloglog_add(&bytes, context->arguments[i], sparse_bytes_max(context), &grew);
         is_changed |= grew;
     }
@@ -91,6 +103,9 @@ static bool merge_keys(struct command_context *context, uint8_t *registers, bool
         if (string.item == NULL) {
             continue;
         }
+        if (!command_spend(context, REGISTERS_STEPS)) {
+            return false;
+        }
         *any_is_dense |= hyperloglog_is_dense(string.text);
         if (hyperloglog_merge(string.text, registers) != RESULT_OK) {
             refuse_corrupt(context);
@@ -114,6 +129,7 @@ static void count_one(struct command_context *context)
             return;
         }
         estimate = hyperloglog_estimate(registers);
+        command_charge(context, 2 * REGISTERS_STEPS);
         struct buf bytes = {0};
         copy_or_make(&string, &bytes);
         hyperloglog_note(&bytes, estimate);
@@ -132,18 +148,22 @@ void handle_pfcount(struct command_context *context)
     uint8_t registers[HYPERLOGLOG_REGISTERS] = {0};
     bool any_is_dense = false;
     if (merge_keys(context, registers, &any_is_dense)) {
+        command_charge(context, REGISTERS_STEPS);
         reply_integer(context->reply, (int64_t)hyperloglog_estimate(registers));
     }
 }
 
 /* Raises the destination to registers, in the dense form if wanted. */
-static enum result raise_all(struct buf *bytes, const uint8_t *registers, bool as_dense,
-                             uint64_t sparse_max)
+static enum result raise_all(const struct command_context *context, struct buf *bytes,
+                             const uint8_t *registers, bool as_dense)
 {
+    uint64_t sparse_max = sparse_bytes_max(context);
+    command_charge(context, REGISTERS_STEPS);
     enum result result = as_dense ? hyperloglog_make_dense(bytes) : RESULT_OK;
     for (uint32_t i = 0; i < HYPERLOGLOG_REGISTERS && result == RESULT_OK; i++) {
         bool grew = false;
         if (registers[i] > 0) {
+            command_charge(context, raise_steps(bytes));
             result = hyperloglog_raise(bytes, i, registers[i], sparse_max, &grew);
         }
     }
@@ -160,7 +180,7 @@ void handle_pfmerge(struct command_context *context)
     }
     struct buf bytes = {0};
     copy_or_make(&string, &bytes);
-    if (raise_all(&bytes, registers, any_is_dense, sparse_bytes_max(context)) != RESULT_OK) {
+    if (raise_all(context, &bytes, registers, any_is_dense) != RESULT_OK) {
         refuse_corrupt(context);
     } else {
         hyperloglog_forget_noted(&bytes);

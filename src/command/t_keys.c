@@ -4,6 +4,7 @@
 #include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
+#include "command/meter.h"
 
 /* DEL and UNLINK: freeing large values is always put off. */
 void handle_del(struct command_context *context)
@@ -141,10 +142,13 @@ void handle_copy(struct command_context *context)
         refuse_same_object(context);
         return;
     }
-    bool is_there = command_find(context, 1) != NULL;
-    bool is_taken = is_there && keyspace_lookup_write(context->keyspace, target, to) != NULL;
-    if (!is_there || (is_taken && !replaces)) {
+    const struct item *source = command_find(context, 1);
+    bool is_taken = source != NULL && keyspace_lookup_write(context->keyspace, target, to) != NULL;
+    if (source == NULL || (is_taken && !replaces)) {
         reply_integer(context->reply, 0);
+        return;
+    }
+    if (!command_may_copy(context, source)) {
         return;
     }
     if (is_taken) {

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
+#include "command/meter.h"
 
 struct lcs_options {
     bool length_only;  /* LEN */
@@ -60,9 +61,9 @@ static uint32_t *cell(const struct lcs *lcs, size_t i, size_t j)
     return &lcs->cells[i * (lcs->b.size + 1) + j];
 }
 
-static void fill(const struct lcs *lcs)
+static void fill(const struct command_context *context, const struct lcs *lcs)
 {
-    for (size_t i = 1; i <= lcs->a.size; i++) {
+    for (size_t i = 1; i <= lcs->a.size && command_spend(context, lcs->b.size + 1); i++) {
         for (size_t j = 1; j <= lcs->b.size; j++) {
             uint32_t without_a = *cell(lcs, i - 1, j);
             uint32_t without_b = *cell(lcs, i, j - 1);
@@ -170,7 +171,7 @@ static bool check_table_size(struct command_context *context, const struct lcs *
                                     "proto-max-bulk-len");
         return false;
     }
-    return true;
+    return command_may_allocate(context, cells * sizeof(uint32_t));
 }
 
 void handle_lcs(struct command_context *context)
@@ -192,7 +193,11 @@ void handle_lcs(struct command_context *context)
         return;
     }
     lcs.cells = mem_alloc_zeroed((lcs.a.size + 1) * (lcs.b.size + 1), sizeof(*lcs.cells));
-    fill(&lcs);
+    fill(context, &lcs);
+    if (command_is_stopped(context)) {
+        mem_free(lcs.cells);
+        return;
+    }
     if (options.ranges) {
         reply_ranges(context->reply, &lcs, &options);
     } else if (options.length_only) {

@@ -4,6 +4,7 @@
 #include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/list_support.h"
+#include "command/meter.h"
 
 bool command_find_list(struct command_context *context, uint32_t argument,
                        const struct list_value **out)
@@ -190,7 +191,7 @@ void handle_lindex(struct command_context *context)
     index = index < 0 ? index + count : index;
     if (index < 0 || index >= count) {
         reply_null(context->reply);
-    } else {
+    } else if (command_spend(context, list_value_seek_steps(list, (uint64_t)index))) {
         reply_bulk(context->reply, command_list_at(list, (uint64_t)index));
     }
 }
@@ -207,7 +208,7 @@ void handle_lrange(struct command_context *context)
     uint64_t first = 0;
     uint64_t number = command_clip_range(start, stop, command_list_count(list), &first);
     reply_array(context->reply, number);
-    if (number == 0) {
+    if (number == 0 || !command_spend(context, list_value_seek_steps(list, first))) {
         return;
     }
     struct list_walk walk;
@@ -277,7 +278,8 @@ static uint64_t search(struct command_context *context, const struct list_value 
     struct slice element;
     list_walk_begin(&walk, list, index, is_backward);
     for (int64_t looks = 0; search->looks_max == 0 || looks < search->looks_max; looks++) {
-        if (!list_walk_next(&walk, &element)) {
+        if (!list_walk_next(&walk, &element) ||
+            !command_spend(context, list_compare_steps(element))) {
             break;
         }
         if (slice_equals(element, context->arguments[2])) {
@@ -285,6 +287,7 @@ static uint64_t search(struct command_context *context, const struct list_value 
                 to_skip--;
             } else {
                 reply_integer(context->reply, (int64_t)index);
+                command_charge(context, METER_LOOKUP_STEPS);
                 if (++found == wanted) {
                     break;
                 }

@@ -23,6 +23,9 @@ void handle_lset(struct command_context *context)
         reply_error(context->reply, "ERR index out of range");
         return;
     }
+    if (!command_spend(context, 2 * list_value_seek_steps(found, (uint64_t)index))) {
+        return;
+    }
     struct keyspace_change change;
     struct container *container = command_change_begin(context, 1, VALUE_TYPE_LIST, &change);
     list_value_set(list_value_of(container), (uint64_t)index, context->arguments[3]);
@@ -32,13 +35,15 @@ void handle_lset(struct command_context *context)
 }
 
 /* The index of the first element that equals one, or the count. */
-static uint64_t find_element(const struct list_value *list, struct slice wanted)
+static uint64_t find_element(const struct command_context *context, const struct list_value *list,
+                             struct slice wanted)
 {
     struct list_walk walk;
     struct slice element;
     uint64_t index = 0;
     list_walk_begin(&walk, list, 0, false);
-    while (list_walk_next(&walk, &element) && !slice_equals(element, wanted)) {
+    while (list_walk_next(&walk, &element) && command_spend(context, list_compare_steps(element)) &&
+           !slice_equals(element, wanted)) {
         index++;
     }
     return index;
@@ -59,7 +64,10 @@ void handle_linsert(struct command_context *context)
         reply_integer(context->reply, 0);
         return;
     }
-    uint64_t index = find_element(found, context->arguments[3]);
+    uint64_t index = find_element(context, found, context->arguments[3]);
+    if (command_is_stopped(context)) {
+        return;
+    }
     if (index == command_list_count(found)) {
         reply_integer(context->reply, -1);
         return;
@@ -77,25 +85,19 @@ void handle_linsert(struct command_context *context)
 static int64_t remove_equal(struct command_context *context, struct list_value *list,
                             uint64_t count, bool is_backward)
 {
-    struct container *container = (struct container *)(void *)list;
+    /* The walk reads a chunk again after each removal. */
+    enum { REMOVAL_STEPS = 60 };
     int64_t removed = 0;
-    uint64_t index = is_backward ? container->count - 1 : 0;
-    uint64_t left = container->count;
     struct list_walk walk;
     struct slice element;
-    list_walk_begin(&walk, list, index, is_backward);
-    while (left > 0 && list_walk_next(&walk, &element)) {
-        left--;
-        if (!slice_equals(element, context->arguments[3])) {
-            index = is_backward ? index - 1 : index + 1;
-            continue;
+    list_walk_begin(&walk, list, is_backward ? command_list_count(list) - 1 : 0, is_backward);
+    while ((count == 0 || (uint64_t)removed < count) && list_walk_next(&walk, &element)) {
+        command_charge(context, list_compare_steps(element));
+        if (slice_equals(element, context->arguments[3])) {
+            command_charge(context, REMOVAL_STEPS);
+            list_walk_remove(&walk, list);
+            removed++;
         }
-        list_value_remove(list, index, 1);
-        if ((uint64_t)++removed == count || left == 0) {
-            break;
-        }
-        index = is_backward ? index - 1 : index;
-        list_walk_begin(&walk, list, index, is_backward);
     }
     return removed;
 }

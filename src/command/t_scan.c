@@ -5,12 +5,14 @@
  */
 #include "command/command_handlers.h"
 #include "command/command_support.h"
+#include "command/meter.h"
 #include "command/scan_options.h"
 
 /* Empty buckets also cost time: a call looks at no more than this many for each key wanted. */
-enum { SCAN_BUCKETS_PER_KEY = 10 };
+enum { SCAN_BUCKETS_PER_KEY = 10, SCAN_BUCKET_STEPS = 20 };
 
 struct key_filter {
+    const struct command_context *context;
     struct reply *reply;
     struct scan_options options;
     int64_t keys_met;
@@ -23,7 +25,7 @@ static void filter_key(const struct item *item, void *context)
     filter->keys_met++;
     struct slice key = keyspace_item_key(item);
     const struct scan_options *options = &filter->options;
-    if (!scan_matches(options, key)) {
+    if (!scan_matches(filter->context, options, key)) {
         return;
     }
     if (options->has_type &&
@@ -37,6 +39,9 @@ static void filter_key(const struct item *item, void *context)
 static uint64_t scan(const struct command_context *context, uint64_t cursor,
                      struct key_filter *filter)
 {
+    if (!command_spend(context, SCAN_BUCKET_STEPS)) {
+        return 0;
+    }
     return context->is_in_script
                ? keyspace_scan_alike(context->keyspace, context->database, cursor, filter_key,
                                      filter)
@@ -46,6 +51,7 @@ static uint64_t scan(const struct command_context *context, uint64_t cursor,
 void handle_keys(struct command_context *context)
 {
     struct key_filter filter = {
+        .context = context,
         .reply = context->reply,
         .options = {.pattern = context->arguments[1],
                     .matches_all = slice_equals(context->arguments[1], SLICE_LITERAL("*"))}};
@@ -61,7 +67,7 @@ void handle_keys(struct command_context *context)
 
 void handle_scan(struct command_context *context)
 {
-    struct key_filter filter = {.reply = context->reply};
+    struct key_filter filter = {.context = context, .reply = context->reply};
     if (!scan_read_cursor(context, 1, &filter.options) ||
         !scan_read_options(context, 2, true, &filter.options)) {
         return;

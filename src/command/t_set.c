@@ -206,7 +206,7 @@ void handle_spop(struct command_context *context)
 /* Picks that may repeat. */
 static void reply_repeated(struct command_context *context, const struct set *set, uint64_t count)
 {
-    size_t begin = buf_size(context->reply->out);
+    struct random_picks begin = random_picks_begin(context);
     if (!random_picks_allowed(context, count)) {
         return;
     }
@@ -248,7 +248,7 @@ void handle_srandmember(struct command_context *context)
         reply_members(context->reply, set);
     } else {
         uint32_t wanted = (uint32_t)count;
-        uint32_t *positions = random_positions(context->prng, set->table.count, wanted);
+        uint32_t *positions = random_positions(context, set->table.count, wanted);
         reply_array(context->reply, wanted);
         for (uint32_t i = 0; i < wanted; i++) {
             reply_bulk(context->reply, set_member_at(set, positions[i]));

@@ -5,11 +5,13 @@
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 #include "command/listed.h"
+#include "command/meter.h"
 #include "kv/keyspace_limits.h"
 #include "kv/set.h"
 
 /* The sets of some key arguments, NULL where there is none. */
 struct operands {
+    const struct command_context *context;
     const struct set **sets;
     uint32_t count;
 };
@@ -22,6 +24,7 @@ static bool find_operands(struct command_context *context, uint32_t first, uint3
 {
     out->sets = mem_alloc((size_t)count * sizeof(*out->sets));
     out->count = count;
+    out->context = context;
     for (uint32_t i = 0; i < count; i++) {
         const struct container *container = NULL;
         if (!command_find_container(context, first + i, VALUE_TYPE_SET, &container)) {
@@ -33,10 +36,18 @@ static bool find_operands(struct command_context *context, uint32_t first, uint3
     return true;
 }
 
+/* False, too, once a budget has stopped the command. */
+static bool has(const struct operands *operands, uint32_t i, struct slice member)
+{
+    return command_spend(operands->context,
+                         operands->sets[i] == NULL ? 1 : meter_lookup_steps(member)) &&
+           operands->sets[i] != NULL && set_has(operands->sets[i], member);
+}
+
 static bool is_in_all(const struct operands *operands, uint32_t from, struct slice member)
 {
     for (uint32_t i = from; i < operands->count; i++) {
-        if (!set_has(operands->sets[i], member)) {
+        if (!has(operands, i, member)) {
             return false;
         }
     }
@@ -46,7 +57,7 @@ static bool is_in_all(const struct operands *operands, uint32_t from, struct sli
 static bool is_in_any(const struct operands *operands, uint32_t from, struct slice member)
 {
     for (uint32_t i = from; i < operands->count; i++) {
-        if (operands->sets[i] != NULL && set_has(operands->sets[i], member)) {
+        if (has(operands, i, member)) {
             return true;
         }
     }
@@ -77,7 +88,7 @@ static void intersect(struct operands *operands, visit_member *visit, void *into
     }
     put_smallest_first(operands);
     const struct set *smallest = operands->sets[0];
-    for (uint32_t i = 0; i < smallest->table.count; i++) {
+    for (uint32_t i = 0; i < smallest->table.count && command_spend(operands->context, 1); i++) {
         const struct dense_entry *entry = dense_table_at(&smallest->table, i);
         if (is_in_all(operands, 1, dense_entry_member(entry)) && !visit(entry, into)) {
             return;
@@ -88,7 +99,8 @@ static void intersect(struct operands *operands, visit_member *visit, void *into
 static void subtract(struct operands *operands, visit_member *visit, void *into)
 {
     const struct set *first = operands->sets[0];
-    for (uint32_t i = 0; first != NULL && i < first->table.count; i++) {
+    for (uint32_t i = 0;
+         first != NULL && i < first->table.count && command_spend(operands->context, 1); i++) {
         const struct dense_entry *entry = dense_table_at(&first->table, i);
         if (!is_in_any(operands, 1, dense_entry_member(entry))) {
             (void)visit(entry, into);
@@ -96,13 +108,53 @@ static void subtract(struct operands *operands, visit_member *visit, void *into)
     }
 }
 
+/* Visits the members of all sets, a member of several each time it is met. */
+static void visit_all(struct operands *operands, visit_member *visit, void *into)
+{
+    for (uint32_t i = 0; i < operands->count; i++) {
+        const struct set *set = operands->sets[i];
+        for (uint32_t j = 0; set != NULL && j < set->table.count; j++) {
+            if (!visit(dense_table_at(&set->table, j), into)) {
+                return;
+            }
+        }
+    }
+}
+
+struct first_visits {
+    const struct command_context *context;
+    struct container *seen;
+    visit_member *visit;
+    void *into;
+};
+
+static bool visit_if_new(const struct dense_entry *entry, void *into)
+{
+    struct first_visits *visits = into;
+    struct slice member = dense_entry_member(entry);
+    return command_may_add(visits->context, visits->seen, member) &&
+           (!set_add(set_of(visits->seen), member, &container_limits_default) ||
+            visits->visit(entry, visits->into));
+}
+
 /* A member of several sets is visited once, where it is met first. */
 static void unite(struct operands *operands, visit_member *visit, void *into)
 {
-    struct operands before = {operands->sets, 0};
+    /* Asking every earlier set needs no memory, but is quadratic in their number. */
+    enum { ASKED_SETS_MAX = 8 };
+    if (operands->count > ASKED_SETS_MAX) {
+        const struct command_context *context = operands->context;
+        struct first_visits visits = {
+            context, keyspace_create_container(context->keyspace, VALUE_TYPE_SET), visit, into};
+        visit_all(operands, visit_if_new, &visits);
+        container_free(visits.seen);
+        return;
+    }
+    struct operands before = {operands->context, operands->sets, 0};
     for (; before.count < operands->count; before.count++) {
         const struct set *set = operands->sets[before.count];
-        for (uint32_t i = 0; set != NULL && i < set->table.count; i++) {
+        for (uint32_t i = 0;
+             set != NULL && i < set->table.count && command_spend(operands->context, 1); i++) {
             const struct dense_entry *entry = dense_table_at(&set->table, i);
             if (!is_in_any(&before, 0, dense_entry_member(entry))) {
                 (void)visit(entry, into);
@@ -185,6 +237,7 @@ void handle_sdiff(struct command_context *context)
 /* ---- Storing ---- */
 
 struct store_members {
+    const struct command_context *context;
     struct set *set;
     const struct container_limits *limits; /* that it grows by */
 };
@@ -192,6 +245,9 @@ struct store_members {
 static bool store_member(const struct dense_entry *entry, void *into)
 {
     const struct store_members *members = into;
+    if (!command_may_add(members->context, &members->set->container, dense_entry_member(entry))) {
+        return false;
+    }
     (void)set_add(members->set, dense_entry_member(entry), members->limits);
     return true;
 }
@@ -221,11 +277,14 @@ static void subtract_into(struct operands *operands, visit_member *visit, void *
         return;
     }
     const struct store_members *members = into;
-    struct operands first = {operands->sets, 1};
-    unite(&first, visit, into);
+    struct operands first = {operands->context, operands->sets, 1};
+    visit_all(&first, visit, into);
     for (uint32_t i = 1; i < operands->count; i++) {
         const struct set *set = operands->sets[i];
-        for (uint32_t j = 0; set != NULL && j < set->table.count; j++) {
+        for (uint32_t j = 0;
+             set != NULL && j < set->table.count &&
+             command_spend(operands->context, meter_lookup_steps(set_member_at(set, j)));
+             j++) {
             (void)set_remove(members->set, set_member_at(set, j));
         }
     }
@@ -239,9 +298,13 @@ static void store(struct command_context *context, combination *combine, const c
     }
     struct slice key = context->arguments[1];
     struct container *result = keyspace_create_container(context->keyspace, VALUE_TYPE_SET);
-    struct store_members members = {set_of(result), keyspace_limits(context->keyspace)};
+    struct store_members members = {context, set_of(result), keyspace_limits(context->keyspace)};
     combine(&operands, store_member, &members);
     mem_free(operands.sets);
+    if (command_is_stopped(context)) {
+        container_free(result);
+        return;
+    }
     int64_t count = (int64_t)result->count;
     (void)keyspace_lookup_write(context->keyspace, context->database, key);
     if (count > 0) {
@@ -263,7 +326,7 @@ void handle_sinterstore(struct command_context *context)
 
 void handle_sunionstore(struct command_context *context)
 {
-    store(context, unite, "sunionstore");
+    store(context, visit_all, "sunionstore");
 }
 
 void handle_sdiffstore(struct command_context *context)

@@ -5,13 +5,12 @@
  * every node. (Redis leaves such ties open; only ALPHA with BY has them.) Bytes are compared as
  * bytes: no locale.
  */
-#include <stdlib.h>
-
 #include "base/mem.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 #include "command/listed.h"
+#include "command/meter.h"
 #include "kv/hash_table.h"
 #include "kv/list.h"
 #include "kv/set.h"
@@ -45,6 +44,9 @@ struct sort_run {
     struct sort_entry *entries;
     uint64_t count;
 };
+
+/* The prices of a look-up by a pattern, of loading an element, and of a comparison. */
+enum { PATTERN_STEPS = 30, ELEMENT_STEPS = 10, COMPARISON_STEPS = 3 };
 
 /* ---- Options ---- */
 
@@ -145,6 +147,10 @@ static bool find_by_pattern(struct command_context *context, struct slice patter
         field = slice_of(arrow + 2, (size_t)(pattern.bytes + pattern.size - (arrow + 2)));
         rest_size = (size_t)(arrow - rest);
     }
+    if (!command_spend(context,
+                       PATTERN_STEPS + (pattern.size + element.size) / METER_BYTES_A_STEP)) {
+        return false;
+    }
     struct buf key = {0};
     buf_append(&key, pattern.bytes, (size_t)(star - pattern.bytes));
     buf_append_slice(&key, element);
@@ -242,6 +248,7 @@ static bool weigh(struct command_context *context, const struct sort_options *op
     }
     if (!options->is_alphabetical) {
         bool in_range = true;
+        command_charge(context, value.text.size);
         return number_parse_double_loosely(value.text, &entry->weight, &in_range) && in_range;
     }
     entry->has_by = true;
@@ -266,16 +273,37 @@ static int compare_keys(const struct sort_entry *a, const struct sort_entry *b, 
 }
 
 /* A total order, for which any way of sorting gives the same. */
-static int compare_entries(const void *left, const void *right, void *options)
+static int compare_entries(const struct sort_entry *a, const struct sort_entry *b,
+                           const struct sort_options *sort)
 {
-    const struct sort_options *sort = options;
-    const struct sort_entry *a = left;
-    const struct sort_entry *b = right;
     int order = compare_keys(a, b, sort->is_alphabetical);
     if (order != 0) {
         return sort->is_descending ? -order : order;
     }
     return (a->order > b->order) - (a->order < b->order);
+}
+
+/* A merge sort, since qsort can neither be stopped nor has the same cost everywhere. spare has room
+ * for half of the entries. Once the command is stopped, they are left in any order. */
+static void sort_entries(const struct command_context *context, const struct sort_options *options,
+                         struct sort_entry *entries, uint64_t count, struct sort_entry *spare)
+{
+    uint64_t half = count / 2;
+    if (half == 0 || command_is_stopped(context)) {
+        return;
+    }
+    sort_entries(context, options, entries, half, spare);
+    sort_entries(context, options, entries + half, count - half, spare);
+    memcpy(spare, entries, half * sizeof(*spare));
+    for (uint64_t left = 0, right = half; left < half;) {
+        const struct sort_entry *first = &spare[left];
+        size_t size = options->is_alphabetical ? first->by.size : first->element.size;
+        bool takes_right = right < count &&
+                           command_spend(context, COMPARISON_STEPS + size / METER_BYTES_A_STEP) &&
+                           compare_entries(&entries[right], first, options) < 0;
+        uint64_t to = left + right - half;
+        entries[to] = takes_right ? entries[right++] : spare[left++];
+    }
 }
 
 static void free_run(struct sort_run *run)
@@ -299,7 +327,7 @@ static void give_out(struct command_context *context, const struct sort_options 
     if (options->gets_count == 0) {
         take(context, &element, into);
     }
-    for (uint32_t i = 0; i < options->gets_count; i++) {
+    for (uint32_t i = 0; i < options->gets_count && command_spend(context, 1); i++) {
         struct sort_value value;
         bool found = find_by_pattern(context, options->gets[i], element, &value);
         take(context, found ? &value.text : NULL, into);
@@ -318,8 +346,10 @@ static void reply_result(struct command_context *context, const struct slice *te
 
 static void store_result(struct command_context *context, const struct slice *text, void *into)
 {
-    (void)context;
-    list_value_push(into, false, text == NULL ? slice_of(NULL, 0) : *text);
+    struct slice element = text == NULL ? slice_of(NULL, 0) : *text;
+    if (command_may_add(context, into, element)) {
+        list_value_push(list_value_of(into), false, element);
+    }
 }
 
 /* Stores the list in the place of the destination, which an empty one empties. */
@@ -348,14 +378,18 @@ static void finish(struct command_context *context, const struct sort_options *o
     if (options->store == 0) {
         uint32_t each = options->gets_count == 0 ? 1 : options->gets_count;
         reply_array(context->reply, number * each);
-        for (uint64_t i = 0; i < number; i++) {
+        for (uint64_t i = 0; i < number && !context->reply->is_cut; i++) {
             give_out(context, options, entries[i].element, reply_result, NULL);
         }
         return;
     }
     struct container *list = keyspace_create_container(context->keyspace, VALUE_TYPE_LIST);
-    for (uint64_t i = 0; i < number; i++) {
-        give_out(context, options, entries[i].element, store_result, list_value_of(list));
+    for (uint64_t i = 0; i < number && !command_is_stopped(context); i++) {
+        give_out(context, options, entries[i].element, store_result, list);
+    }
+    if (command_is_stopped(context)) {
+        container_free(list);
+        return;
     }
     store_list(context, options->store, list);
 }
@@ -385,6 +419,11 @@ static void sort(struct command_context *context, struct sort_options *options)
     uint64_t first = 0;
     uint64_t size = container == NULL ? 0 : container->count;
     uint64_t number = clip(options, size, &first);
+    uint64_t loaded = options->is_unsorted ? number : size;
+    if (!command_may_allocate(context, loaded * sizeof(*run.entries) * 3 / 2) ||
+        !command_spend(context, loaded * ELEMENT_STEPS + first / 32)) {
+        return;
+    }
     if (number > 0 && options->is_unsorted) {
         load(&run, container, first, number);
         first = 0;
@@ -399,7 +438,9 @@ static void sort(struct command_context *context, struct sort_options *options)
         reply_error(context->reply, "ERR One or more scores can't be converted into double");
     } else {
         if (run.count > 0 && !options->is_unsorted) {
-            qsort_r(run.entries, run.count, sizeof(*run.entries), compare_entries, options);
+            struct sort_entry *spare = mem_alloc((run.count / 2 + 1) * sizeof(*spare));
+            sort_entries(context, options, run.entries, run.count, spare);
+            mem_free(spare);
         }
         finish(context, options, number == 0 ? NULL : run.entries + first, number);
     }

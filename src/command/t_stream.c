@@ -72,7 +72,7 @@ void handle_xadd(struct command_context *context)
     struct stream *stream = command_change_stream(context, 1, &change);
     stream_append(stream, id, &context->arguments[first], (context->arguments_count - first) / 2,
                   keyspace_limits(context->keyspace));
-    uint64_t removed = command_trim_stream(stream, &options);
+    uint64_t removed = command_trim_stream(context, stream, &options);
     (void)keyspace_change_end(&change);
     command_reply_stream_id(context->reply, id);
     command_notify(context, NOTIFY_STREAM, "xadd", context->arguments[1]);
@@ -187,7 +187,7 @@ void handle_xtrim(struct command_context *context)
     }
     struct keyspace_change change;
     struct stream *stream = command_change_stream(context, 1, &change);
-    uint64_t removed = command_trim_stream(stream, &options);
+    uint64_t removed = command_trim_stream(context, stream, &options);
     (void)keyspace_change_end(&change);
     if (removed > 0) {
         command_notify(context, NOTIFY_STREAM, "xtrim", context->arguments[1]);

@@ -4,7 +4,11 @@
 #include "base/mem.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
+#include "command/meter.h"
 #include "command/stream_support.h"
+
+/* The price of finding a pending entry. */
+enum { PENDING_STEPS = 15 };
 
 /* ---- XPENDING ---- */
 
@@ -25,6 +29,7 @@ static void reply_summary(struct command_context *context, const struct stream_g
     command_reply_stream_id(context->reply, last.id);
     size_t begin = reply_deferred_begin(context->reply);
     uint64_t count = 0;
+    command_charge(context, stream_consumers_count(group));
     for (uint32_t i = 0; i < stream_consumers_count(group); i++) {
         const struct stream_consumer *consumer = stream_consumer_at(group, i);
         uint64_t pending = stream_consumer_pending_count(consumer);
@@ -85,7 +90,7 @@ static void reply_pending(struct command_context *context, const struct stream_g
     struct stream_id at = range->first;
     struct stream_pending pending;
     bool is_any = range->consumer == 0 || consumer != NULL;
-    while (is_any && count < range->count &&
+    while (is_any && count < range->count && command_spend(context, PENDING_STEPS) &&
            (consumer == NULL ? stream_pending_from(group, at, &pending)
                              : stream_consumer_pending_from(consumer, at, &pending)) &&
            stream_id_compare(pending.id, range->last) <= 0) {
@@ -340,6 +345,7 @@ static uint64_t claim_from(struct command_context *context, const struct claim *
     bool is_more = true;
     while (is_more && left > 0 && looks-- > 0 && stream_pending_from(claim->group, *at, &pending)) {
         struct stream_entry entry;
+        command_charge(context, STREAM_FIND_STEPS);
         *at = pending.id;
         is_more = stream_id_step_up(at);
         if (!stream_find(claim->stream, pending.id, &entry)) {

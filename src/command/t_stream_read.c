@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "command/command_handlers.h"
 #include "command/later_commands.h"
+#include "command/meter.h"
 #include "command/stream_read.h"
 #include "command/stream_support.h"
 
@@ -249,6 +250,7 @@ static void read_history(struct command_context *context, const struct group_rea
     while ((count_max == 0 || count < count_max) && stream_id_step_up(&place) &&
            stream_consumer_pending_from(read->consumer, place, &pending)) {
         struct stream_entry entry;
+        command_charge(context, STREAM_FIND_STEPS);
         if (stream_find(stream, pending.id, &entry)) {
             pending.delivered_ms = context->now_ms;
             pending.deliveries++;
@@ -273,6 +275,9 @@ static bool finds_new(const struct command_context *context, const struct stream
     if (claim_ms >= 0) {
         read->idle_count = stream_pending_list_idle(read->group, context->now_ms - claim_ms + 1,
                                                     read->options->count_max, &read->idle);
+        /* How much of the table is read depends on what this node has cached. */
+        command_charge(context, stream_group_pending_count(read->group) / 4 +
+                                    read->idle_count * STREAM_FIND_STEPS);
     }
     return read->idle_count > 0 || has_entries_behind(stream, stream_group_last_id(read->group));
 }

@@ -3,6 +3,7 @@
  */
 #include "command/command_events.h"
 #include "command/command_handlers.h"
+#include "command/meter.h"
 #include "command/stream_support.h"
 
 /* What is answered for an ID. */
@@ -84,6 +85,10 @@ static void delete_entries(struct command_context *context, bool has_group)
     }
     if (found == NULL || (has_group && stream_group_find(found, context->arguments[2]) == NULL)) {
         command_reply_same(context->reply, deletion.count, reply_missing);
+        return;
+    }
+    if (!command_spend(context, (uint64_t)deletion.count * stream_groups_count(found) *
+                                    METER_LOOKUP_STEPS)) {
         return;
     }
     struct keyspace_change change;

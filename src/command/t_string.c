@@ -70,7 +70,7 @@ void handle_set(struct command_context *context)
     } else if (!command_find_string(context, 1, &old)) {
         return;
     }
-    bool may_set = string_condition_holds(&options.condition, old.item != NULL, old.text);
+    bool may_set = string_condition_holds(&options.condition, context, old.item != NULL, old.text);
     if (options.returns_old) {
         command_reply_string(context, &old);
     }
@@ -285,7 +285,7 @@ void handle_msetex(struct command_context *context)
     uint32_t end = 2 + 2 * options.keys_count;
     for (uint32_t i = 2; i < end; i += 2) {
         bool is_there = command_find(context, i) != NULL;
-        if (!string_condition_holds(&options.condition, is_there, slice_of(NULL, 0))) {
+        if (!string_condition_holds(&options.condition, context, is_there, slice_of(NULL, 0))) {
             reply_integer(context->reply, 0);
             return;
         }

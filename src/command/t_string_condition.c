@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
+#include "command/meter.h"
 #include "command/string_condition.h"
 
 void handle_digest(struct command_context *context)
@@ -17,6 +18,7 @@ void handle_digest(struct command_context *context)
         reply_null(context->reply);
         return;
     }
+    command_charge(context, string.text.size / METER_BYTES_A_STEP);
     char digits[sizeof("0123456789abcdef")];
     (void)snprintf(digits, sizeof(digits), "%016" PRIx64,
                    hash_bytes(STRING_DIGEST_SEED, string.text));
@@ -42,7 +44,8 @@ void handle_delex(struct command_context *context)
     } else if (!command_find_string(context, 1, &string)) {
         return;
     }
-    bool goes = string.item != NULL && string_condition_holds(&condition, true, string.text);
+    bool goes =
+        string.item != NULL && string_condition_holds(&condition, context, true, string.text);
     if (goes) {
         (void)keyspace_delete(context->keyspace, context->database, context->arguments[1]);
         command_notify(context, NOTIFY_GENERIC, "del", context->arguments[1]);

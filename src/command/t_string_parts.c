@@ -2,6 +2,7 @@
 #include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
+#include "command/meter.h"
 
 void handle_append(struct command_context *context)
 {
@@ -76,7 +77,8 @@ void handle_setrange(struct command_context *context)
         return;
     }
     /* Neither addend is negative as an int64, so the sum of the unsigned ones cannot wrap. */
-    if (!command_check_string_size(context, (uint64_t)offset + bytes.size)) {
+    if (!command_check_string_size(context, (uint64_t)offset + bytes.size) ||
+        !command_may_extend(context, string.text.size, (uint64_t)offset)) {
         return;
     }
     uint64_t size = keyspace_set_range(context->keyspace, context->database, context->arguments[1],

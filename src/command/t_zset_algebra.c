@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "command/command_handlers.h"
+#include "command/meter.h"
 #include "command/zset_support.h"
 #include "kv/keyspace_limits.h"
 #include "kv/set.h"
@@ -20,6 +21,7 @@ struct operand {
 };
 
 struct combination {
+    const struct command_context *context;
     struct operand *operands;
     uint32_t count;
     enum aggregate aggregate;
@@ -46,6 +48,7 @@ static bool read_keys(struct command_context *context, uint32_t numkeys,
         command_refuse_syntax(context);
         return false;
     }
+    combination->context = context;
     combination->count = (uint32_t)count;
     combination->operands = mem_alloc_zeroed((size_t)count, sizeof(*combination->operands));
     for (uint32_t i = 0; i < combination->count; i++) {
@@ -148,11 +151,31 @@ static double join(enum aggregate aggregate, double a, double b)
     return isnan(sum) ? 0 : sum;
 }
 
-static const struct dense_entry *find(const struct operand *operand, struct slice member)
+/* NULL, too, once a budget has stopped the command. */
+static const struct dense_entry *find(const struct combination *combination, uint32_t i,
+                                      struct slice member)
 {
+    const struct operand *operand = &combination->operands[i];
+    if (!command_spend(combination->context,
+                       operand->table == NULL ? 1 : meter_lookup_steps(member))) {
+        return NULL;
+    }
     uint32_t position =
         operand->table == NULL ? DENSE_TABLE_NOWHERE : dense_table_find(operand->table, member);
     return position == DENSE_TABLE_NOWHERE ? NULL : dense_table_at(operand->table, position);
+}
+
+static void put(const struct combination *combination, struct slice member, double score)
+{
+    if (command_may_add(combination->context, combination->result, member)) {
+        (void)sorted_set_put(sorted_set_of(combination->result), member, score,
+                             combination->limits);
+    }
+}
+
+static bool may_continue(const struct combination *combination)
+{
+    return command_spend(combination->context, 1);
 }
 
 typedef void combine_sets(struct combination *combination);
@@ -189,7 +212,9 @@ static void unite(struct combination *combination)
     struct sorted_set *result = sorted_set_of(combination->result);
     for (uint32_t i = 0; i < combination->count; i++) {
         const struct operand *operand = &combination->operands[i];
-        for (uint32_t j = 0; operand->table != NULL && j < operand->table->count; j++) {
+        for (uint32_t j = 0;
+             operand->table != NULL && j < operand->table->count && may_continue(combination);
+             j++) {
             const struct dense_entry *entry = dense_table_at(operand->table, j);
             struct slice member = dense_entry_member(entry);
             double score = score_of(operand, entry);
@@ -197,7 +222,7 @@ static void unite(struct combination *combination)
             if (sorted_set_score(result, member, &before)) {
                 score = join(combination->aggregate, before, score);
             }
-            (void)sorted_set_put(result, member, score, combination->limits);
+            put(combination, member, score);
         }
     }
 }
@@ -219,13 +244,13 @@ static void intersect(struct combination *combination)
     }
     put_smallest_first(combination);
     const struct operand *smallest = &combination->operands[0];
-    for (uint32_t j = 0; j < smallest->table->count; j++) {
+    for (uint32_t j = 0; j < smallest->table->count && may_continue(combination); j++) {
         const struct dense_entry *entry = dense_table_at(smallest->table, j);
         struct slice member = dense_entry_member(entry);
         double score = score_of(smallest, entry);
         uint32_t i = 1;
         for (; i < combination->count; i++) {
-            const struct dense_entry *other = find(&combination->operands[i], member);
+            const struct dense_entry *other = find(combination, i, member);
             if (other == NULL) {
                 break;
             }
@@ -233,8 +258,7 @@ static void intersect(struct combination *combination)
             score = join(combination->aggregate, score, weigh(&combination->operands[i], other));
         }
         if (i == combination->count) {
-            (void)sorted_set_put(sorted_set_of(combination->result), member, score,
-                                 combination->limits);
+            put(combination, member, score);
         }
     }
 }
@@ -242,16 +266,16 @@ static void intersect(struct combination *combination)
 static void subtract(struct combination *combination)
 {
     const struct operand *first = &combination->operands[0];
-    for (uint32_t j = 0; first->table != NULL && j < first->table->count; j++) {
+    for (uint32_t j = 0;
+         first->table != NULL && j < first->table->count && may_continue(combination); j++) {
         const struct dense_entry *entry = dense_table_at(first->table, j);
         struct slice member = dense_entry_member(entry);
         uint32_t i = 1;
-        while (i < combination->count && find(&combination->operands[i], member) == NULL) {
+        while (i < combination->count && find(combination, i, member) == NULL) {
             i++;
         }
         if (i == combination->count) {
-            (void)sorted_set_put(sorted_set_of(combination->result), member, score_of(first, entry),
-                                 combination->limits);
+            put(combination, member, score_of(first, entry));
         }
     }
 }
@@ -270,6 +294,10 @@ static bool run(struct command_context *context, uint32_t numkeys, combine_sets 
     combination->result = keyspace_create_container(context->keyspace, VALUE_TYPE_ZSET);
     combination->limits = keyspace_limits(context->keyspace);
     combine(combination);
+    if (command_is_stopped(context)) {
+        container_free(combination->result);
+        return false;
+    }
     return true;
 }
 
@@ -353,10 +381,12 @@ void handle_zintercard(struct command_context *context)
         if (are_all_there(&combination)) {
             put_smallest_first(&combination);
             const struct dense_table *smallest = combination.operands[0].table;
-            for (uint32_t j = 0; j < smallest->count && (limit == 0 || count < limit); j++) {
+            for (uint32_t j = 0;
+                 j < smallest->count && (limit == 0 || count < limit) && may_continue(&combination);
+                 j++) {
                 struct slice member = dense_entry_member(dense_table_at(smallest, j));
                 uint32_t i = 1;
-                while (i < combination.count && find(&combination.operands[i], member) != NULL) {
+                while (i < combination.count && find(&combination, i, member) != NULL) {
                     i++;
                 }
                 count += i == combination.count;

@@ -201,7 +201,7 @@ static void reply_picks(struct command_context *context, const struct dense_tabl
                         int64_t count, bool with_scores)
 {
     if (count < 0) {
-        size_t begin = buf_size(context->reply->out);
+        struct random_picks begin = random_picks_begin(context);
         bool fits = random_picks_allowed(context, (uint64_t)-count);
         if (fits) {
             zset_reply_begin(context->reply, (uint64_t)-count, with_scores);
@@ -214,7 +214,7 @@ static void reply_picks(struct command_context *context, const struct dense_tabl
         return;
     }
     uint32_t wanted = (uint32_t)count;
-    uint32_t *positions = random_positions(context->prng, table->count, wanted);
+    uint32_t *positions = random_positions(context, table->count, wanted);
     zset_reply_begin(context->reply, wanted, with_scores);
     for (uint32_t i = 0; i < wanted; i++) {
         reply_entry(context, dense_table_at(table, positions[i]), with_scores);

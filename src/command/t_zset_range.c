@@ -1,5 +1,6 @@
 /* t_zset_range.c -- ranges of sorted sets: counted, listed, stored and removed. */
 #include "command/command_handlers.h"
+#include "command/meter.h"
 #include "command/zset_support.h"
 #include "kv/keyspace_limits.h"
 
@@ -178,7 +179,8 @@ void handle_zrangestore(struct command_context *context)
     if (number > 0) {
         place = first_place(set, first, range->is_reverse);
     }
-    for (; number > 0; number--, place = next_place(place, range->is_reverse)) {
+    for (; number > 0 && command_may_add(context, result, sorted_place_member(place));
+         number--, place = next_place(place, range->is_reverse)) {
         (void)sorted_set_put(sorted_set_of(result), sorted_place_member(place),
                              sorted_place_score(place), keyspace_limits(context->keyspace));
     }

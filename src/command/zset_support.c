@@ -2,6 +2,7 @@
 #include "command/zset_support.h"
 
 #include "command/command_events.h"
+#include "command/meter.h"
 
 bool command_find_zset(struct command_context *context, uint32_t argument,
                        const struct sorted_set **out)
@@ -50,6 +51,10 @@ void zset_end_removal(struct command_context *context, struct keyspace_change *c
 void zset_store(struct command_context *context, uint32_t argument, struct container *result,
                 const char *event)
 {
+    if (command_is_stopped(context)) {
+        container_free(result);
+        return;
+    }
     struct slice key = context->arguments[argument];
     int64_t count = (int64_t)result->count;
     (void)keyspace_lookup_write(context->keyspace, context->database, key);

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/logger.h"
+#include "command/meter.h"
 #include "kv/keyspace_prefetch.h"
 #include "replica/exec.h"
 #include "replica/replica_internal.h"
@@ -23,18 +24,20 @@ static bool is_own(const struct replica *replica, const struct batch_header *hea
     return header->origin == replica->self && header->incarnation == replica->incarnation;
 }
 
-/* waiter: NULL when the command is not from a client of this node. */
-static void apply_command(struct replica *replica, const struct batch_header *header,
-                          const struct command *command, const struct waiter *waiter,
-                          struct prng *prng)
+/* Returns its steps. waiter: NULL when the command is not from a client of this node. */
+static uint64_t apply_command(struct replica *replica, const struct batch_header *header,
+                              const struct command *command, const struct waiter *waiter,
+                              struct prng *prng)
 {
     if (replica->work.is_ending) { /* the state is of no use any more */
         if (waiter != NULL) {
             replica->audience.give_up(replica->audience.context, waiter, 1, AUDIENCE_REPLY_LOST);
         }
-        return;
+        return 0;
     }
+    struct meter meter;
     struct applied_command applied = {.run = {.command = command,
+                                              .meter = metering_begin(replica, &meter),
                                               .database = replica->arguments.database,
                                               .is_full = replica->arguments.is_full,
                                               .lacks_replicas = replica->arguments.lacks_replicas,
@@ -45,6 +48,8 @@ static void apply_command(struct replica *replica, const struct batch_header *he
                                       .waiter = waiter,
                                       .index = replica->applied_index + 1,
                                       .done_index = replica->applied_index + 1};
+    /* What a blocking command pops for a client that has left is put back from its reply. */
+    run_discard_reply(replica, waiter != NULL && (command->flags & COMMAND_FLAG_BLOCKING) != 0);
     run_begin(replica, &applied, prng);
     if (replica->arguments.is_numbered) {
         retries_run(replica, &applied, prng);
@@ -58,6 +63,7 @@ static void apply_command(struct replica *replica, const struct batch_header *he
     if (command->id == COMMAND_QUORUM_SET) {
         shared_options_changed(replica);
     }
+    return applied.run.meter == NULL ? 0 : meter.steps;
 }
 
 /* The batch of ours that is being applied, so that its clients can be answered; NULL: not ours. */
@@ -131,13 +137,22 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         /* A forged or later version's command changes nothing, on every node alike. */
         bool is_write = command != NULL && command->class == COMMAND_CLASS_WRITE;
         ASSERT(is_write || waiter == NULL || waiter->client == NULL);
+        const void *client = waiter == NULL ? NULL : waiter->client;
+        uint64_t steps = 0;
         if (is_write) {
-            apply_command(replica, header, command, waiter, prng);
+            steps = apply_command(replica, header, command, waiter, prng);
         } else if (command != NULL && (command->flags & COMMAND_FLAG_BLOCKING) != 0) {
             propose_note_waiting_node(replica, header->origin); /* see blocked_streams.c */
         }
         if (waiter != NULL) {
             waiter->client = NULL; /* it was answered, or given up while a script was at rest */
+        }
+        metering_note_steps(replica, steps);
+        if (steps > 0 && fair_share_charge(replica, header, steps)) {
+            if (own != NULL) {
+                fair_share_requeue(replica, i + 1, client);
+            }
+            return;
         }
     }
     if (own != NULL) {
@@ -213,6 +228,8 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
     prng_init(&prng, header.seed);
     switch (header.kind) {
     case ENTRY_BATCHES:
+        replica->metering.data_bytes_max = header.data_bytes_max;
+        replica->share = (struct fair_share){0};
         apply_batches(replica, &reader, header.batches_count, &prng);
         break;
     case ENTRY_CHECK:
@@ -287,8 +304,8 @@ static bool has_applied_enough(const struct replica *replica, size_t bytes, uint
 
 /* False: what comes next is of a later version.
  *
- * Nothing is given up or saved in the middle of a script, so a row of entries that pause has to end
- * somewhere. Not behind the first: who waited for one long script is owed an answer, not UNKNOWN.
+ * Nothing is read or saved in the middle of a script, so a row of entries that pause has to end
+ * somewhere. Not after the first: the writes that waited for it are usually in the next one.
  */
 static bool apply_some(struct replica *replica)
 {

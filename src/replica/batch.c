@@ -10,7 +10,7 @@ enum { BATCH_KEEP_BYTES = 4 * 1024 * 1024, BATCH_WAITERS_MIN = 64 };
 
 void batches_init(struct batches *batches)
 {
-    *batches = (struct batches){.next_sequence = 1};
+    *batches = (struct batches){.next_sequence = 1, .window = LIMIT_BATCHES_IN_FLIGHT};
     list_init(&batches->sent);
     list_init(&batches->queued);
 }
@@ -68,33 +68,49 @@ void batches_close_open(struct batches *batches)
     }
 }
 
-uint64_t batches_add(struct batches *batches, const struct waiter *waiter,
-                     const struct given_command *given)
+/* A command was appended to the open batch, whose commands had size bytes before. */
+static void note_added(struct batches *batches, const struct waiter *waiter, size_t size,
+                       uint32_t arguments_count)
 {
-    struct batch *batch = open_batch(batches);
-    uint64_t generation = batch->generation;
+    struct batch *batch = batches->open;
     if (batch->commands_count == batch->waiters_capacity) {
         uint32_t capacity = batch->waiters_capacity * 2;
         batch->waiters_capacity = capacity < BATCH_WAITERS_MIN ? BATCH_WAITERS_MIN : capacity;
         batch->waiters =
             mem_realloc(batch->waiters, batch->waiters_capacity * sizeof(*batch->waiters));
     }
-    size_t before = buf_size(&batch->commands);
+    batch->waiters[batch->commands_count++] = *waiter;
+    batch->arguments_count += arguments_count;
+    batches->bytes += buf_size(&batch->commands) - size;
+    batch->bytes_up_to = batches->bytes;
+    if (buf_size(&batch->commands) >= LIMIT_ENTRY_BYTES_SOFT ||
+        batch->arguments_count >= LIMIT_ENTRY_ARGUMENTS) {
+        batches_close_open(batches);
+    }
+}
+
+uint64_t batches_add(struct batches *batches, const struct waiter *waiter,
+                     const struct given_command *given)
+{
+    struct batch *batch = open_batch(batches);
+    size_t size = buf_size(&batch->commands);
     const struct command_tail tail = {
         .number = given->number,
         .user = batches->names_users ? given->user : slice_of(NULL, 0),
     };
     batch_put_command_with(&batch->commands, given->database, given->arguments,
                            given->arguments_count, &tail);
-    batch->waiters[batch->commands_count++] = *waiter;
-    batch->arguments_count += given->arguments_count;
-    batches->bytes += buf_size(&batch->commands) - before;
-    batch->bytes_up_to = batches->bytes;
-    if (buf_size(&batch->commands) >= LIMIT_ENTRY_BYTES_SOFT ||
-        batch->arguments_count >= LIMIT_ENTRY_ARGUMENTS) {
-        batches_close_open(batches);
-    }
-    return generation;
+    note_added(batches, waiter, size, given->arguments_count);
+    return batch->generation;
+}
+
+void batches_add_encoded(struct batches *batches, const struct waiter *waiter, struct slice command,
+                         uint32_t arguments_count)
+{
+    struct batch *batch = open_batch(batches);
+    size_t size = buf_size(&batch->commands);
+    buf_append_slice(&batch->commands, command);
+    note_added(batches, waiter, size, arguments_count);
 }
 
 /* A command that a node gives by itself, whom no rules bind. */
@@ -199,6 +215,7 @@ struct batch *batches_next_sent(const struct batches *batches, const struct batc
 void batches_note_applied(struct batches *batches, struct batch *batch)
 {
     batch->is_applied = true;
+    batches->window += batches->window < LIMIT_BATCHES_IN_FLIGHT;
     histogram_add(&batches->applied_us, batches->now_us - batch->opened_us);
 }
 

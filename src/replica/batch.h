@@ -51,6 +51,7 @@ struct batches {
     uint64_t bytes; /* of all commands held */
     struct list sent;
     uint32_t sent_count;
+    uint32_t window; /* how many may be in flight: fair_share.h */
     struct list queued;
     struct batch *open;          /* NULL when nothing gathered */
     struct batch *spare;         /* kept for the next one */
@@ -70,6 +71,10 @@ void batches_deinit(struct batches *batches);
 /* Adds a command to the open batch. Returns the generation of the batch it went into. */
 uint64_t batches_add(struct batches *batches, const struct waiter *waiter,
                      const struct given_command *given);
+
+/* Adds a command as batch_put_command wrote it. */
+void batches_add_encoded(struct batches *batches, const struct waiter *waiter, struct slice command,
+                         uint32_t arguments_count);
 
 /* Adds a command that no client waits for, and that is not dropped however late it is. */
 void batches_add_owed(struct batches *batches, uint32_t database, const struct slice *arguments,
@@ -104,7 +109,7 @@ struct batch *batches_first_sent(const struct batches *batches);
 /* The batch behind one in the sent list, or NULL. */
 struct batch *batches_next_sent(const struct batches *batches, const struct batch *batch);
 
-/* A sent batch was applied: notes how long that took. */
+/* A sent batch was applied: notes how long that took, and widens the window. */
 void batches_note_applied(struct batches *batches, struct batch *batch);
 
 /* How many commands are held. */

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "command/meter.h"
 #include "replica/exec_weight.h"
 #include "replica/replica_internal.h"
 #include "replica/run.h"
@@ -84,17 +85,23 @@ void exec_run(struct replica *replica, const struct applied_command *whole, stru
     }
     struct reply *reply = whole->run.reply;
     /* Where the reply may be kept, every node has to make as much of it. */
-    if (reply->bytes_max > 0 && !replica->arguments.is_numbered &&
+    if (reply != &replica->nowhere && reply->bytes_max > 0 && !replica->arguments.is_numbered &&
         exec_weight_exceeds(replica->keyspace, commands, &replica->inner_arguments,
                             reply->bytes_max)) {
         reply->is_cut = true;
     }
     uint32_t count = count_commands(commands, &replica->inner_arguments);
     struct bytes_reader reader = bytes_reader_of(commands);
+    struct meter reads;
+    struct meter *read_meter = metering_begin(replica, &reads);
+    if (read_meter != NULL) {
+        meter_allow_for_size(whole->run.meter, commands.size);
+        meter_allow_for_size(read_meter, commands.size);
+    }
     reply_array(reply, count);
     for (uint32_t i = 0; i < count; i++) {
         enum result result = batch_get_command(&reader, &replica->inner_arguments);
         ASSERT(result == RESULT_OK);
-        run_part(replica, whole, &replica->inner_arguments, prng);
+        run_part(replica, whole, &replica->inner_arguments, prng, read_meter);
     }
 }

@@ -2,8 +2,8 @@
  *
  * It is one command, "exec", with two more arguments: the watches, each the key's database, the
  * index of the entry that changed it last (0: it was not there) and its name, and the commands as a
- * batch has them. All of it runs, or nothing where a watched key is not as it was. Commands that
- * only read run on every node, too: they may draw from the entry's random numbers.
+ * batch has them. All of it runs, or nothing where a watched key is not as it was. Its commands
+ * share one budget; once that is used up, the rest of them fail.
  */
 #ifndef QUORUM_REPLICA_EXEC_H
 #define QUORUM_REPLICA_EXEC_H

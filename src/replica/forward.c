@@ -117,7 +117,7 @@ void forward_batches(struct replica *replica)
         return;
     }
     send_again(replica);
-    while (replica->batches.sent_count < LIMIT_BATCHES_IN_FLIGHT) {
+    while (replica->batches.sent_count < replica->batches.window) {
         struct batch *batch = batches_first_unsent(&replica->batches);
         if (batch == NULL) {
             return;

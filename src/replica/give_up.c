@@ -5,10 +5,11 @@
  * because those behind it need its sequence to be filled.
  */
 #include "base/logger.h"
+#include "replica/batch_requeue.h"
 #include "replica/replica_internal.h"
 #include "replica/write_time.h"
 
-enum { TELL_AGAIN_MS = 60000 };
+enum { TELL_AGAIN_MS = 60000, PAUSED_LOOK_MS = 20 };
 
 static void give_up_batch(struct replica *replica, struct batch *batch,
                           enum audience_outcome outcome)
@@ -35,13 +36,15 @@ void give_up_all(struct replica *replica)
 
 void give_up_covered(struct replica *replica, uint64_t sequence)
 {
+    uint64_t last = fair_share_last_applied(replica, sequence);
     struct batch *batch;
-    while ((batch = batches_first_sent(&replica->batches)) != NULL && batch->sequence <= sequence) {
+    while ((batch = batches_first_sent(&replica->batches)) != NULL && batch->sequence <= last) {
         give_up_batch(replica, batch, AUDIENCE_REPLY_LOST);
         batch->is_applied = true;
         batches_remove(&replica->batches, batch);
         forward_applied(replica);
     }
+    fair_share_follow_snapshot(replica, sequence);
 }
 
 void give_up_sent(struct replica *replica)
@@ -95,13 +98,34 @@ static void tell_of_refusals(struct replica *replica)
     buf_deinit(&names);
 }
 
-static void give_up_batches(struct replica *replica)
+static void give_up_all_but(struct replica *replica, struct batch *batch, const void *spared)
+{
+    for (uint32_t i = 0; i < batch->commands_count; i++) {
+        struct waiter *waiter = &batch->waiters[i];
+        if (waiter->client != NULL && waiter->client != spared) {
+            replica->audience.give_up(replica->audience.context, waiter, 1, AUDIENCE_UNKNOWN);
+            waiter->client = NULL;
+        }
+    }
+}
+
+/* spared: a client whose requests wait for its own long command, or NULL. */
+static void give_up_batches(struct replica *replica, const void *spared)
 {
     for (struct batch *batch = batches_first_sent(&replica->batches); batch != NULL;
          batch = batches_next_sent(&replica->batches, batch)) {
-        if (!batch->is_given_up && is_overdue(replica, batch)) {
-            give_up_batch(replica, batch, AUDIENCE_UNKNOWN);
+        if (batch->is_given_up || !is_overdue(replica, batch)) {
+            continue;
         }
+        if (spared == NULL) {
+            give_up_batch(replica, batch, AUDIENCE_UNKNOWN);
+        } else {
+            give_up_all_but(replica, batch, spared);
+        }
+    }
+    const struct batch *unsent = batches_peek_unsent(&replica->batches);
+    if (spared != NULL && unsent != NULL && (unsent->is_given_up || is_overdue(replica, unsent))) {
+        batches_postpone(&replica->batches, spared);
     }
     /* It may be behind queued ones that are never dropped. */
     const struct batch *open = replica->batches.open;
@@ -137,8 +161,14 @@ static void give_up_reads(struct replica *replica)
 
 void give_up_overdue(struct replica *replica)
 {
-    if (replica->now_ms >= give_up_deadline_ms(replica)) {
-        give_up_batches(replica);
+    if (replica->now_ms < give_up_deadline_ms(replica)) {
+        return;
+    }
+    bool is_working = replica_is_paused(replica) && !replica_is_cut_off(replica);
+    give_up_batches(replica, is_working ? replica->work.client : NULL);
+    if (is_working) {
+        replica->give_up_again_ms = replica->now_ms + PAUSED_LOOK_MS; /* the audience fails reads */
+    } else {
         give_up_reads(replica);
     }
 }
@@ -165,5 +195,5 @@ uint64_t give_up_deadline_ms(const struct replica *replica)
     if (round_ms != 0 && round_ms + replica->options.request_timeout_ms < oldest_ms) {
         oldest_ms = round_ms + replica->options.request_timeout_ms;
     }
-    return oldest_ms;
+    return oldest_ms > replica->give_up_again_ms ? oldest_ms : replica->give_up_again_ms;
 }

@@ -163,10 +163,10 @@ static bool put_resent(struct replica *replica, struct assembly *assembly)
 static void put_unsent(struct replica *replica, struct assembly *assembly)
 {
     uint64_t sequence = replica->batches.next_sequence;
-    if (replica->batches.sent_count >= LIMIT_BATCHES_IN_FLIGHT) {
+    if (replica->batches.sent_count >= replica->batches.window) {
         return;
     }
-    uint32_t count_max = LIMIT_BATCHES_IN_FLIGHT - replica->batches.sent_count;
+    uint32_t count_max = replica->batches.window - replica->batches.sent_count;
     struct batch *batch = batches_first_unsent(&replica->batches);
     while (batch != NULL && assembly->unsent_count < count_max &&
            has_room(replica, assembly, batch->arguments_count)) {
@@ -351,6 +351,7 @@ static bool propose_gathered(struct replica *replica, int64_t stamp_ms)
     }
     struct entry_header header = header_of(replica, ENTRY_BATCHES, stamp_ms);
     header.batches_count = assembly.batches_count;
+    header.data_bytes_max = metering_data_bytes_max(replica);
     struct blob *payload = blob_copy_queued(QUEUE_MEMORY_LOG, buf_slice(&replica->assembly));
     entry_payload_set_header(payload->bytes, &header);
     if (!propose(replica, payload, stamp_ms)) {

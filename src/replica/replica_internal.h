@@ -9,9 +9,11 @@
 #include "replica/disk_full.h"
 #include "replica/divergence.h"
 #include "replica/eviction.h"
+#include "replica/fair_share.h"
 #include "replica/first_users.h"
 #include "replica/log_clock.h"
 #include "replica/membership.h"
+#include "replica/metering.h"
 #include "replica/orders.h"
 #include "replica/outbox.h"
 #include "replica/pace.h"
@@ -99,6 +101,8 @@ struct replica {
 
     struct work work;
     struct script_permit permit;
+    struct metering metering;
+    struct fair_share share;
     struct patience patience;
     struct log_clock clock;
     int64_t proposed_stamp_ms; /* of the newest entry this leader proposed */
@@ -114,6 +118,7 @@ struct replica {
     uint64_t refused_wait_ms; /* from a refusal to the next sending */
     struct read_rounds rounds;
     bool has_new_requests;
+    uint64_t give_up_again_ms; /* give_up.c: not before this while a command is paused */
 
     struct inbox inbox;
     struct pace pace;

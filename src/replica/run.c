@@ -3,9 +3,25 @@
 
 #include "base/assert.h"
 #include "command/acl_users.h"
+#include "command/meter.h"
 #include "replica/exec.h"
 #include "replica/replica_internal.h"
 #include "script/script.h"
+
+enum {
+    /* Of a reply that nobody reads. Statistics and the audit log look at its beginning. */
+    UNREAD_BYTES_MAX = 4096,
+    UNREAD_KEEP_BYTES = 64 * 1024,
+    /* What a script that one node runs again counts for in its origin's share. */
+    RERUN_STEPS = 500 * 1000,
+};
+
+void run_discard_reply(struct replica *replica, bool is_whole)
+{
+    buf_clear_and_shrink(&replica->unread, UNREAD_KEEP_BYTES);
+    replica->nowhere.bytes_max = is_whole ? 0 : UNREAD_BYTES_MAX;
+    replica->nowhere.is_cut = false;
+}
 
 /* The user who gave the command that replica->arguments hold; NULL: a node itself. */
 static const struct acl_user *find_user(const struct replica *replica)
@@ -26,6 +42,7 @@ void run_begin(struct replica *replica, struct applied_command *command, struct 
     run->estimate_ms = run->now_ms;
     run->told_ms = run->now_ms;
     run->prng = prng;
+    run->is_applied = true;
     run->bulk_bytes_max = LIMIT_BULK_BYTES;
     run->scripts = replica->scripts;
     script_engine_set_level(run->scripts, keyspace_level(run->keyspace));
@@ -45,19 +62,50 @@ static void refuse(const struct applied_command *command)
     }
 }
 
+static bool has_client(const struct applied_command *command)
+{
+    return command->waiter != NULL && command->waiter->client != NULL;
+}
+
+/* A read-only script has asked for a fact of one node. The client's node answers it as a read at
+ * this place in the log, with a meter and random numbers that no other command shares. */
+static void run_again_locally(struct replica *replica, struct applied_command *command,
+                              size_t reply_start)
+{
+    struct command_context *run = &command->run;
+    command_charge(run, RERUN_STEPS);
+    run->may_differ = true;
+    if (!has_client(command) || replica->work.is_ending) {
+        return;
+    }
+    struct meter meter;
+    struct command_context read = *run;
+    replica_meter_read(replica, &meter);
+    read.meter = &meter;
+    read.prng = &replica->prng;
+    read.is_applied = false;
+    buf_truncate(run->reply->out, reply_start);
+    command_run(&read);
+    run->repeats_error = read.repeats_error;
+}
+
 static void run_handler(struct replica *replica, struct applied_command *command)
 {
     struct command_context *run = &command->run;
     size_t before = buf_size(run->reply->out);
     keyspace_set_cause(replica->keyspace, (uint16_t)run->command->id);
-    if (!acl_allows(run->user, run->command, run->arguments, run->arguments_count, &run->denial)) {
+    if (!acl_allows(run->user, command_as_named(run->command, run->arguments), run->arguments,
+                    run->arguments_count, &run->denial)) {
         refuse(command);
     } else if (command_runs_script(run->command)) {
         script_permit_count(replica, true);
-        run->command->handler(run);
+        command_run(run);
         script_permit_count(replica, false);
+        if (run->needs_node) {
+            run_again_locally(replica, command, before);
+        }
     } else {
-        run->command->handler(run);
+        command_run(run);
     }
     ASSERT(buf_size(run->reply->out) > before); /* every data command replies */
 }
@@ -76,8 +124,33 @@ void run_end(struct replica *replica, struct applied_command *command)
     replica->audience.end_command(replica->audience.context, command);
 }
 
+static void run_data_part(struct replica *replica, struct applied_command *part, struct prng *prng,
+                          bool is_applied)
+{
+    run_begin(replica, part, prng);
+    part->run.is_applied = is_applied;
+    run_handler(replica, part);
+    replica->retries.may_differ |=
+        part->run.may_differ || !command_replies_alike(part->run.command);
+    run_end(replica, part);
+}
+
+/* Whether a read runs or not, it takes one of the entry's random numbers and changes nothing. */
+static void run_read_part(struct replica *replica, struct applied_command *part, struct prng *prng)
+{
+    struct prng own;
+    prng_init(&own, prng_next(prng));
+    const struct reply *reply = part->run.reply;
+    if (!reply->is_cut && (reply != &replica->nowhere || has_client(part))) {
+        run_data_part(replica, part, &own, false);
+    } else {
+        reply_null(part->run.reply);
+    }
+}
+
 void run_part(struct replica *replica, const struct applied_command *whole,
-              const struct command_arguments *arguments, struct prng *prng)
+              const struct command_arguments *arguments, struct prng *prng,
+              struct meter *read_meter)
 {
     struct reply *reply = whole->run.reply;
     struct buf errors = {0};
@@ -85,6 +158,7 @@ void run_part(struct replica *replica, const struct applied_command *whole,
     const struct command *command =
         command_resolve(arguments->slices, arguments->count, &resolving);
     struct applied_command part = {.run = {.command = command,
+                                           .meter = whole->run.meter,
                                            .database = arguments->database,
                                            .is_full = arguments->is_full,
                                            .lacks_replicas = arguments->lacks_replicas,
@@ -97,7 +171,7 @@ void run_part(struct replica *replica, const struct applied_command *whole,
                                    .done_index = whole->index,
                                    .is_part = true};
     if (reply == &replica->nowhere) {
-        buf_clear(reply->out);
+        run_discard_reply(replica, false);
     }
     if (command == NULL) {
         buf_append_slice(reply->out, buf_slice(&errors));
@@ -107,10 +181,15 @@ void run_part(struct replica *replica, const struct applied_command *whole,
         replica->retries.may_differ = true; /* there is a reply on one node alone */
         replica->audience.run_node_command(replica->audience.context, &part);
     } else if (command->handler != NULL) {
-        run_begin(replica, &part, prng);
-        run_handler(replica, &part);
-        replica->retries.may_differ |= part.run.may_differ || !command_replies_alike(command);
-        run_end(replica, &part);
+        const struct command *form =
+            command_read_form(command, arguments->slices, arguments->count);
+        if (read_meter != NULL && form->class == COMMAND_CLASS_READ && !command_runs_script(form)) {
+            part.run.command = form;
+            part.run.meter = read_meter;
+            run_read_part(replica, &part, prng);
+        } else {
+            run_data_part(replica, &part, prng, true);
+        }
     }
     buf_deinit(&errors);
 }

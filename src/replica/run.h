@@ -8,6 +8,10 @@ struct command_arguments;
 struct prng;
 struct replica;
 
+/* Empties replica->nowhere for the next command. It keeps only the beginning of a long reply,
+ * unless is_whole. */
+void run_discard_reply(struct replica *replica, bool is_whole);
+
 /* For a command by itself, in this order; prng is the entry's. Between the first and the last other
  * commands may run as parts of it. */
 void run_begin(struct replica *replica, struct applied_command *command, struct prng *prng);
@@ -17,8 +21,10 @@ void run_end(struct replica *replica, struct applied_command *command);
 
 /* Runs a command as a part of whole, which has begun: into the reply of that, counted, shown and
  * with its events. What cannot be run there is answered with an error; a command about the client's
- * connection or node runs on the client's own node alone. */
+ * connection or node runs on the client's own node alone. A read runs only where its reply is
+ * wanted, so it is charged to read_meter; NULL: it runs everywhere, as below LEVEL_BUDGETS. */
 void run_part(struct replica *replica, const struct applied_command *whole,
-              const struct command_arguments *arguments, struct prng *prng);
+              const struct command_arguments *arguments, struct prng *prng,
+              struct meter *read_meter);
 
 #endif

@@ -84,6 +84,13 @@ enum sequence_verdict sequences_take(struct sequences *sequences, uint64_t origi
     return verdict;
 }
 
+void sequences_jump(struct sequences *sequences, uint64_t origin, uint64_t distance)
+{
+    const struct sequence_row *found = find(sequences, origin);
+    ASSERT(found != NULL);
+    sequences->rows[found - sequences->rows].sequence += distance;
+}
+
 void sequences_raise(struct sequences *sequences, const struct sequences *other)
 {
     struct sequences raised = *other;

@@ -47,6 +47,10 @@ uint64_t sequences_usable_incarnation(const struct sequences *sequences, uint64_
 enum sequence_verdict sequences_take(struct sequences *sequences, uint64_t origin,
                                      uint64_t incarnation, uint64_t sequence);
 
+/* Moves the sequence of an origin that has a row forward, so that as many batches are passed over.
+ */
+void sequences_jump(struct sequences *sequences, uint64_t origin, uint64_t distance);
+
 /* Moves every row up to at least what the other table has; rows the other one lacks are dropped. */
 void sequences_raise(struct sequences *sequences, const struct sequences *other);
 

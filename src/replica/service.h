@@ -63,6 +63,17 @@ const struct change_log *replica_changes(const struct replica *replica);
 /* Fills in what a client's read goes by, beside itself, its reply and its random numbers. */
 void replica_prepare_read(const struct replica *replica, struct command_context *context);
 
+/* Prepares the meter of such a read. */
+void replica_meter_read(struct replica *replica, struct meter *meter);
+
+/* Whether a long command that is run now can pause for heartbeats: only within the audience's
+ * answer_reads, follow_up and end_turn, and while entries are applied. */
+bool replica_can_pause(const struct replica *replica);
+
+/* The client whose command runs from now on, or NULL. While that command is paused, the client's
+ * requests do not time out: their errors would overtake its reply. */
+void replica_note_client(struct replica *replica, const void *client);
+
 /* There is no state of use: nothing can be read or written before one is fetched. */
 bool replica_is_state_missing(const struct replica *replica);
 

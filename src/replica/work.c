@@ -39,8 +39,7 @@ static enum script_verdict await_verdict(struct replica *replica)
     return verdict;
 }
 
-/* A script asks every few microseconds whether it may go on. */
-static bool look(void *context)
+bool work_rest(void *context)
 {
     struct replica *replica = context;
     struct work *work = &replica->work;
@@ -61,7 +60,7 @@ static bool look(void *context)
 void work_init(struct replica *replica)
 {
     replica->work.fiber = fiber_create(STACK_BYTES);
-    script_engine_set_rest(replica->scripts, look, replica);
+    script_engine_set_rest(replica->scripts, work_rest, replica);
 }
 
 static void run(void *context)
@@ -123,6 +122,16 @@ void work_deinit(struct replica *replica)
 uint64_t replica_looked_us(const struct replica *replica)
 {
     return replica->work.looked_us;
+}
+
+void replica_note_client(struct replica *replica, const void *client)
+{
+    replica->work.client = client;
+}
+
+bool replica_can_pause(const struct replica *replica)
+{
+    return replica->work.is_running;
 }
 
 /* ---- Killing ---- */

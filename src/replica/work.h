@@ -19,6 +19,7 @@ struct replica;
 struct work {
     struct fiber *fiber;
     bool (*job)(struct replica *replica);
+    const void *client; /* replica_note_client */
     bool has_more;
     bool is_running;
     bool is_ending;     /* nobody needs what it does: no more pauses */
@@ -39,6 +40,9 @@ void work_deinit(struct replica *replica);
 /* Does a job, or goes on with the one that has paused, whichever it was. Returns whether there is
  * more to do now; look at replica_is_paused before anything else is done. */
 bool work_do(struct replica *replica, bool (*job)(struct replica *replica));
+
+/* A script or long command calls this often; it may pause here. False: the command has to end. */
+bool work_rest(void *replica);
 
 /* Brings a job that has paused to its end, as quickly as it can: the state is of no use behind it,
  * and the clients of what was not done are told that they do not know. */

@@ -15,7 +15,7 @@ enum { DATABASE_END = 2 * BATCH_IS_NUMBERED };
 _Static_assert((LIMIT_DATABASES & (LIMIT_DATABASES - 1)) == 0, "each has a bit");
 
 /* Offsets of the entry header's fields. */
-enum { HEADER_BATCHES_AT = 4, HEADER_STAMP_AT = 8, HEADER_SEED_AT = 16 };
+enum { HEADER_DATA_AT = 2, HEADER_BATCHES_AT = 4, HEADER_STAMP_AT = 8, HEADER_SEED_AT = 16 };
 
 void command_number_put(struct buf *out, const struct command_number *number)
 {
@@ -81,11 +81,25 @@ void batch_put_header(struct buf *out, const struct batch_header *header)
     bytes_put_u32(out, header->commands_bytes);
 }
 
+enum { MANTISSA_BITS = 10 };
+
+static uint16_t shorten(uint64_t number)
+{
+    uint64_t exponent = 0;
+    for (; number >> MANTISSA_BITS != 0; number >>= 1) {
+        exponent++;
+    }
+    return (uint16_t)(exponent << MANTISSA_BITS | number);
+}
+
 void entry_payload_set_header(uint8_t *at, const struct entry_header *header)
 {
     memset(at, 0, ENTRY_PAYLOAD_HEADER_BYTES);
     at[0] = (uint8_t)(header->kind + 1);
     at[1] = header->keeps_due ? 1 : 0;
+    uint16_t data = shorten(header->data_bytes_max);
+    at[HEADER_DATA_AT] = (uint8_t)data;
+    at[HEADER_DATA_AT + 1] = (uint8_t)(data >> 8);
     bytes_set_u32(at + HEADER_BATCHES_AT, header->batches_count);
     bytes_set_u64(at + HEADER_STAMP_AT, (uint64_t)header->stamp_ms);
     bytes_set_u64(at + HEADER_SEED_AT, header->seed);
@@ -160,14 +174,17 @@ enum result entry_payload_get_header(struct bytes_reader *reader, struct entry_h
         return RESULT_VERSION;
     }
     uint32_t batches_count = bytes_read_u32(at + HEADER_BATCHES_AT);
-    if (at[1] > 1 || (at[2] | at[3]) != 0 ||
+    uint64_t data = at[HEADER_DATA_AT] | (uint64_t)at[HEADER_DATA_AT + 1] << 8;
+    uint64_t data_bytes_max = (data % (1 << MANTISSA_BITS)) << (data >> MANTISSA_BITS);
+    if (at[1] > 1 || shorten(data_bytes_max) != data ||
         batches_count > bytes_left(&copy) / BATCH_HEADER_BYTES ||
-        (kind != ENTRY_BATCHES && batches_count > 0)) {
+        (kind != ENTRY_BATCHES && (batches_count > 0 || data > 0))) {
         return RESULT_CORRUPT;
     }
     out->kind = kind;
     out->keeps_due = at[1] == 1;
     out->batches_count = batches_count;
+    out->data_bytes_max = data_bytes_max;
     out->stamp_ms = (int64_t)bytes_read_u64(at + HEADER_STAMP_AT);
     out->seed = bytes_read_u64(at + HEADER_SEED_AT);
     *reader = copy;

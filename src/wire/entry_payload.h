@@ -4,7 +4,8 @@
  *   offset size
  *        0    1  format version: that of its kind, 1 for batches
  *        1    1  1: keys whose time has come stay in memory (DEBUG SET-ACTIVE-EXPIRE); else 0
- *        2    2  zero
+ *        2    2  data_bytes_max, of batches from LEVEL_BUDGETS on; else zero. The low 10 bits,
+ *                shifted left by the high 6. 0: no limit
  *        4    4  batches_count
  *        8    8  stamp_ms: the log's clock, Unix milliseconds, set by the leader
  *       16    8  seed for random commands, set by the leader
@@ -71,6 +72,8 @@ struct entry_header {
     enum entry_kind kind;
     bool keeps_due; /* applying it removes no keys only because their time has come */
     uint32_t batches_count;
+    /* The commands may not make keyspace_data_bytes larger; 0: no limit. It is rounded down. */
+    uint64_t data_bytes_max;
     int64_t stamp_ms;
     uint64_t seed;
 };

@@ -110,16 +110,21 @@ void reply_integer(struct reply *reply, int64_t value)
     buf_commit(reply->out, (size_t)(end - at));
 }
 
-/* Whether a string that ends there is left out. */
-static bool is_left_out(struct reply *reply, size_t end)
+/* Counts a string at an offset of the output, and returns whether it is left out. */
+static bool is_left_out(struct reply *reply, size_t offset, size_t size)
 {
-    reply->is_cut = reply->is_cut || (reply->bytes_max != 0 && end > reply->bytes_max);
+    reply->strings_count++;
+    reply->is_cut = reply->is_cut || (reply->bytes_max != 0 && offset + size > reply->bytes_max);
+    if (reply->is_cut) {
+        char digits[NUMBER_INT64_BYTES];
+        reply->omitted_bytes += size + number_format_uint64(size, digits) - 1;
+    }
     return reply->is_cut;
 }
 
 void reply_bulk(struct reply *reply, struct slice bytes)
 {
-    if (is_left_out(reply, buf_size(reply->out) + bytes.size)) {
+    if (is_left_out(reply, buf_size(reply->out), bytes.size)) {
         bytes.size = 0;
     }
     uint8_t *start = buf_reserve(reply->out, HEADER_BYTES_MAX + bytes.size + 2);
@@ -144,7 +149,7 @@ void reply_bulk_end(struct reply *reply, size_t begin)
 {
     struct buf *out = reply->out;
     size_t size = buf_size(out) - begin - HEADER_BYTES_MAX;
-    if (is_left_out(reply, begin + size)) {
+    if (is_left_out(reply, begin, size)) {
         buf_truncate(out, begin + HEADER_BYTES_MAX);
         size = 0;
     }

@@ -24,7 +24,16 @@ struct reply {
      * is_cut, and so are all behind it: what out holds is no reply any more, and hardly grows. */
     size_t bytes_max;
     bool is_cut;
+    /* Counted whether the reply is cut or not, so that work can be charged alike. */
+    uint64_t strings_count;
+    uint64_t omitted_bytes; /* that out would hold besides if nothing were cut */
 };
+
+/* The size that out would have if nothing were cut. Only differences are meaningful. */
+static inline uint64_t reply_full_size(const struct reply *reply)
+{
+    return buf_size(reply->out) + reply->omitted_bytes;
+}
 
 /* "+text"; text must hold no CR or LF. */
 void reply_status(struct reply *reply, const char *text);

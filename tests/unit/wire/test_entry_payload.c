@@ -177,14 +177,27 @@ UNIT_TEST(entry_payload, refuses_versions_and_padding_it_does_not_know)
     out.bytes[0] = 2; /* nor has a check */
     CU_ASSERT_EQUAL(entry_payload_get_header(&reader, &entry), RESULT_CORRUPT);
     out.bytes[0] = 1;
-    out.bytes[2] = 1;
+    out.bytes[3] = 4; /* an exponent without a mantissa is no limit that a leader writes */
     CU_ASSERT_EQUAL(entry_payload_get_header(&reader, &entry), RESULT_CORRUPT);
-    out.bytes[2] = 0;
+    out.bytes[3] = 0;
     bytes_set_u32(out.bytes + 4, UINT32_MAX);
     CU_ASSERT_EQUAL(entry_payload_get_header(&reader, &entry), RESULT_CORRUPT);
     CU_ASSERT_EQUAL(entry.seed, 42);
     CU_ASSERT_PTR_EQUAL(reader.at, before);
     buf_deinit(&out);
+}
+
+UNIT_TEST(entry_payload, a_limit_of_the_data_is_rounded_down_by_less_than_a_500th)
+{
+    for (uint64_t limit = 0; limit < UINT64_MAX / 4; limit = limit * 3 + 1) {
+        uint8_t bytes[ENTRY_PAYLOAD_HEADER_BYTES];
+        struct entry_header header = {.kind = ENTRY_BATCHES, .data_bytes_max = limit};
+        entry_payload_set_header(bytes, &header);
+        struct bytes_reader reader = bytes_reader_of(slice_of(bytes, sizeof(bytes)));
+        CU_ASSERT_EQUAL(entry_payload_get_header(&reader, &header), RESULT_OK);
+        CU_ASSERT(header.data_bytes_max <= limit);
+        CU_ASSERT(header.data_bytes_max >= limit - limit / 500);
+    }
 }
 
 /* The command of one byte in a database to which flags were added. */

@@ -1,0 +1,247 @@
+/* meter.c -- see meter.h. */
+#include "command/meter.h"
+
+#include <inttypes.h>
+
+#include "command/command_price.h"
+#include "kv/container_types.h"
+#include "kv/keyspace_cost.h"
+#include "kv/keyspace_limits.h"
+#include "script/script.h"
+
+enum {
+    /* Between two looks: a script's are cheap, and others only have to let heartbeats through. */
+    LOOK_STEPS = 100 * 1000,
+    SCRIPT_LOOK_STEPS = 2000,
+    /* Small writes are admitted or refused before the log, like any other write. */
+    FREE_BYTES = 16 * 1024,
+    /* Reads must work when memory is used up. */
+    FREE_TEMPORARY_BYTES = 32 * 1024 * 1024,
+    ARGUMENT_STEPS = 8,
+    REPLY_STRING_STEPS = 6,
+    /* Fresh memory costs a page fault for every 4 KB. */
+    FRESH_BYTES_A_STEP = 8,
+};
+
+void meter_init(struct meter *meter, const struct keyspace *keyspace, const struct meter_host *host,
+                void *host_context)
+{
+    *meter = (struct meter){.look_at = LOOK_STEPS,
+                            .steps_max = keyspace_budgets(keyspace)->steps_max,
+                            .data_bytes_begin = keyspace_data_bytes(keyspace),
+                            .free_bytes = FREE_BYTES,
+                            .host = host,
+                            .host_context = host_context};
+}
+
+static uint64_t count_argument_bytes(const struct command_context *context)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < context->arguments_count; i++) {
+        bytes += context->arguments[i].size;
+    }
+    return bytes;
+}
+
+struct meter meter_for_script(const struct command_context *context)
+{
+    /* What an element takes beside its text, at most. */
+    enum { ELEMENT_BYTES = 128 };
+    struct meter meter = *context->meter;
+    meter.steps = 0;
+    meter.look_at = SCRIPT_LOOK_STEPS;
+    meter.script = context->scripts;
+    /* A script may store its own arguments, as a plain command may. */
+    meter.free_bytes +=
+        count_argument_bytes(context) + (uint64_t)context->arguments_count * ELEMENT_BYTES;
+    return meter;
+}
+
+void meter_allow_for_size(struct meter *meter, uint64_t bytes)
+{
+    enum { STEPS_A_BYTE = 4 };
+    meter->steps_max += bytes * STEPS_A_BYTE;
+    meter->free_bytes += bytes;
+}
+
+uint64_t meter_steps_left(const struct meter *meter)
+{
+    return meter->steps < meter->steps_max ? meter->steps_max - meter->steps : 0;
+}
+
+static bool refuse(struct meter *meter, enum meter_refusal refusal)
+{
+    meter->refusal = refusal;
+    meter->look_at = 0; /* every further command_spend of the handler fails, too */
+    return false;
+}
+
+bool meter_look(struct meter *meter)
+{
+    if (meter->refusal != METER_ALLOWS) {
+        return false;
+    }
+    if (meter->script != NULL) {
+        uint64_t steps = meter->steps;
+        meter->steps = 0;
+        meter->look_at = SCRIPT_LOOK_STEPS;
+        return script_engine_spend(meter->script, steps) || refuse(meter, METER_NO_STEPS);
+    }
+    if (meter->steps > meter->steps_max) {
+        return refuse(meter, METER_NO_STEPS);
+    }
+    uint64_t left = meter_steps_left(meter);
+    meter->look_at = meter->steps + (left < LOOK_STEPS ? left + 1 : LOOK_STEPS);
+    return meter->host->rest(meter->host_context) || refuse(meter, METER_ABANDONED);
+}
+
+/* ---- Memory ---- */
+
+bool command_may_grow(const struct command_context *context, uint64_t bytes)
+{
+    struct meter *meter = context->meter;
+    if (meter == NULL) {
+        return true;
+    }
+    uint64_t after = keyspace_data_bytes(context->keyspace) + bytes;
+    uint64_t growth = after > meter->data_bytes_begin ? after - meter->data_bytes_begin : 0;
+    if (growth > meter->free_bytes) {
+        if (growth > keyspace_budgets(context->keyspace)->growth_bytes_max) {
+            return refuse(meter, METER_NO_GROWTH);
+        }
+        if (bytes > meter->host->find_room(meter->host_context)) {
+            return refuse(meter, METER_NO_MEMORY);
+        }
+    }
+    keyspace_reclaim(context->keyspace, bytes);
+    return true;
+}
+
+bool command_may_allocate(const struct command_context *context, uint64_t bytes)
+{
+    struct meter *meter = context->meter;
+    return meter == NULL || bytes <= FREE_TEMPORARY_BYTES ||
+           bytes <= meter->host->find_room(meter->host_context) || refuse(meter, METER_NO_MEMORY);
+}
+
+bool command_may_extend(const struct command_context *context, uint64_t size_before, uint64_t size)
+{
+    return size <= size_before ||
+           (command_may_grow(context, size - size_before) &&
+            command_spend(context, (size - size_before) / FRESH_BYTES_A_STEP));
+}
+
+bool command_may_copy(const struct command_context *context, const struct item *item)
+{
+    uint64_t bytes = keyspace_item_data_bytes(item);
+    struct value value = keyspace_item_value(item);
+    uint64_t steps = value.type == VALUE_TYPE_STRING
+                         ? 0
+                         : value.container->count * container_change_steps(value.type) / 4;
+    return command_may_grow(context, bytes) &&
+           command_spend(context, steps + bytes / FRESH_BYTES_A_STEP);
+}
+
+bool command_may_add(const struct command_context *context, const struct container *container,
+                     struct slice element)
+{
+    if (context->meter == NULL) {
+        return true;
+    }
+    uint64_t bytes = container_data_bytes(container) + element.size;
+    bool is_stored = context->command->class == COMMAND_CLASS_WRITE;
+    return (is_stored ? command_may_grow(context, bytes) : command_may_allocate(context, bytes)) &&
+           command_spend(context, container_change_steps(container->type) +
+                                      element.size / FRESH_BYTES_A_STEP);
+}
+
+/* ---- Running a handler ---- */
+
+static void reply_refusal(const struct command_context *context, enum meter_refusal refusal)
+{
+    const struct budgets *budgets = keyspace_budgets(context->keyspace);
+    const char *outcome = context->is_in_script
+                              ? "This command was not run; what the script wrote before it remains"
+                              : "This command changed nothing";
+    switch (refusal) {
+    case METER_NO_STEPS:
+        reply_error_format(context->reply,
+                           "ERR the work exceeds command-max-steps (%" PRIu64
+                           "): split it, or raise that option. %s",
+                           budgets->steps_max, outcome);
+        break;
+    case METER_NO_GROWTH:
+        reply_error_format(context->reply,
+                           "OOM the added data exceeds command-max-growth (%" PRIu64
+                           " bytes): write in parts, or raise that option. %s",
+                           budgets->growth_bytes_max, outcome);
+        break;
+    case METER_NO_MEMORY:
+        reply_error_format(context->reply,
+                           "OOM command not allowed when used memory > 'maxmemory'. The command "
+                           "needs more memory than maxmemory or the smallest node leaves: delete "
+                           "data, or raise the limit. %s",
+                           outcome);
+        break;
+    case METER_ABANDONED:
+    case METER_ALLOWS:
+        reply_error(context->reply, "UNKNOWN The outcome of the command is not known: this node "
+                                    "could not finish it. Read before you run it again");
+        break;
+    }
+}
+
+/* Some commands may store their arguments although Redis allows them when memory is used up. */
+static bool stores_arguments(const struct command *command)
+{
+    enum command_id id = command->id;
+    return (command->flags & COMMAND_FLAG_DENYOOM) != 0 || id == COMMAND_RENAME ||
+           id == COMMAND_RENAMENX || id == COMMAND_XREADGROUP || id == COMMAND_XCLAIM ||
+           id == COMMAND_XAUTOCLAIM;
+}
+
+/* The size of an entry bounds the arguments of other commands, but not those that scripts make. */
+static bool pay_for_arguments(const struct command_context *context)
+{
+    uint64_t bytes = count_argument_bytes(context);
+    return (!stores_arguments(context->command) || command_may_grow(context, bytes)) &&
+           command_spend(context, (uint64_t)context->arguments_count * ARGUMENT_STEPS +
+                                      bytes / METER_BYTES_A_STEP);
+}
+
+void command_run(struct command_context *context)
+{
+    struct meter *meter = context->meter;
+    if (meter == NULL) {
+        context->command->handler(context);
+        return;
+    }
+    struct reply *reply = context->reply;
+    const size_t begin = buf_size(reply->out);
+    const uint64_t size = reply_full_size(reply);
+    const bool was_cut = reply->is_cut;
+    const uint64_t strings_count = reply->strings_count;
+    const uint64_t steps = keyspace_steps(context->keyspace);
+    if (command_spend(context, command_price(context->command, context->arguments_count)) &&
+        (!context->is_in_script || pay_for_arguments(context))) {
+        context->command->handler(context);
+    }
+    if (meter->refusal != METER_ALLOWS) {
+        buf_truncate(reply->out, begin);
+        reply_refusal(context, meter->refusal);
+        meter->refusal = METER_ALLOWS;
+    }
+    /* An error that replaces a long reply is whole, whatever limit the node has for replies. */
+    if (reply->is_cut && !was_cut && buf_slice(reply->out).bytes[begin] == '-') {
+        reply->is_cut = false;
+    }
+    /* The commands of a script have paid for their own changes. */
+    if (!command_runs_script(context->command)) {
+        meter->steps += keyspace_steps(context->keyspace) - steps;
+    }
+    /* The reply to an applied command has its client's protocol on one node only. */
+    if (context->is_in_script || !context->is_applied) {
+        meter->steps += (reply->strings_count - strings_count) * REPLY_STRING_STEPS +
+                        (reply_full_size(reply) - size) / METER_BYTES_A_STEP;
+    }
+}

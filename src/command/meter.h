@@ -1,0 +1,121 @@
+/* meter.h -- the budgets of one command, transaction or script: its work, and the data it adds.
+ *
+ * Every node runs every write, and runs it again after a restart. A runaway command therefore has
+ * to stop at the same point on all of them. Work is counted in steps, of which an instruction of
+ * Lua is one, and data as keyspace_data_bytes counts it. Neither depends on the node.
+ *
+ * The changes that a handler makes are charged automatically, and so are its arguments and its
+ * reply in a script. A handler calls the functions below only for work or growth that can be much
+ * larger than those. When one of them returns false, the handler frees what it holds and returns
+ * without having changed anything; command_run replaces its reply with the error.
+ *
+ * All prices are part of the replicated behaviour. A step should take at most about 10 ns.
+ */
+#ifndef QUORUM_COMMAND_METER_H
+#define QUORUM_COMMAND_METER_H
+
+#include "command/command.h"
+
+struct container;
+
+enum {
+    /* Bytes that are compared, hashed or copied for one step. */
+    METER_BYTES_A_STEP = 32,
+    /* A look-up in a hash table that may be larger than the processor's cache. */
+    METER_LOOKUP_STEPS = 10,
+};
+
+/* What a meter needs from the node. */
+struct meter_host {
+    /* Called every few milliseconds of work. It may run other things meanwhile, but none that
+     * change the keyspace. False: nobody needs the command any more. */
+    bool (*rest)(void *context);
+    /* Bytes by which the data may still grow. For an applied command it is equal on all nodes. */
+    uint64_t (*find_room)(void *context);
+};
+
+enum meter_refusal {
+    METER_ALLOWS,
+    METER_NO_STEPS,
+    METER_NO_GROWTH, /* command-max-growth */
+    METER_NO_MEMORY,
+    METER_ABANDONED,
+};
+
+struct meter {
+    uint64_t steps;   /* spent; in a script, only those that the engine has not been told yet */
+    uint64_t look_at; /* the budget is checked when steps reaches this */
+    uint64_t steps_max;
+    uint64_t data_bytes_begin;
+    uint64_t free_bytes; /* growth that is allowed even when memory is used up */
+    enum meter_refusal refusal;
+    struct script_engine *script; /* that pays for the steps; NULL outside of scripts */
+    const struct meter_host *host;
+    void *host_context;
+};
+
+/* Begins with the budgets of the keyspace. */
+void meter_init(struct meter *meter, const struct keyspace *keyspace, const struct meter_host *host,
+                void *host_context);
+
+/* The meter for the commands of a script that context is about to run. */
+struct meter meter_for_script(const struct command_context *context);
+
+/* For a transaction: adds to the budgets what plain commands of this many bytes may need, since the
+ * size of an entry bounds that already. */
+void meter_allow_for_size(struct meter *meter, uint64_t bytes);
+
+uint64_t meter_steps_left(const struct meter *meter);
+
+/* Runs the command's handler, within the budgets of context->meter if there is one. */
+void command_run(struct command_context *context);
+
+/* The slow path of command_spend. */
+bool meter_look(struct meter *meter);
+
+/* Pays for work that is about to be done, and may pause: never call it during a keyspace_change. */
+MUST_CHECK static inline bool command_spend(const struct command_context *context, uint64_t steps)
+{
+    struct meter *meter = context->meter;
+    return meter == NULL || (meter->steps += steps) < meter->look_at || meter_look(meter);
+}
+
+/* Pays for work that is done or cannot be refused any more. The next command_spend notices it. */
+static inline void command_charge(const struct command_context *context, uint64_t steps)
+{
+    if (context->meter != NULL) {
+        context->meter->steps += steps;
+    }
+}
+
+/* The price of finding a text in a hash table. */
+static inline uint64_t meter_lookup_steps(struct slice text)
+{
+    return METER_LOOKUP_STEPS + text.size / METER_BYTES_A_STEP;
+}
+
+/* Whether a budget has stopped the command. */
+static inline bool command_is_stopped(const struct command_context *context)
+{
+    return context->meter != NULL && context->meter->refusal != METER_ALLOWS;
+}
+
+/* Whether the data may grow by this many bytes. */
+MUST_CHECK bool command_may_grow(const struct command_context *context, uint64_t bytes);
+
+/* Whether the handler may allocate this many bytes that it frees before it returns. */
+MUST_CHECK bool command_may_allocate(const struct command_context *context, uint64_t bytes);
+
+/* Pays for padding a string with zeros up to a size. */
+MUST_CHECK bool command_may_extend(const struct command_context *context, uint64_t size_before,
+                                   uint64_t size);
+
+/* Pays for a copy of a key's value that a write will store. */
+MUST_CHECK bool command_may_copy(const struct command_context *context, const struct item *item);
+
+/* Pays for adding an element to a container that no key holds yet: one that a write will store, or
+ * that a read needs for its reply. */
+MUST_CHECK bool command_may_add(const struct command_context *context,
+                                const struct container *container, struct slice element);
+
+#endif

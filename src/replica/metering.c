@@ -1,0 +1,80 @@
+/* metering.c -- see metering.h. */
+#include "replica/metering.h"
+
+#include "base/level.h"
+#include "command/meter.h"
+#include "kv/keyspace_cost.h"
+#include "replica/replica_internal.h"
+
+enum {
+    /* As in Redis, a write that was admitted may exceed maxmemory: by a quarter, or by this. */
+    OVERSHOOT_BYTES_MIN = 64 * 1024 * 1024,
+    /* A few seconds. */
+    UNSAVED_STEPS_MAX = 500 * 1000 * 1000,
+};
+
+static uint64_t find_room_below_maxmemory(const struct replica *replica)
+{
+    uint64_t limit = replica->options.memory.bytes_max;
+    if (limit == 0) {
+        return UINT64_MAX;
+    }
+    limit += limit / 4 > OVERSHOOT_BYTES_MIN ? limit / 4 : OVERSHOOT_BYTES_MIN;
+    uint64_t used = keyspace_lasting_bytes(replica->keyspace);
+    return limit > used ? limit - used : 0;
+}
+
+uint64_t metering_data_bytes_max(const struct replica *replica)
+{
+    if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
+        return 0;
+    }
+    uint64_t room = find_room_below_maxmemory(replica);
+    uint64_t safe_room = UINT64_MAX;
+    room = room < safe_room ? room : safe_room;
+    return room == UINT64_MAX ? 0 : keyspace_data_bytes(replica->keyspace) + room + 1;
+}
+
+static uint64_t find_entry_room(void *context)
+{
+    const struct replica *replica = context;
+    uint64_t limit = replica->metering.data_bytes_max;
+    uint64_t used = keyspace_data_bytes(replica->keyspace);
+    return limit == 0 ? UINT64_MAX : limit > used ? limit - used : 0;
+}
+
+struct meter *metering_begin(struct replica *replica, struct meter *meter)
+{
+    static const struct meter_host host = {work_rest, find_entry_room};
+    if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
+        return NULL;
+    }
+    meter_init(meter, replica->keyspace, &host, replica);
+    return meter;
+}
+
+static uint64_t find_read_room(void *context)
+{
+    (void)context;
+    return UINT64_MAX;
+}
+
+void replica_meter_read(struct replica *replica, struct meter *meter)
+{
+    static const struct meter_host host = {work_rest, find_read_room};
+    meter_init(meter, replica->keyspace, &host, replica);
+}
+
+void metering_note_steps(struct replica *replica, uint64_t steps)
+{
+    struct metering *metering = &replica->metering;
+    if (metering->saved_index != replica->save.index) {
+        metering->saved_index = replica->save.index;
+        metering->unsaved_steps = 0;
+    }
+    metering->unsaved_steps += steps;
+    if (metering->unsaved_steps >= UNSAVED_STEPS_MAX) {
+        metering->unsaved_steps = 0;
+        snapshot_save_request(replica);
+    }
+}
