@@ -13,7 +13,7 @@ static struct command_events *begin_changes(void *context)
     return NULL;
 }
 
-static void end_changes(void *context)
+static void hear_nothing(void *context)
 {
     (void)context;
 }
@@ -50,7 +50,8 @@ const struct audience audience_of_none = {
     .end_command = hear_command,
     .run_node_command = hear_command,
     .begin_changes = begin_changes,
-    .end_changes = end_changes,
+    .end_changes = hear_nothing,
+    .skip_entries = hear_nothing,
     .give_up = give_up,
     .pause = hear_pause,
     .answer_reads = take_turn,

@@ -6,6 +6,7 @@
  *     a command of the log runs      begin_command, end_command
  *     keys change without a command  begin_changes, end_changes
  *     commands get no answer         give_up
+ *     a snapshot replaces entries    begin_changes, end_changes, skip_entries
  *     a turn goes on                 answer_reads, then entries are applied, follow_up, then
  *                                    entries and messages are made, end_turn
  *     a long script takes a rest     pause, and once more when it goes on
@@ -45,6 +46,7 @@ struct applied_command {
     const struct waiter *waiter; /* NULL: another node's, or from before this node's last start */
     uint64_t index;              /* of its entry */
     uint64_t done_index; /* the same, or of the earlier one that did it, if it was sent again */
+    uint64_t new_number; /* of a numbered write that ran for the first time; else 0 */
     bool is_part; /* of a transaction, whose EXEC has begun and not ended: that one is answered */
     /* The audience's own. */
     uint64_t begun_us;
@@ -78,6 +80,10 @@ struct audience {
     /* Returns where to tell what happens to keys, or NULL. */
     struct command_events *(*begin_changes)(void *context);
     void (*end_changes)(void *context);
+
+    /* Another node's snapshot has replaced the state. The entries that it covers are never
+     * applied here. */
+    void (*skip_entries)(void *context);
 
     /* Of the commands of one batch; some may have no client. */
     void (*give_up)(void *context, const struct waiter *waiters, uint32_t count,

@@ -1,0 +1,19 @@
+/* log_gap.h -- private: what happens to clients when their node skips log entries.
+ *
+ * A node that installs a snapshot never applies the entries that the snapshot covers.
+ *
+ *     subscribers, MONITOR        are closed here, because they would miss messages silently
+ *     WATCH of an absent key      makes EXEC fail (absences.h); other watches compare indexes
+ *     change feeds                receive "gap" and are closed (change_feed.h)
+ *     Redis replicas              are closed, and sync again (export.h)
+ *     CLIENT TRACKING             invalidates all keys (tracking.h)
+ *     blocked clients             look at their keys again (blocked.h)
+ *     subscribers of Sentinel     miss nothing: their events do not come from the log
+ */
+#ifndef QUORUM_CLIENT_LOG_GAP_H
+#define QUORUM_CLIENT_LOG_GAP_H
+
+/* The audience's skip_entries. context is the executor. */
+void log_gap_notify(void *context);
+
+#endif
