@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "client/executor_internal.h"
+#include "kv/keyspace_peek.h"
 
 struct absence {
     struct list link;     /* in the places of its key */
@@ -56,10 +57,14 @@ void absences_look_again(struct executor *executor, uint32_t database)
     struct keyspace *keyspace = replica_keyspace(executor->replica);
     for (uint32_t i = 0; i < executor->absent.buckets_count; i++) {
         for (struct blocked_key *key = executor->absent.buckets[i]; key != NULL; key = key->next) {
-            if (key->database == database &&
-                keyspace_lookup_read(keyspace, database, key->name, KEYSPACE_UNTOUCHED) != NULL) {
+            if (key->database == database && keyspace_peek(keyspace, database, key->name) != NULL) {
                 note(key);
             }
         }
     }
+}
+
+void absences_note_gap(struct transaction *transaction)
+{
+    transaction->has_changed |= transaction->absences != NULL;
 }

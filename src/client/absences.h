@@ -2,7 +2,8 @@
  *
  * One that comes to be and is gone again before EXEC has left no trace in the keyspace; its client
  * may have read it meanwhile. So it is noted here, on the client's own node, when it comes: that
- * node answers no read before it has applied what the read sees.
+ * node answers no read before it has applied what the read sees. This is exact for any length of
+ * time, but ends when EXEC is sent. The replicated state covers the rest (replica/watches.h).
  */
 #ifndef QUORUM_CLIENT_ABSENCES_H
 #define QUORUM_CLIENT_ABSENCES_H
@@ -28,5 +29,8 @@ void absences_note_added(struct executor *executor, uint32_t database, struct sl
 
 /* Another database took the place of this one: the same for all keys that it has. */
 void absences_look_again(struct executor *executor, uint32_t database);
+
+/* The node skips entries, in which any of the keys may have existed. */
+void absences_note_gap(struct transaction *transaction);
 
 #endif

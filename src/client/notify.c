@@ -39,6 +39,10 @@ static void on_keyspace_event(void *context, enum keyspace_event event, uint32_t
     if (database >= LIMIT_DATABASES) {
         return; /* no client gets there */
     }
+    if (event == KEYSPACE_SWAPPED) {
+        absences_look_again(executor, database);
+        return;
+    }
     if (executor->tracking.clients_count > 0) {
         tell_tracking(executor, event, key);
     }
@@ -66,7 +70,7 @@ struct command_events *notify_listen(struct executor *executor)
     }
     bool are_absences_watched = executor->absent.count > 0;
     bool are_caches_told = executor->tracking.clients_count > 0;
-    if (are_absences_watched || are_caches_told) {
+    if (are_caches_told) {
         events->wanted |= NOTIFY_ALL_READY;
     }
     events->count_receivers = count_receivers;
@@ -113,7 +117,6 @@ void notify_hand_out(struct executor *executor)
             pubsub_publish(&executor->pubsub, event.class == NOTIFY_SHARD_MESSAGE, event.key,
                            event.name);
         } else if (event.class == NOTIFY_ALL_READY) {
-            absences_look_again(executor, event.database);
             tracking_note_all_changed(executor);
         } else if ((event.class & executor->notify_classes) != 0) {
             if ((classes & NOTIFY_KEYSPACE) != 0) {

@@ -15,12 +15,10 @@
 #include "replica/disk_full.h"
 #include "replica/eviction.h"
 #include "replica/exec.h"
+#include "replica/watches.h"
 #include "wire/entry_payload.h"
 
-enum {
-    WATCHES_BYTES_MAX = 1024 * 1024,
-    WATCH_BYTES = 24, /* at most, beside the key itself */
-};
+enum { WATCHES_BYTES_MAX = 1024 * 1024 };
 
 static void unwatch(struct transaction *transaction)
 {
@@ -207,6 +205,9 @@ bool transaction_begin_exec(struct session *session)
 void transaction_send(struct session *session, const struct command *exec)
 {
     struct transaction *transaction = &session->transaction;
+    if (transaction->absences != NULL) {
+        watches_confirm_absent(&transaction->watches, replica_keyspace(session->executor->replica));
+    }
     const struct slice arguments[EXEC_ARGUMENTS] = {slice_of_string(exec->name),
                                                     buf_slice(&transaction->watches),
                                                     buf_slice(&transaction->commands)};
@@ -222,7 +223,7 @@ bool transaction_watch(struct session *session, uint32_t database, const struct 
     struct keyspace *keyspace = replica_keyspace(session->executor->replica);
     size_t bytes = buf_size(&transaction->watches);
     for (uint32_t i = 1; i < arguments_count; i++) {
-        bytes += WATCH_BYTES + arguments[i].size;
+        bytes += WATCH_BYTES_MAX + arguments[i].size;
     }
     if (bytes > WATCHES_BYTES_MAX) {
         return false;
@@ -230,7 +231,7 @@ bool transaction_watch(struct session *session, uint32_t database, const struct 
     for (uint32_t i = 1; i < arguments_count; i++) {
         const struct item *item =
             keyspace_lookup_read(keyspace, database, arguments[i], KEYSPACE_UNTOUCHED);
-        exec_put_watch(&transaction->watches, database, arguments[i], item);
+        watches_put(&transaction->watches, keyspace, database, arguments[i], item);
         if (item == NULL) {
             absences_watch(session->executor, transaction, database, arguments[i]);
         }

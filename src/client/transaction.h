@@ -6,7 +6,8 @@
  * session's own node has the replies.
  *
  * WATCH is a linearizable read that notes the modification index of each key, 0 if it is not there;
- * whether such a key was there since is known to the session's node (absences.h).
+ * whether such a key has existed since is known to the session's node until EXEC is sent
+ * (absences.h), and to the replicated state from then on (replica/watches.h).
  * Source: https://redis.io/docs/manual/transactions/
  */
 #ifndef QUORUM_CLIENT_TRANSACTION_H
@@ -32,7 +33,7 @@ struct transaction {
     uint32_t commands_count;
     struct buf commands; /* as batch_put_command writes them */
     uint32_t watches_count;
-    struct buf watches;       /* for each: u32 database, u64 modification index, slice key */
+    struct buf watches;       /* as watches_put writes them */
     struct absence *absences; /* those of them that are not there, as absences.h has them */
     bool has_changed;         /* one of these came to be */
 };

@@ -257,6 +257,25 @@ bool keyspace_merge_some(struct keyspace *keyspace, uint32_t items_max)
 
 /* ---- The walk ---- */
 
+/* The removals change with every deletion, so they are encoded before any further entry. */
+static void encode_removals(struct keyspace *keyspace)
+{
+    uint64_t index = keyspace->removals.changed_index;
+    if (index == 0 || !snapshot_window_has(&keyspace->window, index)) {
+        return;
+    }
+    struct buf value = {0};
+    removals_encode(&keyspace->removals, &value);
+    const struct state_row row = {.slot = STATE_ROW_LIBRARY_SLOT,
+                                  .type = STATE_ROW_STRING,
+                                  .expiry_ms = KEYSPACE_NEVER,
+                                  .modified_index = index,
+                                  .key = KEYSPACE_REMOVALS_ROW,
+                                  .value = buf_slice(&value)};
+    state_row_encode(&row, &keyspace->window.images);
+    buf_deinit(&value);
+}
+
 void keyspace_snapshot_begin(struct keyspace *keyspace, struct keyspace_meta *meta)
 {
     struct snapshot_window *window = &keyspace->window;
@@ -286,6 +305,7 @@ void keyspace_snapshot_begin(struct keyspace *keyspace, struct keyspace_meta *me
             meta->slots[i] = database->slot;
         }
     }
+    encode_removals(keyspace);
     large_containers_begin(&keyspace->large);
 }
 
