@@ -57,7 +57,7 @@ static bool run_read(struct session *session, const struct request *request)
     executor_show(session, request->command, request->database, context.arguments,
                   context.arguments_count);
     if (request->command->id == COMMAND_CLIENT_SESSION) {
-        numbering_follow(session, context.arguments[2], before);
+        numbering_follow(session, context.arguments, context.arguments_count, before);
     }
     if (request->command->id == COMMAND_WATCH &&
         !transaction_watch(session, request->database, context.arguments,
@@ -84,6 +84,9 @@ static void fail_read(struct session *session, const struct request *request)
         reply_error(&session->reply, is_held ? text : refusal_find_reason(replica));
     }
     executor_count_error(session->executor, SLICE_LITERAL("CLUSTERDOWN "));
+    if (request->command->id == COMMAND_CLIENT_SESSION) {
+        numbering_note_failure(session);
+    }
     if (blocked_is_next(session)) {
         blocked_leave(session);
     }

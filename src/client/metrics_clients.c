@@ -1,5 +1,7 @@
 /* metrics_clients.c -- metrics of this node's Redis clients, their traffic, and the event loop. */
 #include "client/metrics_internal.h"
+#include "kv/keyspace_limits.h"
+#include "kv/keyspace_retries.h"
 
 static void write_connections(struct metrics *metrics)
 {
@@ -32,11 +34,31 @@ static void write_audit_log(struct metrics *metrics)
                       facts->audit_error != NULL, METRIC_WHOLE);
 }
 
+static void write_stored_replies(struct metrics *metrics)
+{
+    const struct keyspace *keyspace = replica_keyspace(metrics->replica);
+    const struct retry_use *use = keyspace_retry_use(keyspace);
+    struct metric_text *text = &metrics->text;
+    metric_text_gauge(text, "quorum_retry_memory_bytes",
+                      "Stored replies of CLIENT SESSION and Idempotency-Key.", (int64_t)use->bytes,
+                      METRIC_WHOLE);
+    metric_text_gauge(text, "quorum_retry_memory_max_bytes",
+                      "The budget for stored replies (retry-max-memory).",
+                      (int64_t)keyspace_budgets(keyspace)->retry_bytes_max, METRIC_WHOLE);
+    metric_text_gauge(text, "quorum_retry_records",
+                      "Sessions and idempotency keys that have stored replies.",
+                      (int64_t)keyspace_keys_count(keyspace, KEYSPACE_RETRIES), METRIC_WHOLE);
+    metric_text_counter(text, "quorum_retry_records_dropped_total",
+                        "Sessions and idempotency keys that were forgotten before they expired.",
+                        use->dropped, METRIC_WHOLE);
+}
+
 void metrics_write_clients(struct metrics *metrics)
 {
     struct metric_text *text = &metrics->text;
     write_connections(metrics);
     write_audit_log(metrics);
+    write_stored_replies(metrics);
     metric_text_counter(text, "quorum_net_input_bytes_total", "Bytes from Redis clients.",
                         metrics->totals.input_bytes, METRIC_WHOLE);
     metric_text_counter(text, "quorum_net_output_bytes_total", "Bytes to Redis clients.",

@@ -19,6 +19,7 @@
 #include "command/migrate_options.h"
 #include "replica/exec.h"
 #include "replica/remote_call.h"
+#include "replica/watches.h"
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
 
@@ -211,7 +212,8 @@ static void delete_key(struct session *session, struct slice key, const struct i
     struct buf watches = {0};
     struct buf commands = {0};
     const struct slice del[] = {SLICE_LITERAL("del"), key};
-    exec_put_watch(&watches, session->database, key, item);
+    watches_put(&watches, replica_keyspace(session->executor->replica), session->database, key,
+                item);
     batch_put_command(&commands, session->database, del, 2);
     const struct slice exec[EXEC_ARGUMENTS] = {SLICE_LITERAL("exec"), buf_slice(&watches),
                                                buf_slice(&commands)};
@@ -325,8 +327,11 @@ static enum execute_result begin_call(struct session *session, const struct slic
 static enum execute_result begin(struct session *session)
 {
     struct replica *replica = session->executor->replica;
-    if (replica_is_state_missing(replica)) {
-        reply_error(&session->reply, ERROR_STATE_MISSING);
+    const char *refusal = replica_is_state_missing(replica)
+                              ? ERROR_STATE_MISSING
+                              : numbering_find_migrate_refusal(&session->numbering);
+    if (refusal != NULL) {
+        reply_error(&session->reply, refusal);
         return EXECUTE_TAKEN;
     }
     session->migration = mem_alloc_zeroed(1, sizeof(*session->migration));

@@ -19,17 +19,33 @@ struct session;
 /* Zeroed memory: writes have no numbers. */
 struct numbering {
     bool is_on;
-    uint64_t next;    /* write's number */
-    struct buf id;    /* of those who count */
-    struct buf given; /* what numbering_given returned last */
+    uint64_t next;       /* write's number */
+    struct buf id;       /* of those who count */
+    struct buf given;    /* what numbering_given returned last */
+    uint64_t known_last; /* the highest number that was done when CLIENT SESSION ran; 0: none */
+    uint64_t sent_count; /* writes since then that may have reached the log */
+    bool is_resuming;    /* the next write may have been sent on an earlier connection */
+    bool has_failed;     /* CLIENT SESSION failed in a pipeline: writes are refused */
 };
 
 /* Writes have numbers from now on, the next one this; an empty id: none have. */
 void numbering_begin(struct numbering *numbering, struct slice id, uint64_t next);
 void numbering_end(struct numbering *numbering);
 
-/* CLIENT SESSION was answered, behind so many bytes of the output: goes by the answer. */
-void numbering_follow(struct session *session, struct slice id, size_t reply_start);
+/* CLIENT SESSION has run, and its reply begins at that offset of the output. */
+void numbering_follow(struct session *session, const struct slice *arguments,
+                      uint32_t arguments_count, size_t reply_start);
+
+/* CLIENT SESSION has failed. If its client has sent more commands already, their writes would run
+ * without their numbers, possibly for the second time. So writes are refused until the next CLIENT
+ * SESSION or RESET. */
+void numbering_note_failure(struct session *session);
+
+/* A write of the connection was applied. new_number is that of struct applied_command. */
+void numbering_note_applied(struct numbering *numbering, uint64_t new_number);
+
+/* A write of the connection was given up before it reached the log. */
+void numbering_note_not_done(struct numbering *numbering);
 
 /* Whether a command takes a number, as its words have it. */
 bool numbering_counts(const struct session *session, const struct slice *words,
@@ -44,5 +60,8 @@ enum { NUMBERING_REFUSAL_BYTES = 256 };
 const char *numbering_find_refusal(const struct session *session, const struct command *command,
                                    const struct slice *arguments, uint32_t arguments_count,
                                    char refusal[NUMBERING_REFUSAL_BYTES]);
+
+/* Why MIGRATE cannot run now, or NULL. It takes a number, but has no stored reply. */
+const char *numbering_find_migrate_refusal(const struct numbering *numbering);
 
 #endif

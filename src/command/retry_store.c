@@ -8,7 +8,11 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/level.h"
 #include "kv/keyspace.h"
+#include "kv/keyspace_limits.h"
+#include "kv/keyspace_peek.h"
+#include "kv/keyspace_retries.h"
 #include "kv/value.h"
 
 struct answers {
@@ -70,6 +74,9 @@ enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_
     struct answers answers =
         read_answers(keyspace_lookup_write(keyspace, KEYSPACE_RETRIES, buf_slice(&key)));
     buf_deinit(&key);
+    if (answers.last == 0) {
+        return RETRY_HAS_NO_RECORD;
+    }
     if (number > answers.last) {
         return RETRY_IS_NEW;
     }
@@ -83,15 +90,55 @@ enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_
     return number <= answers.dropped ? RETRY_IS_BEHIND : RETRY_IS_NEW;
 }
 
-/* Makes room for one more id. */
-static void forget_idle(struct keyspace *keyspace)
+static bool exceeds_budget(const struct keyspace *keyspace, uint64_t more_bytes)
 {
-    while (keyspace_keys_count(keyspace, KEYSPACE_RETRIES) >= RETRY_IDS_MAX) {
-        struct buf key = {0};
-        buf_append_slice(&key, keyspace_item_key(keyspace_earliest(keyspace, KEYSPACE_RETRIES)));
-        (void)keyspace_delete(keyspace, KEYSPACE_RETRIES, buf_slice(&key));
-        buf_deinit(&key);
+    return keyspace_level(keyspace) >= LEVEL_RETRY_BUDGET &&
+           keyspace_keys_count(keyspace, KEYSPACE_RETRIES) > 0 &&
+           keyspace_retry_use(keyspace)->bytes + more_bytes >
+               keyspace_budgets(keyspace)->retry_bytes_max;
+}
+
+/* Drops the records that were idle longest, so that this one fits. The record that it replaces may
+ * be among them. */
+static void make_room(struct keyspace *keyspace, struct slice key, struct slice record)
+{
+    /* Enough for the largest record. Records from before the budget go over several writes. */
+    enum { DROPS_MAX = 128 };
+    const struct item *old = keyspace_peek(keyspace, KEYSPACE_RETRIES, key);
+    while (old == NULL && keyspace_keys_count(keyspace, KEYSPACE_RETRIES) >= RETRY_IDS_MAX) {
+        keyspace_drop_retry(keyspace);
     }
+    uint64_t old_bytes =
+        old == NULL ? 0 : keyspace_retry_bytes(key, keyspace_item_value(old).string);
+    uint64_t bytes = keyspace_retry_bytes(key, record);
+    for (uint32_t i = 0; i < DROPS_MAX; i++) {
+        if (!exceeds_budget(keyspace, bytes > old_bytes ? bytes - old_bytes : 0)) {
+            return;
+        }
+        if (keyspace_earliest(keyspace, KEYSPACE_RETRIES) == old) {
+            (void)keyspace_delete(keyspace, KEYSPACE_RETRIES, key);
+            old = NULL;
+            old_bytes = 0;
+        } else {
+            keyspace_drop_retry(keyspace);
+        }
+    }
+}
+
+void retry_store_trim(struct keyspace *keyspace)
+{
+    while (exceeds_budget(keyspace, 0)) {
+        keyspace_drop_retry(keyspace);
+    }
+}
+
+uint64_t retry_store_clear(struct keyspace *keyspace)
+{
+    uint64_t count = keyspace_keys_count(keyspace, KEYSPACE_RETRIES);
+    for (uint64_t i = 0; i < count; i++) {
+        keyspace_drop_retry(keyspace);
+    }
+    return count;
 }
 
 void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
@@ -103,8 +150,8 @@ void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
     key_of(id, &key);
     struct answers answers =
         read_answers(keyspace_lookup_write(keyspace, KEYSPACE_RETRIES, buf_slice(&key)));
-    if (answers.last == 0) {
-        forget_idle(keyspace);
+    if (answers.last == 0 && answer->follows_others) {
+        answers.dropped = answer->number - 1;
     }
     put_answer(answer, &newest);
     struct retry_answer oldest;
@@ -116,9 +163,9 @@ void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
     bytes_put_varint(&kept, answers.dropped);
     buf_append_slice(&kept, answers.rows);
     buf_append_slice(&kept, buf_slice(&newest));
-    struct value value = value_of_bytes(buf_slice(&kept));
-    keyspace_set(keyspace, KEYSPACE_RETRIES, buf_slice(&key), &value,
-                 keyspace_clock(keyspace) + RETRY_KEPT_MS);
+    make_room(keyspace, buf_slice(&key), buf_slice(&kept));
+    keyspace_set_retry(keyspace, buf_slice(&key), buf_slice(&kept),
+                       keyspace_clock(keyspace) + RETRY_KEPT_MS);
     buf_deinit(&kept);
     buf_deinit(&newest);
     buf_deinit(&key);

@@ -5,7 +5,8 @@
  * clients count their writes under, with the newest answers to them. So snapshots and backups have
  * it, and every node knows it after a change of leader and a restart. An id is forgotten as a
  * whole: a day after its last write by the log's clock, or when there are too many, the one that
- * was idle for longest.
+ * was idle for longest. From LEVEL_RETRY_BUDGET on, the same happens when the records of all ids
+ * would exceed retry-max-memory.
  */
 #ifndef QUORUM_COMMAND_RETRY_STORE_H
 #define QUORUM_COMMAND_RETRY_STORE_H
@@ -39,12 +40,16 @@ struct retry_answer {
     uint64_t index;   /* of the entry that did it */
     uint8_t protocol; /* of the reply; 0: none was kept */
     struct slice reply;
+    /* Not stored. Earlier writes of the id may have been done: if the id has no record, it was
+     * dropped, and all lower numbers are RETRY_IS_BEHIND from now on. */
+    bool follows_others;
 };
 
 enum retry_state {
-    RETRY_IS_NEW,    /* not done */
-    RETRY_IS_DONE,   /* and this was the answer */
-    RETRY_IS_BEHIND, /* so far that it is not known any more whether it was done or left out */
+    RETRY_HAS_NO_RECORD, /* the id is new, or its record was dropped */
+    RETRY_IS_NEW,        /* not done */
+    RETRY_IS_DONE,       /* and this was the answer */
+    RETRY_IS_BEHIND,     /* so far that it is not known any more whether it was done or left out */
 };
 
 /* What is known of a number. The reply is borrowed until the keyspace changes. */
@@ -54,6 +59,12 @@ enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_
 /* Keeps the answer to a write that was new. */
 void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
                       const struct retry_answer *answer);
+
+/* Drops the records that were idle longest until the rest fit the budget. */
+void retry_store_trim(struct keyspace *keyspace);
+
+/* Drops all records, and returns how many there were. */
+uint64_t retry_store_clear(struct keyspace *keyspace);
 
 /* The greatest number that was done; 0: nothing is known of the id. For reads: changes nothing. */
 uint64_t retry_store_last(struct keyspace *keyspace, const struct retry_id *id);

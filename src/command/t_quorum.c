@@ -8,6 +8,7 @@
 #include "command/cluster_options.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
+#include "command/retry_store.h"
 
 enum { PAUSE_MS_MAX = 24 * 60 * 60 * 1000 };
 
@@ -34,6 +35,7 @@ void handle_quorum_set(struct command_context *context)
         cluster_options_keep(context->keyspace, arguments[i], arguments[i + 1], only_new);
     }
     cluster_options_follow(context->keyspace);
+    retry_store_trim(context->keyspace);
     reply_ok(context->reply);
 }
 

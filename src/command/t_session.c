@@ -1,5 +1,5 @@
 /* t_session.c -- CLIENT SESSION: which number the next write has. What the connection does with it
- * is told in client/numbering.h. */
+ * is told in client/numbering.h. QUORUM FORGET-SESSIONS drops the records of all sessions. */
 #include "base/number.h"
 #include "command/acl_user.h"
 #include "command/command_handlers.h"
@@ -38,4 +38,9 @@ void handle_client_session(struct command_context *context)
         return;
     }
     reply_integer(context->reply, number == 0 ? (int64_t)last + 1 : number);
+}
+
+void handle_quorum_forget_sessions(struct command_context *context)
+{
+    reply_integer(context->reply, (int64_t)retry_store_clear(context->keyspace));
 }

@@ -159,6 +159,16 @@ static void note_awaited(struct keyspace *keyspace, struct database *database, s
     keyspace->awaited_hashes[keyspace->awaited_count++] = (struct awaited_hash){database, item};
 }
 
+static enum result restore_removals(struct keyspace *keyspace, const struct state_row *row)
+{
+    if (keyspace->removals.changed_index != 0 || row->type != STATE_ROW_STRING) {
+        return RESULT_CORRUPT;
+    }
+    keyspace->removals.changed_index = row->modified_index;
+    note_index(keyspace, row->modified_index);
+    return removals_decode(row->value, &keyspace->removals);
+}
+
 enum result keyspace_restore_row(struct keyspace *keyspace, const struct state_row *row)
 {
     ASSERT(!keyspace->window.is_running);
@@ -169,6 +179,9 @@ enum result keyspace_restore_row(struct keyspace *keyspace, const struct state_r
     if (number == KEYSPACE_DATABASES || row->key.size > LIMIT_BULK_BYTES ||
         row->expiry_ms == KEYSPACE_KEEP_EXPIRY || row->modified_index > ITEM_INDEX_MASK) {
         return RESULT_CORRUPT;
+    }
+    if (number == KEYSPACE_LIBRARY && slice_equals(row->key, KEYSPACE_REMOVALS_ROW)) {
+        return restore_removals(keyspace, row);
     }
     struct spot spot = keyspace_spot(keyspace, number, row->key);
     if (spot.link != NULL) {
@@ -182,6 +195,9 @@ enum result keyspace_restore_row(struct keyspace *keyspace, const struct state_r
     item->modified_index = row->modified_index & ITEM_INDEX_MASK;
     item->access = 0;
     item->is_stored = true;
+    if (number == KEYSPACE_RETRIES) {
+        keyspace_count_retry(keyspace, item);
+    }
     if (row->type == STATE_ROW_LARGE_HASH) {
         note_awaited(keyspace, spot.database, item);
     }

@@ -1,7 +1,6 @@
 /* retries.c -- see retries.h. */
 #include "replica/retries.h"
 
-#include "base/assert.h"
 #include "base/hash.h"
 #include "command/retry_store.h"
 #include "replica/exec.h"
@@ -11,6 +10,9 @@
 
 /* Of a reply that may be kept, there is always room for so much. */
 enum { REPLY_ROOM_BYTES = RETRY_REPLY_BYTES_MAX + 64 };
+
+/* A larger buffer for the reply is freed after use. */
+enum { TEXT_KEEP_BYTES = 16 * 1024 };
 
 /* ---- Whether it is the same write ---- */
 
@@ -132,52 +134,81 @@ static void answer_again(struct applied_command *command, uint64_t request,
 
 /* ---- Doing it ---- */
 
-/* Has the reply go to where it can be read afterwards, with room for one that is kept. Every node
- * then has the same bytes of it, or too many. */
-static void open_reply(struct replica *replica, struct applied_command *command,
-                       const struct command_number *number)
+/* The limit is that of the client, but always leaves room for a reply that is stored. */
+static void open_reply(struct retries *retries, const struct reply *client, uint8_t protocol)
 {
-    struct retries *retries = &replica->retries;
-    struct reply *reply = command->run.reply;
-    if (reply == &replica->nowhere) {
-        buf_clear(&retries->text);
-        retries->reply =
-            (struct reply){.out = &retries->text,
-                           .protocol = number->protocol == REPLY_RESP3 ? REPLY_RESP3 : REPLY_RESP2,
-                           .bytes_max = REPLY_ROOM_BYTES};
-        command->run.reply = &retries->reply;
-        return;
+    size_t bytes_max = REPLY_ROOM_BYTES;
+    if (client != NULL && client->bytes_max == 0) {
+        bytes_max = 0;
+    } else if (client != NULL && client->bytes_max > buf_size(client->out) + bytes_max) {
+        bytes_max = client->bytes_max - buf_size(client->out);
     }
-    size_t room = buf_size(reply->out) + REPLY_ROOM_BYTES;
-    reply->bytes_max = reply->bytes_max != 0 && reply->bytes_max < room ? room : reply->bytes_max;
-    reply->is_cut = false;
+    buf_clear(&retries->text);
+    retries->reply = (struct reply){.out = &retries->text,
+                                    .protocol = protocol == REPLY_RESP3 ? REPLY_RESP3 : REPLY_RESP2,
+                                    .bytes_max = bytes_max};
+    retries->has_client = client != NULL;
+    retries->may_differ = false;
+}
+
+void retries_begin_part(struct retries *retries, struct reply *reply)
+{
+    if (reply == &retries->reply && !retries->has_client &&
+        buf_size(reply->out) > REPLY_ROOM_BYTES) {
+        reply->is_cut = true;
+        buf_clear(reply->out);
+    }
+}
+
+/* A reply can grow and then be replaced by a short error. Nodes without the client have cut it by
+ * then, so the node with the client does not store it either. */
+static bool is_stored(const struct retries *retries, const struct command_context *run)
+{
+    return !retries->reply.is_cut && retries->reply.longest <= REPLY_ROOM_BYTES &&
+           buf_size(&retries->text) <= RETRY_REPLY_BYTES_MAX && !retries->may_differ &&
+           !run->may_differ && command_replies_alike(run->command);
+}
+
+static void deliver(struct retries *retries, struct reply *client)
+{
+    if (buf_size(&retries->text) > TEXT_KEEP_BYTES && buf_size(client->out) == 0) {
+        struct buf empty = *client->out;
+        *client->out = retries->text;
+        retries->text = empty;
+    } else {
+        buf_append_slice(client->out, buf_slice(&retries->text));
+    }
+    buf_clear_and_shrink(&retries->text, TEXT_KEEP_BYTES);
+    client->is_cut |= retries->reply.is_cut ||
+                      (client->bytes_max != 0 && buf_size(client->out) > client->bytes_max);
 }
 
 static void run_new(struct replica *replica, struct applied_command *command, struct prng *prng,
-                    struct retry_answer *answer)
+                    const struct command_number *number, uint64_t request)
 {
-    struct reply *reply = command->run.reply;
-    const struct reply before = *reply;
-    struct command_number number;
-    bool is_number = command_number_read(replica->arguments.number, &number);
-    ASSERT(is_number);
-    open_reply(replica, command, &number);
-    const struct reply *written = command->run.reply;
-    size_t start = buf_size(written->out);
-    replica->retries.may_differ = false;
+    struct retries *retries = &replica->retries;
+    struct reply *client = command->run.reply == &replica->nowhere ? NULL : command->run.reply;
+    const struct retry_id id = {.user = replica->arguments.user, .id = number->id};
+    open_reply(retries, client, number->protocol);
+    command->run.reply = &retries->reply;
     run_whole(replica, command, prng);
-    struct slice text = buf_slice(written->out);
-    bool is_kept = !written->is_cut && text.size - start <= RETRY_REPLY_BYTES_MAX &&
-                   !replica->retries.may_differ && !command->run.may_differ &&
-                   command_replies_alike(command->run.command);
-    if (is_kept) {
-        answer->protocol = number.protocol;
-        answer->reply = slice_of(text.bytes + start, text.size - start);
+    struct retry_answer answer = {.number = number->number,
+                                  .request = request,
+                                  .index = command->index,
+                                  .follows_others = number->history != NUMBER_BEGINS};
+    if (is_stored(retries, &command->run)) {
+        answer.protocol = number->protocol;
+        answer.reply = buf_slice(&retries->text);
     }
-    if (written == reply) {
-        bool is_over = before.bytes_max != 0 && text.size > before.bytes_max;
-        reply->bytes_max = before.bytes_max;
-        reply->is_cut = reply->is_cut || before.is_cut || is_over;
+    if (command->run.denial.reason == ACL_ALLOWED && !replica->work.is_ending) {
+        retry_store_keep(replica->keyspace, &id, &answer);
+        command->new_number = number->number;
+    }
+    if (client != NULL) {
+        deliver(retries, client);
+        command->run.reply = client;
+    } else if (buf_size(&retries->text) > TEXT_KEEP_BYTES) {
+        buf_deinit(&retries->text);
     }
 }
 
@@ -202,13 +233,18 @@ void retries_run(struct replica *replica, struct applied_command *command, struc
                            "unless it was left out, and its reply is not kept",
                            (unsigned long long)number.number);
         return;
+    case RETRY_HAS_NO_RECORD:
+        if (number.history == NUMBER_RESUMES) {
+            reply_error_format(command->run.reply,
+                               "FORGOTTEN write %llu was not run now, but may have been done "
+                               "before: the record of its session was dropped. Check your data, "
+                               "and send CLIENT SESSION without a number",
+                               (unsigned long long)number.number);
+            return;
+        }
+        break;
     case RETRY_IS_NEW:
         break;
     }
-    answer =
-        (struct retry_answer){.number = number.number, .request = request, .index = command->index};
-    run_new(replica, command, prng, &answer);
-    if (command->run.denial.reason == ACL_ALLOWED && !replica->work.is_ending) {
-        retry_store_keep(replica->keyspace, &id, &answer);
-    }
+    run_new(replica, command, prng, &number, request);
 }

@@ -6,6 +6,9 @@
  *
  * A write that its user may not give is not done, and its number stays free. A reply that is large,
  * or that nodes may make differently, is not kept: it is answered again that it was done.
+ *
+ * The stored reply is replicated state. So every node builds it in a buffer of its own, which no
+ * limit, message or MONITOR line of a client can affect, and only then copies it to the client.
  */
 #ifndef QUORUM_REPLICA_RETRIES_H
 #define QUORUM_REPLICA_RETRIES_H
@@ -19,12 +22,17 @@ struct replica;
 
 /* Zeroed memory is good. */
 struct retries {
-    struct buf text;    /* the reply to a numbered write that nobody here waits for */
+    struct buf text;    /* the reply to the numbered write that runs */
     struct reply reply; /* writes it there */
+    bool has_client;    /* a client of this node waits for that reply */
     bool may_differ;    /* so may the reply to the write that runs, by what it has run as parts */
 };
 
 /* Runs the command that replica->arguments hold, as run_whole, or answers it again. */
 void retries_run(struct replica *replica, struct applied_command *command, struct prng *prng);
+
+/* A command of a transaction is about to append to this reply. Discards the earlier replies of a
+ * numbered transaction if they are too long to store and no client needs them. */
+void retries_begin_part(struct retries *retries, struct reply *reply);
 
 #endif

@@ -60,7 +60,7 @@ UNIT_TEST(command_table, classes_agree_with_flags)
         /* Nor are the cluster's options, nor its users. */
         bool is_option = id == COMMAND_QUORUM_SET || id == COMMAND_QUORUM_USERS ||
                          id == COMMAND_QUORUM_PAUSE_EXPIRY || id == COMMAND_ACL_SETUSER ||
-                         id == COMMAND_ACL_DELUSER;
+                         id == COMMAND_ACL_DELUSER || id == COMMAND_QUORUM_FORGET_SESSIONS;
         CU_ASSERT_EQUAL(writes || is_exec || is_pfcount || is_message || is_script || is_option,
                         command->class == COMMAND_CLASS_WRITE);
         CU_ASSERT_FALSE(writes && reads);
