@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "client/executor_internal.h"
+#include "client/log_gap.h"
 #include "client/monitor.h"
 #include "client/refusal.h"
 #include "client/script_calls.h"
@@ -150,6 +151,7 @@ static void end_command(void *context, struct applied_command *command)
     if (is_answered && session != NULL) {
         session->write_index = command->index;
         session->answered_index = command->done_index;
+        numbering_note_applied(&session->numbering, command->new_number);
         session_pop_write(session);
         executor_drain(session, DRAIN_BEHIND_WRITE);
     }
@@ -181,7 +183,12 @@ static void run_node_command(void *context, struct applied_command *part)
         bool is_done =
             executor_run_node(session, run->command, run->arguments, run->arguments_count);
         ASSERT(is_done);
-        if (run->reply != &session->reply) { /* nobody wants it */
+        if (run->reply != &session->reply) { /* it is unwanted, or part of a numbered write */
+            if (!part->waiter->is_silent) {
+                struct slice output = buf_slice(&session->output);
+                buf_append(run->reply->out, output.bytes + before, output.size - before);
+                run->reply->protocol = session->reply.protocol;
+            }
             buf_truncate(&session->output, before);
         }
     }
@@ -216,6 +223,9 @@ static void give_up(void *context, const struct waiter *waiters, uint32_t waiter
             continue;
         }
         resting_note_given_up(executor, &waiters[i]);
+        if (outcome == AUDIENCE_NOT_DONE) {
+            numbering_note_not_done(&session->numbering);
+        }
         bool is_tried_again = outcome == AUDIENCE_NOT_DONE && blocked_try_dropped(session);
         if (!is_tried_again) {
             audit_note(session, &(struct audit_act){.command = command_by_id(waiters[i].command_id),
@@ -301,6 +311,7 @@ struct audience executor_audience(struct executor *executor)
                              .run_node_command = run_node_command,
                              .begin_changes = begin_changes,
                              .end_changes = end_changes,
+                             .skip_entries = log_gap_notify,
                              .give_up = give_up,
                              .pause = resting_pause,
                              .answer_reads = answer_reads,

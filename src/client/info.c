@@ -11,6 +11,8 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "command/script_store.h"
+#include "kv/keyspace_limits.h"
+#include "kv/keyspace_retries.h"
 #include "replica/figures.h"
 #include "replica/health.h"
 #include "replica/member_version.h"
@@ -121,6 +123,12 @@ static void memory(struct info *info)
     uint64_t counted_bytes =
         facts->memory_startup_bytes + keyspace_lasting_bytes(replica_keyspace(info->replica));
     LINE("mem_not_counted_for_evict:%llu\r\n", (u64)(stats.memory_bytes - counted_bytes));
+    const struct keyspace *keyspace = replica_keyspace(info->replica);
+    LINE("retry_memory:%llu\r\nretry_max_memory:%llu\r\n", (u64)keyspace_retry_use(keyspace)->bytes,
+         (u64)keyspace_budgets(keyspace)->retry_bytes_max);
+    LINE("retry_records:%llu\r\nretry_records_dropped:%llu\r\n",
+         (u64)keyspace_keys_count(keyspace, KEYSPACE_RETRIES),
+         (u64)keyspace_retry_use(keyspace)->dropped);
     LINE("mem_clients_slaves:0\r\nmem_clients_normal:%llu\r\n",
          (u64)info->executor->client_memory.bytes);
     LINE("mem_allocator:%s\r\nlazyfree_pending_objects:%llu\r\nlazyfreed_objects:%llu\r\n",

@@ -176,6 +176,11 @@ SUBCOMMAND(QUORUM_CHANGES, "quorum", "changes", NODE, NO_HANDLER, -2, 0, 0, 0,
         .syntax = "[start=FROM place|AFTER place] [MATCH pattern:pattern] [DB index:integer] "
                   "[VALUES]",
         .summary = "Tells every change of a key from now on, or from a place in the log on.")
+SUBCOMMAND(QUORUM_FORGET_SESSIONS, "quorum", "forget-sessions", WRITE,
+           handle_quorum_forget_sessions, 2, 0, 0, 0, ADMIN | NOSCRIPT | STALE,
+        .level = LEVEL_RETRY_BUDGET, .since = "7.0.15", .group = "cluster",
+        .complexity = "O(N log N), N being the sessions and idempotency keys.",
+        .summary = "Frees the stored replies of CLIENT SESSION and Idempotency-Key.")
 SUBCOMMAND(QUORUM_HELP, "quorum", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .summary = "Lists the subcommands.")

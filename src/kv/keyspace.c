@@ -34,6 +34,7 @@ struct keyspace *keyspace_create(uint64_t hash_seed)
 static void discard_all(struct keyspace *keyspace)
 {
     large_containers_deinit(&keyspace->large);
+    removals_deinit(&keyspace->removals);
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         dict_clear(&keyspace->databases[i].dict);
         expiry_heap_clear(&keyspace->databases[i].expiries);
@@ -58,6 +59,7 @@ void keyspace_bury(struct keyspace *keyspace, struct keyspace *old)
     keyspace->stats.misses += old->stats.misses;
     keyspace->stats.expired_keys += old->stats.expired_keys;
     keyspace->stats.mutations += old->stats.mutations;
+    keyspace->retries.dropped += old->retries.dropped;
     keyspace_set_access(keyspace,
                         &(struct keyspace_access){old->access.is_counting, old->access.log_factor,
                                                   old->access.decay_minutes});
@@ -183,6 +185,7 @@ void keyspace_discard(struct keyspace *keyspace, const struct spot *spot)
 {
     keyspace_preserve(keyspace, spot);
     struct item *item = *spot->link;
+    keyspace_note_leaving(keyspace, spot, item);
     keyspace_tell_gone(keyspace, spot, item);
     keyspace_unwatch_fields(keyspace, spot->database, item);
     if (item->is_volatile) {
@@ -360,7 +363,7 @@ uint64_t keyspace_lasting_bytes(const struct keyspace *keyspace)
         bytes += expiry_heap_memory(&database->expiries);
         bytes += keyspace_fields_memory(database);
     }
-    return bytes;
+    return bytes - keyspace_budgeted_retry_memory(keyspace);
 }
 
 void keyspace_reset_stats(struct keyspace *keyspace)

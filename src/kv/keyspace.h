@@ -74,6 +74,7 @@ enum keyspace_event {
     KEYSPACE_CHANGED, /* anything about a key, also that it comes or goes, but for expiring */
     KEYSPACE_FIELDS_EXPIRED, /* a hash lost fields */
     KEYSPACE_EMPTIED,        /* and the key is gone with the last of them */
+    KEYSPACE_SWAPPED,        /* the database has the keys of another one now; no key is named */
     KEYSPACE_STREAM_GONE     /* a key does not hold the stream any more that it held */
 };
 typedef void keyspace_listener(void *context, enum keyspace_event event, uint32_t database,
@@ -81,7 +82,7 @@ typedef void keyspace_listener(void *context, enum keyspace_event event, uint32_
 
 /* Has a function of this node told of keys that expire, come to be, change or lose a stream (but
  * not with all of their database), or are looked up for reading, and missed or found; NULL: nobody.
- * It must not call the keyspace. */
+ * It must not call the keyspace, except keyspace_peek for KEYSPACE_SWAPPED. */
 void keyspace_set_listener(struct keyspace *keyspace, keyspace_listener *listener, void *context);
 
 /* Where changes are noted for those who follow them; NULL: nowhere. Not owned. */
@@ -141,8 +142,8 @@ void keyspace_get_stats(const struct keyspace *keyspace, struct keyspace_stats *
 void keyspace_reset_stats(struct keyspace *keyspace);
 
 /* Bytes of keys, values and tables that only removing keys would give back: memory_bytes without
- * what is on its way out and what snapshots need for a while. 0 while a flushed database is being
- * freed, for then it is not known. */
+ * what is on its way out, what snapshots need for a while, and stored replies that have their own
+ * budget. 0 while a flushed database is being freed, for then it is not known. */
 uint64_t keyspace_lasting_bytes(const struct keyspace *keyspace);
 
 /*

@@ -13,8 +13,10 @@
 #include "kv/expiry_heap.h"
 #include "kv/garbage.h"
 #include "kv/keyspace.h"
+#include "kv/keyspace_retries.h"
 #include "kv/large_containers.h"
 #include "kv/recorder.h"
+#include "kv/removals.h"
 #include "kv/snapshot_window.h"
 #include "kv/state_hash.h"
 
@@ -78,6 +80,8 @@ struct keyspace {
     struct snapshot_window window;
     struct snapshot snapshot;
     struct large_containers large;
+    struct removals removals;
+    struct retry_use retries;
     struct awaited_hash *awaited_hashes;
     uint32_t awaited_count;
     uint32_t awaited_capacity;
@@ -154,6 +158,17 @@ void keyspace_stamp(const struct keyspace *keyspace, struct item *item);
 void keyspace_put(struct keyspace *keyspace, const struct spot *spot, struct item *item,
                   int64_t expiry_ms);
 
+/* For keyspace_history.h: an item is about to leave its spot, a database is about to lose all its
+ * keys, or it has received those of another one. */
+void keyspace_note_leaving(struct keyspace *keyspace, const struct spot *spot,
+                           const struct item *item);
+void keyspace_note_flushing(struct keyspace *keyspace, uint32_t database);
+void keyspace_note_swapped(struct keyspace *keyspace, uint32_t database);
+
+/* For keyspace_retries.h: an item enters or leaves KEYSPACE_RETRIES. */
+void keyspace_count_retry(struct keyspace *keyspace, const struct item *item);
+void keyspace_uncount_retry(struct keyspace *keyspace, const struct item *item);
+
 /*
  * What snapshots need to hear of changes (keyspace_snapshot.c). If you add a change, call
  * keyspace_preserve before it for every key it overwrites or removes, and the next two for keys
@@ -181,6 +196,9 @@ void keyspace_note_added(struct keyspace *keyspace, const struct spot *spot, str
 
 /* Empties a database's tables, or saves them for the running snapshot; gives it a fresh slot. */
 void keyspace_detach(struct keyspace *keyspace, struct database *database);
+
+/* The row of KEYSPACE_LIBRARY that holds the removals. It is no key in memory. */
+#define KEYSPACE_REMOVALS_ROW SLICE_LITERAL("w")
 
 /* Prepares and frees the parts that belong to snapshots. */
 void keyspace_snapshot_init(struct keyspace *keyspace, uint64_t hash_seed);

@@ -282,6 +282,7 @@ void keyspace_move(struct keyspace *keyspace, uint32_t from_database, struct sli
     ASSERT(source.link != NULL);
     keyspace_preserve(keyspace, &source);
     struct item *old = *source.link;
+    keyspace_note_leaving(keyspace, &source, old);
     if (old->is_stored) {
         keyspace_note_removed(keyspace, &source, old);
     }
@@ -312,9 +313,13 @@ void keyspace_swap_databases(struct keyspace *keyspace, uint32_t a, uint32_t b)
     ASSERT(b < LIMIT_DATABASES);
     struct mutation mutation = {.kind = MUTATION_SWAP_DATABASES, .database = a, .number = b};
     keyspace_note(keyspace, &mutation);
+    keyspace_note_flushing(keyspace, a);
+    keyspace_note_flushing(keyspace, b);
     struct database swapped = keyspace->databases[a];
     keyspace->databases[a] = keyspace->databases[b];
     keyspace->databases[b] = swapped;
+    keyspace_note_swapped(keyspace, a);
+    keyspace_note_swapped(keyspace, b);
 }
 
 void keyspace_flush(struct keyspace *keyspace, uint32_t database)
@@ -322,6 +327,7 @@ void keyspace_flush(struct keyspace *keyspace, uint32_t database)
     ASSERT(database < LIMIT_DATABASES);
     struct mutation mutation = {.kind = MUTATION_FLUSH, .database = database};
     keyspace_note(keyspace, &mutation);
+    keyspace_note_flushing(keyspace, database);
     struct database *flushed = &keyspace->databases[database];
     keyspace_resize_data(keyspace, flushed, flushed->data_bytes, 0);
     expiry_heap_clear(&flushed->expiries);

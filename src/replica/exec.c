@@ -7,6 +7,7 @@
 #include "replica/exec_weight.h"
 #include "replica/replica_internal.h"
 #include "replica/run.h"
+#include "replica/watches.h"
 #include "wire/entry_payload.h"
 
 bool exec_is_control(const struct command *command)
@@ -30,39 +31,12 @@ bool exec_may_wait(const struct command *command)
             slice_is_word(slice_of_string(command->container), "quorum"));
 }
 
-void exec_put_watch(struct buf *watches, uint32_t database, struct slice key,
-                    const struct item *item)
-{
-    bytes_put_u32(watches, database);
-    bytes_put_u64(watches, item == NULL ? 0 : keyspace_item_modified_index(item));
-    bytes_put_slice(watches, key);
-}
-
 bool exec_is_entry(const struct command_arguments *arguments)
 {
     return arguments->count == EXEC_ARGUMENTS && slice_is_word(arguments->slices[0], "exec");
 }
 
 /* ---- Running ---- */
-
-/* Whether every watched key is as it was seen. Damaged watches never are. */
-static bool are_unchanged(struct keyspace *keyspace, struct slice watches)
-{
-    struct bytes_reader reader = bytes_reader_of(watches);
-    while (bytes_left(&reader) > 0) {
-        uint32_t database = bytes_get_u32(&reader);
-        uint64_t seen = bytes_get_u64(&reader);
-        struct slice key = bytes_get_slice(&reader);
-        if (reader.bad || database >= LIMIT_DATABASES) {
-            return false;
-        }
-        const struct item *item = keyspace_lookup_write(keyspace, database, key);
-        if (seen != (item == NULL ? 0 : keyspace_item_modified_index(item))) {
-            return false;
-        }
-    }
-    return true;
-}
 
 /* The commands that can be decoded; a forged entry's rest changes nothing, on every node alike. */
 static uint32_t count_commands(struct slice commands, struct command_arguments *arguments)
@@ -79,7 +53,7 @@ void exec_run(struct replica *replica, const struct applied_command *whole, stru
 {
     struct slice watches = replica->arguments.slices[1];
     struct slice commands = replica->arguments.slices[2];
-    if (!are_unchanged(replica->keyspace, watches)) {
+    if (!watches_are_unchanged(watches, replica->keyspace)) {
         reply_null_array(whole->run.reply);
         return;
     }

@@ -1,8 +1,7 @@
 /* exec.h -- private: a transaction as the log has it, and running it on every node.
  *
- * It is one command, "exec", with two more arguments: the watches, each the key's database, the
- * index of the entry that changed it last (0: it was not there) and its name, and the commands as a
- * batch has them. All of it runs, or nothing where a watched key is not as it was. Its commands
+ * It is one command, "exec", with two more arguments: the watches (watches.h), and the commands as
+ * a batch has them. All of it runs, or nothing where a watched key is not as it was. Its commands
  * share one budget; once that is used up, the rest of them fail.
  */
 #ifndef QUORUM_REPLICA_EXEC_H
@@ -16,7 +15,6 @@
 
 struct applied_command;
 struct command_arguments;
-struct item;
 struct prng;
 struct replica;
 
@@ -26,10 +24,6 @@ enum { EXEC_ARGUMENTS = 3 };
 bool exec_is_control(const struct command *command);
 /* What waits for something other than the keyspace, and has no place in one unit. */
 bool exec_may_wait(const struct command *command);
-
-/* Adds a key, whose item is NULL if it is not there, to the watches. */
-void exec_put_watch(struct buf *watches, uint32_t database, struct slice key,
-                    const struct item *item);
 
 /* Whether a command of an entry is a transaction. */
 bool exec_is_entry(const struct command_arguments *arguments);

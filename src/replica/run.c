@@ -173,6 +173,7 @@ void run_part(struct replica *replica, const struct applied_command *whole,
     if (reply == &replica->nowhere) {
         run_discard_reply(replica, false);
     }
+    retries_begin_part(&replica->retries, reply);
     if (command == NULL) {
         buf_append_slice(reply->out, buf_slice(&errors));
     } else if (exec_may_wait(command) || exec_is_control(command)) {

@@ -417,6 +417,7 @@ void replica_on_received_installed(struct replica *replica, enum result result)
     replica->is_state_missing = false;
     give_up_own_batches(replica, &restore->state.sequences);
     restore_take(replica, restore);
+    replica->audience.skip_entries(replica->audience.context);
     replica->configuration_changed = true;
     logger_log(LOGGER_NOTICE, "took over the snapshot of index %" PRIu64 " from %s",
                receive->snapshot.index, replica_node_name(replica, receive->source));

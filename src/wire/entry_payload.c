@@ -19,7 +19,7 @@ enum { HEADER_DATA_AT = 2, HEADER_BATCHES_AT = 4, HEADER_STAMP_AT = 8, HEADER_SE
 
 void command_number_put(struct buf *out, const struct command_number *number)
 {
-    bytes_put_u8(out, number->protocol);
+    bytes_put_u8(out, (uint8_t)(number->protocol + 16 * number->history));
     bytes_put_u64(out, number->number);
     buf_append_slice(out, number->id);
 }
@@ -27,7 +27,8 @@ void command_number_put(struct buf *out, const struct command_number *number)
 bool command_number_read(struct slice bytes, struct command_number *out)
 {
     struct bytes_reader reader = bytes_reader_of(bytes);
-    struct command_number number = {.protocol = bytes_get_u8(&reader)};
+    uint8_t first = bytes_get_u8(&reader);
+    struct command_number number = {.protocol = first % 16, .history = first / 16};
     number.number = bytes_get_u64(&reader);
     if (reader.bad || number.number == 0 || bytes_left(&reader) == 0) {
         return false;

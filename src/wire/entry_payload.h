@@ -124,9 +124,19 @@ struct batch_header {
  * arguments, before the user. From LEVEL_RETRIES on. */
 #define BATCH_IS_NUMBERED (16 * LIMIT_DATABASES)
 
-/* By what a write is known when it is sent again: u8 protocol, u64 number, then the id. */
+/* What the client's node knows of a session, for the case that its record was dropped. Always
+ * NUMBER_BEGINS before LEVEL_RETRY_BUDGET. */
+enum number_history {
+    NUMBER_BEGINS,    /* no earlier write can have been done */
+    NUMBER_CONTINUES, /* earlier writes may have been done, but not this one */
+    NUMBER_RESUMES,   /* this write may have been done, too */
+};
+
+/* By what a write is known when it is sent again: u8 protocol + 16 * history, u64 number, then the
+ * id. */
 struct command_number {
     uint8_t protocol; /* that its client speaks: enum reply_protocol */
+    uint8_t history;  /* enum number_history */
     uint64_t number;  /* from 1 */
     struct slice id;  /* of those who count; borrowed */
 };

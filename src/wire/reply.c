@@ -114,6 +114,7 @@ void reply_integer(struct reply *reply, int64_t value)
 static bool is_left_out(struct reply *reply, size_t offset, size_t size)
 {
     reply->strings_count++;
+    reply->longest = offset + size > reply->longest ? offset + size : reply->longest;
     reply->is_cut = reply->is_cut || (reply->bytes_max != 0 && offset + size > reply->bytes_max);
     if (reply->is_cut) {
         char digits[NUMBER_INT64_BYTES];

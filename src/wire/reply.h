@@ -24,6 +24,7 @@ struct reply {
      * is_cut, and so are all behind it: what out holds is no reply any more, and hardly grows. */
     size_t bytes_max;
     bool is_cut;
+    size_t longest; /* the greatest size that was compared with bytes_max, whatever that is */
     /* Counted whether the reply is cut or not, so that work can be charged alike. */
     uint64_t strings_count;
     uint64_t omitted_bytes; /* that out would hold besides if nothing were cut */
