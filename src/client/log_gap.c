@@ -31,14 +31,12 @@ static void close_listener(struct session *session)
     }
 }
 
-void log_gap_notify(void *context)
+void log_gap_close_listeners(struct executor *executor, const char *reason)
 {
-    struct executor *executor = context;
     uint32_t closed = 0;
     for (struct list *link = executor->sessions.next; link != &executor->sessions;
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
-        absences_note_gap(&session->transaction);
         if (session->kind != SESSION_SENTINEL && misses_messages(session)) {
             close_listener(session);
             closed++;
@@ -46,8 +44,18 @@ void log_gap_notify(void *context)
     }
     if (closed > 0) {
         logger_log(LOGGER_NOTICE,
-                   "closing the connections of subscribers and monitors (%u): this node skips log "
-                   "entries by a snapshot, so they have missed messages and must reconnect",
-                   closed);
+                   "closing the connections of subscribers and monitors (%u): %s, so they have "
+                   "missed messages and must reconnect",
+                   closed, reason);
     }
+}
+
+void log_gap_notify(void *context)
+{
+    struct executor *executor = context;
+    for (struct list *link = executor->sessions.next; link != &executor->sessions;
+         link = link->next) {
+        absences_note_gap(&LIST_MEMBER(link, struct session, link)->transaction);
+    }
+    log_gap_close_listeners(executor, "this node skips log entries by a snapshot");
 }

@@ -13,6 +13,11 @@
 #ifndef QUORUM_CLIENT_LOG_GAP_H
 #define QUORUM_CLIENT_LOG_GAP_H
 
+struct executor;
+
+/* Closes the subscribers and monitors, which have missed messages, and logs the reason. */
+void log_gap_close_listeners(struct executor *executor, const char *reason);
+
 /* The audience's skip_entries. context is the executor. */
 void log_gap_notify(void *context);
 

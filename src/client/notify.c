@@ -3,6 +3,7 @@
 
 #include "client/absences.h"
 #include "client/executor_internal.h"
+#include "client/log_gap.h"
 
 enum { TAPE_KEEP_BYTES = 64 * 1024 };
 
@@ -126,6 +127,11 @@ void notify_hand_out(struct executor *executor)
                 publish_event(executor, "event", &event);
             }
         }
+    }
+    if (events->has_overflowed) {
+        events->has_overflowed = false;
+        tracking_note_all_changed(executor);
+        log_gap_close_listeners(executor, "one command made more messages than a node holds");
     }
     buf_clear_and_shrink(&events->tape, TAPE_KEEP_BYTES);
     tracking_hand_out(executor);

@@ -300,7 +300,8 @@ void tracking_note_change(struct executor *executor, struct slice name, bool has
     if (tracking->script_state == TRACKING_SCRIPT_REMEMBERED) {
         tracking->script_state = TRACKING_SCRIPT_CHANGED;
     }
-    if (tracking->broadcasts_count > 0) {
+    if (tracking->broadcasts_count > 0 &&
+        buf_size(&tracking->changed) <= TRACKING_CHANGED_BYTES_MAX) {
         bytes_put_u64(&tracking->changed, changer);
         bytes_put_slice(&tracking->changed, name);
     }

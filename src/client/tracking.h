@@ -77,6 +77,9 @@ enum tracking_script {
     TRACKING_SCRIPT_READS_AGAIN,
 };
 
+/* Of the names that wait for BCAST clients. Beyond it, they are notified that all keys changed. */
+enum { TRACKING_CHANGED_BYTES_MAX = 16 * 1024 * 1024 };
+
 struct tracking {
     uint32_t clients_count; /* with tracking on */
     uint32_t broadcasts_count;

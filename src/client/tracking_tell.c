@@ -16,9 +16,6 @@ enum {
     KEYS_A_TURN = 2048,
     /* Changes told in one turn for BCAST, a power of two; more than a turn applies. */
     CHANGES_A_TURN = 8192,
-    /* Names that wait to be told for BCAST. Beyond them, clients are told that all may have
-     * changed. */
-    CHANGED_BYTES_MAX = 16 * 1024 * 1024,
     CHANGED_KEEP_BYTES = 64 * 1024,
     /* A table of so many keys, most of which would have to go, is forgotten in one go. */
     FORGOTTEN_TOGETHER_MIN = 16384,
@@ -310,7 +307,7 @@ bool tracking_turn(struct executor *executor)
     }
     bool is_over_limit = keep_to_limit(executor);
     tracking_hand_out(executor);
-    if (buf_size(&tracking->changed) > CHANGED_BYTES_MAX) {
+    if (buf_size(&tracking->changed) > TRACKING_CHANGED_BYTES_MAX) {
         buf_deinit(&tracking->changed);
         tell_all_changed(tracking, true);
     } else if (buf_size(&tracking->changed) > 0) {

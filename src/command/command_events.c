@@ -12,6 +12,9 @@ static const struct {
                {'x', NOTIFY_EXPIRED},  {'e', NOTIFY_EVICTED},  {'t', NOTIFY_STREAM},
                {'d', NOTIFY_MODULE},   {'n', NOTIFY_NEW},      {'A', NOTIFY_ALL},
                {'K', NOTIFY_KEYSPACE}, {'E', NOTIFY_KEYEVENT}, {'m', NOTIFY_KEY_MISS}};
+/* The tape is read only when a command ends, and a script can make events without end. */
+enum { TAPE_BYTES_MAX = 128 * 1024 * 1024 };
+
 enum { LETTERS = sizeof(letters) / sizeof(letters[0]), SINGLE_LETTERS = 11 };
 
 bool command_events_parse_classes(struct slice text, uint32_t *out)
@@ -45,6 +48,10 @@ void command_events_put(struct command_events *events, uint32_t class, uint32_t 
                         struct slice name, struct slice key)
 {
     if ((events->wanted & class) == 0) {
+        return;
+    }
+    if (buf_size(&events->tape) > TAPE_BYTES_MAX) {
+        events->has_overflowed = true;
         return;
     }
     bytes_put_u32(&events->tape, class);

@@ -49,6 +49,7 @@ void command_events_format_classes(uint32_t classes, struct buf *out);
 struct command_events {
     uint32_t wanted; /* classes that anybody on this node listens to; the others cost nothing */
     struct buf tape;
+    bool has_overflowed; /* one command made too many events, and the rest is missing */
     /* How many on this node would get a message to a channel. */
     uint64_t (*count_receivers)(void *context, bool is_sharded, struct slice channel);
     void *context;

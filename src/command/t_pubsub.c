@@ -15,6 +15,8 @@ static void publish(struct command_context *context, uint32_t class)
     if (events != NULL && (events->wanted & class) != 0) {
         receivers =
             events->count_receivers(events->context, class == NOTIFY_SHARD_MESSAGE, channel);
+    }
+    if (receivers > 0) {
         command_events_put(events, class, context->database, context->arguments[2], channel);
     }
     reply_integer(context->reply, context->is_in_script ? 0 : (int64_t)receivers);

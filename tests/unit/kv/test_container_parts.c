@@ -7,6 +7,7 @@
 #include "kv/dense_parts.h"
 #include "kv/hash_table.h"
 #include "kv/keyspace_change.h"
+#include "kv/keyspace_cost.h"
 #include "kv/keyspace_snapshot.h"
 #include "kv/list.h"
 #include "kv/stream_group.h"
@@ -84,6 +85,7 @@ static void check_stored(struct world *world)
     struct keyspace *loaded = snapshot_store_load(&world->store, 7, &refused);
     CU_ASSERT_EQUAL(refused, 0);
     CU_ASSERT_EQUAL(keyspace_content_hash(loaded), keyspace_content_hash(world->keyspace));
+    CU_ASSERT_EQUAL(keyspace_data_bytes(loaded), keyspace_data_bytes(world->keyspace));
     keyspace_destroy(loaded);
 }
 

@@ -193,3 +193,38 @@ UNIT_TEST(list, takes_little_more_memory_than_its_elements)
         container_free(container);
     }
 }
+
+UNIT_TEST(list, a_walk_continues_after_it_has_removed_an_element)
+{
+    static struct model model;
+    static char text[8192];
+    struct prng prng;
+    prng_init(&prng, 3);
+    for (uint32_t round = 0; round < 40; round++) {
+        struct container *container = container_create(VALUE_TYPE_LIST, 1);
+        struct list_value *list = list_value_of(container);
+        model.count = 0;
+        while (model.count < 600) {
+            uint32_t number = (uint32_t)prng_below(&prng, 1000);
+            model_insert(&model, model.count, number);
+            list_value_push(list, false, element_of(number, text));
+        }
+        bool is_backward = round % 2 == 1;
+        uint64_t index = is_backward ? model.count - 1 : 0;
+        struct list_walk walk;
+        struct slice element;
+        list_walk_begin(&walk, list, index, is_backward);
+        while (list_walk_next(&walk, &element)) {
+            CU_ASSERT_TRUE_FATAL(slice_equals(element, element_of(model.numbers[index], text)));
+            bool goes = prng_below(&prng, 19) < round / 2;
+            if (goes) {
+                list_walk_remove(&walk, list);
+                model_remove(&model, index, 1);
+            }
+            index = is_backward ? index - 1 : index + !goes;
+        }
+        CU_ASSERT_EQUAL(index, is_backward ? UINT64_MAX : model.count);
+        check_equal(container, &model);
+        container_free(container);
+    }
+}
