@@ -17,24 +17,29 @@
 
 #include "base/logger.h"
 #include "base/mem.h"
+#include "net/descriptor_ranges.h"
 #include "server/rdb_writer_internal.h"
+#include "storage/file_ownership.h"
 
 enum { PIPE_BYTES = 1024 * 1024, ARGUMENTS = 5 };
+
+/* The descriptors of one export; the first two are in the order of pipe2. */
+enum { PIPE_READ, PIPE_WRITE, COPY, DESCRIPTORS };
 
 /* What the thread has; whoever of it and the stream comes last frees it. */
 struct rdb_process {
     atomic_int holders;
     char *arguments[ARGUMENTS + 1];
+    int input; /* the copy of the state */
     int output;
-    bool has_failed; /* once the thread has ended */
+    atomic_bool has_failed; /* once the pipe has ended */
 };
 
 struct rdb_stream {
     struct loop *loop;
     struct event *event; /* there is something to be taken */
     int descriptor;
-    pthread_t thread;
-    bool has_ended; /* and was joined */
+    bool has_ended;
     struct rdb_process *process;
 };
 
@@ -64,6 +69,7 @@ static int spawn(const struct rdb_process *process, pid_t *id)
     (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
     (void)posix_spawn_file_actions_init(&files);
     (void)posix_spawn_file_actions_adddup2(&files, process->output, STDOUT_FILENO);
+    (void)posix_spawn_file_actions_adddup2(&files, process->input, STDIN_FILENO);
     (void)posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
     int error = posix_spawn(id, "/proc/self/exe", &files, &attributes, process->arguments, environ);
     (void)posix_spawn_file_actions_destroy(&files);
@@ -80,13 +86,13 @@ static void *run_process(void *context)
     if (error != 0) {
         logger_log(LOGGER_WARNING, "no data for a replica: posix_spawn fails: %s", strerror(error));
     }
-    process->has_failed = true; /* before the last end of the pipe is closed */
-    (void)close(process->output);
-    if (error == 0) {
-        while (waitpid(id, &status, 0) < 0 && errno == EINTR) {
-        }
-        process->has_failed = !WIFEXITED(status) || WEXITSTATUS(status) != 0;
+    while (error == 0 && waitpid(id, &status, 0) < 0 && errno == EINTR) {
     }
+    /* Set before the last write end of the pipe is closed. */
+    atomic_store(&process->has_failed,
+                 error != 0 || !WIFEXITED(status) || WEXITSTATUS(status) != 0);
+    (void)close(process->output);
+    file_ownership_release(process->input);
     release(process);
     return NULL;
 }
@@ -107,13 +113,17 @@ static int begin_thread(struct rdb_stream *stream)
     sigset_t all, before;
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_BLOCK, &all, &before);
-    int error = pthread_create(&stream->thread, NULL, run_process, stream->process);
+    pthread_t thread;
+    int error = pthread_create(&thread, NULL, run_process, stream->process);
+    if (error == 0) {
+        (void)pthread_detach(thread); /* It may still be freeing the copy when the stream ends. */
+    }
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return error;
 }
 
 static struct rdb_process *create_process(const char *path, const struct rdb_request *request,
-                                          int output)
+                                          const int descriptors[DESCRIPTORS])
 {
     const char *content = !request->has_keys ? request->has_functions ? "functions" : "nothing"
                           : request->has_functions ? "all"
@@ -122,38 +132,62 @@ static struct rdb_process *create_process(const char *path, const struct rdb_req
                                               request->mark};
     struct rdb_process *process = mem_alloc_zeroed(1, sizeof(*process));
     atomic_init(&process->holders, 2);
-    process->output = output;
+    atomic_init(&process->has_failed, true);
+    process->input = descriptors[COPY];
+    process->output = descriptors[PIPE_WRITE];
     for (int i = 0; i < ARGUMENTS; i++) {
         process->arguments[i] = mem_copy_string(arguments[i]);
     }
     return process;
 }
 
+static void close_all(const int descriptors[DESCRIPTORS])
+{
+    for (int i = 0; i < DESCRIPTORS; i++) {
+        if (descriptors[i] >= 0) {
+            (void)close(descriptors[i]);
+        }
+    }
+}
+
+/* The copy is opened now: by the time the process runs, its name may mean a newer copy, which does
+ * not match the replica's offset in the stream. */
+static bool open_all(const char *path, int descriptors[DESCRIPTORS])
+{
+    descriptors[COPY] = file_ownership_open(path);
+    bool is_open = descriptors[COPY] >= 0 && pipe2(descriptors, O_CLOEXEC) == 0;
+    for (int i = 0; i < DESCRIPTORS && is_open; i++) {
+        is_open = descriptor_ranges_move(DESCRIPTOR_RANGE_CLIENTS, &descriptors[i]);
+    }
+    return is_open;
+}
+
 struct rdb_stream *rdb_writer_begin(struct loop *loop, const char *path,
                                     const struct rdb_request *request)
 {
-    int ends[2];
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        logger_log(LOGGER_WARNING, "no data for a replica: pipe2 fails: %s", strerror(errno));
+    int ends[DESCRIPTORS] = {-1, -1, -1};
+    if (!open_all(path, ends)) {
+        logger_log(LOGGER_WARNING, "no data for a replica: cannot open %s and a pipe: %s", path,
+                   strerror(errno));
+        close_all(ends);
         return NULL;
     }
     struct rdb_stream *stream = mem_alloc_zeroed(1, sizeof(*stream));
     stream->loop = loop;
-    stream->descriptor = ends[0];
-    stream->process = create_process(path, request, ends[1]);
-    (void)fcntl(ends[0], F_SETFL, O_NONBLOCK);
-    (void)fcntl(ends[0], F_SETPIPE_SZ, PIPE_BYTES); /* a smaller one does, too */
+    stream->descriptor = ends[PIPE_READ];
+    stream->process = create_process(path, request, ends);
+    (void)fcntl(ends[PIPE_READ], F_SETFL, O_NONBLOCK);
+    (void)fcntl(ends[PIPE_READ], F_SETPIPE_SZ, PIPE_BYTES); /* a smaller one does, too */
     int error = begin_thread(stream);
     if (error != 0) {
         logger_log(LOGGER_WARNING, "no data for a replica: no thread: %s", strerror(error));
-        (void)close(ends[0]);
-        (void)close(ends[1]);
+        close_all(ends);
         release(stream->process);
         release(stream->process);
         mem_free(stream);
         return NULL;
     }
-    stream->event = event_new(loop->base, ends[0], EV_READ, on_readable, stream);
+    stream->event = event_new(loop->base, ends[PIPE_READ], EV_READ, on_readable, stream);
     return stream;
 }
 
@@ -168,22 +202,17 @@ enum rdb_stream_state rdb_writer_take(struct rdb_stream *stream, size_t bytes_ma
             (void)event_add(stream->event, NULL);
             return RDB_STREAM_GOES_ON;
         } else if (got == 0 || errno != EINTR) {
-            /* To close the pipe is all but the last thing that process and thread do. */
-            (void)pthread_join(stream->thread, NULL);
             stream->has_ended = true;
         }
     }
-    return !stream->has_ended            ? RDB_STREAM_GOES_ON
-           : stream->process->has_failed ? RDB_STREAM_FAILED
-                                         : RDB_STREAM_ENDED;
+    return !stream->has_ended                          ? RDB_STREAM_GOES_ON
+           : atomic_load(&stream->process->has_failed) ? RDB_STREAM_FAILED
+                                                       : RDB_STREAM_ENDED;
 }
 
 /* A process that is still at work ends when it finds that nobody reads. */
 void rdb_writer_end(struct rdb_stream *stream)
 {
-    if (!stream->has_ended) {
-        (void)pthread_detach(stream->thread);
-    }
     event_free(stream->event);
     (void)close(stream->descriptor);
     release(stream->process);

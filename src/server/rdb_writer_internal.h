@@ -2,8 +2,9 @@
 #ifndef QUORUM_SERVER_RDB_WRITER_INTERNAL_H
 #define QUORUM_SERVER_RDB_WRITER_INTERNAL_H
 
-/* First argument of the second one. Behind it: the state file; all, keys, functions or nothing; the
- * mark of struct rdb_request. It writes to standard output. */
+/* First argument of the second process. After it: the name of the state file, for messages; all,
+ * keys, functions or nothing; the mark of struct rdb_request. The process reads the state file from
+ * standard input (storage/file_ownership.h), and writes to standard output. */
 #define RDB_WRITER_WORD "--write-rdb"
 
 #endif

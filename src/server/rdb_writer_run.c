@@ -190,7 +190,7 @@ static enum result write_file(struct writer *writer, const char *path, int64_t u
 {
     const struct state_file_reader reader = {writer, on_meta, on_row};
     rdb_file_begin(&writer->file, unix_s);
-    enum result result = state_file_read(path, &reader);
+    enum result result = state_file_read((struct held_file){STDIN_FILENO, path}, &reader);
     if (result == RESULT_OK) {
         result = write_rows(writer);
     }
@@ -208,7 +208,7 @@ static enum result write_file(struct writer *writer, const char *path, int64_t u
     return result;
 }
 
-/* The line before the file, which is written with its first bytes: by then the copy is open. */
+/* The line before the file, which is written with its first bytes. */
 static void make_line(struct writer *writer, const char *mark, uint64_t bytes)
 {
     if (mark[0] != '\0') {

@@ -52,6 +52,7 @@ static void carry_out(struct server *server, const struct replica_order *order)
         log_store_read(server->store, order->index);
         break;
     case REPLICA_ORDER_COPY_MAKE:
+        snapshot_files_drop_copy(files); /* A leftover file must not block every later copy. */
         (order->is_whole ? state_store_copy : state_store_bundle)(state,
                                                                   snapshot_files_copy_path(files));
         break;

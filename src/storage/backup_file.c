@@ -14,6 +14,7 @@
 enum {
     CHAIN_MAX = 24, /* differences that are built upon one whole backup */
     ROW_OVERHEAD_BYTES = 64,
+    LISTINGS_MAX = 8, /* of a series that changes while it is read */
 };
 
 /* Whoever restores a backup makes it its own, so nobody asks whose a difference is. */
@@ -38,14 +39,10 @@ static uint64_t stamp_of(const struct state_meta *meta, const struct state_db_to
     return state_meta_stamp(&data);
 }
 
-static enum result read_head(const char *path, struct head *out)
+static enum result read_held_head(struct held_file file, struct head *out)
 {
     struct state_db db;
-    enum result result = state_file_check_alone(path);
-    if (result != RESULT_OK) {
-        return result;
-    }
-    result = state_db_open_file(&db, path);
+    enum result result = state_db_open_held(&db, file);
     if (result == RESULT_OK) {
         out->holds_changes = db.holds_changes;
         out->built_on = db.built_on;
@@ -53,6 +50,21 @@ static enum result read_head(const char *path, struct head *out)
         out->stamp = stamp_of(&db.meta, &out->whole);
     }
     state_db_close(&db, false);
+    return result;
+}
+
+/* The caller releases file->descriptor, also after a failure. */
+static enum result hold(const char *path, struct held_file *file, struct head *out)
+{
+    enum result result = state_file_hold(path, file);
+    return result == RESULT_OK ? read_held_head(*file, out) : result;
+}
+
+static enum result read_head(const char *path, struct head *out)
+{
+    struct held_file file;
+    enum result result = hold(path, &file, out);
+    file_ownership_release(file.descriptor);
     return result;
 }
 
@@ -66,25 +78,31 @@ bool backup_file_is_same(const char *a, const char *b)
 
 /* ---- What it is built upon ---- */
 
+/* Each file stays open, because a backup that runs meanwhile may replace or remove its name. */
 struct chain {
-    char **paths; /* the whole backup first */
+    struct held_file *files; /* the whole backup first */
+    char **paths;            /* what the files borrow, in any order */
     uint32_t count;
     struct state_db_totals whole; /* what the rows of the last one's state add up to */
 };
 
-static void put_first(struct chain *chain, const char *path)
+/* Takes ownership of the descriptor. */
+static void put_first(struct chain *chain, struct held_file file)
 {
     chain->paths = mem_realloc(chain->paths, (chain->count + 1) * sizeof(*chain->paths));
-    memmove(chain->paths + 1, chain->paths, chain->count * sizeof(*chain->paths));
-    chain->paths[0] = mem_copy_string(path);
-    chain->count++;
+    chain->files = mem_realloc(chain->files, (chain->count + 1) * sizeof(*chain->files));
+    memmove(chain->files + 1, chain->files, chain->count * sizeof(*chain->files));
+    chain->paths[chain->count] = mem_copy_string(file.path);
+    chain->files[0] = (struct held_file){file.descriptor, chain->paths[chain->count++]};
 }
 
 static void chain_deinit(struct chain *chain)
 {
     for (uint32_t i = 0; i < chain->count; i++) {
+        file_ownership_release(chain->files[i].descriptor);
         mem_free(chain->paths[i]);
     }
+    mem_free(chain->files);
     mem_free(chain->paths);
 }
 
@@ -112,51 +130,74 @@ static uint32_t place_behind(const struct backup_series *series, const char *nam
 }
 
 /* Puts what head is built upon before it: as a rule the next one, unless names were changed. */
-static enum result put_next(const struct backup_series *series, struct chain *chain, uint32_t *at,
-                            struct head *head)
+static bool put_next(const struct backup_series *series, struct chain *chain, uint32_t *at,
+                     struct head *head)
 {
     char path[PATH_MAX];
-    /* Of more files than there are, one would be built upon itself. */
-    for (uint32_t i = 0; i < series->count && chain->count <= series->count; i++) {
+    for (uint32_t i = 0; i < series->count; i++) {
         uint32_t place = (*at + i) % series->count;
         struct head next;
+        struct held_file file = {.descriptor = -1};
         backup_series_path(series, &series->names[place], path);
-        if (read_head(path, &next) == RESULT_OK && next.stamp == head->built_on) {
-            put_first(chain, path);
+        if (access(path, F_OK) == 0 && hold(path, &file, &next) == RESULT_OK &&
+            next.stamp == head->built_on) {
+            put_first(chain, file);
             *at = place + 1;
             *head = next;
-            return RESULT_OK;
+            return true;
+        }
+        file_ownership_release(file.descriptor);
+    }
+    return false;
+}
+
+/* Extends the chain as far as one listing of the directory allows. newest is the last name of the
+ * previous listing, and is updated. RESULT_NOT_FOUND: the listing has not changed. */
+static enum result extend(const char *path, struct chain *chain, struct head *head,
+                          struct backup_name *newest)
+{
+    struct backup_series series = {.directory = NULL};
+    char directory[PATH_MAX];
+    const char *name = split(path, directory);
+    enum result result = backup_series_open(&series, directory);
+    if (result == RESULT_OK &&
+        (series.count == 0 || strcmp(series.names[series.count - 1].text, newest->text) == 0)) {
+        result = RESULT_NOT_FOUND;
+    }
+    if (result == RESULT_OK) {
+        *newest = series.names[series.count - 1];
+        uint32_t at = place_behind(&series, name);
+        /* Of more files than there are, one would be built upon itself. */
+        uint32_t left = series.count;
+        while (head->holds_changes && left > 0 && put_next(&series, chain, &at, head)) {
+            left--;
         }
     }
-    logger_log(LOGGER_ERROR,
-               "%s holds only what was otherwise than in a later backup of its series, which is "
-               "missing or damaged: put it back beside it, or take a later one",
-               chain->paths[0]);
-    return RESULT_CORRUPT;
+    backup_series_close(&series);
+    return result;
 }
 
 /* chain_deinit after a failure, too. */
 static enum result find_chain(const char *path, struct chain *chain)
 {
     struct head head = {.holds_changes = false};
-    struct backup_series series = {.directory = NULL};
-    char directory[PATH_MAX];
+    struct held_file file;
+    struct backup_name newest = {.index = 0};
     *chain = (struct chain){.paths = NULL};
-    put_first(chain, path);
-    enum result result = read_head(path, &head);
+    enum result result = hold(path, &file, &head);
+    put_first(chain, file);
     chain->whole = head.whole;
-    if (result != RESULT_OK || !head.holds_changes) {
+    for (int i = 0; i < LISTINGS_MAX && result == RESULT_OK && head.holds_changes; i++) {
+        result = extend(path, chain, &head, &newest);
+    }
+    if (!head.holds_changes || result == RESULT_IO) {
         return result;
     }
-    const char *name = split(path, directory);
-    result = backup_series_open(&series, directory);
-    uint32_t at = place_behind(&series, name);
-    while (result == RESULT_OK && head.holds_changes) {
-        result =
-            chain->count > series.count ? RESULT_CORRUPT : put_next(&series, chain, &at, &head);
-    }
-    backup_series_close(&series);
-    return result;
+    logger_log(LOGGER_ERROR,
+               "%s holds only what was otherwise than in a later backup of its series, which is "
+               "missing or damaged: put it back beside it, or take a later one",
+               chain->files[0].path);
+    return RESULT_CORRUPT;
 }
 
 /* ---- Reading and copying ---- */
@@ -171,8 +212,7 @@ static enum result read_chain(const struct chain *chain, on_row *take, void *con
     struct state_merge *merge = NULL;
     const struct state_row *row = NULL;
     struct state_db_totals totals = {0};
-    enum result result =
-        state_merge_open_paths((const char *const *)chain->paths, chain->count, &merge);
+    enum result result = state_merge_open_held(chain->files, chain->count, &merge);
     while (result == RESULT_OK && (result = state_merge_next(merge, &row)) == RESULT_OK &&
            row != NULL) {
         totals.rows_count++;
@@ -182,7 +222,7 @@ static enum result read_chain(const struct chain *chain, on_row *take, void *con
     if (result == RESULT_OK && (totals.rows_count != chain->whole.rows_count ||
                                 totals.rows_sum != chain->whole.rows_sum)) {
         logger_log(LOGGER_ERROR, "%s does not fit to the later backups that it is built upon",
-                   chain->paths[chain->count - 1]);
+                   chain->files[chain->count - 1].path);
         result = RESULT_CORRUPT;
     }
     if (result == RESULT_OK) {
@@ -213,7 +253,7 @@ enum result backup_file_verify(const char *path, struct state_meta *meta, uint8_
     struct verdict verdict = {meta, replica_state};
     enum result result = find_chain(path, &chain);
     if (result == RESULT_OK) {
-        result = chain.count == 1 ? state_file_verify(path, meta, replica_state)
+        result = chain.count == 1 ? state_file_verify_held(chain.files[0], meta, replica_state)
                                   : read_chain(&chain, take_verified, &verdict);
     }
     chain_deinit(&chain);
@@ -230,7 +270,7 @@ static enum result take_copied(const struct state_row *row, const struct state_m
 static enum result copy_chain(const struct chain *chain, const char *to)
 {
     struct state_db out;
-    enum result result = state_db_create(&out, to, &owner, file_bytes(chain->paths[0]));
+    enum result result = state_db_create(&out, to, &owner, file_bytes(chain->files[0].path));
     if (result == RESULT_OK) {
         result = read_chain(chain, take_copied, &out);
     }
@@ -243,7 +283,8 @@ enum result backup_file_copy(const char *from, const char *to)
     struct chain chain;
     enum result result = find_chain(from, &chain);
     if (result == RESULT_OK) {
-        result = chain.count == 1 ? file_copy(from, to) : copy_chain(&chain, to);
+        result = chain.count == 1 ? file_copy_open(chain.files[0].descriptor, from, to)
+                                  : copy_chain(&chain, to);
     }
     chain_deinit(&chain);
     return result;
@@ -318,9 +359,9 @@ static enum result write_difference(const char *old_path, const char *new_path, 
                                     bool *is_worth_it)
 {
     struct difference difference = {.bytes_max = file_bytes(old_path) / 2};
-    enum result result = state_db_open_file(&difference.old_db, old_path);
+    enum result result = state_db_open_still(&difference.old_db, old_path);
     if (result == RESULT_OK) {
-        result = state_db_open_file(&difference.new_db, new_path);
+        result = state_db_open_still(&difference.new_db, new_path);
     }
     if (result == RESULT_OK) {
         result = state_db_create(&difference.out, part, &owner, 0);

@@ -44,7 +44,9 @@ static bool is_in_log(const struct log_history *history, uint32_t number)
     raft_db_path(history->kept.directory, number, path);
     bool is_in_log = kept_log_is_same(path, history->db.file.path);
     for (uint32_t i = 0; i < history->db.full_count; i++) {
-        is_in_log = is_in_log || kept_log_is_same(path, history->db.full[i].file.path);
+        char full_path[PATH_MAX];
+        raft_db_path(history->db.directory, history->db.full[i].number, full_path);
+        is_in_log = is_in_log || kept_log_is_same(path, full_path);
     }
     return is_in_log;
 }
@@ -187,7 +189,10 @@ enum result log_history_read(struct log_history *history, uint64_t from_index,
     }
     for (uint32_t i = 0; i < db->full_count && result == RESULT_OK; i++) {
         reading.commit_index = db->full[i].commit_index;
-        result = read_file(&reading, &db->full[i].file, raft_db_full_end(db, i));
+        result = raft_db_full_open(db, &db->full[i]);
+        if (result == RESULT_OK) {
+            result = read_file(&reading, &db->full[i].file, raft_db_full_end(db, i));
+        }
     }
     reading.commit_index = db->state.commit_index;
     return result == RESULT_OK ? read_file(&reading, &db->file, db->state.last_index) : result;

@@ -192,7 +192,10 @@ static enum result load_rows(struct loading *loading)
     struct raft_db *db = loading->db;
     enum result result = RESULT_OK;
     for (uint32_t i = 0; i < db->full_count && result == RESULT_OK; i++) {
-        result = load_file(loading, &db->full[i].file, raft_db_full_end(db, i));
+        result = raft_db_full_open(db, &db->full[i]);
+        if (result == RESULT_OK) {
+            result = load_file(loading, &db->full[i].file, raft_db_full_end(db, i));
+        }
     }
     return result == RESULT_OK ? load_file(loading, &db->file, INT64_MAX) : result;
 }

@@ -147,6 +147,7 @@ static enum result connect_file(struct raft_db *db, uint32_t number,
 {
     enum result result = check_wal_is_there(db->directory, number, options);
     point_at(db, number);
+    db->file.access = options != NULL && number == 0 ? SQLITE_FILE_CREATE : SQLITE_FILE_CHANGE;
     if (result == RESULT_OK) {
         result = sqlite_file_open(&db->file);
     }

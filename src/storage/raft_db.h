@@ -63,6 +63,9 @@ enum {
 
 enum { RAFT_DB_UNRECORDED_MAX = 64 };
 
+/* Full files that are open at a time, besides raft.db. */
+enum { RAFT_DB_FULL_OPEN_MAX = 8 };
+
 /* The row of table state, as it would be written at the end of the transaction under way. */
 struct raft_db_state {
     struct raft_hard_state hard_state;
@@ -99,7 +102,7 @@ struct raft_db_owner {
     uint64_t node_id;
 };
 
-/* A file of the log that is full, open to be read. */
+/* A file of the log that is full. Its file and statements are valid after raft_db_full_open. */
 struct raft_db_full {
     struct sqlite_file file;
     sqlite3_stmt *place_at; /* the statements of these names */
@@ -108,6 +111,7 @@ struct raft_db_full {
     uint64_t after_index;  /* its rows begin behind it; UINT64_MAX: it has none */
     uint64_t commit_index; /* as it was known when the file was full */
     uint64_t bytes;        /* on the disk */
+    uint64_t used_at;      /* raft_db.full_uses when it was last used */
 };
 
 struct kept_log;
@@ -116,6 +120,7 @@ struct raft_db {
     char *directory;
     struct raft_db_full *full; /* the oldest first */
     uint32_t full_count;
+    uint64_t full_uses;
     struct raft_db_next *next;         /* NULL: none is being prepared */
     struct raft_db_numbers spare_wals; /* of files that are gone */
     struct kept_log *kept;             /* takes the files that go; NULL: none does */
@@ -280,6 +285,17 @@ MUST_CHECK enum result raft_db_rename_in(struct raft_db *db, struct raft_entry *
  * committed. index must not be below the commit index. */
 MUST_CHECK enum result raft_db_reset(struct raft_db *db, uint64_t index, uint64_t term);
 
+/* ---- raft_db_full.c ---- */
+
+/* Takes the file that is open for a full one, whose state row was read. */
+MUST_CHECK enum result raft_db_keep_full(struct raft_db *db);
+
+/* Opens a full file to be read, unless it is open. This may close any other full file. */
+MUST_CHECK enum result raft_db_full_open(struct raft_db *db, struct raft_db_full *full);
+
+/* A file that is already closed is allowed. */
+void raft_db_full_close(struct raft_db_full *full);
+
 /* ---- raft_db_next.c ---- */
 
 /* What a commit has put into the WAL on average since that began. */
@@ -307,9 +323,6 @@ MUST_CHECK enum result raft_db_remove_old_file(struct raft_db *db);
 
 /* Ends the statements of the file that is written. */
 void raft_db_finalize(struct raft_db *db);
-
-/* Takes the file that is open for a full one, whose state row was read. */
-MUST_CHECK enum result raft_db_keep_full(struct raft_db *db);
 
 /* Closes the full files, and the next. is_clean: what was prepared or kept for later files goes. */
 void raft_db_close_others(struct raft_db *db, bool is_clean);

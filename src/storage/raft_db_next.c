@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "storage/data_dir.h"
 #include "storage/file_copy.h"
+#include "storage/file_ownership.h"
 #include "storage/gather_vfs.h"
 #include "storage/kept_log.h"
 #include "storage/raft_db.h"
@@ -123,6 +124,7 @@ static enum result make_tables(const struct raft_db *db, const char *path, enum 
     static const struct sqlite_file_pragma lasting[] = {{"journal_mode", "WAL", "wal"}};
     struct raft_db made = {.owner = db->owner, .bootstrap = db->bootstrap};
     sqlite_file_init(&made.file, path, RAFT_DB_REMEDY_CORRUPT);
+    made.file.access = SQLITE_FILE_CREATE;
     made.file.failures_are_fatal = true;
     enum result result = sqlite_file_connect(&made.file);
     if (result == RESULT_OK) {
@@ -174,7 +176,7 @@ static enum result take_spare_wal(struct raft_db *db, uint32_t number)
     bool has_name = raft_db_numbers_remove(spare, number);
     raft_db_wal_path(db->directory, has_name ? number : spare->numbers[--spare->count], from);
     raft_db_wal_path(db->directory, number, to);
-    if (has_other_name(from)) { /* A crash came before it went. */
+    if (!file_ownership_may_reuse(from)) { /* It is being copied, or the kept log has it. */
         remove_file(from);
         return sync_directory(db);
     }
@@ -318,28 +320,6 @@ enum result raft_db_end_file(struct raft_db *db)
     return result;
 }
 
-enum result raft_db_keep_full(struct raft_db *db)
-{
-    struct raft_db_full full = {.number = db->number,
-                                .commit_index = db->state.commit_index,
-                                .bytes = raft_db_bytes(db->directory, db->number)};
-    enum result result = raft_db_find_begin(db, &full.after_index);
-    const char *const sql[] = {raft_db_sql[RAFT_DB_PLACE_AT], raft_db_sql[RAFT_DB_ENTRY_AT]};
-    sqlite3_stmt *statements[2] = {NULL, NULL};
-    if (result == RESULT_OK) {
-        result = sqlite_file_prepare(&db->file, sql, 2, statements);
-    }
-    full.place_at = statements[0];
-    full.entry_at = statements[1];
-    raft_db_finalize(db);
-    (void)sqlite3_db_release_memory(db->file.connection);
-    db->full = mem_realloc(db->full, (db->full_count + 1) * sizeof(db->full[0]));
-    db->full[db->full_count] = full;
-    sqlite_file_move(&db->full[db->full_count].file, &db->file);
-    (void)sqlite3_wal_hook(db->full[db->full_count++].file.connection, NULL, NULL);
-    return result;
-}
-
 void raft_db_go_on(struct raft_db *db)
 {
     ASSERT(raft_db_has_next(db));
@@ -361,13 +341,6 @@ void raft_db_go_on(struct raft_db *db)
 }
 
 /* ---- The end of full files ---- */
-
-static void close_full(struct raft_db_full *full)
-{
-    (void)sqlite3_finalize(full->place_at);
-    (void)sqlite3_finalize(full->entry_at);
-    sqlite_file_close(&full->file, false);
-}
 
 static void keep_wal(struct raft_db *db, uint32_t number)
 {
@@ -402,7 +375,7 @@ static enum result empty_first(struct raft_db *db, struct raft_db_full *first)
     keep_file(db, 0);
     result = make_file(db, 0, RAFT_DB_NEXT, db->full_count > 1 ? db->full[1].number : db->number);
     if (result == RESULT_OK) {
-        close_full(first);
+        raft_db_full_close(first);
         remove_file(path);
     }
     return result;
@@ -414,7 +387,7 @@ static enum result remove_one(struct raft_db *db, struct raft_db_full *full)
         return empty_first(db, full);
     }
     char path[PATH_MAX];
-    close_full(full);
+    raft_db_full_close(full);
     keep_file(db, full->number);
     raft_db_path(db->directory, full->number, path);
     remove_file(path);
@@ -444,7 +417,7 @@ void raft_db_close_others(struct raft_db *db, bool is_clean)
 {
     char path[PATH_MAX];
     for (uint32_t i = 0; i < db->full_count; i++) {
-        close_full(&db->full[i]);
+        raft_db_full_close(&db->full[i]);
     }
     mem_free(db->full);
     if (db->next != NULL) {

@@ -55,11 +55,14 @@ enum result raft_db_each_row(struct sqlite_file *file, uint64_t from_index, uint
 enum result raft_db_read_place(struct raft_db *db, uint64_t index, uint64_t *term, uint64_t *chain)
 {
     struct raft_db_full *full = find_full(db, index);
+    enum result result = full == NULL ? RESULT_OK : raft_db_full_open(db, full);
+    if (result != RESULT_OK) {
+        return result;
+    }
     sqlite3_stmt *statement = full == NULL ? db->statements[RAFT_DB_PLACE_AT] : full->place_at;
     struct sqlite_file *file = full == NULL ? &db->file : &full->file;
     sqlite_file_bind_number(statement, 1, index);
     int code = sqlite3_step(statement);
-    enum result result = RESULT_OK;
     if (code == SQLITE_ROW) {
         *term = (uint64_t)sqlite3_column_int64(statement, 0);
         *chain = (uint64_t)sqlite3_column_int64(statement, 1);
@@ -76,10 +79,13 @@ enum result raft_db_read_place(struct raft_db *db, uint64_t index, uint64_t *ter
 enum result raft_db_read_entry(struct raft_db *db, uint64_t index, struct raft_entry *out)
 {
     struct raft_db_full *full = find_full(db, index);
+    enum result result = full == NULL ? RESULT_OK : raft_db_full_open(db, full);
+    if (result != RESULT_OK) {
+        return result;
+    }
     sqlite3_stmt *statement = full == NULL ? db->statements[RAFT_DB_ENTRY_AT] : full->entry_at;
     struct sqlite_file *file = full == NULL ? &db->file : &full->file;
     sqlite_file_bind_number(statement, 1, index);
-    enum result result = RESULT_OK;
     if (sqlite3_step(statement) == SQLITE_ROW) {
         struct slice payload = sqlite_file_column_bytes(statement, 2);
         struct raft_entry entry = {.index = index,

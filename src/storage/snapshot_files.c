@@ -5,8 +5,8 @@
  * for whoever takes its rows. Dropping what is received interrupts a load that waits.
  *
  * The copy is opened by the loop thread at the first read, and renamed by it when it is dropped:
- * the name is free for the next copy at once, and a read that was queued before still reads what it
- * was meant to. Only removing it, which takes long for a large file, is the thread's.
+ * the name is free for the next copy at once, and a read that was queued before reads what it was
+ * meant to, or fails. Only removing it, which takes long for a large file, is the thread's.
  *
  * Several files that were received as one (state_bundle.h) are merged when they are verified. What
  * came stays as it is until the rows are loaded: a restart before that need not fetch it again.
@@ -125,7 +125,7 @@ static void drop_copy(struct snapshot_files *files, const struct job *job)
 {
     state_bundle_close(job->copy);
     snapshot_note_remove(files->copy_note_path);
-    (void)unlink(files->dropped_path);
+    state_bundle_remove(files->dropped_path);
 }
 
 /* The state file that what was received comes to. */
@@ -187,7 +187,7 @@ static void load(struct snapshot_files *files)
 {
     struct load load = {.files = files};
     struct state_db db;
-    enum result result = state_db_open_file(&db, whole_path(files));
+    enum result result = state_db_open_still(&db, whole_path(files));
     if (result == RESULT_OK) {
         result = state_db_load(&db, load_row, &load);
     }
@@ -289,7 +289,7 @@ static void find_copy(struct snapshot_files *files)
     char unfinished[PATH_MAX];
     (void)snprintf(unfinished, sizeof(unfinished), "%s" STATE_FILE_TEMPORARY, files->copy_path);
     (void)unlink(unfinished);
-    (void)unlink(files->dropped_path);
+    state_bundle_remove(files->dropped_path);
     files->kept_copy = snapshot_note_read(files->copy_note_path);
     if (files->kept_copy.index == 0 ||
         state_bundle_bytes(files->copy_path) != files->kept_copy.bytes) {
@@ -376,14 +376,7 @@ void snapshot_files_note_copy(struct snapshot_files *files, const struct snapsho
 
 void snapshot_files_drop_copy(struct snapshot_files *files)
 {
-    (void)open_copy(
-        files); /* Files that are open give their room back when the thread closes them. */
-    state_bundle_unlink_changes(files->copy_path);
-    if (rename(files->copy_path, files->dropped_path) != 0 && errno != ENOENT) {
-        (void)failed("rename", files->copy_path);
-    }
-    /* Of two names of one file, as the copy before may have been, rename leaves both. */
-    (void)unlink(files->copy_path);
+    state_bundle_move(files->copy_path, files->dropped_path);
     submit(files, (struct job){.kind = JOB_DROP_COPY, .copy = files->copy});
     files->copy = NULL;
 }

@@ -49,7 +49,7 @@ void snapshot_files_read(struct snapshot_files *files, uint64_t number, uint64_t
 /* The copy was made, and is this: it stays when the node ends. */
 void snapshot_files_note_copy(struct snapshot_files *files, const struct snapshot_kept *copy);
 
-/* Removes the copy. */
+/* Removes the copy, or whatever else has its name. The name is free when this returns. */
 void snapshot_files_drop_copy(struct snapshot_files *files);
 
 /* Receiving: an empty file for a snapshot of that name (have is 0); bytes at its end (copied); sync

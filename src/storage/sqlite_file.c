@@ -322,8 +322,10 @@ enum result sqlite_file_connect(struct sqlite_file *file)
         return result;
     }
     file->wal_was_there = sqlite_file_has_wal(file);
-    int flags =
-        SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
+    static const int modes[] = {[SQLITE_FILE_CHANGE] = SQLITE_OPEN_READWRITE,
+                                [SQLITE_FILE_CREATE] = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE,
+                                [SQLITE_FILE_READ] = SQLITE_OPEN_READONLY};
+    int flags = modes[file->access] | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_EXRESCODE;
     if (sqlite3_open_v2(file->path, &file->connection, flags, file->vfs) != SQLITE_OK) {
         return sqlite_file_failed(file, "open");
     }
@@ -470,7 +472,8 @@ void sqlite_file_close(struct sqlite_file *file, bool is_clean)
     if (is_clean && file->connection != NULL) {
         (void)sqlite3_db_config(file->connection, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, NULL);
     }
-    bool may_have_made_wal = file->connection != NULL && !file->wal_was_there && !file->is_writer;
+    bool may_have_made_wal = file->connection != NULL && !file->wal_was_there && !file->is_writer &&
+                             file->access != SQLITE_FILE_READ;
     int code = sqlite3_close(file->connection);
     ASSERT(code == SQLITE_OK); /* Else a statement was left open. */
     if (may_have_made_wal) {

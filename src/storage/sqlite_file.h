@@ -13,9 +13,16 @@
 #include "base/result.h"
 #include "base/slice.h"
 
+enum sqlite_file_access {
+    SQLITE_FILE_CHANGE, /* the file must exist */
+    SQLITE_FILE_CREATE, /* a missing file is created */
+    SQLITE_FILE_READ,
+};
+
 struct sqlite_file {
     sqlite3 *connection; /* NULL until connected */
     char *path;
+    enum sqlite_file_access access;
     const char *vfs;            /* by its name */
     const char *remedy_corrupt; /* what a person is told to do about data that cannot be trusted */
     bool failures_are_fatal;    /* set once the store runs: then a failure ends the process */
@@ -28,7 +35,7 @@ struct sqlite_file {
 /* Names the file; nothing is opened. remedy_corrupt is borrowed for ever. */
 void sqlite_file_init(struct sqlite_file *file, const char *path, const char *remedy_corrupt);
 
-/* Examines what lies on disk, scans the WAL for damage, and connects (creating the file). On
+/* Examines what lies on disk, scans the WAL for damage, and connects. On
  * failure the caller still calls sqlite_file_close. */
 MUST_CHECK enum result sqlite_file_open(struct sqlite_file *file);
 

@@ -16,14 +16,19 @@
 #include "storage/file_copy.h"
 #include "storage/state_merge.h"
 
-enum { HASH_PIECE_BYTES = 1024 * 1024 };
+enum {
+    HASH_PIECE_BYTES = 1024 * 1024,
+    OPEN_FILES_MAX = 4, /* the others are opened per read */
+};
 
 struct bundle_file {
-    int descriptor;
+    int descriptor; /* -1: opened per read */
     uint64_t bytes;
+    ino_t inode; /* shows whether its name still means this file */
 };
 
 struct state_bundle {
+    char *path;
     struct bundle_file *files;
     uint32_t count;
     uint32_t capacity;
@@ -51,13 +56,19 @@ struct state_bundle *state_bundle_open(const char *path)
     struct state_bundle *bundle = mem_alloc_zeroed(1, sizeof(*bundle));
     char other[PATH_MAX];
     int descriptor;
+    bundle->path = mem_copy_string(path);
     while ((descriptor = open(path_of(path, bundle->count, other),
                               O_RDONLY | O_CLOEXEC | O_NOFOLLOW)) >= 0) {
         struct stat status = {.st_size = 0}; /* If that fails, reads do. */
         (void)fstat(descriptor, &status);
+        if (bundle->count >= OPEN_FILES_MAX) {
+            (void)close(descriptor);
+            descriptor = -1;
+        }
         bundle->files =
             mem_grow(bundle->files, bundle->count, &bundle->capacity, sizeof(*bundle->files));
-        bundle->files[bundle->count++] = (struct bundle_file){descriptor, (uint64_t)status.st_size};
+        bundle->files[bundle->count++] =
+            (struct bundle_file){descriptor, (uint64_t)status.st_size, status.st_ino};
     }
     int cause = errno;
     if (bundle->count > 0 && cause == ENOENT) {
@@ -68,21 +79,26 @@ struct state_bundle *state_bundle_open(const char *path)
     return NULL;
 }
 
-static bool read_whole(int descriptor, uint64_t offset, uint8_t *out, uint64_t size)
+static bool read_file(const struct state_bundle *bundle, uint32_t number, struct still_span span,
+                      uint8_t *out)
 {
-    uint64_t done = 0;
-    while (done < size) {
-        ssize_t got = pread(descriptor, out + done, size - done, (off_t)(offset + done));
-        if (got < 0 && errno == EINTR) {
-            continue;
-        }
-        if (got <= 0) {
-            errno = got == 0 ? ENODATA : errno;
-            return false;
-        }
-        done += (uint64_t)got;
+    const struct bundle_file *file = &bundle->files[number];
+    if (file->descriptor >= 0) {
+        return file_read_at(file->descriptor, span.offset, out, span.bytes);
     }
-    return true;
+    char path[PATH_MAX];
+    struct stat status;
+    int descriptor = file_ownership_open(path_of(bundle->path, number, path));
+    if (descriptor < 0) {
+        return false;
+    }
+    errno = ESTALE;
+    bool is_read = fstat(descriptor, &status) == 0 && status.st_ino == file->inode &&
+                   file_read_at(descriptor, span.offset, out, span.bytes);
+    int cause = errno;
+    (void)close(descriptor);
+    errno = cause;
+    return is_read;
 }
 
 bool state_bundle_read(const struct state_bundle *bundle, uint64_t offset, uint8_t *out,
@@ -95,7 +111,7 @@ bool state_bundle_read(const struct state_bundle *bundle, uint64_t offset, uint8
             continue;
         }
         uint64_t some = file->bytes - offset < size ? file->bytes - offset : size;
-        if (!read_whole(file->descriptor, offset, out, some)) {
+        if (!read_file(bundle, i, (struct still_span){offset, some}, out)) {
             return false;
         }
         offset = 0;
@@ -112,8 +128,9 @@ void state_bundle_close(struct state_bundle *bundle)
         return;
     }
     for (uint32_t i = 0; i < bundle->count; i++) {
-        (void)close(bundle->files[i].descriptor);
+        file_ownership_release(bundle->files[i].descriptor);
     }
+    mem_free(bundle->path);
     mem_free(bundle->files);
     mem_free(bundle);
 }
@@ -150,6 +167,33 @@ void state_bundle_unlink_changes(const char *path)
         }
     }
     (void)closedir(stream);
+}
+
+void state_bundle_move(const char *from, const char *to)
+{
+    char old_name[PATH_MAX];
+    char new_name[PATH_MAX];
+    for (uint32_t i = 0;; i++) {
+        const char *old_path = path_of(from, i, old_name);
+        if (rename(old_path, path_of(to, i, new_name)) != 0) {
+            if (errno != ENOENT) {
+                (void)failed("rename", old_path);
+            }
+            break;
+        }
+        (void)unlink(old_path); /* rename does nothing if both names mean the same file. */
+    }
+    state_bundle_unlink_changes(from);
+    (void)unlink(from);
+}
+
+void state_bundle_remove(const char *path)
+{
+    char other[PATH_MAX];
+    for (uint32_t i = 0; access(path_of(path, i, other), F_OK) == 0; i++) {
+        (void)state_file_remove(path_of(path, i, other));
+    }
+    state_bundle_unlink_changes(path);
 }
 
 static enum result hash_all(const char *path, uint64_t bytes, uint64_t *hash)
@@ -223,7 +267,7 @@ static enum result find_spans(const char *path, struct still_span **spans, uint3
         return failed("open", path);
     }
     errno = ENODATA;
-    while (read_whole(descriptor, offset, head, sizeof(head)) && (bytes = length_of(head)) > 0) {
+    while (file_read_at(descriptor, offset, head, sizeof(head)) && (bytes = length_of(head)) > 0) {
         *spans = mem_grow(*spans, *count, &capacity, sizeof(**spans));
         (*spans)[(*count)++] = (struct still_span){offset, bytes};
         offset += bytes;

@@ -27,7 +27,15 @@ uint64_t state_bundle_bytes(const char *path);
 /* Takes the second names away from all files but the first. */
 void state_bundle_unlink_changes(const char *path);
 
-/* Its files, open: they stay what they are, whatever becomes of their names. */
+/* Frees the names at from without freeing large files, so it is quick: the files get the names at
+ * to, for state_bundle_remove. */
+void state_bundle_move(const char *from, const char *to);
+
+/* Removes all of its files, each as state_file_remove does. */
+void state_bundle_remove(const char *path);
+
+/* A bundle that is being read. Only its first few files stay open. A read from a later one fails
+ * once that file has lost its name. */
 struct state_bundle;
 
 /* NULL: errno says why. */

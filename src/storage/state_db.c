@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "base/logger.h"
 #include "storage/data_dir.h"
+#include "storage/direct_vfs.h"
 #include "storage/gentle_vfs.h"
 #include "storage/still_vfs.h"
 
@@ -18,6 +19,8 @@ enum { PATH_BYTES = 4096, TABLES_COUNT = 4, WAL_BYTES_KEPT = 0 };
 
 /* An empty one is made under this name. */
 #define NEW_NAME "state.new" STATE_FILE_TEMPORARY
+
+#define REMEDY_FOREIGN "get this file once more from where it came from"
 
 /* A file whose tables read otherwise is none of ours, or was tampered with. */
 static const char *const tables_sql[TABLES_COUNT] = {
@@ -245,6 +248,7 @@ enum result state_db_settle(const struct state_store_options *options)
     bool is_new = false;
     path_of(options, "state.db", path);
     sqlite_file_init(&db.file, path, STATE_DB_REMEDY_CORRUPT);
+    db.file.access = SQLITE_FILE_CREATE;
     enum result result = sqlite_file_open(&db.file);
     if (result == RESULT_OK) {
         result = settle_connected(&db, options, &is_new);
@@ -290,6 +294,7 @@ enum result state_db_open_span(struct state_db *db, const char *path, struct sti
     *db = (struct state_db){.file = {0}};
     sqlite_file_init(&db->file, path, STATE_DB_REMEDY_CORRUPT);
     db->file.vfs = still_vfs_name();
+    db->file.access = SQLITE_FILE_READ;
     enum result result = sqlite_file_connect(&db->file);
     if (result != RESULT_OK) {
         return result;
@@ -298,10 +303,28 @@ enum result state_db_open_span(struct state_db *db, const char *path, struct sti
     return read_connected(db, STATE_DB_FORMAT_VERSION);
 }
 
+enum result state_db_open_per_read(struct state_db *db, const char *path, struct still_span span)
+{
+    *db = (struct state_db){.file = {0}};
+    sqlite_file_init(&db->file, path, STATE_DB_REMEDY_CORRUPT);
+    enum result result =
+        direct_vfs_connect(&db->file, (struct direct_source){-1, db->file.path, span});
+    return result == RESULT_OK ? read_connected(db, STATE_DB_FORMAT_VERSION) : result;
+}
+
+enum result state_db_open_held(struct state_db *db, struct held_file file)
+{
+    *db = (struct state_db){.file = {0}};
+    sqlite_file_init(&db->file, file.path, REMEDY_FOREIGN);
+    enum result result =
+        direct_vfs_connect(&db->file, (struct direct_source){.descriptor = file.descriptor});
+    return result == RESULT_OK ? read_connected(db, STATE_DB_FORMAT_VERSION_DIFFERENCE) : result;
+}
+
 enum result state_db_open_file(struct state_db *db, const char *path)
 {
     *db = (struct state_db){.file = {0}};
-    sqlite_file_init(&db->file, path, "get this file once more from where it came from");
+    sqlite_file_init(&db->file, path, REMEDY_FOREIGN);
     enum result result = sqlite_file_connect(&db->file);
     return result == RESULT_OK ? read_connected(db, STATE_DB_FORMAT_VERSION_DIFFERENCE) : result;
 }

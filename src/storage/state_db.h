@@ -80,12 +80,18 @@ MUST_CHECK enum result state_db_settle(const struct state_store_options *options
  * still calls state_db_close.
  *   state_db_open_still: one that nobody changes; nothing is locked, written or made beside it
  *   state_db_open_span: the same of one that is a part of such a file
- *   state_db_open_file: one that may be changed, of which meta and identity are; it may be a
- *                       difference between backups, too
+ *   state_db_open_per_read: as state_db_open_span, but no descriptor stays open; only for the
+ *                           owner of the name (file_ownership.h)
+ *   state_db_open_held: reads through the caller's descriptor; accepts a difference between backups
+ *   state_db_open_file: for the writer of a file that does not have its final name yet, which may
+ *                       change meta and identity; accepts a difference between backups
  *   state_db_open_as_is: one with the write-ahead log it may have, which is scanned first */
 MUST_CHECK enum result state_db_open_still(struct state_db *db, const char *path);
 MUST_CHECK enum result state_db_open_span(struct state_db *db, const char *path,
                                           struct still_span span);
+MUST_CHECK enum result state_db_open_per_read(struct state_db *db, const char *path,
+                                              struct still_span span);
+MUST_CHECK enum result state_db_open_held(struct state_db *db, struct held_file file);
 MUST_CHECK enum result state_db_open_file(struct state_db *db, const char *path);
 MUST_CHECK enum result state_db_open_as_is(struct state_db *db, const char *path);
 
@@ -185,9 +191,16 @@ MUST_CHECK enum result state_file_put_in_place(const char *from, const char *to)
  * RESULT_CORRUPT: logged. */
 MUST_CHECK enum result state_file_check_alone(const char *path);
 
-/* Removes a file and gives its room back bit by bit: of a large one at once, that would hold up
- * every flush meanwhile. One that has another name keeps its content. RESULT_IO, logged: it is
- * still there; RESULT_OK also when there was none. */
+/* Checks a file with state_file_check_alone and opens it as a reader. out->path borrows path. The
+ * caller releases out->descriptor (file_ownership.h), which is -1 after a failure. */
+MUST_CHECK enum result state_file_hold(const char *path, struct held_file *out);
+
+/* As state_file_verify, for a file that is open. */
+MUST_CHECK enum result state_file_verify_held(struct held_file file, struct state_meta *meta,
+                                              uint8_t *replica_state);
+
+/* Removes a name, and frees the file in steps unless it has readers or other names
+ * (file_ownership.h). RESULT_IO, logged: it is still there; RESULT_OK also when there was none. */
 enum result state_file_remove(const char *path);
 
 /* Removes temporary files that a crash left in the directory. */

@@ -69,6 +69,7 @@ enum result state_db_create(struct state_db *db, const char *path,
     *db = (struct state_db){.file = {0}};
     sqlite_file_init(&db->file, path, "write it again");
     db->file.vfs = gentle_vfs_name_alone();
+    db->file.access = SQLITE_FILE_CREATE;
     (void)state_file_remove(path);
     enum result result = sqlite_file_connect(&db->file);
     if (result == RESULT_OK) {

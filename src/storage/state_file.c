@@ -24,7 +24,6 @@ enum {
     PATH_BYTES = 4096,
     BESIDE_BYTES = PATH_BYTES + 16,
     HASH_PIECE_BYTES = 1024 * 1024,
-    TRUNCATE_BYTES = 2 * 1024 * 1024,
 };
 
 static enum result failed(const char *what, const char *path)
@@ -33,30 +32,11 @@ static enum result failed(const char *what, const char *path)
     return RESULT_IO;
 }
 
-/* Takes the blocks of a file that has no name any more from it. */
-static void release_blocks(int descriptor)
-{
-    struct stat status;
-    if (fstat(descriptor, &status) != 0 || status.st_nlink > 0) {
-        return;
-    }
-    off_t bytes = status.st_size;
-    while (bytes > TRUNCATE_BYTES) {
-        bytes -= TRUNCATE_BYTES;
-        if (ftruncate(descriptor, bytes) != 0 || fsync(descriptor) != 0) {
-            return; /* They go with the descriptor. */
-        }
-    }
-}
-
 enum result state_file_remove(const char *path)
 {
     int descriptor = open(path, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
     enum result result = unlink(path) == 0 || errno == ENOENT ? RESULT_OK : failed("remove", path);
-    if (descriptor >= 0) {
-        release_blocks(descriptor);
-        (void)close(descriptor);
-    }
+    file_ownership_release(descriptor);
     return result;
 }
 
@@ -66,10 +46,9 @@ enum result state_file_put_in_place(const char *from, const char *to)
     int old = open(to, O_RDWR | O_CLOEXEC | O_NOFOLLOW);
     enum result result =
         rename(from, to) != 0 ? failed("rename to its place", from) : data_dir_sync_parent(to);
-    if (old >= 0) {
-        if (result == RESULT_OK) {
-            release_blocks(old);
-        }
+    if (result == RESULT_OK) {
+        file_ownership_release(old);
+    } else if (old >= 0) {
         (void)close(old);
     }
     return result;
@@ -202,14 +181,22 @@ enum result state_file_check_alone(const char *path)
     return RESULT_OK;
 }
 
-enum result state_file_verify(const char *path, struct state_meta *meta, uint8_t *replica_state)
+enum result state_file_hold(const char *path, struct held_file *out)
 {
+    *out = (struct held_file){-1, path};
     enum result result = state_file_check_alone(path);
     if (result != RESULT_OK) {
         return result;
     }
+    out->descriptor = file_ownership_open(path);
+    return out->descriptor >= 0 ? RESULT_OK : failed("open", path);
+}
+
+enum result state_file_verify_held(struct held_file file, struct state_meta *meta,
+                                   uint8_t *replica_state)
+{
     struct state_db db;
-    result = state_db_open_file(&db, path);
+    enum result result = state_db_open_held(&db, file);
     if (result == RESULT_OK && db.holds_changes) {
         result = sqlite_file_corrupt(&db.file, "it holds no whole state, but what changed in one");
     }
@@ -223,12 +210,23 @@ enum result state_file_verify(const char *path, struct state_meta *meta, uint8_t
     return result;
 }
 
+enum result state_file_verify(const char *path, struct state_meta *meta, uint8_t *replica_state)
+{
+    struct held_file file;
+    enum result result = state_file_hold(path, &file);
+    if (result == RESULT_OK) {
+        result = state_file_verify_held(file, meta, replica_state);
+    }
+    file_ownership_release(file.descriptor);
+    return result;
+}
+
 /* ---- Read ---- */
 
-enum result state_file_read(const char *path, const struct state_file_reader *reader)
+enum result state_file_read(struct held_file file, const struct state_file_reader *reader)
 {
     struct state_db db;
-    enum result result = state_db_open_still(&db, path);
+    enum result result = state_db_open_held(&db, file);
     if (result == RESULT_OK) {
         result = reader->on_meta(reader->context, &db.meta);
     }

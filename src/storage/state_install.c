@@ -68,6 +68,7 @@ static enum result settle_wal(const char *path)
     struct sqlite_file old;
     (void)snprintf(wal, sizeof(wal), "%s-wal", path);
     sqlite_file_init(&old, path, "it is about to be replaced");
+    old.access = SQLITE_FILE_CREATE;
     if (!sqlite_file_has_wal(&old)) {
         sqlite_file_close(&old, false);
         return data_dir_sync_parent(path);

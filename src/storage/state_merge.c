@@ -15,6 +15,9 @@ struct source {
 /* NONE: no position. */
 enum { NONE = UINT32_MAX };
 
+/* Sources that keep a descriptor. The others, which are the smaller ones, are opened per read. */
+enum { OPEN_SOURCES_MAX = 8 };
+
 struct state_merge {
     uint32_t count;
     uint32_t lowest;    /* of those behind the first; the newest, if several have that key */
@@ -135,18 +138,24 @@ enum result state_merge_open(const struct state_files *files, uint32_t from, uin
     enum result result = RESULT_OK;
     for (uint32_t i = from; i <= to && result == RESULT_OK; i++) {
         struct state_db *db = &merge->sources[merge->count++].db;
-        result = state_files_open_part(files, &files->parts[i], db);
+        if (merge->count <= OPEN_SOURCES_MAX) {
+            result = state_files_open_part(files, &files->parts[i], db);
+        } else {
+            char path[PATH_MAX];
+            state_files_path(files, &files->parts[i], path);
+            result = state_db_open_per_read(db, path, (struct still_span){0, 0});
+        }
     }
     return begin(merge, result, out);
 }
 
-enum result state_merge_open_paths(const char *const *paths, uint32_t count,
-                                   struct state_merge **out)
+enum result state_merge_open_held(const struct held_file *held, uint32_t count,
+                                  struct state_merge **out)
 {
     struct state_merge *merge = create(count);
     enum result result = RESULT_OK;
     for (uint32_t i = 0; i < count && result == RESULT_OK; i++) {
-        result = state_db_open_file(&merge->sources[merge->count++].db, paths[i]);
+        result = state_db_open_held(&merge->sources[merge->count++].db, held[i]);
     }
     return begin(merge, result, out);
 }
@@ -157,7 +166,9 @@ enum result state_merge_open_spans(const char *path, const struct still_span *sp
     struct state_merge *merge = create(count);
     enum result result = RESULT_OK;
     for (uint32_t i = 0; i < count && result == RESULT_OK; i++) {
-        result = state_db_open_span(&merge->sources[merge->count++].db, path, spans[i]);
+        struct state_db *db = &merge->sources[merge->count++].db;
+        result = i < OPEN_SOURCES_MAX ? state_db_open_span(db, path, spans[i])
+                                      : state_db_open_per_read(db, path, spans[i]);
     }
     return begin(merge, result, out);
 }

@@ -17,10 +17,10 @@ struct state_merge;
 MUST_CHECK enum result state_merge_open(const struct state_files *files, uint32_t from, uint32_t to,
                                         struct state_merge **out);
 
-/* The same with files that no node has in use, by their paths: a whole state, and changes from old
+/* As state_merge_open, with files that the caller keeps open: a whole state, and changes from old
  * to new. */
-MUST_CHECK enum result state_merge_open_paths(const char *const *paths, uint32_t count,
-                                              struct state_merge **out);
+MUST_CHECK enum result state_merge_open_held(const struct held_file *held, uint32_t count,
+                                             struct state_merge **out);
 
 /* The same with parts of one file. */
 MUST_CHECK enum result state_merge_open_spans(const char *path, const struct still_span *spans,

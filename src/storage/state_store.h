@@ -21,6 +21,7 @@
 #include "base/result.h"
 #include "base/state_row.h"
 #include "raft/raft.h"
+#include "storage/file_ownership.h"
 
 /* What a snapshot is of. */
 struct state_meta {
@@ -140,7 +141,8 @@ struct state_file_reader {
     enum result (*on_meta)(void *context, const struct state_meta *meta);
     enum result (*on_row)(const struct state_row *row, void *context);
 };
-MUST_CHECK enum result state_file_read(const char *path, const struct state_file_reader *reader);
+MUST_CHECK enum result state_file_read(struct held_file file,
+                                       const struct state_file_reader *reader);
 
 /* Puts a verified state file in the place of state.db, and of the changes beside it, in a directory
  * whose store is closed, by rename, synced; its identity becomes that of options. A crash leaves

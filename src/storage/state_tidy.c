@@ -171,14 +171,15 @@ static enum result end(struct state_tidy *tidy)
     state_files_path(files, &merged, place);
     enum result result = state_db_finish(&tidy->out, state_merge_meta(tidy->merge),
                                          state_merge_built_on(tidy->merge));
+    state_merge_close(tidy->merge); /* First: a base that is still open is not freed in steps. */
+    tidy->merge = NULL;
     if (result == RESULT_OK) {
         result = state_file_put_in_place(path, place);
     }
     if (result != RESULT_OK) {
+        (void)state_file_remove(path);
         return give_up(tidy, result);
     }
-    state_merge_close(tidy->merge);
-    tidy->merge = NULL;
     merged.bytes = file_bytes(place);
     state_files_merged(files, tidy->from, tidy->to, &merged);
     tidy->gone_bytes -= tidy->gone_before;

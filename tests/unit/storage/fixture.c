@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -290,4 +291,26 @@ int fixture_in_child(struct fixture *fixture, void (*body)(struct fixture *), ch
     int status = 0;
     require(waitpid(child, &status, 0) == child, "waitpid");
     return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+void fixture_restore_descriptors(uint64_t limit)
+{
+    struct rlimit limits;
+    (void)getrlimit(RLIMIT_NOFILE, &limits);
+    limits.rlim_cur = limit;
+    if (setrlimit(RLIMIT_NOFILE, &limits) != 0) {
+        abort();
+    }
+}
+
+uint64_t fixture_limit_descriptors(int more)
+{
+    struct rlimit before;
+    int end = 0;
+    for (; more > 0; end++) {
+        more -= fcntl(end, F_GETFD) < 0;
+    }
+    (void)getrlimit(RLIMIT_NOFILE, &before);
+    fixture_restore_descriptors((uint64_t)end);
+    return before.rlim_cur;
 }

@@ -76,6 +76,11 @@ void fixture_flip_byte(const struct fixture *fixture, const char *name, off_t of
 /* The file's size, or -1 when there is none. */
 off_t fixture_file_size(const struct fixture *fixture, const char *name);
 
+/* Lets this process open only this many more files; returns the previous limit, which is given to
+ * fixture_restore_descriptors. */
+uint64_t fixture_limit_descriptors(int more);
+void fixture_restore_descriptors(uint64_t limit);
+
 /* What was logged at level ERROR since the last open, as one text. */
 const char *fixture_messages(void);
 bool fixture_message_has(const char *part);

@@ -1,10 +1,12 @@
 /* test_log_files.c -- a log that lies in several files: written once each, and gone as a whole. */
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "lib/unit.h"
+#include "storage/file_copy.h"
 #include "storage/offline.h"
 #include "storage/sqlite_file.h"
 #include "unit/storage/fixture.h"
@@ -177,6 +179,73 @@ UNIT_TEST(log_files, entries_of_every_file_are_read_back)
     for (uint64_t index = 1; index <= ENTRIES; index += 7) {
         CU_ASSERT_EQUAL(read_back(&fixture, index), 1);
     }
+    fixture_deinit(&fixture);
+}
+
+UNIT_TEST(log_files, a_log_of_many_files_needs_few_descriptors)
+{
+    enum { MANY = 8 * ENTRIES, DESCRIPTORS = 28 };
+    struct fixture fixture;
+    uint64_t limit = fixture_limit_descriptors(DESCRIPTORS);
+    open_filled(&fixture);
+    write_from(&fixture, ENTRIES + 1, MANY);
+    CU_ASSERT(exists(&fixture, "raft.db.40"));
+    for (uint64_t index = 1; index <= MANY; index += 97) {
+        CU_ASSERT_EQUAL(read_back(&fixture, index), 1);
+    }
+    fixture_reopen(&fixture);
+    CU_ASSERT(holds(&fixture, 0, MANY));
+    fixture.term = 2;
+    write_from(&fixture, ENTRIES, ENTRIES + 1); /* truncates into a file that is closed */
+    log_store_compact(fixture.store, ENTRIES / 2);
+    CU_ASSERT(goes_away(&fixture, "raft.db.1"));
+    fixture_reopen(&fixture);
+    CU_ASSERT(holds(&fixture, ENTRIES / 2, ENTRIES + 1));
+    fixture_deinit(&fixture);
+    fixture_restore_descriptors(limit);
+}
+
+static void read_from_a_cut_file(struct fixture *fixture)
+{
+    if (fixture_open(fixture) == RESULT_OK) {
+        write_from(fixture, 1, 3 * ENTRIES);
+        const char *name = "raft.db.1-wal";
+        off_t bytes = fixture_file_size(fixture, name);
+        if (truncate(fixture_path(fixture, name), bytes / 4) == 0) {
+            for (uint64_t index = 1; index <= ENTRIES; index++) {
+                (void)read_back(fixture, index);
+            }
+        }
+    }
+    _exit(0);
+}
+
+UNIT_TEST(log_files, damage_to_a_closed_file_is_noticed_when_it_is_read)
+{
+    struct fixture fixture;
+    char messages[2048];
+    fixture_init(&fixture);
+    fixture.options.wal_bytes_max = WAL_BYTES;
+    CU_ASSERT(fixture_in_child(&fixture, read_from_a_cut_file, messages, sizeof(messages)) != 0);
+    CU_ASSERT_PTR_NOT_NULL(strstr(messages, "its last writes are missing"));
+    fixture_deinit(&fixture);
+}
+
+UNIT_TEST(log_files, a_wal_that_is_being_copied_is_not_reused)
+{
+    static uint8_t before[WAL_BYTES];
+    static uint8_t after[WAL_BYTES];
+    struct fixture fixture;
+    open_filled(&fixture);
+    int reader = open(fixture_path(&fixture, "raft.db.2-wal"), O_RDONLY);
+    CU_ASSERT_FATAL(file_read_at(reader, 0, before, sizeof(before)));
+    log_store_compact(fixture.store, ENTRIES - 1);
+    CU_ASSERT(goes_away(&fixture, "raft.db.3"));
+    write_from(&fixture, ENTRIES + 1, 3 * ENTRIES);
+    CU_ASSERT_FALSE(exists(&fixture, "raft.db.2-wal"));
+    CU_ASSERT(file_read_at(reader, 0, after, sizeof(after)));
+    CU_ASSERT_EQUAL(memcmp(before, after, sizeof(before)), 0);
+    (void)close(reader);
     fixture_deinit(&fixture);
 }
 

@@ -388,3 +388,36 @@ UNIT_TEST(snapshot_files, several_files_are_kept_over_a_restart_only_if_all_are_
     CU_ASSERT_EQUAL(fixture_file_size(&transfer.state.base, "snapshot.copy.3"), -1);
     finish(&transfer);
 }
+
+/* A store has this many files after one large save, or when a merge finds no disk space. Here a
+ * directory under the name of the merge's output prevents merges. */
+UNIT_TEST(snapshot_files, a_state_of_many_files_needs_few_descriptors)
+{
+    enum { SAVES = 60, DESCRIPTORS = 32 };
+    struct transfer transfer;
+    struct state_fixture *state = &transfer.state;
+    prepare(&transfer);
+    snapshot_files_drop_copy(transfer.files);
+    CU_ASSERT_EQUAL(mkdir(fixture_path(&state->base, "state.merged.part"), S_IRWXU), 0);
+    for (uint64_t index = 2; index <= SAVES; index++) {
+        state_fixture_work(state, index);
+        state_fixture_commit(state, index);
+    }
+    uint64_t limit = fixture_limit_descriptors(DESCRIPTORS);
+    state_fixture_reload(state);
+    CU_ASSERT(state_fixture_worked(state, SAVES));
+    CU_ASSERT_EQUAL_FATAL(state_fixture_bundle(state, "snapshot.copy"), RESULT_OK);
+    CU_ASSERT(fixture_file_size(&state->base, "snapshot.copy.50") > 0);
+    send_all(&transfer);
+    verify(&transfer);
+    CU_ASSERT_EQUAL_FATAL(transfer.outcome.result, RESULT_OK);
+    CU_ASSERT_EQUAL(transfer.outcome.meta->index, SAVES);
+    CU_ASSERT_EQUAL(rmdir(fixture_path(&state->base, "state.merged.part")), 0);
+    CU_ASSERT_EQUAL(state_fixture_copy(state, "merged"), RESULT_OK);
+    snapshot_files_drop_copy(transfer.files);
+    wait_written(&transfer);
+    CU_ASSERT_EQUAL(fixture_file_size(&state->base, "snapshot.copy.50"), -1);
+    CU_ASSERT_EQUAL(fixture_file_size(&state->base, "snapshot.copy.dropped.part.50"), -1);
+    fixture_restore_descriptors(limit);
+    finish(&transfer);
+}
