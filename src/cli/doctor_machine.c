@@ -19,8 +19,8 @@ enum {
     /* A node counts from when it has read its options. */
     AGE_SLACK_SECONDS = 5,
     /* That a node wants to open besides those of Redis clients: 1,000 for HTTP, if nobody says
-     * otherwise, and 128 for other nodes and its data. */
-    OTHER_FILES = 1128,
+     * otherwise, and 160 for other nodes and its data. */
+    OTHER_FILES = 1160,
     FLUSHES = 50,
     WRITE_BYTES = 4096,
 };

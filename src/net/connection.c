@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "net/connection_internal.h"
+#include "net/descriptor_ranges.h"
 
 enum {
     /* As much of a begun message is copied in front of what a read brings, if there is no room
@@ -409,7 +410,10 @@ int connection_connect(struct connection *connection, const struct sockaddr *add
     if (descriptor < 0) {
         return errno;
     }
-    if (connect(descriptor, address, address_bytes) != 0 && errno != EINPROGRESS) {
+    bool is_client = connection->protocol->lane == TRANSPORT_CLIENTS;
+    enum descriptor_range range = is_client ? DESCRIPTOR_RANGE_CLIENTS : DESCRIPTOR_RANGE_PEERS;
+    if (!descriptor_ranges_move(range, &descriptor) ||
+        (connect(descriptor, address, address_bytes) != 0 && errno != EINPROGRESS)) {
         int error = errno;
         (void)close(descriptor);
         return error;

@@ -2,9 +2,11 @@
 #include "net/http_server.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "net/descriptor_ranges.h"
 #include "net/http_internal.h"
 
 enum {
@@ -76,6 +78,22 @@ static void on_work(evutil_socket_t unused, short events, void *context)
     }
 }
 
+/* The descriptor cannot be kept, so the answer is sent at once or not at all. */
+static void refuse(struct http_server *server, int descriptor, bool has_tls,
+                   const struct sockaddr *address)
+{
+    static const char answer[] = "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\n"
+                                 "Connection: close\r\nContent-Length: 0\r\n\r\n";
+    char address_text[LISTENER_ADDRESS_TEXT_BYTES];
+    listener_format_address(address, address_text);
+    client_warn(&server->warnings, server->loop->now_ms, address_text,
+                "HTTP: refused, no descriptor is left for clients (ulimit -n)");
+    if (!has_tls) {
+        (void)send(descriptor, answer, sizeof(answer) - 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+    }
+    (void)close(descriptor);
+}
+
 static void let_in(struct http_server *server, int descriptor, const struct tls_context *tls,
                    const struct sockaddr *address)
 {
@@ -85,7 +103,11 @@ static void let_in(struct http_server *server, int descriptor, const struct tls_
     if (is_full && !list_is_empty(&server->leaving)) {
         http_connection_close(LIST_MEMBER(server->leaving.next, struct http_connection, link));
     }
-    http_connection_open(server, descriptor, tls, address);
+    if (descriptor_ranges_move(DESCRIPTOR_RANGE_CLIENTS, &descriptor)) {
+        http_connection_open(server, descriptor, tls, address);
+    } else {
+        refuse(server, descriptor, tls != NULL, address);
+    }
 }
 
 static void on_accept_plain(int descriptor, const struct sockaddr *address, socklen_t address_bytes,

@@ -11,9 +11,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/logger.h"
 #include "base/mem.h"
+#include "net/descriptor_ranges.h"
 #include "net/peer_internal.h"
 
 /* sysexits.h EX_SOFTWARE: the replica contradicts itself; it has said so. */
@@ -494,6 +496,13 @@ void peer_conn_on_accept(int descriptor, const struct sockaddr *address, socklen
     struct peer_net *net = context;
     loop_wake(net->loop);
     if (net->unidentified_count >= PEER_UNIDENTIFIED_MAX) {
+        close_oldest_unidentified(net);
+    }
+    while (!descriptor_ranges_move(DESCRIPTOR_RANGE_PEERS, &descriptor)) {
+        if (net->unidentified_count == 0) {
+            (void)close(descriptor);
+            return;
+        }
         close_oldest_unidentified(net);
     }
     struct peer_conn *conn = mem_alloc_zeroed(1, sizeof(*conn));

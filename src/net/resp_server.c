@@ -12,6 +12,7 @@
 #include "client/audit.h"
 #include "client/executor.h"
 #include "client/session.h"
+#include "net/descriptor_ranges.h"
 #include "net/listener.h"
 #include "net/resp_conn.h"
 
@@ -67,6 +68,11 @@ static void let_in(struct resp_server *server, enum door door, int descriptor,
     common->stats.connections_received++;
     if (executor_clients_count(executor) >= common->options.clients_max) {
         resp_warn(common, "refused, maxclients is reached", address_text);
+        refuse(server, door, descriptor, slice_of_string(text_too_many));
+        return;
+    }
+    if (!descriptor_ranges_move(DESCRIPTOR_RANGE_CLIENTS, &descriptor)) {
+        resp_warn(common, "refused, no descriptor is left for clients (ulimit -n)", address_text);
         refuse(server, door, descriptor, slice_of_string(text_too_many));
         return;
     }

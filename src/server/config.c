@@ -7,6 +7,7 @@
 #include "base/glob.h"
 #include "base/mem.h"
 #include "server/config_internal.h"
+#include "server/descriptors.h"
 
 /* ---- Life ---- */
 
@@ -69,9 +70,9 @@ void config_copy(const struct config *config, struct config *out)
 
 void config_fit_into_files(struct config *config, uint64_t files)
 {
-    enum { RESERVED = 64, LEAST = 32, HTTP_PART = 16 };
-    uint64_t left = files > RESERVED + LEAST ? files - RESERVED : LEAST;
-    uint64_t http = left / HTTP_PART;
+    enum { HTTP_PART = 16 };
+    uint64_t left = files - descriptors_reserved(files);
+    uint64_t http = left > HTTP_PART ? left / HTTP_PART : 1;
     if (config->maxclients < left - http) {
         http = left - config->maxclients;
     }

@@ -11,7 +11,20 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { POLLED_AT_ONCE = 1024 };
+#include "base/logger.h"
+#include "net/descriptor_ranges.h"
+#include "server/config.h"
+
+enum {
+    POLLED_AT_ONCE = 1024,
+    /* The log has at most 24 open (RAFT_DB_FULL_OPEN_MAX), the state 20 (two merges) and snapshot
+     * transfers 20. The rest is for listeners, event descriptors, the process's own log and
+     * briefly opened files. */
+    RESERVED_FOR_FILES = 112,
+    RESERVED_FOR_PEERS = 48, /* three connections for each of LIMIT_MEMBERS */
+    RESERVED = RESERVED_FOR_FILES + RESERVED_FOR_PEERS,
+    CLIENTS_MIN = 32,
+};
 
 /* Above it none is open: the size of the kernel's table, which grows as needed. */
 static unsigned long find_end(void)
@@ -77,4 +90,46 @@ uint64_t descriptors_max(void)
 {
     struct rlimit limit;
     return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
+}
+
+uint64_t descriptors_reserved(uint64_t limit)
+{
+    uint64_t clients_min = limit / 2 < CLIENTS_MIN ? limit / 2 : CLIENTS_MIN;
+    return limit - clients_min < RESERVED ? limit - clients_min : RESERVED;
+}
+
+/* Up to the hard limit, because maxclients can be raised later, and does not count MIGRATE and
+ * exports. */
+static void raise_limit(void)
+{
+    struct rlimit limit;
+    if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+        limit.rlim_cur = limit.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &limit);
+    }
+}
+
+void descriptors_divide(struct config *config)
+{
+    raise_limit();
+    uint64_t limit = descriptors_max();
+    uint64_t reserved = descriptors_reserved(limit);
+    uint32_t clients = config->maxclients;
+    uint32_t http = config->http_max_connections;
+    descriptor_ranges_set((int)(reserved * RESERVED_FOR_FILES / RESERVED), (int)reserved);
+    if (reserved < RESERVED) {
+        logger_log(LOGGER_WARNING,
+                   "this process may open only %llu files, and may stop when it needs more: raise "
+                   "ulimit -n to at least %d",
+                   (unsigned long long)limit, RESERVED + CLIENTS_MIN);
+    }
+    if (limit - reserved < (uint64_t)clients + http) {
+        config_fit_into_files(config, limit);
+        logger_log(
+            LOGGER_WARNING,
+            "maxclients is %u instead of %u, and http-max-connections %u instead of %u: this "
+            "process may open %llu files (ulimit -n)",
+            config->maxclients, clients, config->http_max_connections, http,
+            (unsigned long long)limit);
+    }
 }

@@ -4,6 +4,8 @@
 
 #include <stdint.h>
 
+struct config;
+
 /* Takes microseconds where the kernel tells the number (Linux 6.2 and later), else a tenth of one
  * for each of them. 0: /proc is not there. */
 uint64_t descriptors_count_open(void);
@@ -13,6 +15,13 @@ uint64_t descriptors_count_each(void);
 
 /* So many may be open. */
 uint64_t descriptors_max(void);
+
+/* How many of a process's descriptors clients cannot use. */
+uint64_t descriptors_reserved(uint64_t limit);
+
+/* Raises the limit of open files to the hard limit, reserves descriptors for files and other nodes
+ * (net/descriptor_ranges.h), and lowers the configured numbers of clients to what is left. */
+void descriptors_divide(struct config *config);
 
 /* Closes all but standard input, output, error and one. */
 void descriptors_keep(int descriptor);

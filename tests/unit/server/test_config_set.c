@@ -462,10 +462,11 @@ static void expect_fit(uint64_t files, uint32_t clients, uint32_t http, uint32_t
 
 UNIT_TEST(config_set, clients_get_most_of_the_files_that_may_be_open)
 {
-    expect_fit(1024, 10000, 1000, 900, 60);
-    expect_fit(1024, 100, 1000, 100, 860);
-    expect_fit(1024, 10000, 10, 950, 10);
-    expect_fit(4096, 10000, 1000, 3780, 252);
-    expect_fit(20, 10000, 1000, 30, 2);
+    expect_fit(1024, 10000, 1000, 810, 54);
+    expect_fit(1024, 100, 1000, 100, 764);
+    expect_fit(1024, 10000, 10, 854, 10);
+    expect_fit(4096, 10000, 1000, 3690, 246);
+    expect_fit(128, 10000, 1000, 30, 2);
+    expect_fit(20, 10000, 1000, 9, 1);
     expect_fit(100000, 10000, 1000, 10000, 1000);
 }
