@@ -11,7 +11,9 @@
  *                    LOG_READ: some entries from index on      -> replica_on_log_read
  *   sending          COPY_MAKE                                 -> replica_on_copy_made
  *                    COPY_READ (any number under way)          -> replica_on_copy_read
- *                    COPY_DROP: nobody reads it any more
+ *                    COPY_DROP: only a backup that holds the copy can read it after this
+ *                    COPY_HOLD: before a COPY_DROP, keeps the copy open for a backup
+ *                    COPY_RELEASE: closes the held copy, as the next COPY_HOLD does
  *   receiving        RECEIVE_BEGIN: an empty file, in the place of an unfinished one, and what it
  *                                   is to hold
  *                    RECEIVE_WRITE: at the end of it
@@ -63,6 +65,8 @@ enum replica_order_type {
     REPLICA_ORDER_COPY_MAKE,
     REPLICA_ORDER_COPY_READ,
     REPLICA_ORDER_COPY_DROP,
+    REPLICA_ORDER_COPY_HOLD,
+    REPLICA_ORDER_COPY_RELEASE,
     REPLICA_ORDER_RECEIVE_BEGIN,
     REPLICA_ORDER_RECEIVE_WRITE,
     REPLICA_ORDER_RECEIVE_VERIFY,
@@ -89,7 +93,8 @@ struct replica_order {
             uint64_t number; /* echoed */
             uint64_t offset;
             uint32_t bytes;
-        } read;        /* COPY_READ */
+            bool is_held; /* from the copy of the last COPY_HOLD */
+        } read;           /* COPY_READ */
         bool is_whole; /* COPY_MAKE: one file; else those that there are, which only members take */
         struct slice bytes;            /* RECEIVE_WRITE */
         struct peer_snapshot snapshot; /* RECEIVE_BEGIN; RECEIVE_VERIFY: what it must be */

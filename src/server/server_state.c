@@ -57,7 +57,14 @@ static void carry_out(struct server *server, const struct replica_order *order)
                                                                   snapshot_files_copy_path(files));
         break;
     case REPLICA_ORDER_COPY_READ:
-        snapshot_files_read(files, order->read.number, order->read.offset, order->read.bytes);
+        (order->read.is_held ? snapshot_files_read_held : snapshot_files_read)(
+            files, order->read.number, order->read.offset, order->read.bytes);
+        break;
+    case REPLICA_ORDER_COPY_HOLD:
+        snapshot_files_hold_copy(files);
+        break;
+    case REPLICA_ORDER_COPY_RELEASE:
+        snapshot_files_release_held(files);
         break;
     case REPLICA_ORDER_COPY_DROP:
         snapshot_files_drop_copy(files);

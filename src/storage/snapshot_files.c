@@ -34,6 +34,7 @@ enum job_kind {
     JOB_READ,
     JOB_NOTE_COPY,
     JOB_DROP_COPY,
+    JOB_RELEASE,
     JOB_BEGIN,
     JOB_WRITE,
     JOB_VERIFY,
@@ -44,7 +45,7 @@ enum job_kind {
 struct job {
     struct worker_job job;
     enum job_kind kind;
-    struct state_bundle *copy;     /* READ, DROP_COPY; NULL: it could not be opened */
+    struct state_bundle *copy;     /* READ, DROP_COPY, RELEASE; NULL: it could not be opened */
     uint64_t number;               /* READ */
     uint64_t offset;               /* READ */
     uint64_t bytes;                /* READ */
@@ -72,7 +73,8 @@ struct snapshot_files {
     struct snapshot_kept kept_received;
     struct worker *worker;
     struct bounded_queue *outcomes;
-    struct state_bundle *copy;     /* loop thread only, as are the next two; NULL: not open */
+    struct state_bundle *copy;     /* loop thread only, as are the next three; NULL: not open */
+    struct state_bundle *held;     /* a dropped copy that a backup reads; NULL: none */
     struct verified *verified;     /* of the outcome taken last */
     uint64_t unwritten_bytes;      /* of pieces that are not known to be written */
     struct received_file received; /* the thread's, but for its path */
@@ -220,6 +222,9 @@ static void run_job(struct snapshot_files *files, const struct job *job)
     case JOB_DROP_COPY:
         drop_copy(files, job);
         break;
+    case JOB_RELEASE:
+        state_bundle_close(job->copy);
+        break;
     case JOB_BEGIN:
         drop_merged(files);
         received_file_begin(&files->received, &job->snapshot);
@@ -249,7 +254,8 @@ static void run_jobs(struct worker_job *first, void *context)
         worker_lock(files->worker);
         bool is_closing = files->is_closing;
         worker_unlock(files->worker);
-        if (!is_closing || job_of(first)->kind == JOB_DROP_COPY) {
+        if (!is_closing || job_of(first)->kind == JOB_DROP_COPY ||
+            job_of(first)->kind == JOB_RELEASE) {
             run_job(files, job_of(first));
         }
         worker_lock(files->worker);
@@ -369,6 +375,32 @@ void snapshot_files_read(struct snapshot_files *files, uint64_t number, uint64_t
                                .bytes = bytes});
 }
 
+void snapshot_files_release_held(struct snapshot_files *files)
+{
+    submit(files, (struct job){.kind = JOB_RELEASE, .copy = files->held});
+    files->held = NULL;
+}
+
+void snapshot_files_hold_copy(struct snapshot_files *files)
+{
+    snapshot_files_release_held(files);
+    if (!open_copy(files)) {
+        (void)failed("open", files->copy_path);
+    }
+    files->held = files->copy;
+    files->copy = NULL;
+}
+
+void snapshot_files_read_held(struct snapshot_files *files, uint64_t number, uint64_t offset,
+                              uint32_t bytes)
+{
+    submit(files, (struct job){.kind = JOB_READ,
+                               .copy = files->held,
+                               .number = number,
+                               .offset = offset,
+                               .bytes = bytes});
+}
+
 void snapshot_files_note_copy(struct snapshot_files *files, const struct snapshot_kept *copy)
 {
     submit(files, (struct job){.kind = JOB_NOTE_COPY, .snapshot = *copy});
@@ -464,6 +496,7 @@ void snapshot_files_close(struct snapshot_files *files)
     }
     collect_jobs(files);
     state_bundle_close(files->copy);
+    state_bundle_close(files->held);
     find_copy(files);
     destroy(files);
 }

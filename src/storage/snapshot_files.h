@@ -46,6 +46,13 @@ const char *snapshot_files_received_path(const struct snapshot_files *files);
 void snapshot_files_read(struct snapshot_files *files, uint64_t number, uint64_t offset,
                          uint32_t bytes);
 
+/* For a backup: keeps the copy, which is one file, open when it is dropped; reads from it as
+ * snapshot_files_read does; closes it. At most one is held: holding another releases it. */
+void snapshot_files_hold_copy(struct snapshot_files *files);
+void snapshot_files_read_held(struct snapshot_files *files, uint64_t number, uint64_t offset,
+                              uint32_t bytes);
+void snapshot_files_release_held(struct snapshot_files *files);
+
 /* The copy was made, and is this: it stays when the node ends. */
 void snapshot_files_note_copy(struct snapshot_files *files, const struct snapshot_kept *copy);
 

@@ -220,6 +220,7 @@ static void forget(struct lab_state *state)
     }
     state->operations_count = 0;
     buf_deinit(&state->staged);
+    buf_deinit(&state->held_copy);
     lab_image_deinit(&state->loading);
     state->is_begun = false;
     state->has_crashed = false;
@@ -303,6 +304,7 @@ void lab_state_submit(struct lab_node *node, const struct replica_order *order)
         operation.number = order->read.number;
         operation.offset = order->read.offset;
         operation.count = order->read.bytes;
+        operation.is_held = order->read.is_held;
     } else if (order->type == REPLICA_ORDER_LOG_READ) {
         operation.number = order->index;
     } else if (order->type == REPLICA_ORDER_RECEIVE_WRITE) {
@@ -413,12 +415,13 @@ static enum result install(struct lab_node *node)
 static struct slice read_copy(struct lab_state *state, const struct lab_operation *operation,
                               struct lab_faults *faults)
 {
-    struct slice file = buf_slice(&state->copy);
+    struct buf *copy = operation->is_held ? &state->held_copy : &state->copy;
+    struct slice file = buf_slice(copy);
     if (operation->offset + operation->count > file.size) {
         return slice_of(NULL, 0);
     }
     if (state->corrupts_copy) {
-        state->copy.bytes[state->copy.head + operation->offset] ^= 1;
+        copy->bytes[copy->head + operation->offset] ^= 1;
         faults->counts[LAB_COPY_DAMAGED]++;
     }
     return slice_of(file.bytes + operation->offset, operation->count);
@@ -451,6 +454,13 @@ static struct outcome carry_out(struct lab_node *node, const struct lab_operatio
         break;
     case REPLICA_ORDER_COPY_DROP:
         buf_deinit(&state->copy);
+        break;
+    case REPLICA_ORDER_COPY_HOLD:
+        buf_clear(&state->held_copy);
+        buf_append_slice(&state->held_copy, buf_slice(&state->copy));
+        break;
+    case REPLICA_ORDER_COPY_RELEASE:
+        buf_deinit(&state->held_copy);
         break;
     case REPLICA_ORDER_RECEIVE_BEGIN:
     case REPLICA_ORDER_RECEIVE_DROP:
@@ -530,6 +540,8 @@ static void tell(struct lab_node *node, const struct lab_operation *operation,
     case REPLICA_ORDER_STATE_PUT:
     case REPLICA_ORDER_LOG_COMPACT:
     case REPLICA_ORDER_COPY_DROP:
+    case REPLICA_ORDER_COPY_HOLD:
+    case REPLICA_ORDER_COPY_RELEASE:
     case REPLICA_ORDER_RECEIVE_BEGIN:
     case REPLICA_ORDER_RECEIVE_WRITE:
     case REPLICA_ORDER_RECEIVE_LOAD:

@@ -42,6 +42,7 @@ struct lab_operation {
     enum lab_alteration alteration;  /* the same */
     uint64_t number, offset;         /* COPY_READ; LOG_READ: number is its index */
     uint32_t count;
+    bool is_held;                  /* COPY_READ */
     struct peer_snapshot snapshot; /* RECEIVE_VERIFY */
 };
 
@@ -52,6 +53,7 @@ struct lab_state {
     enum lab_alteration staged_alteration;
     bool is_begun;
     struct buf copy;
+    struct buf held_copy;
     uint64_t copy_bytes_at_save; /* its size when the log was last cut */
     struct peer_snapshot copy_snapshot;
     struct buf received;
