@@ -5,8 +5,8 @@
  * for whoever takes its rows. Dropping what is received interrupts a load that waits.
  *
  * The copy is opened by the loop thread at the first read, and renamed by it when it is dropped:
- * the name is free for the next copy at once, and a read that was queued before still reads what it
- * was meant to. Only removing it, which takes long for a large file, is the thread's.
+ * the name is free for the next copy at once, and a read that was queued before reads what it was
+ * meant to, or fails. Only removing it, which takes long for a large file, is the thread's.
  *
  * Several files that were received as one (state_bundle.h) are merged when they are verified. What
  * came stays as it is until the rows are loaded: a restart before that need not fetch it again.
@@ -34,6 +34,7 @@ enum job_kind {
     JOB_READ,
     JOB_NOTE_COPY,
     JOB_DROP_COPY,
+    JOB_RELEASE,
     JOB_BEGIN,
     JOB_WRITE,
     JOB_VERIFY,
@@ -44,7 +45,7 @@ enum job_kind {
 struct job {
     struct worker_job job;
     enum job_kind kind;
-    struct state_bundle *copy;     /* READ, DROP_COPY; NULL: it could not be opened */
+    struct state_bundle *copy;     /* READ, DROP_COPY, RELEASE; NULL: it could not be opened */
     uint64_t number;               /* READ */
     uint64_t offset;               /* READ */
     uint64_t bytes;                /* READ */
@@ -72,7 +73,8 @@ struct snapshot_files {
     struct snapshot_kept kept_received;
     struct worker *worker;
     struct bounded_queue *outcomes;
-    struct state_bundle *copy;     /* loop thread only, as are the next two; NULL: not open */
+    struct state_bundle *copy;     /* loop thread only, as are the next three; NULL: not open */
+    struct state_bundle *held;     /* a dropped copy that a backup reads; NULL: none */
     struct verified *verified;     /* of the outcome taken last */
     uint64_t unwritten_bytes;      /* of pieces that are not known to be written */
     struct received_file received; /* the thread's, but for its path */
@@ -125,7 +127,7 @@ static void drop_copy(struct snapshot_files *files, const struct job *job)
 {
     state_bundle_close(job->copy);
     snapshot_note_remove(files->copy_note_path);
-    (void)unlink(files->dropped_path);
+    state_bundle_remove(files->dropped_path);
 }
 
 /* The state file that what was received comes to. */
@@ -187,7 +189,7 @@ static void load(struct snapshot_files *files)
 {
     struct load load = {.files = files};
     struct state_db db;
-    enum result result = state_db_open_file(&db, whole_path(files));
+    enum result result = state_db_open_still(&db, whole_path(files));
     if (result == RESULT_OK) {
         result = state_db_load(&db, load_row, &load);
     }
@@ -220,6 +222,9 @@ static void run_job(struct snapshot_files *files, const struct job *job)
     case JOB_DROP_COPY:
         drop_copy(files, job);
         break;
+    case JOB_RELEASE:
+        state_bundle_close(job->copy);
+        break;
     case JOB_BEGIN:
         drop_merged(files);
         received_file_begin(&files->received, &job->snapshot);
@@ -249,7 +254,8 @@ static void run_jobs(struct worker_job *first, void *context)
         worker_lock(files->worker);
         bool is_closing = files->is_closing;
         worker_unlock(files->worker);
-        if (!is_closing || job_of(first)->kind == JOB_DROP_COPY) {
+        if (!is_closing || job_of(first)->kind == JOB_DROP_COPY ||
+            job_of(first)->kind == JOB_RELEASE) {
             run_job(files, job_of(first));
         }
         worker_lock(files->worker);
@@ -289,7 +295,7 @@ static void find_copy(struct snapshot_files *files)
     char unfinished[PATH_MAX];
     (void)snprintf(unfinished, sizeof(unfinished), "%s" STATE_FILE_TEMPORARY, files->copy_path);
     (void)unlink(unfinished);
-    (void)unlink(files->dropped_path);
+    state_bundle_remove(files->dropped_path);
     files->kept_copy = snapshot_note_read(files->copy_note_path);
     if (files->kept_copy.index == 0 ||
         state_bundle_bytes(files->copy_path) != files->kept_copy.bytes) {
@@ -369,6 +375,32 @@ void snapshot_files_read(struct snapshot_files *files, uint64_t number, uint64_t
                                .bytes = bytes});
 }
 
+void snapshot_files_release_held(struct snapshot_files *files)
+{
+    submit(files, (struct job){.kind = JOB_RELEASE, .copy = files->held});
+    files->held = NULL;
+}
+
+void snapshot_files_hold_copy(struct snapshot_files *files)
+{
+    snapshot_files_release_held(files);
+    if (!open_copy(files)) {
+        (void)failed("open", files->copy_path);
+    }
+    files->held = files->copy;
+    files->copy = NULL;
+}
+
+void snapshot_files_read_held(struct snapshot_files *files, uint64_t number, uint64_t offset,
+                              uint32_t bytes)
+{
+    submit(files, (struct job){.kind = JOB_READ,
+                               .copy = files->held,
+                               .number = number,
+                               .offset = offset,
+                               .bytes = bytes});
+}
+
 void snapshot_files_note_copy(struct snapshot_files *files, const struct snapshot_kept *copy)
 {
     submit(files, (struct job){.kind = JOB_NOTE_COPY, .snapshot = *copy});
@@ -376,14 +408,7 @@ void snapshot_files_note_copy(struct snapshot_files *files, const struct snapsho
 
 void snapshot_files_drop_copy(struct snapshot_files *files)
 {
-    (void)open_copy(
-        files); /* Files that are open give their room back when the thread closes them. */
-    state_bundle_unlink_changes(files->copy_path);
-    if (rename(files->copy_path, files->dropped_path) != 0 && errno != ENOENT) {
-        (void)failed("rename", files->copy_path);
-    }
-    /* Of two names of one file, as the copy before may have been, rename leaves both. */
-    (void)unlink(files->copy_path);
+    state_bundle_move(files->copy_path, files->dropped_path);
     submit(files, (struct job){.kind = JOB_DROP_COPY, .copy = files->copy});
     files->copy = NULL;
 }
@@ -471,6 +496,7 @@ void snapshot_files_close(struct snapshot_files *files)
     }
     collect_jobs(files);
     state_bundle_close(files->copy);
+    state_bundle_close(files->held);
     find_copy(files);
     destroy(files);
 }
