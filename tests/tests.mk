@@ -52,7 +52,7 @@ sim:                                     ## simulated clusters: SEED=n, or SEEDS
 # The storage code on a simulated disk: its own file calls and waits are wrapped by the linker.
 comma := ,
 SIM_WRAPPED := open close read write pread pwrite fsync ftruncate posix_fallocate rename link \
-               unlink unlinkat mkdir access stat lstat fstat statvfs opendir readdir closedir dirfd \
+               unlink unlinkat mkdir access stat lstat fstat fcntl statvfs opendir readdir closedir dirfd \
                _exit clock_gettime pthread_create pthread_join pthread_cond_wait pthread_cond_timedwait \
                pthread_cond_signal pthread_cond_broadcast pthread_cond_destroy
 $(BUILD)/sim-storage: $(call objects,$(wildcard tests/sim/simvfs*.c tests/sim/storage_*.c)) \

@@ -142,6 +142,7 @@ static void begin_data(struct executor *executor, struct export_client *client,
     const struct rdb_request request = {digits, client->wants_keys, client->wants_functions};
     client->rdb = host->rdb_begin(host->context, &request);
     if (client->rdb == NULL) {
+        snapshot_send_export_failed(executor->replica);
         session_kill(session);
         return;
     }
@@ -295,6 +296,7 @@ static void take_data(struct session *session, struct export_client *client)
     host->rdb_end(host->context, client->rdb);
     client->rdb = NULL;
     if (state == RDB_STREAM_FAILED) {
+        snapshot_send_export_failed(session->executor->replica);
         logger_log(LOGGER_WARNING,
                    "replica %s: closed, the copy of the data could not be read; standard error of "
                    "this node says why",

@@ -220,14 +220,6 @@ static bool parse_piece(const struct slice *arguments, uint64_t *offset, uint64_
     return true;
 }
 
-/* Whether the copy that this client was told of is still there. */
-static bool has_its_copy(struct replica *replica)
-{
-    const struct peer_snapshot *copy = snapshot_send_copy(replica);
-    const struct peer_snapshot *told = &snapshot_send_backup(replica)->snapshot;
-    return copy != NULL && copy->index == told->index && copy->hash == told->hash;
-}
-
 static enum execute_result reply_piece(struct session *session, struct slice bytes)
 {
     node_wait_end(session);
@@ -247,7 +239,7 @@ static enum execute_result backup_read(struct session *session, const struct sli
     if (backup->client != session->id || !backup->is_begun) {
         return fail(session, "ERR this client has begun no backup, or it was idle for too long");
     }
-    if (!has_its_copy(replica) || backup->read == BACKUP_READ_FAILED) {
+    if (backup->read == BACKUP_READ_FAILED) {
         end_backup(backup);
         return fail(session, "ERR the copy is gone; begin the backup again");
     }

@@ -168,7 +168,9 @@ struct backup {
     uint64_t used_ms;
     bool is_begun;                 /* it was told what the copy is: */
     struct peer_snapshot snapshot; /* of that */
+    bool is_held;                  /* that copy was dropped since, and stays open for this client */
     enum backup_read read;
+    uint64_t read_number;
     uint64_t read_offset;
     uint32_t read_bytes;
     struct buf bytes; /* what was read */
@@ -193,6 +195,8 @@ struct snapshot_send {
     uint64_t bytes_sent; /* to members, since the start */
     struct backup backup;
     uint64_t export_index; /* snapshot_send_export's */
+    bool has_failed_export;
+    bool has_held_copy; /* COPY_RELEASE is still to be ordered */
 };
 
 void snapshot_send_deinit(struct replica *replica);
@@ -231,6 +235,9 @@ uint64_t snapshot_send_failures(const struct replica *replica);
 /* Somebody on this node needs a copy of that index or a later one, and goes on to need it until the
  * next call; 0: nobody does. */
 void snapshot_send_export(struct replica *replica, uint64_t index);
+
+/* An export could not read its copy. The next turn drops the copy, unless others are reading it. */
+void snapshot_send_export_failed(struct replica *replica);
 
 /* Asks for bytes of the copy, for the backup. */
 void snapshot_send_read_for_backup(struct replica *replica, uint64_t offset, uint32_t bytes);

@@ -154,15 +154,25 @@ static bool serves(const struct replica *replica, const struct snapshot_receiver
     return has_any_copy(replica, receiver->index) && !is_useless(replica);
 }
 
+/* A backup that has begun keeps its copy, so that it neither fails nor delays the next copy. */
 static void drop_copy(struct replica *replica)
 {
     struct snapshot_send *send = &replica->send;
+    struct backup *backup = &send->backup;
+    if (backup->is_begun && !backup->is_held) {
+        orders_add_type(&replica->orders, REPLICA_ORDER_COPY_HOLD);
+        backup->is_held = true;
+        send->has_held_copy = true;
+    }
     orders_add_type(&replica->orders, REPLICA_ORDER_COPY_DROP);
     send->phase = COPY_NONE;
-    send->reads_count = 0;
-    if (send->backup.read == BACKUP_READ_WANTED || send->backup.read == BACKUP_READ_WAITS) {
-        send->backup.read = BACKUP_READ_FAILED;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < send->reads_count; i++) {
+        if (send->reads[i].number == backup->read_number) {
+            send->reads[kept++] = send->reads[i];
+        }
     }
+    send->reads_count = kept;
 }
 
 /* Merging reads every row, so a node learns by it whether its own files are damaged; and the whole
@@ -170,8 +180,8 @@ static void drop_copy(struct replica *replica)
 static bool needs_whole(const struct replica *replica)
 {
     const struct snapshot_send *send = &replica->send;
-    return send->backup.client != 0 || send->export_index != 0 || send->has_failed_member ||
-           keyspace_level(replica->keyspace) < LEVEL_STATE_BUNDLES;
+    return (send->backup.client != 0 && !send->backup.is_held) || send->export_index != 0 ||
+           send->has_failed_member || keyspace_level(replica->keyspace) < LEVEL_STATE_BUNDLES;
 }
 
 /* Makes a copy of index or later; it takes a snapshot first when the newest one is older. */
@@ -283,9 +293,12 @@ static bool order_read(struct replica *replica, uint64_t peer, uint64_t offset, 
     order.read.number = read->number;
     order.read.offset = offset;
     order.read.bytes = bytes;
+    order.read.is_held = peer == RAFT_ID_NONE && send->backup.is_held;
     orders_add(&replica->orders, &order);
-    send->asked_ms = replica->now_ms;
-    send->needed_ms = replica->now_ms;
+    if (!order.read.is_held) {
+        send->asked_ms = replica->now_ms;
+        send->needed_ms = replica->now_ms;
+    }
     return true;
 }
 
@@ -298,7 +311,7 @@ static bool is_same(const struct peer_snapshot *a, const struct peer_snapshot *b
 static bool has_other_readers(const struct replica *replica, uint64_t peer)
 {
     const struct snapshot_send *send = &replica->send;
-    bool has_others = send->backup.is_begun;
+    bool has_others = send->backup.is_begun && !send->backup.is_held;
     for (uint32_t i = 0; i < send->receivers_count; i++) {
         const struct snapshot_receiver *other = &send->receivers[i];
         has_others = has_others || (other->peer != peer && other->asked_ms != 0 &&
@@ -384,8 +397,12 @@ void replica_on_copy_read(struct replica *replica, uint64_t number, struct slice
     struct snapshot_read read = send->reads[at];
     send->reads[at] = send->reads[--send->reads_count];
     bool has_failed = bytes.size != read.bytes;
+    if (read.peer == RAFT_ID_NONE && number != send->backup.read_number) {
+        return; /* of a backup that has ended */
+    }
     if (read.peer == RAFT_ID_NONE) {
         backup_was_read(&send->backup, bytes);
+        has_failed = has_failed && !send->backup.is_held;
     } else {
         struct slice kept =
             has_failed ? slice_of(NULL, 0) : orders_keep(&replica->orders, blob_copy(bytes));
@@ -449,11 +466,14 @@ static void serve_backup(struct replica *replica)
         bool is_ordered =
             order_read(replica, RAFT_ID_NONE, backup->read_offset, backup->read_bytes);
         backup->read = is_ordered ? BACKUP_READ_WAITS : BACKUP_READ_FAILED;
+        backup->read_number = is_ordered ? send->reads_numbered : 0;
     }
     if (!backup->is_begun && !snapshot_send_has_copy(replica, backup->index)) {
         make_copy(replica, backup->index);
     }
-    send->needed_ms = replica->now_ms;
+    if (!backup->is_held) {
+        send->needed_ms = replica->now_ms;
+    }
 }
 
 void snapshot_send_export(struct replica *replica, uint64_t index)
@@ -461,9 +481,19 @@ void snapshot_send_export(struct replica *replica, uint64_t index)
     replica->send.export_index = index;
 }
 
+void snapshot_send_export_failed(struct replica *replica)
+{
+    replica->send.has_failed_export = true;
+}
+
 static void serve_export(struct replica *replica)
 {
     struct snapshot_send *send = &replica->send;
+    if (send->has_failed_export && send->phase == COPY_READY &&
+        !has_other_readers(replica, RAFT_ID_NONE)) {
+        drop_copy(replica); /* It may be damaged, and retries would keep it in use for ever. */
+    }
+    send->has_failed_export = false;
     if (send->export_index == 0) {
         return;
     }
@@ -483,6 +513,10 @@ void snapshot_send_turn(struct replica *replica)
     serve_receivers(replica);
     serve_backup(replica);
     serve_export(replica);
+    if (send->has_held_copy && !send->backup.is_held) {
+        orders_add_type(&replica->orders, REPLICA_ORDER_COPY_RELEASE);
+        send->has_held_copy = false;
+    }
     if (send->phase == COPY_READY && replica->now_ms >= send->needed_ms + DROP_MS) {
         drop_copy(replica);
     }
@@ -492,7 +526,7 @@ uint64_t snapshot_send_deadline_ms(const struct replica *replica)
 {
     const struct snapshot_send *send = &replica->send;
     uint64_t now_ms = replica->now_ms;
-    if (send->receivers_count > 0 || send->is_awaited) {
+    if (send->receivers_count > 0 || send->is_awaited || send->has_held_copy) {
         return now_ms + OFFER_MS;
     }
     return send->phase == COPY_READY ? send->needed_ms + DROP_MS : UINT64_MAX;

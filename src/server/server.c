@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sys/resource.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 #include "base/logger.h"
 #include "base/node_id.h"
 #include "base/version.h"
+#include "server/descriptors.h"
 #include "server/diagnostics.h"
 #include "server/pid_file.h"
 #include "server/server_internal.h"
@@ -22,8 +22,6 @@
 #include "storage/sqlite_library.h"
 
 enum {
-    /* Descriptors besides clients': listeners, peers, files. Redis reserves 32. */
-    DESCRIPTORS_RESERVED = 128, /* for files, other nodes, and what is to come */
     /* So long a node that starts waits for what the other voters remember of its disk. Those that
      * run dial it within some 100 ms of hearing from it; a leader that fails while one of three
      * has just started and another is down is replaced that much later at worst. */
@@ -37,32 +35,6 @@ void server_fill_random(void *bytes, size_t size)
     if (got != (ssize_t)size) {
         logger_log(LOGGER_ERROR, "getrandom failed: %s", strerror(errno));
         _Exit(1);
-    }
-}
-
-/* Lifts the limit of open files for the clients that are allowed, and lowers the clients else. */
-static void raise_descriptor_limit(struct config *config)
-{
-    struct rlimit limit;
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0) {
-        return;
-    }
-    rlim_t wanted =
-        (rlim_t)config->maxclients + config->http_max_connections + DESCRIPTORS_RESERVED;
-    if (limit.rlim_cur < wanted) {
-        limit.rlim_cur = limit.rlim_max < wanted ? limit.rlim_max : wanted;
-        (void)setrlimit(RLIMIT_NOFILE, &limit);
-    }
-    uint32_t clients = config->maxclients;
-    uint32_t http = config->http_max_connections;
-    if (limit.rlim_cur < wanted) {
-        config_fit_into_files(config, limit.rlim_cur);
-        logger_log(
-            LOGGER_WARNING,
-            "maxclients is %u instead of %u, and http-max-connections %u instead of %u: this "
-            "process may open %llu files (ulimit -n)",
-            config->maxclients, clients, config->http_max_connections, http,
-            (unsigned long long)limit.rlim_cur);
     }
 }
 
@@ -342,7 +314,7 @@ int server_run(struct config *config, int argc, char *const *argv)
     logger_log(LOGGER_NOTICE, "Quorum %s, node %s, data in %s, process %d", version_text(),
                config->id, config->data, (int)getpid());
     config_describe_sources(config, log_line, NULL);
-    raise_descriptor_limit(config);
+    descriptors_divide(config);
     (void)oom_score_follow(&server.oom_score, config);
     server_service_open(&server);
     struct server_data data = {.restore = NULL};

@@ -295,6 +295,11 @@ int simvfs_disk_open(const char *name, bool may_create, bool must_create, int *f
     return 0;
 }
 
+uint32_t simvfs_disk_count_opens(int file)
+{
+    return simvfs_disk->files[file].opens;
+}
+
 void simvfs_disk_close(int file)
 {
     ASSERT(simvfs_disk->files[file].opens > 0);

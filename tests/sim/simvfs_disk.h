@@ -127,6 +127,7 @@ int simvfs_disk_make_directory(const char *name);
 bool simvfs_disk_exists(const char *name, uint64_t *size, bool *is_directory);
 uint64_t simvfs_disk_size(int file);
 uint32_t simvfs_disk_count_names(int file);
+uint32_t simvfs_disk_count_opens(int file);
 /* The file of a name, which is there. */
 int simvfs_disk_file_of(const char *name);
 /* The name in place at, or NULL; places go from 0 to SIMVFS_NAMES_MAX - 1. */

@@ -46,6 +46,7 @@ int __real_access(const char *path, int mode);
 int __real_stat(const char *path, struct stat *out);
 int __real_lstat(const char *path, struct stat *out);
 int __real_fstat(int descriptor, struct stat *out);
+int __real_fcntl(int descriptor, int command, ...);
 int __real_statvfs(const char *path, struct statvfs *out);
 
 int __wrap_open(const char *path, int flags, ...);
@@ -66,6 +67,7 @@ int __wrap_access(const char *path, int mode);
 int __wrap_stat(const char *path, struct stat *out);
 int __wrap_lstat(const char *path, struct stat *out);
 int __wrap_fstat(int descriptor, struct stat *out);
+int __wrap_fcntl(int descriptor, int command, ...);
 int __wrap_statvfs(const char *path, struct statvfs *out);
 DIR *__wrap_opendir(const char *path);
 struct dirent *__wrap_readdir(DIR *stream);
@@ -278,6 +280,24 @@ int __wrap_fstat(int number, struct stat *out)
                          .st_nlink = simvfs_disk_count_names(descriptor->at),
                          .st_size = (off_t)simvfs_disk_size(descriptor->at)};
     return 0;
+}
+
+/* Only what file_ownership.c needs. Every descriptor is writable. */
+int __wrap_fcntl(int number, int command, ...)
+{
+    va_list arguments;
+    va_start(arguments, command);
+    int value = command == F_SETSIG || command == F_SETLEASE ? va_arg(arguments, int) : 0;
+    va_end(arguments);
+    const struct descriptor *descriptor = find(number);
+    if (descriptor == NULL) {
+        return __real_fcntl(number, command, value);
+    }
+    if (command == F_SETLEASE) {
+        return answer(simvfs_disk_count_opens(descriptor->at) == 1 ? 0 : EAGAIN);
+    }
+    ASSERT(command == F_SETSIG || command == F_GETLEASE || command == F_GETFL);
+    return command == F_GETFL ? O_RDWR : command == F_GETLEASE ? F_WRLCK : 0;
 }
 
 int __wrap_access(const char *path, int mode)

@@ -181,3 +181,31 @@ UNIT_TEST(replica_backup, pieces_may_be_asked_for_in_a_pipeline)
     CU_ASSERT_EQUAL(client.replies_count, 2);
     close_one();
 }
+
+UNIT_TEST(replica_backup, keeps_its_copy_when_a_member_needs_a_newer_one)
+{
+    struct lab_client writer = {0};
+    struct buf first = {0};
+    struct buf again = {0};
+    struct lab_node *leader = snapshot_lab_open(&lab, 3, 5, 50);
+    client = (struct lab_client){0};
+    lab_client_open(&client, leader, NULL);
+    lab_client_open(&writer, leader, NULL);
+    snapshot_lab_write(&writer, 1, 3);
+    uint64_t bytes = number_of(ask("QUORUM BACKUP BEGIN", 300), "bytes");
+    CU_ASSERT_EQUAL(read_piece(0, bytes, &first), bytes);
+    struct lab_node *behind = snapshot_lab_leave_behind(&lab, &writer);
+    lab_network_heal(&lab.network);
+    CU_ASSERT_TRUE(snapshot_lab_converge(&lab, 10000));
+    CU_ASSERT_EQUAL(behind->state.installs, 1);
+    CU_ASSERT_EQUAL(leader->state.copies, 2);
+    CU_ASSERT_EQUAL(read_piece(0, bytes, &again), bytes);
+    CU_ASSERT(slice_equals(buf_slice(&first), buf_slice(&again)));
+    CU_ASSERT_STRING_EQUAL(ask("QUORUM BACKUP END", 1000), "+OK\r\n");
+    lab_run_for(&lab, 1000);
+    CU_ASSERT_EQUAL(buf_size(&leader->state.held_copy), 0);
+    buf_deinit(&first);
+    buf_deinit(&again);
+    lab_client_deinit(&writer);
+    close_one();
+}
