@@ -18,6 +18,7 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "net/descriptor_ranges.h"
+#include "server/descriptor_passing.h"
 #include "server/rdb_writer_internal.h"
 #include "storage/file_ownership.h"
 
@@ -58,6 +59,10 @@ static void release(struct rdb_process *process)
 /* The node's signal handlers and mask are none of its business, nor its files. */
 static int spawn(const struct rdb_process *process, pid_t *id)
 {
+    int offer = descriptor_passing_offer(process->input);
+    if (offer < 0) {
+        return errno;
+    }
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
     sigset_t none, all;
@@ -69,11 +74,12 @@ static int spawn(const struct rdb_process *process, pid_t *id)
     (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
     (void)posix_spawn_file_actions_init(&files);
     (void)posix_spawn_file_actions_adddup2(&files, process->output, STDOUT_FILENO);
-    (void)posix_spawn_file_actions_adddup2(&files, process->input, STDIN_FILENO);
+    (void)posix_spawn_file_actions_adddup2(&files, offer, STDIN_FILENO);
     (void)posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
     int error = posix_spawn(id, "/proc/self/exe", &files, &attributes, process->arguments, environ);
     (void)posix_spawn_file_actions_destroy(&files);
     (void)posix_spawnattr_destroy(&attributes);
+    (void)close(offer);
     return error;
 }
 

@@ -18,6 +18,7 @@
 #include "base/mem.h"
 #include "command/rdb_file.h"
 #include "replica/replica.h"
+#include "server/descriptor_passing.h"
 #include "server/oom_score.h"
 #include "server/rdb_writer.h"
 #include "server/rdb_writer_internal.h"
@@ -186,11 +187,11 @@ static enum result on_meta(void *context, const struct state_meta *meta)
 
 /* ---- The file ---- */
 
-static enum result write_file(struct writer *writer, const char *path, int64_t unix_s)
+static enum result write_file(struct writer *writer, struct held_file input, int64_t unix_s)
 {
     const struct state_file_reader reader = {writer, on_meta, on_row};
     rdb_file_begin(&writer->file, unix_s);
-    enum result result = state_file_read((struct held_file){STDIN_FILENO, path}, &reader);
+    enum result result = state_file_read(input, &reader);
     if (result == RESULT_OK) {
         result = write_rows(writer);
     }
@@ -232,7 +233,6 @@ bool rdb_writer_is_meant(int argc, char **argv)
 
 int rdb_writer_run(char **argv)
 {
-    const char *path = argv[2];
     const char *content = argv[3];
     const char *mark = argv[4];
     const bool has_all = strcmp(content, "all") == 0;
@@ -244,17 +244,22 @@ int rdb_writer_run(char **argv)
     (void)oom_score_write(OOM_SCORE_MAX);
     logger_set_sink(warn, NULL);
     logger_set_level(LOGGER_WARNING);
+    const struct held_file input = {descriptor_passing_take(STDIN_FILENO), argv[2]};
+    if (input.descriptor < 0) {
+        logger_log(LOGGER_WARNING, "cannot receive %s from the node: %s", argv[2], strerror(errno));
+        return 1;
+    }
     struct writer writer = begun;
     enum result result = RESULT_OK;
     if (mark[0] == '\0') { /* the file has to be made to know how long it is */
         writer.only_counts = true;
-        result = write_file(&writer, path, unix_s);
+        result = write_file(&writer, input, unix_s);
     }
     uint64_t bytes = writer.bytes;
     writer = begun;
     make_line(&writer, mark, bytes);
     if (result == RESULT_OK) {
-        result = write_file(&writer, path, unix_s);
+        result = write_file(&writer, input, unix_s);
     }
     if (result == RESULT_OK) {
         result = write_all(slice_of_string(mark));
