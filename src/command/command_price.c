@@ -27,7 +27,7 @@ static const struct {
     [COMMAND_INCRBYFLOAT] = {300, 0},
     [COMMAND_PFDEBUG] = {40000, 0},
     [COMMAND_PFSELFTEST] = {5000000, 0},
-    [COMMAND_RANDOMKEY] = {100, 0},
+    [COMMAND_RANDOMKEY] = {150, 0},
     [COMMAND_XACKDEL] = {0, 150},
     [COMMAND_XCLAIM] = {0, 150},
     [COMMAND_XDEL] = {0, 150},

@@ -5,7 +5,7 @@
 #define QUORUM_COMMAND_FLOAT_SUM_H
 
 #include "base/extended.h"
-#include "kv/keyspace.h"
+#include "command/command.h"
 
 struct addend {
     struct slice text; /* borrowed */
@@ -14,8 +14,8 @@ struct addend {
 
 #define ADDEND_ZERO ((struct addend){.text = SLICE_LITERAL("0")})
 
-/* False: the text is no number. */
-bool float_sum_read(struct slice text, struct addend *out);
+/* False: the text is no number. Charges the work that the number causes (meter.h). */
+bool float_sum_read(const struct command_context *context, struct slice text, struct addend *out);
 
 /* Writes the text of the sum and returns its size; 0: it is infinite or no number. */
 size_t float_sum_add(const struct keyspace *keyspace, const struct addend *a,

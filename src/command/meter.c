@@ -19,6 +19,7 @@ enum {
     FREE_TEMPORARY_BYTES = 32 * 1024 * 1024,
     ARGUMENT_STEPS = 8,
     REPLY_STRING_STEPS = 6,
+    REPLY_DOUBLE_STEPS = 50,
     /* Fresh memory costs a page fault for every 4 KB. */
     FRESH_BYTES_A_STEP = 8,
 };
@@ -161,8 +162,8 @@ static void reply_refusal(const struct command_context *context, enum meter_refu
 {
     const struct budgets *budgets = keyspace_budgets(context->keyspace);
     const char *outcome = context->is_in_script
-                              ? "This command was not run; what the script wrote before it remains"
-                              : "This command changed nothing";
+                              ? "This command was not run; what the script wrote before it remains."
+                              : "This command changed nothing.";
     switch (refusal) {
     case METER_NO_STEPS:
         reply_error_format(context->reply,
@@ -209,6 +210,12 @@ static bool pay_for_arguments(const struct command_context *context)
                                       bytes / METER_BYTES_A_STEP);
 }
 
+/* Only differences are meaningful. */
+static uint64_t count_reply_steps(const struct reply *reply)
+{
+    return reply->strings_count * REPLY_STRING_STEPS + reply->doubles_count * REPLY_DOUBLE_STEPS;
+}
+
 void command_run(struct command_context *context)
 {
     struct meter *meter = context->meter;
@@ -219,8 +226,8 @@ void command_run(struct command_context *context)
     struct reply *reply = context->reply;
     const size_t begin = buf_size(reply->out);
     const uint64_t size = reply_full_size(reply);
+    const uint64_t reply_steps = count_reply_steps(reply);
     const bool was_cut = reply->is_cut;
-    const uint64_t strings_count = reply->strings_count;
     const uint64_t steps = keyspace_steps(context->keyspace);
     if (command_spend(context, command_price(context->command, context->arguments_count)) &&
         (!context->is_in_script || pay_for_arguments(context))) {
@@ -241,7 +248,7 @@ void command_run(struct command_context *context)
     }
     /* The reply to an applied command has its client's protocol on one node only. */
     if (context->is_in_script || !context->is_applied) {
-        meter->steps += (reply->strings_count - strings_count) * REPLY_STRING_STEPS +
+        meter->steps += count_reply_steps(reply) - reply_steps +
                         (reply_full_size(reply) - size) / METER_BYTES_A_STEP;
     }
 }

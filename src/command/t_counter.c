@@ -67,8 +67,8 @@ void handle_incrbyfloat(struct command_context *context)
     }
     struct addend number = ADDEND_ZERO;
     struct addend increment;
-    if ((string.item != NULL && !float_sum_read(string.text, &number)) ||
-        !float_sum_read(context->arguments[2], &increment)) {
+    if ((string.item != NULL && !float_sum_read(context, string.text, &number)) ||
+        !float_sum_read(context, context->arguments[2], &increment)) {
         reply_error(context->reply, "ERR value is not a valid float");
         return;
     }

@@ -35,7 +35,7 @@ void handle_hincrbyfloat(struct command_context *context)
     struct slice text;
     struct addend number = ADDEND_ZERO;
     struct addend increment;
-    if (!float_sum_read(context->arguments[3], &increment)) {
+    if (!float_sum_read(context, context->arguments[3], &increment)) {
         reply_error(context->reply, "ERR value is not a valid float");
         return;
     }
@@ -46,7 +46,8 @@ void handle_hincrbyfloat(struct command_context *context)
     if (!command_find_hash(context, &hash)) {
         return;
     }
-    if (hash != NULL && hash_table_get(hash, field, &text) && !float_sum_read(text, &number)) {
+    if (hash != NULL && hash_table_get(hash, field, &text) &&
+        !float_sum_read(context, text, &number)) {
         reply_error(context->reply, "ERR hash value is not a float");
         return;
     }

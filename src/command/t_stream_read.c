@@ -276,7 +276,7 @@ static bool finds_new(const struct command_context *context, const struct stream
         read->idle_count = stream_pending_list_idle(read->group, context->now_ms - claim_ms + 1,
                                                     read->options->count_max, &read->idle);
         /* How much of the table is read depends on what this node has cached. */
-        command_charge(context, stream_group_pending_count(read->group) / 4 +
+        command_charge(context, stream_group_pending_count(read->group) / 16 +
                                     read->idle_count * STREAM_FIND_STEPS);
     }
     return read->idle_count > 0 || has_entries_behind(stream, stream_group_last_id(read->group));

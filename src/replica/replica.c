@@ -383,9 +383,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     forward_batches(replica);
     ask_reads(replica);
     complete_reads(replica);
-    if (!replica_is_paused(replica) || replica_waits_for_log(replica)) {
-        give_up_overdue(replica);
-    }
+    give_up_overdue(replica);
     if (!replica_is_paused(replica)) {
         has_more = work_do(replica, end_for_audience) || has_more;
     } else {

@@ -193,6 +193,7 @@ static void reply_decimal(struct reply *reply, struct slice digits)
 
 void reply_double(struct reply *reply, double value)
 {
+    reply->doubles_count++;
     char text[NUMBER_DOUBLE_BYTES];
     reply_decimal(reply, slice_of(text, number_format_double(value, text)));
 }

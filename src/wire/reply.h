@@ -27,6 +27,7 @@ struct reply {
     size_t longest; /* the greatest size that was compared with bytes_max, whatever that is */
     /* Counted whether the reply is cut or not, so that work can be charged alike. */
     uint64_t strings_count;
+    uint64_t doubles_count;
     uint64_t omitted_bytes; /* that out would hold besides if nothing were cut */
 };
 

@@ -71,6 +71,7 @@ struct lab_node {
 /* What all nodes have in common at one applied index. */
 struct lab_common {
     uint64_t state_hash; /* 0: not known yet */
+    uint64_t data_bytes;
     uint64_t random_key; /* a hash of what RANDOMKEY picks when the index is the seed */
 };
 
@@ -168,7 +169,8 @@ struct lab_common lab_common_of(const struct replica *replica);
 static inline bool lab_is_common(const struct lab_common *known, const struct lab_common *seen)
 {
     return known->state_hash == 0 ||
-           (known->state_hash == seen->state_hash && known->random_key == seen->random_key);
+           (known->state_hash == seen->state_hash && known->random_key == seen->random_key &&
+            known->data_bytes == seen->data_bytes);
 }
 
 /* How long the node has been at the heavy entry in this turn, which takes no time else. */

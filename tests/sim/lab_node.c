@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/node_id.h"
 #include "client/executor_internal.h"
+#include "kv/keyspace_cost.h"
 #include "replica/replica_internal.h"
 #include "sim/lab.h"
 #include "sim/lab_client.h"
@@ -197,6 +198,7 @@ struct lab_common lab_common_of(const struct replica *replica)
     prng_init(&prng, replica->applied_index);
     const struct item *item = keyspace_random_item(replica->keyspace, 0, &prng);
     return (struct lab_common){.state_hash = keyspace_state_hash(replica->keyspace),
+                               .data_bytes = keyspace_data_bytes(replica->keyspace),
                                .random_key =
                                    item == NULL ? 0 : hash_bytes(0, keyspace_item_key(item))};
 }
@@ -232,7 +234,7 @@ void lab_check_replay(struct lab_node *node)
         enum result result = replica_end_turn(replica, &ready);
         ASSERT(result == RESULT_OK);
     }
-    struct lab_common known = {0, 0};
+    struct lab_common known = {0};
     if (index < lab->common_capacity) {
         known = lab->common[index];
     }

@@ -118,7 +118,7 @@ UNIT_TEST(fair_share, an_origin_that_learns_of_the_jump_from_a_snapshot_sends_th
     lab_run_for(&lab, 5);
     lab_pause(other.node);
     lab_resume(leader);
-    lab_run_for(&lab, 1);
+    lab_run_for(&lab, 20);
     lab_isolate(other.node);
     snapshot_lab_write(&writer, 1, 400);
     CU_ASSERT_STRING_EQUAL(lab_client_ask(&writer, "GET n", 100), "$1\r\n1\r\n");
