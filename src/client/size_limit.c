@@ -3,6 +3,7 @@
 
 #include "client/executor_internal.h"
 #include "command/command_size.h"
+#include "replica/memory_guard.h"
 #include "replica/write_time.h"
 
 #define ERROR_TOO_SLOW                                                                             \
@@ -45,6 +46,10 @@ const char *size_limit_find_refusal(const struct session *session, const struct 
         if (bytes / WRITE_TIME_BYTES_A_MS > replica_options(replica)->request_timeout_ms) {
             return ERROR_TOO_SLOW;
         }
+    }
+    const char *lack_of_memory = memory_guard_find_size_refusal(replica, bytes);
+    if (lack_of_memory != NULL) {
+        return lack_of_memory;
     }
     if (replica_options(replica)->bulk_bytes_max == LIMIT_BULK_BYTES) {
         /* Every node judges that itself, by what the key holds then: another type comes first. */

@@ -116,6 +116,11 @@ static bool is_full(const struct replica *replica, const char *prefix,
         (void)snprintf(text, EVICTION_REFUSAL_BYTES, "%s%s", prefix, error);
         return true;
     }
+    if (replica->eviction.guard.is_full) {
+        size_t used = (size_t)snprintf(text, EVICTION_REFUSAL_BYTES, "%s", prefix);
+        memory_guard_describe_full(replica, text + used, EVICTION_REFUSAL_BYTES - used);
+        return true;
+    }
     uint64_t leader = replica->status.leader;
     const struct peer_node_info *info = replica_peer_info(replica, leader);
     if (replica->shared.in_force.has_memory || !is_full_for(replica, info)) {

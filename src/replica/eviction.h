@@ -17,6 +17,7 @@
 
 #include "base/buf.h"
 #include "base/prng.h"
+#include "replica/memory_guard.h"
 #include "wire/entry_payload.h"
 
 struct command;
@@ -32,6 +33,7 @@ struct eviction {
     struct victim *candidates; /* of one choice; grows */
     uint32_t candidates_count;
     uint32_t candidates_capacity;
+    struct memory_guard guard;
 };
 
 enum { EVICTION_REFUSAL_BYTES = 512 };
@@ -41,7 +43,8 @@ void eviction_options_changed(struct replica *replica);
 void eviction_deinit(struct eviction *eviction);
 
 /* Whether memory is used up, and there is nothing to evict; then text is an error reply that says
- * so, and whose limit it is if it is not this node's. */
+ * so, and whose limit it is if it is not this node's. Memory is also used up when the data has
+ * reached a member's safe limit (memory_guard.h), whatever the eviction policy. */
 bool eviction_is_full(const struct replica *replica, char text[EVICTION_REFUSAL_BYTES]);
 
 /* Whether a write has to be refused for want of memory, and then why. flags: the command's, or, of

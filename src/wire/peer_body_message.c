@@ -52,7 +52,22 @@ void peer_body_put_node_info(struct buf *out, const struct peer_node_info *info)
         peer_body_put_flag(out, info->is_out_of_service);
         peer_body_put_text(out, info->sentinel_address, sizeof(info->sentinel_address));
         peer_body_put_flag(out, info->is_save_behind);
+        bytes_put_u64(out, (uint64_t)info->memory.source);
+        bytes_put_u64(out, info->memory.limit_bytes);
+        bytes_put_u64(out, info->memory.capacity_bytes);
+        bytes_put_u64(out, info->memory.available_bytes);
     }
+}
+
+/* A later version may know further sources. */
+static void get_memory(struct bytes_reader *reader, struct peer_memory *out)
+{
+    uint64_t source = bytes_get_u64(reader);
+    out->source =
+        source <= PEER_MEMORY_RLIMIT_AS ? (enum peer_memory_source)source : PEER_MEMORY_UNKNOWN;
+    out->limit_bytes = bytes_get_u64(reader);
+    out->capacity_bytes = bytes_get_u64(reader);
+    out->available_bytes = bytes_get_u64(reader);
 }
 
 /* The end of a node info, which may be longer than this version knows. */
@@ -77,6 +92,9 @@ static void get_more_info(struct bytes_reader *reader, struct peer_node_info *ou
     if (bytes_left(reader) > 0) { /* Likewise. */
         out->is_save_behind = peer_body_get_flag(reader);
     }
+    if (bytes_left(reader) > 0) { /* Version 0.2.0 ends here. */
+        get_memory(reader, &out->memory);
+    }
     (void)bytes_get_bytes(reader, bytes_left(reader));
 }
 
@@ -99,6 +117,8 @@ bool peer_body_get_node_info(struct bytes_reader *reader, struct peer_node_info 
     out->tls_port = 0;
     out->is_out_of_service = false;
     out->sentinel_address[0] = '\0';
+    out->is_save_behind = false;
+    out->memory = (struct peer_memory){0};
     if (bytes_left(reader) > 0) {
         get_more_info(reader, out);
     }

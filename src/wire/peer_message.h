@@ -41,6 +41,23 @@ struct peer_echo {
     uint64_t held_us;   /* since that came */
 };
 
+/* What limits the memory of a node's process. */
+enum peer_memory_source {
+    PEER_MEMORY_UNKNOWN,
+    PEER_MEMORY_RAM,
+    PEER_MEMORY_CGROUP,
+    PEER_MEMORY_RLIMIT_DATA,
+    PEER_MEMORY_RLIMIT_AS,
+};
+
+/* A node's memory, for replica/memory_guard.h. All 0: the node does not report it. */
+struct peer_memory {
+    enum peer_memory_source source;
+    uint64_t limit_bytes;
+    uint64_t capacity_bytes;  /* the largest data that fits into the limit once */
+    uint64_t available_bytes; /* the largest data that fits now; 0: not measured */
+};
+
 /* NUL-terminated; empty when not known. */
 struct peer_node_info {
     char name[LIMIT_NODE_NAME_BYTES];
@@ -63,6 +80,7 @@ struct peer_node_info {
     bool is_out_of_service; /* clients should go elsewhere, whoever leads */
     char sentinel_address[LIMIT_ADDRESS_BYTES];
     bool is_save_behind; /* its log outgrows its saves: a leader is to take writes more slowly */
+    struct peer_memory memory;
 };
 
 /* A snapshot is told from any other by all four together. */

@@ -1,0 +1,258 @@
+/* memory_guard.c -- see memory_guard.h. docs/memory.md explains the margins to operators. */
+#include "replica/memory_guard.h"
+
+#include <stdio.h>
+
+#include "base/logger.h"
+#include "replica/replica_internal.h"
+
+/* Clients recognise the error by this beginning, which is Redis's. */
+#define ERROR_OOM "OOM command not allowed when used memory > 'maxmemory'."
+
+typedef unsigned long long u64; /* what %llu takes */
+
+enum {
+    MB = 1024 * 1024,
+    /* For the Raft log, snapshots, client buffers and a running script: a quarter of the limit
+     * plus RESERVE_BYTES_BASE, up to RESERVE_BYTES_MAX. */
+    RESERVE_BYTES_BASE = 16 * MB,
+    RESERVE_BYTES_MAX = 768 * MB,
+    /* Free memory that the data may never take: an eighth of the limit, up to this. */
+    MARGIN_BYTES_MAX = 256 * MB,
+    /* A shortage of free memory does not refuse data this small, which cannot be its cause. */
+    SMALL_DATA_BYTES_MAX = 64 * MB,
+    /* A write exists as client input, in a batch, in the log and as a value at the same time. */
+    WRITE_COPIES = 4,
+    SMALL_WRITE_BYTES = 256 * 1024,
+    /* Small elements take up to ten times their size in a command, and all nodes admit writes. */
+    PENDING_DIVISOR = 32,
+    PENDING_BYTES_MIN = 256 * 1024,
+    LOG_INTERVAL_MS = 10000,
+};
+
+static uint64_t lesser(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static uint64_t greater(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static uint64_t minus(uint64_t a, uint64_t b)
+{
+    return a - lesser(a, b);
+}
+
+/* ---- One node's limit ---- */
+
+struct peer_memory memory_guard_report_of(const struct memory_measurement *measurement)
+{
+    uint64_t usable = measurement->usable_bytes;
+    uint64_t reserve = lesser(usable / 4 + RESERVE_BYTES_BASE, RESERVE_BYTES_MAX);
+    /* An eighth is left for the allocator's overhead and for tables while they grow. */
+    uint64_t capacity = greater(minus(usable, reserve) / 8 * 7, usable / 8);
+    return (struct peer_memory){.source = measurement->source,
+                                .limit_bytes = measurement->limit_bytes,
+                                .capacity_bytes = capacity};
+}
+
+/* A node that installs a snapshot holds its old and its new state, so the data may take half of
+ * the capacity. An operator who sets a maxmemory that fits once has chosen to do without that. */
+uint64_t memory_guard_safe_bytes(uint64_t capacity_bytes, uint64_t maxmemory_bytes)
+{
+    uint64_t half = capacity_bytes / 2;
+    if (maxmemory_bytes > capacity_bytes) {
+        return half;
+    }
+    /* Eviction lags behind writes, and must not be mistaken for a lack of memory. */
+    return greater(half, maxmemory_bytes + maxmemory_bytes / 16);
+}
+
+const char *memory_guard_source_name(enum peer_memory_source source)
+{
+    switch (source) {
+    case PEER_MEMORY_RAM:
+        return "ram";
+    case PEER_MEMORY_CGROUP:
+        return "cgroup";
+    case PEER_MEMORY_RLIMIT_DATA:
+        return "rlimit-data";
+    case PEER_MEMORY_RLIMIT_AS:
+        return "rlimit-as";
+    case PEER_MEMORY_UNKNOWN:
+        break;
+    }
+    return "unknown";
+}
+
+static uint64_t held_bytes(const struct keyspace *keyspace)
+{
+    struct keyspace_stats stats;
+    keyspace_get_stats(keyspace, &stats);
+    return stats.memory_bytes;
+}
+
+/* The size that the data can reach in the memory that is free now. This covers what the fixed
+ * margins cannot foresee: fragmentation, client buffers, and other processes. */
+static uint64_t available_bytes(const struct replica *replica,
+                                const struct memory_measurement *measurement)
+{
+    uint64_t held = held_bytes(replica->keyspace);
+    if (replica->receive.restore != NULL) {
+        held += held_bytes(replica_restore_keyspace(replica->receive.restore));
+    }
+    uint64_t margin = lesser(measurement->usable_bytes / 8, MARGIN_BYTES_MAX);
+    uint64_t small = lesser(measurement->usable_bytes / 16, SMALL_DATA_BYTES_MAX);
+    return greater(minus(held + measurement->free_bytes, margin), small);
+}
+
+static uint64_t safe_bytes_of(const struct replica *replica, const struct peer_memory *memory)
+{
+    return memory_guard_safe_bytes(memory->capacity_bytes, replica->self_info.memory_bytes_max);
+}
+
+void memory_guard_measured(struct replica *replica, const struct memory_measurement *measurement)
+{
+    struct peer_memory before = replica->self_info.memory;
+    struct peer_memory now = memory_guard_report_of(measurement);
+    now.available_bytes = available_bytes(replica, measurement);
+    replica->self_info.memory = now;
+    /* Free memory changes all the time. The periodic announcement carries it while it is ample. */
+    bool is_short =
+        lesser(before.available_bytes, now.available_bytes) < safe_bytes_of(replica, &now);
+    if (before.limit_bytes != now.limit_bytes || before.capacity_bytes != now.capacity_bytes ||
+        (is_short && before.available_bytes / MB != now.available_bytes / MB)) {
+        announce_to_all(replica);
+    }
+}
+
+/* ---- The smallest member ---- */
+
+static void count_member(const struct replica *replica, uint64_t id, struct memory_guard *guard)
+{
+    const struct peer_node_info *info = replica_peer_info(replica, id);
+    if (info == NULL || info->memory.limit_bytes == 0) {
+        return;
+    }
+    const struct peer_memory *memory = &info->memory;
+    /* A member that is down will start again with its memory free. */
+    bool is_current =
+        memory->available_bytes != 0 && replica_silent_ms(replica, id) <= REPLICA_SILENT_MS_MAX;
+    uint64_t available = is_current ? memory->available_bytes : UINT64_MAX;
+    uint64_t safe = safe_bytes_of(replica, memory);
+    if (!guard->is_known || lesser(safe, available) < guard->safe_bytes) {
+        guard->member = id;
+        guard->safe_bytes = lesser(safe, available);
+        guard->is_short = available < safe;
+    }
+    if (!guard->is_known || lesser(memory->capacity_bytes, available) < guard->capacity_bytes) {
+        guard->capacity_member = id;
+        guard->capacity_bytes = lesser(memory->capacity_bytes, available);
+    }
+    guard->is_known = true;
+}
+
+/* While a flushed database is being freed, only the sum of live and flushed data is known. Half of
+ * the safe limit is then taken to be flushed. So writes resume at once after FLUSHALL, and repeated
+ * flushes of a small database do not switch the guard off. */
+static uint64_t data_bytes(const struct replica *replica, uint64_t safe_bytes)
+{
+    uint64_t bytes = keyspace_lasting_bytes(replica->keyspace);
+    return bytes != 0 ? bytes : minus(held_bytes(replica->keyspace), safe_bytes / 2);
+}
+
+static void log_change(struct replica *replica, struct memory_guard *guard)
+{
+    if (guard->is_full == guard->is_logged_full || replica->now_ms < guard->next_log_ms) {
+        return;
+    }
+    guard->is_logged_full = guard->is_full;
+    guard->next_log_ms = replica->now_ms + LOG_INTERVAL_MS;
+    if (guard->is_full) {
+        char text[MEMORY_GUARD_TEXT_BYTES];
+        memory_guard_describe_full(replica, text, sizeof(text));
+        logger_log(LOGGER_WARNING, "memory: writes that need memory are refused.%s",
+                   &text[sizeof(ERROR_OOM) - 1]);
+    } else {
+        logger_log(LOGGER_NOTICE, "memory: the data is below the safe limit, and writes resume");
+    }
+}
+
+void memory_guard_turn(struct replica *replica)
+{
+    struct memory_guard *guard = &replica->eviction.guard;
+    const struct raft_configuration *configuration = replica_configuration(replica);
+    guard->is_known = false;
+    for (uint32_t i = 0; i < configuration->members_count; i++) {
+        count_member(replica, configuration->members[i].id, guard);
+    }
+    guard->data_bytes = guard->is_known ? data_bytes(replica, guard->safe_bytes) : 0;
+    guard->is_full = guard->is_known && guard->data_bytes >= guard->safe_bytes;
+    uint64_t share = minus(guard->safe_bytes, guard->data_bytes) / PENDING_DIVISOR;
+    guard->pending_bytes_max = lesser(greater(share, PENDING_BYTES_MIN), LIMIT_UNANSWERED_BYTES);
+    log_change(replica, guard);
+}
+
+/* ---- Admission ---- */
+
+const struct memory_guard *memory_guard_of(const struct replica *replica)
+{
+    return &replica->eviction.guard;
+}
+
+uint64_t memory_guard_room_bytes(const struct replica *replica)
+{
+    const struct memory_guard *guard = memory_guard_of(replica);
+    return guard->is_known ? minus(guard->safe_bytes, data_bytes(replica, guard->safe_bytes))
+                           : UINT64_MAX;
+}
+
+uint64_t memory_guard_pending_bytes_max(const struct replica *replica)
+{
+    const struct memory_guard *guard = memory_guard_of(replica);
+    return guard->is_known ? guard->pending_bytes_max : LIMIT_UNANSWERED_BYTES;
+}
+
+/* A peer that has just reconnected may have reported less than the last review saw. */
+static struct peer_memory memory_of(const struct replica *replica, uint64_t member)
+{
+    const struct peer_node_info *info = replica_peer_info(replica, member);
+    return info != NULL ? info->memory : (struct peer_memory){0};
+}
+
+void memory_guard_describe_full(const struct replica *replica, char *out, size_t out_bytes)
+{
+    const struct memory_guard *guard = memory_guard_of(replica);
+    struct peer_memory memory = memory_of(replica, guard->member);
+    (void)snprintf(out, out_bytes,
+                   ERROR_OOM
+                   " Member %s has a memory limit of %llu MB (%s)%s, so the data may take "
+                   "%llu MB. Delete keys, give that member more memory, or remove it%s",
+                   replica_node_name(replica, guard->member), (u64)memory.limit_bytes / MB,
+                   memory_guard_source_name(memory.source),
+                   guard->is_short ? " and little of it is free" : "", (u64)guard->safe_bytes / MB,
+                   guard->is_short ? "; restarting it frees fragmented memory" : "");
+}
+
+const char *memory_guard_find_size_refusal(struct replica *replica, uint64_t bytes)
+{
+    struct memory_guard *guard = &replica->eviction.guard;
+    if (bytes <= SMALL_WRITE_BYTES || !guard->is_known) {
+        return NULL;
+    }
+    uint64_t bytes_max = minus(guard->capacity_bytes, guard->data_bytes) / WRITE_COPIES;
+    if (bytes <= bytes_max) {
+        return NULL;
+    }
+    struct peer_memory memory = memory_of(replica, guard->capacity_member);
+    (void)snprintf(guard->refusal, sizeof(guard->refusal),
+                   ERROR_OOM " Member %s has a memory limit of %llu MB (%s), so one write may have "
+                             "%llu bytes now. Write in parts, delete keys, or give that member "
+                             "more memory",
+                   replica_node_name(replica, guard->capacity_member), (u64)memory.limit_bytes / MB,
+                   memory_guard_source_name(memory.source),
+                   (u64)greater(bytes_max, SMALL_WRITE_BYTES));
+    return guard->refusal;
+}

@@ -1,0 +1,83 @@
+/* memory_guard.h -- keeps the data within the memory of the smallest member, without maxmemory.
+ *
+ * Every member holds all data, so data that outgrows one member kills that member again at each
+ * restart. Each node reports its memory limit to the others (struct peer_memory). Writes that need
+ * memory are refused on the client's node, before they enter the log, once the data has reached the
+ * lowest safe limit of any member. The guard never evicts, and applied entries never consult it.
+ *
+ * A member that is down still counts, because it has to hold the data when it returns. A removed
+ * member does not count, nor does a member that has reported no limit since this node started.
+ */
+#ifndef QUORUM_REPLICA_MEMORY_GUARD_H
+#define QUORUM_REPLICA_MEMORY_GUARD_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "wire/peer_message.h"
+
+struct replica;
+
+enum { MEMORY_GUARD_TEXT_BYTES = 448 };
+
+/* The result of the last review. Zeroed memory means that no limit is known. */
+struct memory_guard {
+    bool is_known;
+    bool is_full;
+    bool is_short;              /* the member's free memory sets safe_bytes, not its limit */
+    uint64_t member;            /* the member with the lowest safe limit */
+    uint64_t safe_bytes;        /* what the data may take */
+    uint64_t data_bytes;        /* what the data takes */
+    uint64_t capacity_member;   /* the member with the lowest capacity */
+    uint64_t capacity_bytes;    /* what the data and a write in transit may take */
+    uint64_t pending_bytes_max; /* see memory_guard_pending_bytes_max */
+    uint64_t next_log_ms;       /* a change of is_full is not logged before then */
+    bool is_logged_full;
+    char refusal[MEMORY_GUARD_TEXT_BYTES];
+};
+
+/* What the host has measured of this process. */
+struct memory_measurement {
+    enum peer_memory_source source; /* of the tightest limit */
+    uint64_t limit_bytes;           /* that limit as the operator set it */
+    uint64_t usable_bytes;          /* that limit minus stacks and reserved address ranges */
+    uint64_t free_bytes;            /* the least that any limit has left now */
+};
+
+/* What a node with this measurement reports, except for available_bytes, which is 0. */
+struct peer_memory memory_guard_report_of(const struct memory_measurement *measurement);
+
+/* What the data may take on a member of this capacity, under this maxmemory (0: none). */
+uint64_t memory_guard_safe_bytes(uint64_t capacity_bytes, uint64_t maxmemory_bytes);
+
+/* "ram", "cgroup", "rlimit-data", "rlimit-as" or "unknown". */
+const char *memory_guard_source_name(enum peer_memory_source source);
+
+/* Takes a new measurement of this node, and reports it to the other members if it matters. */
+void memory_guard_measured(struct replica *replica, const struct memory_measurement *measurement);
+
+/* Reviews the members' limits and the size of the data: once a turn, after entries are applied. */
+void memory_guard_turn(struct replica *replica);
+
+/* The result of the last review; borrowed for the replica's life. */
+const struct memory_guard *memory_guard_of(const struct replica *replica);
+
+/* Bytes by which the data, as keyspace_lasting_bytes counts it, may still grow before it reaches
+ * the smallest member's safe limit. 0: it is reached. UINT64_MAX: no limit is known. maxmemory is
+ * not part of it. Takes constant time. */
+uint64_t memory_guard_room_bytes(const struct replica *replica);
+
+/* Bytes of unapplied writes from which on this node stops reading its clients. The bound falls as
+ * the data nears the safe limit, so that writes already admitted cannot overshoot it by much. */
+uint64_t memory_guard_pending_bytes_max(const struct replica *replica);
+
+/* Writes the error reply for a write that is refused because the data has reached the safe limit.
+ * Only valid while is_full is set. */
+void memory_guard_describe_full(const struct replica *replica, char *out, size_t out_bytes);
+
+/* The error reply for a write of this size if some member has no memory to receive, log and apply
+ * it, else NULL. The text is valid until the next call. */
+const char *memory_guard_find_size_refusal(struct replica *replica, uint64_t bytes);
+
+#endif
