@@ -12,9 +12,10 @@
  *
  * Paper 5.2 and 5.4.1, thesis 9.6 (PreVote) and 6.2 (CheckQuorum). A pre-vote asks what would
  * happen and changes nothing on either side, no term, no vote, no timer, on disk or in memory
- * (C8-C10). A candidate's own term and vote are durable before anyone is asked and before it counts
- * its own vote (C7). A node that hears from a live leader does not answer those who want its place,
- * unless the leader itself sent them (thesis 4.2.3).
+ * (C8-C10), except that a follower forgets a leader that asks for one. A candidate's own term and
+ * vote are durable before anyone is asked and before it counts its own vote (C7). A node that hears
+ * from a live leader does not answer those who want its place, unless the leader itself sent them
+ * (thesis 4.2.3).
  */
 #include "raft/raft_internal.h"
 
@@ -36,6 +37,23 @@ void raft_await_leader(struct raft *raft)
     raft_draw_election_deadline(raft);
     raft->election_deadline_ms +=
         longer_ms > raft->leader_patience_ms ? longer_ms : raft->leader_patience_ms;
+}
+
+/* Takes back what raft_await_leader has added to the election timeout. */
+static void limit_election_deadline(struct raft *raft)
+{
+    if (raft->election_deadline_ms > raft->now_ms + raft->timers.election_ms_max) {
+        raft_draw_election_deadline(raft);
+    }
+}
+
+void raft_end_extension(struct raft *raft)
+{
+    if (raft->role != RAFT_LEADER) {
+        raft->leader_patience_ms = 0;
+        raft->stood_still_ms = 0;
+        limit_election_deadline(raft);
+    }
 }
 
 /* What a follower owes its leader and waits for is void under another leader or term. What it knows
@@ -73,6 +91,8 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader)
         raft->peers_count = 0;
         raft_transfer_clear(raft);
         raft_draw_election_deadline(raft);
+    } else if (leader == RAFT_ID_NONE) {
+        limit_election_deadline(raft);
     }
 }
 
@@ -270,6 +290,12 @@ static bool is_up_to_date(const struct raft *raft, const struct raft_vote *vote)
 void raft_handle_pre_vote(struct raft *raft, const struct raft_message *message)
 {
     bool is_newer = message->term > raft->hard_state.term;
+    if (is_newer && message->from == raft->leader) {
+        /* The leader has stepped down or restarted: a node that asks for a later term never leads
+         * this one again. So it is not busy, and there is nobody to wait for. */
+        raft_end_extension(raft);
+        raft_become_follower(raft, raft->hard_state.term, RAFT_ID_NONE);
+    }
     if (is_newer && !message->vote.leadership_transfer && raft_has_live_leader(raft)) {
         return;
     }

@@ -311,6 +311,14 @@ void raft_note_standstill(struct raft *raft, uint64_t now_ms, uint64_t busy_ms)
     }
 }
 
+bool raft_is_leader_overdue(const struct raft *raft, uint64_t now_ms)
+{
+    uint64_t contact_ms =
+        raft->role == RAFT_LEADER ? raft_progress_quorum_contact_ms(raft) : raft->leader_contact_ms;
+    return raft->leader != RAFT_ID_NONE && now_ms > contact_ms &&
+           now_ms - contact_ms > raft->timers.election_ms_max;
+}
+
 void raft_announce_commit(struct raft *raft, uint64_t peer_id, uint64_t index)
 {
     struct raft_peer *peer = raft_progress_find(raft, peer_id);

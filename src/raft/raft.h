@@ -454,6 +454,15 @@ bool raft_ask_patience(struct raft *raft, uint32_t patience_ms);
  */
 void raft_note_standstill(struct raft *raft, uint64_t now_ms, uint64_t busy_ms);
 
+/* Whether a follower has not heard its leader, or a leader a majority, for the longest election
+ * timeout. The leader is then recognised only because of raft_ask_patience or raft_note_standstill.
+ * False if no leader is known. */
+bool raft_is_leader_overdue(const struct raft *raft, uint64_t now_ms);
+
+/* Says that this follower's leader is gone and not merely busy: the normal election timeout applies
+ * again. The next step returns the new deadline. Does nothing on a leader. */
+void raft_end_extension(struct raft *raft);
+
 /* Whether this node, when it leads, confirms reads by itself while a majority has promised that
  * nobody else is elected. Every member must know what a heartbeat asks for then. Reads are stale if
  * clocks differ more than lease.c allows for, or now_ms of a RAFT_EVENT_READ or of a message was

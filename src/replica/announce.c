@@ -48,8 +48,9 @@ void replica_review_service(struct replica *replica)
     struct health_facts facts;
     struct health health;
     replica_get_health_facts(replica, &facts);
-    if (!facts.has_leader) {
+    if (!facts.has_leader || facts.is_leader_overdue) {
         facts.has_leader = true;
+        facts.is_leader_overdue = false;
         facts.reaches_leader = true;
     }
     health_judge_ready(&facts, &health);

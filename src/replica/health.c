@@ -44,6 +44,9 @@ static void judge_leader(const struct health_facts *facts, char *reason)
     } else if (!facts->has_leader) {
         FAIL(reason, "none is known: an election is under way, or this node does not reach a "
                      "majority");
+    } else if (facts->is_leader_overdue) {
+        FAIL(reason, "the leader has been out of contact for longer than an election timeout; a "
+                     "node may be busy with a long command");
     } else if (!facts->reaches_leader) {
         FAIL(reason, "it is heard, but does not get, or does not answer, what this node sends");
     }
@@ -156,6 +159,7 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
     const struct raft_status *status = &replica->status;
     uint64_t heard = notes->committed_index;
     out->has_leader = status->leader != RAFT_ID_NONE;
+    out->is_leader_overdue = raft_is_leader_overdue(replica->raft, replica->now_ms);
     out->reaches_leader = reaches_leader(replica);
     out->is_member = status->is_member;
     out->was_member = !status->is_member && replica_configuration(replica)->members_count > 0;

@@ -33,7 +33,8 @@ enum {
 struct health_facts {
     bool is_loading; /* the data directory is still read: of the rest only the disk is known */
     bool has_leader;
-    bool reaches_leader; /* what it sends gets there, and is answered */
+    bool is_leader_overdue; /* raft_is_leader_overdue */
+    bool reaches_leader;    /* what it sends gets there, and is answered */
     bool is_member;
     bool was_member;          /* it has members, and is none of them */
     bool is_fetching_state;   /* a snapshot is on its way, or its own state is of no use */

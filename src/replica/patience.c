@@ -11,6 +11,9 @@ enum {
      * until the node gets a core at all. */
     BYTES_A_MS = 16 * 1024,
     START_MS = 200,
+    /* Another node may need this multiple of the CPU time that this node needed for an entry. */
+    CPU_TIME_FACTOR = 4,
+    CPU_READ_INTERVAL_MS = 100,
 };
 
 /* Returns whether the others are still to hear of it, by a heartbeat that this turn sends. */
@@ -87,9 +90,59 @@ static void tell_commit(struct replica *replica)
     replica->raft_deadline_ms = replica->now_ms;
 }
 
+/* Reading the CPU clock is a system call, too slow for every turn. */
+static void read_cpu_clock(struct replica *replica)
+{
+    struct patience *patience = &replica->patience;
+    if (replica->host.cpu_us != NULL && replica->now_ms >= patience->cpu_read_at_ms) {
+        patience->cpu_us = replica->host.cpu_us(replica->host.context);
+        patience->cpu_read_at_ms = replica->now_ms + CPU_READ_INTERVAL_MS;
+    }
+}
+
+void patience_note_applied(struct replica *replica, uint64_t begin_us)
+{
+    /* A script that paused was no standstill until this turn resumed it: the node heard its peers.
+     */
+    uint64_t end_ms = replica_monotonic_us(replica) / 1000;
+    uint64_t begin_ms = begin_us / 1000 > replica->now_ms ? begin_us / 1000 : replica->now_ms;
+    if (end_ms <= begin_ms + 1) {
+        return;
+    }
+    uint64_t busy_ms = end_ms - begin_ms;
+    /* Time in which the process was stopped says nothing about the work that the others have. */
+    if (replica->host.cpu_us != NULL) {
+        uint64_t cpu_us = replica->host.cpu_us(replica->host.context) - replica->patience.cpu_us;
+        uint64_t work_ms = cpu_us / 1000 * CPU_TIME_FACTOR;
+        busy_ms = work_ms < busy_ms ? work_ms : busy_ms;
+    }
+    raft_note_standstill(replica->raft, end_ms - busy_ms, busy_ms);
+}
+
+/* The kernel keeps a busy leader's connections open. One of the two may break because the leader
+ * does not read it, but a leader that is silent and has lost both is gone. */
+static void check_leader(struct replica *replica)
+{
+    if (replica->status.role == RAFT_LEADER ||
+        !raft_is_leader_overdue(replica->raft, replica->now_ms)) {
+        return;
+    }
+    struct host_peer link;
+    replica->host.get_peer(replica->host.context, replica->status.leader, &link);
+    if (!link.to.is_up && !link.from.is_up) {
+        raft_end_extension(replica->raft);
+        replica->raft_deadline_ms = replica->now_ms;
+    }
+}
+
 void patience_turn(struct replica *replica)
 {
     struct patience *patience = &replica->patience;
+    read_cpu_clock(replica);
+    check_leader(replica);
+    if (patience->index > replica->status.last_index) {
+        patience->index = 0; /* another leader has overwritten the entry */
+    }
     bool is_under_way = replica->applied_index < patience->index;
     bool is_news = patience->index != 0 && ask(replica, patience->bytes);
     patience->held_from = 0;

@@ -12,6 +12,9 @@
  *
  * What takes longer than anybody can ask for, as a transaction of many such commands, all nodes
  * apply at the same time, and each leaves out the time that it takes (raft_note_standstill).
+ *
+ * Either extension of the election timeout ends as soon as the leader turns out not to be busy: it
+ * is heard again, it asks for votes itself, or both connections to it are closed.
  */
 #ifndef QUORUM_REPLICA_PATIENCE_H
 #define QUORUM_REPLICA_PATIENCE_H
@@ -30,6 +33,8 @@ struct patience {
     uint64_t bytes;     /* of it, or of a larger one before it: its size and what it goes through */
     uint64_t told;      /* the others know this to be committed */
     uint64_t held_from; /* in this turn entries from here on are not applied; 0: all are */
+    uint64_t cpu_us;    /* the loop thread's CPU time at a recent turn */
+    uint64_t cpu_read_at_ms; /* when to read it again */
 };
 
 /* A command or message of so many bytes is coming in. */
@@ -42,6 +47,9 @@ bool patience_note_read(struct replica *replica, const struct command *command, 
 
 /* These entries are in the log now. */
 void patience_note_entries(struct replica *replica, const struct raft_persist *persist);
+
+/* This node has applied entries from begin_us (replica_monotonic_us) until now. */
+void patience_note_applied(struct replica *replica, uint64_t begin_us);
 
 /* Once a turn, before anything is applied. */
 void patience_turn(struct replica *replica);

@@ -42,6 +42,14 @@ static int64_t host_wall_us(void *context)
     return loop_wall_us();
 }
 
+static uint64_t host_cpu_us(void *context)
+{
+    (void)context;
+    struct timespec time = {0};
+    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return (uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_nsec / 1000;
+}
+
 static void fill_memory(struct host_facts *facts)
 {
     unsigned long total = 0;
@@ -251,6 +259,7 @@ void server_host_init(struct server *server)
                                          .monotonic_us = host_monotonic_us,
                                          .turn_us = host_turn_us,
                                          .wall_us = host_wall_us,
+                                         .cpu_us = host_cpu_us,
                                          .get_facts = host_get_facts,
                                          .get_peer = host_get_peer,
                                          .count_descriptors = host_count_descriptors,

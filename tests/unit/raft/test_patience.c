@@ -128,3 +128,62 @@ UNIT_TEST(raft_patience, ends_with_the_first_word_behind_a_standstill)
     CU_ASSERT_NOT_EQUAL(cluster_status(&cluster, 1).role, RAFT_LEADER);
     cluster_deinit(&cluster);
 }
+
+/* Long enough for several rounds of an election, and far less than any extension in these tests. */
+enum { ELECTION_MS = 1500, STALL_MS = 25000 };
+
+UNIT_TEST(raft_patience, ends_when_the_leader_has_stepped_down)
+{
+    struct cluster cluster;
+    start_three(&cluster);
+    cluster_isolate(&cluster, 1, true);
+    raft_note_standstill(cluster.nodes[2].raft, cluster.now_ms, STALL_MS);
+    raft_note_standstill(cluster.nodes[3].raft, cluster.now_ms, STALL_MS);
+    cluster_run(&cluster, STALL_MS);
+    CU_ASSERT_EQUAL(cluster_leader(&cluster), RAFT_ID_NONE);
+    cluster_isolate(&cluster, 1, false);
+    cluster_run(&cluster, ELECTION_MS);
+    CU_ASSERT_NOT_EQUAL(cluster_leader(&cluster), RAFT_ID_NONE);
+    cluster_deinit(&cluster);
+}
+
+UNIT_TEST(raft_patience, ends_when_the_leader_that_asked_has_restarted)
+{
+    struct cluster cluster;
+    struct raft_event deadline = {.type = RAFT_EVENT_DEADLINE};
+    start_three(&cluster);
+    CU_ASSERT_TRUE(raft_ask_patience(cluster.nodes[1].raft, RAFT_PATIENCE_MS_MAX));
+    CU_ASSERT_EQUAL(cluster_step(&cluster, 1, &deadline), RESULT_OK);
+    cluster_deliver_all(&cluster);
+    cluster_start(&cluster, 1);
+    cluster_run(&cluster, ELECTION_MS);
+    CU_ASSERT_NOT_EQUAL(cluster_leader(&cluster), RAFT_ID_NONE);
+    cluster_deinit(&cluster);
+}
+
+/* Node 3 does not stall, and asks for votes all the time. */
+UNIT_TEST(raft_patience, does_not_end_when_another_follower_asks_for_votes)
+{
+    struct cluster cluster;
+    start_three(&cluster);
+    cluster_isolate(&cluster, 1, true);
+    raft_note_standstill(cluster.nodes[1].raft, cluster.now_ms, STALL_MS);
+    raft_note_standstill(cluster.nodes[2].raft, cluster.now_ms, STALL_MS);
+    cluster_run(&cluster, STALL_MS + ELECTION_MS);
+    CU_ASSERT_EQUAL(cluster_leader(&cluster), 1);
+    CU_ASSERT_EQUAL(cluster_status(&cluster, 2).leader, 1);
+    cluster_deinit(&cluster);
+}
+
+UNIT_TEST(raft_patience, ends_when_a_later_term_has_no_known_leader)
+{
+    struct cluster cluster;
+    start_three(&cluster);
+    stand_still(&cluster, STALL_MS);
+    struct raft_message reply = {.type = RAFT_MESSAGE_VOTE_REPLY, .from = 3, .to = 2};
+    reply.term = cluster_status(&cluster, 2).term + 1;
+    CU_ASSERT_EQUAL(cluster_receive(&cluster, &reply), RESULT_OK);
+    cluster_run(&cluster, ELECTION_MS);
+    CU_ASSERT_EQUAL(cluster_status(&cluster, 2).role, RAFT_PRE_CANDIDATE);
+    cluster_deinit(&cluster);
+}
