@@ -92,8 +92,8 @@ void mem_free(void *memory)
 
 void *mem_reserve(size_t size)
 {
-    uint8_t *memory = mmap(NULL, 2 * size, PROT_READ | PROT_WRITE,
-                           MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    uint8_t *memory =
+        mmap(NULL, 2 * size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     memory = check(memory == MAP_FAILED ? NULL : memory, size);
     size_t before = (size - (uintptr_t)memory % size) % size;
     if (before > 0) {
@@ -101,7 +101,13 @@ void *mem_reserve(size_t size)
     }
     memory += before;
     (void)munmap(memory + size, size - before);
+    mem_grant(memory, size); /* only now, for RLIMIT_DATA counts what is writable */
     return memory;
+}
+
+void mem_grant(void *memory, size_t size)
+{
+    (void)check(mprotect(memory, size, PROT_READ | PROT_WRITE) == 0 ? memory : NULL, size);
 }
 
 void mem_populate(void *memory, size_t size)

@@ -37,6 +37,9 @@ void mem_free(void *memory);
 void *mem_reserve(size_t size) __attribute__((malloc, returns_nonnull, alloc_size(1)));
 void mem_unmap(void *memory, size_t size);
 
+/* Makes pages of such memory readable and writable again after mprotect has revoked that. */
+void mem_grant(void *memory, size_t size);
+
 /* Has whole pages of such memory taken now, in one call, for all of it will soon be written to: a
  * fault for each can take longer than what writes there. */
 void mem_populate(void *memory, size_t size);

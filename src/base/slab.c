@@ -15,7 +15,8 @@
 
 enum {
     UNITS_MAX = SLAB_PIECE_BYTES_MAX / SLAB_UNIT_BYTES,
-    REGION_SLABS = 1024,
+    /* A region counts in full against RLIMIT_DATA and RLIMIT_AS, however little of it is used. */
+    REGION_SLABS = 256,
     /* Empty slabs whose memory is kept for the next that is needed. */
     KEPT_MAX = 32,
     /* A call that gives memory back interrupts all processors that the process has threads on,
@@ -32,6 +33,7 @@ struct slab {
     uint16_t used;     /* pieces */
     uint16_t cut;      /* pieces that were ever given out; none behind them was touched */
     bool is_kept;      /* empty, with its memory */
+    bool is_revoked;   /* empty, and not accessible */
 };
 
 struct region {
@@ -47,6 +49,7 @@ static struct list returned = {&returned, &returned}; /* and without */
 static uint32_t kept_count;
 static struct slab *newest; /* of all that ever were, or NULL */
 static size_t resident_bytes;
+static bool revokes_access;
 
 static struct region *region_of(const void *memory)
 {
@@ -84,6 +87,9 @@ static struct slab *begin_slab(size_t units)
         resident_bytes += SLAB_BYTES;
     }
     struct slab *slab = link != NULL ? LIST_MEMBER(link, struct slab, link) : fresh_slab();
+    if (slab->is_revoked) {
+        mem_grant(pieces_of(slab), SLAB_BYTES);
+    }
     if (!slab->is_kept) {
         mem_populate(pieces_of(slab), SLAB_BYTES);
     }
@@ -118,13 +124,20 @@ bool slab_trim(void)
     /* Refused for locked memory, which then stays. */
     (void)madvise(pieces_of(first), bytes, MADV_DONTNEED);
     resident_bytes -= bytes;
+    bool is_revoked = revokes_access && mprotect(pieces_of(first), bytes, PROT_NONE) == 0;
     for (; first < end; first++) {
         list_remove(&first->link);
         list_push_back(&returned, &first->link);
         first->is_kept = false;
+        first->is_revoked = is_revoked;
         kept_count--;
     }
     return kept_count > KEPT_MAX;
+}
+
+void slab_revoke_when_trimmed(bool revokes)
+{
+    revokes_access = revokes;
 }
 
 /* The next slab to cut pieces from, when the current one is full. */

@@ -32,6 +32,10 @@ void slab_free(void *memory, size_t size);
 /* Gives up to a megabyte back to the system when many slabs are empty; true when more is to go. */
 bool slab_trim(void);
 
+/* Whether slab_trim also makes the slabs inaccessible, so that RLIMIT_DATA no longer counts them.
+ * Each such slab can take a mapping, of which a process has about 65,000. Off at first. */
+void slab_revoke_when_trimmed(bool revokes);
+
 /* Bytes of the slabs that have memory, in use or kept to be used again. */
 size_t slab_resident_bytes(void);
 

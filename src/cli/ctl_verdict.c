@@ -78,6 +78,31 @@ static void judge_readiness(const struct ctl_node *node, struct ctl_findings *ou
     }
 }
 
+static void judge_safe_limit(const struct ctl_node *node, struct ctl_findings *out)
+{
+    char member[LIMIT_NODE_NAME_BYTES];
+    uint64_t safe = ctl_info_number(node->info, "memory_safe_limit", 0);
+    uint64_t used = ctl_info_number(node->info, "memory_safe_limit_used", 0);
+    uint64_t most = ctl_info_number(node->info, "maxmemory", 0);
+    (void)ctl_info_value(node->info, "memory_safe_limit_member", member, sizeof(member));
+    if (safe == 0) {
+        return;
+    }
+    if (used >= safe) {
+        ctl_findings_add(out, CTL_PROBLEM,
+                         "the data has reached the safe memory limit of %s: writes are refused",
+                         member);
+        ctl_findings_remedy(out, "delete keys, or give %s more memory", member);
+    } else if (most > safe) {
+        ctl_findings_add(out, CTL_WARNING, "maxmemory is more than %s can hold", member);
+        ctl_findings_remedy(out, "lower maxmemory, or give %s more memory", member);
+    } else if (most == 0 && used > safe / 10 * 9) {
+        ctl_findings_add(out, CTL_WARNING, "the data takes %.0f %% of the safe memory limit of %s",
+                         100 * (double)used / (double)safe, member);
+        ctl_findings_remedy(out, "delete keys, or give %s more memory", member);
+    }
+}
+
 /* The data is the same on all nodes; so one of them tells. */
 static void judge_memory(const struct ctl_node *node, struct ctl_findings *out)
 {
@@ -135,6 +160,7 @@ void ctl_verdict(const struct ctl_survey *survey, struct ctl_findings *out)
         judge_node(node, out);
         if (!is_memory_judged) {
             judge_memory(node, out);
+            judge_safe_limit(node, out);
             is_memory_judged = true;
         }
     }

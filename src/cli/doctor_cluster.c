@@ -143,6 +143,37 @@ static void judge_room(const struct ctl_survey *survey, struct ctl_findings *out
     }
 }
 
+/* ---- Memory ---- */
+
+static void judge_memory_limits(const struct ctl_survey *survey, struct ctl_findings *out)
+{
+    /* Below this limit, the data and a script that uses all of its 256 MB do not fit together. */
+    enum { SCRIPT_LIMIT_BYTES_MIN = 512 * 1024 * 1024 };
+    const struct ctl_node *reporter = NULL;
+    char size[CTL_SIZE_BYTES];
+    for (int i = 0; i < survey->nodes_count; i++) {
+        const struct ctl_node *node = &survey->nodes[i];
+        uint64_t limit = node->is_reachable ? ctl_info_number(node->info, "memory_limit", 0) : 0;
+        reporter = limit != 0 ? node : reporter;
+        if (limit != 0 && limit < SCRIPT_LIMIT_BYTES_MIN) {
+            ctl_text_size(size, limit);
+            ctl_findings_add(out, CTL_HINT,
+                             "%s has a memory limit of %s: a script, which may use 256 MB, can "
+                             "exhaust it",
+                             node->member.id, size);
+            ctl_findings_remedy(out, "give it 512 MB or more if clients run scripts");
+        }
+    }
+    uint64_t safe = reporter == NULL ? 0 : ctl_info_number(reporter->info, "memory_safe_limit", 0);
+    if (safe != 0 && ctl_info_number(reporter->info, "memory_safe_limit_reached", 0) == 0) {
+        char member[LIMIT_NODE_NAME_BYTES];
+        (void)ctl_info_value(reporter->info, "memory_safe_limit_member", member, sizeof(member));
+        ctl_text_size(size, safe);
+        ctl_findings_add(out, CTL_WELL, "the data may take %s, the safe memory limit of %s", size,
+                         member);
+    }
+}
+
 /* ---- Certificates ---- */
 
 static void judge_certificates(const struct ctl_survey *survey, struct ctl_findings *out)
@@ -178,6 +209,7 @@ void doctor_judge_cluster(const struct ctl_survey *survey, struct ctl_findings *
     judge_links(survey, out);
     judge_flushes(survey, out);
     judge_room(survey, out);
+    judge_memory_limits(survey, out);
     judge_certificates(survey, out);
 }
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "client/metrics_internal.h"
+#include "replica/memory_guard.h"
 
 static void write_memory(struct metrics *metrics)
 {
@@ -18,6 +19,14 @@ static void write_memory(struct metrics *metrics)
     metric_text_gauge(text, "quorum_memory_evicts",
                       "1: at the limit keys are deleted (maxmemory-policy), not writes refused.",
                       replica_options(replica)->memory.policy != EVICT_NOTHING, METRIC_WHOLE);
+    const struct memory_guard *guard = memory_guard_of(replica);
+    metric_text_gauge(text, "quorum_memory_safe_limit_bytes",
+                      "Memory that the data may take on the smallest member; 0: not known.",
+                      guard->is_known ? (int64_t)guard->safe_bytes : 0, METRIC_WHOLE);
+    metric_text_gauge(
+        text, "quorum_memory_safe_limit_reached",
+        "1: the data has reached the safe limit, and writes that need memory are refused.",
+        guard->is_full, METRIC_WHOLE);
     metric_text_gauge(text, "quorum_memory_clients_bytes", "Memory of clients' buffers.",
                       (int64_t)metrics->executor->client_memory.bytes, METRIC_WHOLE);
 }

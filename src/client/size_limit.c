@@ -27,6 +27,29 @@ static uint64_t size_of(const struct session *session, const struct command *com
     return bytes;
 }
 
+/* Why the command is refused if no string may be longer than bytes_max; NULL: it is not. */
+static inline const char *find_string_refusal(const struct session *session,
+                                              const struct command *command,
+                                              const struct slice *arguments,
+                                              uint32_t arguments_count, uint64_t bytes_max)
+{
+    if (bytes_max >= LIMIT_BULK_BYTES) {
+        /* Every node judges that itself, by what the key holds then: another type comes first. */
+        return NULL;
+    }
+    struct replica *replica = session->executor->replica;
+    const struct transaction *transaction = &session->transaction;
+    struct command_context context = {.keyspace = replica_keyspace(replica),
+                                      .command = command,
+                                      .database = transaction->is_open ? transaction->database
+                                                                       : session->database,
+                                      .arguments = arguments,
+                                      .arguments_count = arguments_count,
+                                      .bulk_bytes_max = (uint32_t)bytes_max};
+    return command_find_size_refusal(
+        &context, session->requests_count > 0 ? replica_unanswered_bytes(replica) : 0);
+}
+
 const char *size_limit_find_refusal(const struct session *session, const struct command *command,
                                     const struct slice *arguments, uint32_t arguments_count)
 {
@@ -51,18 +74,12 @@ const char *size_limit_find_refusal(const struct session *session, const struct 
     if (lack_of_memory != NULL) {
         return lack_of_memory;
     }
-    if (replica_options(replica)->bulk_bytes_max == LIMIT_BULK_BYTES) {
-        /* Every node judges that itself, by what the key holds then: another type comes first. */
-        return NULL;
+    uint64_t bulk_bytes_max = replica_options(replica)->bulk_bytes_max;
+    const char *reason =
+        find_string_refusal(session, command, arguments, arguments_count, bulk_bytes_max);
+    if (reason == NULL && find_string_refusal(session, command, arguments, arguments_count,
+                                              memory_guard_string_bytes_max(replica)) != NULL) {
+        return memory_guard_refuse_string(replica);
     }
-    const struct transaction *transaction = &session->transaction;
-    struct command_context context = {.keyspace = replica_keyspace(replica),
-                                      .command = command,
-                                      .database = transaction->is_open ? transaction->database
-                                                                       : session->database,
-                                      .arguments = arguments,
-                                      .arguments_count = arguments_count,
-                                      .bulk_bytes_max = replica_options(replica)->bulk_bytes_max};
-    return command_find_size_refusal(
-        &context, session->requests_count > 0 ? replica_unanswered_bytes(replica) : 0);
+    return reason;
 }

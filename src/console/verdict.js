@@ -42,6 +42,25 @@ function judgeSilent(member, canRemove, add) {
     (canRemove ? `; if it is gone for good: quorumctl remove ${member.id}` : ''), {isSilence: true});
 }
 
+function judgeSafeLimit(info, add) {
+  const member = info.memory_safe_limit_member, most = Number(info.maxmemory);
+  const safe = Number(info.memory_safe_limit), used = Number(info.memory_safe_limit_used);
+  if (!(safe > 0)) {
+    return;
+  }
+  if (used >= safe) {
+    add(PROBLEM, `the data has reached the safe memory limit of ${member}: writes are refused`,
+      `delete keys, or give ${member} more memory`);
+  } else if (most > safe) {
+    add(WARNING, `maxmemory is more than ${member} can hold`,
+      `lower maxmemory, or give ${member} more memory`);
+  } else if (most === 0 && used > 0.9 * safe) {
+    add(WARNING,
+      `the data takes ${Math.round(100 * used / safe)} % of the safe memory limit of ${member}`,
+      `delete keys, or give ${member} more memory`);
+  }
+}
+
 function judgeNode(info, isWell, add) {
   const self = info.raft_node_id;
   const most = Number(info.maxmemory), used = Number(info.used_memory);
@@ -57,6 +76,7 @@ function judgeNode(info, isWell, add) {
     add(WARNING, `the data takes ${Math.round(100 * used / most)} % of maxmemory`,
       'beyond it writes are refused: delete keys, or raise it');
   }
+  judgeSafeLimit(info, add);
   if (clientsMost > 0 && clients > 0.9 * clientsMost) {
     add(WARNING, `${self} has ${clients} of ${clientsMost} clients (maxclients)`,
       'beyond it they are refused: close idle ones, or raise it');

@@ -15,7 +15,7 @@ enum {
     MB = 1024 * 1024,
     /* For the Raft log, snapshots, client buffers and a running script: a quarter of the limit
      * plus RESERVE_BYTES_BASE, up to RESERVE_BYTES_MAX. */
-    RESERVE_BYTES_BASE = 16 * MB,
+    RESERVE_BYTES_BASE = 32 * MB,
     RESERVE_BYTES_MAX = 768 * MB,
     /* Free memory that the data may never take: an eighth of the limit, up to this. */
     MARGIN_BYTES_MAX = 256 * MB,
@@ -23,6 +23,8 @@ enum {
     SMALL_DATA_BYTES_MAX = 64 * MB,
     /* A write exists as client input, in a batch, in the log and as a value at the same time. */
     WRITE_COPIES = 4,
+    /* A string grows by doubling, and a snapshot copies it several times. */
+    STRING_COPIES = 8,
     SMALL_WRITE_BYTES = 256 * 1024,
     /* Small elements take up to ten times their size in a command, and all nodes admit writes. */
     PENDING_DIVISOR = 32,
@@ -99,7 +101,8 @@ static uint64_t held_bytes(const struct keyspace *keyspace)
 static uint64_t available_bytes(const struct replica *replica,
                                 const struct memory_measurement *measurement)
 {
-    uint64_t held = held_bytes(replica->keyspace);
+    /* Memory that a snapshot or a flushed database holds may stay taken for long. */
+    uint64_t held = keyspace_lasting_bytes(replica->keyspace);
     if (replica->receive.restore != NULL) {
         held += held_bytes(replica_restore_keyspace(replica->receive.restore));
     }
@@ -236,23 +239,38 @@ void memory_guard_describe_full(const struct replica *replica, char *out, size_t
                    guard->is_short ? "; restarting it frees fragmented memory" : "");
 }
 
-const char *memory_guard_find_size_refusal(struct replica *replica, uint64_t bytes)
+static const char *refuse_size(struct replica *replica, const char *what, uint64_t bytes_max)
 {
     struct memory_guard *guard = &replica->eviction.guard;
-    if (bytes <= SMALL_WRITE_BYTES || !guard->is_known) {
-        return NULL;
-    }
-    uint64_t bytes_max = minus(guard->capacity_bytes, guard->data_bytes) / WRITE_COPIES;
-    if (bytes <= bytes_max) {
-        return NULL;
-    }
     struct peer_memory memory = memory_of(replica, guard->capacity_member);
     (void)snprintf(guard->refusal, sizeof(guard->refusal),
-                   ERROR_OOM " Member %s has a memory limit of %llu MB (%s), so one write may have "
+                   ERROR_OOM " Member %s has a memory limit of %llu MB (%s), so one %s may have "
                              "%llu bytes now. Write in parts, delete keys, or give that member "
                              "more memory",
                    replica_node_name(replica, guard->capacity_member), (u64)memory.limit_bytes / MB,
-                   memory_guard_source_name(memory.source),
-                   (u64)greater(bytes_max, SMALL_WRITE_BYTES));
+                   memory_guard_source_name(memory.source), what, (u64)bytes_max);
     return guard->refusal;
+}
+
+const char *memory_guard_find_size_refusal(struct replica *replica, uint64_t bytes)
+{
+    const struct memory_guard *guard = memory_guard_of(replica);
+    if (bytes <= SMALL_WRITE_BYTES || !guard->is_known) {
+        return NULL;
+    }
+    uint64_t bytes_max =
+        greater(minus(guard->capacity_bytes, guard->data_bytes) / WRITE_COPIES, SMALL_WRITE_BYTES);
+    return bytes > bytes_max ? refuse_size(replica, "write", bytes_max) : NULL;
+}
+
+uint64_t memory_guard_string_bytes_max(const struct replica *replica)
+{
+    const struct memory_guard *guard = memory_guard_of(replica);
+    return guard->is_known ? greater(guard->capacity_bytes / STRING_COPIES, SMALL_WRITE_BYTES)
+                           : UINT64_MAX;
+}
+
+const char *memory_guard_refuse_string(struct replica *replica)
+{
+    return refuse_size(replica, "string", memory_guard_string_bytes_max(replica));
 }

@@ -80,4 +80,10 @@ void memory_guard_describe_full(const struct replica *replica, char *out, size_t
  * it, else NULL. The text is valid until the next call. */
 const char *memory_guard_find_size_refusal(struct replica *replica, uint64_t bytes);
 
+/* The longest string that the smallest member can grow and save; UINT64_MAX: no limit is known. */
+uint64_t memory_guard_string_bytes_max(const struct replica *replica);
+
+/* The error reply for a write that would make a longer string; valid until the next refusal. */
+const char *memory_guard_refuse_string(struct replica *replica);
+
 #endif

@@ -162,7 +162,7 @@ static bool create_replica(struct server *server, struct server_data *data)
         .options = config_replica_options(config),
         .on_replayed = server_starting_turn,
     };
-    start.options.memory.startup_bytes = server->startup_bytes;
+    server_memory_fit_options(server, &start.options);
     server_fill_random(start.new_cluster_id, sizeof(start.new_cluster_id));
     uint64_t now_ms = loop_monotonic_us() / 1000;
     struct executor *executor = NULL;
@@ -343,6 +343,7 @@ int server_run(struct config *config, int argc, char *const *argv)
                config->id, config->data, (int)getpid());
     config_describe_sources(config, log_line, NULL);
     raise_descriptor_limit(config);
+    server_memory_begin(&server);
     (void)oom_score_follow(&server.oom_score, config);
     server_service_open(&server);
     struct server_data data = {.restore = NULL};

@@ -10,6 +10,7 @@
 #include "net/peer_net.h"
 #include "net/remote_calls.h"
 #include "net/resp_server.h"
+#include "replica/memory_guard.h"
 #include "replica/replica.h"
 #include "server/config_reload.h"
 #include "server/debug_children.h"
@@ -116,10 +117,12 @@ struct server {
     struct event *signal_events[4];
     uint64_t started_ms; /* monotonic */
     int64_t started_wall_ms;
-    uint64_t startup_bytes;       /* on the heap before any data was read */
-    uint64_t stop_begun_ms;       /* 0: running */
-    uint64_t state_saved_index;   /* of the newest snapshot that the replica knows of */
-    struct disk_space disk_space; /* as of the last look */
+    uint64_t startup_bytes;           /* on the heap before any data was read */
+    struct memory_measurement memory; /* the latest; all 0: no limit was found */
+    uint64_t trim_at_ms;              /* the heap is not trimmed before then */
+    uint64_t stop_begun_ms;           /* 0: running */
+    uint64_t state_saved_index;       /* of the newest snapshot that the replica knows of */
+    struct disk_space disk_space;     /* as of the last look */
     uint64_t handed_over_ms; /* when a slow or full disk last made this leader give up; 0: never */
     uint64_t join_peer;      /* who answered at the address of join; RAFT_ID_NONE: nobody yet */
     uint64_t join_at_ms;     /* ask, or ask again, from then on */
@@ -155,6 +158,12 @@ bool server_state_open(struct server *server);
 struct replica_transfers server_state_transfers(const struct server *server);
 void server_state_carry_out(struct server *server, const struct replica_ready *ready);
 void server_state_close(struct server *server);
+
+/* server_memory.c: finds the memory limit at the start, before there are threads, and again some
+ * times a second. On a node with little memory, fit_options lowers the sizes of the Raft log. */
+void server_memory_begin(struct server *server);
+void server_memory_watch(struct server *server);
+void server_memory_fit_options(const struct server *server, struct replica_options *options);
 
 /* server_disk.c: room on the disk, looked at once a second, and its speed, some times a second; and
  * what follows from them. */

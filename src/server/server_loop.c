@@ -294,6 +294,7 @@ static void on_disk_due(evutil_socket_t descriptor, short what, void *context)
     struct server *server = context;
     loop_wake(&server->loop);
     server_disk_watch_speed(server);
+    server_memory_watch(server);
 }
 
 void server_begin_stop(struct server *server, const char *why)

@@ -67,7 +67,7 @@ void server_apply_options(struct server *server)
     http_server_set_protected(server->http, config->protected_mode);
     http_server_set_origins(server->http, config->http_origins);
     struct replica_options replica = replica_options_of(server);
-    replica.memory.startup_bytes = server->startup_bytes;
+    server_memory_fit_options(server, &replica);
     executor_set_options(executor_of(server->loop.replica), &replica);
     replica_tell_memory_options(&replica.memory, &server->self_info);
     tell_address(server);

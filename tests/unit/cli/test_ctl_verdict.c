@@ -72,3 +72,16 @@ UNIT_TEST(ctl_verdict, names_what_is_wrong_with_a_node)
     CU_ASSERT_EQUAL(findings.count, 5);
     ctl_findings_clear(&findings);
 }
+
+#define SAFE LEADS "memory_safe_limit:100\r\nmemory_safe_limit_member:c\r\nmemory_safe_limit_used:"
+
+UNIT_TEST(ctl_verdict, names_the_member_whose_memory_limits_the_data)
+{
+    CU_ASSERT_EQUAL(JUDGE(3, SAFE "50\r\n", FOLLOWS, FOLLOWS), CTL_WELL);
+    CU_ASSERT_EQUAL(JUDGE(3, SAFE "95\r\n", FOLLOWS, FOLLOWS), CTL_WARNING);
+    CU_ASSERT_STRING_EQUAL(text(1), "the data takes 95 % of the safe memory limit of c");
+    CU_ASSERT_EQUAL(JUDGE(3, SAFE "50\r\nmaxmemory:200\r\n", FOLLOWS, FOLLOWS), CTL_WARNING);
+    CU_ASSERT_STRING_EQUAL(text(1), "maxmemory is more than c can hold");
+    CU_ASSERT_EQUAL(JUDGE(3, SAFE "100\r\n", FOLLOWS, FOLLOWS), CTL_PROBLEM);
+    ctl_findings_clear(&findings);
+}

@@ -233,6 +233,12 @@ UNIT_TEST(peer_frame, node_info_round_trips)
     info.node_info.is_save_behind = true;
     sample_round_trip(&info, &scratch, &out, &frame);
     CU_ASSERT_TRUE(out.node_info.is_save_behind);
+    info.node_info.memory = (struct peer_memory){PEER_MEMORY_RLIMIT_AS, 30, 20, 10};
+    sample_round_trip(&info, &scratch, &out, &frame);
+    CU_ASSERT_EQUAL(out.node_info.memory.source, PEER_MEMORY_RLIMIT_AS);
+    CU_ASSERT_EQUAL(out.node_info.memory.limit_bytes, 30);
+    CU_ASSERT_EQUAL(out.node_info.memory.capacity_bytes, 20);
+    CU_ASSERT_EQUAL(out.node_info.memory.available_bytes, 10);
     /* What stands in memory behind a NUL stays at home. */
     (void)snprintf(info.node_info.name + 8, 16, "secret");
     sample_round_trip(&info, &scratch, &out, &frame);

@@ -1,0 +1,29 @@
+/* memory_limit.h -- finds how much memory this process may use, and how much of it is free.
+ *
+ * The limits are the machine's RAM, the process's cgroup (version 1 or 2) with all its visible
+ * parents, RLIMIT_DATA and RLIMIT_AS. Swap does not count. Page cache counts as free.
+ */
+#ifndef QUORUM_SERVER_MEMORY_LIMIT_H
+#define QUORUM_SERVER_MEMORY_LIMIT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "replica/memory_guard.h"
+
+/* Where to look. A test supplies its own. */
+struct memory_limit_sources {
+    const char *root;         /* prefix of /proc and of the cgroup mount points; normally "" */
+    uint64_t data_bytes_max;  /* RLIMIT_DATA; UINT64_MAX: none */
+    uint64_t space_bytes_max; /* RLIMIT_AS; UINT64_MAX: none */
+};
+
+/* The sources of this process. */
+struct memory_limit_sources memory_limit_own_sources(void);
+
+/* Reads a few small files of the kernel. Returns false if no limit is found, or if the process has
+ * no descriptor left for reading them; the caller then keeps its previous measurement. */
+bool memory_limit_measure(const struct memory_limit_sources *sources,
+                          struct memory_measurement *out);
+
+#endif

@@ -1,0 +1,89 @@
+/* server_memory.c -- measures the memory of this process for the replica's memory guard. */
+#include <malloc.h>
+
+#include "base/logger.h"
+#include "base/slab.h"
+#include "server/memory_limit.h"
+#include "server/server_internal.h"
+#include "server/server_options.h"
+
+enum {
+    /* A restart reads the log since the last snapshot into memory. */
+    LOG_DIVISOR = 16,
+    LOG_MEMORY_DIVISOR = 32,
+    REVOKED_SLABS_MAX = 32768, /* half of the mappings that a process may have */
+    SMALL_NODE_BYTES = 1024 * 1024 * 1024,
+    LARGE_BLOCK_BYTES = 1024 * 1024,
+    TRIM_INTERVAL_MS = 10000,
+};
+
+/* Returns whether the limit has changed. */
+static bool measure(struct server *server)
+{
+    struct memory_limit_sources sources = memory_limit_own_sources();
+    slab_revoke_when_trimmed(sources.data_bytes_max / SLAB_BYTES <= REVOKED_SLABS_MAX);
+    if (!memory_limit_measure(&sources, &server->memory)) {
+        return false;
+    }
+    struct peer_memory before = server->self_info.memory;
+    struct peer_memory now = memory_guard_report_of(&server->memory);
+    server->self_info.memory = now;
+    if (now.limit_bytes != before.limit_bytes) {
+        logger_log(LOGGER_NOTICE,
+                   "memory: the limit is %llu MB (%s); without maxmemory the data may take %llu MB",
+                   (unsigned long long)(now.limit_bytes >> 20),
+                   memory_guard_source_name(now.source),
+                   (unsigned long long)(memory_guard_safe_bytes(now.capacity_bytes, 0) >> 20));
+    }
+    return now.limit_bytes != before.limit_bytes || now.capacity_bytes != before.capacity_bytes;
+}
+
+void server_memory_begin(struct server *server)
+{
+    if (memory_limit_own_sources().space_bytes_max != UINT64_MAX) {
+        /* The heap of each further thread would reserve 64 MB of the limited address space. */
+        (void)mallopt(M_ARENA_MAX, 1);
+    }
+    (void)measure(server);
+    if (server->memory.limit_bytes != 0 && server->memory.usable_bytes < SMALL_NODE_BYTES) {
+        /* Large blocks would leave holes in the heap that a small node cannot afford. */
+        (void)mallopt(M_MMAP_THRESHOLD, LARGE_BLOCK_BYTES);
+        (void)mallopt(M_TRIM_THRESHOLD, 8 * LARGE_BLOCK_BYTES);
+    }
+}
+
+void server_memory_fit_options(const struct server *server, struct replica_options *options)
+{
+    options->memory.startup_bytes = server->startup_bytes;
+    uint64_t usable_bytes = server->memory.usable_bytes;
+    struct replica_snapshot_options *snapshot = &options->snapshot;
+    if (usable_bytes != 0 && snapshot->log_bytes > usable_bytes / LOG_DIVISOR) {
+        snapshot->log_bytes = usable_bytes / LOG_DIVISOR;
+    }
+    if (usable_bytes != 0 && snapshot->memory_bytes > usable_bytes / LOG_MEMORY_DIVISOR) {
+        snapshot->memory_bytes = usable_bytes / LOG_MEMORY_DIVISOR;
+    }
+}
+
+/* The allocator keeps freed memory, which the kernel still counts. Returning it can take many
+ * milliseconds, so that is done only while this node's lack of free memory refuses writes. */
+static void trim_if_short(struct server *server)
+{
+    const struct memory_guard *guard = memory_guard_of(server->loop.replica);
+    if (guard->is_full && guard->is_short && guard->member == server->self_id &&
+        server->loop.now_ms >= server->trim_at_ms) {
+        server->trim_at_ms = server->loop.now_ms + TRIM_INTERVAL_MS;
+        (void)malloc_trim(0);
+    }
+}
+
+void server_memory_watch(struct server *server)
+{
+    trim_if_short(server);
+    if (measure(server)) {
+        server_apply_options(server);
+    }
+    if (server->memory.limit_bytes != 0) {
+        memory_guard_measured(server->loop.replica, &server->memory);
+    }
+}
