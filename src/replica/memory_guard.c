@@ -23,8 +23,8 @@ enum {
     SMALL_DATA_BYTES_MAX = 64 * MB,
     /* A write exists as client input, in a batch, in the log and as a value at the same time. */
     WRITE_COPIES = 4,
-    /* A string grows by doubling, and a snapshot copies it several times. */
-    STRING_COPIES = 8,
+    /* A string grows by doubling, and saving or loading a snapshot copies it many times. */
+    STRING_COPIES = 16,
     SMALL_WRITE_BYTES = 256 * 1024,
     /* Small elements take up to ten times their size in a command, and all nodes admit writes. */
     PENDING_DIVISOR = 32,

@@ -2,6 +2,7 @@
 #include <malloc.h>
 
 #include "base/logger.h"
+#include "base/queue_memory.h"
 #include "base/slab.h"
 #include "server/memory_limit.h"
 #include "server/server_internal.h"
@@ -11,6 +12,7 @@ enum {
     /* A restart reads the log since the last snapshot into memory. */
     LOG_DIVISOR = 16,
     LOG_MEMORY_DIVISOR = 32,
+    THROTTLE_BYTES_MIN = 4 * 1024 * 1024,
     REVOKED_SLABS_MAX = 32768, /* half of the mappings that a process may have */
     SMALL_NODE_BYTES = 1024 * 1024 * 1024,
     LARGE_BLOCK_BYTES = 1024 * 1024,
@@ -59,19 +61,30 @@ void server_memory_fit_options(const struct server *server, struct replica_optio
     struct replica_snapshot_options *snapshot = &options->snapshot;
     if (usable_bytes != 0 && snapshot->log_bytes > usable_bytes / LOG_DIVISOR) {
         snapshot->log_bytes = usable_bytes / LOG_DIVISOR;
+        /* Backpressure must set in at this size too, not at its usual minimum. */
+        snapshot->throttle_bytes = THROTTLE_BYTES_MIN;
     }
     if (usable_bytes != 0 && snapshot->memory_bytes > usable_bytes / LOG_MEMORY_DIVISOR) {
         snapshot->memory_bytes = usable_bytes / LOG_MEMORY_DIVISOR;
     }
 }
 
-/* The allocator keeps freed memory, which the kernel still counts. Returning it can take many
- * milliseconds, so that is done only while this node's lack of free memory refuses writes. */
+/* The allocators keep freed memory, which the kernel still counts. Returning it can take many
+ * milliseconds, so that is done only while a small node is half full, or while this node's lack of
+ * free memory refuses writes. */
 static void trim_if_short(struct server *server)
 {
     const struct memory_guard *guard = memory_guard_of(server->loop.replica);
-    if (guard->is_full && guard->is_short && guard->member == server->self_id &&
-        server->loop.now_ms >= server->trim_at_ms) {
+    const struct memory_measurement *memory = &server->memory;
+    bool is_tight =
+        memory->usable_bytes < SMALL_NODE_BYTES && memory->free_bytes < memory->usable_bytes / 2;
+    if (!is_tight && !(guard->is_full && guard->is_short && guard->member == server->self_id)) {
+        return;
+    }
+    for (uint32_t i = 0; i <= QUEUE_MEMORY_SPARES; i++) {
+        queue_memory_trim();
+    }
+    if (server->loop.now_ms >= server->trim_at_ms) {
         server->trim_at_ms = server->loop.now_ms + TRIM_INTERVAL_MS;
         (void)malloc_trim(0);
     }
@@ -79,10 +92,10 @@ static void trim_if_short(struct server *server)
 
 void server_memory_watch(struct server *server)
 {
-    trim_if_short(server);
     if (measure(server)) {
         server_apply_options(server);
     }
+    trim_if_short(server);
     if (server->memory.limit_bytes != 0) {
         memory_guard_measured(server->loop.replica, &server->memory);
     }

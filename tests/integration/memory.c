@@ -30,6 +30,7 @@ static void launch_all(struct cluster *cluster)
     }
     CHECK(setrlimit(RLIMIT_DATA, &own) == 0);
     for (uint32_t i = 0; i < cluster->nodes_count; i++) {
+        cluster_wait_answer(cluster, i);
         cluster_wait_served(cluster, i);
     }
 }
