@@ -11,7 +11,7 @@ enum {
     SMALL_NODE = 1,
     SMALL_MB = 192,
     LARGE_MB = 1024,
-    PIPELINE_BYTES = 8 * MB,
+    PIPELINE_BYTES = 4 * MB,
     COMMAND_BYTES = 48, /* about, without the value */
     POLL_MS = 20,
 };
@@ -58,7 +58,9 @@ static void fill(struct cluster *cluster, const char *format, size_t value_bytes
     }
     expect(client, "[\"maxmemory\", \"0\"]", "CONFIG GET maxmemory");
     redisFree(client);
-    cluster_check_agreement(cluster);
+    for (uint32_t i = 0; i < cluster->nodes_count; i++) {
+        cluster_wait_served(cluster, i);
+    }
 }
 
 /* Afterwards the small node can hold as much as at first. */
@@ -86,9 +88,9 @@ void test_smallest_member_limits_the_data(struct cluster *cluster)
     launch_all(cluster);
     uint64_t safe_bytes = cluster_get_number(cluster, SMALL_NODE, "memory_safe_limit");
     CHECK(safe_bytes > SMALL_MB * MB / 8);
-    fill(cluster, "SET key:%d %b", 100);
+    fill(cluster, "SET key:%d %b", 400);
     flush(cluster, safe_bytes);
-    fill(cluster, "HSET hash field:%d %b", 100);
+    fill(cluster, "HSET hash field:%d %b", 400);
     flush(cluster, safe_bytes);
     fill(cluster, "SET key:%d %b", MB);
     cluster_kill_all(cluster);
