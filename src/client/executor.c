@@ -19,6 +19,7 @@
 #include "replica/command_level.h"
 #include "replica/disk_full.h"
 #include "replica/eviction.h"
+#include "replica/memory_guard.h"
 #include "replica/patience.h"
 #include "replica/replicas_up.h"
 
@@ -352,7 +353,7 @@ static enum execute_result execute_write(struct session *session, const struct c
         eviction_refuses(replica, command, flags, refusal)) {
         return refuse_data(session, command, refusal);
     }
-    if (replica_unanswered_bytes(replica) >= LIMIT_UNANSWERED_BYTES) {
+    if (replica_unanswered_bytes(replica) >= memory_guard_pending_bytes_max(replica)) {
         return replica_is_stuck(replica)
                    ? refuse_data(session, command, refusal_find_reason(replica))
                    : stall(session);
@@ -530,8 +531,8 @@ void executor_protocol_error(struct executor *executor, struct session *session,
 void executor_wake_stalled(struct executor *executor)
 {
     const struct replica *replica = executor->replica;
-    bool has_room =
-        replica_unanswered_bytes(replica) < LIMIT_UNANSWERED_BYTES || replica_is_stuck(replica);
+    bool has_room = replica_unanswered_bytes(replica) < memory_guard_pending_bytes_max(replica) ||
+                    replica_is_stuck(replica);
     bool is_at_rest =
         replica_is_paused(replica) && !resting_is_busy(executor) && !replica_is_cut_off(replica);
     bool is_free = has_room && !is_at_rest && executor_now_ms(executor) >= executor->pause_until_ms;

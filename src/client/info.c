@@ -16,6 +16,7 @@
 #include "replica/figures.h"
 #include "replica/health.h"
 #include "replica/member_version.h"
+#include "replica/memory_guard.h"
 #include "replica/replicas_up.h"
 #include "replica/snapshot.h"
 #include "replica/wall_clocks.h"
@@ -85,6 +86,19 @@ static void clients(struct info *info)
          info->executor->feeds.count, place, (u64)changes->bytes);
 }
 
+static void memory_limit(struct info *info)
+{
+    const struct peer_memory *own = &replica_peer_info(info->replica, info->figures.self)->memory;
+    const struct memory_guard *guard = memory_guard_of(info->replica);
+    LINE("memory_limit:%llu\r\nmemory_limit_source:%s\r\n", (u64)own->limit_bytes,
+         memory_guard_source_name(own->source));
+    LINE("memory_safe_limit:%llu\r\nmemory_safe_limit_member:%s\r\n",
+         guard->is_known ? (u64)guard->safe_bytes : 0,
+         guard->is_known ? replica_node_name(info->replica, guard->member) : "");
+    LINE("memory_safe_limit_used:%llu\r\nmemory_safe_limit_reached:%d\r\n", (u64)guard->data_bytes,
+         guard->is_full);
+}
+
 /* used_memory is what was allocated at the start and what the keyspace takes, which is kept up to
  * date: asking the allocator would mean a walk over all that is free, 0.1 s after a million small
  * values went. */
@@ -111,6 +125,7 @@ static void memory(struct info *info)
     const struct replica_memory_options *options = &replica_options(info->replica)->memory;
     human(text, sizeof(text), options->bytes_max);
     LINE("maxmemory:%llu\r\nmaxmemory_human:%s\r\n", (u64)options->bytes_max, text);
+    memory_limit(info);
     struct script_counts scripts = script_store_count(replica_keyspace(info->replica));
     LINE("used_memory_lua:%llu\r\nused_memory_scripts:%llu\r\nnumber_of_cached_scripts:%llu\r\n",
          (u64)script_engine_memory(replica_scripts(info->replica)), (u64)scripts.bytes,

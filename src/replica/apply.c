@@ -343,8 +343,7 @@ bool apply_committed(struct replica *replica)
     if (replica->applied_index < replica->commit_index) {
         uint64_t begin_us = replica_monotonic_us(replica);
         bool is_known = apply_some(replica);
-        uint64_t busy_us = replica_monotonic_us(replica) - begin_us;
-        raft_note_standstill(replica->raft, replica->now_ms, busy_us / 1000);
+        patience_note_applied(replica, begin_us);
         if (!is_known) {
             return false;
         }

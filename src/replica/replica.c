@@ -367,6 +367,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     complete_reads(replica);
     /* Applying frees batches, and messages to forward borrow from them: so it comes first. */
     bool has_more = work_do(replica, answer_and_apply);
+    memory_guard_turn(replica);
     membership_turn(replica);
     announce_turn(replica);
     shared_options_turn(replica);
@@ -553,6 +554,9 @@ enum result replica_create(const struct replica_start *start, uint64_t now_ms, i
     struct raft_event event = {.type = RAFT_EVENT_DEADLINE};
     (void)replica_step(replica, &event);
     while (work_do(replica, apply_committed)) {
+        /* What the log deletes or overwrites is freed now, or the replay could exhaust memory. */
+        while (!replica_is_paused(replica) && keyspace_do_housekeeping(replica->keyspace)) {
+        }
         if (start->on_replayed != NULL) {
             start->on_replayed(start->host->context);
         }

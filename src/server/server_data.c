@@ -67,7 +67,8 @@ static enum result open_state(struct server *server, struct server_data *data)
     struct state_store_options options = {.directory = server->config->data,
                                           .node_name = server->config->id,
                                           .node_id = server->self_id,
-                                          .reserve = server->reserve};
+                                          .reserve = server->reserve,
+                                          .memory_bytes = server->memory.usable_bytes};
     return state_store_open(&options, &data->state, &server->state);
 }
 

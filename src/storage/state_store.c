@@ -13,7 +13,8 @@
 enum { JOBS_FREED_MAX = 64 };
 
 /* How far loading reads ahead. */
-enum { LOAD_BLOBS_MAX = 8 };
+/* A blob can hold one large value, so a process with little memory reads fewer of them ahead. */
+enum { LOAD_BLOBS_MAX = 8, LOAD_BLOBS_FEW = 2, LITTLE_MEMORY_BYTES = 1024 * 1024 * 1024 };
 
 /* Loop thread only, as it releases rows. Returns what is left of the chain after so many. */
 static struct worker_job *jobs_destroy(struct worker_job *first, uint32_t count_max)
@@ -38,7 +39,8 @@ static struct state_store *create(const struct state_store_options *options)
     store->node_name = mem_copy_string(options->node_name);
     store->options.directory = store->directory;
     store->options.node_name = store->node_name;
-    store->loaded = bounded_queue_create(LOAD_BLOBS_MAX);
+    bool is_small = options->memory_bytes != 0 && options->memory_bytes < LITTLE_MEMORY_BYTES;
+    store->loaded = bounded_queue_create(is_small ? LOAD_BLOBS_FEW : LOAD_BLOBS_MAX);
     return store;
 }
 

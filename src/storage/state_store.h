@@ -45,6 +45,7 @@ struct state_store_options {
     uint64_t node_id;
     struct disk_reserve *reserve; /* given up when opening finds no room; NULL: none */
     uint64_t slack_bytes_max; /* of deleted data, or of changes, before all is merged; 0: 16 MiB */
+    uint64_t memory_bytes;    /* of the process, of which a save takes a small part; 0: ample */
 };
 
 /*

@@ -145,7 +145,11 @@ MESSAGE_FRAME(FORWARD_REFUSED, 13, 24, 0, URGENT, LEVEL_FIRST,
  *     1001    7  zero
  *     1008  264  sentinel_address
  *     1272    1  is_save_behind
- *     1273    7  zero */
+ *     1273    7  zero
+ *     1280    8  memory.source (enum peer_memory_source)
+ *     1288    8  memory.limit_bytes
+ *     1296    8  memory.capacity_bytes
+ *     1304    8  memory.available_bytes */
 MESSAGE_FRAME(NODE_INFO, 14, 944, 4096, URGENT, LEVEL_FIRST,
               struct peer_node_info, node_info, 0)
 

@@ -101,6 +101,7 @@ static const struct test tests[] = {
     {"K1 a stepped wall clock moves no TTL", test_stepped_wall_clock, 60, false},
     {"R3 eviction is the same everywhere", test_eviction_is_the_same_everywhere, 120, false},
     {"R3 maxmemory without eviction", test_without_eviction_writes_are_refused, 60, false},
+    {"the smallest member limits the data", test_smallest_member_limits_the_data, 180, false},
     {"S2 a damaged row: a node alone refuses", test_damaged_row_alone, 60, false},
     {"S1 S2 S15 damaged files: a node alone refuses", test_damaged_files_alone, 60, false},
     {"S2 a damaged row is set aside and fetched again", test_damaged_row, 60, false},

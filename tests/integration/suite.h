@@ -108,6 +108,9 @@ void test_stepped_wall_clock(struct cluster *cluster);
 void test_eviction_is_the_same_everywhere(struct cluster *cluster);
 void test_without_eviction_writes_are_refused(struct cluster *cluster);
 
+/* memory.c */
+void test_smallest_member_limits_the_data(struct cluster *cluster);
+
 /* founding.c */
 void test_growing_by_a_list(struct cluster *cluster);
 void test_joining_by_a_list(struct cluster *cluster);
