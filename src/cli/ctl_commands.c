@@ -12,6 +12,7 @@ const struct ctl_command *const ctl_commands[] = {
     &ctl_command_promote,
     &ctl_command_transfer,
     &ctl_command_remove,
+    &ctl_command_skip,
     &ctl_command_backup,
     &ctl_command_import,
     /* Of files. */

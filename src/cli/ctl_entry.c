@@ -2,7 +2,7 @@
 #include "cli/ctl_entry.h"
 
 #include "cli/ctl_text.h"
-#include "wire/entry_payload.h"
+#include "wire/entry_skip.h"
 
 typedef unsigned long long u64;
 
@@ -162,6 +162,17 @@ static enum result read_script(struct bytes_reader *bytes, struct buf *out)
     return result;
 }
 
+static enum result read_skip(struct bytes_reader *bytes, struct buf *out)
+{
+    struct command_position position;
+    enum result result = entry_skip_get(bytes, &position);
+    if (result == RESULT_OK && out != NULL) {
+        buf_append_format(out, ", skips the command at byte %u of entry %llu", position.offset,
+                          (u64)position.index);
+    }
+    return result;
+}
+
 static enum result read_command(struct ctl_entry_reader *reader, const struct raft_entry *entry,
                                 struct buf *out)
 {
@@ -180,6 +191,9 @@ static enum result read_command(struct ctl_entry_reader *reader, const struct ra
     }
     if (result == RESULT_OK && header.kind == ENTRY_SCRIPT) {
         return read_script(&bytes, out);
+    }
+    if (result == RESULT_OK && header.kind == ENTRY_SKIP) {
+        return read_skip(&bytes, out);
     }
     for (uint32_t i = 0; i < header.batches_count && result == RESULT_OK; i++) {
         result = read_batch(reader, &bytes, out);

@@ -1,4 +1,4 @@
-/* ctl_members.c -- quorumctl members, add, promote, remove, transfer: who belongs to the cluster.
+/* ctl_members.c -- quorumctl members, add, promote, remove, transfer and skip.
  *
  * Thin: each sends one QUORUM command, which any node takes and hands to the leader, and shows the
  * answer. What is refused, and why, is the leader's to say.
@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/number.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_reply.h"
 #include "cli/ctl_table.h"
@@ -172,6 +173,20 @@ static enum ctl_exit run_transfer(const struct ctl_options *options)
     return change(options, &request, "leadership handed over");
 }
 
+static enum ctl_exit run_skip(const struct ctl_options *options)
+{
+    int64_t index;
+    if (!number_parse_int64(slice_of_string(options->arguments[0]), &index) || index <= 0) {
+        return ctl_usage("skip", "INDEX is the number of the entry that quorumctl status names");
+    }
+    struct request request = {.count = 0};
+    add_word(&request, "QUORUM");
+    add_word(&request, "SKIP");
+    add_word(&request, options->arguments[0]);
+    add_flag(&request, options, CTL_OPTION_FORCE, "FORCE");
+    return change(options, &request, "skipped: the command fails on every node");
+}
+
 static const char exits[] =
     "0 done; 1 refused, the message says why, or not reachable, or (UNKNOWN) it may\n"
     "yet come to be: look with quorumctl members; 2 the command line makes no sense.";
@@ -250,4 +265,23 @@ const struct ctl_command ctl_command_transfer = {
     .options = CTL_OPTIONS_NODE,
     .arguments_max = 1,
     .run = run_transfer,
+};
+
+const struct ctl_command ctl_command_skip = {
+    .name = "skip",
+    .summary = "makes a quarantined command fail on every node",
+    .usage = "INDEX [--force] [-h HOST] [-p PORT] [-a PASSWORD]",
+    .help = "A node that has died twice in the same command is quarantined: it does not apply\n"
+            "that log entry, and serves no data. quorumctl status names the entry. This command\n"
+            "makes the quarantined command of entry INDEX fail on every node. The other commands\n"
+            "of the entry still run. It can be sent to any node.\n"
+            "\n"
+            "  -f, --force  skip it even if a member has applied it. That member discards its\n"
+            "               state and fetches a snapshot, and the command's effects are lost\n",
+    .exits = "0 done; 1 refused, not reachable, or (UNKNOWN) not confirmed: the message says\n"
+             "which; 2 the command line makes no sense.",
+    .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_FORCE),
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .run = run_skip,
 };

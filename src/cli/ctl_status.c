@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "cli/ctl_commands.h"
+#include "cli/ctl_quarantine.h"
 #include "cli/ctl_survey.h"
 #include "cli/ctl_table.h"
 #include "cli/ctl_text.h"
@@ -66,7 +67,9 @@ static void add_node(struct ctl_table *table, const struct ctl_survey *survey,
             number_text(ctl_survey_lag(survey, node), text[4]),
             number_text(node->snapshot_index, text[5]), version_of(node, version),
             text_or_dash(member->raft), text_or_dash(member->http), text_or_dash(member->redis),
-            node->is_disk_low ? "ok, disk nearly full" : "ok"});
+            ctl_quarantine_index(node) != 0 ? "quarantined"
+            : node->is_disk_low             ? "ok, disk nearly full"
+                                            : "ok"});
 }
 
 /* What each says of the others' options. */
@@ -122,6 +125,7 @@ static void print_table(const struct ctl_survey *survey)
                           survey->followers_of_it, survey->voters,
                           ctl_survey_is_well(survey) ? "" : ": no majority");
     }
+    ctl_quarantine_write(survey, &out);
     write_differences(survey, &out);
     write_level(survey, &out);
     ctl_text_flush(&out);
@@ -154,6 +158,7 @@ static json_t *json_node(const struct ctl_survey *survey, const struct ctl_node 
     }
     (void)json_object_set_new(out, "differences", differences);
     (void)json_object_set_new(out, "disk", json_string(node->is_disk_low ? "low" : "ok"));
+    (void)json_object_set_new(out, "quarantined_index", json_number(ctl_quarantine_index(node)));
     (void)json_object_set_new(out, "term", json_number(node->term));
     (void)json_object_set_new(out, "last_index", json_number(node->last_index));
     (void)json_object_set_new(out, "commit_index", json_number(node->commit_index));
@@ -221,7 +226,8 @@ const struct ctl_command ctl_command_status = {
         "  LAG       committed entries, as any node knows, that it has not applied\n"
         "  SNAPSHOT  the index of its newest snapshot; - where not known\n"
         "  ANSWER    ok, or why there is none, and what the others say of that node; one whose\n"
-        "            disk is nearly full refuses writes that need room (disk-free-min)\n"
+        "            disk is nearly full refuses writes that need room (disk-free-min). A\n"
+        "            quarantined node has died twice in a command: see quorumctl skip --help\n"
         "\n"
         "Below it each node says which options the others have otherwise, where all should agree,\n"
         "and the cluster's level, which rises when every member runs a version that knows more.\n"

@@ -1,6 +1,7 @@
 /* metrics_raft.c -- metrics of the cluster and its log, as this node sees them. */
 #include "base/level.h"
 #include "client/metrics_internal.h"
+#include "replica/quarantine.h"
 #include "replica/wall_clocks.h"
 
 static void write_members(struct metrics *metrics)
@@ -44,6 +45,10 @@ static void write_log(struct metrics *metrics)
                       (int64_t)status->last_index, METRIC_WHOLE);
     metric_text_gauge(text, "quorum_raft_snapshot_index", "Index of the last snapshot on disk.",
                       (int64_t)metrics->figures.snapshot_save->index, METRIC_WHOLE);
+    const struct quarantined_command *quarantined = replica_quarantined(metrics->replica);
+    metric_text_gauge(text, "quorum_raft_quarantined_index",
+                      "Index of the entry in which this node died twice; 0: it is not quarantined.",
+                      quarantined == NULL ? 0 : (int64_t)quarantined->position.index, METRIC_WHOLE);
 }
 
 static void write_proposals(struct metrics *metrics)

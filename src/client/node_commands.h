@@ -136,6 +136,9 @@ enum node_log_answer node_log_hear(struct session *session);
 node_command node_quorum_add, node_quorum_addresses, node_quorum_members, node_quorum_promote,
     node_quorum_remove, node_quorum_transfer;
 
+/* node_quarantine.c */
+node_command node_quorum_retry, node_quorum_skip;
+
 /* node_changes.c */
 node_command node_quorum_changes;
 

@@ -3,6 +3,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/refusal.h"
+#include "replica/quarantine.h"
 
 /* Why the log cannot be asked; NULL: it can. */
 static const char *find_refusal(const struct session *session)
@@ -10,6 +11,9 @@ static const char *find_refusal(const struct session *session)
     struct replica *replica = session->executor->replica;
     if (replica_is_state_missing(replica)) {
         return ERROR_STATE_MISSING;
+    }
+    if (replica_quarantined(replica) != NULL) {
+        return replica_quarantined(replica)->refusal;
     }
     return replica_unanswered_bytes(replica) >= LIMIT_UNANSWERED_BYTES
                ? refusal_find_reason(replica)

@@ -201,12 +201,22 @@ SUBCOMMAND(QUORUM_REMOVE, "quorum", "remove", NODE, NO_HANDLER, -3, 0, 0, 0,
         .tips = "nondeterministic_output",
         .syntax = "id [FORCE]",
         .summary = "Removes a member.")
+SUBCOMMAND(QUORUM_RETRY, "quorum", "retry", NODE, NO_HANDLER, -3, 0, 0, 0,
+        ADMIN | NOSCRIPT | ANYTIME,
+        .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
+        .syntax = "index:integer [FETCH]",
+        .summary = "Has this node run its quarantined command again, or fetch a later snapshot.")
 SUBCOMMAND(QUORUM_SET, "quorum", "set", WRITE, handle_quorum_set, -4, 0, 0, 0,
            ADMIN | NOSCRIPT | STALE,
         .level = LEVEL_CLUSTER_OPTIONS, .since = "7.0.15", .group = "cluster",
         .complexity = "O(N), N being the options given.",
         .syntax = "[NX] (option_value=option value)...",
         .summary = "Changes options of the cluster, as CONFIG SET on any node does.")
+SUBCOMMAND(QUORUM_SKIP, "quorum", "skip", NODE, NO_HANDLER, -3, 0, 0, 0,
+        ADMIN | NOSCRIPT | ANYTIME,
+        .since = "7.0.15", .group = "cluster", .complexity = "O(N), N being the members.",
+        .syntax = "index:integer [FORCE]",
+        .summary = "Makes the quarantined command of a log entry fail on every node.")
 SUBCOMMAND(QUORUM_TRANSFER, "quorum", "transfer", NODE, NO_HANDLER, -2, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",

@@ -6,6 +6,7 @@
 #include "base/version.h"
 #include "net/http_internal.h"
 #include "replica/member_version.h"
+#include "replica/quarantine.h"
 
 const char *http_member_name(const struct http_server *server, const struct raft_member *member,
                              char *spare)
@@ -148,6 +149,22 @@ static void put_differences(struct http_server *server)
     buf_deinit(&texts);
 }
 
+/* Nothing when the node is not quarantined. */
+static void put_quarantine(struct http_server *server)
+{
+    const struct quarantined_command *command = replica_quarantined(server->loop->replica);
+    struct buf *body = &server->scratch;
+    if (command == NULL) {
+        return;
+    }
+    buf_append_format(body, ",\"quarantine\":{\"index\":%llu,",
+                      (unsigned long long)command->position.index);
+    put_string(body, "command", command->name);
+    buf_append_byte(body, ',');
+    put_string(body, "user", command->user);
+    buf_append_byte(body, '}');
+}
+
 void http_member_put_version(struct http_server *server, uint64_t member)
 {
     const char *version = member_version_text(server->loop->replica, member);
@@ -202,6 +219,7 @@ void http_status_status(struct http_request *request)
     if (self != NULL && self->is_disk_low) {
         buf_append_format(body, ",\"disk\":\"low\"");
     }
+    put_quarantine(server);
     put_differences(server);
     if (is_leader) {
         put_replication(server, &status.raft);

@@ -127,6 +127,9 @@ void divergence_report(struct replica *replica)
 void divergence_check(struct replica *replica, uint64_t index, const struct entry_check *check)
 {
     struct divergence *divergence = &replica->divergence;
+    if (skips_are_ahead(replica)) {
+        return; /* the hashes may be of states that contain the skipped command */
+    }
     compare(replica, check);
     if (divergence->has_diverged) {
         return;

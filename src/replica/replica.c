@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "command/acl_users.h"
 #include "replica/replica_internal.h"
+#include "replica/role.h"
 #include "script/script.h"
 
 enum {
@@ -21,50 +22,6 @@ enum {
 };
 
 /* ---- Stepping raft ---- */
-
-static void report_role(struct replica *replica, const struct raft_status *before)
-{
-    const struct raft_status *now = &replica->status;
-    const char *leader = replica_node_name(replica, now->leader);
-    if (now->role == RAFT_LEADER && before->role != RAFT_LEADER) {
-        logger_log(LOGGER_NOTICE, "became leader, term=%llu, log at %llu",
-                   (unsigned long long)now->term, (unsigned long long)now->last_index);
-    } else if (now->role != RAFT_LEADER && before->role == RAFT_LEADER) {
-        logger_log(LOGGER_NOTICE, "is no longer leader, term=%llu", (unsigned long long)now->term);
-    }
-    if (now->leader != before->leader && now->leader != now->id && now->leader != RAFT_ID_NONE) {
-        logger_log(LOGGER_NOTICE, "follows %s, term=%llu", leader, (unsigned long long)now->term);
-    } else if (now->leader == RAFT_ID_NONE && before->leader != RAFT_ID_NONE &&
-               before->role != RAFT_LEADER) {
-        logger_log(LOGGER_NOTICE, "lost its leader, term=%llu", (unsigned long long)now->term);
-    }
-}
-
-static void role_changed(struct replica *replica, const struct raft_status *before)
-{
-    const struct raft_status *now = &replica->status;
-    replica->role_changed = true;
-    report_role(replica, before);
-    if (now->leader != RAFT_ID_NONE && now->leader != replica->known_leader) {
-        replica->known_leader = now->leader;
-        replica->leader_changes++;
-    }
-    if (before->leader != RAFT_ID_NONE && before->leader != now->leader) {
-        replica->former_leader = before->leader;
-        replica->former_leader_ms = replica->now_ms;
-    }
-    if (now->role == RAFT_LEADER && before->role != RAFT_LEADER) {
-        log_clock_lead(&replica->clock, replica->now_ms, settings_clock_now(replica));
-        replica->inbox.accepted = (struct sequences){0};
-        eviction_wait_for(replica, now->last_index);
-    }
-    if (now->role != RAFT_LEADER && before->role == RAFT_LEADER) {
-        replica->announce_at_ms = replica->now_ms; /* it lives: replica_is_heard */
-        inbox_refuse_all(replica);
-    }
-    forward_leader_changed(replica);
-    read_rounds_ask_anew(&replica->rounds);
-}
 
 static void take_reads(struct replica *replica, const struct raft_ready *ready)
 {
@@ -96,9 +53,10 @@ enum result replica_step(struct replica *replica, const struct raft_event *event
     enum result result = raft_step(replica->raft, now_ms, event, &ready);
     replica->is_corrupt = replica->is_corrupt || result == RESULT_CORRUPT;
     raft_get_status(replica->raft, &replica->status);
+    replica->commit_index = ready.commit_index;
+    skips_note_step(replica, &ready);
     outbox_take_raft(&replica->outbox, &ready);
     patience_note_entries(replica, &ready.persist);
-    replica->commit_index = ready.commit_index;
     replica->raft_deadline_ms = ready.deadline_ms;
     if (ready.leader_clock_ms != 0) {
         log_clock_heard(&replica->clock, replica->now_ms, (int64_t)ready.leader_clock_ms);
@@ -228,6 +186,13 @@ enum result replica_on_message(struct replica *replica, const struct peer_messag
     case PEER_MESSAGE_SCRIPT_KILL:
         script_permit_kill(replica, message->script_kill);
         break;
+    case PEER_MESSAGE_SKIP_REQUEST:
+    case PEER_MESSAGE_SKIP_ANSWER:
+    case PEER_MESSAGE_SKIP_SURVEY:
+    case PEER_MESSAGE_SKIP_REPORT:
+    case PEER_MESSAGE_SKIP_NOTICE:
+        skip_survey_on_message(replica, message);
+        break;
     }
     return RESULT_OK;
 }
@@ -314,6 +279,9 @@ static uint64_t next_deadline(const struct replica *replica)
     earlier(&deadline_ms, forward_deadline_ms(replica));
     earlier(&deadline_ms, membership_deadline_ms(replica));
     earlier(&deadline_ms, divergence_deadline_ms(replica));
+    earlier(&deadline_ms, skips_deadline_ms(replica));
+    earlier(&deadline_ms, skip_request_deadline_ms(replica));
+    earlier(&deadline_ms, skip_survey_deadline_ms(replica));
     earlier(&deadline_ms, announce_deadline_ms(replica));
     earlier(&deadline_ms, disk_full_deadline_ms(replica));
     earlier(&deadline_ms, snapshot_save_deadline_ms(replica));
@@ -343,6 +311,21 @@ static bool answer_and_apply(struct replica *replica)
     return audience->follow_up(audience->context) || has_more;
 }
 
+/* Does a job that applies entries, as work_do does, unless its paused script is held back. */
+static bool work_on_log(struct replica *replica, bool (*job)(struct replica *replica))
+{
+    skips_review(replica);
+    quarantine_review(replica);
+    if (skips_hold_script(replica)) {
+        return false;
+    }
+    quarantine_note_pause(&replica->quarantine, false);
+    bool has_more = work_do(replica, job);
+    quarantine_note_pause(&replica->quarantine, true);
+    quarantine_review(replica);
+    return has_more;
+}
+
 static bool end_for_audience(struct replica *replica)
 {
     return replica->audience.end_turn(replica->audience.context);
@@ -366,7 +349,9 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     /* A read whose index was applied before sees nothing of what was committed since. */
     complete_reads(replica);
     /* Applying frees batches, and messages to forward borrow from them: so it comes first. */
-    bool has_more = work_do(replica, answer_and_apply);
+    bool has_more = work_on_log(replica, answer_and_apply);
+    skip_request_turn(replica);
+    skip_survey_turn(replica);
     membership_turn(replica);
     announce_turn(replica);
     shared_options_turn(replica);
@@ -483,6 +468,8 @@ static void init_parts(struct replica *replica, const struct replica_start *star
     list_init(&replica->inbox.batches);
     prng_init(&replica->prng, hash_mix(seed, 2));
     replica->is_state_missing = start->is_state_missing;
+    quarantine_init(replica, start->applying);
+    skips_note_entries(&replica->skips, start->raft.entries, start->raft.entries_count);
     snapshot_save_init(replica);
     see_stamps(replica, &start->raft);
     if (start->restore != NULL) {
@@ -514,6 +501,7 @@ static enum result check_known(const struct raft_start *start, uint64_t applied_
 static enum result check_start(const struct replica_start *start, struct raft_start *raft)
 {
     *raft = start->raft;
+    quarantine_read_page(start->applying, raft);
     if (start->restore == NULL) {
         bool has_state = raft->snapshot_index == 0 || start->is_state_missing;
         if (!has_state) {
@@ -554,7 +542,7 @@ enum result replica_create(const struct replica_start *start, uint64_t now_ms, i
     replica_begin_turn(replica, now_ms, wall_ms);
     struct raft_event event = {.type = RAFT_EVENT_DEADLINE};
     (void)replica_step(replica, &event);
-    while (work_do(replica, apply_committed)) {
+    while (work_on_log(replica, apply_committed)) {
         if (start->on_replayed != NULL) {
             start->on_replayed(start->host->context);
         }
@@ -578,6 +566,7 @@ void replica_destroy(struct replica *replica)
     read_rounds_deinit(&replica->rounds);
     inbox_deinit(&replica->inbox);
     eviction_deinit(&replica->eviction);
+    skips_deinit(&replica->skips);
     work_deinit(replica);
     script_engine_destroy(replica->scripts);
     acl_users_deinit(replica->users);

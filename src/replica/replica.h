@@ -23,6 +23,7 @@
 #include "replica/snapshot_orders.h"
 #include "wire/peer_message.h"
 
+struct applying_page;
 struct cluster_options;
 struct replica;
 
@@ -41,6 +42,8 @@ struct replica_start {
      * acknowledges, but applies nothing and answers nothing until it has fetched a snapshot. */
     bool is_state_missing;
     struct replica_transfers transfers; /* that were under way when the node ended */
+    /* Outlives the process (quarantine.h); borrowed for the replica's life. NULL: there is none. */
+    struct applying_page *applying;
     struct replica_options options;
     /* Called with host's context while the log is replayed, which may take long, a few milliseconds
      * apart: time to do something else. NULL: the caller need not. */

@@ -260,6 +260,7 @@ struct snapshot_receive {
     bool is_broken_off;                        /* no piece has come since */
     uint64_t heard_ms;                         /* when a piece came last */
     uint64_t wanted_ms;                        /* when it was last said that the state is gone */
+    uint64_t wanted_index;                     /* snapshot_receive_want; 0: none */
     struct replica_restore *restore;           /* while loading and installing */
     bool is_unsound;                           /* a row does not fit: what comes is passed over */
     bool is_loaded; /* all rows are there: to be installed as soon as no script is at work */
@@ -270,6 +271,10 @@ struct snapshot_receive {
 };
 
 void snapshot_receive_deinit(struct replica *replica);
+
+/* Asks the leader for a snapshot of index or later, until the state has reached that index. */
+void snapshot_receive_want(struct replica *replica, uint64_t index);
+bool snapshot_receive_is_wanted(const struct replica *replica);
 
 /* The node starts, and has a part of a snapshot from before. */
 void snapshot_receive_start_from(struct replica *replica,

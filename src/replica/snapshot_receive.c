@@ -67,9 +67,22 @@ static void give_up(struct replica *replica, const char *reason)
     orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_DROP);
 }
 
+void snapshot_receive_want(struct replica *replica, uint64_t index)
+{
+    replica->receive.wanted_index = index;
+}
+
+bool snapshot_receive_is_wanted(const struct replica *replica)
+{
+    return replica->receive.wanted_index > replica->applied_index;
+}
+
 /* Whether a snapshot of that index would bring this node on. */
 static bool is_of_use(const struct replica *replica, uint64_t index)
 {
+    if (index < replica->receive.wanted_index || skips_spoil_snapshot(replica, index)) {
+        return false;
+    }
     return replica->is_state_missing ? index + 1 >= replica->status.first_index
                                      : index > replica->applied_index;
 }
@@ -417,6 +430,7 @@ void replica_on_received_installed(struct replica *replica, enum result result)
     replica->is_state_missing = false;
     give_up_own_batches(replica, &restore->state.sequences);
     restore_take(replica, restore);
+    skips_note_snapshot(&replica->skips);
     replica->configuration_changed = true;
     logger_log(LOGGER_NOTICE, "took over the snapshot of index %" PRIu64 " from %s",
                receive->snapshot.index, replica_node_name(replica, receive->source));
@@ -433,12 +447,17 @@ static void say_state_is_missing(struct replica *replica)
     }
     receive->wanted_ms = replica->now_ms;
     if (replica->status.role == RAFT_LEADER) {
-        replica_transfer_leadership(replica); /* to one that can answer */
+        if (!snapshot_receive_is_wanted(replica)) { /* else skip_survey.c chooses a successor */
+            replica_transfer_leadership(replica);   /* to one that can answer */
+        }
     } else if (replica->status.leader != RAFT_ID_NONE) {
         struct peer_message message = {.type = PEER_MESSAGE_SNAPSHOT_WANTED,
                                        .from = replica->self,
                                        .to = replica->status.leader};
         message.snapshot_wanted = replica->status.first_index - 1;
+        if (message.snapshot_wanted < receive->wanted_index) {
+            message.snapshot_wanted = receive->wanted_index;
+        }
         outbox_add_message(&replica->outbox, &message);
     }
 }
@@ -452,7 +471,7 @@ static uint64_t patience_ms(const struct replica *replica)
 void snapshot_receive_turn(struct replica *replica)
 {
     struct snapshot_receive *receive = &replica->receive;
-    if (replica->is_state_missing) {
+    if (replica->is_state_missing || snapshot_receive_is_wanted(replica)) {
         say_state_is_missing(replica);
     }
     install_if_possible(replica);
@@ -474,5 +493,6 @@ uint64_t snapshot_receive_deadline_ms(const struct replica *replica)
     if (receive->phase == RECEIVE_FETCHING) {
         return replica->now_ms + ASK_AGAIN_MS;
     }
-    return replica->is_state_missing ? receive->wanted_ms + WANTED_MS : UINT64_MAX;
+    bool asks = replica->is_state_missing || snapshot_receive_is_wanted(replica);
+    return asks ? receive->wanted_ms + WANTED_MS : UINT64_MAX;
 }

@@ -194,7 +194,7 @@ static bool save_is_due(const struct replica *replica)
     const struct replica_snapshot_options *options = &replica->options.snapshot;
     if (save->phase != SAVE_IDLE || replica->applied_index <= save->index ||
         snapshot_receive_holds_apply(replica) || replica->now_ms < save->retry_at_ms ||
-        !keyspace_snapshot_may_begin(replica->keyspace)) {
+        !keyspace_snapshot_may_begin(replica->keyspace) || skips_are_ahead(replica)) {
         return false;
     }
     return save->is_wanted ||

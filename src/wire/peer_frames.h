@@ -226,6 +226,38 @@ MESSAGE_FRAME(REMEMBERED, 23, 24, 0, URGENT, LEVEL_FIRST,
 MESSAGE_FRAME(SCRIPT_KILL, 24, 8, 0, URGENT, LEVEL_SCRIPTS,
               uint64_t, script_kill, 0)
 
+/* To the leader: an operator wants a quarantined command to be skipped.
+ *        0    8  number
+ *        8    8  index
+ *       16    1  force
+ *       17    7  zero */
+MESSAGE_FRAME(SKIP_REQUEST, 25, 24, 0, URGENT, LEVEL_SKIP,
+              struct peer_skip_request, skip_request, 0)
+/*        0    8  number
+ *        8    8  detail
+ *       16    8  outcome (enum skip_outcome) */
+MESSAGE_FRAME(SKIP_ANSWER, 26, 24, 0, URGENT, LEVEL_SKIP,
+              struct peer_skip_answer, skip_answer, 0)
+/* From the leader, which asks how far a member has applied the log.
+ *        0    8  index
+ *        8    4  hold_ms
+ *       12    4  zero */
+MESSAGE_FRAME(SKIP_SURVEY, 27, 16, 0, URGENT, LEVEL_SKIP,
+              struct peer_skip_survey, skip_survey, 0)
+/*        0    8  survey_index
+ *        8    8  commit_index
+ *       16    8  applied_index
+ *       24    8  index
+ *       32    4  offset, 0 only with index 0
+ *       36    4  state (enum apply_state) */
+MESSAGE_FRAME(SKIP_REPORT, 28, 40, 0, URGENT, LEVEL_SKIP,
+              struct peer_skip_report, skip_report, 0)
+/* From the leader, before a message that would let a member apply a skipped command.
+ *        0    8  index, not 0
+ *        8    8  skip_index, greater than index */
+MESSAGE_FRAME(SKIP_NOTICE, 29, 16, 0, URGENT, LEVEL_SKIP,
+              struct peer_skip_notice, skip_notice, 0)
+
 /* clang-format on */
 #undef MESSAGE_FRAME
 #undef RAFT_FRAME

@@ -9,6 +9,7 @@
 
 #include "base/prng.h"
 #include "raft/raft.h"
+#include "sim/lab_death.h"
 #include "sim/lab_fault.h"
 
 /* A raft_persist with entries of its own. */
@@ -27,6 +28,7 @@ struct lab_disk {
     struct lab_faults *faults; /* counted there */
     const char *violation;     /* what was written against the rules; NULL: nothing */
     struct raft_hard_state hard_state;
+    struct lab_death death;
     uint64_t incarnation;
     uint64_t commit_index; /* the hint of the last durable unit */
     uint64_t base_index;   /* the entries begin behind it */

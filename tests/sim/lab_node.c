@@ -100,9 +100,11 @@ static struct replica *create_replica(struct lab_node *node, uint64_t incarnatio
     struct lab_disk *disk = &node->disk;
     struct replica_host host;
     lab_host_init(&host, node);
+    lab_death_watch(node, &host);
     struct replica_start start = {
         .incarnation = incarnation,
         .host = &host,
+        .applying = node->replica == NULL ? &disk->death.page : NULL, /* not for a second one */
         .is_state_missing = node->is_state_missing,
         .options = {.request_timeout_ms = lab->options.request_timeout_ms,
                     .password = lab->options.password,
@@ -279,7 +281,9 @@ void lab_crash(struct lab_node *node)
     lab_resume(node);
     lab->faults.counts[LAB_NODE_CRASHED]++;
     lab_clients_lose(node);
+    lab_death_begin(&node->disk.death);
     executor_destroy(executor_of(node->replica));
+    lab_death_end(&node->disk.death);
     node->replica = NULL;
     node->is_in_turn = false;
     node->has_work = false;

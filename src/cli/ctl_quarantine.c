@@ -1,0 +1,44 @@
+/* ctl_quarantine.c -- see ctl_quarantine.h. */
+#include "cli/ctl_quarantine.h"
+
+#include <inttypes.h>
+
+enum { NAME_BYTES = 64 };
+
+uint64_t ctl_quarantine_index(const struct ctl_node *node)
+{
+    return node->info == NULL ? 0 : ctl_info_number(node->info, "raft_quarantined_index", 0);
+}
+
+bool ctl_quarantine_judge(const struct ctl_node *node, struct ctl_findings *out)
+{
+    uint64_t index = ctl_quarantine_index(node);
+    if (index == 0) {
+        return false;
+    }
+    char command[NAME_BYTES];
+    char user[NAME_BYTES];
+    (void)ctl_info_value(node->info, "raft_quarantined_command", command, sizeof(command));
+    (void)ctl_info_value(node->info, "raft_quarantined_user", user, sizeof(user));
+    ctl_findings_add(out, CTL_PROBLEM,
+                     "%s is quarantined: it died twice in the command '%s' of user '%s' in entry "
+                     "%" PRIu64,
+                     node->member.id, command, user, index);
+    ctl_findings_remedy(out,
+                        "quorumctl skip %" PRIu64 " makes the command fail on every node, and "
+                        "QUORUM RETRY %" PRIu64 " on that node runs it again",
+                        index, index);
+    return true;
+}
+
+void ctl_quarantine_write(const struct ctl_survey *survey, struct buf *out)
+{
+    struct ctl_findings findings = {0};
+    for (int i = 0; i < survey->nodes_count; i++) {
+        if (ctl_quarantine_judge(&survey->nodes[i], &findings)) {
+            ctl_finding_write(&findings.items[findings.count - 1], out);
+            buf_append_byte(out, '\n');
+        }
+    }
+    ctl_findings_clear(&findings);
+}
