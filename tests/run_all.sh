@@ -157,6 +157,7 @@ make_beside kubernetes release "$root/release/quorum" test-kubernetes
 make_beside console release "$root/release/quorum" test-console
 make_beside contract release "$root/release/quorum" test-contract
 make_beside upgrade release upgrade-programs test-upgrade
+make_beside quarantine release quarantine-programs test-quarantine
 make_beside programs release "$root/release/quorum" test-programs
 make_beside finding release "$root/release/quorum" test-finding
 together

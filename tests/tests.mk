@@ -5,7 +5,7 @@
         upgrade-programs test-upgrade test-contract \
         contract-list test-kubernetes metrics-programs test-metrics sim sim-storage mutants chaos fuzz \
         fuzz-targets fuzz-replay coverage bench bench-quick bench-growth bench-snapshots tidy check-format \
-        lint format
+        lint format quarantine-programs test-quarantine
 
 test:                                    ## everything CI runs; ends in one line with the counts
 	@deps/install.sh build test
@@ -103,6 +103,13 @@ $(BUILD)/integration: $(call objects,$(wildcard tests/integration/*.c) $(HARNESS
 integration-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/integration
 test-integration: integration-programs   ## kill, stop, restart, grow: PART=1/2
 	$(BUILD)/integration $(BUILD)/quorum
+# The server with commands that kill it.
+$(BUILD)/quorum-fatal: $(BUILD)/src/server/main.o $(BUILD)/tests/quarantine/fatal_commands.o \
+                       $(call archives,$(LAYERS_server))
+	$(call link,-Wl$(comma)--wrap=handle_append $(LDLIBS))
+quarantine-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/quorum-fatal
+test-quarantine: quarantine-programs     ## commands that kill nodes, and QUORUM SKIP
+	tests/quarantine/quarantine.py $(BUILD)
 test-redis: $(BUILD)/quorum              ## replies compared with a real redis-server
 	redis-tests/run.sh $(BUILD)
 side-by-side: $(BUILD)/quorum            ## random commands beside redis-server: COMMANDS=100000 SEED=1

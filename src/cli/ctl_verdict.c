@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "cli/ctl_quarantine.h"
+
 enum { REASON_BYTES = 512 };
 
 static void judge_tolerance(const struct ctl_survey *survey, struct ctl_findings *out)
@@ -154,7 +156,8 @@ void ctl_verdict(const struct ctl_survey *survey, struct ctl_findings *out)
             judge_silent(node, is_well, out);
             continue;
         }
-        if (is_well) { /* Else none is ready, which has been said. */
+        if (!ctl_quarantine_judge(node, out) &&
+            is_well) { /* Else none is ready, which has been said. */
             judge_readiness(node, out);
         }
         judge_node(node, out);

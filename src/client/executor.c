@@ -7,6 +7,7 @@
 #include "client/client_pause.h"
 #include "client/monitor.h"
 #include "client/node_commands.h"
+#include "client/node_quarantine.h"
 #include "client/refusal.h"
 #include "client/reply_weight.h"
 #include "client/script_calls.h"
@@ -59,8 +60,9 @@ static const char *find_refusal(const struct session *session, const struct comm
         return "ERR WATCH inside MULTI is not allowed";
     }
     bool is_data = command->class != COMMAND_CLASS_NODE;
-    return is_data && replica_is_state_missing(session->executor->replica) ? ERROR_STATE_MISSING
-                                                                           : NULL;
+    return is_data && replica_is_state_missing(session->executor->replica)
+               ? ERROR_STATE_MISSING
+               : node_quarantine_find_refusal(session->executor->replica, command);
 }
 
 /* The same for what it is given, and for what it needs beyond this node's state. */

@@ -10,6 +10,7 @@
 #include "client/client_pause.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/node_quarantine.h"
 #include "command/script_store.h"
 #include "kv/keyspace_limits.h"
 #include "kv/keyspace_retries.h"
@@ -487,6 +488,7 @@ static void raft(struct info *info)
     raft_nodes(info);
     struct difference_lines lines = {info, 0};
     replica_visit_differences(info->replica, write_difference, &lines);
+    node_quarantine_write_info(info->replica, info->out);
     raft_health(info);
 }
 

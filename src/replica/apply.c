@@ -128,6 +128,7 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
             prefetch_commands(replica, reader,
                               left < KEYSPACE_PREFETCH_MAX ? left : KEYSPACE_PREFETCH_MAX);
         }
+        const uint8_t *start = reader.at;
         enum result result = batch_get_command(&reader, &replica->arguments);
         /* The leader validated the batch before it appended it, and every row has a checksum. */
         ASSERT(result == RESULT_OK);
@@ -140,7 +141,9 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         const void *client = waiter == NULL ? NULL : waiter->client;
         uint64_t steps = 0;
         if (is_write) {
+            quarantine_begin_command(replica, start);
             steps = apply_command(replica, header, command, waiter, prng);
+            quarantine_end_command(&replica->quarantine);
         } else if (command != NULL && (command->flags & COMMAND_FLAG_BLOCKING) != 0) {
             propose_note_waiting_node(replica, header->origin); /* see blocked_streams.c */
         }
@@ -239,6 +242,7 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
         apply_settings(replica, &reader);
         break;
     case ENTRY_SCRIPT: /* it was of use to the script before it */
+    case ENTRY_SKIP:   /* skips.h */
         break;
     }
 }
@@ -275,6 +279,7 @@ static void apply_entry(struct replica *replica, const struct raft_entry *borrow
     const struct raft_entry *entry = &copy;
     keyspace_set_applied_index(replica->keyspace, entry->index);
     script_permit_begin_entry(replica, entry->index);
+    quarantine_begin_entry(&replica->quarantine, entry);
     switch (entry->type) {
     case RAFT_ENTRY_NOOP:
         break;
@@ -314,7 +319,7 @@ static bool apply_some(struct replica *replica)
     size_t bytes = 0;
     uint64_t arguments = replica->arguments_applied;
     uint64_t held_from = replica->patience.held_from;
-    uint64_t last_index = replica->commit_index;
+    uint64_t last_index = skips_last_to_apply(replica);
     last_index = held_from != 0 && held_from <= last_index ? held_from - 1 : last_index;
     while (replica->applied_index < last_index && !has_applied_enough(replica, bytes, arguments) &&
            paused_entries < PAUSED_ENTRIES_MAX && !replica->divergence.has_diverged &&
@@ -328,6 +333,9 @@ static bool apply_some(struct replica *replica)
         uint64_t pauses = replica->work.pauses;
         apply_entry(replica, entry);
         paused_entries += replica->work.pauses != pauses;
+        if (replica->work.pauses != pauses && skips_last_to_apply(replica) < last_index) {
+            break; /* a later entry was held back during the pause */
+        }
     }
     return true;
 }
@@ -350,5 +358,6 @@ bool apply_committed(struct replica *replica)
     }
     divergence_report(replica);
     origin_check(replica);
-    return replica->applied_index < replica->commit_index && !replica->divergence.has_diverged;
+    return replica->applied_index < skips_last_to_apply(replica) &&
+           !replica->divergence.has_diverged;
 }

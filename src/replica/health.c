@@ -67,6 +67,9 @@ static void judge_applied(const struct health_facts *facts, char *reason)
 {
     if (facts->is_loading) {
         FAIL(reason, "%s", LOADING);
+    } else if (facts->quarantine_index != 0) {
+        FAIL(reason, "this node is quarantined: it died twice in a command of entry %llu",
+             (u64)facts->quarantine_index);
     } else if (facts->is_fetching_state) {
         FAIL(reason, "the state is being fetched from another node");
     } else if (facts->committed_index > facts->applied_index + HEALTH_BEHIND_MAX) {
@@ -165,6 +168,7 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
     out->was_member = !status->is_member && replica_configuration(replica)->members_count > 0;
     out->is_fetching_state = replica->is_state_missing || replica->receive.phase != RECEIVE_NONE;
     out->applied_index = replica->applied_index;
+    out->quarantine_index = replica->quarantine.command.position.index;
     out->committed_index = heard > replica->commit_index ? heard : replica->commit_index;
     out->is_disk_low = replica->self_info.is_disk_low;
     out->is_disk_full = notes->is_disk_full;

@@ -36,15 +36,16 @@ struct health_facts {
     bool is_leader_overdue; /* raft_is_leader_overdue */
     bool reaches_leader;    /* what it sends gets there, and is answered */
     bool is_member;
-    bool was_member;          /* it has members, and is none of them */
-    bool is_fetching_state;   /* a snapshot is on its way, or its own state is of no use */
-    uint64_t applied_index;   /* what clients see */
-    uint64_t committed_index; /* the highest that this node has heard of */
-    bool is_disk_low;         /* too little room for writes that need some */
-    bool is_disk_full;        /* the last write found no room */
-    uint64_t disk_waited_ms;  /* how long the oldest of what is not on disk yet has waited */
-    bool is_stopping;         /* takes no new clients */
-    bool awaits_users;        /* those of its configuration are not in force yet */
+    bool was_member;           /* it has members, and is none of them */
+    bool is_fetching_state;    /* a snapshot is on its way, or its own state is of no use */
+    uint64_t applied_index;    /* what clients see */
+    uint64_t committed_index;  /* the highest that this node has heard of */
+    uint64_t quarantine_index; /* the entry that it does not apply; 0: none */
+    bool is_disk_low;          /* too little room for writes that need some */
+    bool is_disk_full;         /* the last write found no room */
+    uint64_t disk_waited_ms;   /* how long the oldest of what is not on disk yet has waited */
+    bool is_stopping;          /* takes no new clients */
+    bool awaits_users;         /* those of its configuration are not in force yet */
 };
 
 /* Of one check; no names, addresses or keys are in a reason: strangers may read it. */

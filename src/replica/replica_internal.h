@@ -18,6 +18,7 @@
 #include "replica/outbox.h"
 #include "replica/pace.h"
 #include "replica/patience.h"
+#include "replica/quarantine.h"
 #include "replica/read_rounds.h"
 #include "replica/replica.h"
 #include "replica/replicas_up.h"
@@ -27,6 +28,9 @@
 #include "replica/service.h"
 #include "replica/settings.h"
 #include "replica/shared_options.h"
+#include "replica/skip_request.h"
+#include "replica/skip_survey.h"
+#include "replica/skips.h"
 #include "replica/snapshot.h"
 #include "replica/throttle.h"
 #include "replica/wall_clocks.h"
@@ -103,6 +107,10 @@ struct replica {
     struct script_permit permit;
     struct metering metering;
     struct fair_share share;
+    struct quarantine quarantine;
+    struct skips skips;
+    struct skip_request skip_request;
+    struct skip_survey skip_survey;
     struct patience patience;
     struct log_clock clock;
     int64_t proposed_stamp_ms; /* of the newest entry this leader proposed */

@@ -112,7 +112,9 @@ static void run_handler(struct replica *replica, struct applied_command *command
 
 void run_whole(struct replica *replica, struct applied_command *command, struct prng *prng)
 {
-    if (command->run.command->id == COMMAND_EXEC) {
+    if (replica->quarantine.is_skipping) {
+        reply_error(command->run.reply, SKIPS_ERROR);
+    } else if (command->run.command->id == COMMAND_EXEC) {
         exec_run(replica, command, prng);
     } else {
         run_handler(replica, command);

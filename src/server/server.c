@@ -14,6 +14,7 @@
 #include "base/logger.h"
 #include "base/node_id.h"
 #include "base/version.h"
+#include "server/applying_file.h"
 #include "server/descriptors.h"
 #include "server/diagnostics.h"
 #include "server/pid_file.h"
@@ -131,6 +132,7 @@ static bool create_replica(struct server *server, struct server_data *data)
         .restore = data->restore,
         .is_state_missing = data->is_state_missing,
         .transfers = server_state_transfers(server),
+        .applying = applying_file_map(config->data, data->log.created),
         .options = config_replica_options(config),
         .on_replayed = server_starting_turn,
     };

@@ -8,6 +8,7 @@
 #include "base/level.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "wire/entry_skip.h"
 
 enum { ARGUMENTS_CAPACITY_MIN = 8 };
 /* Beyond any database with what may be added to it. */
@@ -157,6 +158,7 @@ static bool is_known(enum entry_kind kind)
     case ENTRY_CHECK:
     case ENTRY_SETTINGS:
     case ENTRY_SCRIPT:
+    case ENTRY_SKIP:
         return true;
     }
     return false;
@@ -298,6 +300,8 @@ enum result entry_payload_judge(struct slice payload)
         return result == RESULT_OK && settings.level > LEVEL_LATEST ? RESULT_VERSION : result;
     case ENTRY_SCRIPT:
         return entry_payload_get_script(&reader, &script);
+    case ENTRY_SKIP:
+        return entry_skip_get(&reader, &(struct command_position){0, 0});
     }
     return RESULT_VERSION;
 }

@@ -66,6 +66,7 @@ enum entry_kind {
     ENTRY_CHECK,    /* struct entry_check */
     ENTRY_SETTINGS, /* struct entry_settings */
     ENTRY_SCRIPT,   /* struct entry_script, from LEVEL_SCRIPTS on */
+    ENTRY_SKIP,     /* entry_skip.h, once all members know LEVEL_SKIP */
 };
 
 struct entry_header {

@@ -10,6 +10,7 @@
 #include "base/slice.h"
 #include "raft/raft.h"
 #include "wire/entry_payload.h"
+#include "wire/peer_skip.h"
 
 /* PEER_MESSAGE_RAFT is any of raft.h's messages; what the others are for: peer_frames.h. */
 enum peer_message_type {
