@@ -12,6 +12,7 @@
 #include "command/acl_users.h"
 #include "kv/keyspace_prefetch.h"
 #include "replica/membership.h"
+#include "replica/memory_guard.h"
 #include "replica/patience.h"
 
 enum { SESSION_KEEP_BYTES = 16 * 1024 };
@@ -135,6 +136,10 @@ struct buf *session_output(struct session *session)
 
 void session_set_output_bounds(struct session *session, uint64_t hold_bytes, uint64_t bytes_max)
 {
+    uint64_t fitting = memory_guard_buffer_bytes_max(session->executor->replica);
+    if (bytes_max == LIMIT_OUTPUT_BYTES && fitting < bytes_max) { /* the operator has set none */
+        bytes_max = fitting;
+    }
     session->output_hold_bytes = hold_bytes;
     session->reply.bytes_max = bytes_max;
 }

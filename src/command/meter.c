@@ -125,10 +125,17 @@ bool command_may_allocate(const struct command_context *context, uint64_t bytes)
            bytes <= meter->host->find_room(meter->host_context) || refuse(meter, METER_NO_MEMORY);
 }
 
+bool command_may_lengthen(const struct command_context *context, uint64_t size)
+{
+    struct meter *meter = context->meter;
+    return meter == NULL || meter->string_bytes_max == 0 || size <= meter->string_bytes_max ||
+           refuse(meter, METER_LONG_STRING);
+}
+
 bool command_may_extend(const struct command_context *context, uint64_t size_before, uint64_t size)
 {
     return size <= size_before ||
-           (command_may_grow(context, size - size_before) &&
+           (command_may_lengthen(context, size) && command_may_grow(context, size - size_before) &&
             command_spend(context, (size - size_before) / FRESH_BYTES_A_STEP));
 }
 
@@ -184,6 +191,13 @@ static void reply_refusal(const struct command_context *context, enum meter_refu
                            "data, or raise the limit. %s",
                            outcome);
         break;
+    case METER_LONG_STRING:
+        reply_error_format(context->reply,
+                           "OOM command not allowed when used memory > 'maxmemory'. The smallest "
+                           "node has no memory for a string of more than %" PRIu64
+                           " bytes: split the value, or give that node more memory. %s",
+                           context->meter->string_bytes_max, outcome);
+        break;
     case METER_ABANDONED:
     case METER_ALLOWS:
         reply_error(context->reply, "UNKNOWN The outcome of the command is not known: this node "
@@ -205,8 +219,17 @@ static bool stores_arguments(const struct command *command)
 static bool pay_for_arguments(const struct command_context *context)
 {
     uint64_t bytes = count_argument_bytes(context);
-    return (!stores_arguments(context->command) || command_may_grow(context, bytes)) &&
-           command_spend(context, (uint64_t)context->arguments_count * ARGUMENT_STEPS +
+    if (stores_arguments(context->command)) {
+        for (uint32_t i = 0; i < context->arguments_count; i++) {
+            if (!command_may_lengthen(context, context->arguments[i].size)) {
+                return false;
+            }
+        }
+        if (!command_may_grow(context, bytes)) {
+            return false;
+        }
+    }
+    return command_spend(context, (uint64_t)context->arguments_count * ARGUMENT_STEPS +
                                       bytes / METER_BYTES_A_STEP);
 }
 

@@ -39,6 +39,7 @@ enum meter_refusal {
     METER_NO_STEPS,
     METER_NO_GROWTH, /* command-max-growth */
     METER_NO_MEMORY,
+    METER_LONG_STRING,
     METER_ABANDONED,
 };
 
@@ -47,7 +48,8 @@ struct meter {
     uint64_t look_at; /* the budget is checked when steps reaches this */
     uint64_t steps_max;
     uint64_t data_bytes_begin;
-    uint64_t free_bytes; /* growth that is allowed even when memory is used up */
+    uint64_t free_bytes;       /* growth that is allowed even when memory is used up */
+    uint64_t string_bytes_max; /* that the smallest node can save; 0: no limit */
     enum meter_refusal refusal;
     struct script_engine *script; /* that pays for the steps; NULL outside of scripts */
     const struct meter_host *host;
@@ -105,6 +107,9 @@ MUST_CHECK bool command_may_grow(const struct command_context *context, uint64_t
 
 /* Whether the handler may allocate this many bytes that it frees before it returns. */
 MUST_CHECK bool command_may_allocate(const struct command_context *context, uint64_t bytes);
+
+/* Whether a string may become this long. */
+MUST_CHECK bool command_may_lengthen(const struct command_context *context, uint64_t size);
 
 /* Pays for padding a string with zeros up to a size. */
 MUST_CHECK bool command_may_extend(const struct command_context *context, uint64_t size_before,

@@ -145,7 +145,8 @@ static void set_use(struct command_context *context, const struct restore_option
 static bool may_store(const struct command_context *context, const struct dump_value *value)
 {
     if (value->type == VALUE_TYPE_STRING) {
-        return command_may_grow(context, buf_size(&value->text));
+        return command_may_lengthen(context, buf_size(&value->text)) &&
+               command_may_grow(context, buf_size(&value->text));
     }
     command_charge(context, value->container->count * container_change_steps(value->type));
     return command_may_grow(context, container_data_bytes(value->container));

@@ -18,7 +18,8 @@ void handle_append(struct command_context *context)
         reply_integer(context->reply, (int64_t)bytes.size);
         return;
     }
-    if (!command_check_string_size(context, (uint64_t)string.text.size + bytes.size)) {
+    uint64_t size = (uint64_t)string.text.size + bytes.size;
+    if (!command_check_string_size(context, size) || !command_may_lengthen(context, size)) {
         return;
     }
     reply_integer(context->reply, (int64_t)keyspace_append(context->keyspace, context->database,

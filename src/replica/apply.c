@@ -151,7 +151,7 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
             waiter->client = NULL; /* it was answered, or given up while a script was at rest */
         }
         metering_note_steps(replica, steps);
-        if (steps > 0 && fair_share_charge(replica, header, steps)) {
+        if (is_write && fair_share_charge(replica, header, steps)) {
             if (own != NULL) {
                 fair_share_requeue(replica, i + 1, client);
             }
@@ -232,7 +232,8 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
     switch (header.kind) {
     case ENTRY_BATCHES:
         replica->metering.data_bytes_max = header.data_bytes_max;
-        replica->share = (struct fair_share){0};
+        replica->metering.string_bytes_max = header.string_bytes_max;
+        replica->share.steps = 0;
         apply_batches(replica, &reader, header.batches_count, &prng);
         break;
     case ENTRY_CHECK:

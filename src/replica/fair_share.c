@@ -8,13 +8,51 @@
 enum { SEQUENCE_JUMP = 1024 };
 _Static_assert(SEQUENCE_JUMP > LIMIT_BATCHES_IN_FLIGHT, "no batch in flight stays valid");
 
+/* The origin's first sequence in an entry that is beyond all batches in flight with this one; 0:
+ * the entry has none. */
+static uint64_t find_later_sequence(const struct raft_entry *entry,
+                                    const struct batch_header *after)
+{
+    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+    struct entry_header header;
+    struct batch_header batch;
+    struct slice commands;
+    if (entry->type != RAFT_ENTRY_COMMAND ||
+        entry_payload_get_header(&reader, &header) != RESULT_OK) {
+        return 0;
+    }
+    for (uint32_t i = 0;
+         i < header.batches_count && batch_get_header(&reader, &batch, &commands) == RESULT_OK;
+         i++) {
+        if (batch.origin == after->origin && batch.incarnation == after->incarnation &&
+            batch.sequence > after->sequence + LIMIT_BATCHES_IN_FLIGHT) {
+            return batch.sequence;
+        }
+    }
+    return 0;
+}
+
+/* A skipped command costs nothing. But its origin may have run it and jumped, and the writes that
+ * it sent after that must not be lost. The log up to the SKIP entry shows whether it did. */
+static bool has_origin_jumped(const struct replica *replica, const struct batch_header *header)
+{
+    uint64_t sequence = 0;
+    for (uint64_t index = replica->applied_index + 2;
+         index < replica->skips.taken_index && sequence == 0; index++) {
+        sequence = find_later_sequence(raft_entry_at(replica->raft, index), header);
+    }
+    return sequence == header->sequence + SEQUENCE_JUMP + 1;
+}
+
 bool fair_share_charge(struct replica *replica, const struct batch_header *header, uint64_t steps)
 {
     struct fair_share *share = &replica->share;
     share->steps = (share->origin == header->origin ? share->steps : 0) + steps;
     share->origin = header->origin;
     /* Some 50 ms, against which one more round trip is cheap. */
-    if (share->steps < replica->options.script_part_steps / 2 || replica->work.is_ending) {
+    bool is_used_up = share->steps >= replica->options.script_part_steps / 2 ||
+                      (replica->quarantine.is_skipping && has_origin_jumped(replica, header));
+    if (!is_used_up || replica->work.is_ending) {
         return false;
     }
     sequences_jump(&replica->sequences, header->origin, SEQUENCE_JUMP);
@@ -35,6 +73,16 @@ void fair_share_requeue(struct replica *replica, uint32_t done_count, const void
     batches_drop_done(&replica->batches, batch, done_count);
     take_back(replica, sequence);
     batches_postpone(&replica->batches, client);
+    replica->share.requeued_index = replica->applied_index + 1;
+}
+
+void fair_share_discard_from(struct replica *replica, uint64_t index)
+{
+    if (replica->share.requeued_index >= index) {
+        replica->share.requeued_index = 0;
+        give_up_held(replica);
+        origin_begin(replica, replica->incarnation + 1);
+    }
 }
 
 /* UINT64_MAX marks an incarnation that is over (sequences.c). */

@@ -19,10 +19,11 @@
 struct batch_header;
 struct replica;
 
-/* Counts the steps of an origin's consecutive batches in an entry. All zero when that begins. */
+/* All zero at first. */
 struct fair_share {
     uint64_t origin;
-    uint64_t steps;
+    uint64_t steps;          /* of that origin's consecutive batches; 0 when an entry begins */
+    uint64_t requeued_index; /* the last entry at which this node's own sequence jumped */
 };
 
 /* Charges an applied command to its origin. True: the share is used up, and the origin's sequence
@@ -32,6 +33,10 @@ bool fair_share_charge(struct replica *replica, const struct batch_header *heade
 /* On the origin, after that: done_count commands of its first sent batch were applied, the last of
  * them for client. */
 void fair_share_requeue(struct replica *replica, uint32_t done_count, const void *client);
+
+/* This node discards its state from an entry on. A jump since then may not happen on the other
+ * nodes, so it gives up its writes and continues with a new incarnation. */
+void fair_share_discard_from(struct replica *replica, uint64_t index);
 
 /* For the origin's sequence in a snapshot: the last batch that was applied, whole or in part. */
 uint64_t fair_share_last_applied(const struct replica *replica, uint64_t sequence);

@@ -57,6 +57,16 @@ void give_up_sent(struct replica *replica)
     }
 }
 
+void give_up_held(struct replica *replica)
+{
+    give_up_sent(replica);
+    struct batch *batch;
+    while ((batch = batches_first_unsent(&replica->batches)) != NULL) {
+        give_up_batch(replica, batch, AUDIENCE_REPLY_LOST);
+        batches_remove(&replica->batches, batch);
+    }
+}
+
 /* When a batch is given up: a large write holds up those behind it, too. */
 static uint64_t deadline_of(const struct replica *replica, const struct batch *batch)
 {

@@ -263,6 +263,13 @@ const char *memory_guard_find_size_refusal(struct replica *replica, uint64_t byt
     return bytes > bytes_max ? refuse_size(replica, "write", bytes_max) : NULL;
 }
 
+uint64_t memory_guard_buffer_bytes_max(const struct replica *replica)
+{
+    /* Half of the capacity is free, and a buffer grows by doubling. */
+    uint64_t capacity = replica->self_info.memory.capacity_bytes;
+    return capacity == 0 ? UINT64_MAX : capacity / 4;
+}
+
 uint64_t memory_guard_string_bytes_max(const struct replica *replica)
 {
     const struct memory_guard *guard = memory_guard_of(replica);

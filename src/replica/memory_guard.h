@@ -80,6 +80,9 @@ void memory_guard_describe_full(const struct replica *replica, char *out, size_t
  * it, else NULL. The text is valid until the next call. */
 const char *memory_guard_find_size_refusal(struct replica *replica, uint64_t bytes);
 
+/* What one buffer of this node may take, such as a reply; UINT64_MAX: no limit is known. */
+uint64_t memory_guard_buffer_bytes_max(const struct replica *replica);
+
 /* The longest string that the smallest member can grow and save; UINT64_MAX: no limit is known. */
 uint64_t memory_guard_string_bytes_max(const struct replica *replica);
 

@@ -4,6 +4,7 @@
 #include "base/level.h"
 #include "command/meter.h"
 #include "kv/keyspace_cost.h"
+#include "replica/memory_guard.h"
 #include "replica/replica_internal.h"
 
 enum {
@@ -24,15 +25,19 @@ static uint64_t find_room_below_maxmemory(const struct replica *replica)
     return limit > used ? limit - used : 0;
 }
 
-uint64_t metering_data_bytes_max(const struct replica *replica)
+void metering_set_limits(const struct replica *replica, struct entry_header *header)
 {
     if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
-        return 0;
+        return;
     }
     uint64_t room = find_room_below_maxmemory(replica);
-    uint64_t safe_room = UINT64_MAX;
+    uint64_t safe_room = memory_guard_room_bytes(replica);
     room = room < safe_room ? room : safe_room;
-    return room == UINT64_MAX ? 0 : keyspace_data_bytes(replica->keyspace) + room + 1;
+    if (room != UINT64_MAX) {
+        header->data_bytes_max = keyspace_data_bytes(replica->keyspace) + room + 1;
+    }
+    uint64_t string_bytes_max = memory_guard_string_bytes_max(replica);
+    header->string_bytes_max = string_bytes_max < LIMIT_BULK_BYTES ? string_bytes_max : 0;
 }
 
 static uint64_t find_entry_room(void *context)
@@ -50,13 +55,20 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter)
         return NULL;
     }
     meter_init(meter, replica->keyspace, &host, replica);
+    meter->string_bytes_max = replica->metering.string_bytes_max;
     return meter;
 }
 
 static uint64_t find_read_room(void *context)
 {
-    (void)context;
-    return UINT64_MAX;
+    const struct memory_guard *guard = memory_guard_of(context);
+    if (!guard->is_known) {
+        return UINT64_MAX;
+    }
+    /* A read frees its memory again, so it may use some of what a snapshot install would need. */
+    return guard->capacity_bytes > guard->data_bytes
+               ? (guard->capacity_bytes - guard->data_bytes) / 2
+               : 0;
 }
 
 void replica_meter_read(struct replica *replica, struct meter *meter)

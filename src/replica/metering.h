@@ -11,18 +11,21 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct entry_header;
 struct meter;
 struct replica;
 
 /* All zero at first. */
 struct metering {
-    uint64_t data_bytes_max; /* of the entry that is being applied; 0: no limit */
-    uint64_t unsaved_steps;  /* work that a restart would repeat */
-    uint64_t saved_index;    /* of the snapshot since which they are counted */
+    /* The limits in the header of the entry that is being applied. */
+    uint64_t data_bytes_max;
+    uint64_t string_bytes_max;
+    uint64_t unsaved_steps; /* work that a restart would repeat */
+    uint64_t saved_index;   /* of the snapshot since which they are counted */
 };
 
-/* For the header of the leader's next entry. */
-uint64_t metering_data_bytes_max(const struct replica *replica);
+/* Sets the limits in the header of the leader's next entry. */
+void metering_set_limits(const struct replica *replica, struct entry_header *header);
 
 /* Prepares a meter for a command of the entry. Returns NULL below LEVEL_BUDGETS. */
 struct meter *metering_begin(struct replica *replica, struct meter *meter);

@@ -13,15 +13,19 @@ enum {
     INCARNATION_SPREAD = 1 << 20,
 };
 
+void origin_begin(struct replica *replica, uint64_t incarnation)
+{
+    replica->incarnation = incarnation + prng_below(&replica->prng, INCARNATION_SPREAD);
+    membership_renumber(&replica->membership, replica->incarnation);
+    batches_renumber(&replica->batches);
+    forward_resend_at(replica, replica->now_ms);
+}
+
 void origin_check(struct replica *replica)
 {
     uint64_t usable =
         sequences_usable_incarnation(&replica->sequences, replica->self, replica->incarnation);
-    if (usable == replica->incarnation) {
-        return;
+    if (usable != replica->incarnation) {
+        origin_begin(replica, usable);
     }
-    replica->incarnation = usable + prng_below(&replica->prng, INCARNATION_SPREAD);
-    membership_renumber(&replica->membership, replica->incarnation);
-    batches_renumber(&replica->batches);
-    forward_resend_at(replica, replica->now_ms);
 }

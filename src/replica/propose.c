@@ -351,7 +351,7 @@ static bool propose_gathered(struct replica *replica, int64_t stamp_ms)
     }
     struct entry_header header = header_of(replica, ENTRY_BATCHES, stamp_ms);
     header.batches_count = assembly.batches_count;
-    header.data_bytes_max = metering_data_bytes_max(replica);
+    metering_set_limits(replica, &header);
     struct blob *payload = blob_copy_queued(QUEUE_MEMORY_LOG, buf_slice(&replica->assembly));
     entry_payload_set_header(payload->bytes, &header);
     if (!propose(replica, payload, stamp_ms)) {

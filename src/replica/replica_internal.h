@@ -205,6 +205,8 @@ void inbox_deinit(struct inbox *inbox);
 
 /* origin.c: after applying: takes a new incarnation if this one is over. */
 void origin_check(struct replica *replica);
+/* Takes a new incarnation of at least this number. */
+void origin_begin(struct replica *replica, uint64_t incarnation);
 
 /* forward.c: the header that a batch of this node's goes into the log with; sequence is given apart
  * because an unsent batch has none yet. */
@@ -230,6 +232,8 @@ void give_up_covered(struct replica *replica, uint64_t sequence);
 /* Tells the clients of sent batches that their outcome is unknown; the batches keep their places,
  * but do not go again under another incarnation. */
 void give_up_sent(struct replica *replica);
+/* Reports an unknown outcome for all writes, and drops those that are unsent. */
+void give_up_held(struct replica *replica);
 /* The node ends, and answers nobody any more. */
 void give_up_all(struct replica *replica);
 uint64_t give_up_deadline_ms(const struct replica *replica);

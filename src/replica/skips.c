@@ -143,6 +143,7 @@ bool skips_take(struct replica *replica, struct command_position position)
         return false;
     }
     skip->is_taken = true;
+    replica->skips.taken_index = skip->skip_index;
     logger_log(LOGGER_WARNING,
                "a command of entry %" PRIu64 " is not run, because entry %" PRIu64 " skips it",
                position.index, skip->skip_index);
@@ -241,6 +242,7 @@ static void discard_state(struct replica *replica, const struct skip *skip)
                skip->position.index, skip->skip_index);
     replica->is_state_missing = true;
     work_give_up(replica);
+    fair_share_discard_from(replica, skip->position.index);
     snapshot_receive_want(replica, skip->skip_index);
 }
 

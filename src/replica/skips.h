@@ -39,6 +39,7 @@ struct skip {
 struct skips {
     struct skip *rows; /* in the order of the log, which bounds their number */
     uint32_t count;
+    uint64_t taken_index;           /* of the SKIP entry that skips_take followed last */
     struct peer_skip_notice notice; /* covers all that were received */
     uint64_t held_index;            /* this entry is not applied before held_until_ms */
     uint64_t held_until_ms;

@@ -83,7 +83,7 @@ void batch_put_header(struct buf *out, const struct batch_header *header)
     bytes_put_u32(out, header->commands_bytes);
 }
 
-enum { MANTISSA_BITS = 10 };
+enum { MANTISSA_BITS = 10, STRING_SHIFT = 3, FLAGS_UNUSED = 6 };
 
 static uint16_t shorten(uint64_t number)
 {
@@ -98,7 +98,12 @@ void entry_payload_set_header(uint8_t *at, const struct entry_header *header)
 {
     memset(at, 0, ENTRY_PAYLOAD_HEADER_BYTES);
     at[0] = (uint8_t)(header->kind + 1);
-    at[1] = header->keeps_due ? 1 : 0;
+    ASSERT(header->string_bytes_max <= LIMIT_BULK_BYTES);
+    uint32_t logarithm = 0;
+    while (UINT64_C(1) << logarithm < header->string_bytes_max) {
+        logarithm++;
+    }
+    at[1] = (uint8_t)(logarithm << STRING_SHIFT | header->keeps_due);
     uint16_t data = shorten(header->data_bytes_max);
     at[HEADER_DATA_AT] = (uint8_t)data;
     at[HEADER_DATA_AT + 1] = (uint8_t)(data >> 8);
@@ -179,13 +184,15 @@ enum result entry_payload_get_header(struct bytes_reader *reader, struct entry_h
     uint32_t batches_count = bytes_read_u32(at + HEADER_BATCHES_AT);
     uint64_t data = at[HEADER_DATA_AT] | (uint64_t)at[HEADER_DATA_AT + 1] << 8;
     uint64_t data_bytes_max = (data % (1 << MANTISSA_BITS)) << (data >> MANTISSA_BITS);
-    if (at[1] > 1 || shorten(data_bytes_max) != data ||
+    uint32_t logarithm = at[1] >> STRING_SHIFT;
+    if ((at[1] & FLAGS_UNUSED) != 0 || shorten(data_bytes_max) != data ||
         batches_count > bytes_left(&copy) / BATCH_HEADER_BYTES ||
-        (kind != ENTRY_BATCHES && (batches_count > 0 || data > 0))) {
+        (kind != ENTRY_BATCHES && (batches_count > 0 || data > 0 || logarithm > 0))) {
         return RESULT_CORRUPT;
     }
     out->kind = kind;
-    out->keeps_due = at[1] == 1;
+    out->keeps_due = (at[1] & 1) != 0;
+    out->string_bytes_max = logarithm == 0 ? 0 : UINT64_C(1) << logarithm;
     out->batches_count = batches_count;
     out->data_bytes_max = data_bytes_max;
     out->stamp_ms = (int64_t)bytes_read_u64(at + HEADER_STAMP_AT);

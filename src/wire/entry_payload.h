@@ -3,9 +3,10 @@
  * Payload, little-endian:
  *   offset size
  *        0    1  format version: that of its kind, 1 for batches
- *        1    1  1: keys whose time has come stay in memory (DEBUG SET-ACTIVE-EXPIRE); else 0
- *        2    2  data_bytes_max, of batches from LEVEL_BUDGETS on; else zero. The low 10 bits,
- *                shifted left by the high 6. 0: no limit
+ *        1    1  bit 0: keys whose time has come stay in memory (DEBUG SET-ACTIVE-EXPIRE);
+ *                bits 3 to 7: the binary logarithm of string_bytes_max
+ *        2    2  data_bytes_max: the low 10 bits, shifted left by the high 6. Only batches have
+ *                these two limits, from LEVEL_BUDGETS on. 0: no limit
  *        4    4  batches_count
  *        8    8  stamp_ms: the log's clock, Unix milliseconds, set by the leader
  *       16    8  seed for random commands, set by the leader
@@ -75,6 +76,8 @@ struct entry_header {
     uint32_t batches_count;
     /* The commands may not make keyspace_data_bytes larger; 0: no limit. It is rounded down. */
     uint64_t data_bytes_max;
+    /* Nor may they make a longer string; 0: no limit. It is rounded up to a power of two. */
+    uint64_t string_bytes_max;
     int64_t stamp_ms;
     uint64_t seed;
 };

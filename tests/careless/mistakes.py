@@ -37,7 +37,7 @@ EXPENSIVE = [
 ]
 
 GROWING = [
-    "'RPUSH', 'tmp', v", "'APPEND', 'tmp' .. i % 9, v", "'HSET', 'tmp', i, v",
+    "'RPUSH', 'tmp', v", "'APPEND', 'tmp', v", "'HSET', 'tmp', i, v",
     "'XADD', 'tmp', '*', 'f', v", "'SADD', 'tmp', i .. v", "'SETRANGE', 'tmp' .. i % 9, i * 9e4, 1",
 ]
 

@@ -434,3 +434,22 @@ UNIT_TEST(replica_quarantine, skip_needs_every_member_to_know_it_whatever_level_
     CU_ASSERT_EQUAL(keyspace_level(lab.nodes[0].replica->keyspace), LEVEL_LATEST);
     close_lab();
 }
+
+/* The script uses up its origin's share of the entry only where it runs (fair_share.h). */
+UNIT_TEST(replica_quarantine, force_keeps_the_writes_that_followed_an_expensive_command)
+{
+    const struct slice script[] = {
+        SLICE_LITERAL("EVAL"),
+        SLICE_LITERAL("for i = 1, 15000 do end redis.call('SET', 'fatal', 1)"), SLICE_LITERAL("0")};
+    open_with((struct lab_options){.seed = 1, .script_part_steps = 20000}, 3);
+    lab_client_send(&clients[2], script, 3);
+    lab_client_say(&clients[2], "INCR n");
+    (void)supervise(3);
+    uint64_t index = quarantined_at(0);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[2], 1000), NIL ":1\r\n");
+    expect(&clients[2], "INCR n", ":2\r\n");
+    CU_ASSERT_STRING_EQUAL(order(0, "SKIP", index, " FORCE"), OK);
+    expect_everywhere("MGET fatal n", "*2\r\n" NIL "$1\r\n2\r\n");
+    expect(&clients[2], "INCR n", ":3\r\n");
+    close_lab();
+}
