@@ -44,7 +44,7 @@ CPPFLAGS += -D_GNU_SOURCE -Isrc -Itests
 # No a * b + c in one step, which some processors round once and others twice.
 CFLAGS   += -std=c11 -g -fno-omit-frame-pointer -ffp-contract=off $(WARN) $(FLAGS_$(MODE))
 # libxxhash is used from its header alone and needs no linking.
-LDLIBS     := -levent_core -levent_extra -luring -lsqlite3 -ljansson -lssl -lcrypto -lpthread -lm
+LDLIBS     := -levent_extra -levent_core -luring -lsqlite3 -ljansson -lssl -lcrypto -lpthread -lm
 LDLIBS_cli := -lhiredis
 
 objects   = $(patsubst %.c,$(BUILD)/%.o,$(1))
@@ -73,12 +73,18 @@ $(BUILD)/quorum: $(BUILD)/src/server/main.o $(call archives,$(LAYERS_server))
 $(BUILD)/quorumctl: $(BUILD)/src/cli/main.o $(call archives,$(LAYERS_cli))
 	$(call link,$(LDLIBS) $(LDLIBS_cli))
 
-# Debian's Lua and its libraries, but for the functions that src/script/libc.h has in their place.
-LUA_ARCHIVES := $(foreach name,lua5.1 lua5.1-cjson lua5.1-bitop,$$($(CC) -print-file-name=lib$(name).a))
-build/lua.o: src/script/redirected.syms | build/deps.stamp
-	@$(CC) -r -nostdlib -Wl,--whole-archive $(LUA_ARCHIVES) -o $@.all
-	@objcopy --redefine-syms=$< $@.all $@
-$(BUILD)/libscript.a: build/lua.o
+# Debian's Lua and its libraries, with some of their calls redirected to src/script: those to the C
+# library (libc.h), those between Lua's own files (lua_core.h), and those of cjson (lua_json.h).
+lua_archive = $$($(CC) -print-file-name=lib$(1).a)
+OBJCOPY    ?= objcopy
+$(BUILD)/lua.o: $(wildcard src/script/*.syms) | build/deps.stamp
+	@mkdir -p $(@D)
+	@$(OBJCOPY) --redefine-syms=src/script/cjson.syms $(call lua_archive,lua5.1-cjson) $@.cjson
+	@$(CC) -r -nostdlib $$(sed 's/ .*//; s/^/-Wl,--wrap=/' src/script/wrapped.syms) -Wl,--whole-archive \
+	    $(call lua_archive,lua5.1) $@.cjson $(call lua_archive,lua5.1-bitop) -o $@.all
+	@sed 's/^/__wrap_/' src/script/wrapped.syms | cat - src/script/redirected.syms >$@.syms
+	@$(OBJCOPY) --redefine-syms=$@.syms $@.all $@
+$(BUILD)/libscript.a: $(BUILD)/lua.o
 
 .SECONDEXPANSION:
 $(BUILD)/lib%.a: $$(filter-out %/main.o,$$(call objects,$$(wildcard src/$$*/*.c)))

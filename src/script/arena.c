@@ -2,11 +2,13 @@
 #include "script/arena.h"
 
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 
 #include "base/assert.h"
 #include "base/buf.h"
+#include "base/logger.h"
 #include "base/mem.h"
 
 #define ARENA_ALIGNMENT ((size_t)4 << 30)
@@ -28,6 +30,10 @@ enum {
     SPAN_BYTES_MAX = 2048,
     /* Fewer free bytes between two blocks are copied sooner than another copy is begun. */
     GAP_BYTES_MIN = 256,
+    /* Multiples of ARENA_ALIGNMENT below the other mappings at which an unreserved arena is tried.
+     */
+    DISTANCE_MIN = 16,
+    DISTANCE_MAX = 48,
 };
 
 /* What an image covers begins with this. */
@@ -35,12 +41,17 @@ struct world {
     size_t end;  /* of the memory handed out so far, from the world's begin */
     size_t used; /* by blocks that were not given back */
     void *free_blocks[CLASSES];
+    size_t blocks; /* that were not given back */
 };
+
+/* The addresses of blocks, and so the order of pairs(), depend on where the first block is. */
+_Static_assert(sizeof(struct world) == 960, "scripts of all versions see the same addresses");
 
 struct arena {
     struct world *world;
     size_t mapped; /* bytes from there on that can be used */
     size_t bytes_max;
+    bool is_reserved; /* its addresses beyond the mapped ones are */
 };
 
 /* Bytes of the world that are in use, or lie in small gaps. */
@@ -57,14 +68,40 @@ struct arena_image {
     struct span spans[];
 };
 
+/* Maps memory at an address, unless something else is there. */
+static bool map_at(uint8_t *address, size_t size)
+{
+    void *memory = mmap(address, size, PROT_READ | PROT_WRITE,
+                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (memory != MAP_FAILED && memory != address) {
+        (void)munmap(memory, size);
+    }
+    return memory == address;
+}
+
+/* The script cannot fail instead: it succeeds on the other nodes. */
+static _Noreturn void stop_without_memory(size_t bytes)
+{
+    logger_log(LOGGER_ERROR,
+               "a script needs %zu MB, which the system refuses, and this node stops: raise its "
+               "limits ('ulimit -v' and 'ulimit -d', or LimitAS and LimitDATA of systemd)",
+               bytes >> 20);
+    abort();
+}
+
 /* A part of the world can be used, or nothing there takes memory any more. */
 static void map(struct arena *arena, size_t mapped)
 {
     uint8_t *begin = (uint8_t *)arena->world;
     if (mapped > arena->mapped) {
-        int result =
-            mprotect(begin + arena->mapped, mapped - arena->mapped, PROT_READ | PROT_WRITE);
-        ASSERT(result == 0);
+        uint8_t *end = begin + arena->mapped;
+        const size_t more = mapped - arena->mapped;
+        if (arena->is_reserved ? mprotect(end, more, PROT_READ | PROT_WRITE) != 0
+                               : !map_at(end, more)) {
+            stop_without_memory(mapped);
+        }
+    } else if (mapped < arena->mapped && !arena->is_reserved) {
+        (void)munmap(begin + mapped, arena->mapped - mapped);
     } else if (mapped < arena->mapped) {
         void *result = mmap(begin + mapped, arena->mapped - mapped, PROT_NONE,
                             MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED, -1, 0);
@@ -73,15 +110,12 @@ static void map(struct arena *arena, size_t mapped)
     arena->mapped = mapped;
 }
 
-struct arena *arena_create(size_t bytes_max)
+static bool place_reserved(struct arena *arena)
 {
-    ASSERT(bytes_max <= ARENA_BYTES);
-    struct arena *arena = mem_alloc_zeroed(1, sizeof(*arena));
     uint8_t *memory = mmap(NULL, ARENA_ALIGNMENT + ARENA_BYTES, PROT_NONE,
                            MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (memory == MAP_FAILED) {
-        mem_free(arena);
-        return NULL;
+        return false;
     }
     size_t before = (ARENA_ALIGNMENT - (uintptr_t)memory % ARENA_ALIGNMENT) % ARENA_ALIGNMENT;
     if (before > 0) {
@@ -89,8 +123,42 @@ struct arena *arena_create(size_t bytes_max)
     }
     (void)munmap(memory + before + ARENA_BYTES, ARENA_ALIGNMENT - before);
     arena->world = (struct world *)(void *)(memory + before);
-    arena->bytes_max = bytes_max;
+    arena->is_reserved = true;
     map(arena, MAPPED_STEP_BYTES);
+    return true;
+}
+
+/* The system places new mappings next to the existing ones. A process that may not have 5 GiB more
+ * cannot fill the distance, so the addresses after the arena stay free without a reservation. */
+static bool place_unreserved(struct arena *arena)
+{
+    void *probe = mmap(NULL, MAPPED_STEP_BYTES, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (probe == MAP_FAILED) {
+        return false;
+    }
+    (void)munmap(probe, MAPPED_STEP_BYTES);
+    const uintptr_t others = (uintptr_t)probe / ARENA_ALIGNMENT;
+    for (uintptr_t distance = DISTANCE_MIN; distance <= DISTANCE_MAX; distance++) {
+        uintptr_t place = others > DISTANCE_MAX ? others - distance : others + distance;
+        void *address = (void *)(place * ARENA_ALIGNMENT);
+        if (map_at(address, MAPPED_STEP_BYTES)) {
+            arena->world = address;
+            arena->mapped = MAPPED_STEP_BYTES;
+            return true;
+        }
+    }
+    return false;
+}
+
+struct arena *arena_create(size_t bytes_max)
+{
+    ASSERT(bytes_max <= ARENA_BYTES);
+    struct arena *arena = mem_alloc_zeroed(1, sizeof(*arena));
+    if (!place_reserved(arena) && !place_unreserved(arena)) {
+        mem_free(arena);
+        return NULL;
+    }
+    arena->bytes_max = bytes_max;
     arena->world->end =
         (sizeof(*arena->world) + BLOCK_ALIGNMENT - 1) / BLOCK_ALIGNMENT * BLOCK_ALIGNMENT;
     return arena;
@@ -99,7 +167,7 @@ struct arena *arena_create(size_t bytes_max)
 void arena_destroy(struct arena *arena)
 {
     if (arena != NULL) {
-        (void)munmap(arena->world, ARENA_BYTES);
+        (void)munmap(arena->world, arena->is_reserved ? ARENA_BYTES : arena->mapped);
         mem_free(arena);
     }
 }
@@ -107,6 +175,11 @@ void arena_destroy(struct arena *arena)
 size_t arena_used_bytes(const struct arena *arena)
 {
     return arena->world->used;
+}
+
+size_t arena_used_blocks(const struct arena *arena)
+{
+    return arena->world->blocks;
 }
 
 /* The class of a size of at least 1, and into *bytes how large its blocks are. */
@@ -142,9 +215,10 @@ static void give_back(struct world *world, void *block, size_t size)
     memcpy(block, &world->free_blocks[class], sizeof(void *));
     world->free_blocks[class] = block;
     world->used -= bytes;
+    world->blocks--;
 }
 
-static void *take(struct arena *arena, size_t size)
+static __attribute__((noinline)) void *take_any(struct arena *arena, size_t size)
 {
     struct world *world = arena->world;
     if (size > arena->bytes_max) {
@@ -170,15 +244,28 @@ static void *take(struct arena *arena, size_t size)
         world->end = end;
     }
     world->used += bytes;
+    world->blocks++;
     return block;
 }
 
-void *arena_reallocate(void *context, void *block, size_t old_size, size_t size)
+/* Short scripts take nothing but small blocks from the end of the world. */
+static inline void *take(struct arena *arena, size_t size)
 {
-    struct arena *arena = context;
-    if (block == NULL) {
-        return size == 0 ? NULL : take(arena, size);
+    struct world *world = arena->world;
+    const size_t bytes = (size + BLOCK_ALIGNMENT - 1) / BLOCK_ALIGNMENT * BLOCK_ALIGNMENT;
+    if (size > SMALL_BYTES_MAX || world->free_blocks[bytes / BLOCK_ALIGNMENT - 1] != NULL ||
+        world->end + bytes > arena->mapped || world->used + bytes > arena->bytes_max) {
+        return take_any(arena, size);
     }
+    world->end += bytes;
+    world->used += bytes;
+    world->blocks++;
+    return (uint8_t *)world + world->end - bytes;
+}
+
+static __attribute__((noinline)) void *resize(struct arena *arena, void *block, size_t old_size,
+                                              size_t size)
+{
     if (size == 0) {
         give_back(arena->world, block, old_size);
         return NULL;
@@ -197,6 +284,14 @@ void *arena_reallocate(void *context, void *block, size_t old_size, size_t size)
     memcpy(moved, block, old_size < size ? old_size : size);
     give_back(arena->world, block, old_size);
     return moved;
+}
+
+void *arena_reallocate(void *context, void *block, size_t old_size, size_t size)
+{
+    if (block == NULL) {
+        return size == 0 ? NULL : take(context, size);
+    }
+    return resize(context, block, old_size, size);
 }
 
 /* ---- Images ---- */

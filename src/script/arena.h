@@ -16,12 +16,14 @@
 struct arena;
 struct arena_image;
 
-/* An empty one, in which at most so many bytes can be in use, up to 1 GiB. NULL: the process may
- * not have the 5 GiB of addresses, which take no memory, among which it finds its place. */
+/* An empty one, in which at most so many bytes can be in use, up to 1 GiB. It reserves 1 GiB of
+ * addresses, which take no memory. If a limit on addresses is in the way, it reserves nothing and
+ * maps what it uses. NULL: the process cannot map even the first megabyte. */
 struct arena *arena_create(size_t bytes_max);
 void arena_destroy(struct arena *arena);
 
 size_t arena_used_bytes(const struct arena *arena);
+size_t arena_used_blocks(const struct arena *arena);
 
 /* Lua's allocator (lua_Alloc): context is the arena. */
 void *arena_reallocate(void *context, void *block, size_t old_size, size_t size);

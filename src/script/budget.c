@@ -1,15 +1,87 @@
 /* budget.c -- see budget.h. */
 #include "script/budget.h"
 
-/* Bytes that are set aside, or copied to a new place, for one step. */
-enum { BYTES_A_STEP = 64 };
+#include <string.h>
+
+enum {
+    /* Bytes that are set aside, or copied to a new place, for one step. */
+    BYTES_A_STEP = 64,
+    STEPS_A_BLOCK = 3,
+    LINE_BYTES = 64,
+    LARGE_BYTES = 4 * 1024 * 1024,
+};
+
+static struct budget idle;
+
+_Thread_local struct budget *budget_current = &idle;
+
+void budget_use(struct budget *budget)
+{
+    budget_current = budget == NULL ? &idle : budget;
+}
+
+void budget_begin(struct budget *budget, uint64_t steps, jmp_buf *spent)
+{
+    budget->left = steps;
+    budget->spent = spent;
+    budget->credit = BUDGET_SETTLED_STEPS;
+    budget->is_large = false;
+    budget->is_over = false;
+}
+
+void budget_suspend(struct budget *budget)
+{
+    budget->left = budget_left(budget);
+    budget->credit = INT64_MAX;
+}
+
+void budget_settle(lua_State *lua)
+{
+    struct budget *budget = budget_current;
+    if (!budget->is_metered) {
+        budget->credit = INT64_MAX;
+        return;
+    }
+    const uint64_t steps = (uint64_t)(BUDGET_SETTLED_STEPS - budget->credit);
+    budget->credit = BUDGET_SETTLED_STEPS;
+    if (steps > budget->left) {
+        budget_end(budget);
+    }
+    budget->left -= steps;
+    if (!budget->is_large && arena_used_bytes(budget->arena) > LARGE_BYTES) {
+        budget->is_large = true;
+        memset(budget->cached_lines, 0, sizeof(budget->cached_lines));
+    }
+    if (budget->rest != NULL) {
+        budget->rest(budget, lua);
+    }
+}
+
+/* Only the lower half of an address is the same on every node (arena.h). A processor prefetches the
+ * line after one that it has read. */
+void budget_touch(const void *address)
+{
+    uint32_t *lines = budget_current->cached_lines;
+    const uint32_t line = (uint32_t)(uintptr_t)address / LINE_BYTES;
+    if (lines[line % BUDGET_CACHE_LINES] != line) {
+        lines[line % BUDGET_CACHE_LINES] = line;
+        bool is_prefetched = lines[(line - 1) % BUDGET_CACHE_LINES] == line - 1;
+        budget_meter_later(is_prefetched ? 1 : BUDGET_MISS_STEPS);
+    }
+}
 
 void *budget_reallocate(void *context, void *block, size_t old_size, size_t size)
 {
     struct budget *budget = context;
     /* Not the end here, in the middle of Lua's own work: the next instructions find it. */
-    uint64_t steps = size > old_size ? size / BYTES_A_STEP : 0;
-    budget->left -= steps < budget->left ? steps : budget->left;
+    if (size > old_size) {
+        uint64_t steps = size / BYTES_A_STEP;
+        if (budget->is_metered) {
+            budget->credit -= (int64_t)(STEPS_A_BLOCK + steps);
+        } else {
+            budget->left -= steps < budget->left ? steps : budget->left;
+        }
+    }
     return arena_reallocate(budget->arena, block, old_size, size);
 }
 
@@ -18,6 +90,10 @@ void budget_charge(lua_State *lua, uint64_t steps)
     void *context;
     (void)lua_getallocf(lua, &context);
     struct budget *budget = context;
+    if (budget->is_metered) {
+        budget_meter(steps);
+        return;
+    }
     if (steps > budget->left) {
         budget_end(budget);
     }
@@ -35,6 +111,7 @@ void budget_end_if_over(lua_State *lua)
     void *context;
     (void)lua_getallocf(lua, &context);
     struct budget *budget = context;
+    budget_use(budget); /* another script may have run on this thread while the command paused */
     if (budget->is_over) {
         budget_end(budget);
     }

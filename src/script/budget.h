@@ -3,6 +3,10 @@
  * A script that would run for ever ends everywhere behind the same instruction. An instruction of
  * Lua is a step; functions that do more than their call shows (search a long text, move a table's
  * elements) charge for it here.
+ *
+ * budget_charge counts at every feature level. budget_meter counts only from LEVEL_BUDGETS on, so
+ * every new charge uses it. Metered steps are collected and settled about a thousand at a time, and
+ * each settlement lets the node do other work.
  */
 #ifndef QUORUM_SCRIPT_BUDGET_H
 #define QUORUM_SCRIPT_BUDGET_H
@@ -14,13 +18,76 @@
 
 #include "script/arena.h"
 
+enum {
+    BUDGET_CACHE_LINES = 16 * 1024,
+    BUDGET_SETTLED_STEPS = 1000,
+    BUDGET_MISS_STEPS = 20,
+};
+
 struct budget {
     struct arena *arena; /* first: what is allocated is charged, too */
     uint64_t left;
-    bool is_over;   /* a command found that the script has to end: script_engine_spend */
-    jmp_buf *spent; /* where to go when nothing is left */
+    int64_t credit;         /* steps that can be metered before the next settlement */
+    bool is_metered;        /* LEVEL_BUDGETS */
+    bool is_portable;       /* LEVEL_PORTABLE_SCRIPTS */
+    bool is_large;          /* the script uses more memory than a processor's cache holds */
+    bool is_json_measuring; /* lua_json.c */
+    bool is_over;           /* a command found that the script has to end: script_engine_spend */
+    jmp_buf *spent;         /* where to go when nothing is left */
     void (*rest)(struct budget *budget, lua_State *lua); /* NULL: no need */
+    uint32_t cached_lines[BUDGET_CACHE_LINES];           /* budget_touch */
 };
+
+/* The budget of the script that this thread runs, or an idle one that counts nothing. Lua and its
+ * libraries pass no argument that would identify the script. */
+extern _Thread_local struct budget *budget_current __attribute__((tls_model("local-exec")));
+
+/* Sets budget_current; NULL: no script runs. */
+void budget_use(struct budget *budget);
+
+/* Starts counting with this many steps left. */
+void budget_begin(struct budget *budget, uint64_t steps, jmp_buf *spent);
+
+/* The steps that are left, less those that were metered and are not settled yet. */
+static inline uint64_t budget_left(const struct budget *budget)
+{
+    const bool has_unsettled = budget->is_metered && budget->credit < BUDGET_SETTLED_STEPS;
+    const uint64_t unsettled =
+        has_unsettled ? (uint64_t)(BUDGET_SETTLED_STEPS - budget->credit) : 0;
+    return unsettled < budget->left ? budget->left - unsettled : 0;
+}
+
+/* Stops counting, for work on a Lua state that must not be interrupted. */
+void budget_suspend(struct budget *budget);
+
+/* Takes the metered steps off the current budget, with the consequences of budget_charge, and
+ * lets the node do other work. lua: the coroutine that runs; NULL: not known. */
+void budget_settle(lua_State *lua);
+
+/* Meters steps where the script cannot be paused or ended. The next settlement includes them. */
+static inline void budget_meter_later(uint64_t steps)
+{
+    budget_current->credit -= (int64_t)steps;
+}
+
+/* Meters steps. Like budget_charge, it may not return. */
+static inline void budget_meter(uint64_t steps)
+{
+    if (__builtin_expect((budget_current->credit -= (int64_t)steps) < 0, 0)) {
+        budget_settle(NULL);
+    }
+}
+
+/* Meters the cache miss that reading an address in the arena probably causes. The cache is a model,
+ * which is the same on every node. Call it only while is_large is set. */
+void budget_touch(const void *address);
+
+static inline void budget_touch_if_large(const void *address)
+{
+    if (budget_current->is_large) {
+        budget_touch(address);
+    }
+}
 
 /* The allocator of Lua states that have a budget, which is its context. */
 void *budget_reallocate(void *budget, void *block, size_t old_size, size_t size);

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/logger.h"
 #include "script/engine.h"
 #include "script/functions.h"
-#include "script/libc.h"
 #include "script/lua_loader.h"
 #include "script/registry.h"
 #include "script/script.h"
@@ -19,6 +19,24 @@
 /* What the parser may do for a text (lua_loader.h), and a library while it is loaded. Part of the
  * replicated behaviour. */
 enum { COMPILE_STEPS_MAX = 100 * 1000 * 1000, LOAD_STEPS_MAX = 50 * 1000 * 1000 };
+
+/* Metering counts more steps for the same work, and stored libraries must still load. */
+enum { METERED_STEPS_MAX = 200 * 1000 * 1000 };
+
+static void begin_budget(struct script_engine *engine, uint64_t unmetered_steps, jmp_buf *spent)
+{
+    budget_begin(&engine->budget, engine->budget.is_metered ? METERED_STEPS_MAX : unmetered_steps,
+                 spent);
+}
+
+/* False: the node has not given up, and nothing was replied. */
+static bool reply_if_given_up(const struct script_engine *engine, struct reply *reply)
+{
+    if (engine->is_given_up) {
+        reply_error(reply, ENGINE_GIVEN_UP);
+    }
+    return engine->is_given_up;
+}
 
 void engine_digest(const struct engine_source *source, char digest[SCRIPT_DIGEST_BYTES])
 {
@@ -82,9 +100,11 @@ static bool load_functions(struct script_engine *engine, struct reply *reply)
 {
     lua_State *lua = engine->lua;
     jmp_buf spent;
-    engine->budget.spent = &spent;
-    engine->budget.left = LOAD_STEPS_MAX;
+    begin_budget(engine, LOAD_STEPS_MAX, &spent);
     if (setjmp(spent) != 0) {
+        if (reply_if_given_up(engine, reply)) {
+            return false;
+        }
         reply_error(reply,
                     "ERR Error registering functions: FUNCTION LOAD timeout: the library's code "
                     "took more steps or memory than it may");
@@ -105,9 +125,11 @@ static bool compile_source(struct script_engine *engine, const struct engine_sou
 {
     const char *what = source->is_library ? "function" : "script (new function)";
     jmp_buf spent;
-    engine->budget.spent = &spent;
-    engine->budget.left = COMPILE_STEPS_MAX;
+    begin_budget(engine, COMPILE_STEPS_MAX, &spent);
     if (setjmp(spent) != 0) {
+        if (reply_if_given_up(engine, reply)) {
+            return false;
+        }
         reply_error_format(reply, "ERR Error compiling %s: %s: too many steps for the parser", what,
                            (source->is_library ? LIBRARY_CHUNK : SCRIPT_CHUNK) + 1);
         return false;
@@ -128,7 +150,13 @@ void engine_begin(struct script_engine *engine)
         abort();
     }
     ASSERT(!engine->is_running); /* a script that is at rest would lose its world */
-    script_libc_use(&engine->budget);
+    if (engine->is_level_new) {
+        engine->is_level_new = false;
+        engine->budget.is_metered = engine->level >= LEVEL_BUDGETS;
+        engine->budget.is_portable = engine->level >= LEVEL_PORTABLE_SCRIPTS;
+        prepared_clear(&engine->prepared);
+    }
+    budget_use(&engine->budget);
 }
 
 bool engine_prepare(struct script_engine *engine, const struct engine_source *source,
@@ -157,7 +185,7 @@ bool script_check(struct script_engine *engine, struct slice text, struct reply 
     engine_digest(&source, digest);
     engine_begin(engine);
     bool is_good = engine_prepare(engine, &source, digest, reply);
-    script_libc_use(NULL);
+    budget_use(NULL);
     return is_good;
 }
 
@@ -184,12 +212,13 @@ bool script_load_library(struct script_engine *engine, struct slice text,
     struct visit functions = {visit, context, 0};
     bool is_loaded = engine_prepare(engine, &source, digest, reply);
     if (is_loaded) {
+        budget_suspend(&engine->budget);
         int result = lua_cpcall(engine->lua, visit_functions, &functions);
         ASSERT(result == 0);
         if (functions.count == 0) {
             reply_error(reply, "ERR No functions registered");
         }
     }
-    script_libc_use(NULL);
+    budget_use(NULL);
     return is_loaded && functions.count > 0;
 }

@@ -272,7 +272,7 @@ void debugger_show_values(struct debugger *debugger, lua_State *lua)
     luaL_checkstack(lua, DEBUGGER_TEXT_SLOTS, "no room to show a value");
     size_t begin = debugger_line_begin(debugger, "<debug> line ");
     buf_append_format(&debugger->said, "%u: ", debugger->line);
-    for (int i = 1; i <= count; i++) {
+    for (int i = 1; i <= count && can_show(debugger); i++) {
         debugger_text_value(&debugger->said, lua, i, SHOWN_BYTES_MAX);
         buf_append_format(&debugger->said, i < count ? ", " : "");
     }

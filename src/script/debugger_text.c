@@ -85,7 +85,8 @@ static void write_value(const struct writer *writer, int index, uint32_t depth)
     switch (lua_type(lua, index)) {
     case LUA_TSTRING:
         text = lua_tolstring(lua, index, &size);
-        quote_append(writer->out, slice_of(text, size));
+        quote_append(writer->out,
+                     slice_of(text, size < writer->bytes_max ? size : writer->bytes_max));
         return;
     case LUA_TBOOLEAN:
         buf_append_format(writer->out, lua_toboolean(lua, index) ? "true" : "false");

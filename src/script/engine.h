@@ -8,11 +8,16 @@
 
 enum { ENGINE_PLACE_BYTES = 64 };
 
+#define ENGINE_GIVEN_UP                                                                            \
+    "UNKNOWN The outcome of the script is not known: this node could not go on with it. Read "     \
+    "before you run it again"
+
 struct script_engine {
     struct budget budget;       /* first: rest() finds the engine by it */
     bool (*ask)(void *context); /* script_engine_set_rest; NULL: nobody */
     void *ask_context;
     uint32_t level;
+    bool is_level_new; /* the budget and the prepared scripts are still those of another level */
     bool is_given_up;
     bool is_running; /* a script that is compiled */
     uint64_t steps_max;
@@ -34,7 +39,7 @@ struct engine_source {
     bool is_library;
 };
 
-/* Before anything is done in the engine's world; script_libc_use(NULL) ends it. */
+/* Before anything is done in the engine's world; budget_use(NULL) ends it. */
 void engine_begin(struct script_engine *engine);
 
 /* What a source is known by here: the same text may be a script and a library. */

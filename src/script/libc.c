@@ -7,10 +7,8 @@
 
 #include "base/assert.h"
 #include "base/elementary.h"
+#include "script/budget.h"
 #include "script/lua_number.h"
-
-/* The libraries hand nothing over that would tell whose script it is. */
-static _Thread_local struct budget *current;
 
 /* Before each block of cjson's, for the arena wants to know what it gets back. */
 struct block {
@@ -19,15 +17,11 @@ struct block {
     uint8_t bytes[];
 };
 
-enum { COMPARED_BYTES_A_STEP = 64 };
-
-void script_libc_use(struct budget *budget)
-{
-    current = budget;
-}
+enum { COMPARED_BYTES_A_STEP = 64, METERED_BYTES_A_STEP = 8, STEPS_A_POWER = 64 };
 
 double script_libc_pow(double base, double exponent)
 {
+    budget_meter(STEPS_A_POWER);
     return elementary_pow(base, exponent);
 }
 
@@ -58,16 +52,21 @@ int script_libc_strcoll(const char *a, const char *b)
     while (a[i] == b[i] && a[i] != '\0') {
         i++;
     }
-    if (current != NULL) {
+    struct budget *budget = budget_current;
+    if (budget->is_metered) {
+        budget_touch_if_large(a);
+        budget_touch_if_large(b);
+        budget_meter(1 + i / METERED_BYTES_A_STEP);
+    } else {
         uint64_t steps = i / COMPARED_BYTES_A_STEP;
-        current->left -= steps < current->left ? steps : current->left;
+        budget->left -= steps < budget->left ? steps : budget->left;
     }
     return (int)(uint8_t)a[i] - (int)(uint8_t)b[i];
 }
 
 void *script_libc_malloc(size_t size)
 {
-    struct block *block = budget_reallocate(current, NULL, 0, sizeof(*block) + size);
+    struct block *block = budget_reallocate(budget_current, NULL, 0, sizeof(*block) + size);
     if (block == NULL) {
         return NULL;
     }
@@ -87,7 +86,7 @@ void *script_libc_realloc(void *memory, size_t size)
     }
     struct block *block = block_of(memory);
     size_t old = block->size;
-    block = budget_reallocate(current, block, sizeof(*block) + old, sizeof(*block) + size);
+    block = budget_reallocate(budget_current, block, sizeof(*block) + old, sizeof(*block) + size);
     if (block == NULL) {
         return NULL;
     }
@@ -99,15 +98,15 @@ void script_libc_free(void *memory)
 {
     if (memory != NULL) {
         struct block *block = block_of(memory);
-        (void)budget_reallocate(current, block, sizeof(*block) + block->size, 0);
+        (void)budget_reallocate(budget_current, block, sizeof(*block) + block->size, 0);
     }
 }
 
 _Noreturn void script_libc_exit(int status)
 {
     (void)status;
-    ASSERT(current != NULL);
-    budget_end(current);
+    ASSERT(budget_current->spent != NULL);
+    budget_end(budget_current);
 }
 
 _Noreturn void script_libc_abort(void)

@@ -3,7 +3,7 @@
  * The Makefile links copies of these libraries in which redirected.syms has renamed the functions:
  * pow gives another last digit on another processor, strcoll asks the locale and takes as long as
  * its texts are, and cjson's memory has to lie in the arena with the rest of a script's world.
- * Nobody else calls them.
+ * Nobody else calls them. They work for the script of budget_current.
  */
 #ifndef QUORUM_SCRIPT_LIBC_H
 #define QUORUM_SCRIPT_LIBC_H
@@ -11,11 +11,6 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
-
-#include "script/budget.h"
-
-/* Whose script this thread runs; NULL: none. */
-void script_libc_use(struct budget *budget);
 
 double script_libc_pow(double base, double exponent);
 /* Numbers as text: what is no number has one sign. */

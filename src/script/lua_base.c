@@ -9,6 +9,7 @@
 
 #include "base/number.h"
 #include "script/budget.h"
+#include "script/lua_core.h"
 #include "script/lua_loader.h"
 #include "script/lua_number.h"
 #include "script/lua_original.h"
@@ -16,6 +17,7 @@
 enum {
     /* A coroutine has an instruction counter of its own, which begins anew. */
     STEPS_A_COROUTINE = 1000,
+    STEPS_AN_ADDRESS = 16, /* that becomes a text */
     /* How long the collector takes for memory in use. */
     STEPS_A_KILOBYTE = 32,
     /* What scripts are told of the memory in use, and of how the collector is set: the same always
@@ -40,6 +42,7 @@ static int base_tostring(lua_State *lua)
         lua_pushliteral(lua, "userdata: (nil)"); /* there is no other: cjson.null */
         return 1;
     }
+    budget_meter(STEPS_AN_ADDRESS);
     char address[sizeof("0x01234567")];
     (void)snprintf(address, sizeof(address), "0x%08" PRIx32,
                    (uint32_t)(uintptr_t)lua_topointer(lua, 1));
@@ -53,6 +56,7 @@ static int base_tonumber(lua_State *lua)
         size_t size;
         const char *text = lua_tolstring(lua, 1, &size);
         budget_charge(lua, size / LUA_BYTES_READ_A_STEP);
+        budget_meter(size / LUA_BYTES_READ_A_STEP);
         int64_t whole; /* the usual case, an element of ARGV, which Lua would read twice */
         if (lua_gettop(lua) == 1 && number_parse_int64(slice_of(text, size), &whole)) {
             lua_pushnumber(lua, (lua_Number)whole);
@@ -122,6 +126,10 @@ static int base_pcall(lua_State *lua)
 
 static void collect(lua_State *lua)
 {
+    if (budget_current->is_metered) {
+        lua_core_collect(lua);
+        return;
+    }
     budget_charge(lua, (uint64_t)lua_gc(lua, LUA_GCCOUNT, 0) * STEPS_A_KILOBYTE);
     lua_gc(lua, LUA_GCCOLLECT, 0);
 }

@@ -24,6 +24,7 @@ enum {
     /* A text as long as that is longer than any width, and is taken as it is. */
     LONG_TEXT_BYTES = 100,
     STEPS_AN_ITEM = 16,
+    QUOTED_BYTES_A_STEP = 4,
     STEPS_A_DIGIT = 4, /* of a number with decimals */
 };
 
@@ -58,6 +59,7 @@ static void add_quoted(lua_State *lua, luaL_Buffer *result, int argument)
     size_t size;
     const char *text = luaL_checklstring(lua, argument, &size);
     budget_charge(lua, size / LUA_BYTES_READ_A_STEP);
+    budget_meter(size / QUOTED_BYTES_A_STEP);
     luaL_addchar(result, '"');
     for (size_t i = 0; i < size; i++) {
         switch (text[i]) {
@@ -109,6 +111,8 @@ static void add_number(lua_State *lua, luaL_Buffer *result, int argument, char *
         int c = number > -0x1p31 - 1 && number < 0x1p31 ? (int)number : INT32_MIN;
         (void)snprintf(output, sizeof(output), item, c);
     } else if (strchr("eEfgG", kind) != NULL) {
+        number = budget_current->is_portable ? lua_number_normalize(number) : number;
+        budget_meter(lua_number_format_steps(number));
         (void)snprintf(output, sizeof(output), item, number);
         budget_charge(lua, strlen(output) * STEPS_A_DIGIT);
     } else {

@@ -7,8 +7,10 @@
 #include <string.h>
 
 #include "script/budget.h"
+#include "script/lua_layout.h"
 
 enum {
+    STEPS_A_TEXT = 128,
     STEPS_A_BYTE = 8,
     /* Of the parser's walks from one jump to the next. */
     JUMPS_A_STEP = 4,
@@ -20,6 +22,7 @@ enum {
 struct text {
     const char *bytes; /* NULL: comes from the function that is the first argument */
     size_t size;
+    size_t collect_at_bytes; /* of the collector, before it was stopped */
     bool marked; /* a space went before the text, so that it is not taken for bytecode */
 };
 
@@ -51,12 +54,24 @@ static uint64_t steps_for(const char *text, size_t size)
     return size * STEPS_A_BYTE + jumps * jumps / JUMPS_A_STEP;
 }
 
-/* The collector begins anew behind each text, so scripts could make it go through all memory again
- * and again. */
-static void begin_parsing(lua_State *lua, const struct text *text)
+/* Below LEVEL_BUDGETS the collector restarts after each text, so scripts could make it go through
+ * all memory again and again. From that level on it continues where it was. */
+static void begin_parsing(lua_State *lua, struct text *text)
 {
-    budget_charge(lua, steps_for(text->bytes, text->size) + (uint64_t)lua_gc(lua, LUA_GCCOUNT, 0));
+    budget_charge(lua, steps_for(text->bytes, text->size) +
+                           (budget_current->is_metered ? STEPS_A_TEXT
+                                                       : (uint64_t)lua_gc(lua, LUA_GCCOUNT, 0)));
+    text->collect_at_bytes = core_thread_of(lua)->shared->collect_at_bytes;
     lua_gc(lua, LUA_GCSTOP, 0);
+}
+
+static void end_parsing(lua_State *lua, const struct text *text)
+{
+    if (budget_current->is_metered) {
+        core_thread_of(lua)->shared->collect_at_bytes = text->collect_at_bytes;
+    } else {
+        lua_gc(lua, LUA_GCRESTART, 0);
+    }
 }
 
 /* ---- Reading ---- */
@@ -111,7 +126,7 @@ static int load(lua_State *lua, struct text *text, const char *name)
 {
     int status = lua_load(lua, read_text, text, name);
     if (text->bytes != NULL) { /* else the function failed, and nothing was parsed */
-        lua_gc(lua, LUA_GCRESTART, 0);
+        end_parsing(lua, text);
     }
     return status;
 }

@@ -6,6 +6,7 @@
 #include "base/elementary.h"
 #include "base/trigonometry.h"
 #include "script/budget.h"
+#include "script/lua_layout.h"
 #include "script/lua_number.h"
 #include "script/registry.h"
 
@@ -26,6 +27,18 @@ static double to_radians(double degrees)
 /* In steps of a script's budget: what is computed in whole numbers takes as long as so many of
  * Lua's instructions. */
 enum { COMPUTED = 16 };
+
+/* What is metered in addition, as a multiple of that. */
+enum { METERED_FACTOR = 3 };
+
+/* The C library takes a step for each binary digit of the quotient. */
+static double metered_fmod(double x, double y)
+{
+    if (isfinite(x) && isfinite(y) && y != 0 && fabs(x) > fabs(y)) {
+        budget_meter((uint64_t)(ilogb(x) - ilogb(y)) / 2);
+    }
+    return fmod(x, y);
+}
 
 /* Those of <math.h> that are named here are exact, or rounded the same way everywhere. */
 static const struct {
@@ -59,8 +72,8 @@ static const struct {
     uint32_t steps;
 } functions_of_two[] = {
     {"atan2", elementary_atan2, COMPUTED},
-    {"fmod", fmod, 0},
-    {"mod", fmod, 0},
+    {"fmod", metered_fmod, 0},
+    {"mod", metered_fmod, 0},
     {"pow", elementary_pow, COMPUTED},
 };
 
@@ -75,6 +88,7 @@ static int call_function(lua_State *lua)
     lua_Integer row = lua_tointeger(lua, lua_upvalueindex(1));
     double x = luaL_checknumber(lua, 1);
     budget_charge(lua, functions[row].steps);
+    budget_meter((uint64_t)functions[row].steps * METERED_FACTOR);
     lua_pushnumber(lua, functions[row].function(x));
     return 1;
 }
@@ -86,6 +100,7 @@ static int call_function_of_two(lua_State *lua)
     double y = luaL_checknumber(lua, 2);
     double x = luaL_checknumber(lua, 1);
     budget_charge(lua, functions_of_two[row].steps);
+    budget_meter((uint64_t)functions_of_two[row].steps * METERED_FACTOR);
     lua_pushnumber(lua, functions_of_two[row].function(x, y));
     return 1;
 }
@@ -118,6 +133,7 @@ static int split(lua_State *lua)
 
 static int find_largest(lua_State *lua)
 {
+    budget_meter((uint64_t)lua_gettop(lua) / 2);
     double largest = luaL_checknumber(lua, 1);
     for (int i = 2; i <= lua_gettop(lua); i++) {
         double number = luaL_checknumber(lua, i);
@@ -129,6 +145,7 @@ static int find_largest(lua_State *lua)
 
 static int find_smallest(lua_State *lua)
 {
+    budget_meter((uint64_t)lua_gettop(lua) / 2);
     double smallest = luaL_checknumber(lua, 1);
     for (int i = 2; i <= lua_gettop(lua); i++) {
         double number = luaL_checknumber(lua, i);
@@ -155,9 +172,8 @@ uint64_t lua_math_generator(lua_State *lua)
 
 void lua_math_set_generator(lua_State *lua, uint64_t bits)
 {
-    uint64_t *generator = find_generator(lua);
-    if (generator != NULL) {
-        *generator = bits;
+    if (core_thread_of(lua)->shared->has_generator) {
+        *find_generator(lua) = bits;
     }
 }
 
@@ -225,6 +241,7 @@ int lua_math_open(lua_State *lua)
 {
     lua_newuserdata(lua, sizeof(uint64_t));
     lua_rawseti(lua, LUA_REGISTRYINDEX, REGISTRY_GENERATOR);
+    core_thread_of(lua)->shared->has_generator = true;
     lua_math_set_generator(lua, LUA_MATH_GENERATOR_START);
 
     lua_createtable(lua, 0, FUNCTIONS + FUNCTIONS_OF_TWO + sizeof(others) / sizeof(others[0]) + 1);

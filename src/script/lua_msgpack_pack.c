@@ -133,6 +133,7 @@ static void put_table(lua_State *lua, struct lua_bytes *out, uint32_t nesting)
 static void put_value(lua_State *lua, struct lua_bytes *out, uint32_t nesting)
 {
     budget_charge(lua, 1);
+    budget_meter(1);
     luaL_checkstack(lua, 4, "in function mp_pack");
     switch (lua_type(lua, -1)) {
     case LUA_TSTRING: {

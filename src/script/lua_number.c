@@ -6,18 +6,56 @@
 #include <stdlib.h>
 
 #include "base/number.h"
+#include "script/budget.h"
 
 /* Whole numbers of so many digits are exact as doubles, and are written without an exponent. */
 enum { WHOLE_DIGITS_MAX = 14 };
 #define WHOLE_LIMIT 1e14
+
+enum {
+    STEPS_AN_INTEGER = 2,
+    STEPS_A_FORMAT = 32,
+    STEPS_A_PARSE = 12,
+    STEPS_A_PARSED_BYTE = 1,
+    EXPONENT_BITS_A_STEP = 16,
+};
+
+/* The C library computes with integers that have as many bits as the exponent says. */
+static uint64_t steps_of_exponent(lua_Number number)
+{
+    int exponent = 0;
+    if (isfinite(number)) {
+        (void)frexp(number, &exponent);
+    }
+    return (uint64_t)abs(exponent) / EXPONENT_BITS_A_STEP;
+}
+
+uint64_t lua_number_format_steps(lua_Number number)
+{
+    return STEPS_A_FORMAT + steps_of_exponent(number);
+}
+
+static lua_Number parse_slowly(const char *text, char **end)
+{
+    char *stop;
+    const lua_Number number = strtod(text, &stop);
+    budget_meter_later(STEPS_A_PARSE + (uint64_t)(stop - text) * STEPS_A_PARSED_BYTE +
+                       steps_of_exponent(number));
+    if (end != NULL) {
+        *end = stop;
+    }
+    return number;
+}
 
 size_t lua_number_format(lua_Number number, int digits, char out[LUA_NUMBER_TEXT_BYTES])
 {
     if (number != 0 && fabs(number) < WHOLE_LIMIT && number == (lua_Number)(int64_t)number) {
         size_t size = number_format_int64((int64_t)number, out);
         out[size] = '\0';
+        budget_meter_later(STEPS_AN_INTEGER);
         return size;
     }
+    budget_meter_later(lua_number_format_steps(number));
     return (size_t)snprintf(out, LUA_NUMBER_TEXT_BYTES, "%.*g", digits,
                             lua_number_normalize(number));
 }
@@ -31,7 +69,7 @@ lua_Number lua_number_parse(const char *text, char **end)
         whole = whole * 10 + (digits[count] - '0');
     }
     if (count == 0 || digits[count] == '.' || isalnum((unsigned char)digits[count])) {
-        return strtod(text, end);
+        return parse_slowly(text, end);
     }
     if (end != NULL) {
         *end = (char *)(uintptr_t)(digits + count);

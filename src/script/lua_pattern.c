@@ -16,7 +16,7 @@
 /* Sizes of captures that are no texts. */
 enum { CAPTURE_OPEN = -1, CAPTURE_POSITION = -2 };
 
-enum { STEPS_CHARGED_AT_ONCE = 64, BYTES_A_STEP = 64 };
+enum { STEPS_CHARGED_AT_ONCE = 64, BYTES_A_STEP = 64, SET_BYTES_A_STEP = 4, STEPS_A_PATTERN = 2 };
 
 static const char *match_rest(struct lua_match *match, const char *at, const char *pattern);
 
@@ -28,12 +28,17 @@ void lua_match_init(struct lua_match *match, lua_State *lua, const char *subject
     match->end = subject + size;
     match->pattern_end = pattern + strlen(pattern);
     match->steps = (uint32_t)((size_t)(match->pattern_end - pattern) / BYTES_A_STEP);
+    budget_meter(STEPS_A_PATTERN + match->steps);
     match->depth = 0;
     match->captures_count = 0;
 }
 
 static void count_steps(struct lua_match *match, size_t steps)
 {
+    if (budget_current->is_metered) {
+        budget_meter(steps);
+        return;
+    }
     match->steps += (uint32_t)steps;
     if (match->steps >= STEPS_CHARGED_AT_ONCE) {
         budget_charge(match->lua, match->steps);
@@ -115,6 +120,7 @@ static bool set_holds(struct lua_match *match, unsigned char c, const char *set,
     const char *close = end - 1;
     const char *at = set + 1;
     bool found = true;
+    budget_meter((size_t)(end - set) / SET_BYTES_A_STEP);
     if (*at == '^') {
         found = false;
         at++;
@@ -364,6 +370,7 @@ const char *lua_match_at(struct lua_match *match, const char *from, const char *
 {
     match->captures_count = 0;
     match->depth = 0;
+    budget_meter_later(1);
     count_steps(match, 1);
     return match_rest(match, from, pattern);
 }

@@ -19,6 +19,11 @@ enum {
     FEW_ARGUMENTS = 8,
     /* A command of redis.call counts as so many instructions. */
     CALL_STEPS = 100,
+    DIGEST_STEPS = 64,
+    DIGESTED_BYTES_A_STEP = 4,
+    /* Whether or not this node's log level lets the line through. */
+    LOG_STEPS = 1000,
+    CHECKED_BYTES_A_STEP = 8,
     REPLICATE_NONE = 0,
     REPLICATE_AOF = 1,
     REPLICATE_REPLICA = 2,
@@ -179,6 +184,7 @@ static int redis_sha1hex(lua_State *lua)
     }
     struct slice text = lua_isstring(lua, 1) ? argument_text(lua, 1) : slice_of("", 0);
     char digest[SCRIPT_DIGEST_BYTES];
+    budget_meter(DIGEST_STEPS + text.size / DIGESTED_BYTES_A_STEP);
     script_digest(text, digest);
     lua_pushlstring(lua, digest, sizeof(digest));
     return 1;
@@ -211,6 +217,7 @@ static int redis_log(lua_State *lua)
         }
     }
     luaL_pushresult(&line);
+    budget_meter(LOG_STEPS + lua_objlen(lua, -1) / CHECKED_BYTES_A_STEP);
     logger_log((enum logger_level)(int)level, "%s", lua_tostring(lua, -1));
     return 0;
 }
@@ -272,7 +279,13 @@ static int redis_acl_check_cmd(lua_State *lua)
     if (arguments == NULL) {
         return raise_error(lua, WRONG_ARGUMENT);
     }
+    uint64_t bytes = 0;
+    for (int i = 0; i < count; i++) {
+        bytes += arguments[i].size;
+    }
+    budget_meter(CALL_STEPS + bytes / CHECKED_BYTES_A_STEP);
     int answer = redis->host->may_call(redis->host->context, arguments, (uint32_t)count);
+    budget_end_if_over(lua);
     if (answer < 0) {
         return raise_error(lua, "Invalid command passed to redis.acl_check_cmd()");
     }

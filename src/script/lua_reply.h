@@ -1,4 +1,4 @@
-/* lua_reply.h -- replies as Lua values, and Lua values as replies, as Redis 7.0 converts them.
+/* lua_reply.h -- replies as Lua values, as Redis 7.0 converts them.
  *
  * Memory of Lua's can run out in each of these: they are called under lua_pcall.
  */
@@ -24,8 +24,7 @@ void lua_reply_push_error(lua_State *lua, struct slice text);
 /* Leaves the function, up to the next pcall, with that error. */
 int lua_reply_raise(lua_State *lua, const char *text);
 
-/* Replies with the value on top of the stack and pops it. has_types: the script asked for RESP3, so
- * booleans go out as such. */
-void lua_reply_write(lua_State *lua, struct reply *reply, bool has_types);
+/* The text without the line breaks at its end. */
+struct slice lua_reply_trim(struct slice text);
 
 #endif

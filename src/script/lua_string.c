@@ -12,6 +12,8 @@
 #include "script/lua_original.h"
 #include "script/lua_pattern.h"
 
+enum { SEARCHED_BYTES_A_STEP = 4 };
+
 /* ---- Lua's own, behind a charge ---- */
 
 static int charged_by_bytes(lua_State *lua)
@@ -91,6 +93,7 @@ static int find_plain(lua_State *lua, const char *text, const char *from)
     const char *found = memmem(from, (size_t)(text + size - from), wanted, wanted_size);
     const char *end = found == NULL ? text + size : found + wanted_size;
     budget_charge(lua, ((size_t)(end - from) + wanted_size) / LUA_BYTES_READ_A_STEP);
+    budget_meter((size_t)(end - from) / SEARCHED_BYTES_A_STEP);
     if (found == NULL) {
         lua_pushnil(lua);
         return 1;
@@ -123,6 +126,7 @@ static int string_find(lua_State *lua)
     const char *text = luaL_checklstring(lua, 1, &size);
     const char *pattern = luaL_checkstring(lua, 2);
     const char *from = text + offset_of(lua, 3, size);
+    budget_meter(lua_objlen(lua, 2) / LUA_BYTES_COPIED_A_STEP);
     if (lua_toboolean(lua, 4) || strpbrk(pattern, "^$*+?.([%-") == NULL) {
         return find_plain(lua, text, from);
     }
@@ -203,8 +207,10 @@ static void add_text(struct lua_match *match, luaL_Buffer *result, const char *b
         }
         i++; /* behind a last % there is Lua's zero */
         if (text[i] == '0') {
+            budget_meter(1 + (size_t)(end - begin) / SEARCHED_BYTES_A_STEP);
             luaL_addlstring(result, begin, (size_t)(end - begin));
         } else if (isdigit((unsigned char)text[i])) {
+            budget_meter(2);
             lua_match_push(match, (uint32_t)(text[i] - '1'), begin, end);
             luaL_addvalue(result);
         } else {

@@ -76,6 +76,7 @@ struct lua_struct_option lua_struct_take_option(lua_State *lua, struct lua_struc
     default:
         break;
     }
+    budget_meter(1 + (option.letter == 'c' ? 0 : option.size / 8));
     return option;
 }
 

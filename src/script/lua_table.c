@@ -41,6 +41,8 @@ static int table_concat(lua_State *lua)
         uint64_t steps = lua_type(lua, -1) == LUA_TNUMBER ? STEPS_A_NUMBER : 1;
         size_t size = lua_objlen(lua, -1) + separator_size;
         budget_charge(lua, steps + size / LUA_BYTES_READ_A_STEP);
+        budget_meter(1);
+        budget_touch_if_large(lua_tostring(lua, -1));
         luaL_addvalue(&result);
         if (i < last) {
             luaL_addlstring(&result, separator, separator_size);

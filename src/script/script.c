@@ -11,9 +11,10 @@
 #include "script/debugger.h"
 #include "script/engine.h"
 #include "script/functions.h"
-#include "script/libc.h"
+#include "script/lua_core.h"
 #include "script/lua_math.h"
 #include "script/lua_reply.h"
+#include "script/lua_result.h"
 #include "script/registry.h"
 #include "script/world.h"
 
@@ -22,12 +23,15 @@
 /* Instructions between two looks at the budget. */
 enum { HOOK_STEPS = 1000 };
 
+/* A buffer of replies that has grown beyond this is freed after the script. */
+enum { KEPT_REPLY_BYTES = 64 * 1024 };
+
 /* ---- The engine ---- */
 
 /* Notes where the script is, in the words of its errors, and why it is ended there. */
 static void note_killed(struct script_engine *engine, lua_State *lua, const char *killed_by)
 {
-    lua_Debug place;
+    lua_Debug place = {.source = "?"};
     int level = 0;
     while (lua_getstack(lua, level, &place) != 0 && lua_getinfo(lua, "Sl", &place) != 0 &&
            place.currentline < 0) {
@@ -44,9 +48,9 @@ static bool may_continue(struct script_engine *engine, lua_State *lua)
     if (engine->ask == NULL) {
         return true;
     }
-    script_libc_use(NULL);
+    budget_use(NULL);
     bool goes_on = engine->ask(engine->ask_context);
-    script_libc_use(&engine->budget);
+    budget_use(&engine->budget);
     if (!goes_on && !engine->is_given_up) {
         note_killed(engine, lua, "Script killed by user with SCRIPT KILL...");
     }
@@ -55,7 +59,8 @@ static bool may_continue(struct script_engine *engine, lua_State *lua)
 
 static void rest(struct budget *budget, lua_State *lua)
 {
-    if (!may_continue((struct script_engine *)budget, lua)) {
+    struct script_engine *engine = (struct script_engine *)budget;
+    if (!may_continue(engine, lua == NULL ? engine->lua : lua)) {
         budget_end(budget);
     }
 }
@@ -63,7 +68,7 @@ static void rest(struct budget *budget, lua_State *lua)
 bool script_engine_spend(struct script_engine *engine, uint64_t steps)
 {
     struct budget *budget = &engine->budget;
-    if (budget->is_over || steps > budget->left) {
+    if (budget->is_over || steps > budget_left(budget)) {
         budget->left = 0;
         budget->is_over = true;
         return false;
@@ -76,6 +81,11 @@ bool script_engine_spend(struct script_engine *engine, uint64_t steps)
 static void on_steps(lua_State *lua, lua_Debug *activation)
 {
     (void)activation;
+    if (budget_current->is_metered) {
+        budget_meter_later(HOOK_STEPS * lua_core_instruction_steps(lua));
+        budget_settle(lua);
+        return;
+    }
     budget_charge(lua, HOOK_STEPS);
     budget_rest(lua);
 }
@@ -114,6 +124,8 @@ static void create_state(struct script_engine *engine)
     engine->budget.left = UINT64_MAX;
     engine->lua = lua_newstate(budget_reallocate, &engine->budget);
     ASSERT(engine->lua != NULL);
+    core_thread_of(engine->lua)->shared->has_similar_strings = false;
+    core_thread_of(engine->lua)->shared->has_generator = false;
     (void)lua_atpanic(engine->lua, on_panic);
     (void)lua_gc(engine->lua, LUA_GCSTOP, 0); /* what stays is not to be strewn among the garbage */
     int result = lua_cpcall(engine->lua, open_world, NULL);
@@ -126,7 +138,7 @@ struct script_engine *script_engine_create(void)
 {
     struct script_engine *engine = mem_alloc_zeroed(1, sizeof(*engine));
     engine->budget.rest = rest;
-    engine->level = LEVEL_LATEST;
+    script_engine_set_level(engine, LEVEL_LATEST);
     return engine;
 }
 
@@ -138,7 +150,11 @@ void script_engine_set_rest(struct script_engine *engine, bool (*ask)(void *cont
 
 void script_engine_set_level(struct script_engine *engine, uint32_t level)
 {
+    if (level == engine->level) {
+        return;
+    }
     engine->level = level;
+    engine->is_level_new = true; /* a script that is at rest keeps the level that it began with */
 }
 
 void script_engine_set_debugger(struct script_engine *engine, struct debugger *debugger)
@@ -159,7 +175,7 @@ bool script_engine_is_running(const struct script_engine *engine)
 
 uint64_t script_engine_steps(const struct script_engine *engine)
 {
-    return engine->is_running ? engine->steps_max - engine->budget.left : engine->steps;
+    return engine->is_running ? engine->steps_max - budget_left(&engine->budget) : engine->steps;
 }
 
 bool script_engine_has_written(const struct script_engine *engine)
@@ -188,9 +204,9 @@ bool script_engine_open(struct script_engine *engine)
     if (engine->budget.arena == NULL) {
         return false;
     }
-    script_libc_use(&engine->budget);
+    budget_use(&engine->budget);
     create_state(engine);
-    script_libc_use(NULL);
+    budget_use(NULL);
     engine->world = arena_save(engine->budget.arena);
     return true;
 }
@@ -227,7 +243,22 @@ struct run {
     const struct script_call *call;
     struct slice name; /* as errors show it */
     struct reply *reply;
+    size_t reply_begin; /* the size of its buffer before the script */
+    bool was_cut;
 };
+
+/* Removes the part of the result that was converted already. */
+static void drop_reply(const struct run *run)
+{
+    struct buf *out = run->reply->out;
+    buf_truncate(out, run->reply_begin);
+    if (run->reply_begin == 0) {
+        buf_clear_and_shrink(out, KEPT_REPLY_BYTES);
+    }
+    if (run->engine->budget.is_metered) {
+        run->reply->is_cut = run->was_cut;
+    }
+}
 
 static void push_texts(lua_State *lua, const struct slice *texts, uint32_t count)
 {
@@ -347,6 +378,11 @@ static bool is_error_of_call(lua_State *lua)
     if (!lua_istable(lua, -1)) {
         return false;
     }
+    /* An error has two fields. Below LEVEL_BUDGETS the name is interned in any case. */
+    const struct core_table *table = lua_topointer(lua, -1);
+    if (table->nodes_log2 == 0 && budget_current->is_metered) {
+        return false;
+    }
     lua_pushliteral(lua, LUA_REPLY_COUNTED);
     lua_rawget(lua, -2);
     bool is_counted = lua_toboolean(lua, -1) != 0;
@@ -364,8 +400,10 @@ static int run_protected(lua_State *lua)
     run->engine->repeats_error = is_error_of_call(lua);
     if (has_failed) {
         reply_failure(lua, run);
-    } else {
-        lua_reply_write(lua, run->reply, run->engine->redis.protocol == REPLY_RESP3);
+    } else if (!lua_result_write(lua, run->reply, run->engine->redis.protocol == REPLY_RESP3)) {
+        drop_reply(run);
+        run->engine->repeats_error = false;
+        reply_error(run->reply, LUA_RESULT_TOO_LARGE);
     }
     return 0;
 }
@@ -404,9 +442,7 @@ static bool reply_end(const struct run *run)
 {
     const struct script_engine *engine = run->engine;
     if (engine->is_given_up) {
-        reply_error(run->reply,
-                    "UNKNOWN The outcome of the script is not known: this node could not "
-                    "go on with it. Read before you run it again");
+        reply_error(run->reply, ENGINE_GIVEN_UP);
     } else if (engine->killed_at[0] != '\0') {
         reply_error_format(run->reply, "ERR %s script: %.*s, on %s.", engine->killed_by,
                            (int)run->name.size, (const char *)run->name.bytes, engine->killed_at);
@@ -420,26 +456,24 @@ static bool reply_end(const struct run *run)
 static bool run_prepared(const struct run *run, const struct script_host *host)
 {
     struct script_engine *engine = run->engine;
-    const size_t before = buf_size(run->reply->out);
     engine->redis.host = host;
     engine->redis.protocol = REPLY_RESP2;
-    engine->budget.left = run->call->steps_max;
-    engine->budget.is_over = false;
     engine->steps_max = run->call->steps_max;
     engine->is_running = true;
     if (engine->redis.debugger != NULL) {
         (void)lua_sethook(engine->lua, on_debugged, LUA_MASKCOUNT | LUA_MASKLINE, HOOK_STEPS);
     }
     jmp_buf spent;
-    engine->budget.spent = &spent;
+    budget_begin(&engine->budget, run->call->steps_max, &spent);
     if (setjmp(spent) != 0) {
-        buf_truncate(run->reply->out, before);
+        drop_reply(run);
         return reply_end(run);
     }
     lua_rawgeti(engine->lua, LUA_REGISTRYINDEX, REGISTRY_RUNNER);
     lua_pushlightuserdata(engine->lua, (void *)(uintptr_t)run);
     if (lua_pcall(engine->lua, 1, 0, 0) != 0) {
-        buf_truncate(run->reply->out, before);
+        budget_suspend(&engine->budget);
+        drop_reply(run);
         reply_failure(engine->lua, run);
     }
     return true;
@@ -458,7 +492,9 @@ bool script_run(struct script_engine *engine, const struct script_call *call,
     struct run run = {.engine = engine,
                       .call = call,
                       .name = source.is_library ? call->function : slice_of(digest, sizeof(digest)),
-                      .reply = reply};
+                      .reply = reply,
+                      .reply_begin = buf_size(reply->out),
+                      .was_cut = reply->is_cut};
     engine_begin(engine);
     engine->repeats_error = false;
     script_engine_forget_last(engine);
@@ -468,8 +504,11 @@ bool script_run(struct script_engine *engine, const struct script_call *call,
         engine->steps = script_engine_steps(engine);
         engine->is_running = false;
         note_steps(engine, engine->steps);
+        if (engine->redis.reply.capacity > KEPT_REPLY_BYTES) {
+            buf_deinit(&engine->redis.reply);
+        }
     }
-    script_libc_use(NULL);
+    budget_use(NULL);
     return is_over;
 }
 

@@ -42,8 +42,8 @@ struct script_engine *script_engine_create(void);
 void script_engine_destroy(struct script_engine *engine);
 
 #define SCRIPT_NO_ADDRESSES                                                                        \
-    "scripts need 5 GB of addresses, which take no memory, and this node's process does not get "  \
-    "them: raise its limit ('ulimit -v', or LimitAS of systemd)"
+    "this node's process has no addresses left for scripts: raise its limit ('ulimit -v', or "     \
+    "LimitAS of systemd)"
 
 /* Has a function called while a script runs, every few microseconds and before its commands. It may
  * run other things meanwhile, but none that uses the engine. False: the script is over, killed by
