@@ -24,7 +24,7 @@ die() {
 
 for scope in $scopes; do
     case $scope in
-    build | demo | test | format | lint | lint-c | suite | fuzz | bench | coverage | package | tool) ;;
+    build | demo | test | format | lint | lint-c | suite | fuzz | bench | coverage | package | arm64 | tool) ;;
     *) die "no scope '$scope'; deps/packages.txt lists them" ;;
     esac
 done

@@ -7,7 +7,7 @@
 # Starts three nodes on free ports and in a temporary directory, and runs against them: the same
 # commands and bytes on a node and on a real redis-server, client libraries, Redis's own tools, and
 # what the README shows. At the end all nodes must hold the same. COUNT is how many commands are compared on
-# each connection, SEED where they begin.
+# each connection, SEED where they begin. THIRD_QUORUM is another program for the third node.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 build=$(cd "${1:?the directory with quorum is missing}" && pwd) || exit 1
@@ -49,9 +49,10 @@ peers="node-1=localhost:${raft[0]},node-2=localhost:${raft[1]},node-3=localhost:
 # The last node computes as on an x86 processor without FMA, where functions of the C library round in
 # another way: no state may depend on that.
 start_node() { # 0, 1 or 2
-    local name=node-$(($1 + 1)) tunables=${GLIBC_TUNABLES-}
+    local name=node-$(($1 + 1)) tunables=${GLIBC_TUNABLES-} program=$build/quorum
     [ "$1" -ne 2 ] || tunables=glibc.cpu.hwcaps=-FMA,-AVX2,-FMA4
-    GLIBC_TUNABLES=$tunables "$build/quorum" "--id=$name" "--port=${raft[$1]}" "--http=${http[$1]}" "--redis=${redis[$1]}" \
+    [ "$1" -ne 2 ] || program=${THIRD_QUORUM:-$program}
+    GLIBC_TUNABLES=$tunables "$program" "--id=$name" "--port=${raft[$1]}" "--http=${http[$1]}" "--redis=${redis[$1]}" \
         "--data=$directory/$name" "--peers=$peers" >"$directory/$name.log" 2>&1 &
     pids+=($!)
 }

@@ -10,6 +10,7 @@
 #include "cli/doctor_cluster.h"
 #include "cli/doctor_config.h"
 #include "cli/doctor_machine.h"
+#include "cli/doctor_scripts.h"
 
 static void print(const struct ctl_findings *findings)
 {
@@ -36,6 +37,7 @@ static void examine_cluster(const struct ctl_survey *survey, struct ctl_findings
 {
     ctl_verdict(survey, out);
     doctor_judge_cluster(survey, out);
+    doctor_judge_scripts(survey, out);
     doctor_ask_addresses(survey, out);
     doctor_ask_nodes(survey, out);
 }

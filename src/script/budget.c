@@ -8,7 +8,11 @@ enum {
     BYTES_A_STEP = 64,
     STEPS_A_BLOCK = 3,
     LINE_BYTES = 64,
-    LARGE_BYTES = 4 * 1024 * 1024,
+    /* Memory beyond these sizes is not in a core's own cache, and not in the shared one. */
+    LARGE_BYTES = 2 * 1024 * 1024,
+    HUGE_BYTES = 16 * 1024 * 1024,
+    LARGE_MISS_STEPS = 4,
+    HUGE_MISS_STEPS = 20,
 };
 
 static struct budget idle;
@@ -48,7 +52,9 @@ void budget_settle(lua_State *lua)
         budget_end(budget);
     }
     budget->left -= steps;
-    if (!budget->is_large && arena_used_bytes(budget->arena) > LARGE_BYTES) {
+    const size_t used = arena_used_bytes(budget->arena);
+    budget->miss_steps = used > HUGE_BYTES ? HUGE_MISS_STEPS : LARGE_MISS_STEPS;
+    if (!budget->is_large && used > LARGE_BYTES) {
         budget->is_large = true;
         memset(budget->cached_lines, 0, sizeof(budget->cached_lines));
     }
@@ -66,7 +72,7 @@ void budget_touch(const void *address)
     if (lines[line % BUDGET_CACHE_LINES] != line) {
         lines[line % BUDGET_CACHE_LINES] = line;
         bool is_prefetched = lines[(line - 1) % BUDGET_CACHE_LINES] == line - 1;
-        budget_meter_later(is_prefetched ? 1 : BUDGET_MISS_STEPS);
+        budget_meter_later(is_prefetched ? 1 : budget_current->miss_steps);
     }
 }
 

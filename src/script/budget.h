@@ -21,7 +21,6 @@
 enum {
     BUDGET_CACHE_LINES = 16 * 1024,
     BUDGET_SETTLED_STEPS = 1000,
-    BUDGET_MISS_STEPS = 20,
 };
 
 struct budget {
@@ -31,6 +30,7 @@ struct budget {
     bool is_metered;        /* LEVEL_BUDGETS */
     bool is_portable;       /* LEVEL_PORTABLE_SCRIPTS */
     bool is_large;          /* the script uses more memory than a processor's cache holds */
+    uint8_t miss_steps;     /* of budget_touch, while is_large */
     bool is_json_measuring; /* lua_json.c */
     bool is_over;           /* a command found that the script has to end: script_engine_spend */
     jmp_buf *spent;         /* where to go when nothing is left */

@@ -41,9 +41,11 @@ static void say_value(struct debugger *debugger, const char *mark, lua_State *lu
 {
     luaL_checkstack(lua, DEBUGGER_TEXT_SLOTS, "no room to show a value");
     size_t begin = debugger_line_begin(debugger, mark);
-    size_t bytes_max = debugger->value_bytes_max == 0 ? SIZE_MAX : debugger->value_bytes_max;
+    const size_t untrimmed_max =
+        (size_t)64 * 1024 * 1024; /* a table may contain itself many times */
+    const size_t wanted = debugger->value_bytes_max;
     debugger_text_value(&debugger->said, lua, -1,
-                        bytes_max > SIZE_MAX - begin ? SIZE_MAX : begin + bytes_max);
+                        begin + (wanted == 0 || wanted > untrimmed_max ? untrimmed_max : wanted));
     debugger_value_end(debugger, begin);
 }
 

@@ -159,10 +159,10 @@ find_slowly(const struct core_table *table, struct core_value key)
     return find(table, &key);
 }
 
-/* The instruction that reads a table has paid for it, unless the search is long. */
+/* The instruction that reads a field has paid for it, unless the search is long. */
 const struct core_value *lua_core_get(struct core_table *table, const struct core_value *key)
 {
-    return is_quick(0) ? find(table, key) : find_slowly(table, *key);
+    return is_quick(key->type == LUA_TSTRING ? 0 : 1) ? find(table, key) : find_slowly(table, *key);
 }
 
 const struct core_value *lua_core_get_integer(struct core_table *table, int key)
@@ -262,7 +262,7 @@ static void meter_rehash(const struct core_table *table, const struct core_value
 {
     const size_t nodes = count_nodes(table);
     const uint64_t steps =
-        STEPS_A_REHASHED_NODE + (budget_current->is_large ? BUDGET_MISS_STEPS : 0);
+        STEPS_A_REHASHED_NODE + (budget_current->is_large ? budget_current->miss_steps : 0);
     budget_meter(STEPS_A_NEW_KEY + nodes * steps +
                  (uint64_t)table->array_size / SLOTS_SKIPPED_A_STEP);
     if (nodes >= PREDICTED_NODES_MIN) {

@@ -41,11 +41,8 @@ void lua_json_set_top(lua_State *lua, int index)
 lua_Number lua_json_to_number(lua_State *lua, int index)
 {
     const lua_Number number = lua_tonumber(lua, index);
-    if (!budget_current->is_portable) {
-        return number;
-    }
     bool is_huge_key = index == -2 && budget_current->is_json_measuring && number > INT32_MAX;
-    return is_huge_key ? 0 : lua_number_normalize(number);
+    return is_huge_key && budget_current->is_portable ? 0 : number;
 }
 
 const char *lua_json_to_string(lua_State *lua, int index, size_t *size)

@@ -263,7 +263,7 @@ UNIT_TEST(script, ends_whatever_it_hides_in)
 UNIT_TEST(script, survives_want_of_memory_and_stack)
 {
     struct script_engine *engine = script_engine_create();
-    CU_ASSERT(unit_begins(run(engine, "local s = 'x' while true do s = s .. s end"),
+    CU_ASSERT(unit_begins(run_for(engine, "local s = 'x' while true do s = s .. s end", 500000000),
                           "-ERR Error running script "));
     CU_ASSERT(strstr(run(engine, "local f f = function() return 1 + f() end return f()"),
                      "stack overflow") != NULL);

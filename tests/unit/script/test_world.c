@@ -6,7 +6,6 @@
 #include "lib/unit.h"
 #include "script/budget.h"
 #include "script/functions.h"
-#include "script/libc.h"
 
 static int open_all(lua_State *lua)
 {
@@ -24,7 +23,7 @@ UNIT_TEST(script_world, has_no_address_as_a_key_of_the_registry)
 {
     struct lua_redis redis = {.host = NULL};
     struct budget budget = {.arena = arena_create((size_t)16 << 20), .left = UINT64_MAX};
-    script_libc_use(&budget);
+    budget_use(&budget);
     lua_State *lua = lua_newstate(budget_reallocate, &budget);
     CU_ASSERT_EQUAL_FATAL(lua_cpcall(lua, open_all, &redis), 0);
     uint32_t count = 0;
@@ -36,6 +35,6 @@ UNIT_TEST(script_world, has_no_address_as_a_key_of_the_registry)
         lua_pop(lua, 1);
     }
     CU_ASSERT(count > 3);
-    script_libc_use(NULL);
+    budget_use(NULL);
     arena_destroy(budget.arena); /* with all that Lua had */
 }

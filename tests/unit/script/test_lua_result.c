@@ -1,0 +1,82 @@
+/* test_lua_result.c -- converting a result is bounded, and costs the same on every node. */
+#include <string.h>
+
+#include "engine_lab.h"
+#include "lib/unit.h"
+
+#define TOO_LARGE "-ERR The result of the script is larger than 256 MB"
+#define SHARED(leaf) "local t = " leaf " for i = 1, 40 do t = {t, t} end return t"
+#define MEGABYTE "('x'):rep(2^20)"
+
+static const struct engine_lab_options without_client = {.reply = {.is_cut = true}};
+
+static bool begins_with(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+UNIT_TEST(script_result, is_refused_when_tables_repeat_their_content)
+{
+    static const char *const texts[] = {
+        SHARED(MEGABYTE),
+        SHARED("{ok = " MEGABYTE "}"),
+        SHARED("{big_number = " MEGABYTE "}"),
+        SHARED("{verbatim_string = {format = 'txt', string = " MEGABYTE "}}"),
+        "local t = {('x'):rep(2^12)} t[2] = t t[3] = t return t",
+        "local t = {} t.map = {[('x'):rep(2^12)] = t, b = t} return t",
+        "local t = {} t.set = {[t] = 1, [{t}] = 1, [('x'):rep(2^12)] = 1} return t",
+    };
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        CU_ASSERT(begins_with(engine_lab_run(texts[i], without_client).text, TOO_LARGE));
+    }
+}
+
+UNIT_TEST(script_result, may_be_large)
+{
+    const char *text = "local t, s = {}, " MEGABYTE " for i = 1, 255 do t[i] = s end return t";
+    const struct engine_lab_outcome outcome = engine_lab_run(text, without_client);
+    CU_ASSERT(begins_with(outcome.text, "*255\r\n"));
+    CU_ASSERT(outcome.reply_bytes < 100);
+}
+
+UNIT_TEST(script_result, can_be_killed_while_it_is_converted)
+{
+    const struct engine_lab_outcome outcome =
+        engine_lab_run("local t = {} t[1] = t t[2] = t return t",
+                       (struct engine_lab_options){.steps_max = 400000, .killed_at_steps = 100000});
+    CU_ASSERT(begins_with(outcome.text, "-ERR Script killed by user"));
+    CU_ASSERT(outcome.rests > 50);
+}
+
+UNIT_TEST(script_result, takes_the_same_steps_for_every_reply)
+{
+    static const char *const texts[] = {
+        "local t = {1, 'text', true, false, {double = 0.1}, {ok = 'a'}, {err = 'b'}, "
+        "{big_number = '1'}, {map = {a = {set = {b = 1}}}}, "
+        "{verbatim_string = {format = 'txt', string = 'c'}}} "
+        "for i = 1, 9 do t = {t, t} end redis.setresp(3) return t",
+        "local t = {('x'):rep(300)} t[2] = t return t",
+    };
+    static const struct reply replies[] = {
+        {.protocol = REPLY_RESP3}, {.is_cut = true}, {.bytes_max = 200}};
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        const struct engine_lab_outcome whole =
+            engine_lab_run(texts[i], (struct engine_lab_options){0});
+        for (size_t j = 0; j < sizeof(replies) / sizeof(replies[0]); j++) {
+            const struct engine_lab_outcome other =
+                engine_lab_run(texts[i], (struct engine_lab_options){.reply = replies[j]});
+            CU_ASSERT_EQUAL(other.steps, whole.steps);
+            CU_ASSERT_EQUAL(other.rests, whole.rests);
+            CU_ASSERT_EQUAL(other.is_cut, j > 0);
+            CU_ASSERT(!other.is_cut || other.reply_bytes < whole.reply_bytes);
+        }
+    }
+}
+
+UNIT_TEST(script_result, gives_its_error_to_a_client_whose_limit_it_has_passed)
+{
+    const struct engine_lab_outcome outcome = engine_lab_run(
+        SHARED(MEGABYTE), (struct engine_lab_options){.reply = {.bytes_max = 4 << 20}});
+    CU_ASSERT(begins_with(outcome.text, TOO_LARGE));
+    CU_ASSERT(!outcome.is_cut);
+}
