@@ -23,8 +23,13 @@ enum { COMPILE_STEPS_MAX = 100 * 1000 * 1000, LOAD_STEPS_MAX = 50 * 1000 * 1000 
 /* Metering counts more steps for the same work, and stored libraries must still load. */
 enum { METERED_STEPS_MAX = 200 * 1000 * 1000 };
 
+/* A usual compilation, which only nodes without the prepared script do, does not pause. */
+enum { UNPAUSED_STEPS = 500 * 1000 };
+
 static void begin_budget(struct script_engine *engine, uint64_t unmetered_steps, jmp_buf *spent)
 {
+    engine->compiling_rests_below =
+        engine->budget.is_metered ? METERED_STEPS_MAX - UNPAUSED_STEPS : UINT64_MAX;
     budget_begin(&engine->budget, engine->budget.is_metered ? METERED_STEPS_MAX : unmetered_steps,
                  spent);
 }

@@ -21,7 +21,8 @@ struct script_engine {
     bool is_given_up;
     bool is_running; /* a script that is compiled */
     uint64_t steps_max;
-    uint64_t steps; /* of the last one */
+    uint64_t compiling_rests_below; /* steps left, from which on a compilation may pause */
+    uint64_t steps;                 /* of the last one */
     bool has_written;
     /* Where somebody ended it: "source:line"; "": nobody did. And what is said of that. */
     char killed_at[ENGINE_PLACE_BYTES];

@@ -121,6 +121,7 @@ static void write_line(struct writer *writer, char type, struct slice text)
     if (!admit(writer, text.size)) {
         return;
     }
+    text.size = reply->is_cut ? 0 : text.size;
     if (type == '(' && reply->protocol != REPLY_RESP3) {
         buf_append_format(reply->out, "$%zu\r\n", text.size);
     } else {
@@ -202,8 +203,10 @@ static bool write_verbatim(struct writer *writer)
         (void)snprintf(letters, sizeof(letters), "%-3.3s", lua_tostring(lua, -1));
         lua_insert(lua, -2);
         if (take_field(lua, "string", LUA_TSTRING)) {
-            if (admit(writer, text_at(lua, -1).size)) {
-                reply_verbatim(writer->reply, letters, text_at(lua, -1));
+            const struct slice text = text_at(lua, -1);
+            if (admit(writer, text.size)) {
+                reply_verbatim(writer->reply, letters,
+                               writer->reply->is_cut ? slice_of("", 0) : text);
             }
             lua_pop(lua, 1);
             is_written = true;

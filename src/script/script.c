@@ -60,6 +60,9 @@ static bool may_continue(struct script_engine *engine, lua_State *lua)
 static void rest(struct budget *budget, lua_State *lua)
 {
     struct script_engine *engine = (struct script_engine *)budget;
+    if (!engine->is_running && budget->left >= engine->compiling_rests_below) {
+        return;
+    }
     if (!may_continue(engine, lua == NULL ? engine->lua : lua)) {
         budget_end(budget);
     }
@@ -329,7 +332,7 @@ static void reply_failure(lua_State *lua, const struct run *run)
     const char *text = push_field(lua, error, "err");
     const char *source = push_field(lua, error, "source");
     const char *line = push_field(lua, error, "line");
-    text = text == NULL ? "ERR unknown error" : text;
+    text = text == NULL || run->reply->is_cut ? "ERR unknown error" : text;
     if (source == NULL || line == NULL) {
         reply_error(run->reply, text);
     } else {
@@ -506,6 +509,9 @@ bool script_run(struct script_engine *engine, const struct script_call *call,
         note_steps(engine, engine->steps);
         if (engine->redis.reply.capacity > KEPT_REPLY_BYTES) {
             buf_deinit(&engine->redis.reply);
+        }
+        if (engine->budget.is_large) { /* gives its memory back now, not before the next script */
+            arena_restore(engine->budget.arena, engine->world);
         }
     }
     budget_use(NULL);

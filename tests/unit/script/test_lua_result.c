@@ -39,6 +39,20 @@ UNIT_TEST(script_result, may_be_large)
     CU_ASSERT(outcome.reply_bytes < 100);
 }
 
+UNIT_TEST(script_result, adds_nothing_large_to_a_reply_that_is_cut)
+{
+    static const char *const texts[] = {
+        "return {err = " MEGABYTE "}",
+        "return {verbatim_string = {format = 'txt', string = " MEGABYTE "}}",
+        "error(" MEGABYTE ")",
+        "local t = {} for i = 1, 1e4 do t[i] = i end return t",
+    };
+    const struct engine_lab_options cut = {.reply = {.protocol = REPLY_RESP3, .is_cut = true}};
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        CU_ASSERT(engine_lab_run(texts[i], cut).reply_bytes < 200);
+    }
+}
+
 UNIT_TEST(script_result, can_be_killed_while_it_is_converted)
 {
     const struct engine_lab_outcome outcome =
