@@ -11,7 +11,7 @@ enum {
     /* Memory beyond these sizes is not in a core's own cache, and not in the shared one. */
     LARGE_BYTES = 2 * 1024 * 1024,
     HUGE_BYTES = 16 * 1024 * 1024,
-    LARGE_MISS_STEPS = 4,
+    LARGE_MISS_STEPS = 8,
     HUGE_MISS_STEPS = 20,
 };
 

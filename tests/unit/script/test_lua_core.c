@@ -104,7 +104,7 @@ static const struct {
     uint64_t steps_at_level_4;
     const char *text;
 } recorded[] = {
-    {995728, 7801199,
+    {995728, 9142955,
      "local t, r = {}, {} for i = 1, 3e4 do t['key:' .. i] = i t[i * 1.5] = i t[{}] = i end "
      "for _, v in pairs(t) do r[#r + 1] = v end return r"},
     {398875, 1088999,
@@ -141,12 +141,14 @@ UNIT_TEST(script_metering, keeps_the_steps_of_each_level_and_the_results)
 
 UNIT_TEST(script_metering, does_not_depend_on_what_the_node_ran_before)
 {
-    char constants[4096] = "local t = {";
-    for (int i = 0; i < 50; i++) { /* similar, so that the compiled script differs by level */
-        (void)snprintf(constants + strlen(constants), 64, "['%02d%040d'] = %d, ", i, 0, i);
+    struct buf constants = {0};
+    buf_append_format(&constants, "local t = {");
+    for (int i = 0; i < 26; i++) { /* similar, so that the compiled script differs by level */
+        buf_append_format(&constants, "['%c%041d'] = %d, ", 'a' + i, 0, i);
     }
-    (void)snprintf(constants + strlen(constants), 64, "} return cjson.encode(t)");
-    const char *texts[] = {constants, recorded[0].text, recorded[2].text};
+    buf_append_format(&constants, "} return cjson.encode(t)%c", '\0');
+    const char *texts[] = {(const char *)buf_slice(&constants).bytes, recorded[0].text,
+                           recorded[2].text};
     struct engine_lab_options used = {.engine = script_engine_create()};
     for (size_t i = 0; i < COUNT(texts); i++) {
         const struct engine_lab_outcome fresh = engine_lab_run(texts[i], latest);
@@ -161,6 +163,7 @@ UNIT_TEST(script_metering, does_not_depend_on_what_the_node_ran_before)
         }
     }
     script_engine_destroy(used.engine);
+    buf_deinit(&constants);
 }
 
 UNIT_TEST(script_strings, that_are_similar_take_linear_time_and_stay_unique)
