@@ -60,13 +60,13 @@ const char *lua_json_check_string(lua_State *lua, int argument, size_t *size)
     return text;
 }
 
-/* cjson formats nothing but one number at a time. */
-int lua_json_snprintf(char *out, size_t size, int flag, size_t capacity, const char *format, ...)
+/* The remaining arguments are always a format and one number. */
+int lua_json_snprintf(char *out, size_t size, int flag, size_t capacity, ...)
 {
     (void)flag;
-    (void)capacity;
     va_list arguments;
-    va_start(arguments, format);
+    va_start(arguments, capacity);
+    const char *format = va_arg(arguments, const char *);
     const double number = va_arg(arguments, double);
     va_end(arguments);
     budget_meter_later(lua_number_format_steps(number));

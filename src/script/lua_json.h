@@ -16,6 +16,6 @@ void lua_json_set_top(lua_State *lua, int index);
 lua_Number lua_json_to_number(lua_State *lua, int index);
 const char *lua_json_to_string(lua_State *lua, int index, size_t *size);
 const char *lua_json_check_string(lua_State *lua, int argument, size_t *size);
-int lua_json_snprintf(char *out, size_t size, int flag, size_t capacity, const char *format, ...);
+int lua_json_snprintf(char *out, size_t size, int flag, size_t capacity, ...);
 
 #endif
