@@ -3,7 +3,7 @@
 .PHONY: test unit integration-programs test-integration test-redis test-redis-suite test-programs \
         test-finding test-links test-moving side-by-side test-package test-console test-compose \
         upgrade-programs test-upgrade test-contract \
-        contract-list test-kubernetes metrics-programs test-metrics sim sim-storage mutants chaos fuzz \
+        contract-list test-arm64 test-kubernetes metrics-programs test-metrics sim sim-storage mutants chaos fuzz \
         fuzz-targets fuzz-replay coverage bench bench-quick bench-growth bench-snapshots tidy check-format \
         lint format quarantine-programs test-quarantine
 
@@ -154,6 +154,9 @@ contract-list:                           ## what it offered, listed anew: after 
 	    mv build/released.txt tests/contract/released.txt
 test-package:                            ## the Debian package in a fresh Debian: 5 minutes
 	tests/package/run.sh
+test-arm64: $(BUILD)/quorum              ## an arm64 node under qemu beside amd64 nodes: COMMANDS=20000 SEED=1
+	@deps/install.sh build test arm64
+	COUNT=$$(($(or $(COMMANDS),20000) / 4)) SEED=$(or $(SEED),1) tests/arm64/run.sh $(BUILD) build/arm64
 test-compose:                            ## docker-compose.yml on a real engine, if there is one
 	tests/compose/run.sh
 

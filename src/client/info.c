@@ -55,6 +55,7 @@ static void server(struct info *info)
          node_mode(info->session), facts->version);
     LINE("redis_git_sha1:00000000\r\nredis_git_dirty:0\r\nredis_build_id:0\r\n");
     LINE("os:%s\r\narch_bits:%zu\r\nmultiplexing_api:libevent\r\n", facts->os, sizeof(void *) * 8);
+    LINE("address_limit_is_low:%d\r\n", facts->is_address_limit_low);
     LINE("io_uring:%d\r\n", facts->net_has_io_uring);
     LINE("process_id:%u\r\nrun_id:%s\r\ntcp_port:%u\r\n", facts->process_id, facts->run_id,
          facts->redis_port != 0 ? facts->redis_port : facts->redis_tls_port);

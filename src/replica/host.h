@@ -17,8 +17,9 @@
 
 /* Facts about the process for INFO and the like; the replica knows the rest. */
 struct host_facts {
-    const char *version; /* of Quorum */
-    const char *os;      /* as uname: system, release, machine */
+    const char *version;       /* of Quorum */
+    const char *os;            /* as uname: system, release, machine */
+    bool is_address_limit_low; /* a script may need more than 'ulimit -v' leaves */
     const char *executable;
     const char *config_file; /* "" when none */
     const char *data_directory;

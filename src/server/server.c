@@ -14,6 +14,7 @@
 #include "base/logger.h"
 #include "base/node_id.h"
 #include "base/version.h"
+#include "server/address_limit.h"
 #include "server/applying_file.h"
 #include "server/descriptors.h"
 #include "server/diagnostics.h"
@@ -318,6 +319,7 @@ int server_run(struct config *config, int argc, char *const *argv)
     config_describe_sources(config, log_line, NULL);
     descriptors_divide(config);
     server_memory_begin(&server);
+    address_limit_check();
     (void)oom_score_follow(&server.oom_score, config);
     server_service_open(&server);
     struct server_data data = {.restore = NULL};

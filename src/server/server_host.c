@@ -12,6 +12,7 @@
 #include "base/version.h"
 #include "net/transport.h"
 #include "replica/service.h"
+#include "server/address_limit.h"
 #include "server/descriptors.h"
 #include "server/rdb_writer.h"
 #include "server/server_internal.h"
@@ -125,6 +126,7 @@ static void host_get_facts(void *context, struct host_facts *facts)
     struct server *server = context;
     *facts = (struct host_facts){.version = QUORUM_VERSION,
                                  .os = server->os,
+                                 .is_address_limit_low = address_limit_is_low(),
                                  .executable = server->executable,
                                  .config_file = server->config->file,
                                  .data_directory = server->config->data,
