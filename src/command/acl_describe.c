@@ -21,12 +21,13 @@ void acl_describe_keys(const struct acl_selector *selector, struct buf *out)
     }
     for (uint32_t i = 0; i < selector->keys.count; i++) {
         const struct acl_pattern *pattern = &selector->keys.rows[i];
+        struct slice text = acl_patterns_text(&selector->keys, i);
         /* "~*" would allow no further patterns behind it. */
-        bool is_plain = !slice_equals(pattern->text, SLICE_LITERAL("*"));
+        bool is_plain = !slice_equals(text, SLICE_LITERAL("*"));
         put_word(out, pattern->rights == ACL_BOTH    ? (is_plain ? "~" : "%RW~")
                       : pattern->rights == ACL_READS ? "%R~"
                                                      : "%W~");
-        buf_append_slice(out, pattern->text);
+        buf_append_slice(out, text);
     }
 }
 
@@ -37,7 +38,7 @@ void acl_describe_channels(const struct acl_selector *selector, struct buf *out)
     }
     for (uint32_t i = 0; i < selector->channels.count; i++) {
         put_word(out, "&");
-        buf_append_slice(out, selector->channels.rows[i].text);
+        buf_append_slice(out, acl_patterns_text(&selector->channels, i));
     }
 }
 
@@ -49,7 +50,7 @@ static void describe_selector(const struct acl_selector *selector, struct buf *o
     }
     acl_describe_channels(selector, out);
     begin_word(out);
-    buf_append_slice(out, buf_slice(&selector->rules));
+    acl_commands_describe(&selector->commands, out);
 }
 
 void acl_user_describe(const struct acl_user *user, struct buf *out)

@@ -1,7 +1,6 @@
 /* acl_judge.c -- whether a user may run a command: see acl_user.h. */
 #include <stdio.h>
 
-#include "base/glob.h"
 #include "command/acl_user.h"
 #include "command/command_keys.h"
 
@@ -29,43 +28,20 @@ static uint32_t rights_for(struct slice flags)
     return (has_word(flags, SLICE_LITERAL("access")) ? ACL_READS : 0) | (writes ? ACL_WRITES : 0);
 }
 
-static bool allows_key(const struct acl_selector *selector, struct slice key, uint32_t rights)
-{
-    bool is_allowed = selector->keys.is_all;
-    for (uint32_t i = 0; i < selector->keys.count && !is_allowed; i++) {
-        const struct acl_pattern *pattern = &selector->keys.rows[i];
-        is_allowed =
-            (pattern->rights & rights) == rights && glob_matches(pattern->text, key, false);
-    }
-    return is_allowed;
-}
-
 /* A pattern of channels is allowed as it is written, not by what it matches. */
 static bool selector_allows_channel(const struct acl_selector *selector, struct slice channel,
                                     bool is_pattern)
 {
-    bool is_allowed = selector->channels.is_all;
-    for (uint32_t i = 0; i < selector->channels.count && !is_allowed; i++) {
-        struct slice text = selector->channels.rows[i].text;
-        is_allowed = is_pattern ? slice_equals(text, channel) : glob_matches(text, channel, false);
-    }
-    return is_allowed;
+    return is_pattern ? acl_patterns_contain(&selector->channels, channel, 0)
+                      : acl_patterns_match(&selector->channels, channel, 0);
 }
 
 static bool allows_command(const struct acl_selector *selector, const struct command *command,
                            const struct slice *arguments, uint32_t arguments_count)
 {
-    if ((selector->commands[command->id / 64] & (1ull << command->id % 64)) != 0 ||
-        (command->flags & COMMAND_FLAG_NO_AUTH) != 0) {
-        return true;
-    }
-    for (uint32_t i = 0; i < selector->firsts_count && arguments_count > 1; i++) {
-        const struct acl_first_argument *first = &selector->firsts[i];
-        if (first->id == command->id && slice_is_same_word(arguments[1], first->text)) {
-            return true;
-        }
-    }
-    return false;
+    return (command->flags & COMMAND_FLAG_NO_AUTH) != 0 ||
+           acl_commands_allow(&selector->commands, command->id,
+                              arguments_count > 1 ? &arguments[1] : NULL);
 }
 
 /* The channels that a command names; false: it names none that need a right. */
@@ -89,13 +65,7 @@ static bool find_channels(const struct command *command, uint32_t count, uint32_
 /* Whether every key can be read: BY and GET make names of keys out of what lies in others. */
 static bool reads_all_keys(const struct acl_selector *selector)
 {
-    bool reads_all = selector->keys.is_all;
-    for (uint32_t i = 0; i < selector->keys.count && !reads_all; i++) {
-        const struct acl_pattern *pattern = &selector->keys.rows[i];
-        reads_all =
-            (pattern->rights & ACL_READS) != 0 && slice_equals(pattern->text, SLICE_LITERAL("*"));
-    }
-    return reads_all;
+    return acl_patterns_contain(&selector->keys, SLICE_LITERAL("*"), ACL_READS);
 }
 
 /* The option of SORT that needs the right to read all keys; NULL: there is none. */
@@ -132,7 +102,8 @@ static enum acl_reason judge(const struct acl_selector *selector, const struct c
         struct command_key key;
         command_keys_begin(&keys, command, arguments, count);
         while (command_keys_next(&keys, &key)) {
-            if (!allows_key(selector, arguments[key.argument], rights_for(key.flags))) {
+            if (!acl_patterns_match(&selector->keys, arguments[key.argument],
+                                    rights_for(key.flags))) {
                 *argument = key.argument;
                 return ACL_NO_KEY;
             }
@@ -201,8 +172,8 @@ bool acl_allows_key(const struct acl_user *user, const struct command *command, 
     bool is_allowed = user->is_free;
     for (uint32_t i = 0; i < user->selectors_count && !is_allowed; i++) {
         const struct acl_selector *selector = &user->selectors[i];
-        is_allowed =
-            allows_command(selector, command, NULL, 0) && allows_key(selector, key, ACL_READS);
+        is_allowed = allows_command(selector, command, NULL, 0) &&
+                     acl_patterns_match(&selector->keys, key, ACL_READS);
     }
     return is_allowed;
 }

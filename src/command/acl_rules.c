@@ -3,13 +3,10 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/assert.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "command/acl_user.h"
-#include "command/command_docs.h"
-#include "command/command_support.h"
 
-#define UNKNOWN_COMMAND "Unknown command or category name in ACL"
 #define SYNTAX "Syntax error"
 #define BAD_HASH                                                                                   \
     "The password hash must be exactly 64 characters and contain only lowercase hexadecimal "      \
@@ -32,217 +29,14 @@ bool acl_is_one_word(struct slice text)
     return true;
 }
 
-static struct slice copy(struct slice text)
-{
-    return slice_of(mem_copy_bytes(text.bytes, text.size), text.size);
-}
-
-static void append_lower(struct buf *out, struct slice text)
-{
-    for (size_t i = 0; i < text.size; i++) {
-        buf_append_byte(out, (uint8_t)tolower(text.bytes[i]));
-    }
-}
-
-static void drop(struct slice text)
-{
-    mem_free((void *)(uintptr_t)text.bytes);
-}
-
-/* ---- Commands ---- */
-
-static void allow(struct acl_selector *selector, enum command_id id, bool is_allowed)
-{
-    uint64_t bit = 1ull << id % 64;
-    if (is_allowed) {
-        selector->commands[id / 64] |= bit;
-    } else {
-        selector->commands[id / 64] &= ~bit;
-    }
-}
-
-/* Forgets with which first arguments alone a command is allowed. */
-static void drop_firsts(struct acl_selector *selector, enum command_id id)
-{
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < selector->firsts_count; i++) {
-        if (selector->firsts[i].id == id) {
-            drop(selector->firsts[i].text);
-        } else {
-            selector->firsts[kept++] = selector->firsts[i];
-        }
-    }
-    selector->firsts_count = kept;
-}
-
-static void add_first(struct acl_selector *selector, enum command_id id, struct slice text)
-{
-    selector->firsts = mem_grow(selector->firsts, selector->firsts_count,
-                                &selector->firsts_capacity, sizeof(*selector->firsts));
-    struct buf lower = {0};
-    append_lower(&lower, text);
-    selector->firsts[selector->firsts_count++] =
-        (struct acl_first_argument){id, copy(buf_slice(&lower))};
-    buf_deinit(&lower);
-}
-
-/* A command with all its subcommands. */
-static void allow_whole(struct acl_selector *selector, const struct command *command,
-                        bool is_allowed)
-{
-    uint32_t rows = 1 + command_subcommands_count(command);
-    for (uint32_t i = 0; i < rows; i++) {
-        enum command_id id = (enum command_id)(command->id + i);
-        allow(selector, id, is_allowed);
-        drop_firsts(selector, id);
-    }
-}
-
-/* False: there is no such category. */
-static bool allow_category(struct acl_selector *selector, struct slice name, bool is_allowed)
-{
-    uint32_t wanted = slice_is_word(name, "all") ? UINT32_MAX : 0;
-    for (uint32_t i = 0; i < COMMAND_CATEGORIES && wanted == 0; i++) {
-        wanted = slice_is_word(name, command_category_name(i)) ? 1u << i : 0;
-    }
-    for (enum command_id id = 0; id < COMMAND_ID_COUNT && wanted != 0; id++) {
-        if ((command_categories(command_by_id(id)) & wanted) != 0) {
-            allow(selector, id, is_allowed);
-            drop_firsts(selector, id);
-        }
-    }
-    return wanted != 0;
-}
-
-/* "get", "config|get", "select|0", "@read", without the sign. Returns what is wrong, or NULL. */
-static const char *change_commands(struct acl_selector *selector, struct slice rule,
-                                   bool is_allowed)
-{
-    if (rule.size > 0 && rule.bytes[0] == '@') {
-        return allow_category(selector, behind(rule, 1), is_allowed) ? NULL : UNKNOWN_COMMAND;
-    }
-    const uint8_t *bar = rule.size == 0 ? NULL : memchr(rule.bytes, '|', rule.size);
-    const struct command *whole = command_lookup_full(rule);
-    if (whole != NULL) {
-        allow_whole(selector, whole, is_allowed);
-        return NULL;
-    }
-    size_t size = bar == NULL ? rule.size : (size_t)(bar - rule.bytes);
-    const struct command *command = command_lookup(slice_of(rule.bytes, size));
-    if (bar == NULL || command == NULL) {
-        return UNKNOWN_COMMAND;
-    }
-    struct slice first = behind(rule, size + 1);
-    bar = first.size == 0 ? NULL : memchr(first.bytes, '|', first.size);
-    if (command_subcommands_count(command) > 0) {
-        bool is_known =
-            bar != NULL && command_lookup_subcommand(
-                               command, slice_of(first.bytes, (size_t)(bar - first.bytes))) != NULL;
-        return is_known && is_allowed ? "Allowing first-arg of a subcommand is not supported"
-                                      : UNKNOWN_COMMAND;
-    }
-    if (!is_allowed || bar != NULL) {
-        return UNKNOWN_COMMAND;
-    }
-    if (first.size == 0 || !acl_is_one_word(first)) {
-        return SYNTAX;
-    }
-    if ((selector->commands[command->id / 64] & (1ull << command->id % 64)) == 0) {
-        add_first(selector, command->id, first);
-    }
-    return NULL;
-}
-
-/* Whether an earlier rule has no effect any more: it is the same, or of a part of that command. */
-static bool covers(struct slice rule, struct slice earlier)
-{
-    return earlier.size >= rule.size && memcmp(earlier.bytes, rule.bytes, rule.size) == 0 &&
-           (earlier.size == rule.size || earlier.bytes[rule.size] == '|');
-}
-
-static void append_rule(struct buf *rules, char sign, struct slice rule)
-{
-    if (buf_size(rules) > 0) {
-        buf_append_byte(rules, ' ');
-    }
-    buf_append_byte(rules, (uint8_t)sign);
-    buf_append_slice(rules, rule);
-}
-
-/* Whether two selectors allow the same commands. */
-static bool are_same_commands(const struct acl_selector *a, const struct acl_selector *b)
-{
-    bool is_same = memcmp(a->commands, b->commands, sizeof(a->commands)) == 0 &&
-                   a->firsts_count == b->firsts_count;
-    for (uint32_t i = 0; i < a->firsts_count && is_same; i++) {
-        is_same = a->firsts[i].id == b->firsts[i].id &&
-                  slice_equals(a->firsts[i].text, b->firsts[i].text);
-    }
-    return is_same;
-}
-
-/* Keeps the rule for who reads it: behind the others, in the place of what it makes void, and only
- * if the commands are not the same without it. */
-static void keep_rule(struct acl_selector *selector, char sign, struct slice rule)
-{
-    struct buf lower = {0};
-    append_lower(&lower, rule);
-    struct acl_selector without = {0};
-    struct slice left = buf_slice(&selector->rules);
-    bool is_all = slice_is_word(rule, "@all");
-    for (struct slice word; !is_all && (word = slice_take_word(&left)).size > 0;) {
-        if (!covers(buf_slice(&lower), behind(word, 1))) {
-            append_rule(&without.rules, (char)word.bytes[0], behind(word, 1));
-            const char *error = change_commands(&without, behind(word, 1), word.bytes[0] == '+');
-            ASSERT(error == NULL);
-        }
-    }
-    if (is_all || !are_same_commands(selector, &without)) {
-        append_rule(&without.rules, sign, buf_slice(&lower));
-    }
-    buf_deinit(&selector->rules);
-    selector->rules = without.rules;
-    for (uint32_t i = 0; i < without.firsts_count; i++) {
-        drop(without.firsts[i].text);
-    }
-    mem_free(without.firsts);
-    buf_deinit(&lower);
-}
-
-static const char *apply_command(struct acl_selector *selector, char sign, struct slice rule)
-{
-    const char *error = change_commands(selector, rule, sign == '+');
-    if (error == NULL) {
-        keep_rule(selector, sign, rule);
-    }
-    return error;
-}
-
 /* ---- Keys and channels ---- */
-
-static void clear_patterns(struct acl_patterns *patterns, bool is_all)
-{
-    for (uint32_t i = 0; i < patterns->count; i++) {
-        drop(patterns->rows[i].text);
-    }
-    patterns->count = 0;
-    patterns->is_all = is_all;
-}
 
 static const char *add_pattern(struct acl_patterns *patterns, struct slice text, uint32_t rights)
 {
     if (!acl_is_one_word(text)) {
         return SYNTAX;
     }
-    for (uint32_t i = 0; i < patterns->count; i++) {
-        if (slice_equals(patterns->rows[i].text, text)) {
-            patterns->rows[i].rights |= rights;
-            return NULL;
-        }
-    }
-    patterns->rows =
-        mem_grow(patterns->rows, patterns->count, &patterns->capacity, sizeof(*patterns->rows));
-    patterns->rows[patterns->count++] = (struct acl_pattern){copy(text), rights};
+    acl_patterns_add(patterns, text, rights);
     return NULL;
 }
 
@@ -285,17 +79,17 @@ static const char *apply_channel(struct acl_selector *selector, struct slice cha
 static const char *apply_to_selector(struct acl_selector *selector, struct slice word)
 {
     if (slice_is_word(word, "allkeys") || slice_is_word(word, "~*")) {
-        clear_patterns(&selector->keys, true);
+        acl_patterns_clear(&selector->keys, true);
     } else if (slice_is_word(word, "resetkeys")) {
-        clear_patterns(&selector->keys, false);
+        acl_patterns_clear(&selector->keys, false);
     } else if (slice_is_word(word, "allchannels") || slice_is_word(word, "&*")) {
-        clear_patterns(&selector->channels, true);
+        acl_patterns_clear(&selector->channels, true);
     } else if (slice_is_word(word, "resetchannels")) {
-        clear_patterns(&selector->channels, false);
+        acl_patterns_clear(&selector->channels, false);
     } else if (slice_is_word(word, "allcommands")) {
-        return apply_command(selector, '+', SLICE_LITERAL("@all"));
+        return acl_commands_apply(&selector->commands, SLICE_LITERAL("@all"), true);
     } else if (slice_is_word(word, "nocommands")) {
-        return apply_command(selector, '-', SLICE_LITERAL("@all"));
+        return acl_commands_apply(&selector->commands, SLICE_LITERAL("@all"), false);
     } else if (word.size == 0) {
         return NULL;
     } else if (word.bytes[0] == '~' || word.bytes[0] == '%') {
@@ -303,7 +97,7 @@ static const char *apply_to_selector(struct acl_selector *selector, struct slice
     } else if (word.bytes[0] == '&') {
         return apply_channel(selector, behind(word, 1));
     } else if (word.bytes[0] == '+' || word.bytes[0] == '-') {
-        return apply_command(selector, (char)word.bytes[0], behind(word, 1));
+        return acl_commands_apply(&selector->commands, behind(word, 1), word.bytes[0] == '+');
     } else {
         return SYNTAX;
     }
@@ -338,19 +132,38 @@ static void clear_selectors(struct acl_user *user)
 
 /* ---- Passwords ---- */
 
-static uint32_t find_password(const struct acl_user *user, const char *hash)
+/* While rules are applied, a removed password keeps its row, so that the index stays valid. */
+struct password_edits {
+    struct row_index index;
+    struct buf is_removed; /* one byte for each row in the index */
+};
+
+static void password_edits_deinit(struct password_edits *edits)
 {
-    uint32_t i = 0;
-    while (i < user->passwords_count && memcmp(user->passwords[i], hash, ACL_PASSWORD_BYTES) != 0) {
-        i++;
-    }
-    return i;
+    row_index_deinit(&edits->index);
+    buf_deinit(&edits->is_removed);
 }
 
-static void add_password(struct acl_user *user, const char *hash)
+static uint32_t find_password(const struct acl_user *user, struct password_edits *edits,
+                              const char *hash)
+{
+    for (uint32_t row = edits->index.count; row < user->passwords_count; row++) {
+        row_index_add(&edits->index,
+                      hash_bytes(0, slice_of(user->passwords[row], ACL_PASSWORD_BYTES)));
+        buf_append_byte(&edits->is_removed, false);
+    }
+    row_index_for_each (row, &edits->index, hash_bytes(0, slice_of(hash, ACL_PASSWORD_BYTES))) {
+        if (memcmp(user->passwords[row], hash, ACL_PASSWORD_BYTES) == 0) {
+            return edits->is_removed.bytes[row] ? ROW_INDEX_NONE : row;
+        }
+    }
+    return ROW_INDEX_NONE;
+}
+
+static void add_password(struct acl_user *user, struct password_edits *edits, const char *hash)
 {
     user->has_no_password = false;
-    if (find_password(user, hash) < user->passwords_count) {
+    if (find_password(user, edits, hash) != ROW_INDEX_NONE) {
         return;
     }
     user->passwords = mem_grow(user->passwords, user->passwords_count, &user->passwords_capacity,
@@ -358,16 +171,33 @@ static void add_password(struct acl_user *user, const char *hash)
     memcpy(user->passwords[user->passwords_count++], hash, ACL_PASSWORD_BYTES);
 }
 
-static const char *remove_password(struct acl_user *user, const char *hash)
+static const char *remove_password(const struct acl_user *user, struct password_edits *edits,
+                                   const char *hash)
 {
-    uint32_t i = find_password(user, hash);
-    if (i == user->passwords_count) {
+    uint32_t row = find_password(user, edits, hash);
+    if (row == ROW_INDEX_NONE) {
         return NO_SUCH_PASSWORD;
     }
-    user->passwords_count--;
-    memmove(&user->passwords[i], &user->passwords[i + 1],
-            (user->passwords_count - i) * sizeof(*user->passwords));
+    edits->is_removed.bytes[row] = true;
     return NULL;
+}
+
+static void clear_passwords(struct acl_user *user, struct password_edits *edits)
+{
+    user->passwords_count = 0;
+    password_edits_deinit(edits);
+}
+
+static void finish_passwords(struct acl_user *user, struct password_edits *edits)
+{
+    uint32_t kept = 0;
+    for (uint32_t row = 0; row < user->passwords_count; row++) {
+        if (row >= edits->index.count || !edits->is_removed.bytes[row]) {
+            memmove(user->passwords[kept++], user->passwords[row], ACL_PASSWORD_BYTES);
+        }
+    }
+    user->passwords_count = kept;
+    password_edits_deinit(edits);
 }
 
 static bool is_hash(struct slice text)
@@ -379,7 +209,8 @@ static bool is_hash(struct slice text)
     return is_right;
 }
 
-static const char *apply_password(struct acl_user *user, char sign, struct slice text)
+static const char *apply_password(struct acl_user *user, struct password_edits *edits, char sign,
+                                  struct slice text)
 {
     char hash[ACL_PASSWORD_BYTES];
     bool is_hashed = sign == '#' || sign == '!';
@@ -392,43 +223,43 @@ static const char *apply_password(struct acl_user *user, char sign, struct slice
         acl_hash_password(text, hash);
     }
     if (sign == '>' || sign == '#') {
-        add_password(user, hash);
+        add_password(user, edits, hash);
         return NULL;
     }
-    return remove_password(user, hash);
+    return remove_password(user, edits, hash);
 }
 
 /* ---- Users ---- */
 
-static void reset(struct acl_user *user)
+static void reset(struct acl_user *user, struct password_edits *edits)
 {
     clear_selectors(user);
     acl_selector_deinit(&user->selectors[0]);
     acl_selector_init(&user->selectors[0], user->gives_channels);
-    user->passwords_count = 0;
+    clear_passwords(user, edits);
     user->has_no_password = false;
     user->is_on = false;
     user->sanitize = ACL_SANITIZE;
 }
 
 /* Returns what is wrong, or NULL. */
-static const char *apply(struct acl_user *user, struct slice word)
+static const char *apply(struct acl_user *user, struct password_edits *edits, struct slice word)
 {
     if (slice_is_word(word, "on") || slice_is_word(word, "off")) {
         user->is_on = slice_is_word(word, "on");
     } else if (slice_is_word(word, "nopass") || slice_is_word(word, "resetpass")) {
         user->has_no_password = slice_is_word(word, "nopass");
-        user->passwords_count = 0;
+        clear_passwords(user, edits);
     } else if (slice_is_word(word, "sanitize-payload")) {
         user->sanitize = ACL_SANITIZE;
     } else if (slice_is_word(word, "skip-sanitize-payload")) {
         user->sanitize = ACL_SANITIZE_NOT;
     } else if (slice_is_word(word, "reset")) {
-        reset(user);
+        reset(user, edits);
     } else if (slice_is_word(word, "clearselectors")) {
         clear_selectors(user);
     } else if (word.size > 0 && memchr("><#!", word.bytes[0], 4) != NULL) {
-        return apply_password(user, (char)word.bytes[0], behind(word, 1));
+        return apply_password(user, edits, (char)word.bytes[0], behind(word, 1));
     } else if (word.size > 0 && word.bytes[0] == '(') {
         return add_selector(user, word);
     } else {
@@ -455,17 +286,11 @@ static bool join_selector(const struct slice *words, uint32_t count, uint32_t *a
     return false;
 }
 
-static bool is_all(const struct acl_selector *selector)
-{
-    struct slice rules = buf_slice(&selector->rules);
-    return selector->keys.is_all && selector->channels.is_all &&
-           slice_equals(rules, SLICE_LITERAL("+@all"));
-}
-
 bool acl_user_apply(struct acl_user *user, const struct slice *words, uint32_t count,
                     struct buf *error)
 {
     struct buf selector = {0};
+    struct password_edits edits = {0};
     bool is_good = true;
     for (uint32_t i = 0; i < count && is_good; i++) {
         struct slice word = words[i];
@@ -479,7 +304,7 @@ bool acl_user_apply(struct acl_user *user, const struct slice *words, uint32_t c
             }
             word = buf_slice(&selector);
         }
-        const char *reason = apply(user, word);
+        const char *reason = apply(user, &edits, word);
         if (reason != NULL) {
             buf_append_format(error, "Error in ACL SETUSER modifier '%.*s': %s", (int)word.size,
                               (const char *)word.bytes, reason);
@@ -487,7 +312,8 @@ bool acl_user_apply(struct acl_user *user, const struct slice *words, uint32_t c
         }
     }
     buf_deinit(&selector);
-    user->is_free = is_all(&user->selectors[0]);
+    finish_passwords(user, &edits);
+    user->is_free = acl_selector_is_free(&user->selectors[0]);
     return is_good;
 }
 

@@ -20,26 +20,19 @@ void acl_hash_password(struct slice password, char hash[ACL_PASSWORD_BYTES])
 void acl_selector_init(struct acl_selector *selector, bool gives_channels)
 {
     *selector = (struct acl_selector){.channels = {.is_all = gives_channels}};
-    buf_append_slice(&selector->rules, SLICE_LITERAL("-@all"));
-}
-
-static void free_patterns(struct acl_patterns *patterns)
-{
-    for (uint32_t i = 0; i < patterns->count; i++) {
-        mem_free((void *)(uintptr_t)patterns->rows[i].text.bytes);
-    }
-    mem_free(patterns->rows);
 }
 
 void acl_selector_deinit(struct acl_selector *selector)
 {
-    for (uint32_t i = 0; i < selector->firsts_count; i++) {
-        mem_free((void *)(uintptr_t)selector->firsts[i].text.bytes);
-    }
-    mem_free(selector->firsts);
-    buf_deinit(&selector->rules);
-    free_patterns(&selector->keys);
-    free_patterns(&selector->channels);
+    acl_commands_deinit(&selector->commands);
+    acl_patterns_clear(&selector->keys, false);
+    acl_patterns_clear(&selector->channels, false);
+}
+
+bool acl_selector_is_free(const struct acl_selector *selector)
+{
+    return selector->keys.is_all && selector->channels.is_all &&
+           acl_commands_are_all(&selector->commands);
 }
 
 struct acl_user *acl_user_create(struct slice name)
@@ -59,6 +52,33 @@ struct acl_user *acl_user_create_default(void)
     bool is_done = acl_user_apply_line(user, SLICE_LITERAL("on nopass ~* &* +@all"), &error);
     ASSERT(is_done);
     return user;
+}
+
+struct acl_user *acl_user_copy(const struct acl_user *user)
+{
+    struct acl_user *copy = mem_alloc(sizeof(*copy));
+    *copy = (struct acl_user){
+        .name = slice_of(mem_copy_bytes(user->name.bytes, user->name.size), user->name.size),
+        .is_on = user->is_on,
+        .has_no_password = user->has_no_password,
+        .sanitize = user->sanitize,
+        .passwords_count = user->passwords_count,
+        .passwords_capacity = user->passwords_count,
+        .selectors = mem_alloc(user->selectors_count * sizeof(*user->selectors)),
+        .selectors_count = user->selectors_count,
+        .selectors_capacity = user->selectors_count,
+    };
+    if (user->passwords_count > 0) {
+        copy->passwords = (void *)mem_copy_bytes(user->passwords,
+                                                 user->passwords_count * sizeof(*user->passwords));
+    }
+    for (uint32_t i = 0; i < user->selectors_count; i++) {
+        acl_commands_copy(&copy->selectors[i].commands, &user->selectors[i].commands);
+        acl_patterns_copy(&copy->selectors[i].keys, &user->selectors[i].keys);
+        acl_patterns_copy(&copy->selectors[i].channels, &user->selectors[i].channels);
+    }
+    copy->is_free = acl_selector_is_free(&copy->selectors[0]);
+    return copy;
 }
 
 void acl_user_destroy(struct acl_user *user)

@@ -9,36 +9,14 @@
 #define QUORUM_COMMAND_ACL_USER_H
 
 #include "base/buf.h"
+#include "command/acl_commands.h"
+#include "command/acl_patterns.h"
 #include "command/command.h"
 
 enum { ACL_PASSWORD_BYTES = 64 }; /* SHA-256 in hexadecimal digits */
 
-enum acl_rights { ACL_READS = 1, ACL_WRITES = 2, ACL_BOTH = ACL_READS | ACL_WRITES };
-
-struct acl_pattern {
-    struct slice text;
-    uint32_t rights; /* to matching keys; 0 of channels */
-};
-
-struct acl_patterns {
-    struct acl_pattern *rows;
-    uint32_t count;
-    uint32_t capacity;
-    bool is_all; /* "*", and there are no rows */
-};
-
-/* "+select|0": a command that is allowed with this first argument alone. */
-struct acl_first_argument {
-    enum command_id id;
-    struct slice text; /* in lower case; that of the argument does not matter */
-};
-
 struct acl_selector {
-    uint64_t commands[(COMMAND_ID_COUNT + 63) / 64]; /* a bit each that is allowed */
-    struct acl_first_argument *firsts;
-    uint32_t firsts_count;
-    uint32_t firsts_capacity;
-    struct buf rules; /* "-@all +@read -get": how the commands came to be allowed */
+    struct acl_commands commands;
     struct acl_patterns keys;
     struct acl_patterns channels;
 };
@@ -65,11 +43,16 @@ struct acl_user {
 struct acl_user *acl_user_create(struct slice name);
 /* "default" as he is before anybody changes him: on, without a password, free. */
 struct acl_user *acl_user_create_default(void);
+/* The user that applying the description of this user to a new user gives. */
+struct acl_user *acl_user_copy(const struct acl_user *user);
 void acl_user_destroy(struct acl_user *user);
 
 /* A selector that allows nothing but, if it says so, all channels; and the end of one. */
 void acl_selector_init(struct acl_selector *selector, bool gives_channels);
 void acl_selector_deinit(struct acl_selector *selector);
+
+/* Whether a selector allows every command, key and channel. */
+bool acl_selector_is_free(const struct acl_selector *selector);
 
 /* What SHA-256 makes of a password. */
 void acl_hash_password(struct slice password, char hash[ACL_PASSWORD_BYTES]);

@@ -2,8 +2,11 @@
  * that made this user (u64), and his rules. */
 #include "command/acl_users.h"
 
+#include <stdlib.h>
+
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "kv/value.h"
 
@@ -15,6 +18,7 @@ static uint32_t find_place(const struct acl_users *users, struct slice name, boo
     uint32_t low = 0;
     uint32_t high = users->count;
     *found = false;
+    ASSERT(users->unsorted.count == 0);
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
         int order = slice_compare(users->rows[middle]->name, name);
@@ -49,11 +53,53 @@ static void place(struct acl_users *users, struct acl_user *user)
     users->count++;
 }
 
+/* Inserting many users one by one at their places would take quadratic time. */
+static uint32_t find_unsorted(struct acl_users *users, struct slice name)
+{
+    for (uint32_t row = users->unsorted.count; row < users->count; row++) {
+        row_index_add(&users->unsorted, hash_bytes(0, users->rows[row]->name));
+    }
+    row_index_for_each (row, &users->unsorted, hash_bytes(0, name)) {
+        if (slice_equals(users->rows[row]->name, name)) {
+            return row;
+        }
+    }
+    return ROW_INDEX_NONE;
+}
+
+static void place_unsorted(struct acl_users *users, struct acl_user *user)
+{
+    uint32_t row = find_unsorted(users, user->name);
+    users->generation++;
+    users->by_default = slice_equals(user->name, DEFAULT) ? user : users->by_default;
+    if (row == ROW_INDEX_NONE) {
+        users->rows =
+            mem_grow(users->rows, users->count, &users->capacity, sizeof(struct acl_user *));
+        row = users->count++;
+    } else {
+        acl_user_destroy(users->rows[row]);
+    }
+    users->rows[row] = user;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return slice_compare((*(struct acl_user *const *)a)->name,
+                         (*(struct acl_user *const *)b)->name);
+}
+
+void acl_users_sort(struct acl_users *users)
+{
+    qsort(users->rows, users->count, sizeof(struct acl_user *), compare_names);
+    row_index_deinit(&users->unsorted);
+}
+
 static void remove_all(struct acl_users *users)
 {
     while (users->count > 0) {
         acl_user_destroy(users->rows[--users->count]);
     }
+    row_index_deinit(&users->unsorted);
     users->generation++;
 }
 
@@ -84,7 +130,7 @@ static void load_one(const struct item *item, void *context)
     bool is_good = acl_user_apply_line(
         user, slice_of(kept.bytes + sizeof(uint64_t), kept.size - sizeof(uint64_t)), &error);
     ASSERT(is_good); /* every node of this level wrote what it could read */
-    place(context, user);
+    place_unsorted(context, user);
 }
 
 void acl_users_load(struct acl_users *users, struct keyspace *keyspace)
@@ -92,6 +138,7 @@ void acl_users_load(struct acl_users *users, struct keyspace *keyspace)
     remove_all(users);
     place(users, acl_user_create_default());
     keyspace_for_each(keyspace, KEYSPACE_LIBRARY, load_one, users);
+    acl_users_sort(users);
 }
 
 void acl_users_set_own_password(struct acl_users *users, struct slice password)
@@ -172,23 +219,40 @@ void acl_users_put(struct acl_users *users, struct keyspace *keyspace, struct ac
     place(users, user);
 }
 
-bool acl_users_remove(struct acl_users *users, struct keyspace *keyspace, struct slice name)
+static int compare_places(const void *a, const void *b)
 {
-    bool is_there;
-    uint32_t at = find_place(users, name, &is_there);
-    if (!is_there || slice_equals(name, DEFAULT)) {
-        return false;
-    }
+    uint32_t first = *(const uint32_t *)a;
+    uint32_t second = *(const uint32_t *)b;
+    return (first > second) - (first < second);
+}
+
+uint32_t acl_users_remove(struct acl_users *users, struct keyspace *keyspace,
+                          const struct slice *names, uint32_t count)
+{
     struct buf key = {0};
-    key_of(name, &key);
-    (void)keyspace_delete(keyspace, KEYSPACE_LIBRARY, buf_slice(&key));
+    uint32_t *places = mem_alloc(count * sizeof(*places));
+    uint32_t removed = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        bool is_there;
+        places[removed] = find_place(users, names[i], &is_there);
+        buf_clear(&key);
+        key_of(names[i], &key);
+        /* A name that is given twice has no key the second time. */
+        removed += is_there && !slice_equals(names[i], DEFAULT) &&
+                   keyspace_delete(keyspace, KEYSPACE_LIBRARY, buf_slice(&key));
+    }
+    qsort(places, removed, sizeof(*places), compare_places);
+    for (uint32_t i = 0; i < removed; i++) {
+        uint32_t end = i + 1 < removed ? places[i + 1] : users->count;
+        acl_user_destroy(users->rows[places[i]]);
+        memmove(&users->rows[places[i] - i], &users->rows[places[i] + 1],
+                (end - places[i] - 1) * sizeof(struct acl_user *));
+    }
+    users->count -= removed;
+    users->generation += removed;
+    mem_free(places);
     buf_deinit(&key);
-    acl_user_destroy(users->rows[at]);
-    users->count--;
-    memmove(&users->rows[at], &users->rows[at + 1],
-            (users->count - at) * sizeof(struct acl_user *));
-    users->generation++;
-    return true;
+    return removed;
 }
 
 /* ---- All at once ---- */
@@ -205,8 +269,9 @@ bool acl_users_read(struct acl_users *users, struct slice line, struct buf *erro
                           (int)keyword.size, (const char *)keyword.bytes);
         return false;
     }
-    const struct acl_user *known = acl_users_find(users, name);
-    if (known != NULL && (known->since != 0 || !slice_equals(name, DEFAULT))) {
+    uint32_t known = find_unsorted(users, name);
+    if (known != ROW_INDEX_NONE &&
+        (users->rows[known]->since != 0 || !slice_equals(name, DEFAULT))) {
         buf_append_format(error, "Duplicate user '%.*s' found", (int)name.size,
                           (const char *)name.bytes);
         return false;
@@ -217,7 +282,7 @@ bool acl_users_read(struct acl_users *users, struct slice line, struct buf *erro
         acl_user_destroy(user);
         return false;
     }
-    place(users, user);
+    place_unsorted(users, user);
     return true;
 }
 
@@ -234,7 +299,7 @@ void acl_users_write(const struct acl_users *users, struct buf *out)
 void acl_users_replace(struct acl_users *users, struct keyspace *keyspace, struct acl_users *others)
 {
     for (uint32_t i = users->count; i > 0; i--) {
-        (void)acl_users_remove(users, keyspace, users->rows[i - 1]->name);
+        (void)acl_users_remove(users, keyspace, &users->rows[i - 1]->name, 1);
     }
     for (uint32_t i = 0; i < others->count; i++) {
         acl_users_put(users, keyspace, others->rows[i]);

@@ -13,8 +13,9 @@ struct acl_users {
     const struct acl_user *by_default; /* the row of "default", who gives most commands */
     uint32_t count;
     uint32_t capacity;
-    uint64_t generation; /* counts changes: a user that was found before may be gone since */
-    bool are_awaited;    /* the cluster's first ones are on their way into the log */
+    struct row_index unsorted; /* of all rows by name, from acl_users_read to acl_users_sort */
+    uint64_t generation;       /* counts changes: a user that was found before may be gone since */
+    bool are_awaited;          /* the cluster's first ones are on their way into the log */
     /* The hash of this node's requirepass, which its clients may log in as "default" with, beside
      * his passwords in the cluster; they have to. Without is_set: there is none. */
     struct {
@@ -49,13 +50,16 @@ bool acl_users_accept(const struct acl_users *users, struct slice name, struct s
 
 /* Takes a user over, in the place of the one of his name, and keeps him in the keyspace. */
 void acl_users_put(struct acl_users *users, struct keyspace *keyspace, struct acl_user *user);
-/* False: there is none. "default" cannot go. */
-bool acl_users_remove(struct acl_users *users, struct keyspace *keyspace, struct slice name);
+/* Removes the named users, except "default", and returns how many there were. */
+uint32_t acl_users_remove(struct acl_users *users, struct keyspace *keyspace,
+                          const struct slice *names, uint32_t count);
 
 /* Adds the user of a line "user NAME RULE...", of whom there was none yet; "default" takes the
  * place of the one that there is from the begin. False after having appended to error what is
  * wrong. */
 MUST_CHECK bool acl_users_read(struct acl_users *users, struct slice line, struct buf *error);
+/* Must follow the last acl_users_read, before the users are used in any other way. */
+void acl_users_sort(struct acl_users *users);
 
 /* Appends such lines, without passwords in the clear. */
 void acl_users_write(const struct acl_users *users, struct buf *out);

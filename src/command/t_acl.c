@@ -1,5 +1,4 @@
 /* t_acl.c -- ACL: users, made and changed by the log, so on all nodes at one index. */
-#include "base/assert.h"
 #include "command/acl_users.h"
 #include "command/command_docs.h"
 #include "command/command_handlers.h"
@@ -12,22 +11,6 @@ static void reply_reason(struct reply *reply, const struct buf *reason)
 {
     reply_error_format(reply, "ERR %.*s", (int)buf_size(reason),
                        (const char *)buf_slice(reason).bytes);
-}
-
-/* A new user with the rules that one has, if there is one of the name. */
-static struct acl_user *copy_user(const struct command_context *context, struct slice name)
-{
-    const struct acl_user *known = acl_users_find(context->users, name);
-    struct acl_user *user = acl_user_create(name);
-    struct buf rules = {0};
-    struct buf error = {0};
-    if (known != NULL) {
-        acl_user_describe(known, &rules);
-        bool is_good = acl_user_apply_line(user, buf_slice(&rules), &error);
-        ASSERT(is_good);
-    }
-    buf_deinit(&rules);
-    return user;
 }
 
 static bool is_name(struct slice name)
@@ -50,11 +33,11 @@ void handle_acl_setuser(struct command_context *context)
         reply_error(context->reply, "ERR Usernames can't contain spaces or null characters");
         return;
     }
-    struct acl_user *user = copy_user(context, name);
+    const struct acl_user *known = acl_users_find(context->users, name);
+    struct acl_user *user = known == NULL ? acl_user_create(name) : acl_user_copy(known);
     struct buf error = {0};
     user->gives_channels = first > 3;
-    user->selectors[0].channels.is_all |=
-        user->gives_channels && acl_users_find(context->users, name) == NULL;
+    user->selectors[0].channels.is_all |= user->gives_channels && known == NULL;
     if (acl_user_apply(user, context->arguments + first, context->arguments_count - first,
                        &error)) {
         acl_users_put(context->users, context->keyspace, user);
@@ -68,17 +51,15 @@ void handle_acl_setuser(struct command_context *context)
 
 void handle_acl_deluser(struct command_context *context)
 {
-    int64_t removed = 0;
     for (uint32_t i = 2; i < context->arguments_count; i++) {
         if (slice_equals(context->arguments[i], DEFAULT)) {
             reply_error(context->reply, "ERR The 'default' user cannot be removed");
             return;
         }
     }
-    for (uint32_t i = 2; i < context->arguments_count; i++) {
-        removed += acl_users_remove(context->users, context->keyspace, context->arguments[i]);
-    }
-    reply_integer(context->reply, removed);
+    reply_integer(context->reply,
+                  acl_users_remove(context->users, context->keyspace, context->arguments + 2,
+                                   context->arguments_count - 2));
 }
 
 void handle_acl_list(struct command_context *context)
@@ -116,6 +97,7 @@ static bool read_users(struct command_context *context, struct slice text, struc
         size += size < text.size;
         text = slice_of(text.bytes + size, text.size - size);
     }
+    acl_users_sort(out);
     if (!is_good) {
         reply_reason(context->reply, &error);
     }
@@ -146,7 +128,9 @@ static void reply_selector(struct reply *reply, const struct acl_selector *selec
 {
     struct buf text = {0};
     reply_bulk_string(reply, "commands");
-    reply_bulk(reply, buf_slice(&selector->rules));
+    acl_commands_describe(&selector->commands, &text);
+    reply_bulk(reply, buf_slice(&text));
+    buf_clear(&text);
     reply_bulk_string(reply, "keys");
     acl_describe_keys(selector, &text);
     reply_bulk(reply, buf_slice(&text));

@@ -36,6 +36,7 @@ bool config_read_users(struct slice text, const char *path, struct buf *out, str
             buf_deinit(&reason);
         }
     }
+    acl_users_sort(&users);
     acl_users_write(&users, out);
     acl_users_deinit(&users);
     return is_good;

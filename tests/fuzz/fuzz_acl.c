@@ -127,6 +127,7 @@ static void read_lines(struct acl_users *users, struct slice text)
         FUZZ_CHECK(acl_users_read(users, fuzz_take(&text, (size_t)(end - text.bytes)), &error));
         (void)fuzz_take_byte(&text);
     }
+    acl_users_sort(users);
     buf_deinit(&error);
 }
 
