@@ -158,18 +158,20 @@ static void put_node(struct buf *out, struct node *node)
     node->entries_count = 0;
 }
 
-static void put_entries(struct buf *out, const struct stream *stream)
+/* Returns the number of nodes written. A node whose entries are all trimmed is left out. */
+static uint64_t put_entries(struct buf *out, const struct stream *stream)
 {
+    uint64_t nodes_count = 0;
     struct node node = {.entries_count = 0};
     struct stream_walk walk;
     struct stream_entry entry;
-    rdb_put_length(out, stream_nodes_count(stream));
     stream_walk_begin(&walk, stream, STREAM_ID_MIN, STREAM_ID_MAX, false);
     while (stream_walk_next(&walk, &entry)) {
         if (entry.begins_node) {
             if (node.entries_count > 0) {
                 put_node(out, &node);
             }
+            nodes_count++;
             node.base = entry.id;
             node.first = entry;
         }
@@ -179,6 +181,7 @@ static void put_entries(struct buf *out, const struct stream *stream)
         put_node(out, &node);
     }
     buf_deinit(&node.entries.bytes);
+    return nodes_count;
 }
 
 /* ---- Groups ---- */
@@ -221,13 +224,18 @@ static void put_group(struct buf *out, const struct stream_group *group)
     }
 }
 
-void dump_put_stream(struct buf *out, const struct container *container)
+static void put_stream(struct buf *out, const struct container *container, bool counts_empty_nodes)
 {
     const struct stream *stream = stream_of_const(container);
     const struct stream_head *head = stream_head(stream);
     /* About what it needs: a buffer of many megabytes that grows in steps costs as much again. */
     (void)buf_reserve(out, container->bytes);
-    put_entries(out, stream);
+    size_t begin = buf_size(out);
+    uint64_t nodes_count = put_entries(out, stream);
+    struct buf count = {0};
+    rdb_put_length(&count, counts_empty_nodes ? stream_nodes_count(stream) : nodes_count);
+    buf_insert(out, begin, buf_slice(&count).bytes, buf_size(&count));
+    buf_deinit(&count);
     rdb_put_length(out, head->length);
     put_id(out, head->last_id);
     put_id(out, stream_first_id(stream));
@@ -237,4 +245,17 @@ void dump_put_stream(struct buf *out, const struct container *container)
     for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
         put_group(out, stream_group_at(stream, i));
     }
+}
+
+void dump_put_stream(struct buf *out, const struct container *container)
+{
+    put_stream(out, container, false);
+}
+
+void dump_write_former_stream(const struct value *value, struct buf *out)
+{
+    size_t begin = buf_size(out);
+    bytes_put_u8(out, (uint8_t)dump_plain_type(value));
+    put_stream(out, value->container, true);
+    dump_put_footer(out, begin);
 }

@@ -184,6 +184,9 @@ static void set(struct effects *effects, const struct mutation *mutation)
 
 static void set_container(struct effects *effects, const struct mutation *mutation)
 {
+    if (effects->is_too_much) {
+        return;
+    }
     struct buf payload = {0};
     bool expires = mutation->expiry_ms != KEYSPACE_NEVER;
     dump_write_plain(mutation->value, &payload);
@@ -220,19 +223,34 @@ static void move(struct effects *effects, const struct mutation *arrival)
     }
 }
 
-/* The container's elements were told one by one; unless none is left, which takes one command. */
+/* Takes back the commands that were written for the elements of the current container. */
+static void forget_elements(struct effects *effects)
+{
+    effects->open.name = NULL;
+    buf_clear_and_shrink(&effects->open.arguments, KEEP_BYTES);
+    buf_truncate(&effects->commands, effects->before.bytes);
+    effects->commands_count = effects->before.commands_count;
+    effects->database = effects->before.database;
+}
+
+/* The changes of a container's elements were written one by one. One command replaces them if no
+ * element is left, or if the reader would refuse one of them. */
 static void end_elements(struct effects *effects, const struct mutation *mutation)
 {
     ASSERT(effects->before.is_known);
     if (mutation->value == NULL) {
-        effects->open.name = NULL;
-        buf_clear_and_shrink(&effects->open.arguments, KEEP_BYTES);
-        buf_truncate(&effects->commands, effects->before.bytes);
-        effects->commands_count = effects->before.commands_count;
-        effects->database = effects->before.database;
+        forget_elements(effects);
         effects_add_key(effects, mutation->database, unlink_name, mutation->key);
-    } else if (mutation->value->type == VALUE_TYPE_STREAM) {
+        return;
+    }
+    if (mutation->value->type == VALUE_TYPE_STREAM) {
         effects_end_stream(effects, mutation);
+    }
+    if (effects->before.needs_restore) {
+        struct mutation whole = *mutation;
+        whole.expiry_ms = keyspace_recorded_expiry(effects->keyspace, mutation);
+        forget_elements(effects);
+        set_container(effects, &whole);
     }
 }
 
@@ -324,6 +342,7 @@ static void on_element(void *context, const struct element_change *change)
         effects->before.commands_count = effects->commands_count;
         effects->before.database = effects->database;
         effects->before.deleted_id = STREAM_ID_MIN;
+        effects->before.needs_restore = false;
         effects->before.group = slice_of(NULL, 0);
     }
     effects_of_element(effects, change);
@@ -331,7 +350,7 @@ static void on_element(void *context, const struct element_change *change)
 
 /* ---- Units ---- */
 
-void effects_init(struct effects *effects, const struct keyspace *keyspace,
+void effects_init(struct effects *effects, struct keyspace *keyspace,
                   const uint8_t mark[EFFECTS_MARK_BYTES])
 {
     *effects = (struct effects){.recorder = {effects, on_element, on_mutation},

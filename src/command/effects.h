@@ -29,7 +29,7 @@ enum { EFFECTS_MARK_BYTES = 20 };
 /* Private but for recorder. */
 struct effects {
     struct recorder recorder; /* for keyspace_set_recorder */
-    const struct keyspace *keyspace;
+    struct keyspace *keyspace;
     uint8_t mark[EFFECTS_MARK_BYTES];
     struct buf commands; /* of the unit, behind a MULTI */
     uint32_t commands_count;
@@ -50,6 +50,7 @@ struct effects {
         uint32_t commands_count;
         uint32_t database;
         struct stream_id deleted_id; /* the greatest entry deleted since */
+        bool needs_restore;          /* no stream command can repeat one of the changes */
         struct slice group;          /* the one whose place changed since; without bytes: none */
     } before;
     struct slice moved; /* the key of a MUTATION_MOVE_FROM */
@@ -57,7 +58,7 @@ struct effects {
 };
 
 /* Of a keyspace, which outlives it or is never asked again. */
-void effects_init(struct effects *effects, const struct keyspace *keyspace,
+void effects_init(struct effects *effects, struct keyspace *keyspace,
                   const uint8_t mark[EFFECTS_MARK_BYTES]);
 void effects_deinit(struct effects *effects);
 

@@ -1,6 +1,9 @@
 /* effects_stream.c -- what happened to a stream and its consumer groups: see effects.h.
  *
  * Not told is when a consumer was last heard of, if it got nothing.
+ *
+ * A stream can reach states that XSETID, XGROUP and XCLAIM refuse or ignore as arguments. The
+ * reader then gets the whole stream with RESTORE (needs_restore).
  */
 #include "base/assert.h"
 #include "base/bytes.h"
@@ -8,6 +11,7 @@
 #include "command/stream_support.h"
 #include "kv/keyspace.h"
 #include "kv/stream_group.h"
+#include "kv/stream_rewound.h"
 
 static const char name_xdel[] = "XDEL";
 
@@ -22,6 +26,13 @@ static void begin(struct effects *effects, const struct element_change *change, 
 {
     effects_begin(effects, change->database, name, count);
     effects_put(effects, change->key);
+}
+
+/* A counter, which may have overflowed. Redis refuses values below the minimum. */
+static void put_counter(struct effects *effects, int64_t counter, int64_t minimum)
+{
+    effects->before.needs_restore |= counter < minimum;
+    effects_put_number(effects, counter);
 }
 
 /* ---- Entries ---- */
@@ -62,6 +73,10 @@ static void trim(struct effects *effects, const struct element_change *change,
         effects_put_number(effects, (int64_t)stream_head(stream)->length);
         return;
     }
+    if (stream_is_rewound(stream)) { /* the node's base does not lead to its first entry */
+        effects->before.needs_restore = true;
+        return;
+    }
     struct stream_walk walk;
     struct stream_entry entry;
     stream_walk_begin(&walk, stream, id_of(change->element), STREAM_ID_MAX, false);
@@ -72,14 +87,21 @@ static void trim(struct effects *effects, const struct element_change *change,
     }
 }
 
+/* reader_deleted_id: the greatest deleted ID that the reader has before this command. */
 static void set_head(struct effects *effects, uint32_t database, struct slice key,
-                     const struct stream_head *head)
+                     const struct stream_head *head, struct stream_id reader_deleted_id)
 {
+    /* Redis refuses a last ID below MAXDELETEDID, and from 7.2 on below its own greatest deleted
+     * ID. It ignores MAXDELETEDID 0-0. */
+    effects->before.needs_restore |=
+        stream_id_compare(head->last_id, head->max_deleted_id) < 0 ||
+        stream_id_compare(head->last_id, reader_deleted_id) < 0 ||
+        (stream_id_is_min(head->max_deleted_id) && !stream_id_is_min(reader_deleted_id));
     effects_begin(effects, database, "XSETID", 7);
     effects_put(effects, key);
     effects_put_id(effects, head->last_id);
     effects_put_word(effects, "ENTRIESADDED");
-    effects_put_number(effects, (int64_t)head->entries_added);
+    put_counter(effects, (int64_t)head->entries_added, (int64_t)head->length);
     effects_put_word(effects, "MAXDELETEDID");
     effects_put_id(effects, head->max_deleted_id);
 }
@@ -101,7 +123,7 @@ static void add_group(struct effects *effects, const struct element_change *chan
     effects_put_id(effects, id_of(change->value));
     effects_put_word(effects, "MKSTREAM");
     effects_put_word(effects, "ENTRIESREAD");
-    effects_put_number(effects, (int64_t)change->index);
+    put_counter(effects, (int64_t)change->index, -1);
 }
 
 static void add_pending(struct effects *effects, const struct element_change *change,
@@ -118,7 +140,7 @@ static void add_pending(struct effects *effects, const struct element_change *ch
     effects_put_word(effects, "TIME");
     effects_put_number(effects, delivered_ms - keyspace_epoch(effects->keyspace));
     effects_put_word(effects, "RETRYCOUNT");
-    effects_put_number(effects, (int64_t)bytes_read_u64(numbers + sizeof(uint64_t)));
+    put_counter(effects, (int64_t)bytes_read_u64(numbers + sizeof(uint64_t)), 0);
     effects_put_word(effects, "FORCE");
     effects_put_word(effects, "JUSTID");
 }
@@ -150,7 +172,9 @@ void effects_of_stream(struct effects *effects, const struct element_change *cha
         set_head(effects, change->database, change->key,
                  &(struct stream_head){.last_id = id_of(change->element),
                                        .max_deleted_id = id_of(change->value),
-                                       .entries_added = change->index});
+                                       .entries_added = change->index,
+                                       .length = stream_head(stream)->length},
+                 stream_head(stream)->max_deleted_id);
         break;
     case CONTAINER_ADD_GROUP:
         add_group(effects, change);
@@ -188,7 +212,7 @@ void effects_end_stream(struct effects *effects, const struct mutation *mutation
     const struct stream *stream = stream_of_const(mutation->value->container);
     const struct stream_head *head = stream_head(stream);
     if (stream_id_compare(effects->before.deleted_id, head->max_deleted_id) > 0) {
-        set_head(effects, mutation->database, mutation->key, head);
+        set_head(effects, mutation->database, mutation->key, head, effects->before.deleted_id);
     }
     const struct stream_group *group = effects->before.group.bytes == NULL
                                            ? NULL
@@ -200,6 +224,6 @@ void effects_end_stream(struct effects *effects, const struct mutation *mutation
         effects_put(effects, stream_group_name(group));
         effects_put_id(effects, stream_group_last_id(group));
         effects_put_word(effects, "ENTRIESREAD");
-        effects_put_number(effects, stream_group_entries_read(group));
+        put_counter(effects, stream_group_entries_read(group), -1);
     }
 }

@@ -25,4 +25,8 @@ struct recorder {
 /* Borrowed until the next call; NULL: nobody hears. */
 void keyspace_set_recorder(struct keyspace *keyspace, const struct recorder *recorder);
 
+/* The expiry of the key of a MUTATION_ELEMENTS, which the mutation itself does not carry. This is
+ * not counted as an access. */
+int64_t keyspace_recorded_expiry(struct keyspace *keyspace, const struct mutation *mutation);
+
 #endif

@@ -8,6 +8,7 @@
 #include "kv/stream_ids.h"
 #include "kv/stream_node.h"
 #include "kv/stream_parts.h"
+#include "kv/stream_rewound.h"
 
 static struct stream_id get_id(struct bytes_reader *reader)
 {
@@ -64,18 +65,35 @@ static bool get_consumer(struct stream *stream, uint64_t number, struct bytes_re
     return true;
 }
 
+/* Whether a node fits after those that the stream has. The base of the first node bounds nothing
+ * (stream_rewound.h). */
+static bool can_follow(const struct stream *stream, const struct stream_node *node)
+{
+    uint32_t count = stream->nodes.count;
+    if (stream_id_is_min(node->base)) {
+        return false;
+    }
+    if (count == 0 && node->live == 0) {
+        return true;
+    }
+    if (count > 0) {
+        const struct stream_node *previous = stream_node_at(stream, count - 1);
+        bool is_bound = count > 1 || previous->live > 0;
+        if (stream_node_is_rewound(node) ||
+            (is_bound && stream_id_compare(node->base, stream_node_last_id(previous)) <= 0)) {
+            return false;
+        }
+    }
+    return stream_id_compare(stream_node_last_id(node), stream->head.last_id) <= 0;
+}
+
 static bool get_node(struct stream *stream, uint64_t number, struct bytes_reader *reader)
 {
     struct stream_node *node = stream_node_decode(reader);
     if (node == NULL) {
         return false;
     }
-    uint32_t count = stream->nodes.count;
-    bool is_behind =
-        count == 0 ||
-        stream_id_compare(node->base, stream_node_last_id(stream_node_at(stream, count - 1))) > 0;
-    if (!is_behind || stream_id_is_min(node->base) ||
-        stream_id_compare(stream_node_last_id(node), stream->head.last_id) > 0) {
+    if (!can_follow(stream, node)) {
         stream_node_free(node);
         return false;
     }

@@ -282,10 +282,11 @@ static bool check_entry(const struct stream_node *node, struct slice body, struc
     struct stream_id id = {node->base.ms + ms, bytes_get_varint(&reader)};
     uint64_t pairs_count = bytes_get_varint(&reader);
     skip_slices(&reader, pairs_count == 0 ? node->fields_count : pairs_count * 2);
-    bool is_behind = stream_id_compare(id, *last) > (node->live == 0 ? -1 : 0);
+    /* The first entry may be below the base, which wraps ms around: see stream_rewound.h. */
+    bool is_behind = node->live == 0 || stream_id_compare(id, *last) > 0;
     *last = id;
-    return !reader.bad && bytes_left(&reader) == 0 && ms <= UINT64_MAX - node->base.ms &&
-           pairs_count <= LIMIT_COMMAND_ARGUMENTS && is_behind;
+    return !reader.bad && bytes_left(&reader) == 0 && pairs_count <= LIMIT_COMMAND_ARGUMENTS &&
+           is_behind;
 }
 
 /* Finds out what the bytes hold; false when they are damaged. */

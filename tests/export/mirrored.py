@@ -3,6 +3,7 @@
 
     mirrored.py fill PORT KEYS              so many keys of all types, in three databases
     mirrored.py write SEED STEPS PORT...    by a client of each node, all at once
+    mirrored.py streams SEED COUNT PORT     short histories of streams whose IDs go back and forth
     mirrored.py write-on SEED PORT          until it is killed, and leaves other keys alone
     mirrored.py compare PORT COPY           waits until both hold the same; else exits 1
     mirrored.py compare-told PORT COPY      the same, of what Redis 7.0 tells its replicas
@@ -90,6 +91,55 @@ def write(seed, steps, ports):
         writer.start()
     for writer in writers:
         writer.join()
+
+
+def stream_commands(chance: random.Random, key: str) -> list[str]:
+    """One step in the life of a stream. There are few IDs, so they are deleted and used again."""
+    def some_id() -> str:
+        return chance.choice(["0-0", "0-1", *(f"{ms}-0" for ms in range(1, 7))])
+
+    def maybe(words: str) -> str:
+        return words if chance.random() < 0.4 else ""
+
+    def counter() -> int:
+        return chance.choice([0, 0, 1, 2, 5, 2**63 - 1])
+
+    group, consumer, added = chance.choice("gh"), chance.choice("ab"), some_id()
+    return chance.choice([
+        *[[f"XADD {key} {some_id()} f {chance.randrange(100)}"]] * 5,
+        [f"XADD {key} {added} f v", f"XDEL {key} {added}"],
+        [f"XADD {key} MAXLEN {chance.randrange(3)} {some_id()} f v"],
+        *[[f"XDEL {key} {some_id()} {some_id()}"]] * 2,
+        [f"XTRIM {key} {chance.choice(['MAXLEN 0', 'MAXLEN 1', 'MINID ' + some_id()])} "
+         + maybe(chance.choice(["ACKED", "DELREF"]))],
+        [f"XADD {key} 5-0 f v", f"XADD {key} 6-0 f v", f"XDEL {key} 6-0", f"XTRIM {key} MINID 6-0"],
+        [f"XDELEX {key} {chance.choice(['ACKED', 'DELREF'])} IDS 1 {some_id()}"],
+        [f"XACKDEL {key} {group} {chance.choice(['ACKED', 'KEEPREF'])} IDS 1 {some_id()}"],
+        *[[f"XSETID {key} {some_id()} {maybe(f'ENTRIESADDED {counter()}')} "
+           + maybe(f"MAXDELETEDID {some_id()}")]] * 4,
+        *[[f"XGROUP CREATE {key} {group} {chance.choice(['0', '$', some_id()])} MKSTREAM "
+           + maybe(f"ENTRIESREAD {counter()}")]] * 2,
+        [f"XGROUP SETID {key} {group} {some_id()} " + maybe(f"ENTRIESREAD {counter()}")],
+        [chance.choice([f"XGROUP DESTROY {key} {group}", f"DEL {key}", f"EXPIRE {key} 100000",
+                        f"XGROUP DELCONSUMER {key} {group} {consumer}"])],
+        *[[f"XREADGROUP GROUP {group} {consumer} {maybe('COUNT 1')} {maybe('NOACK')} STREAMS {key} "
+           + chance.choice(">>0")]] * 3,
+        [f"XACK {key} {group} {some_id()}"],
+        [f"XCLAIM {key} {group} {consumer} 0 {some_id()} {some_id()} {maybe('FORCE')} "
+         f"{maybe(f'RETRYCOUNT {counter()}')} {maybe('JUSTID')} " + maybe(f"LASTID {some_id()}")],
+        [f"XAUTOCLAIM {key} {group} {consumer} 0 0"],
+    ])
+
+
+def write_streams(seed: str, count: int, port: int) -> None:
+    """Each history has a key of its own, so that later commands cannot hide a difference."""
+    chance = random.Random(seed)
+    connection = resp.Connection(port, 2)
+    for first in range(0, count, 50):
+        connection.ask([line.encode().split() for number in range(first, min(first + 50, count))
+                        for _ in range(chance.randrange(3, 40))
+                        for line in stream_commands(chance, f"history:{number}")])
+    connection.close()
 
 
 # ---- Comparing ----
@@ -208,6 +258,8 @@ def compare(port, copy, reads):
 if __name__ == "__main__":
     if sys.argv[1] == "fill":
         sys.exit(0 if fill(int(sys.argv[2]), int(sys.argv[3])) else 1)
+    elif sys.argv[1] == "streams":
+        write_streams(sys.argv[2], int(sys.argv[3]), int(sys.argv[4]))
     elif sys.argv[1] == "write-on":
         write_steps(sys.argv[2], sys.maxsize, int(sys.argv[3]), LEFT_OUT_OF_MOVES)
     elif sys.argv[1] == "write":

@@ -76,6 +76,7 @@ start_copy 1 $follower
 check 'the leader has a replica' wait_until 20 is_up "${copies[0]}"
 check 'a follower has one' wait_until 20 is_up "${copies[1]}"
 wait $writer
+check 'streams are rewound and refilled' "$mirrored" streams "$seed" $((steps / 2)) "${redis[leader]}"
 check 'that of the leader holds the same' "$mirrored" compare "${redis[leader]}" "${copies[0]}"
 check 'that of the follower holds the same' "$mirrored" compare "${redis[follower]}" "${copies[1]}"
 check 'and was told nothing that it refused' prints 0 grep -c 'sending an error to its master' copy1

@@ -1,0 +1,12 @@
+/* recorder.c -- see recorder.h. */
+#include "kv/recorder.h"
+
+#include "base/assert.h"
+#include "kv/keyspace_internal.h"
+
+int64_t keyspace_recorded_expiry(struct keyspace *keyspace, const struct mutation *mutation)
+{
+    struct spot spot = keyspace_spot(keyspace, mutation->database, mutation->key);
+    ASSERT(mutation->kind == MUTATION_ELEMENTS && spot.link != NULL);
+    return keyspace_item_expiry(*spot.link);
+}
