@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/node_id.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_data.h"
@@ -128,6 +129,8 @@ static enum ctl_exit restore(const struct ctl_options *options, const char *stat
     if (until != NULL) {
         restore.log_directory = options->log;
         restore.until_index = until->index;
+        restore.later_indexes = until->later_indexes;
+        restore.later_count = until->later_count;
     }
     result = offline_restore(&restore, &meta);
     if (result == RESULT_OK) {
@@ -140,7 +143,9 @@ static enum ctl_exit restore_until(const struct ctl_options *options, const char
 {
     struct ctl_until until;
     enum ctl_exit answer = ctl_until_find(options, backup, &until);
-    return answer == CTL_OK ? restore(options, until.backup, &until) : answer;
+    answer = answer == CTL_OK ? restore(options, until.backup, &until) : answer;
+    mem_free(until.later_indexes);
+    return answer;
 }
 
 static enum ctl_exit run(const struct ctl_options *options)
@@ -197,6 +202,9 @@ const struct ctl_command ctl_command_restore = {
         "\n"
         "The node runs through these entries when it starts, and needs memory for them until "
         "then.\n"
+        "A long script ends as it did in the cluster, also if SCRIPT KILL stopped it later. If "
+        "the\n"
+        "log ends before that was decided, the script is stopped unless it has already written.\n"
         "Keys whose time to live has run out since are gone once it runs.\n"
         "\n"
         "If it fails half-way, remove what it left in DIR and try again.\n",

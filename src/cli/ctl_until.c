@@ -4,11 +4,13 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "base/mem.h"
 #include "cli/ctl_data.h"
 #include "cli/ctl_moment.h"
 #include "cli/ctl_text.h"
 #include "storage/backup_file.h"
 #include "storage/offline_past.h"
+#include "wire/entry_decision.h"
 #include "wire/entry_payload.h"
 
 typedef unsigned long long u64;
@@ -158,6 +160,61 @@ static enum ctl_exit find_entry(struct finding *finding)
     return ctl_data_exit(offline_check_span(&span));
 }
 
+/* ---- Later entries that decide earlier ones ---- */
+
+static enum result on_later_entry(const struct offline_past_entry *past, void *context)
+{
+    struct finding *finding = context;
+    struct ctl_until *out = finding->out;
+    /* After a gap, the first decision about a script may be among the missing entries. */
+    if (!past->follows || past->entry.index > finding->seen_index + 1) {
+        return RESULT_CLOSED;
+    }
+    finding->seen_index = past->entry.index;
+    uint64_t decided = entry_decided_index(&past->entry);
+    if (past->entry.index > out->index && decided > finding->meta.index && decided <= out->index) {
+        out->later_indexes = mem_grow(out->later_indexes, out->later_count, &out->later_capacity,
+                                      sizeof(*out->later_indexes));
+        out->later_indexes[out->later_count++] = past->entry.index;
+    }
+    return RESULT_OK;
+}
+
+static enum ctl_exit find_decisions(struct finding *finding)
+{
+    const struct ctl_until *out = finding->out;
+    if (out->index == finding->meta.index) {
+        return CTL_OK;
+    }
+    struct offline_summary summary;
+    finding->seen_index = out->index;
+    enum result result =
+        offline_read_past(finding->log, out->index, &summary, on_later_entry, finding);
+    if (result == RESULT_CORRUPT) {
+        (void)fprintf(
+            stderr,
+            "quorumctl: the log is used only up to entry %llu; the damage comes after the "
+            "restored entries\n",
+            (u64)finding->seen_index);
+    } else if (result != RESULT_OK && result != RESULT_CLOSED) {
+        return ctl_data_exit(result);
+    }
+    if (out->later_count == 0) {
+        return CTL_OK;
+    }
+    struct offline_span span = {.directory = finding->log,
+                                .meta = &finding->meta,
+                                .until_index = out->later_indexes[out->later_count - 1]};
+    result = offline_check_span(&span);
+    if (result != RESULT_OK) {
+        (void)fprintf(stderr,
+                      "quorumctl: entry %llu is needed because it decides the outcome of an entry "
+                      "up to %llu\n",
+                      (u64)span.until_index, (u64)out->index);
+    }
+    return ctl_data_exit(result);
+}
+
 static void say_moment(const struct ctl_moment *moment)
 {
     struct buf text = {0};
@@ -176,6 +233,7 @@ static void say_moment(const struct ctl_moment *moment)
 enum ctl_exit ctl_until_find(const struct ctl_options *options, const char *backup,
                              struct ctl_until *out)
 {
+    *out = (struct ctl_until){.index = 0};
     struct finding finding = {.log = options->log, .out = out};
     struct offline_summary summary;
     enum result result = offline_read_summary(options->log, &summary);
@@ -187,5 +245,6 @@ enum ctl_exit ctl_until_find(const struct ctl_options *options, const char *back
     }
     say_moment(&finding.moment);
     enum ctl_exit answer = choose_backup(&finding, backup);
-    return answer == CTL_OK ? find_entry(&finding) : answer;
+    answer = answer == CTL_OK ? find_entry(&finding) : answer;
+    return answer == CTL_OK ? find_decisions(&finding) : answer;
 }

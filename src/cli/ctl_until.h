@@ -10,6 +10,11 @@ struct ctl_until {
     char backup[PATH_MAX]; /* to begin with */
     uint64_t index;        /* the last entry that counts */
     int64_t clock_ms;      /* of it, or of the last one before it that has a time */
+    /* Later entries that decide the outcome of entries that count (wire/entry_decision.h). The
+     * caller frees the array, also after a failure. */
+    uint64_t *later_indexes;
+    uint32_t later_count;
+    uint32_t later_capacity;
 };
 
 /* Finds both for the moment that --until names, in the log that --log names; backup: a file, or a

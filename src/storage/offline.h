@@ -92,6 +92,10 @@ struct offline_restore {
      * found all of it in that directory's log. NULL: nothing is added. */
     const char *log_directory;
     uint64_t until_index;
+    /* Later entries that are added as well, in ascending order, because they decide the outcome of
+     * earlier ones. They get the indexes after until_index. */
+    const uint64_t *later_indexes;
+    uint32_t later_count;
 };
 
 /*

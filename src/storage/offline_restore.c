@@ -103,18 +103,26 @@ static enum result install_state(const struct offline_restore *options,
 struct adding {
     const struct offline_restore *options;
     struct raft_db *db;
+    uint32_t later_added;
 };
 
 static enum result add_entry(const struct offline_past_entry *past, void *context)
 {
-    const struct adding *adding = context;
+    struct adding *adding = context;
+    const struct offline_restore *options = adding->options;
     struct raft_entry entry = past->entry;
-    if (entry.index > adding->options->until_index) {
-        return RESULT_CLOSED;
+    if (entry.index > options->until_index) {
+        if (adding->later_added == options->later_count) {
+            return RESULT_CLOSED;
+        }
+        if (entry.index != options->later_indexes[adding->later_added]) {
+            return RESULT_OK;
+        }
+        entry.index = options->until_index + ++adding->later_added;
     }
     (void)blob_retain(entry.payload);
     enum result result = entry.type == RAFT_ENTRY_CONFIGURATION
-                             ? raft_db_rename_in(adding->db, &entry, adding->options->cluster_id)
+                             ? raft_db_rename_in(adding->db, &entry, options->cluster_id)
                              : RESULT_OK;
     struct raft_persist persist = {
         .hard_state_changed = true,
@@ -126,7 +134,8 @@ static enum result add_entry(const struct offline_past_entry *past, void *contex
         result = raft_db_put_unit(adding->db, &persist);
     }
     blob_release(entry.payload);
-    return result;
+    bool is_last = entry.index == options->until_index + options->later_count;
+    return result == RESULT_OK && is_last ? RESULT_CLOSED : result;
 }
 
 static enum result add_log(const struct offline_restore *options, struct raft_db *db,
@@ -149,7 +158,7 @@ static enum result add_log(const struct offline_restore *options, struct raft_db
     if (result != RESULT_OK && result != RESULT_CLOSED) {
         return result;
     }
-    ASSERT(db->state.last_index == options->until_index);
+    ASSERT(db->state.last_index == options->until_index + options->later_count);
     return offline_append_configuration(db, alone, db->state.hard_state.term + 1);
 }
 

@@ -1,0 +1,15 @@
+/* entry_decision.h -- log entries that decide the outcome of an earlier entry.
+ *
+ * A log that is cut after an entry (quorumctl restore --until) must keep these later entries, or
+ * the earlier entry would not do what it did in the cluster. They are moved to lower indexes, so
+ * such an entry must not depend on its own index, and must change nothing else.
+ */
+#ifndef QUORUM_WIRE_ENTRY_DECISION_H
+#define QUORUM_WIRE_ENTRY_DECISION_H
+
+#include "raft/raft.h"
+
+/* The index of the earlier entry whose outcome this entry decides, or 0. */
+uint64_t entry_decided_index(const struct raft_entry *entry);
+
+#endif
