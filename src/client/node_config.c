@@ -4,6 +4,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "command/cluster_options.h"
+#include "replica/command_level.h"
 #include "replica/figures.h"
 
 enum execute_result node_config_get(struct session *session, const struct slice *arguments,
@@ -28,6 +29,14 @@ static enum execute_result begin_set(struct session *session, const struct slice
         reply_error(&session->reply,
                     "ERR options of the cluster cannot be set inside a transaction");
         return EXECUTE_TAKEN;
+    }
+    char refusal[COMMAND_LEVEL_REFUSAL_BYTES];
+    for (uint32_t i = 2; i < change.arguments_count; i += 2) { /* the pairs after QUORUM SET */
+        if (command_level_refuses_option(session->executor->replica, change.arguments[i],
+                                         change.arguments[i + 1], refusal)) {
+            reply_error(&session->reply, refusal);
+            return EXECUTE_TAKEN;
+        }
     }
     return node_log_ask(session, change.arguments, change.arguments_count);
 }

@@ -12,4 +12,8 @@ enum { COMMAND_LEVEL_REFUSAL_BYTES = 256 };
 bool command_level_refuses(const struct replica *replica, const struct command *command,
                            char refusal[COMMAND_LEVEL_REFUSAL_BYTES]);
 
+/* Whether a cluster option cannot be set before the feature level rises, with the error. */
+bool command_level_refuses_option(const struct replica *replica, struct slice name,
+                                  struct slice value, char refusal[COMMAND_LEVEL_REFUSAL_BYTES]);
+
 #endif
