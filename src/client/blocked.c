@@ -120,6 +120,7 @@ static void park(struct blocked_client *client)
             struct blocked_place *place = &client->places[client->places_count++];
             place->client = client;
             place->key = key;
+            place->argument = wait->keys_first + i;
             list_push_back(&key->places, &place->link);
         }
     }

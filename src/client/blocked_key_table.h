@@ -32,6 +32,7 @@ struct blocked_place {
     struct list link;
     struct blocked_client *client;
     struct blocked_key *key;
+    uint32_t argument; /* the first of the client's arguments that names the key */
 };
 
 struct blocked_key_table {

@@ -106,17 +106,17 @@ enum blocked_ending blocked_streams_judge(struct executor *executor,
 }
 
 /* Runs XREAD again for one key; answers the client if there is something new. */
-static void read_again(struct executor *executor, struct blocked_client *client,
-                       const struct blocked_key *key)
+static void read_again(struct executor *executor, const struct blocked_place *place)
 {
+    struct blocked_client *client = place->client;
     struct session *session = client->session;
-    struct slice *arguments = mem_alloc(client->arguments_count * sizeof(*arguments));
+    struct slice *arguments = mem_alloc((client->wait.keys_first + 2) * sizeof(*arguments));
     struct command_context context = {
         .command = client->command,
-        .database = key->database,
+        .database = place->key->database,
         .arguments = arguments,
-        .arguments_count = command_wait_narrow(client->command, client->arguments,
-                                               client->arguments_count, key->name, arguments),
+        .arguments_count = command_wait_narrow_streams(&client->wait, client->arguments,
+                                                       place->argument, arguments),
         .reply = &session->reply};
     size_t before = buf_size(&session->output);
     uint64_t last_us = executor->last_us; /* of the command that put something there */
@@ -139,13 +139,14 @@ void blocked_streams_serve(struct executor *executor, struct blocked_key *key)
 {
     struct list *link = key->places.next;
     while (link != &key->places) {
-        struct blocked_client *client = LIST_MEMBER(link, struct blocked_place, link)->client;
+        const struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
+        struct blocked_client *client = place->client;
         link = link->next; /* a client has one place at a key */
         if (client->state != BLOCKED_PARKED || client->wait.type != VALUE_TYPE_STREAM) {
             continue;
         }
         if (client->wait.group == 0) {
-            read_again(executor, client, key);
+            read_again(executor, place);
         } else {
             enum blocked_ending ending = blocked_streams_judge(executor, client, key);
             if (ending != BLOCKED_STAYS) {

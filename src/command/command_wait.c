@@ -97,17 +97,12 @@ static void read_good(const struct command *command, const struct slice *argumen
     ASSERT(is_good);
 }
 
-/* The options as they are, then the key with its ID. */
-static uint32_t narrow_streams(const struct command_wait *wait, const struct slice *arguments,
-                               struct slice key, struct slice *out)
+uint32_t command_wait_narrow_streams(const struct command_wait *wait, const struct slice *arguments,
+                                     uint32_t key_argument, struct slice *out)
 {
-    uint32_t at = wait->keys_first;
-    memcpy(out, arguments, at * sizeof(*out));
-    while (!slice_equals(arguments[at], key)) {
-        at++;
-    }
-    out[wait->keys_first] = key;
-    out[wait->keys_first + 1] = arguments[at + wait->keys_count];
+    memcpy(out, arguments, wait->keys_first * sizeof(*out));
+    out[wait->keys_first] = arguments[key_argument];
+    out[wait->keys_first + 1] = arguments[key_argument + wait->keys_count];
     return wait->keys_first + 2;
 }
 
@@ -118,7 +113,11 @@ uint32_t command_wait_narrow(const struct command *command, const struct slice *
     struct command_wait wait;
     read_good(command, arguments, arguments_count, &wait);
     if (reads_streams(command)) {
-        return narrow_streams(&wait, arguments, key, out);
+        uint32_t at = wait.keys_first;
+        while (!slice_equals(arguments[at], key)) {
+            at++;
+        }
+        return command_wait_narrow_streams(&wait, arguments, at, out);
     }
     out[count++] = arguments[0];
     if (has_counted_keys(command)) {

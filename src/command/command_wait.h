@@ -40,6 +40,11 @@ MUST_CHECK bool command_wait_read(const struct command *command, const struct sl
 uint32_t command_wait_narrow(const struct command *command, const struct slice *arguments,
                              uint32_t arguments_count, struct slice key, struct slice *out);
 
+/* command_wait_narrow for XREAD and XREADGROUP, without the search for the key. It writes
+ * keys_first + 2 slices: the options, then the key and its ID. */
+uint32_t command_wait_narrow_streams(const struct command_wait *wait, const struct slice *arguments,
+                                     uint32_t key_argument, struct slice *out);
+
 /* Where what a command popped came from. The arguments are good, and not those of BLMOVE, which
  * gives what it pops a place itself. What XREADGROUP delivers stays pending for its consumer. */
 enum command_undo {
