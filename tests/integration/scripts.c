@@ -20,7 +20,7 @@ static bool begins(const redisReply *reply, const char *text)
 static void wait_for_scripts(struct cluster *cluster)
 {
     char level[8];
-    (void)snprintf(level, sizeof(level), "%d", LEVEL_SCRIPTS);
+    (void)snprintf(level, sizeof(level), "%d", LEVEL_LATEST);
     for (uint32_t i = 0; i < cluster->nodes_count; i++) {
         cluster_wait_raft_field(cluster, i, "raft_level", level);
     }

@@ -1,8 +1,7 @@
 /* lab_level.h -- nodes of an earlier version in a simulated cluster (base/level.h).
  *
- * A node whose level is LEVEL_FIRST tells so when it greets, and as a leader does not raise the
- * cluster's level. That it is never raised while such a node is a member is checked where a leader
- * begins to.
+ * A node with a lower level reports it when it greets, and as a leader does not raise the cluster's
+ * level above it. When a leader proposes a level, the lab checks that every member knows it.
  */
 #ifndef QUORUM_TESTS_SIM_LAB_LEVEL_H
 #define QUORUM_TESTS_SIM_LAB_LEVEL_H

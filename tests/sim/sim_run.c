@@ -194,6 +194,7 @@ static void draw(struct run *run, uint64_t seed)
         sim_cuts_options(run->clocks, &options, &run->record);
     }
     lab_open(&sim->lab, &options);
+    sim_upgrade_begin(&run->upgrade);
     sim->lab.faults.counts[LAB_CLOCK_DRIFTED] +=
         options.clocks_differ > 0 ? sim->lab.nodes_count : 0;
     for (uint32_t i = 0; i < sim->lab.nodes_count; i++) {

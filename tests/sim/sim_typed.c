@@ -91,7 +91,7 @@ static void send_command(struct sim_typed *typed)
 {
     static struct slice arguments[SIM_DRAWN_MAX];
     uint32_t level = keyspace_level(typed->line.client.node->replica->keyspace);
-    sim_draw_command(typed->draw, level == LEVEL_LATEST, &typed->drawn);
+    sim_draw_command(typed->draw, level >= LEVEL_LATER_COMMANDS, &typed->drawn);
     uint32_t count = sim_drawn_slices(&typed->drawn, arguments);
     sim_line_send(&typed->line, NO_ECHO, arguments, count);
 }

@@ -14,6 +14,7 @@ uint32_t sim_upgrade_init(struct sim_upgrade *upgrade, struct sim_chaos *chaos, 
         return 0;
     }
     upgrade->pause_ms = 1 + prng_below(&upgrade->prng, PAUSE_MS_MAX);
+    upgrade->old_level = prng_below(&upgrade->prng, 2) == 0 ? LEVEL_FIRST : LEVEL_LATEST - 1;
     uint32_t all = (UINT32_C(1) << nodes_count) - 1;
     return prng_below(&upgrade->prng, 2) == 0 ? all : (uint32_t)prng_below(&upgrade->prng, all + 1);
 }
@@ -23,12 +24,28 @@ static bool is_outdated(const struct lab_node *node)
     return lab_level(node) < LEVEL_LATEST;
 }
 
+void sim_upgrade_begin(struct sim_upgrade *upgrade)
+{
+    struct lab *lab = &upgrade->chaos->sim->lab;
+    for (uint32_t i = 0; i < lab->nodes_count; i++) {
+        struct lab_node *node = &lab->nodes[i];
+        if (!is_outdated(node) || lab_level(node) == upgrade->old_level) {
+            continue;
+        }
+        node->level = upgrade->old_level;
+        if (node->replica != NULL) {
+            lab_crash(node);
+            lab_start(node);
+        }
+    }
+}
+
 static void replace(struct sim_upgrade *upgrade, struct lab_node *node, uint32_t level)
 {
     struct lab *lab = node->lab;
     sim_chaos_crash(upgrade->chaos, node);
     node->level = level;
-    lab->faults.counts[level == LEVEL_FIRST ? LAB_NODE_DOWNGRADED : LAB_NODE_UPGRADED]++;
+    lab->faults.counts[level != 0 ? LAB_NODE_DOWNGRADED : LAB_NODE_UPGRADED]++;
     for (uint32_t i = 0; i < lab->nodes_count; i++) { /* its connections end with it */
         struct lab_node *other = &lab->nodes[i];
         if (lab_is_live(other)) {
@@ -63,7 +80,7 @@ void sim_upgrade_act(struct sim_upgrade *upgrade)
     bool goes_back = !lab->is_level_raised && prng_below(&upgrade->prng, STEPS_A_WAY_BACK) == 0;
     struct lab_node *node = draw_node(upgrade, !goes_back);
     if (node != NULL) {
-        replace(upgrade, node, goes_back ? LEVEL_FIRST : 0);
+        replace(upgrade, node, goes_back ? upgrade->old_level : 0);
     }
 }
 

@@ -1,6 +1,6 @@
 /* sim_upgrade.h -- a rolling upgrade during a run: in one of four runs some nodes are of the
  * version before at first, and are replaced one by one; some go back while the cluster's level
- * allows it.
+ * allows it. The earlier version knows either the first level or all but the latest one.
  */
 #ifndef QUORUM_TESTS_SIM_SIM_UPGRADE_H
 #define QUORUM_TESTS_SIM_SIM_UPGRADE_H
@@ -12,12 +12,16 @@ struct sim_upgrade {
     struct prng prng;  /* of its own, so that other runs stay what they were */
     uint64_t pause_ms; /* between steps, on average half of it; 0: no upgrade in this run */
     uint64_t next_ms;
+    uint32_t old_level; /* of the earlier version */
 };
 
 /* Draws whether there is an upgrade; returns the nodes that begin with the version before, a bit
  * each. */
 uint32_t sim_upgrade_init(struct sim_upgrade *upgrade, struct sim_chaos *chaos, uint64_t seed,
                           uint32_t nodes_count);
+
+/* After lab_open: gives the outdated nodes the level of the earlier version. */
+void sim_upgrade_begin(struct sim_upgrade *upgrade);
 
 /* Replaces a node if it is time for it. */
 void sim_upgrade_act(struct sim_upgrade *upgrade);
