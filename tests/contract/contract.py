@@ -1,7 +1,8 @@
 #!/usr/bin/python3
-"""contract.py -- whether a build still offers all that the released version offered.
+"""contract.py -- whether a build still offers all that the released versions offered.
 
-    tests/contract/contract.py check BUILD          against released.txt, but for corrected.txt
+    tests/contract/contract.py check BUILD          against each released-VERSION.txt, except for
+                                                    what corrected-VERSION.txt lists
     tests/contract/contract.py list BUILD [TREE]    the list of a build and its sources
 
 Runs the build as its users do: nodes, clients of Redis and HTTP, quorumctl.
@@ -16,6 +17,7 @@ import offer_files
 import offer_http
 import offer_operators
 import offer_options
+import offer_since_0_2
 import test_offers
 from nodes import Cluster
 from offers import Offers, compare, read, read_corrections
@@ -24,8 +26,8 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 
 
-def offers_of(build: Path, tree: Path, known: Offers | None = None) -> Offers:
-    """With a known list only the values of options are tried that stand there."""
+def offers_of(build: Path, tree: Path, known: list[Offers]) -> Offers:
+    """With known lists, only the values of options that appear in them are tried."""
     offers = Offers()
     offer_files.list_all(offers, tree)
     with Cluster(build, 1) as alone, Cluster(build, 3, "--request-timeout=3000") as three:
@@ -36,6 +38,8 @@ def offers_of(build: Path, tree: Path, known: Offers | None = None) -> Offers:
         offer_options.list_all(offers, alone, known)
         offer_operators.list_stopped(offers, three)
         offer_operators.list_without_majority(offers, three)
+    if " 0.1.0" not in offer_options.run(build, "--version").stdout:
+        offer_since_0_2.list_all(offers, build, tree)
     return offers
 
 
@@ -43,16 +47,21 @@ def check(build: Path) -> bool:
     suite = unittest.defaultTestLoader.loadTestsFromModule(test_offers)
     tested = unittest.TextTestRunner(sys.stdout, verbosity=0).run(suite)
     wrong = len(tested.failures) + len(tested.errors)
-    released = read(HERE / "released.txt")
-    corrections = read_corrections(HERE / "corrected.txt")
-    complaints = compare(released, offers_of(build, ROOT, released), corrections)
-    if complaints:
-        print("The released version offered what stands behind '-'; '+' is what there is now.")
-        print("Either mend the program, or enter both in corrected.txt below the reason.")
-        print(*complaints, sep="\n")
-    missed = min(sum(complaint[0] != "+" for complaint in complaints), len(released))
-    print(f"{len(released) - missed + tested.testsRun - wrong} passed, {missed + wrong} failed")
-    return missed + wrong == 0
+    lists = {path.stem.partition("-")[2]: read(path) for path in test_offers.RELEASED}
+    present = offers_of(build, ROOT, list(lists.values()))
+    passed = tested.testsRun - wrong
+    for version, released in lists.items():
+        corrected = f"corrected-{version}.txt"
+        complaints = compare(released, present, read_corrections(HERE / corrected))
+        if complaints:
+            print(f"Version {version} offered the lines with '-'; '+' is what there is now.")
+            print(f"Either fix the program, or enter both in {corrected} below the reason.")
+            print(*complaints, sep="\n")
+        missed = min(sum(complaint[0] != "+" for complaint in complaints), len(released))
+        passed += len(released) - missed
+        wrong += missed
+    print(f"{passed} passed, {wrong} failed")
+    return wrong == 0
 
 
 def main(arguments: list[str]) -> int:
@@ -61,7 +70,8 @@ def main(arguments: list[str]) -> int:
             return 0 if check(Path(build).resolve()) else 1
         case ["list", build, *tree] if len(tree) <= 1:
             print("# What a build offers: 'make contract-list' writes it, offers.py explains it.")
-            for line in offers_of(Path(build).resolve(), Path(*tree) if tree else ROOT).lines():
+            sources = Path(*tree) if tree else ROOT
+            for line in offers_of(Path(build).resolve(), sources, []).lines():
                 print(line)
             return 0
     print(__doc__, file=sys.stderr)

@@ -116,6 +116,8 @@ class Cluster:
         for ports, name in ((self.raft, "RAFT"), (self.http, "HTTP"), (self.redis, "REDIS")):
             text = re.sub(rf"\b({'|'.join(map(str, ports))})\b", name, text)
         text = re.sub(r"\b\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d+Z", "TIME", text)
+        text = re.sub(r"\b\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ-\d+", "TIME-INDEX", text)
+        text = re.sub(r"\bsha=\S+", "sha=COMMIT", text)
         text = re.sub(r"\b([0-9a-f]{32}|[0-9a-f]{16})\b", "HEX", text)
         text = re.sub(r"\b\d+\.\d+\.\d+(\+[\w.-]+)?", "VERSION", text)
         return re.sub(r"(?<![\w.-])\d+(\.\d+)?(?![\w.])", "N", text)

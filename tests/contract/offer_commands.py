@@ -151,6 +151,8 @@ def list_info(offers: Offers, who: str, client: Client) -> None:
         title, *lines = section.splitlines()
         fields = [line.split(":", 1) for line in lines if line]
         named = sorted(f"{name}:{kind_of(name, value)}" for name, value in fields)
+        if title in ("Commandstats", "Latencystats"):  # a node's own commands depend on timing
+            named = [field for field in named if "quorum|set" not in field]
         offers.words(f"INFO {title} of a {who}", named)
 
 

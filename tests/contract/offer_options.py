@@ -124,18 +124,19 @@ class Node:
         return (printed(done.stdout).get(name) if done.returncode == 0 else None), done.stderr
 
 
-def list_values(offers: Offers, node: Node, name: str, known: Offers | None) -> str | None:
+def list_values(offers: Offers, node: Node, name: str, known: list[Offers]) -> str | None:
     """VALUE, or VALUE>WHAT-IT-IS-THEN, for each that is taken. Returns one of them."""
     subject = f"option {name} takes"
     attempt = node.change if name not in PLACES and node.changes(name) else node.begin
     if known:
-        values = [word.partition(">")[0] for word in known.words_of(subject)]
+        values = [word.partition(">")[0] for each in known for word in each.words_of(subject)]
     else:
         named = [value for wrong in WRONG for value in named_by(attempt(name, wrong)[1])]
         values = FORMS.get(name) or list(dict.fromkeys(TRIED + named))
     sample = None
+    results = {value: attempt(name, value)[0] for value in dict.fromkeys(values)}
     for value in values:
-        then, _ = attempt(name, value)
+        then = results[value]
         if then is not None:
             offers.words(subject, [value if then == value else f"{value}>{then}"])
             sample = value
@@ -181,6 +182,7 @@ def list_start(offers: Offers, build: Path) -> None:
     for line in ("--version", "-v", "--check-config", "--check-config --peers="):
         done = run(build, *line.split())
         said = re.sub(r"\d+\.\d+\.\d+", "VERSION", done.stdout.strip())
+        said = re.sub(r"\bsha=\S+", "sha=COMMIT", said)
         offers.text(f"quorum {line}", f"exit status {done.returncode}", *said.splitlines())
     for line in (
         "--help",
@@ -209,7 +211,7 @@ def list_taken_places(offers: Offers, alone: Cluster) -> None:
         offers.text(f"quorum with {what} in use", f"exit status {done.returncode}", last)
 
 
-def list_all(offers: Offers, alone: Cluster, known: Offers | None) -> None:
+def list_all(offers: Offers, alone: Cluster, known: list[Offers]) -> None:
     build = alone.build
     list_start(offers, build)
     list_taken_places(offers, alone)

@@ -1,12 +1,11 @@
 """test_offers.py -- that nothing released can go away unnoticed, and nothing new is blamed."""
 
 import unittest
-from copy import deepcopy
 from pathlib import Path
 
 from offers import Correction, Offers, Subject, compare, missing_items, parse_line, read
 
-RELEASED = Path(__file__).resolve().parent / "released.txt"
+RELEASED = sorted(Path(__file__).resolve().parent.glob("released-*.txt"))
 
 
 def offers(*lines: str) -> Offers:
@@ -24,13 +23,14 @@ class Lists(unittest.TestCase):
         self.assertEqual(offers(*listed.lines()), listed)
 
     def test_every_single_item_that_is_taken_away_is_missed(self) -> None:
-        released = read(RELEASED)
-        self.assertGreater(len(released), 1000)
-        for name, subject in released.items():
-            for place, item in enumerate(subject.items):
-                present = deepcopy(subject)
-                del present.items[place]
-                self.assertTrue(missing_items(subject, present), f"{name}: {item}")
+        self.assertGreater(len(RELEASED), 1)
+        for released in map(read, RELEASED):
+            self.assertGreater(len(released), 1000)
+            for name, subject in released.items():
+                for place, item in enumerate(subject.items):
+                    rest = subject.items[:place] + subject.items[place + 1 :]
+                    present = Subject(subject.is_text, rest)
+                    self.assertTrue(missing_items(subject, present), f"{name}: {item}")
 
     def test_what_is_renamed_or_moved_is_missed(self) -> None:
         released = offers("columns = NODE  ROLE  TERM", "fields: id:text term:number")

@@ -1,14 +1,18 @@
 #!/usr/bin/env bash
-# released.sh -- builds the released version, whose users a later one must serve as well, and prints
-# the directory of its sources; quorum and quorumctl are in build/release/ there.
+# released.sh -- builds a released version and prints the directory of its sources; quorum and
+# quorumctl are in build/release/ there.
 #
-# It comes from this repository's history, and is built once. Exits with 3 where that history is
-# missing (an archive of the sources, a shallow clone).
+#     tests/lib/released.sh [COMMIT]        8cfcecd (0.1.0, the default) or 85071259 (0.2.0)
+#
+# The release comes from this repository's history, and is built once. Exits with 3 where that
+# history is missing (an archive of the sources, a shallow clone).
 set -euo pipefail
-released=8cfcecd
+released=${1:-8cfcecd}
 cd "$(dirname "$0")/../.."
 sources=$PWD/build/released/$released
 programs=(build/release/quorum build/release/quorumctl)
+# Tests need the release's behaviour, not its speed: this build is not suitable for benchmarks.
+cheaply=(FLAGS_whole= LINK_FLAGS= 'FLAGS_release=-O0 -g0 -Wno-error')
 
 mkdir -p "$sources"
 exec 9>"$sources.lock"
@@ -19,8 +23,8 @@ if [ ! -x "$sources/${programs[0]}" ] || [ ! -x "$sources/${programs[1]}" ]; the
         exit 3
     }
     git archive "$released" | tar -x -C "$sources"
-    make -C "$sources" MAKEFLAGS= "-j$(nproc)" BUILD=build/release "${programs[@]}" \
-        >"$sources/build.log" 2>&1 || {
+    make -C "$sources" MAKEFLAGS= "-j$(nproc)" MODE=release BUILD=build/release "${cheaply[@]}" \
+        "${programs[@]}" >"$sources/build.log" 2>&1 || {
         tail -n 20 "$sources/build.log" >&2
         exit 1
     }

@@ -57,14 +57,50 @@ WAIT 0 0
 XGROUP HELP
 XINFO HELP
 """
+# Asked only if the released version knows them. Each is run twice in one cluster.
+COMMANDS_SINCE_0_2 = """
+ACL CAT | DELUSER nobody | DRYRUN default GET k | GENPASS | GETUSER default | HELP | LIST | LOAD
+ACL LOG | SAVE | SETUSER other ~k* +get | USERS | WHOAMI
+BGREWRITEAOF
+CLIENT CACHING YES | GETREDIR | INDEX | NO-TOUCH ON | SESSION name | TRACKING ON | TRACKINGINFO
+CLUSTER MYSHARDID
+MSETEX 2 first 1 second 2 EX 100000
+DIGEST first
+DELEX first IFEQ 1
+FUNCTION DELETE nothing | DUMP | KILL | RESTORE nonsense | STATS
+HSETEX fields EX 100000 FIELDS 3 a 1 b 2 c 3
+HEXPIRE fields 200000 FIELDS 1 a
+HEXPIREAT fields 4102444800 FIELDS 1 a
+HPEXPIRE fields 300000000 FIELDS 1 b
+HPEXPIREAT fields 4102444800000 FIELDS 1 b
+HEXPIRETIME fields FIELDS 1 a
+HPEXPIRETIME fields FIELDS 1 a
+HTTL fields FIELDS 1 a
+HPTTL fields FIELDS 1 a
+HPERSIST fields FIELDS 1 a
+HGETEX fields PERSIST FIELDS 1 b
+HGETDEL fields FIELDS 1 c
+MEMORY DOCTOR | STATS
+MIGRATE localhost 1 nothing 0 100
+PSYNC
+QUORUM CHANGES AFTER nonsense | PAUSE-EXPIRY 0 | SET set-max-intset-entries 512 | USERS nonsense
+REPLCONF capa eof
+SCRIPT DEBUG NO | EXISTS nothing | FLUSH | HELP | KILL
+SYNC nonsense
+WAITAOF 0 0 0
+XADD entries * field value
+XACKDEL entries group IDS 1 1-1
+XDELEX entries IDS 1 1-1
+"""
 WITH_SAME_ANSWER = (b"GEORADIUS", b"ZRANGE")
 # name:value a line, or name=value in one.
 FIELD = re.compile(rb"^([\w-]+):|(?:^|[ ,])([\w-]+)=", re.MULTILINE)
 
 
-def all_commands():
+def all_commands(released_names):
     """Each as a list of words."""
-    for line in COMMANDS.encode().splitlines():
+    lines = COMMANDS + (COMMANDS_SINCE_0_2 if b"ACL" in released_names else "")
+    for line in lines.encode().splitlines():
         name, _, rest = line.partition(b" ")
         for arguments in rest.split(b" | ") if name else []:
             yield [name] + arguments.split()

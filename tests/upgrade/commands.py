@@ -97,7 +97,8 @@ class Test:
         released, redis = (set(map(bytes.upper, compare.leaves(resp.parse(
             answers.ask(port, [b"COMMAND", b"LIST"]))))) for port in (options.lone, redis_port))
         self.names = released
-        self.drawn = released - {name for each in answers.all_commands() for name in names_of(each)}
+        self.drawn = released - {name for each in answers.all_commands(released)
+                                 for name in names_of(each)}
         self.generator = generate.Generator(random.Random(options.seed), redis - released)
 
     def check(self, what: str, problem: str | None) -> None:
@@ -156,7 +157,7 @@ class Test:
             self.check("a node of the present version is asked",
                        self.compare_with_lone(present[1], 3 - number, number == 1))
             self.check("all nodes hold the same", self.agree())
-        for command in answers.all_commands():
+        for command in answers.all_commands(self.names):
             self.asked |= names_of(command)
             before, now = (answers.ask(port, command) for port in (released, present[1]))
             if not answers.keeps_form(command, before, now):

@@ -9,7 +9,6 @@ old=${1:?}
 new=${2:?}
 # shellcheck source=tests/upgrade/nodes.sh
 . tests/upgrade/nodes.sh
-export PYTHONDONTWRITEBYTECODE=1
 nodes=(released present-1 present-2)
 
 make_cluster lone

@@ -9,7 +9,6 @@ old=${1:?}
 new=${2:?}
 # shellcheck source=tests/upgrade/nodes.sh
 . tests/upgrade/nodes.sh
-export PYTHONDONTWRITEBYTECODE=1
 seed=${SEED:-$RANDOM}
 
 fill() { # node, option...

@@ -6,6 +6,9 @@
 . tests/lib/shell.sh
 
 for variable in $(compgen -e | grep '^QUORUM_'); do unset "$variable"; done
+export PYTHONDONTWRITEBYTECODE=1
+# shellcheck disable=SC2034 # for the scripts that source this one
+latest=$(sed -n 's/^ *LEVEL_LATEST = \([0-9]*\),$/\1/p' src/base/level.h)
 directory=$(mktemp -d) || exit 1
 declare -A pids=() raft=() http=() redis=() peers=()
 
@@ -57,6 +60,29 @@ serves() {
     [ "$(ask "$1" SET ready yes)" = OK ]
 }
 
+have_level() { # level, node...
+    local node
+    for node in "${@:2}"; do prints "$1" info_of "$node" raft_level || return 1; done
+}
+
+leads() {
+    [ "$(info_of "$1" raft_role)" = leader ]
+}
+
+# One attempt to make a node the leader.
+hand_over_to() {
+    leads "$1" && return
+    ask "$1" QUORUM TRANSFER "$1"
+    sleep 0.3
+    leads "$1"
+}
+
+features() { # write | check, name, node...
+    local node ports=()
+    for node in "${@:3}"; do ports+=("${redis[$node]}"); done
+    timeout 120 tests/upgrade/features.py "$1" "$2" "${ports[@]}"
+}
+
 # A check without which the rest makes no sense.
 must() { # what it shows, command...
     local before=$checks_failed
@@ -78,6 +104,14 @@ same_state() { # node...
     for node in "$@"; do
         [ "$(ask "$node" DEBUG DIGEST)" = "$first" ] || return 1
     done
+}
+
+# The state hash also covers scripts, functions, users, options and stored replies.
+same_hash() { # node...
+    local node first
+    first=$(info_of "$1" raft_state_hash)
+    [ -n "$first" ] || return 1
+    for node in "$@"; do prints "$first" info_of "$node" raft_state_hash || return 1; done
 }
 
 # Whether no node has set its files aside, and fetched the others' state.

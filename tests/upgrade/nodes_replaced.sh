@@ -77,12 +77,6 @@ replace() { # node, program, what it becomes
     must "$1 serves" wait_until 20 serves "$1"
 }
 
-level_is() {
-    [ "$(info_of "$1" raft_level)" = "$2" ]
-}
-
-latest=$(sed -n 's/^ *LEVEL_LATEST = \([0-9]*\),$/\1/p' src/base/level.h)
-
 script_waits() {
     ask node-0 EVAL 'return 1' 0 | grep "not known to all nodes yet: node-2 "
 }
@@ -99,7 +93,7 @@ replace node-0 "$new" new
 check_cluster one-is-new
 replace node-1 "$new" new
 check_cluster two-are-new
-check 'what needs the new version everywhere waits' level_is node-0 1
+check 'what needs the new version everywhere waits' have_level 1 node-0
 check 'and tells for whom' prints node-2 info_of node-0 raft_level_waits_for
 check 'scripts wait, too' script_waits
 replace node-0 "$old" 'old again'
@@ -107,7 +101,7 @@ check 'it goes on with what the new version has saved' have_own_files node-0
 check_cluster one-went-back
 replace node-0 "$new" new
 replace node-2 "$new" new
-check 'all know the new level, and have it' wait_until 10 level_is node-2 "$latest"
+check 'all know the new level, and have it' wait_until 10 have_level "$latest" node-2
 check 'scripts run' prints 1 ask node-2 EVAL 'return 1' 0
 check_cluster all-are-new
 for node in "${nodes[@]}"; do replace "$node" "$new" 'new, once more'; done

@@ -24,8 +24,6 @@ old=${1:?}/quorum
 new=${2:?}/quorum
 # shellcheck source=tests/upgrade/nodes.sh
 . tests/upgrade/nodes.sh
-export PYTHONDONTWRITEBYTECODE=1
-latest=$(sed -n 's/^ *LEVEL_LATEST = \([0-9]*\),$/\1/p' src/base/level.h)
 declare -A password=()
 
 ask() { # node, command...
@@ -54,11 +52,6 @@ check_entrances() { # when
     done
 }
 
-all_have_level() { # level
-    local node
-    for node in "${nodes[@]}"; do [ "$(info_of "$node" raft_level)" = "$1" ] || return 1; done
-}
-
 check_upgrade() { # name, protected-mode, the password of each node
     local node
     echo "== $1, protected-mode $2"
@@ -76,7 +69,7 @@ check_upgrade() { # name, protected-mode, the password of each node
         must "$node serves as the present version" wait_until 20 serves "$node"
         check_entrances "with $node upgraded"
     done
-    check 'all have the latest level' wait_until 10 all_have_level "$latest"
+    check 'all have the latest level' wait_until 10 have_level "$latest" "${nodes[@]}"
     check_entrances 'with the latest level'
     for node in "${nodes[@]}"; do stop_node "$node"; done
 }

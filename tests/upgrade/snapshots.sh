@@ -9,21 +9,8 @@ old=${1:?}/quorum
 new=${2:?}/quorum
 # shellcheck source=tests/upgrade/nodes.sh
 . tests/upgrade/nodes.sh
-export PYTHONDONTWRITEBYTECODE=1
 options=(--snapshot-log-bytes=64kb) # so that the log alone does not do
 nodes=(released present third)
-
-leads() {
-    [ "$(info_of "$1" raft_role)" = leader ]
-}
-
-# Leadership goes on until it is there.
-hand_over_to() {
-    leads "$1" && return
-    ask "${nodes[0]}" QUORUM TRANSFER
-    sleep 0.3
-    leads "$1"
-}
 
 took_over() { # node, from whom
     grep "took over the snapshot of index .* from $2" "$directory/$1.log"

@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# level_3_cluster.sh -- a cluster of version 0.2.0 is upgraded node by node while all features of
+# level 3 are in use. It stays at that level, with equal state hashes, until the last node follows.
+#
+#     tests/upgrade/level_3_cluster.sh OLD NEW        the directories with both versions' programs
+set -uo pipefail
+cd "$(dirname "$0")/../.." || exit 1
+old=${1:?}/quorum
+new=${2:?}/quorum
+# shellcheck source=tests/upgrade/nodes.sh
+. tests/upgrade/nodes.sh
+nodes=(node-0 node-1 node-2)
+seed=${SEED:-$RANDOM}
+written=()
+
+check_cluster() { # a name for this step, the level
+    local name
+    must "$1: all nodes are at level $2" wait_until 20 have_level "$2" "${nodes[@]}"
+    check "$1: all features work on all nodes" features write "$1" "${nodes[@]}"
+    written+=("$1")
+    for name in "${written[@]}"; do
+        check "$1: all nodes have what was written as $name" features check "$name" "${nodes[@]}"
+    done
+    check "$1: the state hashes are equal" wait_until 15 same_hash "${nodes[@]}"
+    check "$1: the level is still $2" have_level "$2" "${nodes[@]}"
+    check "$1: no node has fetched another's state" have_own_files "${nodes[@]}"
+}
+
+replace() { # node, program
+    stop_node "$1"
+    start_node "$1" "$2"
+    must "$1 serves again" wait_until 30 serves "$1"
+}
+
+option_waits() { # node
+    ask "$1" CONFIG SET timeout 77 command-max-steps 600000000 |
+        grep "'command-max-steps'.*finish the upgrade. node-2 " &&
+        prints $'timeout\n0' ask "$1" CONFIG GET timeout
+}
+
+echo "SEED=$seed"
+make_cluster lone-released
+start_node lone-released "$old"
+make_cluster lone-present
+start_node lone-present "$new"
+for node in lone-released lone-present; do
+    must "$node has users" wait_until 20 prints OK ask $node ACL SETUSER u
+done
+check 'ACL rules have the same results in both versions' timeout 120 tests/upgrade/acl_rules.py \
+    "${redis[lone-released]}" "${redis[lone-present]}" "$seed" "${USERS:-600}"
+for node in lone-released lone-present; do stop_node $node; done
+
+make_cluster "${nodes[@]}"
+start_nodes "$old" "${nodes[@]}"
+check_cluster released 3
+replace node-0 "$new"
+must 'the released version leads' wait_until 30 hand_over_to node-2
+check_cluster one_is_new 3
+replace node-1 "$new"
+must 'the present version leads' wait_until 30 hand_over_to node-1
+check_cluster two_are_new 3
+check 'the level waits for the last node' prints node-2 info_of node-1 raft_level_waits_for
+for node in node-0 node-1; do check "$node refuses an option of level 4" option_waits $node; done
+check 'an upgraded node saves' prints OK ask node-0 SAVE
+replace node-0 "$old"
+check_cluster one_went_back 3
+replace node-0 "$new"
+replace node-2 "$new"
+check_cluster all_are_new "$latest"
+check 'an option of level 4 is set' prints OK ask node-0 CONFIG SET command-max-steps 600000000
+check 'on all nodes' wait_until 10 prints $'command-max-steps\n600000000' \
+    ask node-2 CONFIG GET command-max-steps
+for node in "${nodes[@]}"; do replace "$node" "$new"; done
+check_cluster restarted "$latest"
+nodes_end
