@@ -10,6 +10,9 @@ export PYTHONDONTWRITEBYTECODE=1
 # shellcheck disable=SC2034 # for the scripts that source this one
 latest=$(sed -n 's/^ *LEVEL_LATEST = \([0-9]*\),$/\1/p' src/base/level.h)
 directory=$(mktemp -d) || exit 1
+# For tests that depend on which node leads, also on a busy machine.
+# shellcheck disable=SC2034 # for the scripts that source this one
+steady_leader=(--election-timeout-min=1500 --election-timeout-max=2500)
 declare -A pids=() raft=() http=() redis=() peers=()
 
 stop_all() {

@@ -9,7 +9,7 @@ old=${1:?}/quorum
 new=${2:?}/quorum
 # shellcheck source=tests/upgrade/nodes.sh
 . tests/upgrade/nodes.sh
-options=(--snapshot-log-bytes=64kb) # so that the log alone does not do
+options=("${steady_leader[@]}" --snapshot-log-bytes=64kb) # so that the log alone does not do
 nodes=(released present third)
 
 took_over() { # node, from whom

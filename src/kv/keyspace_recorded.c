@@ -1,8 +1,7 @@
-/* recorder.c -- see recorder.h. */
-#include "kv/recorder.h"
-
+/* keyspace_recorded.c -- what a recorder may ask about a mutation: see recorder.h. */
 #include "base/assert.h"
 #include "kv/keyspace_internal.h"
+#include "kv/recorder.h"
 
 int64_t keyspace_recorded_expiry(struct keyspace *keyspace, const struct mutation *mutation)
 {
