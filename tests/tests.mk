@@ -132,12 +132,12 @@ $(BUILD)/rolling: $(call objects,tests/upgrade/rolling.c $(filter-out %/main.c t
                     tests/integration/writers.c) $(call archives,base) | $(PRELOADED)
 	$(call link,-lhiredis -lsqlite3 -ljansson -lpthread -lm)
 upgrade-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/chaos $(BUILD)/rolling
-test-upgrade: upgrade-programs           ## beside the released version: UPGRADES=1
+test-upgrade: upgrade-programs           ## beside each released version: UPGRADES=1 RELEASES=commit
 	UPGRADES=$(UPGRADES) tests/upgrade/run.sh $(BUILD)
 metrics-programs: $(BUILD)/quorum $(PRELOADED)
 test-metrics: metrics-programs           ## Prometheus watches nodes in trouble: alerts, dashboard
 	tests/metrics/run.sh $(BUILD) build/prometheus
-test-contract: $(BUILD)/quorum $(BUILD)/quorumctl    ## all that the released version offered is offered
+test-contract: $(BUILD)/quorum $(BUILD)/quorumctl    ## all that the released versions offered is offered
 	tests/contract/contract.py check $(BUILD)
 test-console: $(BUILD)/quorum $(BUILD)/quorumctl    ## the console in a browser, with pictures of it: PICTURES=all
 	PICTURES=$(PICTURES) tests/console/console.py $(BUILD) build/console
@@ -148,10 +148,11 @@ test-links: $(BUILD)/quorum              ## a running cluster's links get TLS, t
 	tests/tls/secret.sh $(BUILD)
 test-kubernetes: $(BUILD)/quorum         ## conf/kubernetes: the manifests, and the pods as containers
 	tests/kubernetes/run.sh $(BUILD)
-contract-list:                           ## what it offered, listed anew: after the list has learnt to see more
-	sources=$$(tests/lib/released.sh) && \
+contract-list:                           ## list again what a release offered: RELEASE=85071259
+	sources=$$(tests/lib/released.sh $(or $(RELEASE),85071259)) && \
+	    version=$$(sed -n 's/^#define QUORUM_VERSION "\(.*\)"$$/\1/p' "$$sources/src/base/version.h") && \
 	    tests/contract/contract.py list "$$sources/build/release" "$$sources" >build/released.txt && \
-	    mv build/released.txt tests/contract/released.txt
+	    mv build/released.txt "tests/contract/released-$$version.txt"
 test-package:                            ## the Debian package in a fresh Debian: 5 minutes
 	tests/package/run.sh
 test-arm64: $(BUILD)/quorum              ## an arm64 node under qemu beside amd64 nodes: COMMANDS=20000 SEED=1

@@ -59,6 +59,8 @@ enum {
     LEVEL_RETRY_BUDGET = 4,
     /* WATCH notices a key that was created and deleted again. */
     LEVEL_WATCH_ABSENT = 4,
+    /* DUMP of a stream does not count nodes whose entries are all trimmed. */
+    LEVEL_STREAM_DUMP = 4,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 4,

@@ -313,6 +313,10 @@ void blocked_hear(struct executor *executor)
     struct bytes_reader tape = bytes_reader_of(buf_slice(&executor->events.tape));
     struct command_event event;
     executor->events.wanted = 0; /* what is looked up here is nobody's affair */
+    for (uint32_t i = 0; i < LIMIT_DATABASES && executor->events.has_overflowed; i++) {
+        blocked_note_stir(executor);
+        look_at_database(executor, i);
+    }
     while (command_events_next(&tape, &event)) {
         struct blocked_key *key = NULL;
         if (event.class == NOTIFY_ALL_READY) {

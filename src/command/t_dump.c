@@ -28,7 +28,11 @@ void handle_dump(struct command_context *context)
     }
     struct value value = keyspace_item_value(item);
     size_t begin = reply_bulk_begin(context->reply);
-    dump_write(&value, keyspace_epoch(context->keyspace), context->reply->out);
+    if (value.type == VALUE_TYPE_STREAM && keyspace_level(context->keyspace) < LEVEL_STREAM_DUMP) {
+        dump_write_former_stream(&value, context->reply->out);
+    } else {
+        dump_write(&value, keyspace_epoch(context->keyspace), context->reply->out);
+    }
     reply_bulk_end(context->reply, begin);
 }
 

@@ -12,6 +12,7 @@ void script_permit_begin_entry(struct replica *replica, uint64_t index)
     permit->part = 0;
     permit->read_to = index;
     permit->is_decided = false;
+    permit->is_orphaned = false;
 }
 
 void script_permit_count(struct replica *replica, bool is_begin)
@@ -37,6 +38,15 @@ static bool speaks(const struct script_permit *permit, const struct raft_entry *
            out->part == permit->part;
 }
 
+/* A leader begins its term with a no-op. Only quorumctl restore and recover begin one with a
+ * configuration, apart from the first entry of a log. */
+static bool begins_new_cluster(const struct raft *raft, uint64_t index)
+{
+    const struct raft_entry *entry = raft_entry_at(raft, index);
+    return entry->type == RAFT_ENTRY_CONFIGURATION &&
+           entry->term > raft_entry_at(raft, index - 1)->term;
+}
+
 /* Looks further into what is committed. */
 static void look_ahead(struct replica *replica)
 {
@@ -47,6 +57,7 @@ static void look_ahead(struct replica *replica)
             permit->is_decided = true;
             permit->ends = script.ends;
         }
+        permit->is_orphaned |= begins_new_cluster(replica->raft, permit->read_to);
     }
 }
 
@@ -87,7 +98,10 @@ bool script_permit_is_due(struct replica *replica, struct entry_script *out)
                        permit->proposed.index == out->index && permit->proposed.part == out->part;
     uint64_t part_steps = replica->options.script_part_steps;
     uint64_t half = permit->part * part_steps + part_steps / 2;
-    return !permit->is_decided && !is_proposed && (out->ends || steps_of_entry(replica) >= half);
+    bool is_due =
+        !permit->is_decided && !is_proposed && (out->ends || steps_of_entry(replica) >= half);
+    out->ends |= permit->is_orphaned;
+    return is_due;
 }
 
 void script_permit_proposed(struct replica *replica, const struct entry_script *script)

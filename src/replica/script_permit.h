@@ -7,6 +7,9 @@
  *
  * What counts is the order of the log: the first that speaks of a part is in force. A node that
  * applies the script again, or later, finds them there.
+ *
+ * A log that quorumctl has restored or recovered may end before the former cluster's decision. That
+ * cluster may have stopped the script, so the new leader stops it rather than invent its writes.
  */
 #ifndef QUORUM_REPLICA_SCRIPT_PERMIT_H
 #define QUORUM_REPLICA_SCRIPT_PERMIT_H
@@ -26,6 +29,7 @@ struct script_permit {
     uint64_t read_to;      /* entries behind it, up to here, were looked through */
     bool is_decided;       /* one of them speaks of what comes after this part */
     bool ends;             /* and says: the end */
+    bool is_orphaned;      /* the log of its cluster ends among those entries */
     /* A leader's. */
     struct entry_script proposed; /* the newest it appended */
     uint64_t proposed_term;

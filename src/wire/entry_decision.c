@@ -1,7 +1,7 @@
 /* entry_decision.c -- see entry_decision.h. */
 #include "wire/entry_decision.h"
 
-#include "wire/entry_payload.h"
+#include "wire/entry_skip.h"
 
 uint64_t entry_decided_index(const struct raft_entry *entry)
 {
@@ -16,6 +16,10 @@ uint64_t entry_decided_index(const struct raft_entry *entry)
     case ENTRY_SCRIPT: {
         struct entry_script script;
         return entry_payload_get_script(&reader, &script) == RESULT_OK ? script.index : 0;
+    }
+    case ENTRY_SKIP: {
+        struct command_position position;
+        return entry_skip_get(&reader, &position) == RESULT_OK ? position.index : 0;
     }
     case ENTRY_BATCHES:
     case ENTRY_CHECK:

@@ -125,6 +125,7 @@ static const struct test tests[] = {
     {"X4 O6 kill -9 during a restore", test_kills_in_restore, 90, false},
     {"O6 O1 R7 backups in series", test_backup_series, 120, false},
     {"O10 the state of any past moment", test_any_moment, 180, false},
+    {"O10 restored and recovered scripts end as they did", test_restored_scripts, 120, false},
     {"O6 S2 verify and log of a data directory", test_verify, 60, false},
     {"quorumctl status from every node", test_status, 60, false},
     {"quorumctl top and doctor when a node dies", test_watching, 60, false},

@@ -168,6 +168,9 @@ void test_watching(struct cluster *cluster);
 /* past.c */
 void test_any_moment(struct cluster *cluster);
 
+/* past_scripts.c */
+void test_restored_scripts(struct cluster *cluster);
+
 /* moving_in.c */
 void test_moving_in(struct cluster *cluster);
 void test_moving_in_late(struct cluster *cluster);
