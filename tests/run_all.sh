@@ -165,6 +165,7 @@ stage chaos "${make[@]}" "BUILD=$root/release" chaos RUNS=2 SECONDS=15
 stage redis "${make[@]}" "BUILD=$root/release" test-redis
 stage "redis suite (sample)" redis-tests/suite/quick.sh "$root/release" "$root/redis-suite"
 beside reload tests/reload/run.sh "$root/release"
+beside careless tests/careless/run.py "$root/release"
 beside files tests/files/run.py "$root/release"
 beside "audit log" tests/audit/run.sh "$root/release"
 beside "export and import" tests/export/run.sh "$root/release"

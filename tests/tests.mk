@@ -5,7 +5,7 @@
         upgrade-programs test-upgrade test-contract \
         contract-list test-arm64 test-kubernetes metrics-programs test-metrics sim sim-storage mutants chaos fuzz \
         fuzz-targets fuzz-replay coverage bench bench-quick bench-growth bench-snapshots tidy check-format \
-        lint format quarantine-programs test-quarantine
+        lint format quarantine-programs test-quarantine test-careless
 
 test:                                    ## everything CI runs; ends in one line with the counts
 	@deps/install.sh build test
@@ -110,6 +110,8 @@ $(BUILD)/quorum-fatal: $(BUILD)/src/server/main.o $(BUILD)/tests/quarantine/fata
 quarantine-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/quorum-fatal
 test-quarantine: quarantine-programs     ## commands that kill nodes, and QUORUM SKIP
 	tests/quarantine/quarantine.py $(BUILD)
+test-careless: $(BUILD)/quorum $(BUILD)/quorumctl ## clients' mistakes on nodes that differ: SEED=1 ROUNDS=60
+	tests/careless/run.py $(BUILD) $(SEED) $(ROUNDS)
 test-redis: $(BUILD)/quorum              ## replies compared with a real redis-server
 	redis-tests/run.sh $(BUILD)
 side-by-side: $(BUILD)/quorum            ## random commands beside redis-server: COMMANDS=100000 SEED=1

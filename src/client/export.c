@@ -8,6 +8,7 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "client/executor_internal.h"
+#include "replica/memory_guard.h"
 #include "replica/snapshot.h"
 
 enum {
@@ -41,6 +42,10 @@ static void begin_stream(struct executor *executor)
     const struct replica_host *host = replica_host(executor->replica);
     host->get_secret(host->context, mark, sizeof(mark));
     effects_init(&export->effects, keyspace, mark);
+    uint64_t fitting = memory_guard_buffer_bytes_max(executor->replica);
+    if (fitting < export->effects.bytes_max) {
+        export->effects.bytes_max = fitting;
+    }
     keyspace_set_recorder(keyspace, &export->effects.recorder);
     make_digits(executor, export->id);
     export->keyspace = keyspace;

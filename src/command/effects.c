@@ -26,7 +26,7 @@ enum {
 static void put_argument(struct effects *effects, struct buf *out, struct slice argument)
 {
     effects->is_too_much =
-        effects->is_too_much || argument.size > EFFECTS_BYTES_MAX - buf_size(&effects->commands);
+        effects->is_too_much || argument.size + buf_size(&effects->commands) > effects->bytes_max;
     if (!effects->is_too_much) {
         reply_bulk(&(struct reply){.out = out}, argument);
     }
@@ -354,6 +354,7 @@ void effects_init(struct effects *effects, struct keyspace *keyspace,
                   const uint8_t mark[EFFECTS_MARK_BYTES])
 {
     *effects = (struct effects){.recorder = {effects, on_element, on_mutation},
+                                .bytes_max = EFFECTS_BYTES_MAX,
                                 .keyspace = keyspace,
                                 .database = NO_DATABASE};
     memcpy(effects->mark, mark, EFFECTS_MARK_BYTES);

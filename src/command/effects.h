@@ -20,15 +20,16 @@
 #include "kv/recorder.h"
 #include "kv/stream_id.h"
 
-/* A unit of more is not told. The largest value fits. */
+/* The default of bytes_max. The largest value fits. */
 #define EFFECTS_BYTES_MAX ((size_t)1024 * 1024 * 1024)
 
 /* Random, so that no client has an element that is the same. */
 enum { EFFECTS_MARK_BYTES = 20 };
 
-/* Private but for recorder. */
+/* Private except for recorder and bytes_max. */
 struct effects {
     struct recorder recorder; /* for keyspace_set_recorder */
+    size_t bytes_max;         /* a larger unit is dropped */
     struct keyspace *keyspace;
     uint8_t mark[EFFECTS_MARK_BYTES];
     struct buf commands; /* of the unit, behind a MULTI */
@@ -70,7 +71,7 @@ void effects_add_message(struct effects *effects, const char *name, struct slice
                          struct slice message);
 
 /* Ends the unit: its commands, borrowed until effects_clear, which comes before the next one; empty
- * when there are none. False: they are more than EFFECTS_BYTES_MAX, and not all are there. */
+ * when there are none. False: they are more than bytes_max, and not all are there. */
 MUST_CHECK bool effects_end(struct effects *effects, struct slice *out);
 void effects_clear(struct effects *effects);
 

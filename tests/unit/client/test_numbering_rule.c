@@ -24,7 +24,6 @@ static bool takes_number(const struct command *command)
         "acl|deluser",
         "quorum|set",
         "quorum|users",
-        "quorum|skip",
         "quorum|pause-expiry",
         "quorum|forget-sessions",
     };
