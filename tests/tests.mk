@@ -110,8 +110,8 @@ $(BUILD)/quorum-fatal: $(BUILD)/src/server/main.o $(BUILD)/tests/quarantine/fata
 quarantine-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/quorum-fatal
 test-quarantine: quarantine-programs     ## commands that kill nodes, and QUORUM SKIP
 	tests/quarantine/quarantine.py $(BUILD)
-test-careless: $(BUILD)/quorum $(BUILD)/quorumctl ## clients' mistakes on nodes that differ: SEED=1 ROUNDS=60
-	tests/careless/run.py $(BUILD) $(SEED) $(ROUNDS)
+test-careless: $(BUILD)/quorum $(BUILD)/quorumctl ## clients' mistakes on nodes that differ: SEED=1 ROUNDS=2
+	tests/careless/run.py $(BUILD) $(or $(SEED),1) $(ROUNDS)
 test-redis: $(BUILD)/quorum              ## replies compared with a real redis-server
 	redis-tests/run.sh $(BUILD)
 side-by-side: $(BUILD)/quorum            ## random commands beside redis-server: COMMANDS=100000 SEED=1

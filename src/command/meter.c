@@ -251,6 +251,7 @@ void command_run(struct command_context *context)
     const uint64_t size = reply_full_size(reply);
     const uint64_t reply_steps = count_reply_steps(reply);
     const bool was_cut = reply->is_cut;
+    const size_t longest = reply->longest;
     const uint64_t steps = keyspace_steps(context->keyspace);
     if (command_spend(context, command_price(context->command, context->arguments_count)) &&
         (!context->is_in_script || pay_for_arguments(context))) {
@@ -262,8 +263,9 @@ void command_run(struct command_context *context)
         meter->refusal = METER_ALLOWS;
     }
     /* An error that replaces a long reply is whole, whatever limit the node has for replies. */
-    if (reply->is_cut && !was_cut && buf_slice(reply->out).bytes[begin] == '-') {
+    if (!was_cut && buf_size(reply->out) > begin && buf_slice(reply->out).bytes[begin] == '-') {
         reply->is_cut = false;
+        reply->longest = longest;
     }
     /* The commands of a script have paid for their own changes. */
     if (!command_runs_script(context->command)) {

@@ -160,8 +160,8 @@ void retries_begin_part(struct retries *retries, struct reply *reply)
     }
 }
 
-/* A reply can grow and then be replaced by a short error. Nodes without the client have cut it by
- * then, so the node with the client does not store it either. */
+/* A reply can grow and then be replaced by a short error. Below LEVEL_BUDGETS it stays cut on nodes
+ * without the client, so the node with the client does not store it either. */
 static bool is_stored(const struct retries *retries, const struct command_context *run)
 {
     return !retries->reply.is_cut && retries->reply.longest <= REPLY_ROOM_BYTES &&

@@ -121,6 +121,7 @@ UNIT_TEST(fair_share, an_origin_that_learns_of_the_jump_from_a_snapshot_sends_th
     lab_run_for(&lab, 20);
     lab_isolate(other.node);
     snapshot_lab_write(&writer, 1, 400);
+    (void)lab_client_hear(&writer, 100);
     CU_ASSERT_STRING_EQUAL(lab_client_ask(&writer, "GET n", 100), "$1\r\n1\r\n");
     lab_resume(other.node);
     lab_run_for(&lab, 100);

@@ -209,7 +209,7 @@ UNIT_TEST(client_stored_replies, a_long_reply_that_turns_into_an_error)
     const char *script = "EVAL local\tt={}for\ti=1,19\tdo\tt={t,t}end\treturn{('x'):rep(5000),t} 0";
     CU_ASSERT_TRUE(unit_begins(lab_client_ask(&clients[0], script, 2000), "-ERR "));
     expect(&clients[1], "CLIENT SESSION writer 1", ":1\r\n");
-    CU_ASSERT_TRUE(unit_begins(ask(&clients[1], script), "-DONE "));
+    CU_ASSERT_TRUE(unit_begins(ask(&clients[1], script), "-ERR The script was ended"));
     close_three();
 }
 

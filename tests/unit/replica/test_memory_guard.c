@@ -12,7 +12,7 @@
 #define OOM "-OOM command not allowed when used memory > 'maxmemory'. Member node-"
 
 /* Under SMALL_BYTES, the data may take SAFE_BYTES. */
-enum { SMALL_BYTES = 16 << 20, SAFE_BYTES = 1 << 20, VALUE_BYTES = 50000, KEYS_MAX = 100 };
+enum { SMALL_BYTES = 16 << 20, SAFE_BYTES = 1 << 20, VALUE_BYTES = 10000, KEYS_MAX = 500 };
 
 static void measure(struct lab_node *node, uint64_t limit_bytes, uint64_t free_bytes)
 {
@@ -102,7 +102,7 @@ UNIT_TEST(memory_guard, refuses_on_every_node_and_never_evicts)
                    small->number + 1);
     for (uint32_t i = 0; i < 3; i++) {
         expect(&clients[i], "SET probe 1", error);
-        expect(&clients[i], "STRLEN key:0", ":50001\r\n");
+        expect(&clients[i], "STRLEN key:0", ":10001\r\n");
         CU_ASSERT_EQUAL(keyspace_keys_count(lab.nodes[i].replica->keyspace, 0), (uint64_t)count);
     }
     const char *script = "EVAL return(redis.call('SET','a','1')) 0";
