@@ -12,8 +12,15 @@
 #include "storage/offline_past.h"
 #include "wire/entry_decision.h"
 #include "wire/entry_payload.h"
+#include "wire/entry_skip.h"
 
 typedef unsigned long long u64;
+
+/* A SKIP entry after the backup, for a command that the backup contains (QUORUM SKIP FORCE). */
+struct undone {
+    uint64_t index; /* of the command; 0: there is none */
+    uint64_t skip_index;
+};
 
 struct finding {
     const char *log;
@@ -23,6 +30,8 @@ struct finding {
     struct ctl_until *out;
     uint64_t seen_index; /* of the last entry that was read */
     bool is_over;        /* one of a later time, or behind a gap, was read */
+    struct undone undone;
+    uint64_t backup_index_max;
 };
 
 static enum ctl_exit complain(const char *what, const char *file, const char *remedy)
@@ -35,6 +44,9 @@ static enum ctl_exit complain(const char *what, const char *file, const char *re
 
 static bool is_old_enough(const struct finding *finding)
 {
+    if (finding->meta.index > finding->backup_index_max) {
+        return false;
+    }
     return finding->moment.is_time ? finding->meta.clock_ms <= finding->moment.unix_ms
                                    : finding->meta.index <= finding->moment.index;
 }
@@ -65,6 +77,10 @@ static enum ctl_exit choose_of_series(struct finding *finding, const struct back
             return answer;
         }
     }
+    if (finding->undone.index != 0) {
+        return complain("no backup is from before that command in ", series->directory,
+                        "use an older backup, or one made after the SKIP");
+    }
     return complain("no backup is old enough in ", series->directory,
                     series->count == 0 ? "it has none; name a file or another directory"
                                        : "name a later moment, or a directory with older ones");
@@ -80,6 +96,10 @@ static enum ctl_exit choose_backup(struct finding *finding, const char *path)
             result == RESULT_OK ? choose_of_series(finding, &series) : ctl_data_exit(result);
         backup_series_close(&series);
         return answer;
+    }
+    if (finding->undone.index != 0) {
+        return complain("cannot reach that moment from ", path,
+                        "use an older backup, or one made after the SKIP");
     }
     (void)snprintf(finding->out->backup, sizeof(finding->out->backup), "%s", path);
     enum ctl_exit answer = read_backup(finding);
@@ -98,6 +118,17 @@ static enum ctl_exit choose_backup(struct finding *finding, const char *path)
 }
 
 /* ---- The entry ---- */
+
+static void note_undone(struct finding *finding, const struct raft_entry *entry)
+{
+    struct command_position command;
+    if (finding->undone.index == 0 && entry->index > finding->meta.index &&
+        entry->type == RAFT_ENTRY_COMMAND &&
+        entry_skip_find(blob_slice(entry->payload), &command) &&
+        command.index <= finding->meta.index) {
+        finding->undone = (struct undone){command.index, entry->index};
+    }
+}
 
 static enum result on_entry(const struct offline_past_entry *past, void *context)
 {
@@ -125,6 +156,7 @@ static enum result on_entry(const struct offline_past_entry *past, void *context
     if (finding->is_over) {
         return RESULT_CLOSED;
     }
+    note_undone(finding, entry);
     finding->seen_index = entry->index;
     finding->out->index = entry->index;
     finding->out->clock_ms = header.stamp_ms;
@@ -134,6 +166,8 @@ static enum result on_entry(const struct offline_past_entry *past, void *context
 static enum ctl_exit find_entry(struct finding *finding)
 {
     struct offline_summary summary;
+    finding->is_over = false;
+    finding->undone = (struct undone){0, 0};
     finding->seen_index = finding->meta.index;
     finding->out->index = finding->meta.index;
     finding->out->clock_ms = finding->meta.clock_ms;
@@ -160,6 +194,24 @@ static enum ctl_exit find_entry(struct finding *finding)
     return ctl_data_exit(offline_check_span(&span));
 }
 
+/* The log cannot take a skipped command out of a backup, so an older backup is needed then. */
+static enum ctl_exit find_backup_and_entry(struct finding *finding, const char *path)
+{
+    for (;;) {
+        enum ctl_exit answer = choose_backup(finding, path);
+        answer = answer == CTL_OK ? find_entry(finding) : answer;
+        if (answer != CTL_OK || finding->undone.index == 0) {
+            return answer;
+        }
+        (void)fprintf(stderr,
+                      "quorumctl: %s is not used: it contains a command of entry %llu, which "
+                      "QUORUM SKIP undid in entry %llu\n",
+                      finding->out->backup, (u64)finding->undone.index,
+                      (u64)finding->undone.skip_index);
+        finding->backup_index_max = finding->undone.index - 1;
+    }
+}
+
 /* ---- Later entries that decide earlier ones ---- */
 
 static enum result on_later_entry(const struct offline_past_entry *past, void *context)
@@ -170,6 +222,7 @@ static enum result on_later_entry(const struct offline_past_entry *past, void *c
     if (!past->follows || past->entry.index > finding->seen_index + 1) {
         return RESULT_CLOSED;
     }
+    note_undone(finding, &past->entry);
     finding->seen_index = past->entry.index;
     uint64_t decided = entry_decided_index(&past->entry);
     if (past->entry.index > out->index && decided > finding->meta.index && decided <= out->index) {
@@ -183,9 +236,6 @@ static enum result on_later_entry(const struct offline_past_entry *past, void *c
 static enum ctl_exit find_decisions(struct finding *finding)
 {
     const struct ctl_until *out = finding->out;
-    if (out->index == finding->meta.index) {
-        return CTL_OK;
-    }
     struct offline_summary summary;
     finding->seen_index = out->index;
     enum result result =
@@ -198,6 +248,13 @@ static enum ctl_exit find_decisions(struct finding *finding)
             (u64)finding->seen_index);
     } else if (result != RESULT_OK && result != RESULT_CLOSED) {
         return ctl_data_exit(result);
+    }
+    if (finding->undone.index != 0) {
+        (void)fprintf(stderr,
+                      "quorumctl: the restored data contain a command of entry %llu, which QUORUM "
+                      "SKIP undid later, in entry %llu; a backup from before the command gives the "
+                      "data without it\n",
+                      (u64)finding->undone.index, (u64)finding->undone.skip_index);
     }
     if (out->later_count == 0) {
         return CTL_OK;
@@ -234,7 +291,7 @@ enum ctl_exit ctl_until_find(const struct ctl_options *options, const char *back
                              struct ctl_until *out)
 {
     *out = (struct ctl_until){.index = 0};
-    struct finding finding = {.log = options->log, .out = out};
+    struct finding finding = {.log = options->log, .out = out, .backup_index_max = UINT64_MAX};
     struct offline_summary summary;
     enum result result = offline_read_summary(options->log, &summary);
     if (result != RESULT_OK) {
@@ -244,7 +301,6 @@ enum ctl_exit ctl_until_find(const struct ctl_options *options, const char *back
         return ctl_usage("restore", "--until takes a time, as 2026-12-21T17:00:00Z, or an index");
     }
     say_moment(&finding.moment);
-    enum ctl_exit answer = choose_backup(&finding, backup);
-    answer = answer == CTL_OK ? find_entry(&finding) : answer;
+    enum ctl_exit answer = find_backup_and_entry(&finding, backup);
     return answer == CTL_OK ? find_decisions(&finding) : answer;
 }

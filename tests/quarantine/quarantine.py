@@ -144,19 +144,24 @@ def check_what_operators_see(cluster: Cluster, index: str) -> None:
         expect_in(cluster.control_at(0, command)[1], f"quorumctl skip {index}")
 
 
-def check_restore(cluster: Cluster, backup: str, index: str) -> None:
-    """The moment lies between the command and its SKIP."""
-    cluster.record_commit_index(0)
-    cluster.stop(0)
+def restore(cluster: Cluster, backup: str, index: str) -> tuple[Cluster, int, str]:
+    """Restores with the log of node 0, which is stopped. The new cluster is not started."""
     restored = Cluster(cluster.build, cluster.programs[:1])
     done = cluster.control(
         *("restore", backup, str(restored.data(0)), "--id", "node-1"),
         *("--raft", f"localhost:{restored.raft[0]}", "--until", index),
         *("--log", str(cluster.data(0))),
     )
-    check(done.returncode == 0, done.stderr)
+    return restored, done.returncode, done.stderr
+
+
+def check_restore(cluster: Cluster, backup: str, index: str, line: str, reply: str) -> str:
+    """Returns the warnings of quorumctl."""
+    restored, status, text = restore(cluster, backup, index)
+    check(status == 0, text)
     with restored:
-        restored.await_everywhere("MGET n bad", "*2\r\n$1\r\n2\r\n$-1\r\n")
+        restored.await_everywhere(line, reply)
+    return text
 
 
 def test_a_command_that_aborts(build: Path) -> None:
@@ -181,7 +186,9 @@ def test_a_command_that_aborts(build: Path) -> None:
             cluster.restart(node)
         cluster.await_everywhere("MGET n bad", "*2\r\n$1\r\n2\r\n$-1\r\n")
         check(cluster.deaths == [2, 2, 2], f"deaths: {cluster.deaths}")
-        check_restore(cluster, backup, index)
+        cluster.record_commit_index(0)
+        cluster.stop(0)
+        check_restore(cluster, backup, index, "MGET n bad", "*2\r\n$1\r\n2\r\n$-1\r\n")
 
 
 def test_a_command_that_exhausts_the_memory_of_one_node(build: Path) -> None:
@@ -197,6 +204,31 @@ def test_a_command_that_exhausts_the_memory_of_one_node(build: Path) -> None:
         wait_until("it is forced", lambda: cluster.control_at(2, "skip", index, "-f")[0] == 0)
         cluster.await_everywhere("MGET later bad", "*2\r\n$1\r\n1\r\n$-1\r\n")
         expect_in(cluster.log(1), "discards its state")
+
+
+def test_backups_that_contain_a_skipped_command(build: Path) -> None:
+    programs = [build / "quorum-fatal", build / "quorum", build / "quorum"]
+    with Cluster(build, programs, "--keep-log=1") as cluster:
+        cluster.await_level(4)
+        series, single = str(cluster.path("series")), str(cluster.path("single"))
+        check(cluster.control_at(1, "backup", "--to", series)[0] == 0, "no backup")
+        cluster.ask(1, "APPEND bad abort")
+        index = cluster.await_quarantine(0)
+        wait_until("a write succeeds", lambda: cluster.ask(1, "SET before 1") == "+OK\r\n")
+        for arguments in (("--to", series), (single,)):
+            check(cluster.control_at(1, "backup", *arguments)[0] == 0, "no backup")
+        before = cluster.field(1, "raft_applied_index")
+        wait_until("it is forced", lambda: cluster.control_at(2, "skip", index, "-f")[0] == 0)
+        cluster.await_everywhere("EXISTS before bad", ":1\r\n")
+        after = cluster.field(0, "raft_applied_index")
+        cluster.record_commit_index(0)
+        cluster.stop(0)
+
+        _, status, text = restore(cluster, single, after)
+        check(status == 4 and "use an older backup" in text, f"exit status {status}: {text}")
+        check_restore(cluster, series, after, "EXISTS before bad", ":1\r\n")
+        text = check_restore(cluster, single, before, "EXISTS before bad", ":2\r\n")
+        expect_in(text, f"contain a command of entry {index}")
 
 
 def test_stops_and_kills_in_a_harmless_command(build: Path) -> None:
