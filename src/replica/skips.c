@@ -158,7 +158,7 @@ bool skips_are_ahead(const struct replica *replica)
             return true;
         }
     }
-    return false;
+    return replica->applied_index < replica->skips.foreign_index;
 }
 
 /* ---- Holding entries back ---- */
@@ -246,14 +246,29 @@ static void discard_state(struct replica *replica, const struct skip *skip)
     snapshot_receive_want(replica, skip->skip_index);
 }
 
+/* A single member, such as one that quorumctl recover has left, has the only state there is. */
+static void keep_state(struct replica *replica, const struct skip *skip)
+{
+    logger_log(LOGGER_WARNING,
+               "this node has run a command of entry %" PRIu64 " that entry %" PRIu64
+               " skips: it keeps the command's effects, because no other member has a state",
+               skip->position.index, skip->skip_index);
+    replica->skips.ignored_index = skip->skip_index;
+    replica->skips.foreign_index = replica->status.last_index;
+}
+
 void skips_review(struct replica *replica)
 {
     for (uint32_t i = 0; i < replica->skips.count; i++) {
         const struct skip *skip = &replica->skips.rows[i];
-        /* A single member, such as one restored from a backup, has the only state there is. */
-        if (!snapshot_receive_holds_apply(replica) && is_committed(replica, skip) &&
-            has_run(replica, skip) && replica_configuration(replica)->members_count > 1) {
+        if (snapshot_receive_holds_apply(replica) || !is_committed(replica, skip) ||
+            !has_run(replica, skip)) {
+            continue;
+        }
+        if (replica_configuration(replica)->members_count > 1) {
             discard_state(replica, skip);
+        } else if (skip->skip_index > replica->skips.ignored_index) {
+            keep_state(replica, skip);
         }
     }
 }

@@ -43,6 +43,8 @@ struct skips {
     struct peer_skip_notice notice; /* covers all that were received */
     uint64_t held_index;            /* this entry is not applied before held_until_ms */
     uint64_t held_until_ms;
+    uint64_t ignored_index; /* of the last SKIP entry that a single member could not follow */
+    uint64_t foreign_index; /* check entries up to it hold hashes of states that did follow it */
 };
 
 void skips_deinit(struct skips *skips);
@@ -77,7 +79,9 @@ bool skips_take(struct replica *replica, struct command_position position);
 /* Whether a snapshot of index may contain a command that is about to be skipped. A node whose own
  * state is from before that command must keep it, because the other nodes may need it. */
 bool skips_spoil_snapshot(const struct replica *replica, uint64_t index);
-/* Whether a command was skipped whose SKIP entry is not applied yet. */
+/* Whether a command was skipped whose SKIP entry is not applied yet, or a single member that has
+ * kept a skipped command is still replaying its former cluster's log. In both cases the log's state
+ * hashes do not describe this state. */
 bool skips_are_ahead(const struct replica *replica);
 
 #endif

@@ -334,6 +334,52 @@ UNIT_TEST(replica_quarantine, a_member_that_was_down_discards_the_applied_comman
     close_lab();
 }
 
+/* Does to the disk of a node that is down what quorumctl recover does. */
+static void make_sole_member(uint32_t number, struct raft_configuration configuration)
+{
+    struct lab_disk *disk = &lab.nodes[number].disk;
+    struct buf encoded = {0};
+    configuration.members[0] = *raft_configuration_find(&configuration, lab_id(number));
+    configuration.members_count = 1;
+    raft_configuration_encode(&configuration, &encoded);
+    disk->hard_state = (struct raft_hard_state){.term = disk->hard_state.term + 1};
+    lab_disk_append(disk, &(struct raft_entry){.index = lab_disk_last_index(disk) + 1,
+                                               .term = disk->hard_state.term,
+                                               .type = RAFT_ENTRY_CONFIGURATION,
+                                               .payload = blob_copy(buf_slice(&encoded))});
+    buf_deinit(&encoded);
+}
+
+/* Its log holds the state hashes of the lost majority, which had skipped the command. */
+UNIT_TEST(replica_quarantine, a_recovered_survivor_serves_the_state_that_contains_the_command)
+{
+    open_mortal(7, 3);
+    uint64_t index = poison(ALL);
+    expect(&clients[2], "SAVE", OK);
+    lab_crash(&lab.nodes[2]);
+    (void)supervise(3);
+    CU_ASSERT_STRING_EQUAL(order(0, "SKIP", index, ""), OK);
+    lab_run_for(&lab, 5000);
+    expect(&clients[0], "SET later 1", OK);
+    lab.nodes[2].state.fails_per_mille = 1000; /* it gets the log, but no snapshot */
+    start(2);
+    lab_run_for(&lab, 5000);
+    CU_ASSERT_EQUAL(lab.nodes[2].replica->receive.installs, 0);
+    struct raft_configuration configuration = *replica_configuration(lab.nodes[2].replica);
+    for (uint32_t i = 0; i < 3; i++) {
+        lab_crash(&lab.nodes[i]);
+    }
+    lab.nodes[2].state.fails_per_mille = 0;
+    make_sole_member(2, configuration);
+    unit_log_keep(LOGGER_WARNING);
+    start(2);
+    lab_run_for(&lab, 5000);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(lab.nodes[2].replica);
+    expect(&clients[2], "EXISTS fatal later", ":2\r\n");
+    CU_ASSERT_EQUAL(unit_log_count_kept("keeps the command's effects"), 1);
+    close_lab();
+}
+
 /* A snapshot from between the two commands would look as if it contained the first. */
 UNIT_TEST(replica_quarantine, no_snapshot_is_saved_between_a_command_and_its_skip)
 {
