@@ -1,13 +1,16 @@
 /* client_memory.c -- the sum of what clients take, and closing the largest. */
 #include "client/client_memory.h"
 
+#include "base/logger.h"
 #include "client/executor_internal.h"
+#include "replica/memory_guard.h"
 
 enum {
     /* Smaller ones are all alike: replies that come and go do not move a client. */
     ORDERED_BYTES_MIN = 32 * 1024,
     /* Clients of a class that are compared for the largest: in most cases that is all of them. */
     COMPARED_MAX = 64,
+    SPARED_BYTES_MAX = 128 * 1024,
 };
 
 void client_memory_init(struct client_memory *memory)
@@ -94,14 +97,27 @@ static struct session *find_largest(const struct client_memory *memory)
     return largest;
 }
 
+bool client_memory_is_full(const struct executor *executor)
+{
+    return executor->client_memory.bytes >= memory_guard_clients_bytes_max(executor->replica);
+}
+
 void executor_evict_clients(struct executor *executor)
 {
     struct client_memory *memory = &executor->client_memory;
     uint64_t bytes_max = replica_options(executor->replica)->clients_bytes_max;
-    while (bytes_max > 0 && memory->bytes >= bytes_max) {
+    while (bytes_max > 0 ? memory->bytes >= bytes_max : client_memory_is_full(executor)) {
+        /* Idle connections are not the cause of a lack of memory. */
         struct session *largest = find_largest(memory);
-        if (largest == NULL) {
+        if (largest == NULL || (bytes_max == 0 && largest->memory.bytes < SPARED_BYTES_MAX)) {
             return;
+        }
+        if (bytes_max == 0) {
+            logger_log(LOGGER_WARNING,
+                       "closing client %llu, whose buffers take %llu KB: this node has no more "
+                       "memory for clients. Send or read less at once, or give it more memory",
+                       (unsigned long long)largest->id,
+                       (unsigned long long)largest->memory.bytes / 1024);
         }
         largest->is_evicted = true;
         memory->evicted_clients++;

@@ -1,5 +1,5 @@
 /* client_memory.h -- private: what the Redis clients of this node take, and which are closed for it
- * (maxmemory-clients).
+ * (maxmemory-clients, or else a limit that follows from the node's memory).
  *
  * DESIGN. What a client takes is what CLIENT LIST tells as tot-mem. It is taken anew whenever the
  * network has read from the client or written to it, and the sum of all is kept by the way: no turn
@@ -13,11 +13,13 @@
 #ifndef QUORUM_CLIENT_CLIENT_MEMORY_H
 #define QUORUM_CLIENT_CLIENT_MEMORY_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/list.h"
 
+struct executor;
 struct session;
 
 /* 0: those that are not to be closed; else the number of bits of what they take. */
@@ -46,6 +48,9 @@ void client_memory_begin(struct session *session);
 
 /* Takes its memory anew; no effect on one that does not count. */
 void client_memory_note(struct session *session);
+
+/* Whether clients take more than the node's memory allows, whatever maxmemory-clients is. */
+bool client_memory_is_full(const struct executor *executor);
 
 /* It counts no more: it is closed, or is about to be. */
 void client_memory_end(struct session *session);

@@ -44,6 +44,9 @@ static enum execute_result refuse_paused(struct session *session, const struct c
 /* Bytes of one client's waiting reads beyond which it is held back, as by their number. */
 enum { QUEUE_BYTES_MAX = 16 * 1024 * 1024 };
 
+/* The reply to such a read counts at once toward the memory of all clients. */
+enum { LARGE_READ_STEPS = 2000 };
+
 static enum execute_result stall(struct session *session)
 {
     session->is_stalled = true;
@@ -514,6 +517,9 @@ void executor_run_again(struct executor *executor, struct command_context *conte
         command_run(context);
         context->meter = NULL;
         executor->long_reads.steps += meter.steps;
+        if (meter.steps >= LARGE_READ_STEPS && context->client != NULL) {
+            client_memory_note((struct session *)(uintptr_t)context->client);
+        }
     } else { /* his rights changed since it was taken */
         acl_refuse(context->reply, &context->denial);
         audit_note_run(context->client, context, before, NULL, 0);

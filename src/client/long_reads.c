@@ -46,9 +46,12 @@ bool long_reads_defer(struct session *session, const struct command *command)
 {
     struct executor *executor = session->executor;
     struct long_reads *reads = &executor->long_reads;
-    if ((command->flags & COMMAND_FLAG_FAST) != 0 || !session->is_open ||
-        (reads->steps < TURN_STEPS &&
-         (replica_can_pause(executor->replica) || !command_may_take_long(command)))) {
+    bool is_fast = (command->flags & COMMAND_FLAG_FAST) != 0;
+    /* Clients that take too much memory are closed only at the end of an iteration. */
+    bool waits = reads->steps >= TURN_STEPS ? !is_fast || client_memory_is_full(executor)
+                                            : !is_fast && !replica_can_pause(executor->replica) &&
+                                                  command_may_take_long(command);
+    if (!waits || !session->is_open) {
         return false;
     }
     if (!session->is_deferred) {

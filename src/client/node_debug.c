@@ -8,9 +8,11 @@
 #include "client/node_commands.h"
 #include "command/debug_protocol.h"
 #include "command/object.h"
+#include "kv/keyspace_cost.h"
 #include "kv/list.h"
 #include "kv/value_digest.h"
 #include "replica/figures.h"
+#include "replica/memory_guard.h"
 
 /* ---- This node ---- */
 
@@ -79,12 +81,37 @@ static void reply_digest(struct session *session, uint64_t hash)
     reply_status(&session->reply, digest);
 }
 
+/* A digest is made from a copy of each value. Replies with an error if one does not fit. */
+static bool may_copy(struct session *session, uint64_t bytes)
+{
+    if (bytes > memory_guard_buffer_bytes_max(session->executor->replica)) {
+        reply_error(&session->reply, "OOM this node has no memory for the digest of so large a "
+                                     "value: compare raft_state_hash of INFO instead");
+        return false;
+    }
+    return true;
+}
+
+static void note_size(const struct item *item, void *context)
+{
+    uint64_t *largest = context;
+    uint64_t bytes = keyspace_item_data_bytes(item);
+    *largest = bytes > *largest ? bytes : *largest;
+}
+
 static enum execute_result debug_digest(struct session *session, const struct slice *arguments,
                                         uint32_t arguments_count)
 {
     (void)arguments;
     (void)arguments_count;
-    reply_digest(session, keyspace_content_hash(replica_keyspace(session->executor->replica)));
+    struct keyspace *keyspace = replica_keyspace(session->executor->replica);
+    uint64_t largest = 0;
+    for (uint32_t database = 0; database < LIMIT_DATABASES; database++) {
+        keyspace_for_each(keyspace, database, note_size, &largest);
+    }
+    if (may_copy(session, largest)) {
+        reply_digest(session, keyspace_content_hash(keyspace));
+    }
     return EXECUTE_TAKEN;
 }
 
@@ -102,6 +129,9 @@ debug_digest_value(struct session *session, const struct slice *arguments, uint3
         const struct item *item = find(session, arguments[i]);
         uint64_t digest = 0;
         if (item != NULL) {
+            if (!may_copy(session, keyspace_item_data_bytes(item))) {
+                continue;
+            }
             struct value value = keyspace_item_value(item);
             digest = value_digest(&value);
         }

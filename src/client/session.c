@@ -243,6 +243,12 @@ void session_note_input(struct session *session, uint64_t buffered_bytes, uint64
     client_memory_note(session);
 }
 
+bool session_input_fits(const struct session *session)
+{
+    return session->input_buffered_bytes <=
+           memory_guard_buffer_bytes_max(session->executor->replica);
+}
+
 void session_note_large(struct session *session, uint64_t command_bytes)
 {
     patience_note_input(session->executor->replica, command_bytes);

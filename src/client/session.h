@@ -113,6 +113,9 @@ bool session_is_listener(const struct session *session);
  * written to it: what the client takes is then counted anew. */
 void session_note_input(struct session *session, uint64_t buffered_bytes, uint64_t capacity_bytes);
 
+/* Whether the node has memory for the input that was last reported. */
+bool session_input_fits(const struct session *session);
+
 /* A command of so many bytes is coming in: it may take long to execute. */
 void session_note_large(struct session *session, uint64_t command_bytes);
 

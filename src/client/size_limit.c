@@ -17,6 +17,9 @@
  * busy with one write. */
 enum { SEVERAL_BYTES_MAX = WRITE_TIME_BYTES_A_MS * RAFT_PATIENCE_MS_MAX };
 
+/* EVAL stores only a few hundred scripts, so small ones need no limit. */
+enum { SMALL_SCRIPT_BYTES = 16 * 1024 };
+
 static uint64_t size_of(const struct session *session, const struct command *command,
                         const struct slice *arguments, uint32_t arguments_count)
 {
@@ -71,6 +74,11 @@ const char *size_limit_find_refusal(const struct session *session, const struct 
         }
     }
     const char *lack_of_memory = memory_guard_find_size_refusal(replica, bytes);
+    if (lack_of_memory == NULL &&
+        (command->id == COMMAND_SCRIPT_LOAD ||
+         (command->id == COMMAND_EVAL && arguments[1].size > SMALL_SCRIPT_BYTES))) {
+        lack_of_memory = memory_guard_find_script_refusal(replica);
+    }
     if (lack_of_memory != NULL) {
         return lack_of_memory;
     }

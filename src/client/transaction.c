@@ -15,6 +15,7 @@
 #include "replica/disk_full.h"
 #include "replica/eviction.h"
 #include "replica/exec.h"
+#include "replica/memory_guard.h"
 #include "replica/watches.h"
 #include "wire/entry_payload.h"
 
@@ -85,10 +86,14 @@ void transaction_queue(struct session *session, const struct command *command,
                           transaction->database |
                               script_calls_conditions(session->executor->replica, command),
                           arguments, arguments_count);
-        if (buf_size(&transaction->commands) + buf_size(&transaction->watches) >
-            EXECUTOR_WRITE_BYTES_MAX) {
+        size_t bytes = buf_size(&transaction->commands) + buf_size(&transaction->watches);
+        const char *too_large =
+            bytes > EXECUTOR_WRITE_BYTES_MAX
+                ? "ERR transaction is too large for one log entry"
+                : memory_guard_find_size_refusal(session->executor->replica, bytes);
+        if (too_large != NULL) {
             buf_truncate(&transaction->commands, size);
-            abort_with(session, "ERR transaction is too large for one log entry");
+            abort_with(session, too_large);
         } else {
             transaction->commands_count++;
             transaction->flags |= transaction_flags(session, command, arguments);

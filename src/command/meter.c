@@ -7,6 +7,7 @@
 #include "kv/container_types.h"
 #include "kv/keyspace_cost.h"
 #include "kv/keyspace_limits.h"
+#include "kv/stream_group.h"
 #include "script/script.h"
 
 enum {
@@ -18,6 +19,7 @@ enum {
     /* Reads must work when memory is used up. */
     FREE_TEMPORARY_BYTES = 32 * 1024 * 1024,
     ARGUMENT_STEPS = 8,
+    GROUP_STEPS = 150, /* for creating a consumer group and freeing it again */
     REPLY_STRING_STEPS = 6,
     REPLY_DOUBLE_STEPS = 50,
     /* Fresh memory costs a page fault for every 4 KB. */
@@ -146,6 +148,9 @@ bool command_may_copy(const struct command_context *context, const struct item *
     uint64_t steps = value.type == VALUE_TYPE_STRING
                          ? 0
                          : value.container->count * container_change_steps(value.type) / 4;
+    if (value.type == VALUE_TYPE_STREAM) {
+        steps += stream_groups_count(stream_of_const(value.container)) * (uint64_t)GROUP_STEPS;
+    }
     return command_may_grow(context, bytes) &&
            command_spend(context, steps + bytes / FRESH_BYTES_A_STEP);
 }

@@ -92,8 +92,7 @@ static bool hides_node(const struct running *running)
     if (!running->reads_only) {
         return true;
     }
-    context->needs_node =
-        context->is_applied && keyspace_level(context->keyspace) >= LEVEL_NO_LOCAL_FACTS;
+    context->needs_node = false;
     return context->needs_node;
 }
 

@@ -173,6 +173,9 @@ static bool survives_limits(struct resp_conn *conn)
         return resp_conn_close_with(conn,
                                     "closed, its command is larger than client-query-buffer-limit");
     }
+    if (!session_input_fits(conn->session)) {
+        return resp_conn_close_with(conn, "closed, its command does not fit this node's memory");
+    }
     return true;
 }
 

@@ -270,6 +270,23 @@ uint64_t memory_guard_buffer_bytes_max(const struct replica *replica)
     return capacity == 0 ? UINT64_MAX : capacity / 4;
 }
 
+uint64_t memory_guard_clients_bytes_max(const struct replica *replica)
+{
+    uint64_t capacity = replica->self_info.memory.capacity_bytes;
+    uint64_t unused = minus(capacity, memory_guard_of(replica)->data_bytes);
+    return capacity == 0 ? UINT64_MAX : greater(unused / 2, capacity / 8);
+}
+
+const char *memory_guard_find_script_refusal(struct replica *replica)
+{
+    struct memory_guard *guard = &replica->eviction.guard;
+    if (!guard->is_full || guard->data_bytes < guard->safe_bytes + guard->safe_bytes / 8) {
+        return NULL;
+    }
+    memory_guard_describe_full(replica, guard->refusal, sizeof(guard->refusal));
+    return guard->refusal;
+}
+
 uint64_t memory_guard_string_bytes_max(const struct replica *replica)
 {
     const struct memory_guard *guard = memory_guard_of(replica);

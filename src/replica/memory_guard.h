@@ -83,6 +83,13 @@ const char *memory_guard_find_size_refusal(struct replica *replica, uint64_t byt
 /* What one buffer of this node may take, such as a reply; UINT64_MAX: no limit is known. */
 uint64_t memory_guard_buffer_bytes_max(const struct replica *replica);
 
+/* What the buffers of all clients of this node may take; UINT64_MAX: no limit is known. */
+uint64_t memory_guard_clients_bytes_max(const struct replica *replica);
+
+/* The error reply for storing a script once the data is well beyond the safe limit, else NULL. A
+ * full cluster still takes some, because a script may be what frees memory. */
+const char *memory_guard_find_script_refusal(struct replica *replica);
+
 /* The longest string that the smallest member can grow and save; UINT64_MAX: no limit is known. */
 uint64_t memory_guard_string_bytes_max(const struct replica *replica);
 

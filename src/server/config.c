@@ -7,7 +7,6 @@
 #include "base/glob.h"
 #include "base/mem.h"
 #include "server/config_internal.h"
-#include "server/descriptors.h"
 
 /* ---- Life ---- */
 
@@ -65,23 +64,6 @@ void config_copy(const struct config *config, struct config *out)
                    config_table[i].type == CONFIG_TYPE_ADDRESSES) {
             copy_list(field);
         }
-    }
-}
-
-void config_fit_into_files(struct config *config, uint64_t files)
-{
-    enum { HTTP_PART = 16 };
-    uint64_t left = files - descriptors_reserved(files);
-    uint64_t http = left > HTTP_PART ? left / HTTP_PART : 1;
-    if (config->maxclients < left - http) {
-        http = left - config->maxclients;
-    }
-    if (config->http_max_connections > http) {
-        config->http_max_connections = (uint32_t)http;
-    }
-    left -= config->http_max_connections;
-    if (config->maxclients > left) {
-        config->maxclients = (uint32_t)left;
     }
 }
 

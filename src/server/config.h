@@ -161,9 +161,6 @@ void config_deinit(struct config *config);
 /* What this node's replica goes by; the password is borrowed. */
 struct replica_options config_replica_options(const struct config *config);
 
-/* Lowers maxclients and http-max-connections to what fits into so many open files. */
-void config_fit_into_files(struct config *config, uint64_t files);
-
 /* ---- CONFIG GET and SET ---- */
 
 typedef void config_visitor(struct slice name, struct slice value, void *context);

@@ -92,10 +92,28 @@ uint64_t descriptors_max(void)
     return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
 }
 
-uint64_t descriptors_reserved(uint64_t limit)
+/* How many of a process's descriptors clients cannot use. */
+static uint64_t descriptors_reserved(uint64_t limit)
 {
     uint64_t clients_min = limit / 2 < CLIENTS_MIN ? limit / 2 : CLIENTS_MIN;
     return limit - clients_min < RESERVED ? limit - clients_min : RESERVED;
+}
+
+void descriptors_fit_clients(struct config *config, uint64_t files)
+{
+    enum { HTTP_PART = 16 };
+    uint64_t left = files - descriptors_reserved(files);
+    uint64_t http = left > HTTP_PART ? left / HTTP_PART : 1;
+    if (config->maxclients < left - http) {
+        http = left - config->maxclients;
+    }
+    if (config->http_max_connections > http) {
+        config->http_max_connections = (uint32_t)http;
+    }
+    left -= config->http_max_connections;
+    if (config->maxclients > left) {
+        config->maxclients = (uint32_t)left;
+    }
 }
 
 /* Up to the hard limit, because maxclients can be raised later, and does not count MIGRATE and
@@ -124,7 +142,7 @@ void descriptors_divide(struct config *config)
                    (unsigned long long)limit, RESERVED + CLIENTS_MIN);
     }
     if (limit - reserved < (uint64_t)clients + http) {
-        config_fit_into_files(config, limit);
+        descriptors_fit_clients(config, limit);
         logger_log(
             LOGGER_WARNING,
             "maxclients is %u instead of %u, and http-max-connections %u instead of %u: this "

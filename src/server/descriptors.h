@@ -16,8 +16,8 @@ uint64_t descriptors_count_each(void);
 /* So many may be open. */
 uint64_t descriptors_max(void);
 
-/* How many of a process's descriptors clients cannot use. */
-uint64_t descriptors_reserved(uint64_t limit);
+/* Lowers maxclients and http-max-connections to what fits into this many open files. */
+void descriptors_fit_clients(struct config *config, uint64_t files);
 
 /* Raises the limit of open files to the hard limit, reserves descriptors for files and other nodes
  * (net/descriptor_ranges.h), and lowers the configured numbers of clients to what is left. */

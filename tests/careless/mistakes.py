@@ -120,8 +120,11 @@ class Mistakes:
         commands = [words(form.format(i)) for i in range(9)]
         return transaction(commands) if self.random.random() < 0.5 else commands
 
+    def mistake_cyclic_result(self) -> list[Command]:
+        return [script(RUNAWAY_LUA[0])]
+
     def mistake_runaway_lua(self) -> list[Command]:
-        return [script(RUNAWAY_LUA[0]), script(self.random.choice(RUNAWAY_LUA[1:]))]
+        return [script(self.random.choice(RUNAWAY_LUA[1:]))]
 
     def mistake_huge_reply(self) -> list[Command]:
         pages = [b"MGET"] + [b"big:page"] * 2000

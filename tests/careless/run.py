@@ -31,6 +31,8 @@ OWN_OPTIONS = [
 ]
 LISTENERS = [["SUBSCRIBE news", "PSUBSCRIBE __key*"], ["HELLO 3", "CLIENT TRACKING ON BCAST"],
              ["MONITOR"], ["BLPOP never 0"], ["QUORUM CHANGES"]]
+# A low budget of steps keeps the test quick, but would hide that these have limits of their own.
+NEED_ALL_STEPS = ["mistake_endless_growth", "mistake_cyclic_result"]
 PRELUDES = [[], [], ["HELLO 3"], ["READONLY"], ["CLIENT SESSION careless"], ["CLIENT NO-TOUCH ON"]]
 
 
@@ -115,10 +117,10 @@ def run_round(build: Path, seed: int) -> int:
             cluster.insist("CONFIG", "SET", "command-max-steps", "50000000")
             for name, fill in FILLS.items():
                 cluster.insist("EVAL", f"redis.call('DEL', KEYS[1]) {fill}", "1", f"big:{name}")
-            cluster.insist("CONFIG", "SET", "command-max-steps", "200000000" if seed % 4 == 0
-                           else "20000000")
             for kind in mistakes.random.sample(mistakes.kinds, len(mistakes.kinds)):
                 print(f"seed {seed}: {kind}", flush=True)
+                steps = "500000000" if kind in NEED_ALL_STEPS else "20000000"
+                cluster.insist("CONFIG", "SET", "command-max-steps", steps)
                 make_mistake(cluster, mistakes, kind)
             for node in cluster.present:
                 cluster.kill(node)

@@ -11,26 +11,9 @@
 #include "base/buf.h"
 #include "base/prng.h"
 #include "replica/replica.h"
+#include "sim/lab_image.h"
 
 struct lab_node;
-
-/* How a node's state differs from the others', by a fault of the test. */
-enum lab_alteration {
-    LAB_SOUND,
-    LAB_ALTERED, /* so that its hash differed at once: if that is the others', it is sound again */
-    LAB_FLIPPED, /* in memory: perhaps no hash shows it yet */
-};
-
-/* What a state file holds. */
-struct lab_image {
-    struct replica_state_meta meta; /* index 0: nothing */
-    struct blob *replica_state;     /* what its slice points into */
-    uint64_t content_hash;
-    enum lab_alteration alteration; /* of the node by then */
-    struct blob **rows;             /* encoded, in their order */
-    uint32_t rows_count;
-    uint32_t rows_capacity;
-};
 
 /* An order under way. */
 struct lab_operation {
@@ -83,9 +66,6 @@ struct lab_state {
 };
 
 void lab_state_deinit(struct lab_state *state);
-
-void lab_image_copy(const struct lab_image *image, struct lab_image *out);
-void lab_image_deinit(struct lab_image *image);
 
 /* Takes an order over; it is carried out some time after the lab's present time. */
 void lab_state_submit(struct lab_node *node, const struct replica_order *order);

@@ -3,6 +3,7 @@
 #include "lib/unit.h"
 #include "server/config.h"
 #include "server/config_internal.h"
+#include "server/descriptors.h"
 #include "unit/server/config_start.h"
 
 static void load_default(struct config *config)
@@ -454,7 +455,7 @@ static void expect_fit(uint64_t files, uint32_t clients, uint32_t http, uint32_t
     load_default(&config);
     config.maxclients = clients;
     config.http_max_connections = http;
-    config_fit_into_files(&config, files);
+    descriptors_fit_clients(&config, files);
     CU_ASSERT_EQUAL(config.maxclients, clients_left);
     CU_ASSERT_EQUAL(config.http_max_connections, http_left);
     config_deinit(&config);

@@ -1,0 +1,42 @@
+/* lab_image.h -- the contents of a simulated state file. */
+#ifndef QUORUM_TESTS_SIM_LAB_IMAGE_H
+#define QUORUM_TESTS_SIM_LAB_IMAGE_H
+
+#include "base/buf.h"
+#include "replica/replica.h"
+
+/* How a node's state differs from the others', by a fault of the test. */
+enum lab_alteration {
+    LAB_SOUND,
+    LAB_ALTERED, /* so that its hash differed at once: if that is the others', it is sound again */
+    LAB_FLIPPED, /* in memory: perhaps no hash shows it yet */
+};
+
+/* What a state file holds. */
+struct lab_image {
+    struct replica_state_meta meta; /* index 0: nothing */
+    struct blob *replica_state;     /* what its slice points into */
+    uint64_t content_hash;
+    enum lab_alteration alteration; /* of the node by then */
+    struct blob **rows;             /* encoded, in their order */
+    uint32_t rows_count;
+    uint32_t rows_capacity;
+};
+
+void lab_image_copy(const struct lab_image *image, struct lab_image *out);
+void lab_image_deinit(struct lab_image *image);
+
+void lab_image_set_meta(struct lab_image *image, const struct replica_state_meta *meta);
+
+/* Applies a sequence of encoded rows. */
+void lab_image_put_all(struct lab_image *image, struct slice bytes);
+
+/* Drops the rows of slots that no database has, nor the library of scripts. */
+void lab_image_sweep(struct lab_image *image);
+
+/* The salt makes the files of two nodes differ although their states are equal. */
+void lab_image_encode(const struct lab_image *image, uint64_t salt, uint64_t padding_bytes,
+                      struct buf *out);
+enum result lab_image_decode(struct slice bytes, struct lab_image *out);
+
+#endif

@@ -1,0 +1,101 @@
+/* test_small_node.c -- clients cannot use up a node's memory with buffers or scripts. */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/executor_internal.h"
+#include "lib/unit.h"
+#include "replica/memory_guard.h"
+#include "unit/replica/three_nodes.h"
+
+/* Under this limit, a node has a capacity of 2 MB, and the data may take 1 MB. */
+enum { LIMIT_BYTES = 16 << 20, TEXT_BYTES = 20 * 1000, TRIES_MAX = 200 };
+
+static struct lab_client *open_small(void)
+{
+    const struct memory_measurement measurement = {PEER_MEMORY_CGROUP, LIMIT_BYTES, LIMIT_BYTES,
+                                                   LIMIT_BYTES};
+    struct lab_node *leader = open_three(1);
+    lab_begin_turn(leader);
+    memory_guard_measured(leader->replica, &measurement);
+    lab_run_for(&lab, 20);
+    return &clients[leader->number];
+}
+
+/* Sends two words and a long Lua comment that differs with number. */
+static const char *send_text(struct lab_client *client, const char *name, const char *key,
+                             int number)
+{
+    static char text[TEXT_BYTES + 1];
+    (void)snprintf(text, sizeof(text), "--%0*d", TEXT_BYTES - 2, number);
+    const struct slice arguments[] = {slice_of_string(name), slice_of_string(key),
+                                      slice_of_string(text)};
+    lab_client_send(client, arguments, 3);
+    return lab_client_hear(client, 50);
+}
+
+/* Returns how many were taken before the first error, which must be OOM. */
+static int send_until_refused(struct lab_client *client, const char *name, const char *key)
+{
+    for (int i = 0; i < TRIES_MAX; i++) {
+        const char *reply = send_text(client, name, key, i);
+        if (reply[0] == '-') {
+            CU_ASSERT(unit_begins(reply, "-OOM "));
+            return i;
+        }
+    }
+    return TRIES_MAX;
+}
+
+UNIT_TEST(small_node, a_transaction_is_refused_while_it_is_queued)
+{
+    struct lab_client *client = open_small();
+    expect(client, "MULTI", "+OK\r\n");
+    int count = send_until_refused(client, "SET", "a");
+    CU_ASSERT(count > 10 && count < 30);
+    CU_ASSERT(unit_begins(ask(client, "EXEC"), "-EXECABORT"));
+    close_three();
+}
+
+UNIT_TEST(small_node, stored_scripts_stop_a_little_beyond_the_safe_limit)
+{
+    struct lab_client *client = open_small();
+    int count = send_until_refused(client, "SCRIPT", "LOAD");
+    CU_ASSERT(count > 30 && count < 70);
+    expect(client, "EVAL return(1) 0", ":1\r\n");
+    expect(client, "SCRIPT FLUSH", "+OK\r\n");
+    CU_ASSERT_EQUAL(send_text(client, "SCRIPT", "LOAD", 0)[0], '$');
+    close_three();
+}
+
+UNIT_TEST(small_node, the_largest_client_is_closed_without_maxmemory_clients)
+{
+    struct lab_client *client = open_small();
+    struct executor *executor = client->session->executor;
+    struct lab_client large = {0};
+    lab_client_open(&large, client->node, NULL);
+    session_note_input(client->session, 400 * 1000, 400 * 1000);
+    executor_evict_clients(executor);
+    CU_ASSERT_EQUAL(executor->client_memory.evicted_clients, 0);
+    CU_ASSERT_TRUE(session_input_fits(client->session));
+    session_note_input(large.session, 700 * 1000, 700 * 1000);
+    CU_ASSERT_FALSE(session_input_fits(large.session));
+    executor_evict_clients(executor);
+    CU_ASSERT_EQUAL(executor->client_memory.evicted_clients, 1);
+    expect(client, "PING", "+PONG\r\n");
+    lab_client_deinit(&large);
+    close_three();
+}
+
+UNIT_TEST(small_node, a_digest_that_needs_too_large_a_copy_is_refused)
+{
+    struct lab_client *client = open_small();
+    for (int i = 0; i < 30; i++) {
+        CU_ASSERT_EQUAL(send_text(client, "RPUSH", "list", i)[0], ':');
+        if (i == 10) {
+            CU_ASSERT_EQUAL(ask(client, "DEBUG DIGEST")[0], '+');
+        }
+    }
+    CU_ASSERT(unit_begins(ask(client, "DEBUG DIGEST"), "-OOM "));
+    CU_ASSERT(unit_begins(ask(client, "DEBUG DIGEST-VALUE list"), "*1\r\n-OOM "));
+    close_three();
+}
