@@ -92,7 +92,8 @@ static bool hides_node(const struct running *running)
     if (!running->reads_only) {
         return true;
     }
-    context->needs_node = false;
+    context->needs_node =
+        context->is_applied && keyspace_level(context->keyspace) >= LEVEL_NO_LOCAL_FACTS;
     return context->needs_node;
 }
 
