@@ -20,6 +20,7 @@ struct metering {
     /* The limits in the header of the entry that is being applied. */
     uint64_t data_bytes_max;
     uint64_t string_bytes_max;
+    uint64_t rerun_steps;   /* of the present command's scripts that only this node ran */
     uint64_t unsaved_steps; /* work that a restart would repeat */
     uint64_t saved_index;   /* of the snapshot since which they are counted */
 };

@@ -68,11 +68,15 @@ static bool has_client(const struct applied_command *command)
 }
 
 /* A read-only script has asked for a fact of one node. The client's node answers it as a read at
- * this place in the log, with a meter and random numbers that no other command shares. */
+ * this place in the log, with its own random numbers. Its steps count only against other such
+ * scripts of the transaction, because no other node knows them. */
 static void run_again_locally(struct replica *replica, struct applied_command *command,
                               size_t reply_start)
 {
     struct command_context *run = &command->run;
+    if (run->meter != NULL) {
+        run->meter->steps_max += RERUN_STEPS; /* it counts in the share, but not in the budget */
+    }
     command_charge(run, RERUN_STEPS);
     run->may_differ = true;
     if (!has_client(command) || replica->work.is_ending) {
@@ -81,11 +85,13 @@ static void run_again_locally(struct replica *replica, struct applied_command *c
     struct meter meter;
     struct command_context read = *run;
     replica_meter_read(replica, &meter);
+    meter.steps = replica->metering.rerun_steps;
     read.meter = &meter;
     read.prng = &replica->prng;
     read.is_applied = false;
     buf_truncate(run->reply->out, reply_start);
     command_run(&read);
+    replica->metering.rerun_steps = meter.steps;
     run->repeats_error = read.repeats_error;
 }
 
@@ -101,6 +107,9 @@ static void run_handler(struct replica *replica, struct applied_command *command
         script_permit_count(replica, true);
         command_run(run);
         script_permit_count(replica, false);
+        if (run->meter == NULL) { /* below LEVEL_BUDGETS, only scripts count their steps */
+            metering_note_steps(replica, script_engine_steps(replica->scripts));
+        }
         if (run->needs_node) {
             run_again_locally(replica, command, before);
         }
@@ -112,6 +121,7 @@ static void run_handler(struct replica *replica, struct applied_command *command
 
 void run_whole(struct replica *replica, struct applied_command *command, struct prng *prng)
 {
+    replica->metering.rerun_steps = 0;
     if (replica->quarantine.is_skipping) {
         reply_error(command->run.reply, SKIPS_ERROR);
     } else if (command->run.command->id == COMMAND_EXEC) {
