@@ -75,6 +75,24 @@ void ctl_entry_put_command(struct buf *out, const struct command_arguments *comm
     }
 }
 
+bool ctl_entry_is_transaction(const struct command_arguments *command)
+{
+    enum { EXEC_ARGUMENTS = 3 };
+    return command->count == EXEC_ARGUMENTS && slice_is_word(command->slices[0], "exec");
+}
+
+/* Like a node, it ignores a rest that cannot be decoded. */
+static void put_transaction(struct buf *out, struct slice commands, size_t shown_max)
+{
+    struct bytes_reader bytes = bytes_reader_of(commands);
+    struct command_arguments command = {0};
+    while (bytes_left(&bytes) > 0 && batch_get_command(&bytes, &command) == RESULT_OK) {
+        buf_append_format(out, "\n            ");
+        ctl_entry_put_command(out, &command, shown_max);
+    }
+    command_arguments_deinit(&command);
+}
+
 static enum result read_commands(struct ctl_entry_reader *reader, const struct batch_header *batch,
                                  struct slice commands, struct buf *out)
 {
@@ -89,6 +107,9 @@ static enum result read_commands(struct ctl_entry_reader *reader, const struct b
         if (result == RESULT_OK && out != NULL) {
             buf_append_format(out, "\n        ");
             ctl_entry_put_command(out, &command, reader->shown_max);
+            if (ctl_entry_is_transaction(&command)) {
+                put_transaction(out, command.slices[2], reader->shown_max);
+            }
         }
     }
     command_arguments_deinit(&command);

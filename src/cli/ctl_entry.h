@@ -51,4 +51,7 @@ void ctl_entry_put_command(struct buf *out, const struct command_arguments *comm
 void ctl_entry_put_node(struct buf *out, const struct raft_configuration *configuration,
                         uint64_t id);
 
+/* A transaction is one command whose last argument holds the commands that it runs. */
+bool ctl_entry_is_transaction(const struct command_arguments *command);
+
 #endif

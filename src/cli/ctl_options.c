@@ -23,6 +23,7 @@ static const struct row {
     [CTL_OPTION_PORT] = {"--port", 'p', PORT, 0},
     [CTL_OPTION_PASSWORD] = {"--password", 'a', TEXT,
                              offsetof(struct ctl_options, target.password)},
+    [CTL_OPTION_USER] = {"--user", 0, TEXT, offsetof(struct ctl_options, target.user)},
     [CTL_OPTION_READY] = {"--ready", 0, NOTHING, 0},
     [CTL_OPTION_JSON] = {"--json", 0, NOTHING, 0},
     [CTL_OPTION_YES] = {"--yes", 'y', NOTHING, 0},
@@ -257,6 +258,14 @@ static bool settle_tls(struct reading *reading)
     return true;
 }
 
+/* Without a password there is no AUTH, and the command would run as the default user. */
+static bool check_user(struct reading *reading)
+{
+    const struct ctl_target *target = &reading->out->target;
+    return target->user == NULL || target->password != NULL ||
+           fail(reading, "--user needs a password, from REDISCLI_AUTH or", "-a");
+}
+
 bool ctl_options_parse(const struct ctl_command *command, int argc, const char *const *argv,
                        struct ctl_options *out, char *error)
 {
@@ -271,7 +280,7 @@ bool ctl_options_parse(const struct ctl_command *command, int argc, const char *
     if (port != NULL && port[0] != '\0' && !set_port(&out->target, port)) {
         return fail(&reading, "QUORUM_REDIS of the environment is no port:", port);
     }
-    return read_all(&reading) && settle_tls(&reading);
+    return read_all(&reading) && check_user(&reading) && settle_tls(&reading);
 }
 
 const char *ctl_option_name(enum ctl_option option, bool *takes_value)
@@ -286,6 +295,7 @@ const char ctl_node_help[] =
     "               6379\n"
     "  -a PASSWORD  default: REDISCLI_AUTH, else QUORUM_REQUIREPASS, from the environment,\n"
     "               where other users of this machine do not see it\n"
+    "  --user NAME  the ACL user that the password belongs to; default: the user 'default'\n"
     "  --tls        speaks TLS; the others, as of redis-cli, belong to it:\n"
     "  --cacert FILE, --cacertdir DIR  whose certificates are believed; default: this machine's\n"
     "               authorities\n"

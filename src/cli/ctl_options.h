@@ -13,6 +13,7 @@ enum ctl_option {
     CTL_OPTION_HOST,
     CTL_OPTION_PORT,
     CTL_OPTION_PASSWORD,
+    CTL_OPTION_USER,
     CTL_OPTION_READY,
     CTL_OPTION_JSON,
     CTL_OPTION_YES,
@@ -49,7 +50,7 @@ enum ctl_option {
 /* What every command takes that asks a node. */
 #define CTL_OPTIONS_NODE                                                                           \
     (CTL_BIT(CTL_OPTION_HOST) | CTL_BIT(CTL_OPTION_PORT) | CTL_BIT(CTL_OPTION_PASSWORD) |          \
-     CTL_OPTIONS_TLS)
+     CTL_BIT(CTL_OPTION_USER) | CTL_OPTIONS_TLS)
 #define CTL_OPTIONS_TLS                                                                            \
     (CTL_BIT(CTL_OPTION_TLS) | CTL_BIT(CTL_OPTION_CACERT) | CTL_BIT(CTL_OPTION_CACERTDIR) |        \
      CTL_BIT(CTL_OPTION_CERT) | CTL_BIT(CTL_OPTION_KEY) | CTL_BIT(CTL_OPTION_SNI) |                \
@@ -113,7 +114,7 @@ bool ctl_options_parse(const struct ctl_command *command, int argc, const char *
 /* The long name of an option, with its dashes, and whether a value belongs to it. */
 const char *ctl_option_name(enum ctl_option option, bool *takes_value);
 
-/* The lines on -h, -p, -a and TLS in the manual of every command that takes them. */
+/* The lines on -h, -p, -a, --user and TLS in the manual of every command that takes them. */
 extern const char ctl_node_help[];
 
 /* Appends the manual of a command. */

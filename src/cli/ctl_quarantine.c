@@ -2,6 +2,7 @@
 #include "cli/ctl_quarantine.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 enum { NAME_BYTES = 64 };
 
@@ -31,14 +32,49 @@ bool ctl_quarantine_judge(const struct ctl_node *node, struct ctl_findings *out)
     return true;
 }
 
+bool ctl_quarantine_lacks_state(const struct ctl_node *node)
+{
+    char value[8];
+    return node->info != NULL &&
+           ctl_info_value(node->info, "raft_has_state", value, sizeof(value)) &&
+           strcmp(value, "no") == 0;
+}
+
+bool ctl_quarantine_is_state_lost(const struct ctl_survey *survey)
+{
+    bool has_voter = false;
+    for (int i = 0; i < survey->nodes_count; i++) {
+        const struct ctl_node *node = &survey->nodes[i];
+        if (node->is_reachable && strcmp(node->member.role, "voter") == 0) {
+            if (!ctl_quarantine_lacks_state(node)) {
+                return false;
+            }
+            has_voter = true;
+        }
+    }
+    return has_voter;
+}
+
+void ctl_quarantine_judge_state(const struct ctl_survey *survey, struct ctl_findings *out)
+{
+    if (ctl_quarantine_is_state_lost(survey)) {
+        ctl_findings_add(out, CTL_PROBLEM,
+                         "no voter that answers has a state: reads and writes are refused");
+        ctl_findings_remedy(out, "start the voters that do not answer; if their data is gone for "
+                                 "good, stop all nodes and run quorumctl recover on one");
+    }
+}
+
 void ctl_quarantine_write(const struct ctl_survey *survey, struct buf *out)
 {
     struct ctl_findings findings = {0};
+    ctl_quarantine_judge_state(survey, &findings);
     for (int i = 0; i < survey->nodes_count; i++) {
-        if (ctl_quarantine_judge(&survey->nodes[i], &findings)) {
-            ctl_finding_write(&findings.items[findings.count - 1], out);
-            buf_append_byte(out, '\n');
-        }
+        (void)ctl_quarantine_judge(&survey->nodes[i], &findings);
+    }
+    for (int i = 0; i < findings.count; i++) {
+        ctl_finding_write(&findings.items[i], out);
+        buf_append_byte(out, '\n');
     }
     ctl_findings_clear(&findings);
 }

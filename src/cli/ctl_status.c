@@ -67,9 +67,10 @@ static void add_node(struct ctl_table *table, const struct ctl_survey *survey,
             number_text(ctl_survey_lag(survey, node), text[4]),
             number_text(node->snapshot_index, text[5]), version_of(node, version),
             text_or_dash(member->raft), text_or_dash(member->http), text_or_dash(member->redis),
-            ctl_quarantine_index(node) != 0 ? "quarantined"
-            : node->is_disk_low             ? "ok, disk nearly full"
-                                            : "ok"});
+            ctl_quarantine_index(node) != 0    ? "quarantined"
+            : ctl_quarantine_lacks_state(node) ? "no state"
+            : node->is_disk_low                ? "ok, disk nearly full"
+                                               : "ok"});
 }
 
 /* What each says of the others' options. */
@@ -132,6 +133,11 @@ static void print_table(const struct ctl_survey *survey)
     buf_deinit(&out);
 }
 
+static bool can_serve(const struct ctl_survey *survey)
+{
+    return ctl_survey_is_well(survey) && !ctl_quarantine_is_state_lost(survey);
+}
+
 static json_t *json_number(uint64_t number)
 {
     return number == CTL_UNKNOWN ? json_null() : json_integer((json_int_t)number);
@@ -178,11 +184,10 @@ static void print_json(const struct ctl_survey *survey)
     const char *leader = survey->leader < 0 ? NULL : survey->nodes[survey->leader].member.id;
     const char *waits_for;
     uint64_t level = ctl_survey_level(survey, &waits_for);
-    json_t *all =
-        json_pack("{s:b, s:s, s:s?, s:i, s:i, s:o, s:o, s:s}", "well", ctl_survey_is_well(survey),
-                  "cluster_id", survey->cluster_id, "leader", leader, "voters", survey->voters,
-                  "voters_following", survey->followers_of_it, "nodes", nodes, "level",
-                  json_number(level), "level_waits_for", waits_for);
+    json_t *all = json_pack("{s:b, s:s, s:s?, s:i, s:i, s:o, s:o, s:s}", "well", can_serve(survey),
+                            "cluster_id", survey->cluster_id, "leader", leader, "voters",
+                            survey->voters, "voters_following", survey->followers_of_it, "nodes",
+                            nodes, "level", json_number(level), "level_waits_for", waits_for);
     (void)json_dumpf(all, stdout, JSON_INDENT(2));
     (void)putchar('\n');
     json_decref(all);
@@ -203,7 +208,7 @@ static enum ctl_exit run(const struct ctl_options *options)
     if (is_answered) {
         ctl_options_has(options, CTL_OPTION_JSON) ? print_json(survey) : print_table(survey);
     }
-    bool is_well = is_answered && ctl_survey_is_well(survey);
+    bool is_well = is_answered && can_serve(survey);
     ctl_survey_release(survey);
     mem_free(survey);
     return is_well ? CTL_OK : CTL_NO;
@@ -227,14 +232,15 @@ const struct ctl_command ctl_command_status = {
         "  SNAPSHOT  the index of its newest snapshot; - where not known\n"
         "  ANSWER    ok, or why there is none, and what the others say of that node; one whose\n"
         "            disk is nearly full refuses writes that need room (disk-free-min). A\n"
-        "            quarantined node has died twice in a command: see quorumctl skip --help\n"
+        "            quarantined node has died twice in a command: see quorumctl skip --help.\n"
+        "            A node with no state waits for a snapshot from another node\n"
         "\n"
         "Below it each node says which options the others have otherwise, where all should agree,\n"
         "and the cluster's level, which rises when every member runs a version that knows more.\n"
         "\n"
         "  --json    the same for programs\n",
     .exits = "0 there is a leader, and a majority of the voters answers and follows it; 1 not so,\n"
-             "or no node answers; 2 the command line makes no sense.",
+             "no voter has a state, or no node answers; 2 the command line makes no sense.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_JSON),
     .arguments_max = CTL_ARGUMENTS_MAX,
     .run = run,

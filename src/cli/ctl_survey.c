@@ -227,7 +227,8 @@ static bool ask_by_doors(struct ctl_target *target, struct ctl_survey *survey,
 static bool ask_member(struct ctl_survey *survey, struct ctl_node *node,
                        const struct ctl_target *asked)
 {
-    struct ctl_target target = {.password = asked->password, .tls = asked->tls};
+    struct ctl_target target = {
+        .password = asked->password, .tls = asked->tls, .user = asked->user};
     struct ctl_target peer = target;
     node->error[0] = '\0';
     if (!ctl_target_set_address(&target, node->member.redis)) {

@@ -29,7 +29,9 @@ static void judge_tolerance(const struct ctl_survey *survey, struct ctl_findings
 static void judge_leader(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     if (ctl_survey_is_well(survey)) {
-        judge_tolerance(survey, out);
+        if (!ctl_quarantine_is_state_lost(survey)) {
+            judge_tolerance(survey, out);
+        }
         return;
     }
     if (survey->leader < 0) {
@@ -149,11 +151,12 @@ void ctl_verdict(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     bool is_well = ctl_survey_is_well(survey);
     bool is_memory_judged = false;
+    ctl_quarantine_judge_state(survey, out);
     judge_leader(survey, out);
     for (int i = 0; i < survey->nodes_count; i++) {
         const struct ctl_node *node = &survey->nodes[i];
         if (!node->is_reachable) {
-            judge_silent(node, is_well, out);
+            judge_silent(node, is_well && !ctl_quarantine_is_state_lost(survey), out);
             continue;
         }
         if (!ctl_quarantine_judge(node, out) &&

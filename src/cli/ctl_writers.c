@@ -8,7 +8,7 @@
 #include "storage/offline_past.h"
 #include "wire/entry_payload.h"
 
-enum { FLUSH_BYTES = 1 << 16, EXEC_ARGUMENTS = 3 };
+enum { FLUSH_BYTES = 1 << 16 };
 
 typedef unsigned long long u64;
 
@@ -62,12 +62,6 @@ static void put_command(const struct ctl_writers *writers, const struct place *p
     buf_append_byte(out, '\n');
 }
 
-/* A transaction is one command whose last argument holds those that it runs. */
-static bool is_transaction(const struct command_arguments *command)
-{
-    return command->count == EXEC_ARGUMENTS && slice_is_word(command->slices[0], "exec");
-}
-
 static enum result read_transaction(const struct ctl_writers *writers, const struct place *place,
                                     struct slice commands, struct buf *out)
 {
@@ -100,7 +94,7 @@ static enum result read_one(const struct ctl_writers *writers, const struct plac
         }
         return RESULT_OK;
     }
-    if (is_transaction(command)) {
+    if (ctl_entry_is_transaction(command)) {
         return read_transaction(writers, place, command->slices[2], out);
     }
     if (concerns(writers, command)) {

@@ -451,6 +451,7 @@ static void raft_health(struct info *info)
     replica_describe_health(info->replica, reasons);
     LINE("raft_is_ready:%s\r\nraft_not_ready_reason:%s\r\n", reasons[0] == '\0' ? "yes" : "no",
          reasons);
+    LINE("raft_has_state:%s\r\n", replica_is_state_missing(info->replica) ? "no" : "yes");
 }
 
 static void raft(struct info *info)

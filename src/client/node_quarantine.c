@@ -98,7 +98,8 @@ static void reply_answer(struct session *session, uint64_t index,
     case SKIP_OUTDATED:
         reply_error_format(reply,
                            "ERR %s is down, or runs a version without QUORUM SKIP. Nothing was "
-                           "done: start every member with version 0.3.0 or later",
+                           "done: start every member with version 0.3.0 or later, or remove a "
+                           "member that is gone for good (quorumctl remove)",
                            replica_node_name(replica, answer->detail));
         break;
     case SKIP_NO_SOURCE:

@@ -121,6 +121,29 @@ static bool read_names(const struct replica *replica, struct quarantined_command
     return command != NULL;
 }
 
+/* Counts from 1, in the order in which quorumctl log lists the commands of the entry. */
+static uint32_t find_number(const struct replica *replica, struct command_position position)
+{
+    struct slice payload = blob_slice(raft_entry_at(replica->raft, position.index)->payload);
+    struct bytes_reader reader = bytes_reader_of(payload);
+    struct command_arguments arguments = {0};
+    struct entry_header header;
+    struct batch_header batch;
+    struct slice commands;
+    uint32_t number = 0;
+    bool has_header = entry_payload_get_header(&reader, &header) == RESULT_OK;
+    while (has_header && batch_get_header(&reader, &batch, &commands) == RESULT_OK) {
+        struct bytes_reader rest = bytes_reader_of(commands);
+        size_t end = (size_t)(commands.bytes + commands.size - payload.bytes);
+        while (bytes_left(&rest) > 0 && end - bytes_left(&rest) <= position.offset &&
+               batch_get_command(&rest, &arguments) == RESULT_OK) {
+            number++;
+        }
+    }
+    command_arguments_deinit(&arguments);
+    return number;
+}
+
 static void begin(struct replica *replica, struct suspect *suspect)
 {
     struct quarantined_command command = {.position = {suspect->index, suspect->offset}};
@@ -135,10 +158,11 @@ static void begin(struct replica *replica, struct suspect *suspect)
     replica->quarantine.command = command;
     logger_log(LOGGER_ERROR,
                "quarantined: this node died twice in the command '%s' of user '%s' in entry "
-               "%" PRIu64 ", and serves no data. 'quorumctl skip %" PRIu64 "' makes the command "
-               "fail on every node. If the command is harmless, 'QUORUM RETRY %" PRIu64 "' on "
-               "this node runs it again",
-               command.name, command.user, suspect->index, suspect->index, suspect->index);
+               "%" PRIu64 " (number %u of the entry), and serves no data. 'quorumctl skip %" PRIu64
+               "' makes the command fail on every node. If the command is harmless, 'QUORUM RETRY "
+               "%" PRIu64 "' on this node runs it again",
+               command.name, command.user, suspect->index, find_number(replica, command.position),
+               suspect->index, suspect->index);
 }
 
 /* An entry can be applied before it is on this node's disk, so the log may lack it at a start. */
@@ -151,11 +175,12 @@ static bool is_in_log(const struct replica *replica, const struct suspect *suspe
 
 static bool is_guilty(const struct replica *replica, const struct suspect *suspect)
 {
-    return suspect->deaths >= DEATHS_MAX && is_in_log(replica, suspect) &&
-           !skips_is_committed(replica, (struct command_position){suspect->index, suspect->offset});
+    return suspect->deaths >= DEATHS_MAX && is_in_log(replica, suspect);
 }
 
-/* Forgets the suspects that are applied, and returns the first of the guilty ones, or NULL. */
+/* Forgets the suspects that are applied or skipped, and returns the first of the guilty ones, or
+ * NULL. A skipped one must not stay in the page: after a restart, the node does not know at once
+ * that the SKIP is committed. */
 static struct suspect *review_suspects(struct replica *replica)
 {
     struct quarantine *quarantine = &replica->quarantine;
@@ -163,7 +188,8 @@ static struct suspect *review_suspects(struct replica *replica)
     quarantine->has_suspects = false;
     for (uint32_t i = 0; i < APPLYING_PAGE_SUSPECTS; i++) {
         struct suspect *suspect = &quarantine->page->suspects[i];
-        if (suspect->index <= replica->applied_index) {
+        struct command_position position = {suspect->index, suspect->offset};
+        if (suspect->index <= replica->applied_index || skips_is_committed(replica, position)) {
             *suspect = (struct suspect){0};
         }
         quarantine->has_suspects = quarantine->has_suspects || suspect->deaths > 0;

@@ -32,7 +32,9 @@ uint32_t replicas_up_count(const struct replica *replica)
     const struct peer_node_info *info = replica_peer_info(replica, replica->status.leader);
     /* A leader that has not told yet, or is of a version that does not, is given the benefit of the
      * doubt: what it answers is on a majority. */
-    return info == NULL || info->replicas_up == 0 ? LIMIT_MEMBERS : info->replicas_up - 1;
+    uint32_t members = replica_configuration(replica)->members_count;
+    uint32_t others = members == 0 ? LIMIT_MEMBERS : members - 1;
+    return info == NULL || info->replicas_up == 0 ? others : info->replicas_up - 1;
 }
 
 #define REFUSAL "NOREPLICAS Not enough good replicas to write."

@@ -228,10 +228,11 @@ void retries_run(struct replica *replica, struct applied_command *command, struc
         answer_again(command, request, &answer);
         return;
     case RETRY_IS_BEHIND:
-        reply_error_format(command->run.reply,
-                           "FORGOTTEN write %llu is too far behind the newest ones: it was done, "
-                           "unless it was left out, and its reply is not kept",
-                           (unsigned long long)number.number);
+        reply_error_format(
+            command->run.reply,
+            "FORGOTTEN write %llu is too far behind the newest ones, or its record was "
+            "dropped: it was done, unless it was left out, and its reply is not kept",
+            (unsigned long long)number.number);
         return;
     case RETRY_HAS_NO_RECORD:
         if (number.history == NUMBER_RESUMES) {

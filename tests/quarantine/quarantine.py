@@ -168,6 +168,7 @@ def test_a_command_that_aborts(build: Path) -> None:
     with Cluster(build, [build / "quorum-fatal"] * 3) as cluster:
         cluster.await_level(4)
         expect_in(cluster.ask(0, "ACL SETUSER app on >secret ~* +@all -@admin"), "+OK")
+        expect_in(cluster.ask(0, "ACL SETUSER operator on >key +@all"), "+OK")
         backup = str(cluster.path("backup"))
         check(cluster.control_at(0, "backup", backup)[0] == 0, "no backup")
         cluster.ask(0, "AUTH app secret", "INCR n", "APPEND bad abort", "INCR n")
@@ -180,6 +181,11 @@ def test_a_command_that_aborts(build: Path) -> None:
         check_what_operators_see(cluster, index)
         expect_in(cluster.ask(1, "AUTH app secret", f"QUORUM SKIP {index}"), "-NOPERM")
         check(cluster.control_at(1, "skip", "last")[0] == 2, "a word is taken for an index")
+        as_app = ("--user", "app", "-a", "secret")
+        expect_in(cluster.control_at(1, "skip", index, *as_app)[1], "NOPERM")
+        check(cluster.control_at(1, "skip", index, "--user", "app")[0] == 2, "no password needed")
+        table = cluster.control_at(1, "status", "--user", "operator", "-a", "key")[1]
+        check(table.count("is quarantined") == 3, table)
         wait_until("the skip is done", lambda: cluster.control_at(1, "skip", index)[0] == 0)
         cluster.await_everywhere("MGET n bad", "*2\r\n$1\r\n2\r\n$-1\r\n")
         for node in cluster.present:
@@ -229,6 +235,22 @@ def test_backups_that_contain_a_skipped_command(build: Path) -> None:
         check_restore(cluster, series, after, "EXISTS before bad", ":1\r\n")
         text = check_restore(cluster, single, before, "EXISTS before bad", ":2\r\n")
         expect_in(text, f"contain a command of entry {index}")
+
+
+def test_the_only_state_is_lost_after_a_forced_skip(build: Path) -> None:
+    programs = [build / "quorum-fatal", build / "quorum", build / "quorum"]
+    with Cluster(build, programs) as cluster:
+        cluster.await_level(4)
+        cluster.ask(1, "APPEND bad abort")
+        index = cluster.await_quarantine(0)
+        # Node 0 dies in the second command, before it can provide a snapshot.
+        wait_until("a write succeeds", lambda: cluster.ask(1, "APPEND worse abort")[:1] == ":")
+        expect_in(cluster.ask(1, "SAVE"), "+OK")
+        wait_until("it is forced", lambda: cluster.control_at(2, "skip", index, "-f")[0] == 0)
+        wait_until("node 0 dies", lambda: cluster.is_dead(0))
+        wait_until("status names it", lambda: "quorumctl recover" in cluster.control_at(1, "status")[1])
+        status, table = cluster.control_at(1, "status")
+        check(status == 1 and table.count("no state") == 2, f"exit status {status}: {table}")
 
 
 def test_stops_and_kills_in_a_harmless_command(build: Path) -> None:

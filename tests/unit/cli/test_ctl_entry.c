@@ -182,3 +182,20 @@ UNIT_TEST(ctl_entry, counts_without_writing_anything)
     blob_release(blob);
     buf_deinit(&payload);
 }
+
+UNIT_TEST(ctl_entry, lists_the_commands_of_a_transaction)
+{
+    struct ctl_entry_reader reader = {0};
+    struct buf inner = {0};
+    const struct slice first[] = {SLICE_LITERAL("INCR"), SLICE_LITERAL("a")};
+    const struct slice second[] = {SLICE_LITERAL("DEL"), SLICE_LITERAL("b")};
+    batch_put_command(&inner, 0, first, 2);
+    batch_put_command(&inner, 1, second, 2);
+    put_header(1);
+    put_batch((struct slice[]){SLICE_LITERAL("exec"), SLICE_LITERAL(""), buf_slice(&inner)}, 3);
+    CU_ASSERT_EQUAL(read_entry(&reader, 7, RAFT_ENTRY_COMMAND), RESULT_OK);
+    CU_ASSERT_PTR_NOT_NULL(
+        strstr(lines(), "\n            db0 \"INCR\" \"a\"\n            db1 \"DEL\" \"b\"\n"));
+    buf_deinit(&inner);
+    buf_deinit(&text);
+}

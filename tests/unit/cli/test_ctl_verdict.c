@@ -85,3 +85,13 @@ UNIT_TEST(ctl_verdict, names_the_member_whose_memory_limits_the_data)
     CU_ASSERT_EQUAL(JUDGE(3, SAFE "100\r\n", FOLLOWS, FOLLOWS), CTL_PROBLEM);
     ctl_findings_clear(&findings);
 }
+
+UNIT_TEST(ctl_verdict, names_the_way_out_when_no_voter_has_a_state)
+{
+    CU_ASSERT_EQUAL(JUDGE(3, LEADS "raft_has_state:no\r\n", FOLLOWS "raft_has_state:no\r\n", NULL),
+                    CTL_PROBLEM);
+    CU_ASSERT_PTR_NOT_NULL(strstr(text(0), "no voter that answers has a state"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(findings.items[0].remedy, "quorumctl recover"));
+    CU_ASSERT_EQUAL(JUDGE(3, LEADS, FOLLOWS "raft_has_state:no\r\n", NULL), CTL_WARNING);
+    ctl_findings_clear(&findings);
+}

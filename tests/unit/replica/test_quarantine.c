@@ -237,6 +237,28 @@ UNIT_TEST(replica_quarantine, two_fatal_commands_of_one_entry_are_skipped_one_by
     close_lab();
 }
 
+/* After a restart, a node does not know at once that the first SKIP is committed. */
+UNIT_TEST(replica_quarantine, a_skipped_command_does_not_quarantine_a_node_again)
+{
+    open_mortal(4, ALL);
+    lab_client_say(&clients[0], "SET fatal 0");
+    uint64_t index = poison(ALL);
+    CU_ASSERT(unit_log_count_kept("(number 1 of the entry)") > 0);
+    unit_log_keep(LOGGER_ERROR);
+    CU_ASSERT_STRING_EQUAL(order(0, "SKIP", index, ""), OK);
+    lab_run_for(&lab, 1000);
+    for (uint32_t i = 0; i < 3; i++) {
+        CU_ASSERT_PTR_NULL_FATAL(lab.nodes[i].replica);
+        lab.nodes[i].disk.commit_index = 0;
+        start(i);
+        lab_run_for(&lab, 10);
+        CU_ASSERT_EQUAL(quarantined_at(i), 0);
+    }
+    CU_ASSERT_EQUAL(supervise(ALL), 3);
+    CU_ASSERT(unit_log_count_kept("(number 3 of the entry)") > 0);
+    close_lab();
+}
+
 static void send_numbered_transaction(void)
 {
     expect(&clients[0], "CLIENT SESSION writer 1", ":1\r\n");

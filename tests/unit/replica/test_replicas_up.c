@@ -64,3 +64,17 @@ UNIT_TEST(replicas_up, a_cluster_of_one_has_none)
     lab_client_deinit(&client);
     lab_close(&lab);
 }
+
+UNIT_TEST(replicas_up, a_follower_without_a_count_assumes_no_more_nodes_than_there_are)
+{
+    struct lab_node *leader = open_three(1);
+    struct lab_node *follower = lab_follower(&lab);
+    lab_begin_turn(leader);
+    SET_OPTION(leader->replica, min_replicas_lag_seconds, 0); /* it reports no count */
+    lab_run_for(&lab, 500);
+    want(follower, 2);
+    expect(&clients[follower->number], "SET a 1", "+OK\r\n");
+    want(follower, 3);
+    expect(&clients[follower->number], "SET a 2", REFUSED);
+    close_three();
+}
