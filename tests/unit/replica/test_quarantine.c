@@ -341,7 +341,8 @@ UNIT_TEST(replica_quarantine, members_that_applied_the_command_need_force_and_fe
     }
 }
 
-UNIT_TEST(replica_quarantine, a_member_that_was_down_discards_the_applied_command)
+/* Node 2 is down, with a snapshot that contains the command. */
+static void skip_without_node_2(void)
 {
     open_mortal(7, 3);
     uint64_t index = poison(ALL);
@@ -349,6 +350,11 @@ UNIT_TEST(replica_quarantine, a_member_that_was_down_discards_the_applied_comman
     lab_crash(&lab.nodes[2]);
     (void)supervise(3);
     CU_ASSERT_STRING_EQUAL(order(0, "SKIP", index, ""), OK);
+}
+
+UNIT_TEST(replica_quarantine, a_member_that_was_down_discards_the_applied_command)
+{
+    skip_without_node_2();
     start(2);
     CU_ASSERT_EQUAL(supervise(ALL), 0);
     CU_ASSERT_EQUAL(lab.nodes[2].replica->receive.installs, 1);
@@ -375,12 +381,7 @@ static void make_sole_member(uint32_t number, struct raft_configuration configur
 /* Its log holds the state hashes of the lost majority, which had skipped the command. */
 UNIT_TEST(replica_quarantine, a_recovered_survivor_serves_the_state_that_contains_the_command)
 {
-    open_mortal(7, 3);
-    uint64_t index = poison(ALL);
-    expect(&clients[2], "SAVE", OK);
-    lab_crash(&lab.nodes[2]);
-    (void)supervise(3);
-    CU_ASSERT_STRING_EQUAL(order(0, "SKIP", index, ""), OK);
+    skip_without_node_2();
     lab_run_for(&lab, 5000);
     expect(&clients[0], "SET later 1", OK);
     lab.nodes[2].state.fails_per_mille = 1000; /* it gets the log, but no snapshot */
