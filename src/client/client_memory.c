@@ -1,7 +1,6 @@
 /* client_memory.c -- the sum of what clients take, and closing the largest. */
 #include "client/client_memory.h"
 
-#include "base/logger.h"
 #include "client/executor_internal.h"
 #include "replica/memory_guard.h"
 
@@ -111,13 +110,6 @@ void executor_evict_clients(struct executor *executor)
         struct session *largest = find_largest(memory);
         if (largest == NULL || (bytes_max == 0 && largest->memory.bytes < SPARED_BYTES_MAX)) {
             return;
-        }
-        if (bytes_max == 0) {
-            logger_log(LOGGER_WARNING,
-                       "closing client %llu, whose buffers take %llu KB: this node has no more "
-                       "memory for clients. Send or read less at once, or give it more memory",
-                       (unsigned long long)largest->id,
-                       (unsigned long long)largest->memory.bytes / 1024);
         }
         largest->is_evicted = true;
         memory->evicted_clients++;

@@ -108,7 +108,7 @@ bool command_may_grow(const struct command_context *context, uint64_t bytes)
     }
     uint64_t after = keyspace_data_bytes(context->keyspace) + bytes;
     uint64_t growth = after > meter->data_bytes_begin ? after - meter->data_bytes_begin : 0;
-    if (growth > meter->free_bytes) {
+    if (growth > (meter->is_overrun ? 0 : meter->free_bytes)) {
         if (growth > keyspace_budgets(context->keyspace)->growth_bytes_max) {
             return refuse(meter, METER_NO_GROWTH);
         }
@@ -148,7 +148,9 @@ bool command_may_copy(const struct command_context *context, const struct item *
     uint64_t steps = value.type == VALUE_TYPE_STRING
                          ? 0
                          : value.container->count * container_change_steps(value.type) / 4;
-    if (value.type == VALUE_TYPE_STREAM) {
+    if (value.type == VALUE_TYPE_HASH) {
+        steps *= 2; /* its fields may have expiry times */
+    } else if (value.type == VALUE_TYPE_STREAM) {
         steps += stream_groups_count(stream_of_const(value.container)) * (uint64_t)GROUP_STEPS;
     }
     return command_may_grow(context, bytes) &&

@@ -17,6 +17,10 @@ enum {
     UNMETERED_STEPS_MAX = 500 * 1000 * 1000,
     /* A larger reply to redis.call would not fit into the script's memory. */
     CALL_REPLY_BYTES_MAX = 256 * 1024 * 1024,
+    /* Small nodes limit a script's memory and replies in proportion to their longest string. */
+    MEMORY_STRINGS = 4,
+    MEMORY_BYTES_MIN = 8 * 1024 * 1024,
+    REPLY_SLACK_BYTES = 1024 * 1024,
     /* What a killed script counts for: the engine does not say how far it got. */
     KILLED_STEPS = 20 * 1000 * 1000,
 };
@@ -26,6 +30,7 @@ struct running {
     struct command_context *context; /* of EVAL */
     uint32_t flags;                  /* that the script asks for */
     uint32_t database;               /* SELECTed by the script */
+    bool has_cut_reply;              /* a command's reply was too large for the script */
     bool reads_only;
     struct meter meter; /* of its commands, if the context has one */
 };
@@ -184,7 +189,10 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     inner.is_in_script = true;
     if (inner.meter != NULL) {
         inner.meter = &running->meter;
-        reply->bytes_max = CALL_REPLY_BYTES_MAX;
+        uint64_t longest = inner.meter->string_bytes_max;
+        reply->bytes_max = longest != 0 && longest < CALL_REPLY_BYTES_MAX
+                               ? longest + REPLY_SLACK_BYTES
+                               : CALL_REPLY_BYTES_MAX;
     }
     const char *refusal = find_refusal(running, inner.command, arguments, arguments_count);
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
@@ -198,6 +206,7 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     inner.database = running->database;
     note(&inner, has_run ? COMMAND_ENDED : COMMAND_REFUSED);
     if (reply->is_cut) {
+        running->has_cut_reply = true;
         (void)script_engine_spend(inner.scripts, UINT64_MAX);
     }
     return has_run;
@@ -247,17 +256,26 @@ bool script_run_has_keys(struct command_context *context)
     return read_keys_count(context, &keys_count);
 }
 
-static void reply_ended(const struct command_context *context)
+static const char *find_remedy(const struct running *running)
 {
+    if (running->context->meter == NULL) {
+        return "";
+    }
+    return running->has_cut_reply
+               ? ". The reply to one redis.call was too large: read it in parts"
+               : ". Look for an endless loop, split the work, or raise command-max-steps";
+}
+
+static void reply_ended(const struct running *running)
+{
+    const struct command_context *context = running->context;
     bool has_written = script_engine_has_written(context->scripts);
     reply_error_format(context->reply,
                        "ERR The script was ended, for it took more steps or memory than a script "
                        "may. %s%s",
                        has_written ? "What it had written by then stays written"
                                    : "It had written nothing",
-                       context->meter == NULL ? ""
-                                              : ". Look for an endless loop, split the work, or "
-                                                "raise command-max-steps");
+                       find_remedy(running));
 }
 
 static void run_script(struct running *running, struct script_call *script)
@@ -267,10 +285,13 @@ static void run_script(struct running *running, struct script_call *script)
     script->steps_max = UNMETERED_STEPS_MAX;
     if (context->meter != NULL) {
         script->steps_max = meter_steps_left(context->meter);
+        uint64_t bytes = context->meter->string_bytes_max * MEMORY_STRINGS;
+        script->memory_bytes_max =
+            bytes != 0 && bytes < MEMORY_BYTES_MIN ? MEMORY_BYTES_MIN : bytes;
         running->meter = meter_for_script(context);
     }
     if (!script_run(context->scripts, script, &host, context->reply)) {
-        reply_ended(context);
+        reply_ended(running);
     }
     context->repeats_error = script_repeats_error(context->scripts);
     command_charge(context, script_was_killed(context->scripts)

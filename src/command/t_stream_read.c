@@ -313,6 +313,51 @@ static void read_for_group(struct command_context *context, const struct stream_
     mem_free(read.idle);
 }
 
+/* Entries that the ID ">" will deliver. */
+static uint64_t count_new(const struct stream *stream, const struct stream_group *group,
+                          uint64_t count_max)
+{
+    struct stream_id first = stream_group_last_id(group);
+    struct stream_entry entry;
+    struct stream_walk walk;
+    uint64_t count = 0;
+    if (stream_id_step_up(&first)) {
+        stream_walk_begin(&walk, stream, first, STREAM_ID_MAX, false);
+        while ((count_max == 0 || count < count_max) && stream_walk_next(&walk, &entry)) {
+            count++;
+        }
+    }
+    return count;
+}
+
+/* Whether there is memory for the pending entries and consumers that the command may add. */
+static bool may_deliver(struct command_context *context, const struct stream_read *options)
+{
+    enum { ELEMENT_BYTES = 64, COUNTED_STEPS = 4 };
+    const struct slice consumer = context->arguments[options->group + 1];
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < options->keys_count && context->meter != NULL; i++) {
+        uint32_t key = options->streams + i;
+        const struct stream *stream = NULL;
+        bool is_found = command_find_stream(context, key, &stream);
+        ASSERT(is_found); /* check_streams has seen it */
+        const struct stream_group *group =
+            stream_group_find(stream, context->arguments[options->group]);
+        if (stream_consumer_find(group, consumer) == NULL) {
+            bytes += ELEMENT_BYTES + consumer.size;
+        }
+        if (!options->is_no_ack &&
+            slice_equals(context->arguments[key + options->keys_count], SLICE_LITERAL(">"))) {
+            uint64_t count = count_new(stream, group, options->count_max);
+            bytes += count * ELEMENT_BYTES;
+            if (!command_spend(context, count * COUNTED_STEPS)) {
+                return false;
+            }
+        }
+    }
+    return command_may_grow(context, bytes);
+}
+
 void handle_xreadgroup(struct command_context *context)
 {
     struct stream_read options;
@@ -323,7 +368,7 @@ void handle_xreadgroup(struct command_context *context)
         command_refuse_syntax(context);
         return;
     }
-    if (!check_streams(context, &options)) {
+    if (!check_streams(context, &options) || !may_deliver(context, &options)) {
         return;
     }
     struct streams_reply streams = begin_streams(context);

@@ -104,7 +104,7 @@ const char *resp_guard_find_excess(const struct resp_server_options *options,
     uint64_t hard = limits.hard == 0 ? LIMIT_OUTPUT_BYTES : limits.hard;
     if (unsent->is_cut) {
         return "closed, what it asked for at once is over the hard output limit: ask for less, or "
-               "raise client-output-buffer-limit normal";
+               "raise client-output-buffer-limit normal, or this node's memory";
     }
     if (unsent->bytes > hard) {
         return limits.over_hard;

@@ -92,7 +92,7 @@ void resp_conn_serve(struct resp_conn *conn)
 {
     if (session_is_evicted(conn->session)) {
         (void)resp_conn_close_with(conn, "closed, it takes most memory of all clients, and they "
-                                         "are over maxmemory-clients");
+                                         "are over maxmemory-clients or what the node has");
         return;
     }
     if (session_is_killed(conn->session)) {

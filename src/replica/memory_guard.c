@@ -277,10 +277,16 @@ uint64_t memory_guard_clients_bytes_max(const struct replica *replica)
     return capacity == 0 ? UINT64_MAX : greater(unused / 2, capacity / 8);
 }
 
-const char *memory_guard_find_script_refusal(struct replica *replica)
+bool memory_guard_is_overrun(const struct replica *replica)
+{
+    const struct memory_guard *guard = memory_guard_of(replica);
+    return guard->is_full && guard->data_bytes >= guard->safe_bytes + guard->safe_bytes / 8;
+}
+
+const char *memory_guard_find_overrun_refusal(struct replica *replica)
 {
     struct memory_guard *guard = &replica->eviction.guard;
-    if (!guard->is_full || guard->data_bytes < guard->safe_bytes + guard->safe_bytes / 8) {
+    if (!memory_guard_is_overrun(replica)) {
         return NULL;
     }
     memory_guard_describe_full(replica, guard->refusal, sizeof(guard->refusal));

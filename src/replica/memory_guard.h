@@ -86,9 +86,12 @@ uint64_t memory_guard_buffer_bytes_max(const struct replica *replica);
 /* What the buffers of all clients of this node may take; UINT64_MAX: no limit is known. */
 uint64_t memory_guard_clients_bytes_max(const struct replica *replica);
 
-/* The error reply for storing a script once the data is well beyond the safe limit, else NULL. A
- * full cluster still takes some, because a script may be what frees memory. */
-const char *memory_guard_find_script_refusal(struct replica *replica);
+/* Whether the data is well beyond the safe limit. At that limit, scripts and consumers may still
+ * add a little, because they may be what frees memory. From here on they may not. */
+bool memory_guard_is_overrun(const struct replica *replica);
+
+/* The error reply for that case, else NULL; valid until the next refusal. */
+const char *memory_guard_find_overrun_refusal(struct replica *replica);
 
 /* The longest string that the smallest member can grow and save; UINT64_MAX: no limit is known. */
 uint64_t memory_guard_string_bytes_max(const struct replica *replica);

@@ -10,6 +10,8 @@
 enum {
     /* As in Redis, a write that was admitted may exceed maxmemory: by a quarter, or by this. */
     OVERSHOOT_BYTES_MIN = 64 * 1024 * 1024,
+    /* As an entry's data_bytes_max: not even small writes may add data. */
+    OVERRUN_DATA_BYTES_MAX = 1,
     /* A few seconds. */
     UNSAVED_STEPS_MAX = 500 * 1000 * 1000,
 };
@@ -25,6 +27,13 @@ static uint64_t find_room_below_maxmemory(const struct replica *replica)
     return limit > used ? limit - used : 0;
 }
 
+/* A power of two, as in an entry's header; 0: no limit. */
+static uint64_t find_string_bytes_max(const struct replica *replica)
+{
+    uint64_t bytes = memory_guard_string_bytes_max(replica);
+    return bytes < LIMIT_BULK_BYTES ? UINT64_C(1) << (64 - __builtin_clzll(bytes - 1)) : 0;
+}
+
 void metering_set_limits(const struct replica *replica, struct entry_header *header)
 {
     if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
@@ -33,11 +42,13 @@ void metering_set_limits(const struct replica *replica, struct entry_header *hea
     uint64_t room = find_room_below_maxmemory(replica);
     uint64_t safe_room = memory_guard_room_bytes(replica);
     room = room < safe_room ? room : safe_room;
-    if (room != UINT64_MAX) {
-        header->data_bytes_max = keyspace_data_bytes(replica->keyspace) + room + 1;
+    if (memory_guard_is_overrun(replica)) {
+        header->data_bytes_max = OVERRUN_DATA_BYTES_MAX;
+    } else if (room != UINT64_MAX) {
+        header->data_bytes_max =
+            keyspace_data_bytes(replica->keyspace) + room + OVERRUN_DATA_BYTES_MAX + 1;
     }
-    uint64_t string_bytes_max = memory_guard_string_bytes_max(replica);
-    header->string_bytes_max = string_bytes_max < LIMIT_BULK_BYTES ? string_bytes_max : 0;
+    header->string_bytes_max = find_string_bytes_max(replica);
 }
 
 static uint64_t find_entry_room(void *context)
@@ -56,6 +67,7 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter)
     }
     meter_init(meter, replica->keyspace, &host, replica);
     meter->string_bytes_max = replica->metering.string_bytes_max;
+    meter->is_overrun = replica->metering.data_bytes_max == OVERRUN_DATA_BYTES_MAX;
     return meter;
 }
 
@@ -75,6 +87,7 @@ void replica_meter_read(struct replica *replica, struct meter *meter)
 {
     static const struct meter_host host = {work_rest, find_read_room};
     meter_init(meter, replica->keyspace, &host, replica);
+    meter->string_bytes_max = find_string_bytes_max(replica);
 }
 
 void metering_note_steps(struct replica *replica, uint64_t steps)

@@ -51,6 +51,7 @@ struct arena {
     struct world *world;
     size_t mapped; /* bytes from there on that can be used */
     size_t bytes_max;
+    size_t end_max;   /* of the world; never less than mapped */
     bool is_reserved; /* its addresses beyond the mapped ones are */
 };
 
@@ -159,6 +160,7 @@ struct arena *arena_create(size_t bytes_max)
         return NULL;
     }
     arena->bytes_max = bytes_max;
+    arena->end_max = ARENA_BYTES;
     arena->world->end =
         (sizeof(*arena->world) + BLOCK_ALIGNMENT - 1) / BLOCK_ALIGNMENT * BLOCK_ALIGNMENT;
     return arena;
@@ -169,6 +171,16 @@ void arena_destroy(struct arena *arena)
     if (arena != NULL) {
         (void)munmap(arena->world, arena->is_reserved ? ARENA_BYTES : arena->mapped);
         mem_free(arena);
+    }
+}
+
+void arena_limit_growth(struct arena *arena, size_t bytes)
+{
+    size_t end = (arena->world->end + bytes) / MAPPED_STEP_BYTES * MAPPED_STEP_BYTES;
+    arena->end_max = bytes == 0 || end >= ARENA_BYTES ? ARENA_BYTES : end + MAPPED_STEP_BYTES;
+    /* take() compares only with what is mapped, and that differs between nodes. */
+    if (arena->mapped > arena->end_max) {
+        map(arena, arena->end_max);
     }
 }
 
@@ -234,7 +246,7 @@ static __attribute__((noinline)) void *take_any(struct arena *arena, size_t size
         memcpy(&world->free_blocks[class], block, sizeof(void *));
     } else {
         size_t end = world->end + bytes;
-        if (end > ARENA_BYTES) {
+        if (end > arena->end_max) {
             return NULL;
         }
         if (end > arena->mapped) {

@@ -22,6 +22,10 @@ struct arena_image;
 struct arena *arena_create(size_t bytes_max);
 void arena_destroy(struct arena *arena);
 
+/* From now on the arena takes at most this many more bytes from the system, free blocks included.
+ * 0 lifts that limit. */
+void arena_limit_growth(struct arena *arena, size_t bytes);
+
 size_t arena_used_bytes(const struct arena *arena);
 size_t arena_used_blocks(const struct arena *arena);
 

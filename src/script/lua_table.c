@@ -4,8 +4,10 @@
 #include <lua5.1/lauxlib.h>
 #include <lua5.1/lualib.h>
 #include <stdbool.h>
+#include <string.h>
 
 #include "script/budget.h"
+#include "script/lua_layout.h"
 #include "script/lua_number.h"
 #include "script/lua_original.h"
 
@@ -124,10 +126,36 @@ static void charge_for_moves(lua_State *lua, int last)
     }
 }
 
+/* The position in the second argument, if the elements from there to last lie in the table's array
+ * and can be moved at once; else 0. Lua moves them one by one, which costs several steps each. */
+static int find_block(lua_State *lua, int last)
+{
+    const struct core_table *table = lua_topointer(lua, 1);
+    if (!budget_current->is_metered || lua_type(lua, 2) != LUA_TNUMBER ||
+        last > table->array_size) {
+        return 0;
+    }
+    const lua_Number position = lua_tonumber(lua, 2);
+    return position >= 1 && position < last && position == (int)position ? (int)position : 0;
+}
+
+static void move_block(lua_State *lua, int to, int from, int count)
+{
+    budget_charge(lua, (uint64_t)count);
+    struct core_value *array = ((const struct core_table *)lua_topointer(lua, 1))->array;
+    memmove(&array[to - 1], &array[from - 1], (size_t)count * sizeof(*array));
+}
+
 static int table_insert(lua_State *lua)
 {
     int count = count_elements(lua);
     if (lua_gettop(lua) == 3) {
+        int position = find_block(lua, count + 1);
+        if (position != 0) {
+            move_block(lua, position + 1, position, count + 1 - position);
+            lua_rawseti(lua, 1, position);
+            return 0;
+        }
         charge_for_moves(lua, count + 1);
     }
     return lua_original_call(lua);
@@ -135,7 +163,16 @@ static int table_insert(lua_State *lua)
 
 static int table_remove(lua_State *lua)
 {
-    charge_for_moves(lua, count_elements(lua));
+    int count = count_elements(lua);
+    int position = find_block(lua, count);
+    if (position != 0) {
+        lua_rawgeti(lua, 1, position);
+        move_block(lua, position, position + 1, count - position);
+        lua_pushnil(lua);
+        lua_rawseti(lua, 1, count);
+        return 1;
+    }
+    charge_for_moves(lua, count);
     return lua_original_call(lua);
 }
 

@@ -503,7 +503,9 @@ bool script_run(struct script_engine *engine, const struct script_call *call,
     script_engine_forget_last(engine);
     bool is_over = true;
     if (engine_prepare(engine, &source, digest, reply)) {
+        arena_limit_growth(engine->budget.arena, call->memory_bytes_max);
         is_over = run_prepared(&run, host);
+        arena_limit_growth(engine->budget.arena, 0);
         engine->steps = script_engine_steps(engine);
         engine->is_running = false;
         note_steps(engine, engine->steps);

@@ -36,6 +36,8 @@ struct script_call {
     uint32_t arguments_count;
     uint64_t chance;    /* where math.random begins: the same on every node */
     uint64_t steps_max; /* the same on every node */
+    /* What it may take from the system, the same on every node; 0: only the fixed limits apply. */
+    size_t memory_bytes_max;
 };
 
 struct script_engine *script_engine_create(void);

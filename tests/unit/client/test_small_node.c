@@ -99,3 +99,51 @@ UNIT_TEST(small_node, a_digest_that_needs_too_large_a_copy_is_refused)
     CU_ASSERT(unit_begins(ask(client, "DEBUG DIGEST-VALUE list"), "*1\r\n-OOM "));
     close_three();
 }
+
+UNIT_TEST(small_node, a_script_that_deletes_first_cannot_add_data_for_ever)
+{
+    struct lab_client *client = open_small();
+    const char *script =
+        "EVAL redis.call('DEL','a')return(redis.call('RPUSH','q',('x'):rep(9000))) 0";
+    int count = 0;
+    while (count < TRIES_MAX && ask(client, script)[0] == ':') {
+        count++;
+    }
+    CU_ASSERT(count > 60 && count < 140);
+    CU_ASSERT(unit_begins(ask(client, script), "-OOM "));
+    expect(client, "EVAL return(redis.call('DEL','q')) 0", ":1\r\n");
+    expect(client, script, ":1\r\n");
+    close_three();
+}
+
+UNIT_TEST(small_node, pending_entries_of_consumer_groups_stop_at_the_safe_limit)
+{
+    struct lab_client *client = open_small();
+    (void)ask(client, "EVAL for\ti=1,2000\tdo\tredis.call('XADD','x',i,'f',1)end 0");
+    const char *reply = "";
+    char words[64];
+    for (int i = 0; i < 40; i++) {
+        (void)snprintf(words, sizeof(words), "XGROUP CREATE x g%d 0", i);
+        expect(client, words, "+OK\r\n");
+    }
+    for (int i = 0; i < 40 && reply[0] != '-'; i++) {
+        (void)snprintf(words, sizeof(words), "XREADGROUP GROUP g%d c STREAMS x >", i);
+        reply = ask(client, words);
+    }
+    CU_ASSERT(unit_begins(reply, "-OOM "));
+    close_three();
+}
+
+UNIT_TEST(small_node, limits_the_memory_of_scripts_on_all_nodes)
+{
+    struct lab_client *client = open_small();
+    const char *const names[] = {"EVAL", "EVAL_RO"};
+    for (size_t i = 0; i < 2; i++) {
+        char words[128];
+        (void)snprintf(words, sizeof(words), "%s return#('x'):rep(200000) 0", names[i]);
+        expect(client, words, ":200000\r\n");
+        (void)snprintf(words, sizeof(words), "%s return#('x'):rep(9000000) 0", names[i]);
+        CU_ASSERT(unit_begins(ask(client, words), "-ERR "));
+    }
+    close_three();
+}

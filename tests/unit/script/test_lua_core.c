@@ -208,3 +208,20 @@ UNIT_TEST(script_numbers, give_the_same_text_on_every_processor)
         }
     }
 }
+
+/* Tables with holes, too: their length depends on how their elements are stored. */
+UNIT_TEST(script_metering, moving_elements_at_once_gives_the_results_of_lua_for_a_step_each)
+{
+    const char *random_moves =
+        "local t, out = {}, {} for i = 1, 20000 do local at = math.random(0, #t + 2) "
+        "local kind = math.random(40) if kind == 1 then t[at] = nil "
+        "elseif kind < 22 then table.insert(t, at, i) "
+        "else out[#out + 1] = table.remove(t, at) or 0 end out[#out + 1] = #t end "
+        "for k, v in pairs(t) do out[#out + 1] = k .. ':' .. v end return out";
+    struct engine_lab_outcome now = engine_lab_run(random_moves, latest);
+    CU_ASSERT(now.reply_bytes > 100000);
+    CU_ASSERT_EQUAL(now.reply_hash, engine_lab_run(random_moves, unmetered).reply_hash);
+    const char *drain = "local t = {} for i = 1, 2000 do t[i] = i end "
+                        "while #t > 0 do table.remove(t, 1) end";
+    CU_ASSERT(engine_lab_run(drain, latest).steps < 2000 * 1000 * 5 / 4);
+}
