@@ -10,11 +10,14 @@ static void append_escaped(struct buf *out, uint8_t byte)
 {
     static const char special[] = "\\\"\n\r\t\a\b";
     static const char letters[] = "\\\"nrtab";
+    static const char digits[] = "0123456789abcdef";
     const char *found = byte == 0 ? NULL : strchr(special, byte);
     if (found != NULL) {
-        buf_append_format(out, "\\%c", letters[found - special]);
+        const char escape[] = {'\\', letters[found - special]};
+        buf_append(out, escape, sizeof(escape));
     } else {
-        buf_append_format(out, "\\x%02x", (unsigned)byte);
+        const char escape[] = {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
+        buf_append(out, escape, sizeof(escape));
     }
 }
 

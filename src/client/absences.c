@@ -5,11 +5,14 @@
 #include "client/executor_internal.h"
 #include "kv/keyspace_peek.h"
 
+/* The prices of looking through the table. */
+enum { BUCKET_STEPS = 1, KEY_STEPS = 20 };
+
 struct absence {
     struct list link;     /* in the places of its key */
     struct absence *next; /* of the same transaction */
     struct transaction *transaction;
-    struct blocked_key *key;
+    struct blocked_key *key;        /* NULL: the transaction knows of a change */
     struct blocked_key_table *keys; /* the table that has it */
 };
 
@@ -31,37 +34,52 @@ void absences_forget(struct transaction *transaction)
     while (transaction->absences != NULL) {
         struct absence *absence = transaction->absences;
         transaction->absences = absence->next;
-        list_remove(&absence->link);
-        blocked_key_table_settle(absence->keys, absence->key);
+        if (absence->key != NULL) {
+            list_remove(&absence->link);
+            blocked_key_table_settle(absence->keys, absence->key);
+        }
         mem_free(absence);
     }
 }
 
-static void note(struct blocked_key *key)
+/* Frees the key, so that further changes of it cost nothing. */
+static void note(struct executor *executor, struct blocked_key *key)
 {
-    for (struct list *link = key->places.next; link != &key->places; link = link->next) {
-        LIST_MEMBER(link, struct absence, link)->transaction->has_changed = true;
+    struct list *link;
+    while ((link = list_pop_front(&key->places)) != NULL) {
+        struct absence *absence = LIST_MEMBER(link, struct absence, link);
+        absence->transaction->has_changed = true;
+        absence->key = NULL;
     }
+    blocked_key_table_settle(&executor->absent, key);
 }
 
 void absences_note_added(struct executor *executor, uint32_t database, struct slice name)
 {
     struct blocked_key *key = blocked_key_table_find(&executor->absent, database, name);
     if (key != NULL) {
-        note(key);
+        note(executor, key);
     }
 }
 
 void absences_look_again(struct executor *executor, uint32_t database)
 {
     struct keyspace *keyspace = replica_keyspace(executor->replica);
-    for (uint32_t i = 0; i < executor->absent.buckets_count; i++) {
-        for (struct blocked_key *key = executor->absent.buckets[i]; key != NULL; key = key->next) {
-            if (key->database == database && keyspace_peek(keyspace, database, key->name) != NULL) {
-                note(key);
+    bool assumes_change = fanout_is_used_up(&executor->fanout, FANOUT_WATCHES);
+    uint64_t steps = 0;
+    for (uint32_t i = 0; i < executor->absent.buckets_count && executor->absent.count > 0; i++) {
+        steps += BUCKET_STEPS;
+        struct blocked_key *next = NULL;
+        for (struct blocked_key *key = executor->absent.buckets[i]; key != NULL; key = next) {
+            next = key->next;
+            steps += KEY_STEPS + key->name.size / 8;
+            if (assumes_change || (key->database == database &&
+                                   keyspace_peek(keyspace, database, key->name) != NULL)) {
+                note(executor, key);
             }
         }
     }
+    fanout_charge(&executor->fanout, FANOUT_WATCHES, steps);
 }
 
 void absences_note_gap(struct transaction *transaction)

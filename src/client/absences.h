@@ -27,7 +27,8 @@ void absences_forget(struct transaction *transaction);
 /* A key came to be: who watched its absence is told, in transaction->has_changed. */
 void absences_note_added(struct executor *executor, uint32_t database, struct slice name);
 
-/* Another database took the place of this one: the same for all keys that it has. */
+/* Another database took the place of this one: the same for all keys that it has. When
+ * one command has used up its allowance for this (fanout.h), all absent keys count as changed. */
 void absences_look_again(struct executor *executor, uint32_t database);
 
 /* The node skips entries, in which any of the keys may have existed. */

@@ -1,6 +1,8 @@
 /* audit.c -- see audit.h. */
 #include "client/audit.h"
 
+#include <string.h>
+
 #include "base/base64.h"
 #include "base/utf8.h"
 #include "client/executor_internal.h"
@@ -10,6 +12,8 @@
 
 enum {
     IS_KNOWN = 0x80, /* in audit.events */
+    /* The price of a line about a script's call, in addition to one step for each of its bytes. */
+    LINE_STEPS = 200,
 };
 
 void audit_deinit(struct audit *audit)
@@ -207,24 +211,31 @@ static const char *way_of(const struct session *session)
 
 /* ---- Strangers ---- */
 
-static void tell_omitted(struct executor *executor)
+static void tell_omitted(struct executor *executor, uint64_t *count, const char *reason)
 {
     struct audit *audit = &executor->audit;
-    if (audit->omitted > 0 && audit_events(executor) != 0) {
+    if (*count > 0 && audit_events(executor) != 0) {
         buf_clear(&audit->line);
         buf_append_format(&audit->line, "\"event\":\"dropped\",\"dropped\":%llu",
-                          (unsigned long long)audit->omitted);
-        put_string(&audit->line, "reason", "too many a second were about clients without a user");
+                          (unsigned long long)*count);
+        put_string(&audit->line, "reason", reason);
         end_line(executor);
     }
-    audit->omitted = 0;
+    *count = 0;
+}
+
+static void report_omitted_calls(struct executor *executor)
+{
+    tell_omitted(executor, &executor->audit.omitted_calls, "a script called too many commands");
 }
 
 void audit_sample(struct executor *executor)
 {
     uint64_t second = executor_now_ms(executor) / 1000;
     if (second != executor->audit.strangers_second) {
-        tell_omitted(executor);
+        tell_omitted(executor, &executor->audit.omitted,
+                     "too many a second were about clients without a user");
+        report_omitted_calls(executor);
         executor->audit.strangers_second = second;
         executor->audit.strangers_count = 0;
     }
@@ -255,11 +266,21 @@ void audit_note(const struct session *session, const struct audit_act *act)
     if (event == NULL || (is_stranger && !admits_stranger(executor))) {
         return;
     }
+    bool is_call = act->via != NULL && strcmp(act->via, "script") == 0;
+    if (is_call && fanout_is_used_up(&executor->fanout, FANOUT_AUDIT)) {
+        executor->audit.omitted_calls++;
+        executor->audit.omitted_ever++;
+        return;
+    }
+    report_omitted_calls(executor);
     struct buf *line =
         begin_line(executor, event, is_stranger ? slice_of(NULL, 0) : login_name(session),
                    session->address, act->via == NULL ? way_of(session) : act->via);
     put_command(line, act);
     put_outcome(line, act);
+    if (is_call) {
+        fanout_charge(&executor->fanout, FANOUT_AUDIT, LINE_STEPS + buf_size(line));
+    }
     end_line(executor);
 }
 

@@ -31,7 +31,8 @@ struct audit {
     uint64_t applied_index;           /* of the entry whose command runs; 0: none does */
     uint64_t strangers_second;        /* in which so many lines were about strangers, */
     uint32_t strangers_count;
-    uint64_t omitted; /* and so many more were not written */
+    uint64_t omitted;       /* and so many more were not written */
+    uint64_t omitted_calls; /* of scripts, beyond the allowance of fanout.h */
     uint64_t omitted_ever;
 };
 void audit_deinit(struct audit *audit);
@@ -73,7 +74,7 @@ struct audit_refusal {
 #define AUDIT_WRONG_PASSWORD "wrong password"
 void audit_note_refusal(struct executor *executor, const struct audit_refusal *refusal);
 
-/* Once a second: tells how many lines about strangers were omitted. */
+/* Once a second: tells how many lines were omitted. */
 void audit_sample(struct executor *executor);
 
 #endif

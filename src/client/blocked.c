@@ -294,14 +294,24 @@ uint64_t blocked_due_ms(const struct executor *executor)
 
 /* ---- Keys that have elements ---- */
 
+/* The command has ended, so serving a key again for another of its events would change nothing. */
+static void serve_once(struct executor *executor, struct blocked_key *key)
+{
+    struct blocked *blocked = &executor->blocked;
+    if (key->served_in != blocked->hearings) {
+        key->served_in = blocked->hearings;
+        look_at(blocked, key); /* which also keeps the key */
+        blocked_streams_serve(executor, key);
+    }
+}
+
 static void look_at_database(struct executor *executor, uint32_t database)
 {
     struct blocked *blocked = &executor->blocked;
     for (uint32_t i = 0; i < blocked->keys.buckets_count; i++) {
         for (struct blocked_key *key = blocked->keys.buckets[i]; key != NULL; key = key->next) {
             if (key->database == database) {
-                look_at(blocked, key); /* which also keeps the key */
-                blocked_streams_serve(executor, key);
+                serve_once(executor, key);
             }
         }
     }
@@ -313,21 +323,26 @@ void blocked_hear(struct executor *executor)
     struct bytes_reader tape = bytes_reader_of(buf_slice(&executor->events.tape));
     struct command_event event;
     executor->events.wanted = 0; /* what is looked up here is nobody's affair */
+    if (bytes_left(&tape) == 0) {
+        return;
+    }
+    blocked->hearings++;
+    bool is_looked_at[LIMIT_DATABASES] = {false};
     for (uint32_t i = 0; i < LIMIT_DATABASES && executor->events.has_overflowed; i++) {
         blocked_note_stir(executor);
         look_at_database(executor, i);
     }
     while (command_events_next(&tape, &event)) {
         struct blocked_key *key = NULL;
-        if (event.class == NOTIFY_ALL_READY) {
+        if (event.class == NOTIFY_ALL_READY && !is_looked_at[event.database]) {
+            is_looked_at[event.database] = true;
             blocked_note_stir(executor);
             look_at_database(executor, event.database);
         } else if (event.class == NOTIFY_READY &&
                    (key = blocked_key_table_find(&blocked->keys, event.database, event.key)) !=
                        NULL) {
             blocked_note_stir(executor);
-            look_at(blocked, key);
-            blocked_streams_serve(executor, key);
+            serve_once(executor, key);
         }
     }
 }

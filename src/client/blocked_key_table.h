@@ -24,7 +24,8 @@ struct blocked_key {
     struct list ready_link; /* of those to be looked at */
     uint32_t tries;         /* under way */
     uint32_t database;
-    struct slice name; /* in the same allocation */
+    uint64_t served_in; /* the call of blocked_hear that served its clients last */
+    struct slice name;  /* in the same allocation */
 };
 
 /* A client's place in the queue of one of its keys. */

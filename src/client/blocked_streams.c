@@ -105,8 +105,12 @@ enum blocked_ending blocked_streams_judge(struct executor *executor,
     return BLOCKED_STAYS;
 }
 
-/* Runs XREAD again for one key; answers the client if there is something new. */
-static void read_again(struct executor *executor, const struct blocked_place *place)
+/* The price of one ID, field or value in a reply, apart from its bytes. */
+enum { STRING_STEPS = 8 };
+
+/* Runs XREAD again for one key; answers the client if there is something new. Returns the size
+ * of the reply. */
+static size_t read_again(struct executor *executor, const struct blocked_place *place)
 {
     struct blocked_client *client = place->client;
     struct session *session = client->session;
@@ -121,7 +125,13 @@ static void read_again(struct executor *executor, const struct blocked_place *pl
     size_t before = buf_size(&session->output);
     uint64_t last_us = executor->last_us; /* of the command that put something there */
     uint64_t begin_us = executor_clock_us(executor);
+    uint64_t strings_before = session->reply.strings_count;
     executor_run_again(executor, &context);
+    size_t bytes = buf_size(&session->output) - before;
+    fanout_charge(&executor->fanout, FANOUT_STREAMS,
+                  fanout_copy_steps(bytes) +
+                      STRING_STEPS * (session->reply.strings_count - strings_before));
+    client_memory_note(session);
     executor->last_us = executor_clock_us(executor) - begin_us;
     mem_free(arguments);
     if (context.miss != COMMAND_MISS_NONE || client->is_silent) {
@@ -133,10 +143,12 @@ static void read_again(struct executor *executor, const struct blocked_place *pl
         blocked_finish(client);
     }
     executor->last_us = last_us;
+    return bytes;
 }
 
 void blocked_streams_serve(struct executor *executor, struct blocked_key *key)
 {
+    size_t longest = 0; /* of the replies so far, as an estimate for the next one */
     struct list *link = key->places.next;
     while (link != &key->places) {
         const struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
@@ -145,13 +157,17 @@ void blocked_streams_serve(struct executor *executor, struct blocked_key *key)
         if (client->state != BLOCKED_PARKED || client->wait.type != VALUE_TYPE_STREAM) {
             continue;
         }
-        if (client->wait.group == 0) {
-            read_again(executor, place);
-        } else {
+        if (client->wait.group != 0) {
             enum blocked_ending ending = blocked_streams_judge(executor, client, key);
             if (ending != BLOCKED_STAYS) {
                 blocked_end(client, ending);
             }
+        } else if (fanout_is_used_up(&executor->fanout, FANOUT_STREAMS) ||
+                   !fanout_has_memory(client->session, longest)) {
+            fanout_close(client->session);
+        } else {
+            size_t bytes = read_again(executor, place);
+            longest = bytes > longest ? bytes : longest;
         }
     }
 }

@@ -199,6 +199,7 @@ static struct command_events *begin_changes(void *context)
 {
     struct executor *executor = context;
     executor->ended_us = 0;
+    fanout_renew(&executor->fanout);
     return notify_listen(executor);
 }
 
@@ -279,6 +280,7 @@ static bool end_turn(void *context)
     executor_wake_stalled(executor);
     executor_sample(executor);
     sentinel_turn(executor);
+    fanout_end_turn(executor);
     return has_more || executor->slot_walks_count > 0;
 }
 

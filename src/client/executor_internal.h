@@ -11,6 +11,7 @@
 #include "client/client_memory.h"
 #include "client/executor.h"
 #include "client/export.h"
+#include "client/fanout.h"
 #include "client/guesses.h"
 #include "client/latency.h"
 #include "client/lifetime.h"
@@ -55,6 +56,7 @@ struct executor {
     struct resting resting;
     struct long_reads long_reads;
     bool has_more_reads; /* than were answered in this turn */
+    struct fanout fanout;
     struct pubsub pubsub;
     struct sentinel sentinel;
     struct tracking tracking;

@@ -11,6 +11,8 @@ enum {
      * may be spent on writing out what a client will not read anyway. */
     SHOWN_BYTES_MAX = 64 * 1024,
     SHOWN_ARGUMENTS_MAX = 4096,
+    /* For formatting a line, in addition to one step for each of its bytes. */
+    LINE_STEPS = 60,
 };
 
 static void append_arguments(struct buf *line, const struct command *command,
@@ -35,6 +37,22 @@ static void append_arguments(struct buf *line, const struct command *command,
     }
 }
 
+static void send_line(struct session *monitor, struct slice line)
+{
+    struct fanout *fanout = &monitor->executor->fanout;
+    if (fanout_is_used_up(fanout, FANOUT_MONITORS) || !fanout_has_memory(monitor, line.size)) {
+        monitor_end(monitor);
+        fanout_close(monitor);
+        return;
+    }
+    fanout_charge(fanout, FANOUT_MONITORS, fanout_copy_steps(line.size));
+    if (monitor->reply_mode == SESSION_REPLY_ON) {
+        buf_append_slice(&monitor->output, line);
+        client_memory_note(monitor);
+        session_touch(monitor);
+    }
+}
+
 static void show(struct executor *executor, const char *address,
                  const struct command_context *shown)
 {
@@ -48,13 +66,11 @@ static void show(struct executor *executor, const char *address,
                       (int)(now_us % 1000000), (unsigned)shown->database, address);
     append_arguments(&line, shown->command, shown->arguments, shown->arguments_count);
     buf_append_slice(&line, SLICE_LITERAL("\r\n"));
-    for (struct list *link = executor->monitors.next; link != &executor->monitors;
-         link = link->next) {
+    fanout_charge(&executor->fanout, FANOUT_MONITORS, LINE_STEPS + buf_size(&line));
+    for (struct list *link = executor->monitors.next; link != &executor->monitors;) {
         struct session *monitor = LIST_MEMBER(link, struct session, monitor_link);
-        if (monitor->reply_mode == SESSION_REPLY_ON) {
-            buf_append_slice(&monitor->output, buf_slice(&line));
-            session_touch(monitor);
-        }
+        link = link->next;
+        send_line(monitor, buf_slice(&line));
     }
     buf_deinit(&line);
 }

@@ -7,7 +7,8 @@
  * more.
  *
  * Nothing is kept: a line goes into the output of every monitor, and the network closes one that
- * does not read (client-output-buffer-limit). Source: https://redis.io/commands/monitor/
+ * does not read (client-output-buffer-limit). A monitor is also closed when the lines of one
+ * command exceed the bounds of fanout.h. Source: https://redis.io/commands/monitor/
  */
 #ifndef QUORUM_CLIENT_MONITOR_H
 #define QUORUM_CLIENT_MONITOR_H

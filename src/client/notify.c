@@ -9,8 +9,8 @@ enum { TAPE_KEEP_BYTES = 64 * 1024 };
 
 static uint64_t count_receivers(void *context, bool is_sharded, struct slice channel)
 {
-    const struct executor *executor = context;
-    return pubsub_receivers(&executor->pubsub, is_sharded, channel);
+    struct executor *executor = context;
+    return pubsub_receivers(&executor->pubsub, &executor->fanout, is_sharded, channel);
 }
 
 /* ---- What the keyspace tells ---- */
@@ -102,7 +102,7 @@ static void publish_event(struct executor *executor, const char *prefix,
     struct buf channel = {0};
     buf_append_format(&channel, "__key%s@%u__:", prefix, (unsigned)event->database);
     buf_append_slice(&channel, is_by_key ? event->key : event->name);
-    pubsub_publish(&executor->pubsub, false, buf_slice(&channel),
+    pubsub_publish(&executor->pubsub, &executor->fanout, false, buf_slice(&channel),
                    is_by_key ? event->name : event->key);
     buf_deinit(&channel);
 }
@@ -115,11 +115,12 @@ void notify_hand_out(struct executor *executor)
     uint32_t classes = replica_options(executor->replica)->notify_classes;
     while (command_events_next(&tape, &event)) {
         if ((event.class & (NOTIFY_MESSAGE | NOTIFY_SHARD_MESSAGE)) != 0) {
-            pubsub_publish(&executor->pubsub, event.class == NOTIFY_SHARD_MESSAGE, event.key,
-                           event.name);
+            pubsub_publish(&executor->pubsub, &executor->fanout,
+                           event.class == NOTIFY_SHARD_MESSAGE, event.key, event.name);
         } else if (event.class == NOTIFY_ALL_READY) {
             tracking_note_all_changed(executor);
-        } else if ((event.class & executor->notify_classes) != 0) {
+        } else if ((event.class & executor->notify_classes) != 0 &&
+                   executor->pubsub.subscriptions_count > 0) {
             if ((classes & NOTIFY_KEYSPACE) != 0) {
                 publish_event(executor, "space", &event);
             }

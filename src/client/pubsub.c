@@ -11,7 +11,13 @@
 #include "client/executor_internal.h"
 #include "command/acl_user.h"
 
-enum { BUCKETS_MIN = 64 };
+enum {
+    BUCKETS_MIN = 64,
+    /* Up to this size, all channel names cost a pattern the same. */
+    SHORT_CHANNEL_BYTES = 64,
+    /* About what RESP adds to a message. */
+    FRAMING_BYTES = 48,
+};
 
 struct subscription {
     struct list topic_link;
@@ -23,6 +29,7 @@ struct subscription {
 void pubsub_init(struct pubsub *pubsub, uint64_t hash_seed)
 {
     pubsub->hash_seed = hash_seed;
+    list_init(&pubsub->missed);
     for (uint32_t kind = 0; kind < PUBSUB_KINDS; kind++) {
         list_init(&pubsub->kinds[kind].all);
     }
@@ -39,6 +46,7 @@ void pubsub_deinit(struct pubsub *pubsub)
 void pubsub_session_init(struct session_subscriptions *subscriptions, struct pubsub *pubsub)
 {
     subscriptions->pubsub = pubsub;
+    list_init(&subscriptions->missed_link);
     for (uint32_t kind = 0; kind < PUBSUB_KINDS; kind++) {
         list_init(&subscriptions->lists[kind]);
     }
@@ -93,6 +101,7 @@ static struct pubsub_topic *find_or_add(struct pubsub *pubsub, enum pubsub_kind 
     if (name.size > 0) {
         memcpy(topic + 1, name.bytes, name.size);
     }
+    topic->match_steps = kind == PUBSUB_PATTERN ? glob_steps(name, SHORT_CHANNEL_BYTES) : 0;
     list_init(&topic->subscriptions);
     list_push_back(&topics->all, &topic->link);
     struct pubsub_topic **bucket = bucket_of(topics, hash);
@@ -288,7 +297,51 @@ void pubsub_for_each(const struct pubsub_topic *topic,
     }
 }
 
-uint64_t pubsub_receivers(const struct pubsub *pubsub, bool is_sharded, struct slice channel)
+static void note_missed(struct session *session)
+{
+    struct session_subscriptions *subscriptions = &session->subscriptions;
+    if (list_is_empty(&subscriptions->missed_link)) {
+        list_push_back(&subscriptions->pubsub->missed, &subscriptions->missed_link);
+    }
+    /* The network closes a client whose output is cut, and logs that reason. */
+    if (!session->reply.is_cut) {
+        fanout_close(session);
+    }
+}
+
+/* Subscriptions end only here, because that frees the topics which the loops below walk. */
+static void unsubscribe_missed(struct pubsub *pubsub)
+{
+    struct list *link;
+    while ((link = list_pop_front(&pubsub->missed)) != NULL) {
+        struct session *session = LIST_MEMBER(link, struct session, subscriptions.missed_link);
+        tracking_stop(session);
+        pubsub_leave(session);
+    }
+}
+
+static void miss_pattern(struct session *session, void *context)
+{
+    (void)context;
+    note_missed(session);
+    fanout_close(session);
+}
+
+/* Without an allowance, the pattern's subscribers miss the message whether it matches or not. */
+static bool matches(const struct pubsub_topic *pattern, struct fanout *fanout, struct slice channel)
+{
+    fanout_charge(fanout, FANOUT_PATTERNS,
+                  channel.size <= SHORT_CHANNEL_BYTES ? pattern->match_steps
+                                                      : glob_steps(pattern->name, channel.size));
+    if (fanout_is_used_up(fanout, FANOUT_PATTERNS)) {
+        pubsub_for_each(pattern, miss_pattern, NULL);
+        return false;
+    }
+    return glob_matches(pattern->name, channel, false);
+}
+
+uint64_t pubsub_receivers(struct pubsub *pubsub, struct fanout *fanout, bool is_sharded,
+                          struct slice channel)
 {
     const struct pubsub_topic *topic =
         pubsub_find(pubsub, is_sharded ? PUBSUB_SHARD : PUBSUB_CHANNEL, channel);
@@ -296,21 +349,31 @@ uint64_t pubsub_receivers(const struct pubsub *pubsub, bool is_sharded, struct s
     const struct list *patterns = &pubsub->kinds[PUBSUB_PATTERN].all;
     for (struct list *link = patterns->next; !is_sharded && link != patterns; link = link->next) {
         const struct pubsub_topic *pattern = LIST_MEMBER(link, struct pubsub_topic, link);
-        if (glob_matches(pattern->name, channel, false)) {
+        if (matches(pattern, fanout, channel)) {
             count += pattern->subscriptions_count;
         }
     }
+    unsubscribe_missed(pubsub);
     return count;
 }
 
 /* Hands a message to all subscribers of a topic; pattern: by which they get it, or NULL. */
-static void hand_out(const struct pubsub_topic *topic, const char *word,
+static void hand_out(const struct pubsub_topic *topic, struct fanout *fanout, const char *word,
                      const struct slice *pattern, const struct slice message[2])
 {
+    size_t bytes =
+        FRAMING_BYTES + message[0].size + message[1].size + (pattern == NULL ? 0 : pattern->size);
     const struct list *all = &topic->subscriptions;
     for (struct list *link = all->next; link != all; link = link->next) {
         struct session *session = LIST_MEMBER(link, struct subscription, topic_link)->session;
         struct reply *reply = &session->reply;
+        if (fanout_is_used_up(fanout, FANOUT_MESSAGES) || reply->is_cut ||
+            !fanout_has_memory(session, bytes)) {
+            note_missed(session);
+            continue;
+        }
+        fanout_charge(fanout, FANOUT_MESSAGES, fanout_copy_steps(bytes));
+        size_t capacity = session->output.capacity;
         reply_push(reply, pattern == NULL ? 3 : 4);
         reply_bulk_string(reply, word);
         if (pattern != NULL) {
@@ -318,24 +381,28 @@ static void hand_out(const struct pubsub_topic *topic, const char *word,
         }
         reply_bulk(reply, message[0]);
         reply_bulk(reply, message[1]);
+        if (session->output.capacity != capacity) {
+            client_memory_note(session);
+        }
         session_touch(session);
     }
 }
 
-void pubsub_publish(const struct pubsub *pubsub, bool is_sharded, struct slice channel,
-                    struct slice message)
+void pubsub_publish(struct pubsub *pubsub, struct fanout *fanout, bool is_sharded,
+                    struct slice channel, struct slice message)
 {
     const struct slice parts[2] = {channel, message};
     const struct pubsub_topic *topic =
         pubsub_find(pubsub, is_sharded ? PUBSUB_SHARD : PUBSUB_CHANNEL, channel);
     if (topic != NULL) {
-        hand_out(topic, is_sharded ? "smessage" : "message", NULL, parts);
+        hand_out(topic, fanout, is_sharded ? "smessage" : "message", NULL, parts);
     }
     const struct list *patterns = &pubsub->kinds[PUBSUB_PATTERN].all;
     for (struct list *link = patterns->next; !is_sharded && link != patterns; link = link->next) {
         const struct pubsub_topic *pattern = LIST_MEMBER(link, struct pubsub_topic, link);
-        if (glob_matches(pattern->name, channel, false)) {
-            hand_out(pattern, "pmessage", &pattern->name, parts);
+        if (matches(pattern, fanout, channel)) {
+            hand_out(pattern, fanout, "pmessage", &pattern->name, parts);
         }
     }
+    unsubscribe_missed(pubsub);
 }

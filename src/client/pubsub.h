@@ -22,6 +22,7 @@
 
 struct command;
 struct executor;
+struct fanout;
 struct acl_user;
 struct session;
 
@@ -40,7 +41,8 @@ struct pubsub_topic {
     struct list subscriptions; /* oldest first */
     uint64_t hash;
     uint32_t subscriptions_count;
-    struct slice name; /* in the same allocation */
+    uint64_t match_steps; /* of a pattern: the price of matching a short channel name */
+    struct slice name;    /* in the same allocation */
 };
 
 struct pubsub_topics {
@@ -54,7 +56,8 @@ struct pubsub {
     struct pubsub_topics kinds[PUBSUB_KINDS];
     uint64_t hash_seed;
     uint64_t subscriptions_count;
-    uint64_t bytes; /* of topics and subscriptions */
+    uint64_t bytes;     /* of topics and subscriptions */
+    struct list missed; /* sessions that did not get the message being handed out */
 };
 
 /* What a session listens to. */
@@ -63,6 +66,7 @@ struct session_subscriptions {
     struct list lists[PUBSUB_KINDS]; /* oldest first */
     uint32_t counts[PUBSUB_KINDS];
     uint64_t bytes; /* of the subscriptions; topics belong to nobody */
+    struct list missed_link;
 };
 
 /* Zeroed memory, then pubsub_init. All sessions are gone before pubsub_deinit. */
@@ -110,11 +114,14 @@ const struct pubsub_topic *pubsub_find(const struct pubsub *pubsub, enum pubsub_
 void pubsub_for_each(const struct pubsub_topic *topic,
                      void (*visit)(struct session *session, void *context), void *context);
 
-/* How many times a message to a channel would be received on this node. */
-uint64_t pubsub_receivers(const struct pubsub *pubsub, bool is_sharded, struct slice channel);
+/* How many times a message to a channel would be received on this node. If the allowance for
+ * patterns is used up, their subscribers are closed and not counted. */
+uint64_t pubsub_receivers(struct pubsub *pubsub, struct fanout *fanout, bool is_sharded,
+                          struct slice channel);
 
-/* Hands a message out. */
-void pubsub_publish(const struct pubsub *pubsub, bool is_sharded, struct slice channel,
-                    struct slice message);
+/* Hands a message out. A subscriber for which the allowance or the memory does not suffice
+ * (fanout.h) loses its subscriptions and is closed. */
+void pubsub_publish(struct pubsub *pubsub, struct fanout *fanout, bool is_sharded,
+                    struct slice channel, struct slice message);
 
 #endif

@@ -25,6 +25,7 @@ void resting_begin(struct executor *executor, struct session *client, bool is_he
     resting->reply_start = resting->session == NULL ? 0 : buf_size(&resting->session->output);
     resting->begun_ms = 0;
     resting->runs++;
+    fanout_renew(&executor->fanout);
 }
 
 void resting_note_given_up(struct executor *executor, const struct waiter *waiter)

@@ -18,7 +18,7 @@ enum {
 
 static void publish(struct executor *executor, const char *channel, const char *message)
 {
-    pubsub_publish(&executor->sentinel.pubsub, false, slice_of_string(channel),
+    pubsub_publish(&executor->sentinel.pubsub, &executor->fanout, false, slice_of_string(channel),
                    slice_of_string(message));
 }
 

@@ -12,6 +12,8 @@ enum {
     ROOM_BYTES = 1024 * 1024,
     /* What a message costs beside the names in it. */
     MESSAGE_BYTES = 64,
+    /* What RESP adds to a name, at most. */
+    NAME_FRAMING_BYTES = 16,
     /* Keys freed, or forgotten for want of room, in one turn. */
     KEYS_A_TURN = 2048,
     /* Changes told in one turn for BCAST, a power of two; more than a turn applies. */
@@ -24,8 +26,10 @@ enum {
 /* ---- One message ---- */
 
 /* Begins a message to a client that tracks, or to whom it redirects, and returns where the keys
- * belong; NULL: it cannot be told. */
-static struct reply *begin_message(const struct tracking *tracking, struct session *session)
+ * belong; NULL: it cannot be told. If the node has no memory for names of this many bytes, the
+ * message is completed here and invalidates all keys. */
+static struct reply *begin_message(const struct tracking *tracking, struct session *session,
+                                   size_t names_bytes)
 {
     struct session_tracking *own = &session->tracking;
     struct session *to = session;
@@ -42,17 +46,30 @@ static struct reply *begin_message(const struct tracking *tracking, struct sessi
         }
         return NULL;
     }
-    if (to->reply.protocol == REPLY_RESP3) {
+    bool is_resp3 = to->reply.protocol == REPLY_RESP3;
+    if (!is_resp3 && (own->redirect_id == 0 || !pubsub_listens(to))) {
+        return NULL;
+    }
+    if (!fanout_has_memory(to, MESSAGE_BYTES)) {
+        fanout_close(to);
+        return NULL;
+    }
+    bool has_memory = fanout_has_memory(to, MESSAGE_BYTES + names_bytes);
+    (void)buf_reserve(&to->output, MESSAGE_BYTES + (has_memory ? names_bytes : 0));
+    client_memory_note(to);
+    if (is_resp3) {
         reply_push(&to->reply, 2);
         reply_bulk_string(&to->reply, "invalidate");
-    } else if (own->redirect_id != 0 && pubsub_listens(to)) {
+    } else {
         reply_push(&to->reply, 3);
         reply_bulk_string(&to->reply, "message");
         reply_bulk_string(&to->reply, "__redis__:invalidate");
-    } else {
-        return NULL;
     }
     session_touch(to);
+    if (!has_memory) {
+        reply_null(&to->reply);
+        return NULL;
+    }
     return &to->reply;
 }
 
@@ -62,7 +79,7 @@ static void tell_all_changed(struct tracking *tracking, bool only_broadcasts)
         struct session *session = tracking->places[i].session;
         if (session != NULL && session->tracking.is_on &&
             (session->tracking.is_broadcast || !only_broadcasts)) {
-            struct reply *reply = begin_message(tracking, session);
+            struct reply *reply = begin_message(tracking, session, 0);
             if (reply != NULL) {
                 reply_null(reply);
             }
@@ -80,7 +97,7 @@ static void tell(struct tracking *tracking, uint64_t client, struct slice name)
         return;
     }
     tracking->room_bytes -= MESSAGE_BYTES + (int64_t)name.size;
-    struct reply *reply = begin_message(tracking, session);
+    struct reply *reply = begin_message(tracking, session, name.size);
     if (reply != NULL) {
         reply_array(reply, 1);
         reply_bulk(reply, name);
@@ -249,10 +266,14 @@ static void tell_group(struct session *session, void *context)
 {
     const struct group *group = context;
     uint64_t count = 0;
+    size_t bytes = 0;
     for (uint32_t i = 0; i < group->count; i++) {
-        count += concerns(session, &group->matches[i]) ? 1 : 0;
+        if (concerns(session, &group->matches[i])) {
+            count++;
+            bytes += NAME_FRAMING_BYTES + group->matches[i].key->name.size;
+        }
     }
-    struct reply *reply = count == 0 ? NULL : begin_message(group->tracking, session);
+    struct reply *reply = count == 0 ? NULL : begin_message(group->tracking, session, bytes);
     if (reply == NULL) {
         return;
     }

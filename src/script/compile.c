@@ -155,6 +155,7 @@ void engine_begin(struct script_engine *engine)
         abort();
     }
     ASSERT(!engine->is_running); /* a script that is at rest would lose its world */
+    engine->redis.log_lines = 0;
     if (engine->is_level_new) {
         engine->is_level_new = false;
         engine->budget.is_metered = engine->level >= LEVEL_BUDGETS;

@@ -23,6 +23,8 @@ enum {
     DIGESTED_BYTES_A_STEP = 4,
     /* Whether or not this node's log level lets the line through. */
     LOG_STEPS = 1000,
+    /* Of one run of a script, so that an endless loop does not fill the disks of all nodes. */
+    LOG_LINES_MAX = 10000,
     CHECKED_BYTES_A_STEP = 8,
     REPLICATE_NONE = 0,
     REPLICATE_AOF = 1,
@@ -192,6 +194,20 @@ static int redis_sha1hex(lua_State *lua)
 
 /* ---- The rest ---- */
 
+static void write_log_line(struct lua_redis *redis, enum logger_level level, const char *line)
+{
+    if (level < logger_level() || redis->log_lines > LOG_LINES_MAX) {
+        return;
+    }
+    if (redis->log_lines++ < LOG_LINES_MAX) {
+        logger_log(level, "%s", line);
+    } else {
+        logger_log(LOGGER_WARNING,
+                   "a script has written %d lines with redis.log: its further lines are omitted",
+                   LOG_LINES_MAX);
+    }
+}
+
 static int redis_log(lua_State *lua)
 {
     int count = lua_gettop(lua);
@@ -218,7 +234,7 @@ static int redis_log(lua_State *lua)
     }
     luaL_pushresult(&line);
     budget_meter(LOG_STEPS + lua_objlen(lua, -1) / CHECKED_BYTES_A_STEP);
-    logger_log((enum logger_level)(int)level, "%s", lua_tostring(lua, -1));
+    write_log_line(redis_of(lua), (enum logger_level)(int)level, lua_tostring(lua, -1));
     return 0;
 }
 
