@@ -13,6 +13,8 @@ enum {
     SAME_MS = 60 * 1000,
     OBJECT_BYTES_MAX = 1024,
     GET_DEFAULT = 10,
+    /* The price of describing a client, in addition to one step for each byte. */
+    DESCRIPTION_STEPS = 200,
 };
 
 #define WRONG_PASSWORD "auth"
@@ -90,6 +92,12 @@ static void add(struct session *session, const struct refusal *refusal)
     struct acl_log *log = &executor->acl_log;
     uint64_t now_ms = executor_now_ms(executor);
     struct acl_entry *entry = find(log, refusal, now_ms);
+    if (fanout_is_used_up(&executor->fanout, FANOUT_ACL_LOG)) {
+        if (entry != NULL) {
+            entry->count++;
+        }
+        return;
+    }
     if (entry == NULL) {
         entry = mem_alloc_zeroed(1, sizeof(*entry));
         entry->reason = refusal->reason;
@@ -109,6 +117,7 @@ static void add(struct session *session, const struct refusal *refusal)
     entry->last_ms = now_ms;
     buf_clear(&entry->client);
     node_describe_client(session, now_ms, &entry->client);
+    fanout_charge(&executor->fanout, FANOUT_ACL_LOG, DESCRIPTION_STEPS + buf_size(&entry->client));
     while (log->count > replica_options(executor->replica)->acl_log_entries_max) {
         drop(log, LIST_MEMBER(log->entries.previous, struct acl_entry, link));
     }

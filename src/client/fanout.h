@@ -22,6 +22,7 @@ enum fanout_work {
     FANOUT_STREAMS,  /* answering clients blocked in XREAD; then further ones are closed */
     FANOUT_WATCHES,  /* looking for absent keys after SWAPDB; then they count as changed */
     FANOUT_AUDIT,    /* lines about the calls of scripts; then they are only counted */
+    FANOUT_ACL_LOG,  /* entries about denied calls; then only existing entries count them */
     FANOUT_WORKS
 };
 

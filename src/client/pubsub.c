@@ -17,6 +17,8 @@ enum {
     SHORT_CHANNEL_BYTES = 64,
     /* About what RESP adds to a message. */
     FRAMING_BYTES = 48,
+    /* From this size on, moving an output to larger memory is charged as another copy. */
+    LARGE_OUTPUT_BYTES = 256 * 1024,
 };
 
 struct subscription {
@@ -382,6 +384,8 @@ static void hand_out(const struct pubsub_topic *topic, struct fanout *fanout, co
         reply_bulk(reply, message[0]);
         reply_bulk(reply, message[1]);
         if (session->output.capacity != capacity) {
+            fanout_charge(fanout, FANOUT_MESSAGES,
+                          capacity < LARGE_OUTPUT_BYTES ? 0 : fanout_copy_steps(capacity));
             client_memory_note(session);
         }
         session_touch(session);

@@ -251,6 +251,17 @@ UNIT_TEST(client_fanout, the_audit_log_counts_the_calls_beyond_its_allowance)
     close_lab();
 }
 
+UNIT_TEST(client_fanout, denied_calls_beyond_the_allowance_add_no_acl_log_entries)
+{
+    struct executor *executor = open_lab();
+    expect(&clients[0], "ACL SETUSER u on nopass +@all ~k", "+OK\r\n");
+    expect(&clients[0], "AUTH u any", "+OK\r\n");
+    eval_nearly_used_up(FANOUT_ACL_LOG, "for i = 1, 100 do redis.pcall('GET', i) end");
+    CU_ASSERT(executor->acl_log.count > 0 && executor->acl_log.count < 50);
+    CU_ASSERT_EQUAL(executor->denials[ACL_NO_KEY], 100);
+    close_lab();
+}
+
 static void count_line(enum logger_level level, const char *line, void *context)
 {
     (void)level;
