@@ -305,10 +305,7 @@ static void note_missed(struct session *session)
     if (list_is_empty(&subscriptions->missed_link)) {
         list_push_back(&subscriptions->pubsub->missed, &subscriptions->missed_link);
     }
-    /* The network closes a client whose output is cut, and logs that reason. */
-    if (!session->reply.is_cut) {
-        fanout_close(session);
-    }
+    fanout_close(session);
 }
 
 /* Subscriptions end only here, because that frees the topics which the loops below walk. */
@@ -326,7 +323,6 @@ static void miss_pattern(struct session *session, void *context)
 {
     (void)context;
     note_missed(session);
-    fanout_close(session);
 }
 
 /* Without an allowance, the pattern's subscribers miss the message whether it matches or not. */

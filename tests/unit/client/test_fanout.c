@@ -254,6 +254,7 @@ UNIT_TEST(client_fanout, the_audit_log_counts_the_calls_beyond_its_allowance)
 UNIT_TEST(client_fanout, denied_calls_beyond_the_allowance_add_no_acl_log_entries)
 {
     struct executor *executor = open_lab();
+    SET_OPTION(executor->replica, acl_log_entries_max, 128);
     expect(&clients[0], "ACL SETUSER u on nopass +@all ~k", "+OK\r\n");
     expect(&clients[0], "AUTH u any", "+OK\r\n");
     eval_nearly_used_up(FANOUT_ACL_LOG, "for i = 1, 100 do redis.pcall('GET', i) end");
