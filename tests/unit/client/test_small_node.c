@@ -119,7 +119,8 @@ UNIT_TEST(small_node, a_script_that_deletes_first_cannot_add_data_for_ever)
 UNIT_TEST(small_node, pending_entries_of_consumer_groups_stop_at_the_safe_limit)
 {
     struct lab_client *client = open_small();
-    (void)ask(client, "EVAL for\ti=1,2000\tdo\tredis.call('XADD','x',i,'f',1)end 0");
+    const char *fill = "EVAL for\ti=1,2000\tdo\tredis.call('XADD','x',i,'f',1)end 0";
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(client, fill, 5000), "$-1\r\n");
     const char *reply = "";
     char words[64];
     for (int i = 0; i < 40; i++) {
