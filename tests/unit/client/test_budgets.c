@@ -93,9 +93,8 @@ UNIT_TEST(budgets, a_call_costs_at_least_a_step_for_each_element)
 UNIT_TEST(budgets, a_command_beyond_its_steps_changes_nothing)
 {
     static const char *const commands[] = {
-        "SORT list GET key* GET key* GET key* GET key* GET key* GET key* GET key* GET key* GET "
-        "key* "
-        "GET key* GET key* GET key* GET key* STORE out",
+        ("SORT list GET key* GET key* GET key* GET key* GET key* GET key* GET key* GET key* "
+         "GET key* GET key* GET key* GET key* GET key* STORE out"),
         "ZUNIONSTORE out 8 zset zset zset zset zset zset zset zset",
         "SETRANGE out 100000000 x",
         "SETBIT out 800000000 1",
