@@ -124,6 +124,9 @@ const struct command *command_read_form(const struct command *command,
 
 const struct command *command_as_named(const struct command *command, const struct slice *arguments)
 {
+    if (command->class != COMMAND_CLASS_READ) {
+        return command;
+    }
     for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++) {
         if (command->id == forms[i].reads && !slice_is_word(arguments[0], command->name)) {
             return command_by_id(forms[i].writes);

@@ -355,7 +355,37 @@ static void grow_arguments(struct command_arguments *arguments)
     arguments->capacity = capacity;
 }
 
-enum result batch_get_command(struct bytes_reader *commands, struct command_arguments *arguments)
+/* The usual command, which every node reads several times: it has no flags, all its numbers take one
+ * byte, and its arguments fit. False: it is another one, and only the slices were changed. */
+static inline bool get_plain_command(struct bytes_reader *commands,
+                                     struct command_arguments *arguments)
+{
+    enum { ONE_BYTE_END = 0x80 };
+    const uint8_t *at = commands->at;
+    const uint8_t *const end = commands->end;
+    if (commands->bad || end - at < 2 || at[0] >= LIMIT_DATABASES || at[1] == 0 ||
+        at[1] >= ONE_BYTE_END || at[1] > arguments->capacity) {
+        return false;
+    }
+    const uint32_t database = *at++;
+    const uint32_t count = *at++;
+    struct slice *const slices = arguments->slices;
+    for (uint32_t i = 0; i < count; i++) {
+        if (at == end || *at >= ONE_BYTE_END || *at >= end - at) {
+            return false;
+        }
+        const size_t size = *at++;
+        slices[i] = (struct slice){at, size};
+        at += size;
+    }
+    *arguments = (struct command_arguments){
+        .slices = slices, .capacity = arguments->capacity, .count = count, .database = database};
+    commands->at = at;
+    return true;
+}
+
+static __attribute__((noinline)) enum result get_any_command(struct bytes_reader *commands,
+                                                             struct command_arguments *arguments)
 {
     struct bytes_reader copy = *commands;
     uint32_t database;
@@ -385,6 +415,12 @@ enum result batch_get_command(struct bytes_reader *commands, struct command_argu
         arguments->is_numbered ? arguments->slices[arguments->count] : slice_of(NULL, 0);
     commands->at = copy.at;
     return RESULT_OK;
+}
+
+enum result batch_get_command(struct bytes_reader *commands, struct command_arguments *arguments)
+{
+    return get_plain_command(commands, arguments) ? RESULT_OK
+                                                  : get_any_command(commands, arguments);
 }
 
 enum result batch_validate(const struct batch_header *header, struct slice commands,
