@@ -372,6 +372,9 @@ static void hand_out(const struct pubsub_topic *topic, struct fanout *fanout, co
         }
         fanout_charge(fanout, FANOUT_MESSAGES, fanout_copy_steps(bytes));
         size_t capacity = session->output.capacity;
+        /* Thousands of outputs may grow at once, and doubling would waste a third of their memory.
+         */
+        (void)buf_reserve_sparingly(&session->output, bytes);
         reply_push(reply, pattern == NULL ? 3 : 4);
         reply_bulk_string(reply, word);
         if (pattern != NULL) {

@@ -93,6 +93,9 @@ void readers_give_up(struct executor *executor)
             continue;
         }
         take(readers, passed_over);
+        if (reader.session->round_joined == reader.round) {
+            reader.session->round_joined = 0; /* the round may still be open for its next read */
+        }
         session_release(reader.session);
     }
 }

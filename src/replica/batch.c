@@ -254,6 +254,8 @@ void batches_remove(struct batches *batches, struct batch *batch)
     if (batch->sequence != 0) {
         batches->sent_count--;
     }
+    batches->postponed_count -= batch->is_postponed;
+    batch->is_postponed = false;
     ASSERT(batches->bytes >= buf_size(&batch->commands));
     batches->bytes -= buf_size(&batch->commands);
     if (batches->open == batch) {

@@ -39,6 +39,7 @@ struct batch {
     bool is_owed;     /* holds a command of the node's own, which is never dropped */
     bool is_watched;  /* somebody will ask for its outcome */
     bool is_applied;
+    bool is_postponed; /* it may be older than the batches before it (batch_requeue.h) */
 };
 
 /* Lists in order: sent (ascending sequence), queued, and the open one. */
@@ -52,6 +53,7 @@ struct batches {
     struct list sent;
     uint32_t sent_count;
     uint32_t window; /* how many may be in flight: fair_share.h */
+    uint32_t postponed_count;
     struct list queued;
     struct batch *open;          /* NULL when nothing gathered */
     struct batch *spare;         /* kept for the next one */

@@ -93,7 +93,14 @@ static void move_commands(struct batches *batches, struct batch *batch, const vo
     }
 }
 
-void batches_postpone(struct batches *batches, const void *client)
+static void mark_postponed(struct batches *batches, struct batch *batch, uint64_t opened_ms)
+{
+    batch->opened_ms = opened_ms < batches->now_ms ? opened_ms : batches->now_ms;
+    batches->postponed_count += !batch->is_postponed;
+    batch->is_postponed = true;
+}
+
+void batches_postpone(struct batches *batches, const void *client, uint64_t own_ms)
 {
     batches_close_open(batches);
     if (client == NULL || list_is_empty(&batches->queued)) {
@@ -109,12 +116,14 @@ void batches_postpone(struct batches *batches, const void *client)
     struct batch *batch = batches_first_unsent(batches);
     for (uint32_t i = 0; i < batches_count; i++) {
         struct batch *next = batches_next_unsent(batches, batch);
+        uint64_t opened_ms = batch->opened_ms + own_ms;
         if (is_alone) {
-            batch->opened_ms = batches->now_ms;
+            mark_postponed(batches, batch, opened_ms);
         } else if (count_commands_of(batch, client) > 0) {
             move_commands(batches, batch, client);
+            mark_postponed(batches, batches->open, opened_ms);
+            batches_close_open(batches);
         }
         batch = next;
     }
-    batches_close_open(batches);
 }

@@ -11,8 +11,9 @@ void batches_drop_done(struct batches *batches, struct batch *batch, uint32_t do
  * when it is certain that none of them will be applied as it was sent. */
 void batches_take_back(struct batches *batches, uint64_t next_sequence);
 
-/* Moves a client's unsent commands after all others. They wait for that client's own earlier
- * commands, so their timeout begins again. client may be NULL, which moves nothing. */
-void batches_postpone(struct batches *batches, const void *client);
+/* Moves a client's unsent commands after all others. They have waited own_ms for that client's
+ * earlier commands, which does not count toward their timeout. client may be NULL, which moves
+ * nothing. */
+void batches_postpone(struct batches *batches, const void *client, uint64_t own_ms);
 
 #endif

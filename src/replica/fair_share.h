@@ -26,6 +26,13 @@ struct fair_share {
     uint64_t requeued_index; /* the last entry at which this node's own sequence jumped */
 };
 
+/* The time by which a client's own work extends its timeouts: several times what these steps
+ * usually take, so that it covers round trips and a slow machine. */
+static inline uint64_t fair_share_own_ms(uint64_t steps)
+{
+    return steps / 25000;
+}
+
 /* Charges an applied command to its origin. True: the share is used up, and the origin's sequence
  * has jumped; the rest of the batch must not be applied. */
 bool fair_share_charge(struct replica *replica, const struct batch_header *header, uint64_t steps);

@@ -8,6 +8,7 @@
 #include "replica/batch_requeue.h"
 #include "replica/replica_internal.h"
 #include "replica/write_time.h"
+#include "script/script.h"
 
 enum { TELL_AGAIN_MS = 60000, PAUSED_LOOK_MS = 20 };
 
@@ -133,9 +134,8 @@ static void give_up_batches(struct replica *replica, const void *spared)
             give_up_all_but(replica, batch, spared);
         }
     }
-    const struct batch *unsent = batches_peek_unsent(&replica->batches);
-    if (spared != NULL && unsent != NULL && (unsent->is_given_up || is_overdue(replica, unsent))) {
-        batches_postpone(&replica->batches, spared);
+    if (spared != NULL) {
+        batches_postpone(&replica->batches, spared, 0);
     }
     /* It may be behind queued ones that are never dropped. */
     const struct batch *open = replica->batches.open;
@@ -143,9 +143,14 @@ static void give_up_batches(struct replica *replica, const void *spared)
         batches_close_open(&replica->batches);
     }
     struct batch *batch = batches_first_unsent(&replica->batches);
-    while (batch != NULL && (batch->is_given_up || is_overdue(replica, batch))) {
+    while (batch != NULL) {
         struct batch *next = batches_next_unsent(&replica->batches, batch);
-        if (batch->is_owed) {
+        bool is_spared = spared != NULL && batch->waiters[0].client == spared;
+        if (is_spared || !(batch->is_given_up || is_overdue(replica, batch))) {
+            if (replica->batches.postponed_count == 0) {
+                return;
+            }
+        } else if (batch->is_owed) {
             give_up_batch(replica, batch, AUDIENCE_UNKNOWN);
         } else {
             give_up_batch(replica, batch, AUDIENCE_NOT_DONE);
@@ -169,13 +174,23 @@ static void give_up_reads(struct replica *replica)
     }
 }
 
+/* The client of the command that runs, unless its script has waited too long for the log. */
+static const void *find_spared(const struct replica *replica)
+{
+    const struct batch *running = batches_first_sent(&replica->batches);
+    uint64_t own_ms = fair_share_own_ms(script_engine_steps(replica->scripts));
+    bool is_late = running != NULL && replica_waits_for_log(replica) &&
+                   replica->now_ms >= deadline_of(replica, running) + own_ms;
+    return is_late ? NULL : replica->work.client;
+}
+
 void give_up_overdue(struct replica *replica)
 {
     if (replica->now_ms < give_up_deadline_ms(replica)) {
         return;
     }
     bool is_working = replica_is_paused(replica) && !replica_is_cut_off(replica);
-    give_up_batches(replica, is_working ? replica->work.client : NULL);
+    give_up_batches(replica, is_working ? find_spared(replica) : NULL);
     if (is_working) {
         replica->give_up_again_ms = replica->now_ms + PAUSED_LOOK_MS; /* the audience fails reads */
     } else {
@@ -183,23 +198,31 @@ void give_up_overdue(struct replica *replica)
     }
 }
 
+/* Lowers *oldest_ms to the batch's deadline. Returns whether a later batch can have an earlier one.
+ */
+static bool note_deadline(const struct replica *replica, const struct batch *batch,
+                          uint64_t *oldest_ms)
+{
+    if (batch->is_given_up) {
+        return true;
+    }
+    uint64_t deadline_ms = deadline_of(replica, batch);
+    *oldest_ms = deadline_ms < *oldest_ms ? deadline_ms : *oldest_ms;
+    return replica->batches.postponed_count > 0;
+}
+
 uint64_t give_up_deadline_ms(const struct replica *replica)
 {
+    const struct batches *batches = &replica->batches;
     uint64_t oldest_ms = UINT64_MAX;
-    for (struct batch *batch = batches_first_sent(&replica->batches); batch != NULL;
-         batch = batches_next_sent(&replica->batches, batch)) {
-        if (!batch->is_given_up) {
-            oldest_ms = deadline_of(replica, batch);
-            break;
-        }
+    const struct batch *batch = batches_first_sent(batches);
+    while (batch != NULL && note_deadline(replica, batch, &oldest_ms)) {
+        batch = batches_next_sent(batches, batch);
     }
-    const struct batch *unsent = batches_peek_unsent(&replica->batches);
-    while (unsent != NULL && unsent->is_given_up) {
-        const struct batch *next = batches_next_unsent(&replica->batches, unsent);
-        unsent = next == NULL ? replica->batches.open : next;
-    }
-    if (unsent != NULL && deadline_of(replica, unsent) < oldest_ms) {
-        oldest_ms = deadline_of(replica, unsent);
+    batch = batches_peek_unsent(batches);
+    while (batch != NULL && note_deadline(replica, batch, &oldest_ms) && batch != batches->open) {
+        const struct batch *next = batches_next_unsent(batches, batch);
+        batch = next == NULL ? batches->open : next;
     }
     uint64_t round_ms = read_rounds_oldest_ms(&replica->rounds);
     if (round_ms != 0 && round_ms + replica->options.request_timeout_ms < oldest_ms) {

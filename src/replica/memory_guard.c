@@ -229,14 +229,19 @@ void memory_guard_describe_full(const struct replica *replica, char *out, size_t
 {
     const struct memory_guard *guard = memory_guard_of(replica);
     struct peer_memory memory = memory_of(replica, guard->member);
-    (void)snprintf(out, out_bytes,
-                   ERROR_OOM
-                   " Member %s has a memory limit of %llu MB (%s)%s, so the data may take "
-                   "%llu MB. Delete keys, give that member more memory, or remove it%s",
-                   replica_node_name(replica, guard->member), (u64)memory.limit_bytes / MB,
-                   memory_guard_source_name(memory.source),
-                   guard->is_short ? " and little of it is free" : "", (u64)guard->safe_bytes / MB,
-                   guard->is_short ? "; restarting it frees fragmented memory" : "");
+    char more[96] = "; restarting it frees fragmented memory";
+    if (!guard->is_short) {
+        bool may_raise = guard->safe_bytes < memory.capacity_bytes;
+        (void)snprintf(more, sizeof(more), may_raise ? "; or set maxmemory, up to %llu MB" : "",
+                       (u64)memory.capacity_bytes / MB);
+    }
+    (void)snprintf(
+        out, out_bytes,
+        ERROR_OOM " Member %s has a memory limit of %llu MB (%s)%s, so the data may take "
+                  "%llu MB. Delete keys, give that member more memory, or remove it%s",
+        replica_node_name(replica, guard->member), (u64)memory.limit_bytes / MB,
+        memory_guard_source_name(memory.source), guard->is_short ? " and little of it is free" : "",
+        (u64)guard->safe_bytes / MB, more);
 }
 
 static const char *refuse_size(struct replica *replica, const char *what, uint64_t bytes_max)
@@ -274,7 +279,7 @@ uint64_t memory_guard_clients_bytes_max(const struct replica *replica)
 {
     uint64_t capacity = replica->self_info.memory.capacity_bytes;
     uint64_t unused = minus(capacity, memory_guard_of(replica)->data_bytes);
-    return capacity == 0 ? UINT64_MAX : greater(unused / 2, capacity / 8);
+    return capacity == 0 ? UINT64_MAX : greater(unused / 4 * 3, capacity / 8);
 }
 
 bool memory_guard_is_overrun(const struct replica *replica)

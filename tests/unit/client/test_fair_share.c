@@ -169,3 +169,55 @@ UNIT_TEST(fair_share, a_write_after_a_long_script_times_out_but_the_script_is_an
     CU_ASSERT_STRING_EQUAL(budget_lab_await(heavy, 2), ":7\r\n:501\r\n");
     close_all();
 }
+
+UNIT_TEST(fair_share, only_its_own_work_extends_the_timeout_of_a_pipeline)
+{
+    for (int is_cut_off = 0; is_cut_off < 2; is_cut_off++) {
+        struct lab_node *leader = budget_lab_open(PART_STEPS * 50);
+        struct lab_client *heavy = &clients[leader->number];
+        SET_OPTION(leader->replica, request_timeout_ms, 200);
+        for (uint32_t i = 0; i < 3; i++) {
+            lab.nodes[i].replica->work.looks_max = 200; /* a script takes a few milliseconds */
+        }
+        heavy->replies_count = 0;
+        uint64_t begin_ms = lab.now_ms;
+        for (int i = 0; i < 4 * SCRIPTS; i++) {
+            budget_lab_send(heavy, "EVAL", "for i = 1, 600000 do end return 1");
+        }
+        if (is_cut_off) {
+            lab_run_for(&lab, 20);
+            lab_isolate(leader);
+            CU_ASSERT_PTR_NOT_NULL(strchr(lab_client_hear(heavy, 400), '-'));
+            CU_ASSERT_EQUAL(heavy->replies_count, 4 * SCRIPTS);
+        } else {
+            CU_ASSERT_PTR_NULL(strchr(budget_lab_await(heavy, 4 * SCRIPTS), '-'));
+            CU_ASSERT(lab.now_ms - begin_ms > 2 * 200); /* simulated time */
+        }
+        close_three();
+    }
+}
+
+/* While an earlier round is unanswered, a client joins the round in which it has timed out. */
+UNIT_TEST(fair_share, a_read_after_a_long_script_times_out_like_one_during_it)
+{
+    (void)budget_lab_open(0);
+    struct lab_node *node = lab_follower(&lab);
+    struct lab_client *heavy = &clients[node->number];
+    open_other(node);
+    expect(heavy, "READONLY", "+OK\r\n");
+    lab_isolate(node);
+    lab_run_for(&lab, 1000);
+    SET_OPTION(node->replica, request_timeout_ms, 50);
+    node->replica->work.looks_max = 1;
+    struct lab_client first = {0};
+    lab_client_open(&first, node, NULL);
+    (void)lab_client_ask(&first, "GET a", 2);
+    budget_lab_send(heavy, "EVAL_RO", "while true do end");
+    CU_ASSERT(unit_begins(lab_client_ask(&other, "GET a", 80), "-CLUSTERDOWN"));
+    CU_ASSERT_TRUE(replica_is_paused(node->replica));
+    lab_client_say(&other, "GET a");
+    (void)budget_lab_await(heavy, 1);
+    CU_ASSERT(unit_begins(lab_client_hear(&other, 100), "-CLUSTERDOWN"));
+    lab_client_deinit(&first);
+    close_all();
+}

@@ -69,7 +69,7 @@ static void eval_nearly_used_up(enum fanout_work work, const char *body)
  * listeners received all of it. */
 static uint32_t eval_with_little_memory(const char *text)
 {
-    clients[0].node->replica->self_info.memory.capacity_bytes = (uint64_t)10 * MB;
+    clients[0].node->replica->self_info.memory.capacity_bytes = (uint64_t)20 * MB / 3;
     (void)budget_lab_eval(&clients[1], text);
     lab_run_for(&lab, 100);
     uint32_t served = 0;

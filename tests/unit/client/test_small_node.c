@@ -77,7 +77,7 @@ UNIT_TEST(small_node, the_largest_client_is_closed_without_maxmemory_clients)
     executor_evict_clients(executor);
     CU_ASSERT_EQUAL(executor->client_memory.evicted_clients, 0);
     CU_ASSERT_TRUE(session_input_fits(client->session));
-    session_note_input(large.session, 700 * 1000, 700 * 1000);
+    session_note_input(large.session, 700 * 1000, 1200 * 1000);
     CU_ASSERT_FALSE(session_input_fits(large.session));
     executor_evict_clients(executor);
     CU_ASSERT_EQUAL(executor->client_memory.evicted_clients, 1);

@@ -98,7 +98,8 @@ UNIT_TEST(memory_guard, refuses_on_every_node_and_never_evicts)
     char error[256];
     (void)snprintf(error, sizeof(error),
                    OOM "%u has a memory limit of 16 MB (cgroup), so the data may take 1 MB. Delete "
-                       "keys, give that member more memory, or remove it\r\n",
+                       "keys, give that member more memory, or remove it; or set maxmemory, up to "
+                       "2 MB\r\n",
                    small->number + 1);
     for (uint32_t i = 0; i < 3; i++) {
         expect(&clients[i], "SET probe 1", error);
