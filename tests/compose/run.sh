@@ -23,7 +23,8 @@ export BASE=$base_image
 
 # ---- The cluster ----
 
-find_free_ports 9
+# The ports stay unbound while the image is built, so they are outside the range of other tests.
+find_free_ports 9 30000 2000
 for i in 1 2 3; do
     export "RAFT_PORT_$i=${free_ports[i - 1]}" "HTTP_PORT_$i=${free_ports[i + 2]}"
     export "REDIS_PORT_$i=${free_ports[i + 5]}"

@@ -138,7 +138,7 @@ def kind_of(name: str, value: str) -> str:
     """What a field of INFO holds; of those that name a role, what they say."""
     if name in ("role", "raft_role", "redis_mode"):
         return value
-    if "hash" in name:  # its digits may all be decimal
+    if "hash" in name or name == "quorum_commit":  # its digits may all be decimal
         return "text"
     if re.fullmatch(r"-?\d+", value):
         return "integer"

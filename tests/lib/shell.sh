@@ -80,11 +80,11 @@ prints() { # expected, command...
 
 # Sets the array free_ports to so many TCP ports on which nothing listens. Below the kernel's range
 # for outgoing connections, which would take them while we are not looking.
-find_free_ports() { # count
+find_free_ports() { # count [lowest port] [ports to choose from]
     local port
     free_ports=()
     while [ ${#free_ports[@]} -lt "$1" ]; do
-        port=$((10000 + RANDOM % 20000))
+        port=$((${2:-10000} + RANDOM % ${3:-20000}))
         [[ " ${free_ports[*]} " == *" $port "* ]] && continue
         (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null || free_ports+=("$port")
     done
