@@ -406,7 +406,9 @@ static struct slice count_call(struct executor *executor, const struct command *
     struct command_stats *stats = &executor->stats[command->id];
     executor->commands_processed++;
     stats->calls++;
-    executor->ended_us = executor_clock_us(executor);
+    if (!script_calls_has_just_ended(executor, command)) {
+        executor->ended_us = executor_clock_us(executor);
+    }
     executor->last_us = executor->ended_us - begin_us;
     stats->microseconds += executor->last_us;
     latency_note_command(executor, command, executor->last_us);

@@ -73,6 +73,7 @@ struct executor {
     uint64_t last_us;             /* what the newest command took */
     uint64_t ended_us;            /* when it ended, if the next may begin there: else 0 */
     uint64_t call_begin_us;       /* when the newest command of a script began */
+    uint64_t call_end_steps;      /* of the script when its last call ended; 0: it made none */
     struct command_events events; /* of the command being applied */
     uint32_t notify_classes;      /* of keyspace events: those that are sent */
     bool has_stalled_idle;   /* one is stalled by a pause or a bound, not by its own requests */

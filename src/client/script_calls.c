@@ -5,6 +5,7 @@
 #include "replica/disk_full.h"
 #include "replica/eviction.h"
 #include "replica/replicas_up.h"
+#include "script/script.h"
 #include "wire/entry_payload.h"
 
 static void refused(struct executor *executor, const struct command_context *call)
@@ -24,6 +25,7 @@ static void ended(struct executor *executor, const struct command_context *call)
 {
     export_note_message(&executor->export, call);
     executor_count_command(executor, call->command, call->reply->out, 0, executor->call_begin_us);
+    executor->call_end_steps = script_engine_steps(call->scripts);
     if (call->client != NULL) {
         audit_note_run(call->client, call, 0, "script", executor->audit.applied_index);
         monitor_show_call(executor, call);
@@ -52,6 +54,7 @@ void script_calls_listen(struct executor *executor, struct command_context *cont
     if (!command_runs_script(context->command)) {
         return;
     }
+    executor->call_end_steps = 0;
     context->executor = executor;
     context->note_inner = note;
     if (context->client != NULL) {
@@ -69,4 +72,14 @@ uint32_t script_calls_conditions(const struct replica *replica, const struct com
     return (disk_full_refuses(replica, COMMAND_FLAG_DENYOOM, disk) ? BATCH_DISK_IS_LOW : 0) |
            (eviction_is_full(replica, text) ? BATCH_IS_FULL : 0) |
            (replicas_up_are_few(replica) ? BATCH_LACKS_REPLICAS : 0);
+}
+
+bool script_calls_has_just_ended(const struct executor *executor, const struct command *command)
+{
+    enum { MICROSECOND_STEPS = 100 };
+    const struct replica *replica = executor->replica;
+    return executor->call_end_steps != 0 && command_runs_script(command) &&
+           script_engine_steps(replica_scripts(replica)) - executor->call_end_steps <
+               MICROSECOND_STEPS &&
+           replica_looked_us(replica) <= executor->ended_us;
 }

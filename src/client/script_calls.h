@@ -16,4 +16,8 @@ void script_calls_listen(struct executor *executor, struct command_context *cont
  */
 uint32_t script_calls_conditions(const struct replica *replica, const struct command *command);
 
+/* Whether the command is a script whose last call ended less than a microsecond before its own end.
+ * The clock then need not be read again. */
+bool script_calls_has_just_ended(const struct executor *executor, const struct command *command);
+
 #endif

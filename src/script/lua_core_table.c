@@ -36,8 +36,10 @@ static inline uint32_t chain_of(const struct core_value *key, uint32_t mask)
     case LUA_TSTRING:
         return ((const struct core_string *)key->pointer)->hash & mask;
     case LUA_TNUMBER:
-        return key->number == 0 ? 0
-                                : ((uint32_t)key->bits + (uint32_t)(key->bits >> 32)) % (mask | 1);
+        if (key->number == 0 || mask == 0) { /* the end of an array is found without a division */
+            return 0;
+        }
+        return ((uint32_t)key->bits + (uint32_t)(key->bits >> 32)) % (mask | 1);
     case LUA_TBOOLEAN:
         return key->boolean & mask;
     default:
