@@ -334,23 +334,27 @@ void test_killed_sender_resumes(struct cluster *cluster)
     cluster_check_agreement(cluster);
 }
 
-/* Flips the byte at three quarters of the files that a node sends. */
+/* Flips bytes in the last quarter of the files that a node sends. A single one could lie in a part
+ * of an older file that the node no longer needs, and then the node rightly keeps running. */
 static void spoil_copy(struct cluster *cluster, uint32_t node)
 {
-    enum { FILES_MAX = 64 };
+    enum { FILES_MAX = 64, PARTS = 32 };
     char paths[FILES_MAX][CLUSTER_PATH_BYTES + 64];
-    off_t left = 0;
+    off_t total = 0;
     for (int i = 0; i < FILES_MAX; i++) {
         char name[32];
         (void)snprintf(name, sizeof(name), i == 0 ? "snapshot.copy" : "snapshot.copy.%d", i);
         cluster_path(cluster, node, name, paths[i]);
-        left += access(paths[i], F_OK) == 0 ? (off_t)files_size(paths[i]) * 3 / 4 : 0;
+        total += access(paths[i], F_OK) == 0 ? (off_t)files_size(paths[i]) : 0;
     }
-    int at = 0;
-    while (left >= (off_t)files_size(paths[at])) {
-        left -= (off_t)files_size(paths[at++]);
+    for (int part = PARTS * 3 / 4; part < PARTS; part++) {
+        off_t left = total / PARTS * part + 1000; /* not the start of a page */
+        int at = 0;
+        while (left >= (off_t)files_size(paths[at])) {
+            left -= (off_t)files_size(paths[at++]);
+        }
+        files_flip(paths[at], left);
     }
-    files_flip(paths[at], left);
 }
 
 /* What is sent are the files of the state themselves. A disk that spoils it is found out: the
