@@ -17,7 +17,8 @@ import servers
 
 # test, pipeline, requests
 WORKS = [("set", 1, 40_000), ("set", 32, 400_000), ("evalsha incr", 1, 40_000),
-         ("evalsha incr", 32, 150_000), ("evalsha limiter", 32, 150_000)]
+         ("evalsha limiter", 1, 40_000), ("evalsha incr", 32, 150_000),
+         ("evalsha limiter", 32, 150_000)]
 CONNECTIONS = 50
 
 
