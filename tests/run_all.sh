@@ -169,6 +169,8 @@ beside careless tests/careless/run.py "$root/release"
 beside files tests/files/run.py "$root/release"
 beside "audit log" tests/audit/run.sh "$root/release"
 beside "export and import" tests/export/run.sh "$root/release"
+beside "live import" tests/import_live/run.py "$root/release"
+beside "live import (random)" tests/import_live/search.py "$root/release" 1 4
 beside "tls clients" tests/tls/run.sh "$root/release"
 beside "tls links" tests/tls/links.sh "$root/release"
 beside "cluster secret" tests/tls/secret.sh "$root/release"

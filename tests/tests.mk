@@ -145,6 +145,11 @@ test-console: $(BUILD)/quorum $(BUILD)/quorumctl    ## the console in a browser,
 	PICTURES=$(PICTURES) tests/console/console.py $(BUILD) build/console
 test-moving: $(BUILD)/quorum $(BUILD)/quorumctl    ## replicas of Redis's; a Redis moves in and out again: KEYS=12000
 	tests/export/run.sh $(BUILD)
+.PHONY: test-import-live import-search
+test-import-live: $(BUILD)/quorum $(BUILD)/quorumctl    ## cut-over, verification, Sentinel, redirects
+	tests/import_live/run.py $(BUILD)
+import-search: $(BUILD)/quorum $(BUILD)/quorumctl    ## live imports under random commands and faults: SEED=1 RUNS=50
+	tests/import_live/search.py $(BUILD) $(or $(SEED),1) $(or $(RUNS),50)
 test-links: $(BUILD)/quorum              ## a running cluster's links get TLS, then a secret, node by node
 	tests/tls/links.sh $(BUILD)
 	tests/tls/secret.sh $(BUILD)

@@ -106,6 +106,10 @@ static enum ctl_exit follow_server(const struct ctl_options *options, struct imp
     if (why != NULL) {
         return ctl_usage("import", why);
     }
+    live.verifies_all = options->verify != NULL && strcmp(options->verify, "all") == 0;
+    if (options->verify != NULL && !live.verifies_all && strcmp(options->verify, "sample") != 0) {
+        return ctl_usage("import", "--verify takes 'all' or 'sample'");
+    }
     live.target.other = &source;
     if (!import_spool_open(&live.dump) || !import_spool_open(&live.source.changes)) {
         return CTL_FAILED;
@@ -131,6 +135,8 @@ static enum ctl_exit run(const struct ctl_options *options)
         answer = follow_server(options, &report);
     } else if (ctl_options_has(options, CTL_OPTION_CUT_OVER)) {
         return ctl_usage("import", "--cut-over belongs to a running server, redis://...");
+    } else if (options->verify != NULL) {
+        return ctl_usage("import", "--verify belongs to a running server, redis://...");
     } else {
         struct import_target target = {.node = &options->target, .report = &report};
         answer = import_input(&target, options);
@@ -145,7 +151,7 @@ const struct ctl_command ctl_command_import = {
     .name = "import",
     .summary = "brings the data of a Redis, Valkey or KeyDB into a running cluster",
     .usage = "FILE|DIR|-|redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]\n"
-             "       [--cut-over] [--force] [-h HOST] [-p PORT] [-a PASSWORD]",
+             "       [--cut-over] [--verify all] [--force] [-h HOST] [-p PORT] [-a PASSWORD]",
     .help =
         "FILE is a dump.rdb or an append-only file, DIR an appendonlydir with its manifest, '-' a\n"
         "file on standard input. All is read and checked before the first key goes to the\n"
@@ -163,6 +169,8 @@ const struct ctl_command ctl_command_import = {
         "that break are made again.\n"
         "\n"
         "  --cut-over   cuts over as soon as all data is in\n"
+        "  --verify all|sample  which keys a cut-over compares; default: sample. The server's\n"
+        "               writes stay paused during the comparison\n"
         "  -f, --force  removes all keys of the cluster, once the data to come is here and sound\n"
         "\n"
         "What cannot be taken, as the values of modules, is named with the reason, and the rest\n"
@@ -173,7 +181,8 @@ const struct ctl_command ctl_command_import = {
     .exits =
         "0 all was taken; 1 something was not, a file is damaged, or the server or the cluster\n"
         "refuses; 2 the command line makes no sense; 4 a file cannot be read or written.",
-    .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_CUT_OVER) | CTL_BIT(CTL_OPTION_FORCE),
+    .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_CUT_OVER) | CTL_BIT(CTL_OPTION_FORCE) |
+               CTL_BIT(CTL_OPTION_VERIFY),
     .arguments_min = 1,
     .arguments_max = 1,
     .run = run,

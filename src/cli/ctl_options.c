@@ -44,6 +44,7 @@ static const struct row {
     [CTL_OPTION_LOG] = {"--log", 0, TEXT, offsetof(struct ctl_options, log)},
     [CTL_OPTION_OF_KEY] = {"--key", 0, TEXT, offsetof(struct ctl_options, key)},
     [CTL_OPTION_CUT_OVER] = {"--cut-over", 0, NOTHING, 0},
+    [CTL_OPTION_VERIFY] = {"--verify", 0, TEXT, offsetof(struct ctl_options, verify)},
     [CTL_OPTION_DATA] = {"--data", 0, TEXT, offsetof(struct ctl_options, data)},
     [CTL_OPTION_CONF] = {"--conf", 0, TEXT, offsetof(struct ctl_options, conf)},
     [CTL_OPTION_TLS] = {"--tls", 0, NOTHING, 0},

@@ -34,6 +34,7 @@ enum ctl_option {
     CTL_OPTION_LOG,
     CTL_OPTION_OF_KEY, /* --key, too */
     CTL_OPTION_CUT_OVER,
+    CTL_OPTION_VERIFY,
     CTL_OPTION_DATA,
     CTL_OPTION_CONF,
     CTL_OPTION_TLS,
@@ -76,6 +77,7 @@ struct ctl_options {
     const char *until;
     const char *log;
     const char *key;
+    const char *verify;
     const char *data;
     const char *conf;
     const char *arguments[CTL_ARGUMENTS_MAX]; /* what is no option */

@@ -1,174 +1,169 @@
 /* import_cut_over.c -- see import_cut_over.h. */
 #include "cli/import_cut_over.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#include "base/number.h"
-#include "cli/import_sample.h"
+#include "cli/import_compare.h"
+#include "cli/import_control.h"
 
 enum {
-    ANSWER_SECONDS = 10,
     CATCH_UP_MS = 30000,
     SILENCE_MS = 10000,
+    STEP_MS = 200,
 };
 
-/* Milliseconds: a program that ends meanwhile leaves the source paused for no longer than the
- * first.
- */
-static const char pause_short[] = "60000";
-static const char pause_long[] = "3600000";
-
-/* The source, asked as one of its clients. */
-struct control {
-    struct import_live *live;
-    redisContext *context;
+enum progress {
+    PROGRESS_DONE,
+    PROGRESS_NEEDS_FULL_SYNC,
+    PROGRESS_FAILED, /* the reason was printed */
 };
 
-static enum ctl_exit complain(const struct control *control, const char *error)
+/* Applies all that the source has done up to now. Leaves a full sync to the caller. */
+static enum progress catch_up(struct import_live *live, struct import_control *control)
 {
-    return import_source_complain(&control->live->source, error);
-}
-
-/* Reads the number of the last change that the source made. */
-static bool read_number(const struct control *control, uint64_t *number)
-{
-    static const char *words[] = {"INFO", "replication"};
-    static const char field[] = "master_repl_offset:";
-    char error[CTL_ERROR_BYTES];
-    redisReply *reply = ctl_call(control->context, ANSWER_SECONDS, 2, words, error);
-    if (reply == NULL) {
-        (void)complain(control, error);
-        return false;
+    struct import_source_state state;
+    int64_t end_ms = import_now_ms() + CATCH_UP_MS;
+    if (!import_control_read_state(control, &state)) {
+        return PROGRESS_FAILED;
     }
-    const char *at = reply->type == REDIS_REPLY_STRING ? strstr(reply->str, field) : NULL;
-    const char *text = at == NULL ? "" : at + sizeof(field) - 1;
-    bool is_replica = at != NULL && strstr(reply->str, "role:slave") != NULL;
-    bool is_read = number_parse_uint64(slice_of(text, strcspn(text, "\r")), number);
-    freeReplyObject(reply);
-    if (is_replica) {
-        (void)complain(control, "it is a replica, whose writes come from its master; import from "
-                                "the master to cut over");
-        return false;
-    }
-    return is_read || complain(control, "INFO does not tell how far it is") == CTL_OK;
-}
-
-/* False: it cannot, or may not be told to. */
-static bool pause_writes(const struct control *control, const char *time)
-{
-    const char *words[] = {"CLIENT", "PAUSE", time, "WRITE"};
-    char error[CTL_ERROR_BYTES];
-    redisReply *reply = ctl_call(control->context, ANSWER_SECONDS, 4, words, error);
-    freeReplyObject(reply);
-    return reply != NULL;
-}
-
-static void go_on(const struct control *control)
-{
-    static const char *words[] = {"CLIENT", "UNPAUSE"};
-    char error[CTL_ERROR_BYTES];
-    redisReply *reply = ctl_call(control->context, ANSWER_SECONDS, 2, words, error);
-    import_report_say(control->live->source.report, reply == NULL
-                                                        ? "The source may be paused for a minute."
-                                                        : "The source is no longer paused.");
-    freeReplyObject(reply);
-}
-
-/* Whether the cluster gets all that the source has done up to now. */
-static bool catch_up(const struct control *control)
-{
-    uint64_t number = 0;
-    if (!read_number(control, &number)) {
-        return false;
-    }
-    if (!import_live_follow(control->live, number, import_now_ms() + CATCH_UP_MS)) {
-        if (!import_live_is_over(control->live)) {
-            import_report_say(
-                control->live->source.report,
-                "The cluster is behind the source, and does not catch up in %d s; try "
-                "again when there are fewer writes.",
-                CATCH_UP_MS / 1000);
+    while (!import_live_has_applied(live, &state.position)) {
+        if (import_live_is_over(live) || !import_control_keep_paused(control)) {
+            return PROGRESS_FAILED;
         }
-        return false;
+        if (live->source.needs_full_sync) {
+            return PROGRESS_NEEDS_FULL_SYNC;
+        }
+        if (import_now_ms() > end_ms) {
+            import_report_say(live->source.report,
+                              "The cluster did not catch up with the source in %d s. Check the "
+                              "link to the source, or try again when there are fewer writes.",
+                              CATCH_UP_MS / 1000);
+            return PROGRESS_FAILED;
+        }
+        import_live_take_changes(live, STEP_MS);
+        /* After a restart or a failover, either side may have a newer replication ID. */
+        if (!import_source_has_history(&live->source, &state.position) &&
+            !import_control_read_state(control, &state)) {
+            return PROGRESS_FAILED;
+        }
     }
-    return true;
+    return PROGRESS_DONE;
 }
 
 /* Waits until nothing has been written for a while. */
-static bool wait_for_silence(const struct control *control)
+static enum progress wait_for_silence(struct import_live *live, struct import_control *control)
 {
-    struct import_live *live = control->live;
-    const struct import_report *report = live->source.report;
     import_report_say(live->source.report, "The source cannot pause writes. Stop its clients now: "
                                            "this waits for ten seconds without a write.");
-    uint64_t commands = UINT64_MAX;
-    while (commands != report->commands + report->lost && !import_live_is_over(live)) {
-        commands = report->commands + report->lost;
-        (void)import_live_follow(live, UINT64_MAX, import_now_ms() + SILENCE_MS);
-    }
-    return !import_live_is_over(live) && catch_up(control);
-}
-
-static enum ctl_exit compare(const struct control *control)
-{
-    struct import_live *live = control->live;
-    struct import_sample sample;
-    char error[CTL_ERROR_BYTES];
-    if (!import_sample_compare(control->context, &live->target, &sample, error)) {
-        return complain(control, error);
-    }
-    import_report_say(live->source.report, "Compared %u random keys: %u differ.", sample.compared,
-                      sample.different);
-    return sample.different == 0 ? CTL_OK : CTL_NO;
-}
-
-static enum ctl_exit run(const struct control *control)
-{
-    struct import_report *report = control->live->source.report;
-    if (!catch_up(control)) {
-        return CTL_NO;
-    }
-    bool is_paused = pause_writes(control, pause_short);
-    bool is_whole = is_paused ? catch_up(control) : wait_for_silence(control);
-    enum ctl_exit answer = is_whole ? import_live_remove_lost(control->live) : CTL_NO;
-    if (answer == CTL_OK) {
-        answer = compare(control);
-    }
-    /* The first pause may be over, and somebody have written. */
-    if (answer == CTL_OK && is_paused &&
-        (!pause_writes(control, pause_long) || !catch_up(control))) {
-        answer = CTL_NO;
-    }
-    if (answer == CTL_OK) {
-        answer = import_target_resume_expiry(&control->live->target);
-    }
-    if (answer != CTL_OK) {
-        if (is_paused) {
-            go_on(control);
+    enum progress progress = PROGRESS_DONE;
+    uint64_t writes = live->stream.writes;
+    int64_t end_ms = import_now_ms() + SILENCE_MS;
+    for (bool is_silent = false; progress == PROGRESS_DONE && !is_silent;) {
+        is_silent = import_now_ms() >= end_ms;
+        import_live_take_changes(live, STEP_MS);
+        if (is_silent || import_live_is_over(live) || live->source.needs_full_sync) {
+            progress = import_live_is_over(live) ? PROGRESS_FAILED : catch_up(live, control);
         }
-        return answer;
+        if (writes != live->stream.writes) {
+            writes = live->stream.writes;
+            end_ms = import_now_ms() + SILENCE_MS;
+            is_silent = false;
+        }
     }
-    import_report_say(report,
-                      report->lost == 0
-                          ? "Nothing is missing: move the clients now."
-                          : "Nothing is missing but what is named above: move the clients now.");
+    return progress;
+}
+
+/* Stops the source's writes and applies the last of them. */
+static enum progress stop_writes(struct import_live *live, struct import_control *control)
+{
+    struct import_source_state state;
+    enum progress progress = catch_up(live, control); /* so that the pause is short */
+    if (progress != PROGRESS_DONE) {
+        return progress;
+    }
+    if (!import_control_read_state(control, &state) || !import_control_check_sentinel(control) ||
+        (!state.is_quorum && !import_control_pause(control))) {
+        return PROGRESS_FAILED;
+    }
+    return control->is_paused ? catch_up(live, control) : wait_for_silence(live, control);
+}
+
+/* Proves that the stream has had no more than `writes` writes. The pause may have run out or been
+ * ended by somebody else. */
+static enum progress confirm(struct import_live *live, struct import_control *control,
+                             uint64_t writes)
+{
+    enum progress progress = catch_up(live, control);
+    if (progress == PROGRESS_DONE && live->stream.writes != writes) {
+        import_report_say(live->source.report,
+                          "The source was written to during the cut-over, because %s. Start "
+                          "again with --force.",
+                          control->is_paused ? "its pause ended early"
+                                             : "a client is still active");
+        return PROGRESS_FAILED;
+    }
+    return progress;
+}
+
+static enum progress attempt(struct import_live *live, struct import_control *control)
+{
+    enum progress progress = stop_writes(live, control);
+    if (progress != PROGRESS_DONE) {
+        return progress;
+    }
+    uint64_t writes = live->stream.writes;
+    if (import_live_remove_lost(live) != CTL_OK) {
+        return PROGRESS_FAILED;
+    }
+    bool is_equal = import_compare(live, control);
+    progress = import_live_is_over(live) ? PROGRESS_FAILED : confirm(live, control, writes);
+    if (progress != PROGRESS_DONE) {
+        return progress;
+    }
+    if (!is_equal || import_target_resume_expiry(&live->target) != CTL_OK) {
+        return PROGRESS_FAILED;
+    }
+    /* The long pause comes last, so that a crash of this program hardly ever leaves it behind. */
+    if (control->is_paused && !import_control_pause_long(control)) {
+        return PROGRESS_FAILED;
+    }
+    return confirm(live, control, writes);
+}
+
+static void announce(struct import_report *report, bool is_paused)
+{
+    import_report_say(report, report->lost == 0
+                                  ? "Nothing is missing: move the clients now."
+                                  : "The cluster lacks what is named above. Move the clients now "
+                                    "only if they can do without it.");
     if (is_paused) {
-        import_report_say(report,
-                          "Writes at the source wait for an hour, so that none goes astray; "
-                          "CLIENT UNPAUSE there ends that.");
+        import_report_say(report, "Writes at the source wait for an hour, so that none is lost. "
+                                  "Run CLIENT UNPAUSE there to end the pause.");
     }
-    return CTL_OK;
+}
+
+bool import_cut_over_is_possible(struct import_live *live)
+{
+    struct import_control control = {.source = &live->source};
+    struct import_source_state state;
+    bool is_possible =
+        import_control_read_state(&control, &state) && import_control_check_sentinel(&control);
+    import_control_close(&control);
+    return is_possible;
 }
 
 enum ctl_exit import_cut_over(struct import_live *live)
 {
-    char error[CTL_ERROR_BYTES];
-    struct control control = {live, ctl_connect(&live->source.node, error, sizeof(error))};
-    if (control.context == NULL) {
-        return complain(&control, error);
+    struct import_control control = {.source = &live->source};
+    enum progress progress = attempt(live, &control);
+    while (progress == PROGRESS_NEEDS_FULL_SYNC) {
+        import_control_unpause(&control); /* a full sync takes too long for clients to wait */
+        progress = import_live_sync_again(live) ? attempt(live, &control) : PROGRESS_FAILED;
     }
-    enum ctl_exit answer = run(&control);
-    redisFree(control.context);
-    return answer;
+    if (progress == PROGRESS_DONE) {
+        announce(live->source.report, control.is_paused);
+    } else {
+        import_control_unpause(&control);
+        import_report_say(live->source.report, "The cut-over failed: do not move the clients.");
+    }
+    import_control_close(&control);
+    return progress == PROGRESS_DONE ? CTL_OK : CTL_NO;
 }

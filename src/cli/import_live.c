@@ -63,8 +63,8 @@ static enum ctl_exit take_all(struct import_live *live)
     import_target_drop(&live->target);
     live->target.is_once = false;
     buf_clear(&live->pending);
-    enum ctl_exit answer = import_source_fetch(&live->source, &live->dump);
-    live->first = live->source.applied;
+    live->synced_ms = import_now_ms();
+    enum ctl_exit answer = import_source_fetch(&live->source, &live->dump, &live->first);
     live->taken = live->first;
     if (answer == CTL_OK) {
         answer = load(live);
@@ -73,6 +73,7 @@ static enum ctl_exit take_all(struct import_live *live)
     live->target.is_once = true;
     live->lost_bytes = buf_size(&report->names);
     if (answer == CTL_OK) {
+        live->source.applied = live->first;
         import_report_say(report, "All data is in: %llu keys. Its changes follow.",
                           (unsigned long long)report->keys);
         import_report_begin(report, 0);
@@ -80,14 +81,17 @@ static enum ctl_exit take_all(struct import_live *live)
     return answer;
 }
 
-static enum ctl_exit begin_anew(struct import_live *live)
+bool import_live_sync_again(struct import_live *live)
 {
     struct import_report *report = live->source.report;
-    import_report_say(report, "The source cannot go on where we were: all data comes again, and "
-                              "replaces what the cluster has.");
+    import_report_say(report, "%s. A new full sync replaces the cluster's data.",
+                      live->stream.is_lost
+                          ? "Keys came into the database from another one"
+                          : "The source no longer has the changes that were missed");
     import_report_clear(report);
     live->must_empty = true;
-    return take_all(live);
+    live->source.has_failed |= take_all(live) != CTL_OK;
+    return !live->source.has_failed;
 }
 
 /* ---- Changes ---- */
@@ -110,6 +114,10 @@ static enum ctl_exit take_changes(struct import_live *live)
     while (answer == CTL_OK && parse == PARSE_DONE && buf_size(&live->pending) > 0) {
         size_t size = 0;
         parse = import_stream_take(&live->stream, &live->target, buf_slice(&live->pending), &size);
+        if (live->stream.is_lost) {
+            import_source_abandon(&live->source);
+            return CTL_OK;
+        }
         if (parse == PARSE_DONE) {
             buf_consume(&live->pending, size);
             live->taken += size;
@@ -128,17 +136,18 @@ static enum ctl_exit take_changes(struct import_live *live)
     return answer;
 }
 
-/* Takes what there is; false: there is no use in going on. */
-static bool take(struct import_live *live)
+void import_live_take_changes(struct import_live *live, int wait_ms)
 {
     struct import_source *source = &live->source;
-    enum ctl_exit answer = CTL_OK;
-    if (live->stream.is_lost) {
-        source->has_begun_anew = true;
+    struct pollfd one = {.fd = import_source_descriptor(source), .events = POLLIN};
+    bool is_idle = import_spool_size(&source->changes) == 0 && !source->needs_full_sync;
+    (void)poll(&one, 1, is_idle ? wait_ms : 0);
+    import_source_serve(source);
+    if (source->needs_full_sync || source->has_failed) {
+        return;
     }
-    if (source->has_begun_anew) {
-        answer = begin_anew(live);
-    } else if (import_spool_size(&source->changes) > 0) {
+    enum ctl_exit answer = import_target_keep_paused(&live->target);
+    if (answer == CTL_OK && import_spool_size(&source->changes) > 0) {
         answer =
             import_spool_take(&source->changes, &live->pending) ? take_changes(live) : CTL_FAILED;
         import_report_progress(source->report, "changes", source->applied - live->first,
@@ -149,22 +158,13 @@ static bool take(struct import_live *live)
         import_source_tell(source);
     }
     source->has_failed |= answer != CTL_OK;
-    return !source->has_failed;
 }
 
-bool import_live_follow(struct import_live *live, uint64_t number, int64_t end_ms)
+bool import_live_has_applied(const struct import_live *live, const struct import_position *position)
 {
-    struct import_source *source = &live->source;
-    while (source->applied < number && !import_live_is_over(live) && import_now_ms() < end_ms) {
-        bool is_idle = import_spool_size(&source->changes) == 0 && !source->has_begun_anew;
-        struct pollfd one = {.fd = import_source_descriptor(source), .events = POLLIN};
-        (void)poll(&one, 1, is_idle ? TICK_MS : 0);
-        import_source_serve(source);
-        if (!take(live)) {
-            return false;
-        }
-    }
-    return source->applied >= number;
+    const struct import_source *source = &live->source;
+    return !source->needs_full_sync && !source->has_failed &&
+           import_source_has_history(source, position) && source->applied >= position->offset;
 }
 
 enum ctl_exit import_live_remove_lost(struct import_live *live)
@@ -201,12 +201,15 @@ static bool follow(struct import_live *live)
         struct pollfd keys = {.fd = is_terminal ? STDIN_FILENO : -1, .events = POLLIN};
         char line[256];
         if (poll(&keys, 1, 0) > 0) {
-            if (read(STDIN_FILENO, line, sizeof(line)) > 0) {
+            is_terminal = read(STDIN_FILENO, line, sizeof(line)) > 0;
+            if (is_terminal && import_cut_over_is_possible(live)) {
                 return true;
             }
-            is_terminal = false;
+            import_report_say(live->source.report, "The import continues.");
         }
-        (void)import_live_follow(live, UINT64_MAX, import_now_ms() + TICK_MS);
+        if (!live->source.needs_full_sync || import_live_sync_again(live)) {
+            import_live_take_changes(live, TICK_MS);
+        }
     }
     return false;
 }
@@ -214,7 +217,8 @@ static bool follow(struct import_live *live)
 enum ctl_exit import_live_run(struct import_live *live, bool cuts_over)
 {
     struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
-    enum ctl_exit answer = take_all(live);
+    enum ctl_exit answer =
+        !cuts_over || import_cut_over_is_possible(live) ? take_all(live) : CTL_NO;
     if (answer != CTL_OK) {
         return answer;
     }
@@ -226,8 +230,13 @@ enum ctl_exit import_live_run(struct import_live *live, bool cuts_over)
     if (live->source.has_failed) {
         return CTL_NO;
     }
-    import_report_say(live->source.report, "Ended. What the source is told from now on is missing "
-                                           "in the cluster.");
+    if (live->source.needs_full_sync) {
+        import_report_say(live->source.report, "Ended while a full sync was outstanding: the "
+                                               "cluster lacks changes of the source.");
+        return CTL_NO;
+    }
+    import_report_say(live->source.report, "Ended without a cut-over. The cluster lacks the "
+                                           "source's latest and future writes.");
     answer = import_live_remove_lost(live);
     return answer == CTL_OK ? import_target_resume_expiry(&live->target) : answer;
 }

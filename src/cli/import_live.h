@@ -16,6 +16,8 @@ struct import_live {
     uint64_t first;     /* number of the last byte before the changes */
     uint64_t taken;     /* number of the last byte that is in the batch */
     size_t lost_bytes;  /* of report->names, when all data was in */
+    int64_t synced_ms;  /* when the last full sync began */
+    bool verifies_all;  /* a cut-over compares every key */
     bool must_empty;    /* the cluster holds keys, which go when all data of the source is here */
 };
 
@@ -23,9 +25,16 @@ struct import_live {
  * has the server pause its writes, fetches the last of them, and compares. */
 enum ctl_exit import_live_run(struct import_live *live, bool cuts_over);
 
-/* Takes changes until the cluster has all up to a number; false: it has not by then (monotonic), or
- * the user or a failure has ended it. */
-bool import_live_follow(struct import_live *live, uint64_t number, int64_t end_ms);
+/* Waits up to wait_ms for changes, and applies a portion of them. Does nothing while a full sync is
+ * needed. A failure is printed, and makes import_live_is_over true. */
+void import_live_take_changes(struct import_live *live, int wait_ms);
+
+/* Replaces the cluster's data by a new full sync. Fails like import_live_take_changes. */
+bool import_live_sync_again(struct import_live *live);
+
+/* Whether the cluster has all data and every change up to a position of the source. */
+bool import_live_has_applied(const struct import_live *live,
+                             const struct import_position *position);
 
 /* Removes what changes have made of keys that were not taken with the rest of the data: a list of
  * which only the newest elements are there is worse than none. */

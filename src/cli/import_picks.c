@@ -2,7 +2,6 @@
 #include "cli/import_picks.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
 #include "base/rdb.h"
@@ -37,55 +36,51 @@ void import_picks_offer(struct import_picks *picks, const struct import_rdb_item
 }
 
 /* Why a key is not as it was; NULL: it is. */
-static const char *find_difference(redisContext *cluster, const struct import_pick *pick,
-                                   bool *is_answered)
+static const char *find_difference(const struct import_pick *pick, const redisReply *type,
+                                   const redisReply *expiry)
 {
-    struct slice key = buf_slice(&pick->key);
-    redisReply *type = redisCommand(cluster, "TYPE %b", key.bytes, key.size);
-    redisReply *expiry = redisCommand(cluster, "PEXPIRETIME %b", key.bytes, key.size);
-    const char *why = NULL;
-    *is_answered = type != NULL && expiry != NULL && type->type == REDIS_REPLY_STATUS &&
-                   expiry->type == REDIS_REPLY_INTEGER;
-    if (*is_answered && strcmp(type->str, pick->type) != 0) {
-        why = "another type in the cluster, or not there";
-    } else if (*is_answered &&
-               llabs(expiry->integer - (pick->expiry_ms == 0 ? -1 : pick->expiry_ms)) > SLACK_MS) {
-        why = "another time to live in the cluster";
+    if (!slice_equals(import_reply_text(type), slice_of_string(pick->type))) {
+        return "another type in the cluster, or not there";
     }
-    freeReplyObject(type);
-    freeReplyObject(expiry);
-    return why;
+    return llabs(expiry->integer - (pick->expiry_ms == 0 ? -1 : pick->expiry_ms)) > SLACK_MS
+               ? "another time to live in the cluster"
+               : NULL;
 }
 
 enum ctl_exit import_picks_compare(const struct import_picks *picks, struct import_target *target)
 {
-    char error[CTL_ERROR_BYTES];
-    redisContext *cluster = ctl_connect(target->node, error, sizeof(error));
-    bool is_answered = cluster != NULL;
+    struct import_report *report = target->report;
+    struct import_pipeline query = {.count = 0};
     uint32_t different = 0;
     uint32_t compared = 0;
-    for (uint32_t i = 0; i < picks->count && is_answered; i++) {
+    for (uint32_t i = 0; i < picks->count; i++) {
+        import_pipeline_select(&query, picks->all[i].database);
+        (void)import_pipeline_ask(&query, "TYPE", buf_slice(&picks->all[i].key));
+        (void)import_pipeline_ask(&query, "PEXPIRETIME", buf_slice(&picks->all[i].key));
+    }
+    enum ctl_exit answer = picks->count == 0 ? CTL_OK : import_target_query(target, &query);
+    /* The time is read after the replies, because a key can expire while they are awaited. */
+    int64_t soon_ms = ((int64_t)time(NULL) + 2) * MS_PER_SECOND;
+    for (size_t i = 0; i < picks->count && answer == CTL_OK; i++) {
         const struct import_pick *pick = &picks->all[i];
-        int64_t soon_ms = ((int64_t)time(NULL) + 2) * MS_PER_SECOND;
+        struct slice key = buf_slice(&pick->key);
         if ((pick->expiry_ms != 0 && pick->expiry_ms < soon_ms) ||
-            import_report_has_lost(target->report, pick->database, buf_slice(&pick->key))) {
+            import_report_has_lost(report, pick->database, key, buf_size(&report->names))) {
             continue;
         }
-        freeReplyObject(redisCommand(cluster, "SELECT %d", (int)pick->database));
-        const char *why = find_difference(cluster, pick, &is_answered);
+        const char *why = find_difference(pick, query.replies[3 * i + 1], query.replies[3 * i + 2]);
         compared++;
         if (why != NULL) {
             different++;
-            import_report_lose(target->report, pick->database, buf_slice(&pick->key), why);
+            import_report_lose(report, pick->database, key, why);
         }
     }
-    redisFree(cluster);
-    if (!is_answered) {
-        return ctl_complain(target->node, cluster == NULL ? error : "it does not answer any more");
+    import_pipeline_clear(&query);
+    if (answer == CTL_OK) {
+        import_report_say(report, "Looked for %u random keys: %u are missing or differ.", compared,
+                          different);
     }
-    import_report_say(target->report, "Looked for %u random keys: %u are missing or differ.",
-                      compared, different);
-    return CTL_OK;
+    return answer;
 }
 
 void import_picks_free(struct import_picks *picks)

@@ -85,9 +85,9 @@ void import_report_lose(struct import_report *report, uint64_t database, struct 
 }
 
 bool import_report_has_lost(const struct import_report *report, uint64_t database,
-                            struct slice name)
+                            struct slice name, size_t bytes)
 {
-    struct bytes_reader names = bytes_reader_of(buf_slice(&report->names));
+    struct bytes_reader names = bytes_reader_of(slice_of(buf_slice(&report->names).bytes, bytes));
     while (bytes_left(&names) > 0) {
         uint64_t its_database = bytes_get_varint(&names);
         if (slice_equals(bytes_get_slice(&names), name) && its_database == database) {
@@ -151,6 +151,12 @@ void import_report_progress(struct import_report *report, const char *what, uint
 void import_report_print(struct import_report *report)
 {
     import_report_end_line(report);
+    if (report->unchecked > 0) {
+        import_report_say(report,
+                          "Warning: the cluster's replies to %llu changes were lost. The changes "
+                          "ran once, but an error among the replies would have gone unnoticed.",
+                          (u64)report->unchecked);
+    }
     (void)printf("taken: %llu keys", (u64)report->keys);
     if (report->libraries > 0) {
         (void)printf(", %llu libraries of functions", (u64)report->libraries);

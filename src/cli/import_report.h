@@ -20,8 +20,9 @@ struct import_report {
     uint64_t keys;
     uint64_t libraries;
     uint64_t scripts;
-    uint64_t commands; /* changes that followed the whole data */
-    uint64_t lost;     /* keys and commands that the cluster lacks */
+    uint64_t commands;  /* changes that followed the whole data */
+    uint64_t lost;      /* keys and commands that the cluster lacks */
+    uint64_t unchecked; /* changes that were applied, but whose replies were lost */
     struct import_reason reasons[IMPORT_REASONS_MAX];
     uint32_t reasons_count;
     struct buf names; /* of what is lost: database (varint) and name, the first MiB of them */
@@ -38,9 +39,9 @@ int64_t import_now_ms(void);
 void import_report_lose(struct import_report *report, uint64_t database, struct slice name,
                         const char *reason);
 
-/* Whether that was said of a key. */
+/* Whether that was reported of a key, within the first `bytes` of report->names. */
 bool import_report_has_lost(const struct import_report *report, uint64_t database,
-                            struct slice name);
+                            struct slice name, size_t bytes);
 
 /* Forgets everything, and frees its memory. */
 void import_report_clear(struct import_report *report);

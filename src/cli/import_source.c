@@ -8,16 +8,20 @@
 #include <sys/socket.h>
 
 #include "base/number.h"
+#include "cli/import_pipeline.h"
 
 enum {
     ANSWER_SECONDS = 5,
     SILENCE_MS = 60000, /* a server that forks for long still sends line breaks */
     TELL_MS = 1000,
-    RETRY_MS = 1000,
+    RETRY_MS = 250,
     PIECE_BYTES = 256 * 1024,
     PIECES_MAX = 64, /* at once: the cluster is waiting */
     MARK_BYTES = 40, /* behind data whose size was not known in advance */
     LINE_BYTES = 512,
+    OFFER_MS = 2000, /* the server's child process waits while its data is not read */
+    FULL_SYNCS_MAX = 10,
+    FULL_SYNCS_BREAK_MS = 600000, /* after this long without a full sync, counting starts again */
 };
 
 typedef unsigned long long u64;
@@ -41,8 +45,18 @@ enum ctl_exit import_source_complain(const struct import_source *source, const c
         {"NOAUTH", "the password stands in its address, redis://user:password@host:port"},
         {"NOPERM", "its user needs the rights ~* +psync +replconf +ping +info +client +select "
                    "+@read"},
-        {"ERR unknown command", "it lets nobody follow it, as hosted servers do; import a dump.rdb "
-                                "of it, which its operator can save"},
+        {"ERR unknown command", "hosted servers and Sentinels accept no replicas; import from the "
+                                "master, or import a dump.rdb that its operator saves"},
+        {"it is a Sentinel",
+         "import from the master, which SENTINEL GET-MASTER-ADDR-BY-NAME names"},
+        {"it is a replica", "a pause does not stop its master's writes, so import from the master "
+                            "to cut over"},
+        {"Sentinel monitors", "a pause would trigger a failover, and clients would write to the "
+                              "promoted replica. Before the cut-over, run SENTINEL REMOVE NAME on "
+                              "every Sentinel, or stop them all"},
+        {"too many full syncs", "raise its repl-backlog-size and its client-output-buffer-limit "
+                                "for replicas, and check the link. If keys move between its "
+                                "databases, import all databases"},
         {"no TLS with it", "--cacert names who vouches for it; redis:// is without TLS"},
         {"Connection reset", "does it want TLS? Then its address begins with rediss://"},
         {"", "is it up, and is that its address?"},
@@ -63,13 +77,14 @@ static void disconnect(struct import_source *source)
 {
     redisFree(source->context);
     source->context = NULL;
+    source->is_offered = false;
     buf_clear(&source->line);
 }
 
 int import_source_descriptor(void *context)
 {
     struct import_source *source = context;
-    return source->context == NULL ? -1 : source->context->fd;
+    return source->context == NULL || source->needs_full_sync ? -1 : source->context->fd;
 }
 
 /* Appends what comes next, waiting for it; false: nothing does any more. */
@@ -125,7 +140,7 @@ void import_source_tell(struct import_source *source)
 {
     char number[NUMBER_INT64_BYTES + 1];
     number[number_format_uint64(source->applied, number)] = '\0';
-    if (source->context != NULL) {
+    if (source->context != NULL && !source->needs_full_sync) {
         say(source, "REPLCONF", "ACK", number);
     }
     source->told_ms = import_now_ms();
@@ -133,16 +148,28 @@ void import_source_tell(struct import_source *source)
 
 /* ---- The question ---- */
 
-/* Reads "FULLRESYNC history number" or "CONTINUE [history]". */
+bool import_source_has_history(const struct import_source *source,
+                               const struct import_position *position)
+{
+    return strcmp(source->history, position->history) == 0;
+}
+
+bool import_source_is_refusal(const char *error)
+{
+    static const char *const refusals[] = {"WRONGPASS", "NOAUTH", "DENIED", "ERR", NULL};
+    return import_error_is_one_of(error, refusals) && !import_error_is_temporary(error);
+}
+
+/* Reads "FULLRESYNC history number" or "CONTINUE [history]". The position of a full sync is only an
+ * offer: the cluster has nothing of it yet. */
 static enum answer read_answer(struct import_source *source, const char *line)
 {
     char history[IMPORT_HISTORY_BYTES] = "";
     u64 number = 0;
-    if (sscanf(line, "+FULLRESYNC %63s %llu", history, &number) == 2) {
-        source->has_begun_anew = true;
-        (void)snprintf(source->history, sizeof(source->history), "%s", history);
-        source->received = number;
-        source->applied = number;
+    if (sscanf(line, "+FULLRESYNC %63s %llu", source->offer.history, &number) == 2) {
+        source->offer.offset = number;
+        source->is_offered = true;
+        source->needs_full_sync = true;
         return ANSWER_ALL;
     }
     if (strncmp(line, "+CONTINUE", 9) == 0) {
@@ -151,31 +178,37 @@ static enum answer read_answer(struct import_source *source, const char *line)
         }
         return ANSWER_GOES_ON;
     }
-    bool is_passing = strncmp(line, "-NOMASTERLINK", 13) == 0 ||
-                      strncmp(line, "-LOADING", 8) == 0 || strncmp(line, "-MASTERDOWN", 11) == 0;
-    return is_passing ? ANSWER_LATER : ANSWER_REFUSED;
+    return import_error_is_temporary(line + 1) ? ANSWER_LATER : ANSWER_REFUSED;
 }
 
-/* Connects and asks to go on behind what was received, or for all. error is that of a refusal, or
- * why there is no answer yet. */
+/* Sends one REPLCONF, which an older server may not know. False: see error. */
+static bool configure(struct import_source *source, int count, const char **words, char *error)
+{
+    redisReply *reply = ctl_call(source->context, ANSWER_SECONDS, count, words, error);
+    freeReplyObject(reply);
+    return reply != NULL || strncmp(error, "ERR Unrecognized", 16) == 0;
+}
+
+/* Connects and asks to continue after what was received, or for all data. error is that of a
+ * refusal, or why there is no answer yet. */
 static enum answer ask(struct import_source *source, bool wants_all, char error[CTL_ERROR_BYTES])
 {
     static const char *can[] = {"REPLCONF", "capa", "eof", "capa", "psync2"};
+    /* Valkey 9 sends hashes whose fields expire only to replicas of its own version. */
+    static const char *version[] = {"REPLCONF", "version", "9.0.0"};
     char next[NUMBER_INT64_BYTES + 1];
     char line[LINE_BYTES];
     disconnect(source);
     source->context = ctl_connect(&source->node, error, CTL_ERROR_BYTES);
-    if (source->context == NULL) {
-        bool is_lasting = strncmp(error, "WRONGPASS", 9) == 0 || strncmp(error, "ERR", 3) == 0;
-        return is_lasting ? ANSWER_REFUSED : ANSWER_NONE;
-    }
-    redisReply *reply = ctl_call(source->context, ANSWER_SECONDS, 5, can, error);
-    if (reply == NULL && strncmp(error, "ERR Unrecognized", 16) != 0) {
-        bool is_refused = source->context->err == 0;
+    if (source->context == NULL || !configure(source, 5, can, error) ||
+        !configure(source, 3, version, error)) {
+        bool is_refused =
+            source->context == NULL ? import_source_is_refusal(error) : source->context->err == 0;
         disconnect(source);
-        return is_refused ? ANSWER_REFUSED : ANSWER_NONE;
+        return import_error_is_temporary(error) ? ANSWER_LATER
+               : is_refused                     ? ANSWER_REFUSED
+                                                : ANSWER_NONE;
     }
-    freeReplyObject(reply);
     next[number_format_uint64(source->received + 1, next)] = '\0';
     say(source, "PSYNC", wants_all ? "?" : source->history, wants_all ? "-1" : next);
     if (!read_line(source, line)) {
@@ -184,6 +217,7 @@ static enum answer ask(struct import_source *source, bool wants_all, char error[
         return ANSWER_NONE;
     }
     enum answer answer = read_answer(source, line);
+    source->heard_ms = import_now_ms();
     if (answer == ANSWER_LATER || answer == ANSWER_REFUSED) {
         (void)snprintf(error, CTL_ERROR_BYTES, "%.200s", line + 1);
         disconnect(source);
@@ -241,7 +275,7 @@ static enum ctl_exit ask_for_all(struct import_source *source)
 {
     char error[CTL_ERROR_BYTES] = "";
     int64_t end_ms = import_now_ms() + SILENCE_MS;
-    bool was_there = source->history[0] != '\0';
+    bool was_there = source->offer.history[0] != '\0';
     enum answer answer = ask(source, true, error);
     while ((answer == ANSWER_LATER || (answer == ANSWER_NONE && was_there)) &&
            import_now_ms() < end_ms) {
@@ -251,20 +285,38 @@ static enum ctl_exit ask_for_all(struct import_source *source)
     return answer == ANSWER_ALL ? CTL_OK : import_source_complain(source, error);
 }
 
-enum ctl_exit import_source_fetch(struct import_source *source, struct import_spool *dump)
+enum ctl_exit import_source_fetch(struct import_source *source, struct import_spool *dump,
+                                  uint64_t *offset)
 {
     char header[LINE_BYTES];
-    import_spool_clear(dump);
+    if (import_now_ms() - source->synced_ms > FULL_SYNCS_BREAK_MS) {
+        source->full_syncs = 0;
+    }
     import_spool_clear(&source->changes);
-    if (ask_for_all(source) != CTL_OK) {
-        return CTL_NO;
+    source->needs_full_sync = true;
+    source->applied = 0;
+    while (source->needs_full_sync) {
+        if (++source->full_syncs > FULL_SYNCS_MAX) {
+            return import_source_complain(source, "too many full syncs in a row were needed");
+        }
+        if (!source->is_offered && ask_for_all(source) != CTL_OK) {
+            return CTL_NO;
+        }
+        source->is_offered = false;
+        import_spool_clear(dump);
+        source->needs_full_sync = !read_line(source, header) || !receive_data(source, dump, header);
+        if (source->has_failed) {
+            return CTL_FAILED;
+        }
+        if (source->needs_full_sync) {
+            import_report_say(source->report, "The full sync broke off; trying again.");
+        }
     }
-    if (!read_line(source, header) || !receive_data(source, dump, header)) {
-        return source->has_failed
-                   ? CTL_FAILED
-                   : import_source_complain(source, "the connection broke while all data came");
-    }
-    source->has_begun_anew = false;
+    (void)snprintf(source->history, sizeof(source->history), "%s", source->offer.history);
+    source->received = source->offer.offset;
+    source->synced_ms = import_now_ms();
+    source->heard_ms = source->synced_ms;
+    *offset = source->received;
     import_source_tell(source); /* some send the changes only then */
     import_source_serve(source);
     return CTL_OK;
@@ -281,13 +333,11 @@ static void connect_again(struct import_source *source)
         import_report_say(source->report, "The source is back; its changes go on where they were.");
         import_source_tell(source);
         return;
-    case ANSWER_ALL: /* see has_begun_anew */
-        disconnect(source);
-        return;
     case ANSWER_REFUSED:
         source->has_failed = true;
         (void)import_source_complain(source, error);
         return;
+    case ANSWER_ALL: /* see needs_full_sync */
     case ANSWER_LATER:
     case ANSWER_NONE:
         return;
@@ -309,7 +359,9 @@ static void take_changes(struct import_source *source)
         }
         ssize_t got =
             recv(source->context->fd, buf_reserve(bytes, PIECE_BYTES), PIECE_BYTES, MSG_DONTWAIT);
-        if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
+        /* The server sends PING regularly, so a silent link is broken. */
+        if (got < 0 && (errno == EAGAIN || errno == EINTR) &&
+            import_now_ms() - source->heard_ms < SILENCE_MS) {
             return;
         }
         if (got <= 0) {
@@ -318,6 +370,7 @@ static void take_changes(struct import_source *source)
             return;
         }
         buf_commit(bytes, (size_t)got);
+        source->heard_ms = import_now_ms();
     }
 }
 
@@ -325,18 +378,29 @@ void import_source_serve(void *context)
 {
     struct import_source *source = context;
     int64_t now_ms = import_now_ms();
-    if (source->has_begun_anew || source->has_failed) {
+    if (source->is_offered && now_ms - source->heard_ms >= OFFER_MS) {
+        disconnect(source);
+    }
+    if (source->needs_full_sync || source->has_failed) {
         return;
     }
     if (source->context == NULL && now_ms - source->tried_ms >= RETRY_MS) {
         connect_again(source);
     }
-    if (source->context != NULL) {
+    if (source->context != NULL && !source->needs_full_sync) {
         take_changes(source);
     }
     if (source->context != NULL && now_ms - source->told_ms >= TELL_MS) {
         import_source_tell(source);
     }
+}
+
+void import_source_abandon(struct import_source *source)
+{
+    if (!source->is_offered) {
+        disconnect(source);
+    }
+    source->needs_full_sync = true;
 }
 
 void import_source_close(struct import_source *source)

@@ -10,8 +10,10 @@ struct import_stream {
     struct resp_parser *parser;
     uint64_t database;
     bool is_in_transaction; /* between MULTI and EXEC: the batch may not end here */
-    bool is_lost;           /* of several databases one is wanted, and a key went between them */
-    bool is_asked;          /* how far we are; the caller answers and resets it */
+    bool is_lost; /* one database is wanted, and a command may have brought keys from another */
+    bool has_crossing_script; /* a script that EVALSHA can run may use another database */
+    uint64_t writes;          /* commands for the wanted databases, except for messages */
+    bool is_asked;            /* how far we are; the caller answers and resets it */
 };
 
 /* database: that of the first command, unless SELECT stands before it. */

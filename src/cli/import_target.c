@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -36,7 +37,7 @@ static short wait_for(const struct import_target *target, short events, int time
         {.fd = target->context == NULL ? -1 : target->context->fd, .events = events},
         {.fd = other == NULL ? -1 : other->descriptor(other->context), .events = POLLIN}};
     int ready = poll(both, 2, timeout_ms);
-    if (other != NULL && (ready <= 0 || both[1].revents != 0)) {
+    if (other != NULL) { /* also while it has no connection, so that it can reconnect */
         other->serve(other->context);
     }
     return ready <= 0 ? 0 : both[0].revents;
@@ -61,14 +62,14 @@ static void disconnect(struct import_target *target)
 
 static bool connect_to(struct import_target *target, char *error)
 {
-    target->context = ctl_connect(target->node, error, CTL_ERROR_BYTES);
+    target->context = ctl_connect(import_target_node(target), error, CTL_ERROR_BYTES);
     return target->context != NULL;
 }
 
 static enum ctl_exit complain(const struct import_target *target, const char *error)
 {
     import_report_end_line(target->report);
-    return ctl_complain(target->node, error);
+    return ctl_complain(import_target_node(target), error);
 }
 
 redisReply *import_target_ask(struct import_target *target, int argc, const char **argv)
@@ -87,6 +88,7 @@ redisReply *import_target_ask(struct import_target *target, int argc, const char
 enum ctl_exit import_target_open(struct import_target *target)
 {
     static const char *words[] = {"CONFIG", "GET", "proto-max-bulk-len"};
+    (void)signal(SIGPIPE, SIG_IGN); /* hiredis raises it on a broken connection */
     redisReply *reply = import_target_ask(target, 3, words);
     if (reply == NULL) {
         return CTL_NO;
@@ -107,10 +109,11 @@ void import_target_close(struct import_target *target)
         freeReplyObject(import_target_ask(target, 3, resume));
     }
     if (target->has_marker && target->context != NULL) {
-        static const char *select[] = {"SELECT", "0"};
-        const char *remove[] = {"DEL", target->marker};
-        freeReplyObject(import_target_ask(target, 2, select));
-        freeReplyObject(import_target_ask(target, 2, remove));
+        struct import_pipeline query = {.count = 0};
+        import_pipeline_select(&query, 0);
+        (void)import_pipeline_ask(&query, "DEL", slice_of_string(target->marker));
+        (void)import_target_query(target, &query);
+        import_pipeline_clear(&query);
     }
     disconnect(target);
     buf_deinit(&target->batch);
@@ -229,27 +232,15 @@ static void drop_command(struct import_target *target, uint32_t number)
 
 /* ---- What is answered ---- */
 
-static bool begins_with_any(struct slice text, const char *const *words)
-{
-    for (; *words != NULL; words++) {
-        size_t size = strlen(*words);
-        if (text.size >= size && memcmp(text.bytes, *words, size) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 enum outcome import_target_judge(struct slice text, char *error)
 {
-    static const char *const passing[] = {"CLUSTERDOWN", "UNKNOWN ", "LOADING",
-                                          "TRYAGAIN",    "BUSY ",    NULL};
-    static const char *const lasting[] = {"OOM", "NOPERM", "NOAUTH", "READONLY", "MISCONF", NULL};
+    static const char *const lasting[] = {"OOM",     "NOPERM",   "NOAUTH", "READONLY",
+                                          "MISCONF", "DISKFULL", NULL};
     (void)snprintf(error, CTL_ERROR_BYTES, "%.*s", (int)text.size, (const char *)text.bytes);
-    if (begins_with_any(text, passing)) {
+    if (import_error_is_temporary(error) || strncmp(error, "MOVED ", 6) == 0) {
         return OUTCOME_AGAIN;
     }
-    return begins_with_any(text, lasting) ? OUTCOME_END : OUTCOME_DONE;
+    return import_error_is_one_of(error, lasting) ? OUTCOME_END : OUTCOME_DONE;
 }
 
 /* Says that a command was refused: by its key, and by its name unless that is RESTORE. */
@@ -315,16 +306,47 @@ static void settle(struct import_target *target, struct slice replies)
 
 /* ---- What may be done twice ---- */
 
+static bool is_select(const struct import_target *target, uint32_t number)
+{
+    return number == 0 ||
+           target->commands[number].database != target->commands[number - 1].database;
+}
+
+/* Sends the commands from first up to end, and appends their replies to in. */
+static enum outcome send_part(struct import_target *target, uint32_t first, uint32_t end,
+                              struct buf *in, char *error)
+{
+    struct buf part = {0};
+    struct slice from = command_bytes(target, first);
+    struct slice last = command_bytes(target, end - 1);
+    from.size = (size_t)(last.bytes + last.size - from.bytes);
+    enum outcome outcome =
+        exchange(target, from, end - first, &part) ? OUTCOME_DONE : OUTCOME_AGAIN;
+    struct slice replies = buf_slice(&part);
+    (void)snprintf(error, CTL_ERROR_BYTES, "the connection broke");
+    for (uint32_t i = first; i < end && outcome == OUTCOME_DONE; i++) {
+        outcome = take_reply(&replies, error);
+    }
+    buf_append_slice(in, buf_slice(&part));
+    buf_deinit(&part);
+    bool has_no_database = outcome == OUTCOME_DONE && is_select(target, first) && error[0] != '\0';
+    return has_no_database ? OUTCOME_END : outcome;
+}
+
+/* Each SELECT is sent alone. If a busy node refused it, the commands after it in a pipeline would
+ * write to the wrong database. */
 static enum outcome send_plainly(struct import_target *target, char *error)
 {
     struct buf in = {0};
-    enum outcome outcome = exchange(target, buf_slice(&target->batch), target->commands_count, &in)
-                               ? OUTCOME_DONE
-                               : OUTCOME_AGAIN;
-    struct slice replies = buf_slice(&in);
-    (void)snprintf(error, CTL_ERROR_BYTES, "the connection broke");
-    for (uint32_t i = 0; i < target->commands_count && outcome == OUTCOME_DONE; i++) {
-        outcome = take_reply(&replies, error);
+    enum outcome outcome = OUTCOME_DONE;
+    for (uint32_t first = 0; first < target->commands_count && outcome == OUTCOME_DONE;) {
+        uint32_t end = first + 1;
+        while (!is_select(target, first) && end < target->commands_count &&
+               !is_select(target, end)) {
+            end++;
+        }
+        outcome = send_part(target, first, end, &in, error);
+        first = end;
     }
     if (outcome == OUTCOME_DONE) {
         settle(target, buf_slice(&in));
@@ -394,7 +416,9 @@ static enum outcome read_queued(struct import_target *target, struct slice *repl
     for (uint32_t i = 0; i < FRAME_BEFORE + count + 2 && outcome == OUTCOME_DONE; i++) {
         outcome = take_reply(replies, error);
         bool is_command = i >= FRAME_BEFORE && i < FRAME_BEFORE + count;
-        if (outcome == OUTCOME_DONE && error[0] != '\0' && is_command) {
+        if (outcome == OUTCOME_DONE && error[0] != '\0' && !is_command) {
+            outcome = OUTCOME_END; /* without its frame, no batch can be sent safely */
+        } else if (outcome == OUTCOME_DONE && error[0] != '\0') {
             uint32_t number = i - FRAME_BEFORE - dropped++;
             note_refusal(target, number, error);
             drop_command(target, number);
@@ -451,6 +475,7 @@ static enum outcome try_batch(struct import_target *target, bool is_first, char 
     if (is_done) { /* what it refused, nobody knows any more */
         for (uint32_t i = 0; i < target->commands_count; i++) {
             count_taken(&target->commands[i]);
+            target->report->unchecked += target->commands[i].taken != NULL;
         }
         return OUTCOME_DONE;
     }
@@ -475,6 +500,7 @@ enum ctl_exit import_target_persist(struct import_target *target, import_attempt
                     PATIENCE_MS / 1000);
                 outcome = OUTCOME_END;
             } else {
+                import_target_choose_node(target, error);
                 rest(target, is_first ? 0 : REST_MS);
             }
         }

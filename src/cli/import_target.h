@@ -13,6 +13,7 @@
 
 #include "base/buf.h"
 #include "cli/ctl.h"
+#include "cli/import_pipeline.h"
 #include "cli/import_report.h"
 #include "wire/reply.h"
 
@@ -36,8 +37,11 @@ struct import_target {
     const struct import_other *other; /* NULL: none */
     bool has_only;                    /* one database alone is wanted */
     uint64_t only;
-    bool is_once;          /* commands may not be done twice; flush before changing it */
-    redisContext *context; /* NULL: not connected */
+    bool is_once;                  /* commands may not be done twice; flush before changing it */
+    redisContext *context;         /* NULL: not connected */
+    struct ctl_target leader;      /* the node that the last MOVED named; port 0: none */
+    bool is_redirected;            /* connections go to leader instead of node */
+    struct import_pipeline *query; /* during import_target_query */
     struct buf batch;
     struct import_command *commands;
     uint32_t commands_count;
@@ -76,6 +80,9 @@ enum ctl_exit import_target_flush(struct import_target *target);
  * that up. Answers as that. */
 enum ctl_exit import_target_pause_expiry(struct import_target *target);
 
+/* Renews the pause of expiry, if there is one and it is due. Fails if the pause has lapsed. */
+enum ctl_exit import_target_keep_paused(struct import_target *target);
+
 /* Ends it, if it was begun; fails if it did not hold all the time. */
 enum ctl_exit import_target_resume_expiry(struct import_target *target);
 
@@ -85,6 +92,10 @@ enum ctl_exit import_target_empty(struct import_target *target);
 
 /* Forgets what was not sent. */
 void import_target_drop(struct import_target *target);
+
+/* Runs commands that can be repeated, with the same retries and redirects as a batch. Errors that
+ * concern only one command are left in the replies. Answers as import_target_flush. */
+enum ctl_exit import_target_query(struct import_target *target, struct import_pipeline *query);
 
 /* Sends a command of its own and returns the reply; NULL, said, when there is none or it is an
  * error. */

@@ -3,9 +3,9 @@
 
 #include "cli/import_target_internal.h"
 
-enum { RENEW_MS = 60000 };
+enum { RENEW_MS = 60000, PAUSE_MS = 600000 };
 
-/* Milliseconds: so long keys outlive their time behind an import that was killed. */
+/* PAUSE_MS as text. If an import is killed, keys outlive their expiry by at most this time. */
 static const char expiry_pause[] = "600000";
 
 /* Sets how long the cluster's pause lasts; was_paused: whether there was one. */
@@ -33,7 +33,9 @@ static enum outcome try_pause(struct import_target *target, bool is_first, char 
     if (outcome != OUTCOME_DONE) {
         return outcome;
     }
-    bool has_lapsed = target->is_paused && !was_paused;
+    /* An attempt whose reply was lost may have begun a new pause, so the time counts, too. */
+    bool has_lapsed =
+        target->is_paused && (!was_paused || import_now_ms() - target->paused_ms >= PAUSE_MS);
     target->is_paused = true;
     target->paused_ms = asked_ms;
     (void)snprintf(error, CTL_ERROR_BYTES,

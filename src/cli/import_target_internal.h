@@ -23,7 +23,13 @@ enum ctl_exit import_target_persist(struct import_target *target, import_attempt
  * alone. Copies the text to error. */
 enum outcome import_target_judge(struct slice text, char *error);
 
-/* Renews the pause of expiry, if there is one and it is time to. */
-enum ctl_exit import_target_keep_paused(struct import_target *target);
+/* The node that connections go to. */
+static inline const struct ctl_target *import_target_node(const struct import_target *target)
+{
+    return target->is_redirected ? &target->leader : target->node;
+}
+
+/* Chooses the node for the next attempt, from the error that ended the last one. */
+void import_target_choose_node(struct import_target *target, const char *error);
 
 #endif

@@ -171,11 +171,23 @@ static bool needs_stream(const struct export_client *client)
     return !has_all && !session_is_killed(client->session);
 }
 
+/* Until the data begins, the receiver has nothing to do. Newlines keep it from timing out, and its
+ * silence does not count. */
+static void keep_waiting(struct executor *executor, struct export_client *client)
+{
+    uint64_t now_ms = executor_now_ms(executor);
+    if (now_ms >= client->blank_ms + BLANK_MS) {
+        client->blank_ms = now_ms;
+        client->heard_ms = now_ms;
+        buf_append_byte(&client->session->output, '\n');
+        session_touch(client->session);
+    }
+}
+
 /* Returns which index the copy has to be of. */
 static uint64_t wait_for_copy(struct executor *executor, struct export_client *client)
 {
     struct replica *replica = executor->replica;
-    uint64_t now_ms = executor_now_ms(executor);
     const struct peer_snapshot *copy = snapshot_send_copy(replica);
     if (client->index > 0 && copy != NULL && copy->index >= client->index) {
         const struct export_mark *mark = find_mark(&executor->export, copy->index);
@@ -190,12 +202,7 @@ static uint64_t wait_for_copy(struct executor *executor, struct export_client *c
         client->offset = executor->export.log.end;
         add_mark(executor, client->index);
     }
-    if (now_ms >= client->blank_ms + BLANK_MS) {
-        client->blank_ms = now_ms;
-        client->heard_ms = now_ms;
-        buf_append_byte(&client->session->output, '\n');
-        session_touch(client->session);
-    }
+    keep_waiting(executor, client);
     return client->index;
 }
 
@@ -225,6 +232,9 @@ static void serve_clients(struct executor *executor)
         } else if (client->phase == EXPORT_DATA || client->offset < export->log.end) {
             bool needs_copy = client->phase == EXPORT_DATA && !client->has_data;
             index = needs_copy && client->index > index ? client->index : index;
+            if (needs_copy) {
+                keep_waiting(executor, client);
+            }
             session_touch(client->session);
         }
         note_silence(executor, client);

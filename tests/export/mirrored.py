@@ -9,13 +9,14 @@
     mirrored.py compare-told PORT COPY      the same, of what Redis 7.0 tells its replicas
 """
 
+import contextlib
 import gc
 import itertools
 import os
 import random
 import sys
-import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Iterator
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
@@ -62,6 +63,8 @@ for i = tonumber(ARGV[1]), tonumber(ARGV[2]) do
 end
 return 1
 """
+EVERY_TYPE = [b"APPEND each:string v", b"RPUSH each:list v", b"SADD each:set v",
+              b"HSET each:hash f v", b"ZADD each:zset 1 v", b"XADD each:stream * f v"]
 
 
 def fill(port: int, keys: int) -> bool:
@@ -85,12 +88,17 @@ def write_steps(seed, steps, port, left_out=LEFT_OUT):
 
 
 def write(seed, steps, ports):
-    writers = [threading.Thread(target=write_steps, args=(f"{seed}/{port}/{place}", steps, port))
-               for place, port in enumerate(ports)]
+    """Raises the exception of a writer that failed."""
+    with ThreadPoolExecutor(len(ports)) as pool:
+        writers = [pool.submit(write_steps, f"{seed}/{place}", steps, port)
+                   for place, port in enumerate(ports)]
     for writer in writers:
-        writer.start()
-    for writer in writers:
-        writer.join()
+        writer.result()
+    # The comparison demands keys of every type. Whether the writers leave any depends on how their
+    # commands interleave, above all FLUSHDB.
+    connection = resp.Connection(ports[0], 2)
+    for line in EVERY_TYPE:
+        assert not connection.ask([line.split()])[0].startswith(b"-"), line
 
 
 def stream_commands(chance: random.Random, key: str) -> list[str]:
@@ -155,8 +163,15 @@ def named(reply):
     return dict(zip(reply[::2], reply[1::2]))
 
 
+class Loading(Exception):
+    """The server answered -LOADING."""
+
+
 def ask_all(connection: resp.Connection, commands: list[list[bytes]]) -> list[Any]:
-    return [plain(resp.parse(reply)) for reply in connection.ask(commands)]
+    replies = connection.ask(commands)
+    if any(reply.startswith(b"-LOADING") for reply in replies):
+        raise Loading
+    return [plain(resp.parse(reply)) for reply in replies]
 
 
 def ask(connection, *command):
@@ -232,15 +247,33 @@ def contents(connection, reads):
     return found
 
 
+def connect(port: int) -> resp.Connection:
+    """A redis-server that has just started may not listen yet."""
+    end = time.monotonic() + PATIENCE_S
+    while time.monotonic() < end:
+        with contextlib.suppress(ConnectionRefusedError):
+            return resp.Connection(port, 2)
+        time.sleep(0.05)
+    raise TimeoutError(f"nothing listens on port {port}")
+
+
 def compare(port, copy, reads):
     gc.disable()  # it would look at millions of lists again and again, and none is in a cycle
-    original, mirror = resp.Connection(port, 2), resp.Connection(copy, 2)
+    original, mirror = connect(port), connect(copy)
     end = time.monotonic() + PATIENCE_S
     for tries in itertools.count(1):
-        ours, theirs = contents(original, reads), contents(mirror, reads)
+        try:
+            ours, theirs = contents(original, reads), contents(mirror, reads)
+        except Loading:  # at its start, or in a full sync
+            if time.monotonic() > end:
+                raise
+            time.sleep(0.05)
+            continue
         if ours == theirs and ours:
             kinds = sorted({value[0].decode() for key, value in ours.items() if key[0] != "function"})
             print(f"{len(ours)} keys are the same: {' '.join(kinds)}")
+            if len(kinds) < len(READS):
+                print(f"but there should be keys of all {len(READS)} types")
             return len(kinds) == len(READS)
         if time.monotonic() > end and tries >= TRIES_MIN:
             break

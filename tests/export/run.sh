@@ -57,7 +57,7 @@ for node in 0 1 2; do [ "$(field "${redis[node]}" raft_role)" = leader ] && lead
 follower=$(((leader + 1) % 3))
 
 echo '== all data'
-write 1 $((steps / 4))
+check 'all nodes are written to' write 1 $((steps / 4))
 ask "${redis[0]}" FUNCTION LOAD $'#!lua name=greetings\nredis.register_function("greet", function() return 1 end)'
 # Of more elements than one row of a snapshot has.
 ask "${redis[0]}" EVAL 'for i = 1, 3000 do redis.call("HSET", "large:h", i, i) redis.call("RPUSH", "large:l", i)
@@ -76,6 +76,7 @@ start_copy 1 $follower
 check 'the leader has a replica' wait_until 20 is_up "${copies[0]}"
 check 'a follower has one' wait_until 20 is_up "${copies[1]}"
 wait $writer
+check 'the writers succeed meanwhile' test $? -eq 0
 check 'streams are rewound and refilled' "$mirrored" streams "$seed" $((steps / 2)) "${redis[leader]}"
 check 'that of the leader holds the same' "$mirrored" compare "${redis[leader]}" "${copies[0]}"
 check 'that of the follower holds the same' "$mirrored" compare "${redis[follower]}" "${copies[1]}"
@@ -83,7 +84,7 @@ check 'and was told nothing that it refused' prints 0 grep -c 'sending an error 
 
 echo '== a broken link'
 ask "${redis[leader]}" CLIENT KILL TYPE replica
-write 3 $((steps / 20))
+check 'the writers succeed' write 3 $((steps / 20))
 check 'the replica holds the same' "$mirrored" compare "${redis[leader]}" "${copies[0]}"
 check 'for it went on where it was' prints 1 field "${redis[leader]}" export_partial_syncs
 
@@ -92,6 +93,9 @@ end "${pids[follower]}"
 ask "${redis[leader]}" SET written meanwhile
 start_node "$follower"
 check 'its replica comes back whole' "$mirrored" compare "${redis[leader]}" "${copies[1]}"
+
+echo '== a receiver that has to wait'
+check 'is sent newlines, and is not closed' "$(dirname "$mirrored")/waiting.py" "$build"
 
 echo '== in, and out again'
 end "${pids[@]:3}"
@@ -105,12 +109,16 @@ check 'a Redis runs' wait_until 20 prints PONG ask "$old" PING
 check 'and is filled' "$mirrored" fill "$old" "$keys"
 filled=$(field "$old" rdb_changes_since_last_save)
 is_written_to() { [ "$(field "$old" rdb_changes_since_last_save)" -gt "$filled" ]; }
-"$mirrored" write-on "$seed/old" "$old" 2>/dev/null & # the cut-over makes it wait
+"$mirrored" write-on "$seed/old" "$old" 2>write-on & # the cut-over makes it wait
 pids[4]=$!
 check 'and written to' wait_until 20 is_written_to
 check 'it moves in' tee_to import timeout 600 "$build/quorumctl" import "redis://127.0.0.1:$old" \
     --cut-over -p "${redis[0]}"
 end "${pids[4]}"
+writer_status=$?
+# If the comparison is long, the paused writer times out before it is killed.
+was_writing() { [ $writer_status -eq 137 ] || grep -q 'timed out' write-on || { cat write-on && false; }; }
+check 'its writer ran until the pause' was_writing
 cat import
 check 'with the changes made meanwhile' grep -q 'taken: .* changes' import
 check 'the cluster holds the same' tee_to same "$mirrored" compare-told "$old" "${redis[follower]}"

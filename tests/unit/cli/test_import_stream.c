@@ -1,7 +1,10 @@
 /* test_import_stream.c -- commands as a server writes them down: what goes on, what is followed. */
 #include "cli/import_stream.h"
 
+#include <stdio.h>
+
 #include "lib/unit.h"
+#include "wire/reply.h"
 
 static struct import_report report;
 static struct import_target target;
@@ -40,6 +43,7 @@ static void end(void)
 #define SELECT_0 "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n"
 #define SELECT_3 "*2\r\n$6\r\nSELECT\r\n$1\r\n3\r\n"
 #define INCR "*2\r\n$4\r\nINCR\r\n$1\r\na\r\n"
+#define FLUSHALL "*1\r\n$8\r\nFLUSHALL\r\n"
 #define MULTI "*1\r\n$5\r\nMULTI\r\n"
 #define EXEC "*1\r\n$4\r\nEXEC\r\n"
 
@@ -104,5 +108,84 @@ UNIT_TEST(import_stream, half_a_command_waits_and_a_text_is_none)
     CU_ASSERT_EQUAL(size, whole.size);
     CU_ASSERT_EQUAL(import_stream_take(&stream, &target, SLICE_LITERAL("root:x:0\n"), &size),
                     PARSE_BAD);
+    end();
+}
+
+/* Encodes commands that are separated by ';', and whose words are separated by spaces. */
+static void encode(const char *text, struct buf *out)
+{
+    struct reply writer = {.out = out, .protocol = REPLY_RESP2};
+    while (*text != '\0') {
+        struct slice line = slice_of(text, strcspn(text, ";"));
+        uint64_t count = 0;
+        text += line.size + (text[line.size] == ';');
+        for (struct slice rest = line; slice_take_word(&rest).size > 0;) {
+            count++;
+        }
+        reply_array(&writer, count);
+        while (count-- > 0) {
+            reply_bulk(&writer, slice_take_word(&line));
+        }
+    }
+}
+
+UNIT_TEST(import_stream, a_database_filter_considers_every_command)
+{
+    static const struct {
+        const char *stream;
+        const char *sent; /* NULL: a full sync is needed */
+        uint64_t writes;
+    } cases[] = {
+        {"INCR a;FLUSHDB", "", 0},
+        {"SELECT 3;INCR a;FLUSHDB", "SELECT 3;INCR a;FLUSHDB", 2},
+        {"MULTI;INCR a;SELECT 3;INCR b;SELECT 1;INCR c;EXEC", "SELECT 3;INCR b", 1},
+        {"SELECT 20;FLUSHALL", "SELECT 0;FLUSHALL", 1},
+        {"FUNCTION DELETE l;SCRIPT FLUSH", "SELECT 0;FUNCTION DELETE l;SCRIPT FLUSH", 2},
+        {"PUBLISH c m;SPUBLISH c m", "SELECT 0;PUBLISH c m;SPUBLISH c m", 0},
+        {"SWAPDB 0 1;SWAPDB 3 3", "", 0},
+        {"SWAPDB 3 1", NULL, 0},
+        {"SWAPDB 1 3", NULL, 0},
+        {"MOVE a 1;COPY a b;COPY a b REPLACE;COPY a db DB 1", "", 0},
+        {"MOVE a 3", NULL, 0},
+        {"COPY a b REPLACE DB 3", NULL, 0},
+        {"COPY a b DB 1 DB 3", NULL, 0},
+        {"SELECT 3;MOVE a 1", "SELECT 3;DEL a", 1},
+        {"SELECT 3;COPY a b DB 1", "", 0},
+        {"SELECT 3;COPY a b REPLACE;COPY a b DB 3", "SELECT 3;COPY a b REPLACE;COPY a b DB 3", 2},
+        {"EVAL table.remove(t) 0;SELECT 3;EVALSHA 1f 0",
+         "SELECT 0;SCRIPT LOAD table.remove(t);SELECT 3;EVALSHA 1f 0", 1},
+        {"SELECT 3;EVAL call('lmove') 0", "SELECT 3;EVAL call('lmove') 0", 1},
+        {"EVAL call('Select',3) 0", NULL, 0},
+        {"SELECT 3;EVAL call(\"move\") 0", NULL, 0},
+        {"SCRIPT LOAD call('select',3);EVALSHA 1f 0", NULL, 1},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct buf input = {0};
+        struct buf sent = {0};
+        begin();
+        target.has_only = true;
+        target.only = 3;
+        target.bulk_max = 100;
+        encode(cases[i].stream, &input);
+        encode(cases[i].sent == NULL ? "" : cases[i].sent, &sent);
+        buf_append_byte(&sent, '\0');
+        bool is_sent = gives(buf_slice(&input), (const char *)buf_slice(&sent).bytes);
+        if ((cases[i].sent != NULL && !is_sent) || stream.is_lost != (cases[i].sent == NULL) ||
+            stream.writes != cases[i].writes || report.lost != 0) {
+            (void)fprintf(stderr, "wrong: %s\n", cases[i].stream);
+            CU_FAIL("the filter treats a command wrongly");
+        }
+        buf_deinit(&input);
+        buf_deinit(&sent);
+        end();
+    }
+}
+
+UNIT_TEST(import_stream, flushall_counts_from_a_database_that_no_cluster_has)
+{
+    begin();
+    CU_ASSERT_TRUE(
+        gives(SLICE_LITERAL("*2\r\n$6\r\nSELECT\r\n$2\r\n16\r\n" FLUSHALL), SELECT_0 FLUSHALL));
+    CU_ASSERT_EQUAL(report.lost, 0);
     end();
 }

@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "cli/import_target_internal.h"
 #include "lib/unit.h"
 
 enum { WAIT_MS_MAX = 20000, REQUEST_BYTES = 4096 };
@@ -92,6 +93,7 @@ static void send_batch(bool does_first)
     CU_ASSERT_EQUAL(import_target_flush(&target), CTL_OK);
     CU_ASSERT_EQUAL(report.commands, 1);
     CU_ASSERT_EQUAL(report.lost, 0);
+    CU_ASSERT_EQUAL(report.unchecked, does_first ? 1 : 0);
     target.has_marker = false; /* the player knows no DEL */
     import_target_close(&target);
     CU_ASSERT_EQUAL(pthread_join(thread, NULL), 0);
@@ -107,4 +109,83 @@ UNIT_TEST(import_target, a_batch_whose_answer_is_lost_is_not_done_again)
 UNIT_TEST(import_target, a_batch_that_was_lost_itself_is_sent_again)
 {
     send_batch(false);
+}
+
+/* A connection on which the replies are already waiting. Returns the cluster's end of it. */
+static int connect_with_replies(struct import_target *target, const char *replies)
+{
+    int ends[2];
+    CU_ASSERT_EQUAL_FATAL(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends), 0);
+    answer(ends[1], replies);
+    target->context = redisConnectFd(ends[0]);
+    return ends[1];
+}
+
+/* Renews a pause that was last renewed age_ms ago. */
+static enum ctl_exit renew_pause(int64_t age_ms, const char *reply)
+{
+    struct ctl_target where = {.host = "127.0.0.1"};
+    struct import_report report = {.keys = 0};
+    struct import_target target = {.node = &where, .report = &report, .is_paused = true};
+    target.paused_ms = import_now_ms() - age_ms;
+    int cluster = connect_with_replies(&target, reply);
+    enum ctl_exit result = import_target_flush(&target);
+    target.is_paused = false;
+    import_target_close(&target);
+    (void)close(cluster);
+    return result;
+}
+
+UNIT_TEST(import_target, a_lapsed_expiry_pause_ends_the_import)
+{
+    CU_ASSERT_EQUAL(renew_pause(61000, ":1\r\n"), CTL_OK);
+    CU_ASSERT_EQUAL(renew_pause(61000, ":0\r\n"), CTL_NO);
+    CU_ASSERT_EQUAL(renew_pause(600000, ":1\r\n"), CTL_NO);
+}
+
+UNIT_TEST(import_target, nothing_is_written_after_a_refused_select)
+{
+    char request[REQUEST_BYTES] = "";
+    struct ctl_target where = {.host = "127.0.0.1"};
+    struct import_report report = {.keys = 0};
+    struct import_target target = {.node = &where, .report = &report};
+    int cluster = connect_with_replies(&target, "-ERR refused\r\n:1\r\n");
+    buf_append_slice(import_target_add(&target, 2, &report.keys),
+                     SLICE_LITERAL("*2\r\n$3\r\nDEL\r\n$1\r\na\r\n"));
+    CU_ASSERT_EQUAL(import_target_flush(&target), CTL_NO);
+    CU_ASSERT_TRUE(recv(cluster, request, sizeof(request) - 1, MSG_DONTWAIT) > 0);
+    CU_ASSERT_STRING_EQUAL(request, "*2\r\n$6\r\nSELECT\r\n$1\r\n2\r\n");
+    import_target_close(&target);
+    (void)close(cluster);
+}
+
+UNIT_TEST(import_target, only_errors_about_one_command_let_the_import_skip_it)
+{
+    static const char *const again[] = {"MOVED 1 a:1", "NOREPLICAS x",  "BUSY x",    "LOADING x",
+                                        "UNKNOWN x",   "CLUSTERDOWN x", "TRYAGAIN x"};
+    static const char *const lasting[] = {"OOM x", "DISKFULL x", "NOPERM x", "NOAUTH x"};
+    char error[CTL_ERROR_BYTES];
+    for (size_t i = 0; i < sizeof(again) / sizeof(again[0]); i++) {
+        CU_ASSERT_EQUAL(import_target_judge(slice_of_string(again[i]), error), OUTCOME_AGAIN);
+    }
+    for (size_t i = 0; i < sizeof(lasting) / sizeof(lasting[0]); i++) {
+        CU_ASSERT_EQUAL(import_target_judge(slice_of_string(lasting[i]), error), OUTCOME_END);
+    }
+    CU_ASSERT_EQUAL(import_target_judge(SLICE_LITERAL("BUSYKEY x"), error), OUTCOME_DONE);
+}
+
+UNIT_TEST(import_target, failures_alternate_between_the_given_node_and_the_leader)
+{
+    struct ctl_target where = {.host = "given", .port = 1, .password = "secret"};
+    struct import_target target = {.node = &where};
+    import_target_choose_node(&target, "the connection broke");
+    CU_ASSERT_EQUAL(import_target_node(&target)->port, 1);
+    import_target_choose_node(&target, "MOVED 12 fd00::1:6380");
+    CU_ASSERT_STRING_EQUAL(import_target_node(&target)->host, "fd00::1");
+    CU_ASSERT_EQUAL(import_target_node(&target)->port, 6380);
+    CU_ASSERT_STRING_EQUAL(import_target_node(&target)->password, "secret");
+    import_target_choose_node(&target, "the connection broke");
+    CU_ASSERT_EQUAL(import_target_node(&target)->port, 1);
+    import_target_choose_node(&target, "Connection refused");
+    CU_ASSERT_EQUAL(import_target_node(&target)->port, 6380);
 }

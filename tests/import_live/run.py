@@ -1,0 +1,305 @@
+#!/usr/bin/env python3
+"""run.py -- quorumctl import from a running redis-server: one situation in each test.
+
+    tests/import_live/run.py BUILD [TEST]...        BUILD: the directory with quorum and quorumctl
+"""
+
+import re
+import signal
+import sys
+import traceback
+from pathlib import Path
+
+from rig import (Cluster, Import, ask, assert_equal_data, info, mirrored, redis_server,
+                 source_server, wait_until)
+
+RIGHTS = "~* +psync +replconf +ping +info +client +select +@read"  # as the manual lists them
+LARGE = """for i = 1, 3000 do
+    redis.call('RPUSH', 'list', i) redis.call('SADD', 'set', 'm' .. i) redis.call('ZADD', 'zset', i, i)
+    redis.call('HSET', 'hash', i, i) redis.call('XADD', 'stream', i .. '-1', 'f', i)
+end redis.call('SETRANGE', 'string', 1200000, 'a')"""
+
+
+def library(result: int) -> list[str]:
+    return ["FUNCTION", "LOAD", "REPLACE",
+            f"#!lua name=library\nredis.register_function('f', function() return {result} end)"]
+
+
+def assert_not_paused(run: Import) -> None:
+    assert "no longer paused" in run.output() and b"UNPAUSE" in run.to_source.requests
+    ask(run.source, "SET after failure")
+
+
+def an_outstanding_full_sync_is_done_first(cluster: Cluster, source: int) -> None:
+    def lose_writes() -> None:
+        with run.to_source.gate:
+            run.overrun_backlog()
+            ask(source, "SET order paid", "DEL filled:0")
+        wait_until("the import has come back", lambda: info(source, "sync_full") == "2")
+
+    assert mirrored.fill(source, 100)
+    with Import(cluster, source) as run:
+        run.to_cluster.when(b"RESTORE", lose_writes)
+        run.start("--cut-over").expect(0, "A new full sync")
+        assert_equal_data(source, run.node)
+
+
+def offsets_of_another_history_prove_nothing(cluster: Cluster, source: int) -> None:
+    """The address leads to another server now, whose offset is lower. The old link stays up."""
+    with source_server() as other, Import(cluster, source) as run:
+        ask(source, "SET key old")
+        ask(other, "SET key new")
+        run.start().await_load()
+        ask(source, "SET key older", "WAIT 1 20000")
+        run.to_source.server_port = other
+        run.press_enter()
+        wait_until("the import asks again and again",
+                   lambda: run.to_source.requests.count(b"INFO") > 6 or run.process.poll())
+        assert b"PAUSE" not in run.to_source.requests
+        run.to_source.cut()
+        run.expect(0, "A new full sync")
+        assert ask(run.node, "GET key") == b"new"
+
+
+def verify_all_finds_every_difference(cluster: Cluster, source: int) -> None:
+    tampering = {
+        "list": ["LSET list -1 x"],
+        "set": ["SREM set m7", "SADD set x"],
+        "zset": ["ZADD zset 3000.5 3000"],
+        "hash": ["HSET hash 7 x"],
+        "stream": ["XDEL stream 3000-1", "XSETID stream 2999-1", "XADD stream 3000-1 f x"],
+        "string": ["SETRANGE string 1200000 b"],
+        "missing": ["DEL missing"],
+        "type": ["DEL type", "RPUSH type v"],
+        "expiry": ["PEXPIREAT expiry 9000000000001"],
+        "persistent": ["EXPIRE persistent 100000"],
+        "more": ["SADD more b"],
+        "last": ["XSETID last 9-9"],
+        "groups": ["XGROUP SETID groups g $"],
+        "extra": ["SET extra v"],
+        "later": ["SET later v EX 100000"],
+        "library": [library(2)],
+        "elsewhere": ["SELECT 5", "SET elsewhere v"],
+    }
+    ask(source, ["EVAL", LARGE, "0"], "MSET missing v type v persistent v same v", "SADD more a",
+        "SET expiry v PXAT 9000000000000", "XADD last 1-1 f v", "XADD groups 1-1 f v",
+        "XGROUP CREATE groups g 0", library(1))
+    with Import(cluster, source) as run:
+        run.start("--verify", "all").await_load()
+        for lines in tampering.values():
+            ask(run.node, *lines)
+        run.press_enter()
+        run.expect(1, f"{len(tampering)} differ", "do not move the clients")
+        assert set(re.findall(r'not taken: "(\w+)"', run.output())) == set(tampering), run.output()
+        assert_not_paused(run)
+
+
+def a_sample_notices_an_extra_key(cluster: Cluster, source: int) -> None:
+    ask(source, "SET key v")
+    with Import(cluster, source) as run:
+        run.start().await_load()
+        ask(run.node, "SET extra v")
+        run.press_enter()
+        run.expect(1, "different numbers of keys", '"extra"')
+
+
+def a_source_without_pexpiretime_is_compared(cluster: Cluster, _: int) -> None:
+    with source_server("--rename-command", "PEXPIRETIME", "") as source, \
+            Import(cluster, source) as run:
+        ask(source, *(f"SET {key} v EX 100000" for key in ("same", "sooner", "later", "never")))
+        run.start().await_load()
+        ask(run.node, "EXPIRE sooner 90000", "EXPIRE later 110000", "PERSIST never")
+        run.press_enter()
+        run.expect(1, "3 differ", '"sooner"', '"later"', '"never"')
+
+
+def the_source_gets_only_bounded_commands(cluster: Cluster, source: int) -> None:
+    """Database 1 holds only an expired key, on which RANDOMKEY would loop for ever."""
+    ask(source, ["EVAL", LARGE, "0"], f"ACL SETUSER mover on >secret {RIGHTS}",
+        "DEBUG SET-ACTIVE-EXPIRE 0", "SELECT 1", "SET lock me PX 1", "CONFIG RESETSTAT")
+    for extent in ("sample", "all"):
+        with Import(cluster, source) as run:
+            run.start("--cut-over", "--verify", extent, user="mover:secret@").expect(0, " 0 differ")
+            requests = bytes(run.to_source.requests)
+        *short, long = map(int, re.findall(rb"PAUSE\r\n\$\d+\r\n(\d+)", requests))
+        assert max(short) <= 10000 and long == 3600000
+        assert requests.rindex(b"SCAN") < requests.index(b"3600000")
+        pages = re.findall(rb"[LZ]RANGE\r\n\S+\r\n\w+\r\n\S+\r\n(\S+)\r\n\S+\r\n(\S+)", requests)
+        assert pages and all(0 <= int(last) - int(first) < 1000 for first, last in pages)
+    used = set(re.findall(r"cmdstat_(\w+)", ask(source, "INFO commandstats").decode()))
+    assert used <= set("""auth client config exists function getrange hlen hscan info llen lrange
+        pexpiretime psync pubsub replconf scan scard select sscan strlen type xinfo xlen xrange zcard
+        zrange""".split()), used
+
+
+def keys_may_expire_during_the_comparison(cluster: Cluster, source: int) -> None:
+    """A key expires before each step of the comparison."""
+    steps = [b"TYPE\r\n$", b"PEXPIRETIME\r\n$", b"XLEN", b"XRANGE", b"XINFO"]
+
+    def fill() -> None:
+        for i in range(len(steps)):
+            ask(source, f"XADD short:{i} 1-1 f v", f"PEXPIRE short:{i} {400 + 200 * i}")
+
+    ask(source, "XADD stays 1-1 f v")
+    with Import(cluster, source) as run:
+        run.to_source.when(b"PAUSE", fill)
+        for i, step in enumerate(steps):
+            run.to_source.when(step, lambda i=i: wait_until(
+                "a key expires", lambda: ask(source, f"EXISTS short:{i}") == 0))
+        run.start("--cut-over", "--verify", "all").expect(0, " 0 differ")
+        assert ask(run.node, "KEYS *") == [b"stays"]
+
+
+def a_write_during_the_cut_over_fails_it(cluster: Cluster, source: int) -> None:
+    ask(source, "SET key v")
+    for moment in (b"SCAN", b"3600000"):
+        with Import(cluster, source) as run:
+            run.to_source.when(moment, lambda: ask(source, "CLIENT UNPAUSE", "SELECT 3", "INCR n"))
+            run.start("--cut-over").expect(1, "written to during the cut-over")
+            assert_not_paused(run)
+
+
+def an_interrupted_cut_over_ends_the_pause(cluster: Cluster, source: int) -> None:
+    ask(source, "SET key v")
+    with Import(cluster, source) as run:
+        run.to_source.when(b"SCAN", lambda: run.process.send_signal(signal.SIGINT))
+        run.start("--cut-over").expect(1)
+        assert_not_paused(run)
+
+
+def a_lapsed_expiry_pause_fails_the_cut_over(cluster: Cluster, source: int) -> None:
+    ask(source, "SET key v")
+    with Import(cluster, source) as run:
+        run.start().await_load()
+        assert ask(run.node, "QUORUM PAUSE-EXPIRY 0") == 1
+        run.press_enter()
+        run.expect(1, "keys may have expired here")
+        assert_not_paused(run)
+
+
+def sentinel_must_be_removed_first(cluster: Cluster, source: int) -> None:
+    ask(source, "SET key v", f"ACL SETUSER mover on >secret {RIGHTS}")
+    ask(cluster.redis[0], "SET mine v")
+    with redis_server("--sentinel", config=f"sentinel monitor old 127.0.0.1 {source} 1") as sentinel:
+        wait_until("Sentinel subscribes", lambda: ask(source, "PUBSUB CHANNELS") != [])
+        for port, user, part in ((source, "", "SENTINEL REMOVE"), (sentinel, "", "it is a Sentinel"),
+                                 (source, "mover:secret@", "SENTINEL REMOVE")):
+            with Import(cluster, port) as run:
+                run.start("--cut-over", user=user).expect(1, part)
+        assert ask(cluster.redis[0], "GET mine") == b"v"
+        with Import(cluster, source) as run:
+            run.start().await_load()
+            run.press_enter()
+            run.await_output("The import continues")
+            assert b"PAUSE" not in run.to_source.requests
+            ask(sentinel, "SENTINEL REMOVE old")
+            wait_until("Sentinel has left", lambda: ask(source, "PUBSUB CHANNELS") == [])
+            run.press_enter()
+            run.expect(0)
+
+
+def a_busy_source_is_asked_again(cluster: Cluster, source: int) -> None:
+    with Import(cluster, source) as run:
+        run.start().await_load()
+        requests = bytes(run.to_source.requests)
+        assert requests.index(b"version\r\n$5\r\n9.0.0") < requests.index(b"PSYNC")  # for Valkey 9
+        run.to_source.impostors = [
+            [b"-BUSY Redis is busy running a script."], [b"-ERR max number of clients reached"],
+            [b"+OK", b"-LOADING Redis is loading"], [b"+OK", b"+OK", b"-NOMASTERLINK Can't SYNC"],
+            [b"+OK", b"+OK", b"-BUSY Redis is busy running a script."]]
+        run.to_source.cut()
+        ask(source, "SET later yes")
+        run.await_output("The source is back")
+        run.to_source.impostors = [[b"-BUSY Redis is busy running a script."]]
+        run.press_enter()
+        run.expect(0)
+        assert ask(run.node, "GET later") == b"yes" and info(source, "sync_full") == "1"
+
+
+def full_syncs_are_limited(cluster: Cluster, source: int) -> None:
+    with Import(cluster, source) as run:
+        run.to_source.impostors = [[b"+OK", b"+OK", b"+FULLRESYNC history 1\r\n$100"]] * 11
+        run.start().expect(1, "too many full syncs")
+        assert len(run.to_source.impostors) == 1
+
+
+def lost_replies_lead_to_a_full_comparison(cluster: Cluster, source: int) -> None:
+    with Import(cluster, source) as run:
+        run.start().await_load()
+        run.to_cluster.when(b":4711\r\n", run.to_cluster.cut)
+        ask(source, "INCRBY counter 4711")
+        run.press_enter()
+        run.expect(0, "replies of the cluster were lost", "Compared all 1 keys")
+
+
+def a_refused_change_is_reported(cluster: Cluster, source: int) -> None:
+    with Import(cluster, source) as run:
+        run.start().await_load()
+        ask(run.node, "SET key v")
+        ask(source, "RPUSH key v")
+        run.press_enter()
+        run.expect(1, '"key" of database 0: RPUSH: WRONGTYPE', "The cluster lacks")
+
+
+def redirects_are_followed(single: Cluster, source: int) -> None:
+    assert mirrored.fill(source, 100)
+    with Cluster(single.build, 3, "--cluster-enabled=yes") as cluster:
+        for port in cluster.redis:
+            ask(port, "CONFIG SET cluster-redirect yes")
+        assert cluster.clients[1].text("GET", "key").startswith("MOVED")
+        ask(source, "SAVE")
+        dump = ask(source, "CONFIG GET dir")[1].decode() + "/dump.rdb"
+        result = cluster.control("import", dump, "-p", str(cluster.redis[1]))
+        assert result.returncode == 0 and "taken: 100 keys" in result.stdout, result
+        with Import(cluster, source) as run:
+            run.start("--verify", "all").await_load()
+            ask(source, "INCR counter", "WAIT 1 20000")
+            ask(run.node, "QUORUM TRANSFER node-3")
+            wait_until("node-1 redirects",
+                       lambda: cluster.clients[0].text("GET", "key").startswith("MOVED"))
+            ask(source, "INCR counter", "SET late v")
+            run.press_enter()
+            run.expect(0)
+        assert assert_equal_data(source, cluster.redis[2]) == 102
+
+
+TESTS = [
+    an_outstanding_full_sync_is_done_first,
+    offsets_of_another_history_prove_nothing,
+    verify_all_finds_every_difference,
+    a_sample_notices_an_extra_key,
+    a_source_without_pexpiretime_is_compared,
+    the_source_gets_only_bounded_commands,
+    keys_may_expire_during_the_comparison,
+    a_write_during_the_cut_over_fails_it,
+    an_interrupted_cut_over_ends_the_pause,
+    a_lapsed_expiry_pause_fails_the_cut_over,
+    sentinel_must_be_removed_first,
+    a_busy_source_is_asked_again,
+    full_syncs_are_limited,
+    lost_replies_lead_to_a_full_comparison,
+    a_refused_change_is_reported,
+    redirects_are_followed,
+]
+
+
+def main(build: Path, names: list[str]) -> int:
+    chosen = [test for test in TESTS if test.__name__ in names or not names]
+    failed = 0
+    with Cluster(build, 1) as cluster:
+        wait_until("scripts run", lambda: cluster.clients[0].text("FUNCTION", "FLUSH") == "OK")
+        for test in chosen:
+            try:
+                ask(cluster.redis[0], "FLUSHALL", "FUNCTION FLUSH", "QUORUM PAUSE-EXPIRY 0")
+                with source_server() as source:
+                    test(cluster, source)
+                print(f"  ok: {test.__name__}", flush=True)
+            except Exception:
+                failed += 1
+                print(f"  FAILED: {test.__name__}\n{traceback.format_exc()}", flush=True)
+    print(f"{len(chosen) - failed} passed, {failed} failed")
+    return 1 if failed > 0 or not chosen else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(Path(sys.argv[1]).resolve(), sys.argv[2:]))
