@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/answer_index.h"
 #include "client/client_pause.h"
+#include "client/level_wait.h"
 #include "client/monitor.h"
 #include "client/node_commands.h"
 #include "client/node_quarantine.h"
@@ -138,7 +139,8 @@ static enum execute_result take(struct executor *executor, struct session *sessi
         return refuse_before_queue(session, command, moved);
     }
     uint32_t flags = transaction_flags(session, command, arguments);
-    if (client_pause_holds(session, command, flags)) {
+    if (client_pause_holds(session, command, flags) ||
+        level_wait_holds(session, command, arguments, arguments_count)) {
         return stall(session);
     }
     char level_refusal[COMMAND_LEVEL_REFUSAL_BYTES];

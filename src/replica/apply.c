@@ -231,6 +231,7 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
     prng_init(&prng, header.seed);
     switch (header.kind) {
     case ENTRY_BATCHES:
+        replica->settings.has_history = true;
         replica->metering.data_bytes_max = header.data_bytes_max;
         replica->metering.string_bytes_max = header.string_bytes_max;
         replica->share.steps = 0;

@@ -8,6 +8,10 @@ struct replica;
 
 enum { COMMAND_LEVEL_REFUSAL_BYTES = 256 };
 
+/* Whether a level has not taken effect on this node, but may at any moment: no connected member
+ * runs a version that lacks it. */
+bool command_level_is_expected(const struct replica *replica, uint32_t level);
+
 /* Whether a command cannot go into the log yet, with the error. */
 bool command_level_refuses(const struct replica *replica, const struct command *command,
                            char refusal[COMMAND_LEVEL_REFUSAL_BYTES]);

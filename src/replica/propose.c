@@ -381,7 +381,7 @@ void propose_entries(struct replica *replica)
     if (propose_settings(replica, stamp_ms)) {
         return; /* likewise */
     }
-    if (pace_holds(replica) || throttle_holds(replica)) {
+    if (settings_hold_commands(replica) || pace_holds(replica) || throttle_holds(replica)) {
         return;
     }
     uint64_t last_index = replica->status.last_index;

@@ -146,6 +146,7 @@ void restore_take(struct replica *replica, struct replica_restore *restore)
     replica->applied_configuration = meta->configuration;
     replica->applied_index = meta->index;
     replica->applied_term = meta->term;
+    replica->settings.has_history = true;
     membership_configuration_applied(replica, &before, meta->index);
     divergence_restart(replica);
     log_clock_saw_stamp(&replica->clock, meta->clock_ms);

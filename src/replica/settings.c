@@ -32,6 +32,9 @@ void settings_note_peer(struct replica *replica, uint64_t peer, uint32_t level)
     } else if (at == settings->told_count) {
         settings->told_count++;
     }
+    uint32_t lowest = settings->told[at].peer == peer ? settings->told[at].lowest_level : 0;
+    settings->told[at].lowest_level =
+        level != 0 && (lowest == 0 || level < lowest) ? level : lowest;
     settings->told[at].peer = peer;
     settings->told[at].level = level;
 }
@@ -89,6 +92,25 @@ static uint32_t common_level(const struct replica *replica)
     return common > keyspace_level(replica->keyspace) && !are_all_heard(replica) ? 0 : common;
 }
 
+/* The highest level that no member is known to have lacked. */
+static uint32_t bootstrap_level(const struct replica *replica)
+{
+    const struct settings *settings = &replica->settings;
+    uint32_t shared = settings_level_of(replica, replica->self);
+    for (uint32_t i = 0; i < settings->told_count; i++) {
+        uint32_t level = settings->told[i].lowest_level;
+        bool is_member =
+            raft_configuration_find(replica_configuration(replica), settings->told[i].peer) != NULL;
+        shared = is_member && level != 0 && level < shared ? level : shared;
+    }
+    return shared;
+}
+
+bool settings_hold_commands(const struct replica *replica)
+{
+    return !replica->settings.has_history && replica->applied_term != replica->status.term;
+}
+
 int64_t settings_clock_now(const struct replica *replica)
 {
     return wall_clocks_now(replica) + keyspace_epoch(replica->keyspace);
@@ -114,6 +136,8 @@ bool settings_are_due(const struct replica *replica, int64_t stamp_ms, struct en
     *out = in_force;
     if (in_force.level < LEVEL_LATEST) {
         uint32_t level = common_level(replica);
+        uint32_t first = settings->has_history ? 0 : bootstrap_level(replica);
+        level = first > level ? first : level;
         out->level = level > in_force.level ? level : in_force.level;
     }
     int64_t error_ms = stamp_ms - settings_clock_now(replica);

@@ -5,6 +5,9 @@
  * every member has said that it knows the level. The links tell what a peer knows when it greets;
  * that it goes back to a version that knows less is told by its next greeting, and what an entry
  * may contain is judged by the newest one.
+ *
+ * A new cluster chooses its level before it takes its first command, and does not wait for absent
+ * members. They hold no data, and can join once they run a version that knows the level.
  */
 #ifndef QUORUM_REPLICA_SETTINGS_H
 #define QUORUM_REPLICA_SETTINGS_H
@@ -21,11 +24,13 @@ struct replica;
 struct settings {
     struct {
         uint64_t peer;
-        uint32_t level; /* 0: not connected */
+        uint32_t level;        /* 0: not connected */
+        uint32_t lowest_level; /* of all its greetings; 0: it never greeted */
     } told[LIMIT_MEMBERS];
     uint32_t told_count;
     uint64_t proposed_index; /* the entry that this leader appended last */
     uint64_t proposed_term;
+    bool has_history; /* commands were applied, or a snapshot was loaded: the cluster is not new */
     uint32_t levels_behind; /* a test's node of an earlier version knows so many levels less */
 };
 
@@ -47,7 +52,9 @@ int64_t settings_clock_now(const struct replica *replica);
 
 /* Whether a leader has to append settings now, with this stamp, and which. */
 bool settings_are_due(const struct replica *replica, int64_t stamp_ms, struct entry_settings *out);
-/* They were appended at index. */
+/* Whether a leader has to keep commands out of the log, as the first level is not chosen yet. */
+bool settings_hold_commands(const struct replica *replica);
+/* The settings were appended at index. */
 void settings_proposed(struct replica *replica, uint64_t index);
 
 /* Whether this version knows what applying an entry asks of it; if not, that is logged, and the

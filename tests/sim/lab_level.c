@@ -23,6 +23,26 @@ static uint32_t proposed_level(const struct replica *replica)
     return is_settings && settings.level > level ? settings.level : level;
 }
 
+/* Until then the cluster is new, and chooses its level without absent members. */
+static bool has_data(const struct lab *lab)
+{
+    for (uint32_t i = 0; i < lab->nodes_count; i++) {
+        struct keyspace_stats stats = {.mutations = 0};
+        if (lab->nodes[i].replica != NULL) {
+            keyspace_get_stats(lab->nodes[i].replica->keyspace, &stats);
+        }
+        if (stats.mutations > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_known_as_outdated(const struct lab_node *leader, const struct lab_node *other)
+{
+    return settings_level_of(leader->replica, lab_id(other->number)) == lab_level(other);
+}
+
 void lab_level_observe(struct lab_node *node)
 {
     struct lab *lab = node->lab;
@@ -37,7 +57,9 @@ void lab_level_observe(struct lab_node *node)
         if (lab_level(other) >= level) {
             continue;
         }
-        if (raft_configuration_find(replica_configuration(node->replica), lab_id(i)) != NULL) {
+        bool is_member =
+            raft_configuration_find(replica_configuration(node->replica), lab_id(i)) != NULL;
+        if (is_member && (has_data(lab) || is_known_as_outdated(node, other))) {
             lab_fail(lab, "node %u raises the level, and member %u does not know it",
                      node->number + 1, i + 1);
         }

@@ -44,7 +44,8 @@ static void on_reply(struct sim_line *line, uint32_t tag, struct slice reply)
         take_answer(retrier, tag, strtoll((const char *)reply.bytes + 1, NULL, 10));
     } else {
         retrier->is_open = false; /* it comes again */
-        if (!sim_line_begins(reply, "-ERR 'client|session' is not known to all nodes yet")) {
+        if (!line->sim->has_several_versions ||
+            !sim_line_begins(reply, "-ERR 'client|session' is not known to all nodes yet")) {
             (void)sim_line_take_error(line, reply);
         }
     }

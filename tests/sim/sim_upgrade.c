@@ -27,6 +27,7 @@ static bool is_outdated(const struct lab_node *node)
 void sim_upgrade_begin(struct sim_upgrade *upgrade)
 {
     struct lab *lab = &upgrade->chaos->sim->lab;
+    upgrade->chaos->sim->has_several_versions = upgrade->pause_ms != 0;
     for (uint32_t i = 0; i < lab->nodes_count; i++) {
         struct lab_node *node = &lab->nodes[i];
         if (!is_outdated(node) || lab_level(node) == upgrade->old_level) {
