@@ -131,3 +131,25 @@ void test_late_founder(struct cluster *cluster)
     CHECK(strstr(answer.body, "\"differences\":[\"peers names node-2, node-3") != NULL);
     http_answer_free(&answer);
 }
+
+/* A start-up script does not retry: its first commands arrive before any leader is elected. */
+void test_bootstrap_by_two_of_three(struct cluster *cluster)
+{
+    cluster_add_option(cluster, "--request-timeout=20000");
+    cluster_launch(cluster, 0);
+    cluster_wait_answer(cluster, 0);
+    redisContext *client = redis_client_open(cluster->nodes[0].redis_port);
+    cluster_launch(cluster, 1);
+    expect(client, "+OK", "ACL SETUSER app on");
+    expect(client, ":7", "EVAL return(7) 0");
+    redisFree(client);
+
+    cluster_launch(cluster, 2);
+    cluster_wait_answer(cluster, 2);
+    struct http_answer answer =
+        http_call(cluster->nodes[2].http_port, "POST /put", "Idempotency-Key: first\r\n",
+                  "{\"key\":\"a\",\"value\":\"1\"}");
+    CHECK(answer.status == 200);
+    http_answer_free(&answer);
+    cluster_check_agreement(cluster);
+}

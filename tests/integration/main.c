@@ -91,6 +91,8 @@ static const struct test tests[] = {
     {"one node grows by a longer list on all", test_growing_by_a_list, 60, false},
     {"a list names some of a cluster: who is new joins", test_joining_by_a_list, 90, false},
     {"who has met a cluster never founds one", test_founding_nothing, 60, false},
+    {"two of three bootstrap a cluster with all features", test_bootstrap_by_two_of_three, 60,
+     false},
     {"a founder that comes late with data says so", test_late_founder, 60, false},
     {"C3 C4 K3 a paused leader answers nothing stale", test_paused_leader, 90, false},
     {"C32 nor does one with a lease", test_paused_leader_with_lease, 90, false},

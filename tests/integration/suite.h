@@ -115,6 +115,7 @@ void test_smallest_member_limits_the_data(struct cluster *cluster);
 void test_growing_by_a_list(struct cluster *cluster);
 void test_joining_by_a_list(struct cluster *cluster);
 void test_founding_nothing(struct cluster *cluster);
+void test_bootstrap_by_two_of_three(struct cluster *cluster);
 void test_late_founder(struct cluster *cluster);
 
 /* moves.c */
