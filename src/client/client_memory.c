@@ -98,7 +98,9 @@ static struct session *find_largest(const struct client_memory *memory)
 
 bool client_memory_is_full(const struct executor *executor)
 {
-    return executor->client_memory.bytes >= memory_guard_clients_bytes_max(executor->replica);
+    uint64_t bytes = executor->client_memory.bytes;
+    return bytes >= memory_guard_clients_bytes_max(executor->replica) &&
+           bytes >= replica_options(executor->replica)->clients_bytes_max;
 }
 
 void executor_evict_clients(struct executor *executor)

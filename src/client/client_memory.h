@@ -49,7 +49,7 @@ void client_memory_begin(struct session *session);
 /* Takes its memory anew; no effect on one that does not count. */
 void client_memory_note(struct session *session);
 
-/* Whether clients take more than the node's memory allows, whatever maxmemory-clients is. */
+/* Whether clients take more than the node's memory and maxmemory-clients both allow. */
 bool client_memory_is_full(const struct executor *executor);
 
 /* It counts no more: it is closed, or is about to be. */

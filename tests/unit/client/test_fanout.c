@@ -106,6 +106,16 @@ UNIT_TEST(client_fanout, clients_for_whose_copies_there_is_no_memory_are_closed)
     }
 }
 
+UNIT_TEST(client_fanout, a_higher_maxmemory_clients_replaces_the_automatic_limit)
+{
+    (void)open_lab();
+    ask_all("SUBSCRIBE news");
+    clients[0].node->replica->options.clients_bytes_max = 1000 * 1000 * 1000;
+    CU_ASSERT_EQUAL(eval_with_little_memory("redis.call('PUBLISH', 'news', string.rep('v', 1e6))"),
+                    LISTENERS);
+    close_lab();
+}
+
 UNIT_TEST(client_fanout, small_messages_arrive_while_the_memory_for_clients_is_full)
 {
     struct executor *executor = open_lab();
