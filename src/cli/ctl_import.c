@@ -4,13 +4,10 @@
 #include <string.h>
 
 #include "cli/ctl_commands.h"
-#include "cli/ctl_input.h"
 #include "cli/import_files.h"
 #include "cli/import_live.h"
 
-/* Changes, unlike whole values, need what was there before them and nothing else: a list that the
- * cluster has already would have their elements, too. Finds out whether keys are to be removed. */
-static enum ctl_exit find_room(struct import_target *target, bool may_empty, bool *must_empty)
+static enum ctl_exit look_for_keys(struct import_target *target, bool *has_keys)
 {
     static const char *info[] = {"INFO", "keyspace"};
     static const char *size[] = {"DBSIZE"};
@@ -21,11 +18,29 @@ static enum ctl_exit find_room(struct import_target *target, bool may_empty, boo
     if (reply == NULL) {
         return CTL_NO;
     }
-    *must_empty = strstr(reply->str, "keys=") != NULL;
+    *has_keys = strstr(reply->str, "keys=") != NULL;
     freeReplyObject(reply);
+    return CTL_OK;
+}
+
+/* Changes, unlike whole values, need what was there before them and nothing else: a list that the
+ * cluster has already would have their elements, too. Finds out whether data is to be removed.
+ * doubt: why the input may not replace the cluster's data; NULL if it may. */
+static enum ctl_exit find_room(struct import_target *target, bool may_empty, const char *doubt,
+                               bool *must_empty)
+{
+    if (look_for_keys(target, must_empty) != CTL_OK) {
+        return CTL_NO;
+    }
+    *must_empty = *must_empty || (may_empty && target->limits.has_libraries);
+    if (*must_empty && doubt != NULL) {
+        (void)fprintf(stderr, "quorumctl: %s. The cluster holds data, and is unchanged.\n", doubt);
+        return CTL_NO;
+    }
     if (*must_empty && !may_empty) {
         (void)fprintf(stderr, "quorumctl: the cluster holds keys already, and must be empty for "
-                              "changes to follow; --force removes them all\n");
+                              "changes to follow; --force removes them all, also those of an "
+                              "earlier import\n");
         return CTL_NO;
     }
     return CTL_OK;
@@ -33,37 +48,27 @@ static enum ctl_exit find_room(struct import_target *target, bool may_empty, boo
 
 /* ---- Files ---- */
 
-static enum ctl_exit import_path(struct import_target *target, const char *path, bool may_empty)
+static enum ctl_exit import_input(struct import_target *target, const struct ctl_options *options)
 {
     struct import_files files = {.count = 0};
+    bool may_empty = ctl_options_has(options, CTL_OPTION_FORCE);
     bool must_empty = false;
-    enum ctl_exit answer = import_files_open(&files, path);
+    enum ctl_exit answer =
+        import_files_open(&files, options->arguments, (uint32_t)options->arguments_count);
+    const char *doubt = (const char *)buf_slice(&files.doubt).bytes;
     if (answer == CTL_OK) {
         answer = import_target_open(target);
     }
     if (answer == CTL_OK && (files.has_commands || may_empty)) {
-        answer = find_room(target, may_empty, &must_empty);
+        answer = find_room(target, may_empty, doubt, &must_empty);
     }
-    if (answer == CTL_OK && must_empty) {
-        answer = import_target_empty(target);
+    if (answer == CTL_OK && doubt != NULL) {
+        (void)fprintf(stderr, "quorumctl: warning: %s.\n", doubt);
     }
     if (answer == CTL_OK) {
-        answer = import_files_load(&files, target);
-        import_report_print(target->report);
+        answer = import_files_load(&files, target, must_empty);
     }
     import_files_close(&files);
-    return answer;
-}
-
-static enum ctl_exit import_input(struct import_target *target, const struct ctl_options *options)
-{
-    struct ctl_input input;
-    if (!ctl_input_open(&input, options->arguments[0])) {
-        return CTL_FAILED;
-    }
-    enum ctl_exit answer =
-        import_path(target, input.path, ctl_options_has(options, CTL_OPTION_FORCE));
-    ctl_input_close(&input);
     return answer;
 }
 
@@ -83,8 +88,8 @@ static enum ctl_exit import_server(const struct ctl_options *options, struct imp
     live->target.only = address->database;
     enum ctl_exit answer = import_target_open(&live->target);
     if (answer == CTL_OK) {
-        answer =
-            find_room(&live->target, ctl_options_has(options, CTL_OPTION_FORCE), &live->must_empty);
+        answer = find_room(&live->target, ctl_options_has(options, CTL_OPTION_FORCE), NULL,
+                           &live->must_empty);
     }
     if (answer == CTL_OK) {
         answer = import_live_run(live, ctl_options_has(options, CTL_OPTION_CUT_OVER));
@@ -127,6 +132,11 @@ static enum ctl_exit run(const struct ctl_options *options)
 {
     struct import_report report = {.keys = 0};
     enum ctl_exit answer;
+    for (int i = 0; i < options->arguments_count && options->arguments_count > 1; i++) {
+        if (import_address_is(options->arguments[i])) {
+            return ctl_usage("import", "a running server must be the only source");
+        }
+    }
     if (import_address_is(options->arguments[0])) {
         answer = follow_server(options, &report);
     } else if (ctl_options_has(options, CTL_OPTION_CUT_OVER)) {
@@ -144,13 +154,14 @@ static enum ctl_exit run(const struct ctl_options *options)
 const struct ctl_command ctl_command_import = {
     .name = "import",
     .summary = "brings the data of a Redis, Valkey or KeyDB into a running cluster",
-    .usage = "FILE|DIR|-|redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]\n"
+    .usage = "FILE...|DIR|-|redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]\n"
              "       [--cut-over] [--force] [-h HOST] [-p PORT] [-a PASSWORD]",
     .help =
-        "FILE is a dump.rdb or an append-only file, DIR an appendonlydir with its manifest, '-' a\n"
-        "file on standard input. All is read and checked before the first key goes to the\n"
-        "cluster. Keys of a dump.rdb replace those of the same name, and others stay; for an\n"
-        "append-only file, whose commands build on each other, the cluster must be empty.\n"
+        "FILE is a dump.rdb, an append-only file, a manifest or a pipe; DIR is an appendonlydir;\n"
+        "'-' is standard input. Several files are imported in the order given. All are read and\n"
+        "checked before the cluster is changed. Keys of a dump.rdb replace those of the same "
+        "name,\n"
+        "and others stay. An append-only file needs an empty cluster, and all its parts at once.\n"
         "\n"
         "With redis:// (rediss:// for TLS) a running server is followed as by a replica: first "
         "all\n"
@@ -163,7 +174,8 @@ const struct ctl_command ctl_command_import = {
         "that break are made again.\n"
         "\n"
         "  --cut-over   cuts over as soon as all data is in\n"
-        "  -f, --force  removes all keys of the cluster, once the data to come is here and sound\n"
+        "  -f, --force  first removes all keys and function libraries of the cluster, but only if\n"
+        "               the input is complete and the cluster accepts all of it\n"
         "\n"
         "What cannot be taken, as the values of modules, is named with the reason, and the rest\n"
         "goes on. The server's password is better given as QUORUM_SOURCE_PASSWORD in the\n"
@@ -175,6 +187,6 @@ const struct ctl_command ctl_command_import = {
         "refuses; 2 the command line makes no sense; 4 a file cannot be read or written.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_CUT_OVER) | CTL_BIT(CTL_OPTION_FORCE),
     .arguments_min = 1,
-    .arguments_max = 1,
+    .arguments_max = CTL_ARGUMENTS_MAX,
     .run = run,
 };

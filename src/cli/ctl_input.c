@@ -2,9 +2,11 @@
 #include "cli/ctl_input.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 bool ctl_write_all(int descriptor, const char *bytes, size_t size)
@@ -52,27 +54,44 @@ int ctl_input_create(char path[CTL_INPUT_PATH_BYTES])
     return descriptor;
 }
 
-bool ctl_input_open(struct ctl_input *input, const char *argument)
+static bool copy_input(struct ctl_input *input, int from, const char *name)
 {
-    *input = (struct ctl_input){.path = argument};
-    if (strcmp(argument, "-") != 0) {
-        return true;
-    }
     int descriptor = ctl_input_create(input->copy);
     if (descriptor < 0) {
         input->copy[0] = '\0';
         return false;
     }
     input->path = input->copy;
-    bool is_copied = copy_all(STDIN_FILENO, descriptor);
+    bool is_copied = copy_all(from, descriptor);
     if (!is_copied) {
         (void)fprintf(stderr,
-                      "quorumctl: cannot copy standard input to %s: %s; TMPDIR names another "
-                      "directory\n",
+                      "quorumctl: cannot copy %s to %s: %s; TMPDIR names another directory\n", name,
                       input->copy, strerror(errno));
         ctl_input_close(input);
     }
     (void)close(descriptor);
+    return is_copied;
+}
+
+bool ctl_input_open(struct ctl_input *input, const char *argument)
+{
+    struct stat status;
+    *input = (struct ctl_input){.path = argument};
+    if (strcmp(argument, "-") == 0) {
+        input->is_pipe = fstat(STDIN_FILENO, &status) != 0 || !S_ISREG(status.st_mode);
+        return copy_input(input, STDIN_FILENO, "standard input");
+    }
+    input->is_pipe = stat(argument, &status) == 0 && S_ISFIFO(status.st_mode);
+    if (!input->is_pipe) {
+        return true;
+    }
+    int from = open(argument, O_RDONLY | O_CLOEXEC);
+    if (from < 0) {
+        (void)fprintf(stderr, "quorumctl: cannot read %s: %s\n", argument, strerror(errno));
+        return false;
+    }
+    bool is_copied = copy_input(input, from, argument);
+    (void)close(from);
     return is_copied;
 }
 

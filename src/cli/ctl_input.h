@@ -1,4 +1,4 @@
-/* ctl_input.h -- a file that a command reads, or "-" for standard input. */
+/* ctl_input.h -- a file that a command reads, a pipe with a name, or "-" for standard input. */
 #ifndef QUORUM_CLI_CTL_INPUT_H
 #define QUORUM_CLI_CTL_INPUT_H
 
@@ -9,11 +9,12 @@ enum { CTL_INPUT_PATH_BYTES = 4096 };
 
 struct ctl_input {
     const char *path; /* to read */
+    bool is_pipe;     /* another program wrote it, and may have failed midway */
     char copy[CTL_INPUT_PATH_BYTES];
 };
 
-/* What is to be verified is read more than once, so standard input goes into a file of its own
- * first, in $TMPDIR or /tmp. False, said on standard error, when that fails. */
+/* What is to be verified is read more than once, so standard input and pipes are copied to a
+ * file first, in $TMPDIR or /tmp. False, said on standard error, when that fails. */
 bool ctl_input_open(struct ctl_input *input, const char *argument);
 
 /* Removes that file. */

@@ -111,19 +111,17 @@ static enum ctl_exit verify_file(const char *path, const char *name)
 static enum ctl_exit run(const struct ctl_options *options)
 {
     const char *path = options->arguments[0];
-    if (strcmp(path, "-") == 0) {
+    struct stat status;
+    bool is_standard_input = strcmp(path, "-") == 0;
+    if (is_standard_input ||
+        (stat(path, &status) == 0 && (S_ISREG(status.st_mode) || S_ISFIFO(status.st_mode)))) {
         struct ctl_input input;
         if (!ctl_input_open(&input, path)) {
             return CTL_FAILED;
         }
-        enum ctl_exit answer = verify_file(input.path, "standard input");
+        enum ctl_exit answer = verify_file(input.path, is_standard_input ? "standard input" : path);
         ctl_input_close(&input);
         return answer;
-    }
-    struct stat status;
-    bool is_file = stat(path, &status) == 0 && S_ISREG(status.st_mode);
-    if (is_file) {
-        return verify_file(path, path);
     }
     return ctl_data_is_directory(path) ? verify_directory(path) : CTL_FAILED;
 }

@@ -1,21 +1,10 @@
-/* import_files.h -- the files of a Redis that is not asked: a dump.rdb, an append-only file, or the
- * directory of such files with its manifest.
- *
- * A line of the manifest is "file NAME seq NUMBER type LETTER": b for the base, i for what followed
- * it, h for what is over. An append-only file may begin with a database file.
+/* import_files.h -- the files that one import names: RDB files, append-only files, and manifests or
+ * directories that stand for several files.
  */
 #ifndef QUORUM_CLI_IMPORT_FILES_H
 #define QUORUM_CLI_IMPORT_FILES_H
 
-#include "cli/import_target.h"
-
-enum { IMPORT_PATH_BYTES = 4096 };
-
-struct import_file {
-    char path[IMPORT_PATH_BYTES];
-    struct slice bytes; /* mapped */
-    size_t dump_bytes;  /* of the database file that it begins with; 0: there is none */
-};
+#include "cli/import_file.h"
 
 /* Zeroed, it is empty. */
 struct import_files {
@@ -24,15 +13,21 @@ struct import_files {
     uint32_t capacity;
     uint64_t bytes;    /* together */
     bool has_commands; /* which build on what was there before them */
+    /* Why the files may be less than the user wants, with the remedy; NUL-terminated, or empty.
+     * Such files may be imported, but may not replace the cluster's data. */
+    struct buf doubt;
 };
 
-/* Finds the files, in the order in which they are to be read, and reads all of each, so that none
- * is taken of several of which one is damaged. Any but CTL_OK has been said. */
-enum ctl_exit import_files_open(struct import_files *files, const char *path);
+/* Finds the files that the arguments stand for, and reads all of each, so that nothing is imported
+ * if one is damaged. Any result but CTL_OK has been printed. */
+enum ctl_exit import_files_open(struct import_files *files, const char *const *arguments,
+                                uint32_t count);
 
-/* Sends all that they hold, and looks for random keys of it where nothing has changed them since.
- */
-enum ctl_exit import_files_load(const struct import_files *files, struct import_target *target);
+/* Sends all that they hold, and looks for random keys of it if no command has changed them since.
+ * With replaces, it first removes the cluster's keys and libraries, but only if import_check finds
+ * nothing. Prints the report if it has begun to send. */
+enum ctl_exit import_files_load(const struct import_files *files, struct import_target *target,
+                                bool replaces);
 
 void import_files_close(struct import_files *files);
 

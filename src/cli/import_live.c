@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
+#include "cli/import_check.h"
 #include "cli/import_cut_over.h"
 #include "cli/import_load.h"
 
@@ -40,11 +41,15 @@ static enum ctl_exit load(struct import_live *live)
     if (import_rdb_check(file, &database, error) == 0) {
         answer = import_source_complain(&live->source, error);
     }
-    if (answer == CTL_OK && live->must_empty) {
-        answer = import_target_empty(&live->target);
+    /* After the first load the cluster holds only what the import itself has put there. */
+    if (answer == CTL_OK && live->must_empty && live->stream.parser == NULL) {
+        answer = import_check(&live->target, &(struct import_content){.dump = file}, 1);
     }
     if (answer == CTL_OK) {
         answer = import_target_pause_expiry(&live->target);
+    }
+    if (answer == CTL_OK && live->must_empty) {
+        answer = import_target_empty(&live->target);
     }
     if (answer == CTL_OK) {
         import_report_begin(live->source.report, 0);

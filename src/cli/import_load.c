@@ -2,11 +2,19 @@
 #include "cli/import_load.h"
 
 #include "base/crc64.h"
+#include "base/level.h"
 #include "base/rdb.h"
+#include "cli/import_parts.h"
 
 const char import_no_such_database[] = "a cluster has the databases 0 to 15";
 
 const char import_too_large[] = "it is larger than proto-max-bulk-len lets an argument be";
+
+const char import_too_large_command[] =
+    "the command exceeds one write; see proto-max-bulk-len, request-timeout, command-max-growth";
+
+static const char too_large_element[] =
+    "an element exceeds one write; see request-timeout and command-max-growth";
 
 /* Versions of a payload: the second for hashes whose fields expire, which not every cluster knows.
  */
@@ -43,33 +51,91 @@ static void put_code(struct buf *out, const struct import_rdb_item *item)
     reply_bulk(&writer, item->key);
 }
 
-static void take_item(struct import_target *target, const struct import_rdb_item *item,
-                      struct import_picks *picks)
+bool import_restore_fits(const struct import_target *target, const struct import_rdb_item *item)
+{
+    uint64_t bytes = item->value.size + PAYLOAD_EXTRA_BYTES;
+    return bytes <= target->bulk_max && bytes + item->key.size <= target->limits.write_max;
+}
+
+static struct import_plan refuse(const char *why_not)
+{
+    return (struct import_plan){.way = IMPORT_WAY_REFUSED, .why_not = why_not};
+}
+
+static struct import_plan plan_key(const struct import_target *target,
+                                   const struct import_rdb_item *item)
+{
+    struct import_plan plan = {.way = IMPORT_WAY_WHOLE};
+    if (item->database >= LIMIT_DATABASES) {
+        return refuse(import_no_such_database);
+    }
+    if (!import_elements_measure(item->type, item->value, &plan.size)) {
+        return refuse("its value is damaged, or has a string of over 512 MB");
+    }
+    if (plan.size.elements == 0 && rdb_kind_of(item->type) != RDB_KIND_STREAM) {
+        plan.way = IMPORT_WAY_IGNORED; /* old servers saved empty containers; Redis skips them */
+        return plan;
+    }
+    if (item->type >= RDB_HASH_TIMED && target->limits.level < LEVEL_LATER_COMMANDS) {
+        return refuse("hash fields that expire need version 0.2.0 or later on all nodes");
+    }
+    bool fits = import_restore_fits(target, item) && !plan.size.has_padding;
+    bool is_light = plan.size.weight <= target->limits.whole_max;
+    if (!(fits && is_light) && import_parts_fit(target, item->type, &plan.size)) {
+        plan.way = IMPORT_WAY_PARTS;
+    } else if (!fits) {
+        return refuse(plan.size.text_max > target->bulk_max ? import_too_large : too_large_element);
+    }
+    return plan;
+}
+
+struct import_plan import_load_plan(const struct import_target *target,
+                                    const struct import_rdb_item *item)
+{
+    if (item->kind != IMPORT_RDB_KEY && item->kind != IMPORT_RDB_SKIPPED) {
+        return (struct import_plan){.way = IMPORT_WAY_WHOLE};
+    }
+    bool is_skipped = item->kind == IMPORT_RDB_SKIPPED;
+    if (!import_target_wants(target, item->database) || (is_skipped && item->key.bytes == NULL)) {
+        return (struct import_plan){.way = IMPORT_WAY_IGNORED};
+    }
+    return is_skipped ? refuse(item->why_not) : plan_key(target, item);
+}
+
+static enum ctl_exit take_item(struct import_target *target, const struct import_rdb_item *item,
+                               struct import_picks *picks)
 {
     struct import_report *report = target->report;
-    const char *why_not = item->kind == IMPORT_RDB_SKIPPED ? item->why_not : NULL;
-    if (why_not == NULL && item->database >= LIMIT_DATABASES) {
-        why_not = import_no_such_database;
-    }
-    if (why_not == NULL && item->value.size + PAYLOAD_EXTRA_BYTES > target->bulk_max) {
-        why_not = import_too_large;
-    }
-    bool has_database = item->kind == IMPORT_RDB_KEY || item->kind == IMPORT_RDB_SKIPPED;
-    if (has_database && !import_target_wants(target, item->database)) {
-        return;
-    }
-    if (why_not != NULL && item->key.bytes == NULL) {
-        import_report_say(report, "passed over: %s", why_not);
-    } else if (why_not != NULL) {
-        import_report_lose(report, item->database, item->key, why_not);
+    struct import_plan plan = import_load_plan(target, item);
+    if (plan.way == IMPORT_WAY_REFUSED) {
+        import_report_lose(report, item->database, item->key, plan.why_not);
+    } else if (plan.way == IMPORT_WAY_IGNORED) {
+        if (item->kind == IMPORT_RDB_SKIPPED && item->key.bytes == NULL) {
+            import_report_say(report, "passed over: %s", item->why_not);
+        }
     } else if (item->kind == IMPORT_RDB_KEY) {
-        import_put_restore(import_target_add(target, item->database, &report->keys), item);
-        if (picks != NULL) {
+        /* A hash disappears with its last field, so the key's own time says too little. */
+        if (picks != NULL && !plan.size.may_vanish) {
             import_picks_offer(picks, item);
         }
+        if (plan.way == IMPORT_WAY_PARTS) {
+            return import_parts_send_key(target, item, &plan.size);
+        }
+        import_put_restore(import_target_add(target, item->database, &report->keys), item);
     } else {
         uint64_t *taken = item->kind == IMPORT_RDB_LIBRARY ? &report->libraries : &report->scripts;
         put_code(import_target_add(target, 0, taken), item);
+    }
+    return CTL_OK;
+}
+
+/* Prints each kind of note once. shown holds those that were printed. */
+static void print_note(struct import_report *report, const char *note, struct buf *shown)
+{
+    struct slice all = buf_slice(shown);
+    if (all.size == 0 || memmem(all.bytes, all.size, note, strlen(note)) == NULL) {
+        buf_append_slice(shown, slice_of_string(note));
+        import_report_say(report, "note: %s", note);
     }
 }
 
@@ -78,14 +144,21 @@ enum ctl_exit import_load(struct import_target *target, struct slice file,
 {
     struct import_rdb rdb;
     struct import_rdb_item item;
+    struct buf notes = {0};
     enum ctl_exit answer = import_rdb_begin(&rdb, file) ? CTL_OK : CTL_NO;
     while (answer == CTL_OK && import_rdb_next(&rdb, &item) < IMPORT_RDB_END) {
-        take_item(target, &item, picks);
-        if (import_target_is_full(target)) {
+        if (item.note != NULL) {
+            print_note(target->report, item.note, &notes);
+        }
+        answer = take_item(target, &item, picks);
+        if (answer == CTL_OK && import_target_is_full(target)) {
             answer = import_target_flush(target);
+        }
+        if (target->commands_count == 0) {
             import_report_progress(target->report, "data", before + import_rdb_offset(&rdb), total);
         }
     }
     import_rdb_end(&rdb);
+    buf_deinit(&notes);
     return answer == CTL_OK ? import_target_flush(target) : answer;
 }

@@ -3,6 +3,7 @@
 #define QUORUM_CLI_IMPORT_LOAD_H
 
 #include "base/slice.h"
+#include "cli/import_elements.h"
 #include "cli/import_picks.h"
 #include "cli/import_rdb.h"
 #include "cli/import_target.h"
@@ -10,6 +11,25 @@
 /* Why a key or a command stays out. */
 extern const char import_no_such_database[];
 extern const char import_too_large[];
+extern const char import_too_large_command[];
+
+/* What becomes of an item of a file. */
+struct import_plan {
+    enum {
+        IMPORT_WAY_WHOLE,   /* one command */
+        IMPORT_WAY_PARTS,   /* see import_parts.h */
+        IMPORT_WAY_IGNORED, /* nothing is lost by leaving it out */
+        IMPORT_WAY_REFUSED,
+    } way;
+    const char *why_not;     /* for IMPORT_WAY_REFUSED */
+    struct import_size size; /* of a key's value */
+};
+
+struct import_plan import_load_plan(const struct import_target *target,
+                                    const struct import_rdb_item *item);
+
+/* Whether the RESTORE of a key is small enough for the cluster. */
+bool import_restore_fits(const struct import_target *target, const struct import_rdb_item *item);
 
 /* Appends "RESTORE key time payload REPLACE ABSTTL": the payload is the value as the file has it,
  * with the version and the checksum that belong behind it. */

@@ -6,10 +6,11 @@
 #include "base/crc64.h"
 #include "base/number.h"
 #include "base/rdb.h"
+#include "cli/ctl_text.h"
 #include "cli/import_value.h"
 
 enum mark {
-    MARK_SLOT_IMPORT = 243,
+    MARK_KEY_METADATA = 243, /* in a file of Valkey: a slot that is being imported */
     MARK_SLOT_INFO = 244,
     MARK_LIBRARY = 245,
     MARK_EARLY_FUNCTION = 246,
@@ -22,15 +23,17 @@ enum mark {
     MARK_EXPIRY_SECONDS = 253,
     MARK_DATABASE = 254,
     MARK_END = 255,
-    MARKS_BEGIN = MARK_SLOT_IMPORT,
+    MARKS_BEGIN = MARK_KEY_METADATA,
 };
 
 enum {
     HEADER_BYTES = 9,
-    VERSION_MAX = 12,
+    VERSION_MAX = 9999,
     VERSION_VALKEY = 80,
     VERSION_WITH_CHECKSUM = 5,
     CHECKSUM_BYTES = 8,
+    METADATA_CLASS_BYTES = 4,
+    KEY_BYTES_SHOWN = 24,
     MS_PER_SECOND = 1000,
 };
 
@@ -38,8 +41,8 @@ typedef unsigned long long u64;
 
 static enum import_rdb_kind fail(struct import_rdb *rdb, const char *why)
 {
-    (void)snprintf(rdb->error, sizeof(rdb->error), "at byte %llu: %s", (u64)import_rdb_offset(rdb),
-                   why);
+    (void)snprintf(rdb->error, sizeof(rdb->error), "at byte %llu: %.220s",
+                   (u64)import_rdb_offset(rdb), why);
     return IMPORT_RDB_BAD;
 }
 
@@ -75,13 +78,11 @@ bool import_rdb_begin(struct import_rdb *rdb, struct slice file)
     }
     (void)bytes_get_bytes(&rdb->bytes, HEADER_BYTES);
     rdb->version = read_version(file);
-    bool is_known = is_valkey(file) ? rdb->version == VERSION_VALKEY
-                                    : rdb->version >= 1 && rdb->version <= VERSION_MAX;
+    rdb->is_valkey = is_valkey(file);
+    bool is_known =
+        rdb->version >= (rdb->is_valkey ? VERSION_VALKEY : 1) && rdb->version <= VERSION_MAX;
     if (!is_known) {
-        (void)snprintf(rdb->error, sizeof(rdb->error),
-                       "its version, %.9s, is not known here: REDIS0001 to REDIS0012 and VALKEY080 "
-                       "are; a server that writes one of those can load and save it",
-                       (const char *)file.bytes);
+        (void)snprintf(rdb->error, sizeof(rdb->error), "its header has no valid RDB version");
     }
     return is_known;
 }
@@ -142,21 +143,42 @@ static enum import_rdb_kind read_module(struct import_rdb *rdb, struct import_rd
     return skip_item(rdb, item, "data of the module %s", name);
 }
 
-static enum import_rdb_kind read_key(struct import_rdb *rdb, struct import_rdb_item *item,
-                                     uint8_t type)
+/* The length of an unknown value is unknown, so nothing after it can be read. */
+static enum import_rdb_kind fail_for_type(struct import_rdb *rdb,
+                                          const struct import_rdb_item *item, uint8_t byte)
 {
+    enum { OPCODES_BEGIN = 200 }; /* types count up from 0, opcodes down from 255 */
+    struct buf why = {0};
+    if (byte < OPCODES_BEGIN && !rdb->bytes.bad) {
+        buf_append_format(&why, "the key ");
+        ctl_text_quote(&why, item->key, KEY_BYTES_SHOWN);
+        buf_append_format(&why, " has ");
+    }
+    buf_append_format(&why, "RDB %s %u (%s) of %.9s, " IMPORT_RDB_UNKNOWN,
+                      byte < OPCODES_BEGIN ? "type" : "opcode", byte,
+                      import_value_type_name(import_value_type(byte, rdb->is_valkey)),
+                      (const char *)rdb->begin);
+    buf_append_byte(&why, '\0');
+    rdb->bytes.bad = rdb->bytes.bad && byte < OPCODES_BEGIN; /* an opcode has no key */
+    (void)fail(rdb, (const char *)buf_slice(&why).bytes);
+    buf_deinit(&why);
+    return IMPORT_RDB_BAD;
+}
+
+static enum import_rdb_kind read_key(struct import_rdb *rdb, struct import_rdb_item *item,
+                                     uint8_t byte)
+{
+    uint32_t type = import_value_type(byte, rdb->is_valkey);
     item->key = get_text(rdb);
-    item->type = type;
     const uint8_t *begin = rdb->bytes.at;
-    bool is_known = (type != IMPORT_TYPE_VALKEY_HASH || rdb->version == VERSION_VALKEY) &&
-                    import_value_skip(&rdb->bytes, type);
-    if (!is_known) {
-        char why[64];
-        (void)snprintf(why, sizeof(why), "values of type %u are not known here", type);
-        return fail(rdb, why);
+    if (!import_value_skip(&rdb->bytes, type)) {
+        return fail_for_type(rdb, item, byte);
+    }
+    if (rdb->bytes.bad) {
+        return IMPORT_RDB_BAD;
     }
     item->value = slice_of(begin, (size_t)(rdb->bytes.at - begin));
-    if (type == IMPORT_TYPE_MODULE && !rdb->bytes.bad) {
+    if (type == IMPORT_TYPE_MODULE) {
         char name[10];
         struct bytes_reader value = bytes_reader_of(item->value);
         import_value_module_name(rdb_get_length(&value), name);
@@ -165,11 +187,47 @@ static enum import_rdb_kind read_key(struct import_rdb *rdb, struct import_rdb_i
     if (type == IMPORT_TYPE_KEYDB_CRON) {
         return skip_item(rdb, item, "%s", "a job that KeyDB runs by the clock");
     }
-    if (type == IMPORT_TYPE_VALKEY_HASH && !rdb->bytes.bad) {
-        item->type = import_value_convert_hash(item->value, &rdb->converted);
-        item->value = buf_slice(&rdb->converted);
-    }
+    struct import_value value = import_value_convert(type, item->value, &rdb->converted);
+    item->type = value.type;
+    item->value = value.bytes;
+    item->note = value.note != NULL ? value.note : item->note;
     return IMPORT_RDB_KEY;
+}
+
+/* Release candidates of Redis 7.0 store a library's name and engine apart from its code. */
+static void read_early_library(struct import_rdb *rdb, struct import_rdb_item *item)
+{
+    struct buf *code = &rdb->converted;
+    buf_clear(code);
+    buf_append_slice(code, SLICE_LITERAL("#! name="));
+    buf_append_slice(code, get_text(rdb));
+    buf_append_byte(code, '\n');
+    struct slice engine = get_text(rdb);
+    if (engine.size > 0) {
+        buf_insert(code, 2, engine.bytes, engine.size);
+    }
+    if (rdb_get_length(&rdb->bytes) != 0) {
+        rdb_skip_text(&rdb->bytes); /* the description */
+    }
+    buf_append_slice(code, get_text(rdb));
+    item->key = buf_slice(code);
+    item->kind = IMPORT_RDB_LIBRARY;
+}
+
+/* Modules can attach metadata to the key that follows. True: the file cannot be imported. */
+static bool read_metadata(struct import_rdb *rdb, struct import_rdb_item *item)
+{
+    if (rdb->is_valkey) {
+        item->kind = fail(rdb, "it was saved during a slot migration; save it again afterwards");
+        return true;
+    }
+    uint64_t classes = rdb_get_length(&rdb->bytes);
+    for (uint64_t i = 0; i < classes && !rdb->bytes.bad; i++) {
+        (void)bytes_get_bytes(&rdb->bytes, METADATA_CLASS_BYTES);
+        import_value_skip_module(&rdb->bytes);
+    }
+    item->note = "metadata that modules attach to keys is not imported";
+    return false;
 }
 
 /* 0 stands for never, so what expired at Unix time 0 or before did so a moment later. */
@@ -219,13 +277,12 @@ static bool read_mark(struct import_rdb *rdb, struct import_rdb_item *item, uint
         item->kind = IMPORT_RDB_END;
         return true;
     case MARK_EARLY_FUNCTION:
-    case MARK_SLOT_IMPORT:
+        read_early_library(rdb, item);
+        return true;
+    case MARK_KEY_METADATA:
         break;
     }
-    item->kind = fail(rdb, mark == MARK_SLOT_IMPORT
-                               ? "a slot was on its way between two servers; save again later"
-                               : "a function in the form of a release candidate of Redis 7.0");
-    return true;
+    return read_metadata(rdb, item);
 }
 
 enum import_rdb_kind import_rdb_next(struct import_rdb *rdb, struct import_rdb_item *item)

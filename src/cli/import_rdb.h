@@ -1,8 +1,9 @@
 /* import_rdb.h -- a Redis database file (RDB), cut into what a cluster takes one by one.
  *
- * A value stays as it is written: RESTORE reads it. The file begins with REDIS and four digits of a
- * version, 1 to 12, or with VALKEY and three, 080. Then come marks and types of one byte each, and
- * from version 5 on a checksum of all at the end.
+ * Values come in a form that RESTORE reads; most are unchanged. The file begins with REDIS and a
+ * version of four digits, or with VALKEY and one of three. Opcodes ("marks") and types of one byte
+ * each follow, and from version 5 on a checksum. Every version is accepted: later ones only add
+ * types and opcodes, and an unknown one of those ends the reading with an error that names it.
  */
 #ifndef QUORUM_CLI_IMPORT_RDB_H
 #define QUORUM_CLI_IMPORT_RDB_H
@@ -11,6 +12,9 @@
 
 #include "base/bytes.h"
 #include "cli/ctl.h"
+
+/* The end of an error about an unknown type or opcode. */
+#define IMPORT_RDB_UNKNOWN "which cannot be imported"
 
 enum import_rdb_kind {
     IMPORT_RDB_KEY,
@@ -30,12 +34,14 @@ struct import_rdb_item {
     uint8_t type;        /* as base/rdb.h has them */
     struct slice value;  /* behind the type */
     const char *why_not; /* why it is skipped */
+    const char *note;    /* a static text on what of the key is changed or left out; or NULL */
 };
 
 struct import_rdb {
     struct bytes_reader bytes;
     const uint8_t *begin;
     uint32_t version;
+    bool is_valkey;
     uint64_t database;
     uint64_t stream_database; /* that the first change behind the file is meant for */
     struct buf text;          /* of a key, where it was packed */
@@ -47,7 +53,7 @@ struct import_rdb {
 /* Whether bytes begin as such a file does. */
 bool import_rdb_is(struct slice bytes);
 
-/* Begins to read; false, with the cause in rdb->error, when it is none of a known version. What
+/* Begins to read; false, with the cause in rdb->error, when it has no valid header. What
  * follows the file's end may be something else. */
 bool import_rdb_begin(struct import_rdb *rdb, struct slice file);
 

@@ -19,6 +19,7 @@ enum {
     BATCH_BYTES = 1 << 20,
     BATCH_COMMANDS = 10000,
     BATCH_COMMANDS_ONCE = 2000, /* the cluster does a transaction in one go */
+    COMMAND_WEIGHT = 128,
     TICK_MS = 500,
     PATIENCE_MS = 60000, /* for a cluster that cannot serve now */
     REST_MS = 200,
@@ -84,6 +85,14 @@ redisReply *import_target_ask(struct import_target *target, int argc, const char
     return reply;
 }
 
+static enum outcome try_limits(struct import_target *target, bool is_first, char *error)
+{
+    (void)is_first;
+    (void)snprintf(error, CTL_ERROR_BYTES, "the connection broke");
+    return import_limits_read(target->context, target->bulk_max, &target->limits) ? OUTCOME_DONE
+                                                                                  : OUTCOME_AGAIN;
+}
+
 enum ctl_exit import_target_open(struct import_target *target)
 {
     static const char *words[] = {"CONFIG", "GET", "proto-max-bulk-len"};
@@ -97,7 +106,7 @@ enum ctl_exit import_target_open(struct import_target *target)
         target->bulk_max = LIMIT_BULK_BYTES;
     }
     freeReplyObject(reply);
-    return CTL_OK;
+    return import_target_persist(target, try_limits);
 }
 
 void import_target_close(struct import_target *target)
@@ -198,7 +207,12 @@ struct buf *import_target_add(struct import_target *target, uint64_t database, u
 bool import_target_is_full(const struct import_target *target)
 {
     uint32_t commands_max = target->is_once ? BATCH_COMMANDS_ONCE : BATCH_COMMANDS;
-    return buf_size(&target->batch) >= BATCH_BYTES || target->commands_count >= commands_max;
+    /* The commands of a transaction share the budgets of one command. */
+    uint64_t weight = buf_size(&target->batch) + (uint64_t)target->commands_count * COMMAND_WEIGHT;
+    bool is_heavy =
+        target->is_once && target->limits.part_max > 0 && weight >= target->limits.part_max;
+    return buf_size(&target->batch) >= BATCH_BYTES || target->commands_count >= commands_max ||
+           is_heavy;
 }
 
 static struct slice command_bytes(const struct import_target *target, uint32_t number)
@@ -498,9 +512,18 @@ enum ctl_exit import_target_flush(struct import_target *target)
 enum ctl_exit import_target_empty(struct import_target *target)
 {
     static const char *const words[] = {"FLUSHALL"};
+    static const char *const functions[] = {"FUNCTION", "FLUSH"};
     import_target_drop(target);
     target->is_once = false;
+    enum ctl_exit answer = import_target_persist(target, try_limits);
+    if (answer != CTL_OK) {
+        return answer;
+    }
     put_command(import_target_add(target, 0, NULL), 1, words);
+    /* Only if there are any: a cluster of version 0.1.0 does not know the command. */
+    if (target->limits.has_libraries) {
+        put_command(import_target_add(target, 0, NULL), 2, functions);
+    }
     return import_target_flush(target);
 }
 

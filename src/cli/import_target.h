@@ -13,6 +13,7 @@
 
 #include "base/buf.h"
 #include "cli/ctl.h"
+#include "cli/import_limits.h"
 #include "cli/import_report.h"
 #include "wire/reply.h"
 
@@ -36,6 +37,7 @@ struct import_target {
     const struct import_other *other; /* NULL: none */
     bool has_only;                    /* one database alone is wanted */
     uint64_t only;
+    struct import_limits limits;
     bool is_once;          /* commands may not be done twice; flush before changing it */
     redisContext *context; /* NULL: not connected */
     struct buf batch;
@@ -79,8 +81,8 @@ enum ctl_exit import_target_pause_expiry(struct import_target *target);
 /* Ends it, if it was begun; fails if it did not hold all the time. */
 enum ctl_exit import_target_resume_expiry(struct import_target *target);
 
-/* Removes all keys of the cluster, and forgets what was not sent. Answers as import_target_flush.
- */
+/* Removes all keys and function libraries of the cluster, and forgets what was not sent. Answers as
+ * import_target_flush. */
 enum ctl_exit import_target_empty(struct import_target *target);
 
 /* Forgets what was not sent. */

@@ -2,8 +2,8 @@
 #include <math.h>
 
 #include "base/crc64.h"
+#include "base/dump_block.h"
 #include "base/level.h"
-#include "command/dump_block.h"
 #include "command/dump_internal.h"
 #include "kv/hash_table.h"
 #include "kv/keyspace_limits.h"

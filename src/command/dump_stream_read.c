@@ -1,11 +1,11 @@
 /* dump_stream_read.c -- a stream in the payload of RESTORE: see dump.h, and dump_stream_write.c for
  * the format. Untrusted: reader->bad ends everything.
  */
+#include "base/dump_block.h"
+#include "base/dump_stream.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "command/dump_block.h"
 #include "command/dump_internal.h"
-#include "command/dump_stream.h"
 #include "kv/stream_group.h"
 
 enum { PENDING_BYTES_MIN = 25 };

@@ -9,8 +9,8 @@
  *
  * Behind the nodes come the numbers of the stream and its groups.
  */
+#include "base/dump_stream.h"
 #include "command/dump_internal.h"
-#include "command/dump_stream.h"
 #include "kv/stream_group.h"
 
 enum {

@@ -5,7 +5,7 @@
  * Packed form: the earliest time and a listpack of field, value, time (0: none).
  */
 #include "base/assert.h"
-#include "command/dump_block.h"
+#include "base/dump_block.h"
 #include "command/dump_internal.h"
 #include "kv/hash_table.h"
 

@@ -1,6 +1,6 @@
-/* dump_stream.h -- numbers of the format of streams, for dump_stream_*.c. */
-#ifndef QUORUM_COMMAND_DUMP_STREAM_H
-#define QUORUM_COMMAND_DUMP_STREAM_H
+/* dump_stream.h -- constants of the RDB format of streams (see command/dump_stream_write.c). */
+#ifndef QUORUM_BASE_DUMP_STREAM_H
+#define QUORUM_BASE_DUMP_STREAM_H
 
 enum {
     DUMP_STREAM_ID_BYTES = 16,

@@ -1,5 +1,5 @@
 /* dump_block.c -- see dump_block.h. */
-#include "command/dump_block.h"
+#include "base/dump_block.h"
 
 enum {
     BLOCK_END = 0xff,
@@ -172,6 +172,11 @@ static struct slice next_listpack(struct dump_block *block)
     /* The size again, seven bits a byte, the highest first: all but the first byte marked. */
     uint32_t shift = 0;
     while (size >> shift >= 0x80) {
+        shift += 7;
+    }
+    bool may_be_padded = block->takes_padding && shift > 0 && size == ((uint64_t)0x80 << shift) - 1;
+    if (may_be_padded && bytes_left(&block->reader) > 0 && *block->reader.at == 0) {
+        block->has_padding = true;
         shift += 7;
     }
     uint8_t mark = 0;

@@ -1,12 +1,12 @@
 /* dump_block.h -- the blocks of bytes that Redis packs small containers into: listpacks, ziplists,
- * intsets and zipmaps, read element by element. Private to this directory.
+ * intsets and zipmaps, read element by element.
  *
  * Untrusted: whatever the bytes, nothing is read outside of them. The first malformed element ends
  * the walk and sets bad; only after a walk to its end without bad was the block whole.
  * Source: the formats as found in dumps of redis-server 7.0.15.
  */
-#ifndef QUORUM_COMMAND_DUMP_BLOCK_H
-#define QUORUM_COMMAND_DUMP_BLOCK_H
+#ifndef QUORUM_BASE_DUMP_BLOCK_H
+#define QUORUM_BASE_DUMP_BLOCK_H
 
 #include "base/bytes.h"
 #include "base/number.h"
@@ -28,6 +28,11 @@ struct dump_block {
     uint64_t last;  /* and where that of the walk did */
     int64_t integer;
     bool bad;
+    /* Redis 7.0 and earlier end a listpack element of exactly 2^14 - 1, 2^21 - 1 or 2^28 - 1 bytes
+     * with a length that has a leading zero byte. Set takes_padding after dump_block_begin to
+     * accept that; has_padding then reports whether it occurred. */
+    bool takes_padding;
+    bool has_padding;
     const uint8_t *begin;
     char scratch[NUMBER_INT64_BYTES];
 };
