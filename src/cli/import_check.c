@@ -34,6 +34,7 @@ struct check {
     bool has_transactions; /* the user may run MULTI and DISCARD */
     bool has_tried_key;
     bool needs_transactions;
+    char failure[CTL_ERROR_BYTES]; /* why a question got no answer; "": all got one */
     struct import_report found;
     uint64_t memory_min;
     uint64_t items;
@@ -43,34 +44,45 @@ struct check {
 
 /* ---- Questions to the cluster ---- */
 
-/* Writes the error reply, or "", into error. A lack of memory is none, as removing the data ends
- * it; nor is a redirection. */
-static void ask(struct check *check, const struct slice *words, uint32_t count, char *error)
+static bool has_code(const char *error, const char *code)
 {
+    return strncmp(error, code, strlen(code)) == 0;
+}
+
+/* Returns whether the reply is no error. Writes a refusal, or "", into error. A lack of memory is
+ * no refusal, because removing the data ends it; nor is a redirection. Any other error, such as
+ * CLUSTERDOWN, leaves the question open and fails the check. */
+static bool ask(struct check *check, const struct slice *words, uint32_t count, char *error)
+{
+    error[0] = '\0';
+    if (check->failure[0] != '\0') {
+        return false;
+    }
     const char **texts = mem_alloc_zeroed(count, sizeof(*texts));
     size_t *sizes = mem_alloc_zeroed(count, sizeof(*sizes));
     for (uint32_t i = 0; i < count; i++) {
         texts[i] = (const char *)words[i].bytes;
         sizes[i] = words[i].size;
     }
-    redisReply *reply =
-        check->node->err != 0 ? NULL : redisCommandArgv(check->node, (int)count, texts, sizes);
-    bool is_refused = reply != NULL && reply->type == REDIS_REPLY_ERROR &&
-                      strncmp(reply->str, "OOM", 3) != 0 && strncmp(reply->str, "MOVED", 5) != 0;
-    (void)snprintf(error, CTL_ERROR_BYTES, "%s", is_refused ? reply->str : "");
+    redisReply *reply = redisCommandArgv(check->node, (int)count, texts, sizes);
+    bool is_accepted = reply != NULL && reply->type != REDIS_REPLY_ERROR;
+    const char *text = reply == NULL ? check->node->errstr : reply->str;
+    if (!is_accepted && !has_code(text, "OOM") && !has_code(text, "MOVED")) {
+        bool is_refusal = has_code(text, "ERR") || has_code(text, "NOPERM");
+        (void)snprintf(is_refusal ? error : check->failure, CTL_ERROR_BYTES, "%s", text);
+    }
     freeReplyObject(reply);
     mem_free(texts);
     mem_free(sizes);
+    return is_accepted;
 }
 
-/* Sends a command without arguments; true if it is answered OK. */
+/* Sends a command without arguments. */
 static bool succeeds(struct check *check, const char *verb)
 {
     char error[CTL_ERROR_BYTES];
-    redisReply *reply =
-        check->node->err != 0 ? NULL : ctl_call(check->node, ANSWER_SECONDS, 1, &verb, error);
-    freeReplyObject(reply);
-    return reply != NULL;
+    struct slice word = slice_of_string(verb);
+    return ask(check, &word, 1, error);
 }
 
 /* Queues a command and discards it. Without an open transaction it is not sent, as it would run. */
@@ -78,7 +90,7 @@ static void try_command(struct check *check, const struct slice *words, uint32_t
 {
     error[0] = '\0';
     if (check->has_transactions && succeeds(check, "MULTI")) {
-        ask(check, words, count, error);
+        (void)ask(check, words, count, error);
         (void)succeeds(check, "DISCARD");
     }
     char *arguments = strstr(error, ", with args"); /* they would make each reason a new one */
@@ -113,7 +125,7 @@ static void try_library(struct check *check, struct slice code)
     buf_append_format(&trial, "\nend)() " LIBRARY_END "()");
     const struct slice words[] = {SLICE_LITERAL("FUNCTION"), SLICE_LITERAL("LOAD"),
                                   SLICE_LITERAL("REPLACE"), buf_slice(&trial)};
-    ask(check, words, 4, error);
+    (void)ask(check, words, 4, error);
     if (error[0] != '\0' && strstr(error, LIBRARY_END) == NULL) {
         import_report_lose(&check->found, 0, title, error);
     }
@@ -257,8 +269,10 @@ static void check_own_commands(struct check *check)
 static enum ctl_exit conclude(struct check *check)
 {
     uint64_t memory_max = check->target->limits.memory_max;
-    if (check->node->err != 0) {
-        return ctl_complain(check->target->node, check->node->errstr);
+    if (check->failure[0] != '\0') {
+        (void)ctl_complain(check->target->node, check->failure);
+        (void)fprintf(stderr, "The input could not be checked. The cluster is unchanged.\n");
+        return CTL_NO;
     }
     if (memory_max != 0 && check->memory_min > memory_max) {
         char needed[CTL_SIZE_BYTES];
@@ -291,6 +305,7 @@ enum ctl_exit import_check(struct import_target *target, const struct import_con
         return ctl_complain(target->node, error);
     }
     struct check *check = mem_alloc_zeroed(1, sizeof(*check));
+    (void)redisSetTimeout(node, (struct timeval){.tv_sec = ANSWER_SECONDS});
     check->target = target;
     check->node = node;
     import_report_end_line(target->report);

@@ -56,9 +56,11 @@ bool import_limits_read(redisContext *node, uint64_t bulk_max, struct import_lim
     out->level = ctl_info_number(info, "raft_level", LEVEL_LATEST);
     out->has_libraries = ctl_info_number(info, "number_of_libraries", 0) > 0;
     freeReplyObject(reply);
-    out->write_max = smaller(growth, is_alone ? LIMIT_ENTRY_BYTES : several) - FRAME_BYTES;
-    /* A sorted set costs half as much again as its weight, and a batch may end in such a value. */
-    out->whole_max = smaller(smaller(WHOLE_MAX, bulk_max), smaller(out->write_max, steps) / 2);
+    out->write_max = (is_alone ? LIMIT_ENTRY_BYTES : several) - FRAME_BYTES;
+    /* Half, because a sorted set costs more than its weight, and a batch may end in such a value.
+     * The budgets do not limit write_max: a command may always store its own arguments. */
+    uint64_t budget = smaller(out->write_max, smaller(growth, steps));
+    out->whole_max = smaller(smaller(WHOLE_MAX, bulk_max), budget / 2);
     if (out->memory_max != 0) {
         out->whole_max = smaller(out->whole_max, out->memory_max / 8 + PART_MAX);
     }

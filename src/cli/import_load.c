@@ -11,10 +11,9 @@ const char import_no_such_database[] = "a cluster has the databases 0 to 15";
 const char import_too_large[] = "it is larger than proto-max-bulk-len lets an argument be";
 
 const char import_too_large_command[] =
-    "the command exceeds one write; see proto-max-bulk-len, request-timeout, command-max-growth";
+    "the command exceeds one write; see proto-max-bulk-len and request-timeout";
 
-static const char too_large_element[] =
-    "an element exceeds one write; see request-timeout and command-max-growth";
+static const char too_large_element[] = "an element exceeds one write; see request-timeout";
 
 /* Versions of a payload: the second for hashes whose fields expire, which not every cluster knows.
  */

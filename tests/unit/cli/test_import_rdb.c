@@ -143,20 +143,45 @@ UNIT_TEST(import_rdb, a_changed_byte_is_noticed_from_version_5_on)
     buf_deinit(&file);
 }
 
-UNIT_TEST(import_rdb, unknown_versions_and_types_are_refused)
+UNIT_TEST(import_rdb, any_valid_version_is_read)
 {
-    static const char *const headers[] = {"REDIS0000", "REDIS0013", "REDIS00x1", "VALKEY081",
-                                          "VALKEY012", "RUDIS0001", NULL};
+    static const char *const bad[] = {"REDIS0000", "REDIS00x1", "VALKEY012", "RUDIS0001"};
+    static const char *const good[] = {"REDIS0013", "REDIS9999", "VALKEY080", "VALKEY081"};
     struct buf file = {0};
-    for (int i = 0; headers[i] != NULL; i++) {
-        put_header(&file, headers[i]);
+    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+        put_header(&file, bad[i]);
         put_end(&file);
         CU_ASSERT_FALSE(is_whole(buf_slice(&file)));
+        put_header(&file, good[i]);
+        put_end(&file);
+        CU_ASSERT_TRUE(is_whole(buf_slice(&file)));
     }
-    put_header(&file, "REDIS0012");
-    put_key(&file, IMPORT_TYPE_VALKEY_HASH, SLICE_LITERAL("\0")); /* 22 is Valkey's alone */
-    put_end(&file);
-    CU_ASSERT_FALSE(is_whole(buf_slice(&file)));
+    buf_deinit(&file);
+}
+
+UNIT_TEST(import_rdb, unknown_types_and_opcodes_are_refused_by_name)
+{
+    static const struct {
+        const char *header;
+        uint8_t type;
+        const char *error;
+    } cases[] = {
+        {"REDIS0014", 28, "the key \"key\" has RDB type 28 (an array) of REDIS0014"},
+        {"REDIS0020", 99, "RDB type 99 (unknown to this version)"},
+        {"REDIS0015", 242, "RDB opcode 242 (a hash template)"},
+        {"VALKEY081", 23, "RDB type 23 (a path hash)"},
+        {"VALKEY081", RDB_HASH_TIMED, "RDB type 24 (unknown"}, /* not that of Redis */
+        {"VALKEY080", 243, "slot migration"},
+    };
+    struct buf file = {0};
+    char error[CTL_ERROR_BYTES];
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        put_header(&file, cases[i].header);
+        put_key(&file, cases[i].type, SLICE_LITERAL(TIME "\0"));
+        put_end(&file);
+        CU_ASSERT_EQUAL_FATAL(import_rdb_check(buf_slice(&file), NULL, error), 0);
+        CU_ASSERT_PTR_NOT_NULL(strstr(error, cases[i].error));
+    }
     buf_deinit(&file);
 }
 
@@ -228,7 +253,8 @@ UNIT_TEST(import_rdb, a_hash_of_valkey_becomes_one_of_redis)
     struct import_rdb rdb;
     struct import_rdb_item item;
     put_header(&file, "VALKEY080");
-    put_key(&file, IMPORT_TYPE_VALKEY_HASH, slice_of(timed, sizeof(timed) - 1));
+    put_key(&file, IMPORT_TYPE_VALKEY_HASH - IMPORT_TYPES_OF_VALKEY,
+            slice_of(timed, sizeof(timed) - 1));
     put_end(&file);
     CU_ASSERT_TRUE(is_whole(buf_slice(&file)));
     CU_ASSERT_TRUE(import_rdb_begin(&rdb, buf_slice(&file)));

@@ -1,0 +1,477 @@
+#!/usr/bin/env python3
+"""files.py -- quorumctl import of files: bad input removes nothing, and good input arrives whole.
+
+    tests/import/files.py BUILD [TEST]...        BUILD: the directory with quorum and quorumctl
+"""
+
+import gzip
+import lzma
+import os
+import shutil
+import struct
+import subprocess
+import sys
+import traceback
+from pathlib import Path
+from typing import Any
+
+from inputs import YEAR_2100_MS, aof, call, key, length, library, listpack, rdb, redis_server
+from inputs import string, text
+from nodes import PATIENCE_SECONDS, Client, Cluster, environment, wait_until
+
+PRICE = "redis.register_function('price', function() return %d end)"
+GOOD = rdb(string(b"a"), string(b"b"))
+MODULE_KEY = key(7, b"doc", b"\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x02{}\0")
+OPTIONS = {
+    "proto-max-bulk-len": "512mb",
+    "command-max-growth": "1gb",
+    "command-max-steps": "500000000",
+    "maxmemory": "0",
+}
+
+
+class Rig:
+    """A cluster, and a directory of its own for each test."""
+
+    def __init__(self, cluster: Cluster, name: str) -> None:
+        self.cluster = cluster
+        self.client = cluster.clients[-1]
+        self.directory = cluster.path(name)
+        self.directory.mkdir()
+        for option, value in OPTIONS.items():
+            self("CONFIG", "SET", option, value)
+        self.empty()
+
+    def __call__(self, *command: object) -> Any:
+        return call(self.client, *command)
+
+    def empty(self) -> None:
+        self("FLUSHALL")
+        self("FUNCTION", "FLUSH")
+
+    def fill(self) -> None:
+        """Data that a failed import must leave alone."""
+        self.empty()
+        self("SET", "old", "1")
+        self("FUNCTION", "LOAD", "#!lua name=old\n" + PRICE % 1)
+
+    def keys(self) -> str:
+        return b" ".join(sorted(self("KEYS", "*"))).decode()
+
+    def write(self, name: str, data: bytes) -> None:
+        (self.directory / name).parent.mkdir(exist_ok=True)
+        (self.directory / name).write_bytes(data)
+
+    def run(self, line: str, status: int = 0, says: str = "") -> None:
+        """Runs a line of bash in which "import" is quorumctl's."""
+        program = f'"{self.cluster.build}/quorumctl" import -p {self.cluster.redis[-1]}'
+        done = subprocess.run(
+            ["bash", "-c", f'import() {{ {program} "$@"; }}; {line}'],
+            cwd=self.directory,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            timeout=PATIENCE_SECONDS * 3,
+            env=environment(TMPDIR=str(self.directory)),
+        )
+        output = done.stdout.decode(errors="replace")
+        assert done.returncode == status and says in output, f"{line}: {done.returncode}\n{output}"
+        assert not list(self.directory.glob("quorumctl-*")), f"{line} left a temporary file"
+
+    def load(self, data: bytes, status: int = 0, says: str = "") -> None:
+        self.write("input", data)
+        self.run("import input", status, says)
+
+    def refuses(self, line: str, says: str, status: int = 1) -> None:
+        """After fill: the line fails with --force, and changes nothing."""
+        self.run(line + " --force", status, says)
+        assert self.keys() == "old" and self("FCALL", "price", 0) == 1, line
+        assert len(self("FUNCTION", "LIST")) == 1, line
+
+    def refuses_file(self, data: bytes, says: str) -> None:
+        self.write("input", data)
+        self.refuses("import input", says)
+
+
+# ---- Nothing is removed for bad input ----
+
+
+def bad_input_removes_nothing(rig: Rig) -> None:
+    rig.fill()
+    for data, says in (
+        (b"", "it is empty"),
+        (b"REDIS", "neither a Redis database file"),
+        (GOOD[:-3], "cut off or damaged"),
+        (GOOD + GOOD, "a second RDB file"),
+        (GOOD + b"something else", "what follows is not a command"),
+        (rdb(), "no keys, libraries or commands"),
+        (b"# a comment\n", "no keys, libraries or commands"),
+        (b"# redis.conf\nport 6379\n", "neither a Redis database file"),
+        (aof("SELECT 0"), "no keys, libraries or commands"),
+        (aof("MULTI", "SET a 1"), "no complete command"),
+        (aof("SET a 1").replace(b"\r", b""), "no complete command"),
+        (aof("SET a 1") + bytes(100), "at byte 27: it is damaged"),
+        (aof("SET a 1", "SET b 2", "SET c 3").replace(b"$1\r\n2", b"$99\r\n2"), "may be damaged"),
+        (gzip.compress(GOOD), "zcat FILE | quorumctl import -"),
+        (lzma.compress(GOOD), "xzcat FILE"),
+        (b"SQLite format 3\0", "quorumctl restore"),
+        (rdb(key(28, b"grid", b""), header=b"REDIS0014"), '"grid" has RDB type 28 (an array)'),
+    ):
+        rig.refuses_file(data, says)
+    rig.write("good", GOOD)
+    rig.write("cut.aof", aof("SET a 1", "SET b 2")[:-3])
+    rig.refuses("zcat typo.gz | import -", "standard input: it is empty")
+    rig.refuses("import <(zcat typo.gz)", "did the program that writes it fail?")
+    rig.refuses("cat cut.aof | import -", "may have failed")
+    rig.refuses("tar cf all.tar good; import all.tar", "tar archive")
+    rig.refuses("import /dev/null", "not a regular file", 4)
+    rig.refuses("import good typo", "No such file", 4)
+    rig.refuses("import good ./good", "named twice")
+    rig.refuses("import .", "no manifest")
+
+
+def what_the_cluster_would_refuse_removes_nothing(rig: Rig) -> None:
+    rig.fill()
+    rig("CONFIG", "SET", "proto-max-bulk-len", "1mb")
+    broken = "#!lua name=broken\nredis.register_function('f')"
+    for data, says in (
+        (rdb(string(b"a"), MODULE_KEY), "module ReJSON-RL"),
+        (rdb(string(b"a"), b"\xfe\x10", string(b"b")), "databases 0 to 15"),
+        (rdb(string(b"a"), library("broken", "this is not Lua")), "name=broken"),
+        (rdb(string(b"a"), key(20, b"set", text(b"no listpack"))), "its value is damaged"),
+        (rdb(string(b"a", bytes(1048577))), "proto-max-bulk-len"),
+        (aof("SET a 1", "JSON.SET doc $ 1"), "unknown command 'JSON.SET'"),
+        (aof("XGROUP CREATE s g 0 MKSTREAM", "XGROUP NEWER s g"), "unknown subcommand"),
+        (aof("SELECT 16", "SET a 1"), "databases 0 to 15"),
+        (aof("SET a 1", "MOVE a 16"), "databases 0 to 15"),
+        (aof([b"FUNCTION", b"LOAD", broken.encode()]), "name=broken"),
+        (aof([b"SET", b"a", bytes(1048577)]), "exceeds one write"),
+    ):
+        rig.refuses_file(data, says)
+    rig("CONFIG", "SET", "maxmemory", "2mb")
+    rig.refuses_file(rdb(*(string(b"%d" % i, bytes(100000)) for i in range(30))), "raise maxmemory")
+    rig("CONFIG", "SET", "maxmemory", "0")
+    rig.write("dump", GOOD)
+    rig.write("log", aof("INCR a"))
+    for denied, name in dict(restore="dump", function="dump", multi="log", quorum="log").items():
+        rig("ACL", "SETUSER", "mover", "reset", "on", ">word", "~*", "+@all", f"-{denied}")
+        says = "may not run transactions" if denied == "multi" else "NOPERM"
+        rig.refuses(f"import {name} --user mover -a word", says)
+    rig.empty()  # the advice of the message
+    rig.write("input", rdb(string(b"a"), MODULE_KEY))
+    rig.run("import input --force", 1, "not taken: 1")
+    assert rig.keys() == "a"
+
+
+def a_live_source_is_checked_too(rig: Rig) -> None:
+    rig.fill()
+    with redis_server(rig.directory, "--databases", "20") as (source, port):
+        call(source, "SET", "a", "1")
+        call(source, "SELECT", "17")
+        call(source, "SET", "far", "1")
+        rig.refuses(f"import redis://127.0.0.1:{port} --cut-over", "databases 0 to 15")
+
+
+def force_replaces_libraries(rig: Rig) -> None:
+    rig.write("input", rdb(library("new", PRICE % 2 + " return -- ends in a comment")))
+    for has_keys in (True, False):
+        rig.fill()
+        if not has_keys:
+            rig("FLUSHALL")
+        rig.run("import input --force")
+        assert (rig.keys(), rig("FCALL", "price", 0), len(rig("FUNCTION", "LIST"))) == ("", 2, 1)
+
+
+# ---- Good input ----
+
+
+def pipes_are_read(rig: Rig) -> None:
+    rig.write("dump.gz", gzip.compress(GOOD))
+    os.mkfifo(rig.directory / "fifo")
+    with redis_server(rig.directory) as (source, port):
+        call(source, "MSET", "a", "1", "b", "2")
+        for line in (
+            "import <(zcat dump.gz) --force",
+            "zcat dump.gz | import - --force",
+            "zcat dump.gz | import /dev/stdin --force",
+            "zcat dump.gz >fifo & import fifo --force",
+            "(zcat dump.gz; echo) | import - --force",
+            f"redis-cli -p {port} --rdb - | import - --force",
+        ):
+            rig.fill()
+            rig.run(line, 0, "taken: 2 keys")
+            assert rig.keys() == "a b", line
+
+
+def a_cut_tail_is_dropped(rig: Rig) -> None:
+    whole = aof("SET a 1", "MULTI", "SET b 1", "EXEC")
+    for before in (b"", rdb()):
+        for tail in (b"*", aof("SET c 1")[:-1], aof("MULTI", "SET c 1"), b"#TS:17"):
+            rig.fill()
+            rig.write("input", before + whole + tail)
+            says = f"the {len(tail)} bytes from byte {len(before + whole)} on are not imported"
+            rig.run("import input --force", 0, says)
+            assert rig.keys() == "a b"
+
+
+def the_parts_of_an_append_only_file_come_together(rig: Rig) -> None:
+    lines = 'file "my app.9.incr.aof" seq 9 type i\r\n# note\n'
+    lines += 'type b seq 2 file "my app.2.base.rdb"\n'
+    lines += 'file "my app.8.incr.aof" seq 8 type h\nfile "my app.10.incr.aof" seq 10 type i'
+    rig.write("d/my app.manifest", lines.encode())
+    rig.write("d/temp-my app.manifest", b"")
+    rig.write("d/my app.2.base.rdb", rdb(string(b"a", b"base")))
+    rig.write("d/my app.9.incr.aof", aof("APPEND a 9"))
+    rig.write("d/my app.10.incr.aof", aof("APPEND a 10"))
+    for line in ("d", "d/", "d/my*.manifest", "d/*.rdb d/*.9.* d/*.10.*"):
+        rig.fill()
+        rig.run(f"import {line} --force")
+        assert rig.keys() == "a" and rig("GET", "a") == b"base910", line
+    rig.fill()
+    for line in ("d/*.rdb", "d/*.10.*", "d/*.9.* d/*.10.*", "d/*.rdb d/*.9.*", "d/*.rdb d/*.10.*"):
+        rig.refuses(f"import {line}", "only a part of an append-only file")
+    rig.run("import d/*.10.*", 1, "name the directory")
+    rig.refuses("import d/*.rdb d/*.10.* d/*.9.*", "does not follow")
+    rig.refuses("import d d/*.rdb", "named twice")
+    shutil.copytree(rig.directory / "d", rig.directory / "e", ignore=shutil.ignore_patterns("*st"))
+    rig.refuses("import e/*.9.* e/*.10.*", "only a part of an append-only file")
+    rig.write("d/other.manifest", b"file other.1.incr.aof seq 1 type i\n")
+    rig.refuses("import d", "d/other.manifest")
+    rig.refuses("import d/other.manifest", "No such file", 4)
+    rig.write("d/my app.9.incr.aof", aof("APPEND a 9")[:-1])
+    rig.refuses("import d/my*.manifest", "not the last part")
+    rig.write("d/my app.2.base.rdb", b"")
+    rig.refuses("import d/my*.manifest", "it is empty")
+    for manifest in (b"", b"file x seq 1", b"file ../x seq 1 type i\n", b"file x type b\n" * 2):
+        rig.write("d/other.manifest", manifest)
+        rig.refuses("import d/other.manifest", "is not valid" if manifest else "names no file")
+
+
+def stream(stored_length: int, rest: bytes) -> bytes:
+    """A stream with the entries 5-0 and 5-1; rest follows its last ID."""
+    node = listpack(2, 0, 1, b"f", 0, 2, 0, 0, b"v", 4, 2, 0, 1, b"w", 4)
+    return b"\1" + text(struct.pack(">QQ", 5, 0)) + node + bytes([stored_length, 5, 1]) + rest
+
+
+def older_and_newer_forms_arrive(rig: Rig) -> None:
+    entries = [[b"5-0", [b"f", b"v"]], [b"5-1", [b"f", b"w"]]]
+    for description in (b"\0", b"\1" + text(b"about")):
+        code = text((PRICE % 7).encode())
+        rig.load(rdb(b"\xf6" + text(b"old") + text(b"LUA") + description + code))
+        assert rig("FCALL", "price", 0) == 7
+    early = b"\2" + length(YEAR_2100_MS) + text(b"f") + text(b"v") + b"\0" + text(b"g") + text(b"w")
+    valkey = b"\2\1f\1v" + struct.pack("<q", YEAR_2100_MS) + b"\1g\1w" + struct.pack("<q", -1)
+    for header, kind, value in (
+        (b"REDIS0012", 22, early),
+        (b"REDIS0012", 23, listpack(b"f", b"v", YEAR_2100_MS, b"g", b"w", 0)),
+        (b"VALKEY080", 22, valkey),
+        (b"VALKEY081", 22, valkey),
+    ):
+        rig.empty()
+        rig.load(rdb(key(kind, b"h", value), header=header))
+        assert rig("HPEXPIRETIME", "h", "FIELDS", 2, "f", "g") == [YEAR_2100_MS, -1]
+    rig.load(rdb(key(15, b"s", stream(3, b"\0"))))
+    assert rig("XLEN", "s") == 2 and rig("XRANGE", "s", "-", "+") == entries
+
+    first, second, time = struct.pack(">QQ", 5, 0), struct.pack(">QQ", 5, 1), struct.pack("<q", 9)
+    head = bytes([5, 0, 0, 0, 2])
+    group = text(b"g") + bytes([5, 1, 2, 2]) + first + time + b"\3" + second + time + b"\1"
+    group += b"\1" + text(b"c") + time + time + b"\1" + first + b"\1" + second
+    producers = b"\x10\x10\1" + text(b"p") + b"\1" + text(b"id") + b"\5\0" + b"\1\0"
+    metadata = b"\xf3\1meta\2\5\0"
+    newer = key(26, b"s4", stream(2, head + b"\0" + producers))
+    newer += key(27, b"s5", stream(2, head + b"\1" + group + producers))
+    newer += metadata + string(b"marked") + key(2, b"empty", b"\0")
+    rig.empty()
+    rig.load(rdb(newer, header=b"REDIS0014"), 0, "XNACK")
+    assert rig.keys() == "marked s4 s5"
+    assert rig("XRANGE", "s4", "-", "+") == rig("XRANGE", "s5", "-", "+") == entries
+    pending = [(row[0], row[1], row[3]) for row in rig("XPENDING", "s5", "g", "-", "+", 9)]
+    assert pending == [(b"5-0", b"c", 3), (b"5-1", b"", 1)]
+    rig.load(rdb(key(25, b"gone", bytes(8) + listpack(b"f", b"v", 1000))), 0, "not taken: 0")
+
+
+# ---- Values larger than one write ----
+
+FILL = """
+local pad = string.rep('x', 40)
+for i = 1, 3000 do
+    redis.call('RPUSH', 'list', i % 7 == 0 and i or pad .. i)
+    redis.call('SADD', 'set', pad .. i)
+    redis.call('HSET', 'hash', i, pad .. i)
+    redis.call('ZADD', 'zset', i / 7, pad .. i)
+    redis.call('XADD', 'stream', '1-' .. i, i % 5 == 0 and 'other' or 'f', i, 'g', pad)
+    redis.call('XADD', 'busy', '1-' .. i, 'f', i)
+    redis.call('APPEND', 'string', pad .. i)
+end
+for i = 1, 500 do
+    redis.call('SADD', 'intset', i)
+    redis.call('HSET', 'packed', i, -i)
+end
+redis.call('ZADD', 'zset', 'inf', 'top', '-inf', 'bottom', '5e-324', 'tiny')
+redis.call('RPUSH', 'padded', string.rep('x', 16378), 'next')
+for name, count in pairs({stream = 10, busy = 1200}) do
+    redis.call('XGROUP', 'CREATE', name, 'group', 0)
+    redis.call('XGROUP', 'CREATE', name, 'unused', '$')
+    redis.call('XGROUP', 'CREATECONSUMER', name, 'group', 'idle')
+    redis.call('XREADGROUP', 'GROUP', 'group', 'one', 'COUNT', count, 'STREAMS', name, '>')
+    redis.call('XREADGROUP', 'GROUP', 'group', '2', 'COUNT', count, 'STREAMS', name, '>')
+    redis.call('XCLAIM', name, 'group', '2', 0, '1-4')
+    redis.call('XDEL', name, '1-5', '1-3000')
+    redis.call('XTRIM', name, 'MINID', '1-3')
+end
+for _, name in ipairs({'list', 'stream', 'string'}) do
+    redis.call('PEXPIREAT', name, ARGV[1])
+end
+"""
+
+
+def describe_stream(client: Client, name: bytes, has_times: bool) -> list[Any]:
+    def fields(flat: list[Any]) -> dict[bytes, Any]:
+        return dict(zip(flat[::2], flat[1::2]))
+
+    info = fields(call(client, "XINFO", "STREAM", name, "FULL", "COUNT", 0))
+    wanted = (b"length", b"last-generated-id", b"max-deleted-entry-id", b"entries-added")
+    facts = [info[field] for field in (*wanted, b"entries")]
+    for group in map(fields, info[b"groups"]):
+        facts += [group[f] for f in (b"name", b"last-delivered-id", b"entries-read", b"pending")]
+        for consumer in map(fields, group[b"consumers"]):
+            facts += [consumer[b"name"], consumer[b"pending"], has_times and consumer[b"seen-time"]]
+    return facts
+
+
+def describe(client: Client, name: bytes) -> Any:
+    """All that a key holds, in a form that Redis and Quorum share."""
+    kind = call(client, "TYPE", name)
+    if kind == b"stream":
+        value: Any = describe_stream(client, name, name != b"busy")
+    elif kind == b"hash":
+        flat = call(client, "HGETALL", name)
+        value = dict(zip(flat[::2], flat[1::2]))
+    elif kind == b"zset":
+        flat = call(client, "ZRANGE", name, 0, -1, "WITHSCORES")
+        value = list(zip(flat[::2], map(float, flat[1::2])))
+    elif kind == b"set":
+        value = sorted(call(client, "SMEMBERS", name))
+    else:
+        value = call(client, *(("GET", name) if kind == b"string" else ("LRANGE", name, 0, -1)))
+    return kind, value, call(client, "PEXPIRETIME", name)
+
+
+def expect_same(rig: Rig, source: Client) -> None:
+    names = sorted(call(source, "KEYS", "*"))
+    assert names and rig.keys() == b" ".join(names).decode(), rig.keys()
+    for name in names:
+        assert describe(rig.client, name) == describe(source, name), f"{name!r} differs"
+
+
+def large_values_come_in_parts(rig: Rig) -> None:
+    """The smallest budgets make these values large."""
+    with redis_server(rig.directory) as (source, _):
+        call(source, "SELECT", 3)
+        call(source, "EVAL", FILL, 0, YEAR_2100_MS)
+        call(source, "SAVE")
+        rig("SELECT", 3)
+        try:
+            rig("RPUSH", "list", "replaced")
+            rig("SET", "hash", "replaced", "EX", 1000)
+            rig("CONFIG", "SET", "command-max-growth", "64kb", "command-max-steps", 1000000)
+            rig.run("import dump.rdb", 0, "taken: 10 keys")
+            rig("CONFIG", "SET", "command-max-steps", OPTIONS["command-max-steps"])
+            expect_same(rig, source)
+        finally:
+            rig("SELECT", 0)
+
+
+def fields_keep_their_times_in_parts(rig: Rig) -> None:
+    def timed(times: list[int]) -> bytes:
+        fields = (length(t) + text(b"%d" % i) + text(bytes(50)) for i, t in enumerate(times))
+        return struct.pack("<q", 1) + length(len(times)) + b"".join(fields)
+
+    times = [(0, 1000, YEAR_2100_MS, YEAR_2100_MS, YEAR_2100_MS + i)[i % 5] for i in range(1500)]
+    rig("CONFIG", "SET", "command-max-growth", "64kb")
+    rig("SET", "over", "replaced")
+    rig.load(rdb(key(24, b"h", timed(times)), key(24, b"over", timed([1000] * 1500))))
+    assert rig.keys() == "h" and rig("HLEN", "h") == 1200 and rig("TTL", "h") == -1
+    found = rig("HPEXPIRETIME", "h", "FIELDS", len(times), *range(len(times)))
+    assert found == [{0: -1, 1000: -2}.get(time, time) for time in times]
+
+
+def a_failed_part_leaves_the_old_value(rig: Rig) -> None:
+    members = [text(b"%050d" % i) for i in range(2000)]
+    rig("CONFIG", "SET", "command-max-growth", "64kb")
+    rig("SET", "set", "old")
+    twice = key(2, b"set", length(2001) + b"".join(members) + members[0])
+    rig.load(rdb(twice, string(b"next")), 1, "not all of them arrived")
+    assert rig.keys() == "next set" and rig("GET", "set") == b"old"
+
+
+def large_commands_come_in_parts(rig: Rig) -> None:
+    words = [b"%060d" % i for i in range(2000)]
+    commands = [[verb, verb, *words] for verb in (b"RPUSH", b"LPUSH", b"SADD", b"HSET", b"ZADD")]
+    commands += [[b"SET", b"s", b"".join(words), b"PXAT", b"%d" % YEAR_2100_MS]]
+    commands += [[b"APPEND", b"s", b"".join(words)]]
+    commands += [[b"MULTI"], *([b"RPUSH", b"t", word] for word in words), [b"EXEC"]]
+    rig.write("appendonly.aof", aof(*commands))
+    rig("CONFIG", "SET", "command-max-growth", "64kb")
+    rig.fill()
+    rig.run("import appendonly.aof --force", 0, "2007 changes")
+    with redis_server(rig.directory, "--appendonly", "yes") as (source, _):
+        expect_same(rig, source)
+
+
+def several_nodes_take_less_in_one_write(rig: Rig) -> None:
+    """With this request-timeout they refuse a write of over 8 MB."""
+    pieces = [os.urandom(1 << 20) for _ in range(8)]
+    value = b"".join(pieces)
+    transaction = [[b"MULTI"], *([b"RPUSH", b"list", piece] for piece in pieces), [b"EXEC"]]
+    data = rdb(string(b"dumped", value), key(1, b"element", b"\1" + text(value)))
+    data += aof([b"SET", b"set", value], [b"RPUSH", b"list", *pieces], *transaction)
+    rig.write("input", data)
+    with Cluster(rig.cluster.build, 3, "--request-timeout=500") as cluster:
+        client = cluster.clients[0]
+        wait_until("functions work", lambda: client.text("FUNCTION", "FLUSH") == "OK")
+        wait_until("it is empty", lambda: client.text("FLUSHALL") == "OK")
+        done = cluster.control("import", str(rig.directory / "input"), "-p", str(cluster.redis[1]))
+        assert "1: an element exceeds one write" in done.stdout, done.stdout + done.stderr
+        assert "not taken: 1\n" in done.stdout and done.returncode == 1, done.stdout
+        call(client, "CONFIG", "SET", "request-timeout", 60000)
+        assert call(client, "MGET", "dumped", "set") == [value, value]
+        assert call(client, "LRANGE", "list", 0, -1) == pieces * 2
+
+
+TESTS = [
+    bad_input_removes_nothing,
+    what_the_cluster_would_refuse_removes_nothing,
+    a_live_source_is_checked_too,
+    force_replaces_libraries,
+    pipes_are_read,
+    a_cut_tail_is_dropped,
+    the_parts_of_an_append_only_file_come_together,
+    older_and_newer_forms_arrive,
+    large_values_come_in_parts,
+    fields_keep_their_times_in_parts,
+    a_failed_part_leaves_the_old_value,
+    large_commands_come_in_parts,
+    several_nodes_take_less_in_one_write,
+]
+
+
+def main() -> int:
+    chosen = [test for test in TESTS if test.__name__ in sys.argv[2:] or len(sys.argv) == 2]
+    failed = 0
+    with Cluster(Path(sys.argv[1]).resolve(), 1) as cluster:
+        wait_until("functions work", lambda: cluster.clients[0].text("FUNCTION", "FLUSH") == "OK")
+        for test in chosen:
+            try:
+                test(Rig(cluster, test.__name__))
+                print(f"  ok: {test.__name__}", flush=True)
+            except Exception:
+                failed += 1
+                print(f"  FAILED: {test.__name__}\n{traceback.format_exc()}", flush=True)
+    print(f"{len(chosen) - failed} passed, {failed} failed")
+    return 1 if failed > 0 or not chosen else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
