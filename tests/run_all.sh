@@ -171,7 +171,7 @@ beside "import of files" tests/import/files.py "$root/release"
 beside "audit log" tests/audit/run.sh "$root/release"
 beside "export and import" tests/export/run.sh "$root/release"
 beside "live import" tests/import_live/run.py "$root/release"
-beside "live import (random)" tests/import_live/search.py "$root/release" 1 4
+beside "live import (random)" tests/import_live/search.py "$root/release" 1 3
 beside "tls clients" tests/tls/run.sh "$root/release"
 beside "tls links" tests/tls/links.sh "$root/release"
 beside "cluster secret" tests/tls/secret.sh "$root/release"

@@ -118,6 +118,22 @@ bool import_control_read_state(struct import_control *control, struct import_sou
     return is_read;
 }
 
+bool import_control_check_distinct(struct import_control *control, const char *cluster_info)
+{
+    struct import_pipeline query = {.count = 0};
+    char ours[IMPORT_HISTORY_BYTES];
+    char theirs[IMPORT_HISTORY_BYTES];
+    (void)import_pipeline_ask(&query, "INFO", SLICE_LITERAL("raft"));
+    bool is_answered = import_control_query(control, &query);
+    bool is_same =
+        is_answered && query.replies[0]->type == REDIS_REPLY_STRING &&
+        ctl_info_value(cluster_info, "raft_cluster_id", ours, sizeof(ours)) &&
+        ctl_info_value(query.replies[0]->str, "raft_cluster_id", theirs, sizeof(theirs)) &&
+        strcmp(ours, theirs) == 0;
+    import_pipeline_clear(&query);
+    return is_answered && (!is_same || fail(control, "it is a node of the target cluster"));
+}
+
 /* ---- Sentinel ---- */
 
 /* Each Sentinel subscribes to its hello channel, on a connection named sentinel-ID-pubsub. */

@@ -32,6 +32,9 @@ bool import_control_query(struct import_control *control, struct import_pipeline
 /* Fails if the source is a replica, because a pause does not stop the writes of its master. */
 bool import_control_read_state(struct import_control *control, struct import_source_state *out);
 
+/* Fails if the source is a node of the cluster whose reply to INFO raft is cluster_info. */
+bool import_control_check_distinct(struct import_control *control, const char *cluster_info);
+
 /* Fails if a Sentinel monitors the source, because a pause would trigger a failover. */
 bool import_control_check_sentinel(struct import_control *control);
 

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "cli/import_check.h"
+#include "cli/import_control.h"
 #include "cli/import_cut_over.h"
 #include "cli/import_load.h"
 
@@ -219,11 +220,25 @@ static bool follow(struct import_live *live)
     return false;
 }
 
+/* An import of a cluster into itself would empty its source, and then repeat each write forever. */
+static bool is_source_distinct(struct import_live *live)
+{
+    static const char *words[] = {"INFO", "raft"};
+    struct import_control control = {.source = &live->source};
+    redisReply *info = import_target_ask(&live->target, 2, words);
+    bool is_distinct = info != NULL && import_control_check_distinct(&control, info->str);
+    import_control_close(&control);
+    freeReplyObject(info);
+    return is_distinct;
+}
+
 enum ctl_exit import_live_run(struct import_live *live, bool cuts_over)
 {
     struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
-    enum ctl_exit answer =
-        !cuts_over || import_cut_over_is_possible(live) ? take_all(live) : CTL_NO;
+    if (!is_source_distinct(live) || (cuts_over && !import_cut_over_is_possible(live))) {
+        return CTL_NO;
+    }
+    enum ctl_exit answer = take_all(live);
     if (answer != CTL_OK) {
         return answer;
     }

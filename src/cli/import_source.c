@@ -49,6 +49,7 @@ enum ctl_exit import_source_complain(const struct import_source *source, const c
                                 "master, or import a dump.rdb that its operator saves"},
         {"it is a Sentinel",
          "import from the master, which SENTINEL GET-MASTER-ADDR-BY-NAME names"},
+        {"it is a node", "-h and -p name the cluster, and the address names the server to leave"},
         {"it is a replica", "a pause does not stop its master's writes, so import from the master "
                             "to cut over"},
         {"Sentinel monitors", "a pause would trigger a failover, and clients would write to the "

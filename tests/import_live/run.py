@@ -7,10 +7,10 @@
 import re
 import signal
 import sys
-import traceback
 from pathlib import Path
+from typing import Callable
 
-from rig import (Cluster, Import, ask, assert_equal_data, info, mirrored, redis_server,
+from rig import (Cluster, Import, ask, assert_equal_data, info, mirrored, redis_server, run_tests,
                  source_server, wait_until)
 
 RIGHTS = "~* +psync +replconf +ping +info +client +select +@read"  # as the manual lists them
@@ -54,7 +54,7 @@ def offsets_of_another_history_prove_nothing(cluster: Cluster, source: int) -> N
         run.to_source.server_port = other
         run.press_enter()
         wait_until("the import asks again and again",
-                   lambda: run.to_source.requests.count(b"INFO") > 6 or run.process.poll())
+                   lambda: run.to_source.requests.count(b"INFO") > 7 or run.process.poll())
         assert b"PAUSE" not in run.to_source.requests
         run.to_source.cut()
         run.expect(0, "A new full sync")
@@ -218,9 +218,17 @@ def a_busy_source_is_asked_again(cluster: Cluster, source: int) -> None:
 
 def full_syncs_are_limited(cluster: Cluster, source: int) -> None:
     with Import(cluster, source) as run:
-        run.to_source.impostors = [[b"+OK", b"+OK", b"+FULLRESYNC history 1\r\n$100"]] * 11
+        broken_transfer = [b"+OK", b"+OK", b"+FULLRESYNC history 1\r\n$100"]
+        run.to_source.impostors = [[b"+no INFO"], *[broken_transfer] * 11]
         run.start().expect(1, "too many full syncs")
         assert len(run.to_source.impostors) == 1
+
+
+def a_cluster_is_not_imported_into_itself(cluster: Cluster, _: int) -> None:
+    ask(cluster.redis[0], "SET key v")
+    with Import(cluster, cluster.redis[0]) as run:
+        run.start().expect(1, "it is a node of the target cluster")
+        assert ask(run.node, "GET key") == b"v"
 
 
 def lost_replies_lead_to_a_full_comparison(cluster: Cluster, source: int) -> None:
@@ -277,29 +285,20 @@ TESTS = [
     sentinel_must_be_removed_first,
     a_busy_source_is_asked_again,
     full_syncs_are_limited,
+    a_cluster_is_not_imported_into_itself,
     lost_replies_lead_to_a_full_comparison,
     a_refused_change_is_reported,
     redirects_are_followed,
 ]
 
 
-def main(build: Path, names: list[str]) -> int:
-    chosen = [test for test in TESTS if test.__name__ in names or not names]
-    failed = 0
-    with Cluster(build, 1) as cluster:
-        wait_until("scripts run", lambda: cluster.clients[0].text("FUNCTION", "FLUSH") == "OK")
-        for test in chosen:
-            try:
-                ask(cluster.redis[0], "FLUSHALL", "FUNCTION FLUSH", "QUORUM PAUSE-EXPIRY 0")
-                with source_server() as source:
-                    test(cluster, source)
-                print(f"  ok: {test.__name__}", flush=True)
-            except Exception:
-                failed += 1
-                print(f"  FAILED: {test.__name__}\n{traceback.format_exc()}", flush=True)
-    print(f"{len(chosen) - failed} passed, {failed} failed")
-    return 1 if failed > 0 or not chosen else 0
+def set_up(test: Callable[[Cluster, int], None], cluster: Cluster) -> None:
+    ask(cluster.redis[0], "FLUSHALL", "FUNCTION FLUSH", "QUORUM PAUSE-EXPIRY 0")
+    with source_server() as source:
+        test(cluster, source)
 
 
 if __name__ == "__main__":
-    sys.exit(main(Path(sys.argv[1]).resolve(), sys.argv[2:]))
+    with Cluster(Path(sys.argv[1]).resolve(), 1) as shared:
+        wait_until("scripts run", lambda: shared.clients[0].text("FUNCTION", "FLUSH") == "OK")
+        sys.exit(run_tests(TESTS, sys.argv[2:], lambda test: set_up(test, shared)))
