@@ -18,8 +18,7 @@ static int64_t get_signed(struct bytes_reader *reader, uint32_t size)
     for (uint32_t i = 0; i < size; i++) {
         value |= (uint64_t)bytes_get_u8(reader) << (BYTE_BITS * i);
     }
-    uint32_t spare = 64 - (BYTE_BITS * size);
-    uint64_t sign = (uint64_t)1 << (63 - spare);
+    uint64_t sign = size == 0 ? 0 : (uint64_t)1 << (BYTE_BITS * size - 1);
     return (int64_t)((value ^ sign) - sign);
 }
 

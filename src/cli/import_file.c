@@ -29,7 +29,7 @@ enum ctl_exit import_file_complain(const char *name, const char *format, ...)
 
 static enum ctl_exit map(struct import_file *file, const char *path)
 {
-    struct stat status;
+    struct stat status = {.st_mode = 0};
     int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     const char *why = descriptor < 0 || fstat(descriptor, &status) != 0 ? strerror(errno) : NULL;
     if (why == NULL && !S_ISREG(status.st_mode)) {
