@@ -55,14 +55,19 @@ bool import_manifest_find(const char *directory, char out[IMPORT_PATH_BYTES])
 
 /* ---- Reading it ---- */
 
+/* Empty unless the key occurs exactly once. Two lines that have lost the break between them would
+ * otherwise count as the first alone. */
 static struct slice find_value(const struct resp_command *line, const char *key)
 {
+    struct slice value = slice_of(NULL, 0);
+    uint32_t count = 0;
     for (uint32_t i = 0; i + 1 < line->arguments_count; i += 2) {
         if (slice_is_word(line->arguments[i], key)) {
-            return line->arguments[i + 1];
+            value = line->arguments[i + 1];
+            count++;
         }
     }
-    return slice_of(NULL, 0);
+    return count == 1 ? value : slice_of(NULL, 0);
 }
 
 struct reading {

@@ -242,7 +242,8 @@ def the_parts_of_an_append_only_file_come_together(rig: Rig) -> None:
     rig.refuses("import d/my*.manifest", "not the last part")
     rig.write("d/my app.2.base.rdb", b"")
     rig.refuses("import d/my*.manifest", "it is empty")
-    for manifest in (b"", b"file x seq 1", b"file ../x seq 1 type i\n", b"file x type b\n" * 2):
+    joined = b"file x type b\rfile y type i\r"
+    for manifest in (b"", b"file x seq 1", b"file ../x type i\n", b"file x type b\n" * 2, joined):
         rig.write("d/other.manifest", manifest)
         rig.refuses("import d/other.manifest", "is not valid" if manifest else "names no file")
 
