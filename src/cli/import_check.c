@@ -1,6 +1,7 @@
 /* import_check.c -- see import_check.h. */
 #include "cli/import_check.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -14,6 +15,8 @@
 
 enum {
     ANSWER_SECONDS = 30,
+    PATIENCE_MS = 60000,
+    RETRY_MS = 200,
     SERVE_ITEMS = 1024, /* a live source is served after this many items */
     FORMS_MAX = 512,
     FORM_BYTES = 64,
@@ -296,28 +299,43 @@ static enum ctl_exit conclude(struct check *check)
     return CTL_OK;
 }
 
-enum ctl_exit import_check(struct import_target *target, const struct import_content *contents,
-                           uint32_t count)
+/* Returns false if the connection broke or the cluster is temporarily unable to answer. */
+static bool run_check(struct check *check, const struct import_content *contents, uint32_t count)
 {
-    char error[CTL_ERROR_BYTES];
-    redisContext *node = ctl_connect(target->node, error, sizeof(error));
-    if (node == NULL) {
-        return ctl_complain(target->node, error);
+    check->node = ctl_connect(check->target->node, check->failure, sizeof(check->failure));
+    if (check->node == NULL) {
+        return false;
     }
-    struct check *check = mem_alloc_zeroed(1, sizeof(*check));
-    (void)redisSetTimeout(node, (struct timeval){.tv_sec = ANSWER_SECONDS});
-    check->target = target;
-    check->node = node;
-    import_report_end_line(target->report);
+    (void)redisSetTimeout(check->node, (struct timeval){.tv_sec = ANSWER_SECONDS});
     check->has_transactions = succeeds(check, "MULTI") && succeeds(check, "DISCARD");
     for (uint32_t i = 0; i < count; i++) {
         check_dump(check, contents[i].dump);
         check_commands(check, contents[i].commands);
     }
     check_own_commands(check);
+    bool is_answered = check->node->err == 0 && !import_error_is_temporary(check->failure);
+    redisFree(check->node);
+    return is_answered;
+}
+
+enum ctl_exit import_check(struct import_target *target, const struct import_content *contents,
+                           uint32_t count)
+{
+    struct check *check = mem_alloc_zeroed(1, sizeof(*check));
+    int64_t end_ms = import_now_ms() + PATIENCE_MS;
+    check->target = target;
+    import_report_end_line(target->report);
+    while (!run_check(check, contents, count) && import_now_ms() < end_ms) {
+        import_report_clear(&check->found);
+        memset(check, 0, sizeof(*check));
+        check->target = target;
+        if (target->other != NULL) {
+            target->other->serve(target->other->context);
+        }
+        (void)poll(NULL, 0, RETRY_MS);
+    }
     enum ctl_exit answer = conclude(check);
     import_report_clear(&check->found);
     mem_free(check);
-    redisFree(node);
     return answer;
 }

@@ -39,7 +39,7 @@ def an_outstanding_full_sync_is_done_first(cluster: Cluster, source: int) -> Non
 
     assert mirrored.fill(source, 100)
     with Import(cluster, source) as run:
-        run.to_cluster.when(b"RESTORE", lose_writes)
+        run.to_cluster.when(b"ABSTTL", lose_writes)
         run.start("--cut-over").expect(0, "A new full sync")
         assert_equal_data(source, run.node)
 

@@ -67,8 +67,8 @@ def plan_fault(random: Random, run: Import) -> None:
     proxy, moment = random.choice([
         (run.to_source, lambda _: run.to_source.reply_bytes > size),
         (run.to_cluster, lambda _: len(run.to_cluster.requests) > size),
-        (run.to_cluster, b"RESTORE"),
-        (run.to_cluster, b"+QUEUED"),
+        (run.to_cluster, random.choice([b"RESTORE", b"ABSTTL", b"ABSTTL"])),
+        (run.to_cluster, random.choice([b"+QUEUED", b"EXEC\r\n", b"+QUEUED\r\n+QUEUED"])),
         (run.to_source, random.choice([b"NUMSUB", b"PAUSE", b"SCAN", b"3600000"])),
     ])
     proxy.when(moment, action)
