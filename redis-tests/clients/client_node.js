@@ -148,7 +148,7 @@ async function connections(client) {
 
 async function information(client) {
     const info = await client.info();
-    await equal('INFO', Promise.resolve([/^redis_version:7\.0\.15\r$/m.test(info),
+    await equal('INFO', Promise.resolve([/^redis_version:7\.4\.0\r$/m.test(info),
         /^loading:0\r$/m.test(info), /^role:master\r$/m.test(info)]), [true, true, true]);
     await equal('CONFIG GET', client.configGet('databases').then((map) => ({ ...map })),
         { databases: '16' });

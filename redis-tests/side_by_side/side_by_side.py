@@ -30,8 +30,7 @@ CHUNK_COMMANDS = 100
 # The commands of redis-server that are not there yet, or never will be. Any other that is missing fails
 # the run, and so does one of these that has come to be there: take it out then.
 ABSENT = """
-FAILOVER MODULE REPLICAOF RESTORE-ASKING SLAVEOF
-LOLWUT MEMORY|MALLOC-STATS MEMORY|PURGE
+FAILOVER RESTORE-ASKING MEMORY|MALLOC-STATS
 """.encode().split()
 
 

@@ -61,6 +61,10 @@ enum {
     LEVEL_WATCH_ABSENT = 4,
     /* DUMP of a stream does not count nodes whose entries are all trimmed. */
     LEVEL_STREAM_DUMP = 4,
+    /* Commands behave as in Redis 7.4; DELIFEQ, LOLWUT, MODULE and REPLICAOF exist. */
+    LEVEL_REDIS_7_4 = 4,
+    /* Trimming with ACKED keeps the pending entries of a stream that XSETID has rewound. */
+    LEVEL_REWOUND_ACKED = 4,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 4,

@@ -136,6 +136,9 @@ OPTION(replica, is_cluster, BOOLEAN, "cluster-enabled", "no", clients, "yes|no",
 OPTION(replica, redirects, BOOLEAN, "cluster-redirect", "no", clients, "yes|no",
        "followers send them to the leader with MOVED, instead of doing it for them",
        .flags = CONFIG_MUTABLE)
+OPTION(server, redis_version, STRING, "redis-version", "7.4.0", clients, "VERSION",
+       "the version of Redis that INFO and HELLO report; below 7.2, the replies of 7.0",
+       .check = config_check_redis_version, .flags = CONFIG_MUTABLE)
 OPTION(server, protected_mode, BOOLEAN, "protected-mode", "yes", clients, "yes|no",
        "without a password, serve only clients of this machine",
        .flags = CONFIG_MUTABLE)

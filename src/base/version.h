@@ -5,9 +5,6 @@
 /* Raised by hand with each release; the commit tells apart what is built in between. */
 #define QUORUM_VERSION "0.3.0"
 
-/* The Redis whose behaviour clients may expect. */
-#define QUORUM_REDIS_VERSION "7.0.15"
-
 /* The commit that the program was built from, "166bee1", with "-dirty" behind it if the sources had
  * been changed; "unknown" if nothing told it (version.sh). */
 const char *version_commit(void);

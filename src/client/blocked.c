@@ -366,7 +366,8 @@ void blocked_try(struct executor *executor, struct blocked_client *client, struc
                             .command_id = (uint16_t)client->command->id,
                             .is_silent = client->is_silent};
     session_reference(session);
-    const struct given_command given = {.database = session->database,
+    uint32_t database = session->database | executor_conditions(executor, client->command);
+    const struct given_command given = {.database = database,
                                         .arguments_count = count,
                                         .arguments = arguments,
                                         .user = login_given(session)};

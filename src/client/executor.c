@@ -2,6 +2,7 @@
 #include "client/executor_internal.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "client/answer_index.h"
 #include "client/client_pause.h"
@@ -381,6 +382,15 @@ static enum execute_result execute_write(struct session *session, const struct c
     return EXECUTE_TAKEN;
 }
 
+uint32_t executor_conditions(const struct executor *executor, const struct command *command)
+{
+    const struct replica *replica = executor->replica;
+    /* Below that level every command runs as in Redis 7.0, and older nodes reject the bit. */
+    bool is_redis_7_0 = replica_options(replica)->redis_version < REDIS_VERSION_7_2 &&
+                        keyspace_level(replica_keyspace(replica)) >= LEVEL_REDIS_7_4;
+    return script_calls_conditions(replica, command) | (is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0);
+}
+
 void executor_send_write(struct session *session, const struct command *command,
                          const struct slice *arguments, uint32_t arguments_count)
 {
@@ -390,7 +400,7 @@ void executor_send_write(struct session *session, const struct command *command,
                             .is_silent = session_take_silence(session)};
     session_push_write(session);
     session_reference(session);
-    uint32_t database = session->database | script_calls_conditions(replica, command);
+    uint32_t database = session->database | executor_conditions(session->executor, command);
     const struct given_command given = {.database = database,
                                         .arguments_count = arguments_count,
                                         .arguments = arguments,

@@ -134,6 +134,10 @@ void executor_count_run(struct executor *executor, const struct command_context 
  * there are headers. */
 #define EXECUTOR_WRITE_BYTES_MAX (LIMIT_ENTRY_BYTES - 3 * 1024 * 1024)
 
+/* What is added to the database of a command that this node sends to the log now: the conditions
+ * under which every node runs it (BATCH_IS_FULL and others, wire/entry_payload.h). */
+uint32_t executor_conditions(const struct executor *executor, const struct command *command);
+
 /* Puts a write, which was checked, into the batch of this turn. */
 void executor_send_write(struct session *session, const struct command *command,
                          const struct slice *arguments, uint32_t arguments_count);

@@ -51,8 +51,8 @@ static void human(char *text, size_t size, uint64_t bytes)
 static void server(struct info *info)
 {
     const struct host_facts *facts = info->facts;
-    LINE("redis_version:%s\r\nredis_mode:%s\r\nquorum_version:%s\r\n", QUORUM_REDIS_VERSION,
-         node_mode(info->session), facts->version);
+    LINE("redis_version:%s\r\nredis_mode:%s\r\nquorum_version:%s\r\n",
+         node_redis_version(info->session).text, node_mode(info->session), facts->version);
     LINE("redis_git_sha1:00000000\r\nredis_git_dirty:0\r\nredis_build_id:0\r\n");
     LINE("os:%s\r\narch_bits:%zu\r\nmultiplexing_api:libevent\r\n", facts->os, sizeof(void *) * 8);
     LINE("address_limit_is_low:%d\r\n", facts->is_address_limit_low);

@@ -2,6 +2,7 @@
 #ifndef QUORUM_CLIENT_NODE_COMMANDS_H
 #define QUORUM_CLIENT_NODE_COMMANDS_H
 
+#include "base/redis_version.h"
 #include "client/executor_internal.h"
 
 /* node_acl.c, acl_log.c */
@@ -13,6 +14,9 @@ node_command node_auth, node_hello, node_ping, node_quit, node_readonly, node_re
 
 /* What the node is to a client, in Redis's words. */
 const char *node_mode(const struct session *session);
+
+/* The version of Redis that the node reports: the option redis-version. */
+struct redis_version_text node_redis_version(const struct session *session);
 
 /* Any node takes writes, and clients that are not told "master" keep theirs from it. So all say it,
  * but where clients look for the leader, by Sentinel or as a cluster: those check that it is one,
@@ -78,8 +82,14 @@ node_command node_config_get, node_config_help, node_config_resetstat, node_conf
     node_config_set;
 
 /* node_server.c */
-node_command node_bgrewriteaof, node_info, node_role, node_shutdown, node_time, node_wait,
-    node_waitaof;
+node_command node_bgrewriteaof, node_info, node_module_list, node_module_refuse, node_replicaof,
+    node_role, node_shutdown, node_time;
+
+/* node_lolwut.c */
+node_command node_lolwut;
+
+/* node_wait.c */
+node_command node_wait, node_waitaof;
 
 /* node_export.c */
 node_command node_psync, node_replconf, node_sync;
@@ -88,7 +98,7 @@ node_command node_psync, node_replconf, node_sync;
 node_command node_script_debug;
 
 /* node_memory.c */
-node_command node_memory_doctor, node_memory_stats;
+node_command node_memory_doctor, node_memory_purge, node_memory_stats;
 
 /* node_migrate.c */
 node_command node_migrate;

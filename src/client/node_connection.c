@@ -5,7 +5,6 @@
 
 #include "base/mem.h"
 #include "base/number.h"
-#include "base/version.h"
 #include "client/executor_internal.h"
 #include "client/monitor.h"
 #include "client/node_commands.h"
@@ -154,6 +153,11 @@ const char *node_mode(const struct session *session)
     return node_is_in_cluster_mode(session) ? "cluster" : "standalone";
 }
 
+struct redis_version_text node_redis_version(const struct session *session)
+{
+    return redis_version_format(replica_options(session->executor->replica)->redis_version);
+}
+
 bool node_calls_itself_replica(const struct session *session)
 {
     const struct replica *replica = session->executor->replica;
@@ -171,7 +175,7 @@ static void reply_hello(struct session *session)
     reply_bulk_string(reply, "server");
     reply_bulk_string(reply, "redis");
     reply_bulk_string(reply, "version");
-    reply_bulk_string(reply, QUORUM_REDIS_VERSION);
+    reply_bulk_string(reply, node_redis_version(session).text);
     reply_bulk_string(reply, "proto");
     reply_integer(reply, (int64_t)reply->protocol);
     reply_bulk_string(reply, "id");

@@ -117,3 +117,14 @@ enum execute_result node_memory_doctor(struct session *session, const struct sli
     buf_deinit(&text);
     return EXECUTE_TAKEN;
 }
+
+enum execute_result node_memory_purge(struct session *session, const struct slice *arguments,
+                                      uint32_t arguments_count)
+{
+    (void)arguments;
+    (void)arguments_count;
+    const struct replica_host *host = node_host(session);
+    host->purge_memory(host->context);
+    reply_ok(&session->reply);
+    return EXECUTE_TAKEN;
+}

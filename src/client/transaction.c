@@ -83,8 +83,7 @@ void transaction_queue(struct session *session, const struct command *command,
     } else {
         size_t size = buf_size(&transaction->commands);
         batch_put_command(&transaction->commands,
-                          transaction->database |
-                              script_calls_conditions(session->executor->replica, command),
+                          transaction->database | executor_conditions(session->executor, command),
                           arguments, arguments_count);
         size_t bytes = buf_size(&transaction->commands) + buf_size(&transaction->watches);
         const char *too_large =

@@ -213,6 +213,10 @@ SUBCOMMAND(LATENCY_RESET, "latency", "reset", NODE, NO_HANDLER, -2, 0, 0, 0,
         .tips = "request_policy:all_nodes,response_policy:agg_sum",
         .syntax = "[event]...",
         .summary = "Forgets the samples of events.")
+COMMAND(LOLWUT, "lolwut", NODE, NO_HANDLER, -1, 0, 0, 0, RD | FAST,
+        .level = LEVEL_REDIS_7_4, .since = "5.0.0", .group = "server", .complexity = "O(1)",
+        .syntax = "[VERSION version:integer]",
+        .summary = "Draws the members of the cluster, and shows the version.")
 COMMAND(MEMORY, "memory", READ, NO_HANDLER, -2, 0, 0, 0, 0,
         .since = "4.0.0", .group = "server", .complexity = "Depends on the subcommand.",
         .summary = "Tells what takes memory.")
@@ -223,6 +227,11 @@ SUBCOMMAND(MEMORY_DOCTOR, "memory", "doctor", NODE, NO_HANDLER, 2, 0, 0, 0, 0,
 SUBCOMMAND(MEMORY_HELP, "memory", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME,
         .since = "4.0.0", .group = "server", .complexity = "O(1)",
         .summary = "Tells what the subcommands are.")
+SUBCOMMAND(MEMORY_PURGE, "memory", "purge", NODE, NO_HANDLER, 2, 0, 0, 0, 0,
+        .level = LEVEL_REDIS_7_4, .since = "4.0.0", .group = "server",
+        .complexity = "O(N), N being the free blocks of the allocator.",
+        .tips = "request_policy:all_shards,response_policy:all_succeeded",
+        .summary = "Returns this node's unused memory to the operating system.")
 SUBCOMMAND(MEMORY_STATS, "memory", "stats", NODE, NO_HANDLER, 2, 0, 0, 0, 0,
         .since = "4.0.0", .group = "server", .complexity = "O(1)",
         .tips = "nondeterministic_output,request_policy:all_shards,response_policy:special",
@@ -232,6 +241,32 @@ SUBCOMMAND(MEMORY_USAGE, "memory", "usage", READ, handle_memory_usage, -3, 2, 2,
         .key_specs = "RO@2",
         .syntax = "key@0 [SAMPLES count:integer]",
         .summary = "Estimates the memory that a key and its value take.")
+COMMAND(MODULE, "module", NODE, NO_HANDLER, -2, 0, 0, 0, 0,
+        .level = LEVEL_REDIS_7_4, .since = "4.0.0", .group = "server",
+        .complexity = "Depends on the subcommand.",
+        .summary = "A container for commands about modules, which Quorum does not support.")
+SUBCOMMAND(MODULE_HELP, "module", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME,
+        .level = LEVEL_REDIS_7_4, .since = "5.0.0", .group = "server", .complexity = "O(1)",
+        .summary = "Lists the subcommands.")
+SUBCOMMAND(MODULE_LIST, "module", "list", NODE, NO_HANDLER, 2, 0, 0, 0, ADMIN | NOSCRIPT,
+        .level = LEVEL_REDIS_7_4, .since = "4.0.0", .group = "server", .complexity = "O(1)",
+        .tips = "nondeterministic_output_order",
+        .summary = "Lists the loaded modules. The list is always empty.")
+SUBCOMMAND(MODULE_LOAD, "module", "load", NODE, NO_HANDLER, -3, 0, 0, 0,
+        ADMIN | NOSCRIPT | NO_ASYNC,
+        .level = LEVEL_REDIS_7_4, .since = "4.0.0", .group = "server", .complexity = "O(1)",
+        .syntax = "path [arg]...",
+        .summary = "Is refused, because Quorum does not support modules.")
+SUBCOMMAND(MODULE_LOADEX, "module", "loadex", NODE, NO_HANDLER, -3, 0, 0, 0,
+        ADMIN | NOSCRIPT | NO_ASYNC,
+        .level = LEVEL_REDIS_7_4, .since = "7.0.0", .group = "server", .complexity = "O(1)",
+        .syntax = "path [arg]...",
+        .summary = "Is refused, because Quorum does not support modules.")
+SUBCOMMAND(MODULE_UNLOAD, "module", "unload", NODE, NO_HANDLER, 3, 0, 0, 0,
+        ADMIN | NOSCRIPT | NO_ASYNC,
+        .level = LEVEL_REDIS_7_4, .since = "4.0.0", .group = "server", .complexity = "O(1)",
+        .syntax = "name",
+        .summary = "Is refused, because Quorum does not support modules.")
 COMMAND(MONITOR, "monitor", NODE, NO_HANDLER, 1, 0, 0, 0, ADMIN | NOSCRIPT | ANYTIME,
         .since = "1.0.0", .group = "server",
         .complexity = "O(N) for each command that is shown, N being its bytes.",
@@ -244,6 +279,11 @@ COMMAND(PSYNC, "psync", NODE, NO_HANDLER, -3, 0, 0, 0, ADMIN | NOSCRIPT | NO_ASY
 COMMAND(REPLCONF, "replconf", NODE, NO_HANDLER, -1, 0, 0, 0, ADMIN | NOSCRIPT | ANYTIME | BUSY,
         .since = "3.0.0", .group = "server", .complexity = "O(1)",
         .summary = "Says what a replica is and how far it got.")
+COMMAND(REPLICAOF, "replicaof", NODE, NO_HANDLER, 3, 0, 0, 0,
+        ADMIN | NOSCRIPT | COMMAND_FLAG_STALE | NO_ASYNC,
+        .level = LEVEL_REDIS_7_4, .since = "5.0.0", .group = "server", .complexity = "O(1)",
+        .syntax = "(args=(host_port=host port:integer)|(no_one=NO ONE))",
+        .summary = "Accepts NO ONE, which changes nothing. A node cannot replicate a Redis.")
 COMMAND(ROLE, "role", NODE, NO_HANDLER, 1, 0, 0, 0, NOSCRIPT | ANYTIME | FAST,
         .since = "2.8.12", .group = "server", .complexity = "O(1)",
         .categories = "admin,dangerous",
@@ -257,6 +297,12 @@ COMMAND(SHUTDOWN, "shutdown", NODE, NO_HANDLER, -1, 0, 0, 0,
         .since = "1.0.0", .group = "server", .complexity = "O(1)",
         .syntax = "[nosave_save=NOSAVE|SAVE] [NOW] [FORCE] [ABORT]",
         .summary = "Stops this node.")
+COMMAND(SLAVEOF, "slaveof", NODE, NO_HANDLER, 3, 0, 0, 0,
+        ADMIN | NOSCRIPT | COMMAND_FLAG_STALE | NO_ASYNC,
+        .level = LEVEL_REDIS_7_4, .since = "1.0.0", .group = "server", .complexity = "O(1)",
+        .syntax = "(args=(host_port=host port:integer)|(no_one=NO ONE))",
+        .summary = "Accepts NO ONE, which changes nothing. A node cannot replicate a Redis.",
+        .doc_flags = "deprecated", .deprecated_since = "5.0.0", .replaced_by = "`REPLICAOF`")
 COMMAND(SLOWLOG, "slowlog", NODE, NO_HANDLER, -2, 0, 0, 0, 0,
         .since = "2.2.12", .group = "server", .complexity = "Depends on subcommand.",
         .summary = "A container for commands about slow commands.")

@@ -24,6 +24,11 @@ COMMAND(DELEX, "delex", WRITE, handle_delex, -2, 1, 1, 1, WR | FAST,
         .syntax = "key@0 [condition=IFEQ ifeq-value|IFNE ifne-value|IFDEQ ifdeq-digest|IFDNE "
                   "ifdne-digest]",
         .summary = "Removes a key, if its value is what is told.")
+COMMAND(DELIFEQ, "delifeq", WRITE, handle_delifeq, 3, 1, 1, 1, WR | FAST,
+        .level = LEVEL_REDIS_7_4, .since = "9.0.0", .group = "string", .complexity = "O(1)",
+        .categories = "string", .key_specs = "RW/access/delete@1",
+        .syntax = "key@0 value",
+        .summary = "Deletes a key if it holds the given string.")
 COMMAND(DIGEST, "digest", READ, handle_digest, 2, 1, 1, 1, RD | FAST,
         .since = "8.4.0", .group = "string",
         .complexity = "O(N), N being the size of the string.",

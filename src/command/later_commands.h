@@ -14,4 +14,10 @@ static inline bool command_knows_later(const struct command_context *context)
     return keyspace_level(context->keyspace) >= LEVEL_LATER_COMMANDS;
 }
 
+/* Whether a command follows Redis 7.4 where that differs from 7.0. */
+static inline bool command_follows_7_4(const struct command_context *context)
+{
+    return !context->is_redis_7_0 && keyspace_level(context->keyspace) >= LEVEL_REDIS_7_4;
+}
+
 #endif

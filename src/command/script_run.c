@@ -175,12 +175,22 @@ static const char *find_denial(const struct running *running, struct command_con
                : acl_script_refusal(&inner->denial);
 }
 
+/* A command of a later feature level is unknown, as it is to nodes of an earlier version. */
+static const struct command *find_command(const struct running *running,
+                                          const struct slice *arguments, uint32_t arguments_count)
+{
+    const struct command *command = command_lookup_words(arguments, arguments_count);
+    return command != NULL && command_level(command) <= keyspace_level(running->context->keyspace)
+               ? command
+               : NULL;
+}
+
 static bool call(void *context, const struct slice *arguments, uint32_t arguments_count,
                  struct reply *reply)
 {
     struct running *running = context;
     struct command_context inner = *running->context;
-    inner.command = command_lookup_words(arguments, arguments_count);
+    inner.command = find_command(running, arguments, arguments_count);
     inner.database = running->database;
     inner.arguments = arguments;
     inner.arguments_count = arguments_count;
@@ -215,7 +225,7 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
 static int may_call(void *context, const struct slice *arguments, uint32_t arguments_count)
 {
     const struct running *running = context;
-    const struct command *command = command_lookup_words(arguments, arguments_count);
+    const struct command *command = find_command(running, arguments, arguments_count);
     struct acl_denial denial;
     return command == NULL
                ? -1

@@ -1,4 +1,4 @@
-/* t_string_condition.c -- DIGEST tells what a string is, DELEX removes a key that is such a one. */
+/* t_string_condition.c -- DIGEST hashes a string; DELEX and DELIFEQ delete a key on a condition. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -25,6 +25,23 @@ void handle_digest(struct command_context *context)
     reply_bulk_string(context->reply, digits);
 }
 
+static void delete_if(struct command_context *context, const struct string_condition *condition)
+{
+    struct command_string string = {.item = NULL};
+    if (!string_condition_compares(condition)) {
+        string.item = command_find(context, 1);
+    } else if (!command_find_string(context, 1, &string)) {
+        return;
+    }
+    bool goes =
+        string.item != NULL && string_condition_holds(condition, context, true, string.text);
+    if (goes) {
+        (void)keyspace_delete(context->keyspace, context->database, context->arguments[1]);
+        command_notify(context, NOTIFY_GENERIC, "del", context->arguments[1]);
+    }
+    reply_integer(context->reply, goes ? 1 : 0);
+}
+
 void handle_delex(struct command_context *context)
 {
     struct string_condition condition = {0};
@@ -35,20 +52,13 @@ void handle_delex(struct command_context *context)
             return;
         }
     }
-    struct command_string string = {.item = NULL};
-    if (!string_condition_check(&condition, context)) {
-        return;
+    if (string_condition_check(&condition, context)) {
+        delete_if(context, &condition);
     }
-    if (!string_condition_compares(&condition)) {
-        string.item = command_find(context, 1);
-    } else if (!command_find_string(context, 1, &string)) {
-        return;
-    }
-    bool goes =
-        string.item != NULL && string_condition_holds(&condition, context, true, string.text);
-    if (goes) {
-        (void)keyspace_delete(context->keyspace, context->database, context->arguments[1]);
-        command_notify(context, NOTIFY_GENERIC, "del", context->arguments[1]);
-    }
-    reply_integer(context->reply, goes ? 1 : 0);
+}
+
+void handle_delifeq(struct command_context *context)
+{
+    delete_if(context, &(struct string_condition){.kind = STRING_CONDITION_EQUAL,
+                                                  .operand = context->arguments[2]});
 }

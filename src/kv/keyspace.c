@@ -169,13 +169,13 @@ void keyspace_note(struct keyspace *keyspace, const struct mutation *mutation)
     keyspace->state_hash = state_hash_mix(keyspace->state_hash, mutation);
     keyspace->stats.mutations++;
     keyspace->steps += MUTATION_STEPS + (mutation->key.size + mutation->bytes.size) / BYTES_A_STEP;
-    if (keyspace->changes != NULL) {
+    if (keyspace->changes != NULL && !mutation->is_quiet) {
         keyspace_log_change(keyspace, mutation);
     }
     if (keyspace->recorder != NULL) {
         keyspace->recorder->on_mutation(keyspace->recorder->context, mutation);
     }
-    if (keyspace->listener != NULL && is_change_of_key(mutation->kind)) {
+    if (keyspace->listener != NULL && is_change_of_key(mutation->kind) && !mutation->is_quiet) {
         keyspace->listener(keyspace->listener_context, KEYSPACE_CHANGED, mutation->database,
                            mutation->key);
     }

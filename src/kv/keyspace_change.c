@@ -65,7 +65,8 @@ bool keyspace_change_end(struct keyspace_change *change)
                                     .database = change->database,
                                     .key = change->key,
                                     .number = (int64_t)container->digest,
-                                    .value = is_removed ? NULL : &value};
+                                    .value = is_removed ? NULL : &value,
+                                    .is_quiet = change->is_quiet};
         keyspace_note(keyspace, &mutation);
         keyspace->stats.mutations += container->changes - 1;
         if (change->is_unwatched) {

@@ -30,6 +30,9 @@ struct keyspace_change {
     /* Of a stream that was there: WATCH passes over the change, as Redis has it for all but the
      * entries. Set by the caller between the two calls. */
     bool is_unwatched;
+    /* Only the time at which a stream's consumer was seen has changed. Change feeds and client
+     * caches are not notified. Set by the caller between the two calls. */
+    bool is_quiet;
     /* All elements go. Their removal is noted, and they are left to the key's, which does not take
      * long however many they are. Set likewise. */
     bool is_emptied;

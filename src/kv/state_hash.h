@@ -39,6 +39,7 @@ struct mutation {
     /* No part of the chain: what the key is to hold (MUTATION_SET, MUTATION_SET_CONTAINER) or holds
      * (MUTATION_ELEMENTS; NULL: it goes with its last element). */
     const struct value *value;
+    bool is_quiet; /* not part of the chain either: see struct keyspace_change */
 };
 
 /* Returns the chain with one more mutation. */

@@ -42,6 +42,7 @@ static uint64_t apply_command(struct replica *replica, const struct batch_header
                                               .is_full = replica->arguments.is_full,
                                               .lacks_replicas = replica->arguments.lacks_replicas,
                                               .is_disk_low = replica->arguments.is_disk_low,
+                                              .is_redis_7_0 = replica->arguments.is_redis_7_0,
                                               .arguments = replica->arguments.slices,
                                               .arguments_count = replica->arguments.count,
                                               .reply = &replica->nowhere},

@@ -140,6 +140,8 @@ struct replica_host {
     enum rdb_stream_state (*rdb_take)(void *context, struct rdb_stream *stream, size_t bytes_max,
                                       struct buf *out);
     void (*rdb_end)(void *context, struct rdb_stream *stream);
+    /* MEMORY PURGE: returns what the allocators keep unused to the operating system. */
+    void (*purge_memory)(void *context);
     /* DEBUG SLEEP: waits, on purpose. */
     void (*sleep)(void *context, uint64_t microseconds);
     /* DEBUG RELOAD: reads the newest snapshot back, as at a start, and waits for it; none is under

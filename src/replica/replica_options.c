@@ -3,6 +3,7 @@
 
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/redis_version.h"
 #include "command/acl_users.h"
 #include "replica/announce.h"
 #include "replica/replica_internal.h"
@@ -27,6 +28,7 @@ static void fill_defaults(struct replica_options *options)
 #define DEFAULT(field, value) (field) = (field) == 0 ? (value) : (field)
     DEFAULT(options->request_timeout_ms, REQUEST_TIMEOUT_MS_DEFAULT);
     DEFAULT(options->bulk_bytes_max, LIMIT_BULK_BYTES);
+    DEFAULT(options->redis_version, REDIS_VERSION_7_4);
     DEFAULT(options->script_part_steps, SCRIPT_PART_STEPS_DEFAULT);
     DEFAULT(options->memory.samples, SAMPLES_DEFAULT);
     DEFAULT(snapshot->log_bytes, LOG_BYTES_DEFAULT);

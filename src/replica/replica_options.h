@@ -47,6 +47,7 @@ enum replica_reads {
 struct replica_options {
     struct slice password;      /* requirepass; copied; empty: none */
     uint32_t bulk_bytes_max;    /* proto-max-bulk-len; 0: LIMIT_BULK_BYTES */
+    uint32_t redis_version;     /* redis-version (base/redis_version.h); 0: the default */
     uint64_t clients_bytes_max; /* maxmemory-clients; 0: no limit */
     uint64_t
         script_part_steps; /* script_permit.h; for tests, the same on all nodes; 0: 20 million */

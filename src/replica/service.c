@@ -1,6 +1,7 @@
 /* service.c -- see service.h. */
 #include "replica/service.h"
 
+#include "base/redis_version.h"
 #include "replica/replica_internal.h"
 #include "script/script.h"
 
@@ -91,6 +92,7 @@ void replica_prepare_read(const struct replica *replica, struct command_context 
     context->estimate_ms = estimate_ms > now_ms ? estimate_ms : now_ms;
     context->told_ms = told_ms > now_ms ? told_ms : now_ms;
     context->bulk_bytes_max = replica->options.bulk_bytes_max;
+    context->is_redis_7_0 = replica->options.redis_version < REDIS_VERSION_7_2;
     context->scripts = replica->scripts;
     script_engine_set_level(context->scripts, keyspace_level(context->keyspace));
     context->users = replica->users;

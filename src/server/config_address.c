@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "base/number.h"
+#include "base/redis_version.h"
 #include "server/config_internal.h"
 
 static const uint8_t *find(struct slice text, char c)
@@ -25,6 +26,13 @@ static bool refuse(struct buf *reason, struct slice value, const char *why)
 bool config_check_not_empty(struct slice value, struct buf *reason)
 {
     return value.size > 0 || refuse(reason, value, "may not be empty");
+}
+
+bool config_check_redis_version(struct slice value, struct buf *reason)
+{
+    uint32_t version;
+    return redis_version_parse(value, &version) ||
+           refuse(reason, value, "is not a version of Redis: write it like 7.0.15");
 }
 
 bool config_check_name(struct slice value, struct buf *reason)

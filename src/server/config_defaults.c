@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "base/redis_version.h"
 #include "server/config_internal.h"
 
 enum {
@@ -522,6 +523,9 @@ struct replica_options config_replica_options(const struct config *config)
     struct replica_options options = config->replica;
     options.password = buf_slice(&config->requirepass);
     options.bulk_bytes_max = (uint32_t)config->proto_max_bulk_bytes;
+    bool is_version =
+        redis_version_parse(slice_of_string(config->redis_version), &options.redis_version);
+    ASSERT(is_version); /* config_check_redis_version has accepted it */
     options.clients_bytes_max = clients_bytes_max(config);
     options.audit_events = config->audit_log[0] == '\0' ? 0 : options.audit_events;
     return options;

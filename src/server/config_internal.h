@@ -161,6 +161,9 @@ bool config_check_bind(struct slice value, struct buf *reason);
 bool config_check_origins(struct slice value, struct buf *reason);
 bool config_check_not_empty(struct slice value, struct buf *reason);
 
+/* A version of Redis, such as 7.2.4. */
+bool config_check_redis_version(struct slice value, struct buf *reason);
+
 /* Redis's save points: pairs of seconds, from 1, and changes, from 0. */
 bool config_check_save(struct slice value, struct buf *reason);
 

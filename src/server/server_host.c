@@ -271,6 +271,7 @@ void server_host_init(struct server *server)
                                          .rdb_begin = host_rdb_begin,
                                          .rdb_take = host_rdb_take,
                                          .rdb_end = host_rdb_end,
+                                         .purge_memory = server_memory_purge,
                                          .sleep = host_sleep,
                                          .read_state = host_read_state,
                                          .debug = host_debug,

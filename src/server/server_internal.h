@@ -163,6 +163,8 @@ void server_state_close(struct server *server);
  * times a second. On a node with little memory, fit_options lowers the sizes of the Raft log. */
 void server_memory_begin(struct server *server);
 void server_memory_watch(struct server *server);
+/* The host's purge_memory (replica/host.h). */
+void server_memory_purge(void *context);
 void server_memory_fit_options(const struct server *server, struct replica_options *options);
 
 /* server_disk.c: room on the disk, looked at once a second, and its speed, some times a second; and

@@ -69,6 +69,21 @@ void server_memory_fit_options(const struct server *server, struct replica_optio
     }
 }
 
+static void release_queue_spares(void)
+{
+    for (uint32_t i = 0; i <= QUEUE_MEMORY_SPARES; i++) {
+        queue_memory_trim();
+    }
+}
+
+/* Empty slabs need no call: the keyspace returns them as soon as they are free. */
+void server_memory_purge(void *context)
+{
+    (void)context;
+    release_queue_spares();
+    (void)malloc_trim(0);
+}
+
 /* The allocators keep freed memory, which the kernel still counts. Returning it can take many
  * milliseconds, so that is done only while a small node is half full, or while this node's lack of
  * free memory refuses writes. */
@@ -81,9 +96,7 @@ static void trim_if_short(struct server *server)
     if (!is_tight && !(guard->is_full && guard->is_short && guard->member == server->self_id)) {
         return;
     }
-    for (uint32_t i = 0; i <= QUEUE_MEMORY_SPARES; i++) {
-        queue_memory_trim();
-    }
+    release_queue_spares();
     if (server->loop.now_ms >= server->trim_at_ms) {
         server->trim_at_ms = server->loop.now_ms + TRIM_INTERVAL_MS;
         (void)malloc_trim(0);

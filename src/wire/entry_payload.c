@@ -12,7 +12,7 @@
 
 enum { ARGUMENTS_CAPACITY_MIN = 8 };
 /* Beyond any database with what may be added to it. */
-enum { DATABASE_END = 2 * BATCH_IS_NUMBERED };
+enum { DATABASE_END = 2 * BATCH_IS_REDIS_7_0 };
 _Static_assert((LIMIT_DATABASES & (LIMIT_DATABASES - 1)) == 0, "each has a bit");
 
 /* Offsets of the entry header's fields. */
@@ -45,7 +45,7 @@ void batch_put_command_with(struct buf *commands, uint32_t database, const struc
     bool is_numbered = tail->number.bytes != NULL;
     bool names_user = tail->user.bytes != NULL;
     ASSERT(arguments_count > 0);
-    ASSERT(database < BATCH_NAMES_USER);
+    ASSERT((database & ~(uint32_t)BATCH_IS_REDIS_7_0) < BATCH_NAMES_USER);
     bytes_put_varint(commands, database | (names_user ? BATCH_NAMES_USER : 0) |
                                    (is_numbered ? BATCH_IS_NUMBERED : 0));
     bytes_put_varint(commands, (uint64_t)arguments_count + is_numbered + names_user);
@@ -407,6 +407,7 @@ static __attribute__((noinline)) enum result get_any_command(struct bytes_reader
     arguments->is_full = (database & BATCH_IS_FULL) != 0;
     arguments->lacks_replicas = (database & BATCH_LACKS_REPLICAS) != 0;
     arguments->is_disk_low = (database & BATCH_DISK_IS_LOW) != 0;
+    arguments->is_redis_7_0 = (database & BATCH_IS_REDIS_7_0) != 0;
     arguments->names_user = (database & BATCH_NAMES_USER) != 0;
     arguments->is_numbered = (database & BATCH_IS_NUMBERED) != 0;
     arguments->count = count - count_tail(database);

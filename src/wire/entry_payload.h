@@ -127,6 +127,9 @@ struct batch_header {
 /* Added to the database of a write that has a number (struct command_number): it stands behind the
  * arguments, before the user. From LEVEL_RETRIES on. */
 #define BATCH_IS_NUMBERED (16 * LIMIT_DATABASES)
+/* Added to the database of any command: redis-version is below 7.2 on the node that took it, so
+ * every node runs it as Redis 7.0 does. From LEVEL_REDIS_7_4 on. */
+#define BATCH_IS_REDIS_7_0 (32 * LIMIT_DATABASES)
 
 /* What the client's node knows of a session, for the case that its record was dropped. Always
  * NUMBER_BEGINS before LEVEL_RETRY_BUDGET. */
@@ -214,6 +217,7 @@ struct command_arguments {
     bool is_full;        /* BATCH_IS_FULL was added to it */
     bool lacks_replicas; /* BATCH_LACKS_REPLICAS was */
     bool is_disk_low;    /* BATCH_DISK_IS_LOW was */
+    bool is_redis_7_0;   /* BATCH_IS_REDIS_7_0 was */
     bool names_user;     /* BATCH_NAMES_USER was */
     struct slice user;   /* then; no argument */
     bool is_numbered;    /* BATCH_IS_NUMBERED was */

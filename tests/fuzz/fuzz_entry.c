@@ -18,7 +18,8 @@ static void decode_commands(const struct batch_header *header, struct slice comm
     while (bytes_left(&reader) > 0 && batch_get_command(&reader, &arguments) == RESULT_OK) {
         uint32_t database = arguments.database | (arguments.is_full ? BATCH_IS_FULL : 0) |
                             (arguments.lacks_replicas ? BATCH_LACKS_REPLICAS : 0) |
-                            (arguments.is_disk_low ? BATCH_DISK_IS_LOW : 0);
+                            (arguments.is_disk_low ? BATCH_DISK_IS_LOW : 0) |
+                            (arguments.is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0);
         const struct command_tail tail = {.number = arguments.number, .user = arguments.user};
         batch_put_command_with(&again, database, arguments.slices, arguments.count, &tail);
         arguments_read += arguments.count + arguments.names_user + arguments.is_numbered;

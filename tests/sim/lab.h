@@ -55,6 +55,7 @@ struct lab_node {
     uint64_t turns_at_ms;
     uint64_t slept_us; /* DEBUG SLEEP */
     uint32_t shutdowns;
+    uint32_t purges;   /* MEMORY PURGE */
     uint32_t debugged; /* scripts that it was to make a process for */
     uint32_t level;    /* it tells its peers that it knows no higher one; 0: the latest */
     struct lab_disk disk;

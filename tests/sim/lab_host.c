@@ -172,6 +172,12 @@ static void audit(void *context, struct slice members)
     buf_append_byte(&node->audit, '\n');
 }
 
+static void note_purge(void *context)
+{
+    struct lab_node *node = context;
+    node->purges++;
+}
+
 static void note_shutdown(void *context)
 {
     struct lab_node *node = context;
@@ -196,6 +202,7 @@ void lab_host_init(struct replica_host *host, struct lab_node *node)
                                   .get_secret = get_secret,
                                   .read_users = read_users,
                                   .write_users_begin = write_users_begin,
+                                  .purge_memory = note_purge,
                                   .sleep = note_sleep,
                                   .read_state = read_state,
                                   .debug = debug,

@@ -47,7 +47,8 @@ UNIT_TEST(command_table, classes_agree_with_flags)
         /* A node's command deletes keys by entries of its own, once another server has them. */
         bool is_migrate = id == COMMAND_MIGRATE;
         bool writes = (command->flags & COMMAND_FLAG_WRITE) != 0 && !is_migrate;
-        bool reads = (command->flags & COMMAND_FLAG_READONLY) != 0;
+        /* Redis calls LOLWUT a read, although it reads no data. */
+        bool reads = (command->flags & COMMAND_FLAG_READONLY) != 0 && id != COMMAND_LOLWUT;
         /* EXEC goes through the log; what it writes is said by the commands in it. */
         bool is_exec = id == COMMAND_EXEC;
         /* PFCOUNT, too, which Redis calls a read, since it notes its result in the value. */
