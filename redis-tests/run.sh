@@ -145,13 +145,23 @@ if ! wait_until 20 find_roles; then
 fi
 echo "three nodes: Redis on ${redis[*]}, HTTP on ${http[*]}; the leader is on $leader"
 
+# The reference is a Redis 7.0. Where later versions answer differently, the nodes follow redis-version.
+set_redis_version() { # version, ports...
+    local port
+    for port in "${@:2}"; do
+        prints OK timeout 10 redis-cli -p "$port" CONFIG SET redis-version "$1" || return 1
+    done
+}
+
 # First, since it empties the databases.
+check 'the nodes answer as Redis 7.0' set_redis_version 7.0.15 "${redis[@]}"
 echo "== Side by side with redis-server, $count commands each, SEED=$seed"
 check "leader, RESP2" side_by_side "$leader" "$seed" 2
 check "follower, RESP3" side_by_side "$follower" $((seed + 1)) 3
 if [ "$part" = side-by-side ]; then
     start_lone_node
     check 'a cluster of one leads itself' wait_until 20 prints leader raft_field "${lone[2]}" role
+    check 'it answers as Redis 7.0' set_redis_version 7.0.15 "${lone[2]}"
     check "a cluster of one, RESP2" side_by_side "${lone[2]}" $((seed + 2)) 2
     check "a cluster of one, RESP3" side_by_side "${lone[2]}" $((seed + 3)) 3
     check 'state hash at the same applied index' same_hashes
@@ -162,6 +172,7 @@ fi
 timeout 10 redis-cli -p "$leader" FLUSHALL >"$directory/flushall"
 echo '== Conversations, word for word with redis-server'
 counted 180 "$python" redis-tests/side_by_side/conversations.py --target-port "$leader"
+check 'the nodes answer as Redis 7.4 again' set_redis_version 7.4.0 "${redis[@]}"
 echo '== Keyspace notifications and messages, word for word with redis-server'
 counted 180 "$python" redis-tests/side_by_side/events.py --target-port "$leader" --listen-port "$follower"
 counted 180 "$python" redis-tests/side_by_side/events.py --target-port "$follower" --listen-port "$follower"

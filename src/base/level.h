@@ -63,6 +63,8 @@ enum {
     LEVEL_STREAM_DUMP = 4,
     /* Commands behave as in Redis 7.4; DELIFEQ, LOLWUT, MODULE and REPLICAOF exist. */
     LEVEL_REDIS_7_4 = 4,
+    /* The leader reports the members' progress to a follower that has a client in WAIT. */
+    LEVEL_FOLLOWER_WAIT = 4,
     /* Trimming with ACKED keeps the pending entries of a stream that XSETID has rewound. */
     LEVEL_REWOUND_ACKED = 4,
 

@@ -23,6 +23,9 @@ struct acl_entry {
     struct list link;
     uint64_t count;
     uint64_t last_ms;
+    uint64_t id;
+    int64_t created_wall_ms;
+    uint64_t created_ms;
     const char *reason;
     enum acl_log_context context;
     char *object;
@@ -100,6 +103,9 @@ static void add(struct session *session, const struct refusal *refusal)
     }
     if (entry == NULL) {
         entry = mem_alloc_zeroed(1, sizeof(*entry));
+        entry->id = log->next_id++;
+        entry->created_ms = now_ms;
+        entry->created_wall_ms = node_host(session)->wall_us(node_host(session)->context) / 1000;
         entry->reason = refusal->reason;
         entry->context = refusal->context;
         entry->object_size =
@@ -145,7 +151,7 @@ void acl_log_password(struct session *session, struct slice user, struct slice c
 static void reply_entry(struct reply *reply, const struct acl_entry *entry, uint64_t now_ms)
 {
     static const char *const contexts[] = {"toplevel", "multi", "lua"};
-    reply_map(reply, 7);
+    reply_map(reply, 10);
     reply_bulk_string(reply, "count");
     reply_integer(reply, (int64_t)entry->count);
     reply_bulk_string(reply, "reason");
@@ -161,6 +167,12 @@ static void reply_entry(struct reply *reply, const struct acl_entry *entry, uint
     reply_bulk_string(reply, "client-info");
     struct slice client = buf_slice(&entry->client);
     reply_bulk(reply, slice_of(client.bytes, client.size - 1)); /* without its line end */
+    reply_bulk_string(reply, "entry-id");
+    reply_integer(reply, (int64_t)entry->id);
+    reply_bulk_string(reply, "timestamp-created");
+    reply_integer(reply, entry->created_wall_ms);
+    reply_bulk_string(reply, "timestamp-last-updated");
+    reply_integer(reply, entry->created_wall_ms + (int64_t)(entry->last_ms - entry->created_ms));
 }
 
 enum execute_result node_acl_log(struct session *session, const struct slice *arguments,

@@ -14,6 +14,7 @@ enum acl_log_context { ACL_LOG_TOPLEVEL, ACL_LOG_MULTI, ACL_LOG_SCRIPT };
 struct acl_log {
     struct list entries; /* newest first */
     uint64_t count;
+    uint64_t next_id;
 };
 
 void acl_log_init(struct acl_log *log);

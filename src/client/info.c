@@ -81,6 +81,7 @@ static void clients(struct info *info)
          info->executor->waiting_count + info->executor->blocked.clients_count +
              client_pause_count(info->executor),
          info->executor->tracking.clients_count, info->executor->blocked.timers_count);
+    node_count_clients(info->executor, info->out);
     const struct change_log *changes = replica_changes(info->replica);
     char place[CHANGE_PLACE_BYTES];
     change_place_write(change_log_begin(changes), place);
@@ -135,6 +136,8 @@ static void memory(struct info *info)
     LINE("number_of_functions:%llu\r\nnumber_of_libraries:%llu\r\n", (u64)scripts.functions,
          (u64)scripts.libraries);
     double used = stats.memory_bytes == 0 ? 1 : (double)stats.memory_bytes;
+    LINE("used_memory_peak_perc:%.2f%%\r\n",
+         100 * used / (double)(info->executor->memory_peak_bytes + (stats.memory_bytes == 0)));
     LINE("maxmemory_policy:%s\r\nmem_fragmentation_ratio:%.2f\r\n",
          eviction_policy_names[options->policy], (double)facts->memory_resident_bytes / used);
     uint64_t counted_bytes =
@@ -248,6 +251,9 @@ static void stats_section(struct info *info)
     LINE("expired_keys:%llu\r\nevicted_keys:%llu\r\nevicted_clients:%llu\r\n",
          (u64)stats.expired_keys, (u64)info->figures.evicted_keys,
          (u64)info->executor->client_memory.evicted_clients);
+    LINE("expired_subkeys:%llu\r\n", (u64)stats.expired_fields);
+    LINE("client_query_buffer_limit_disconnections:%llu\r\n", (u64)facts->query_limit_closes);
+    LINE("client_output_buffer_limit_disconnections:%llu\r\n", (u64)facts->output_limit_closes);
     LINE("expiry_paused_ms:%lld\r\n",
          (long long)keyspace_paused_ms(replica_keyspace(info->executor->replica)));
     LINE("keyspace_hits:%llu\r\nkeyspace_misses:%llu\r\n", (u64)stats.hits, (u64)stats.misses);
@@ -259,6 +265,8 @@ static void stats_section(struct info *info)
     LINE("loop_turns:%llu\r\nloop_turns_over_5ms:%llu\r\nloop_turn_longest_us:%llu\r\n",
          (u64)latency->turns, (u64)latency->turns_over_5ms, (u64)latency->longest_turn_us);
     LINE("loop_work_longest_us:%llu\r\n", (u64)latency->longest_work_us);
+    LINE("eventloop_cycles:%llu\r\neventloop_duration_sum:%llu\r\n", (u64)latency->turns,
+         (u64)latency->turns_us);
     const struct tracking *tracking = &info->executor->tracking;
     LINE("tracking_total_keys:%u\r\ntracking_total_items:%llu\r\ntracking_total_prefixes:%u\r\n",
          tracking->remembered.count, (u64)tracking->remembered.clients_count,

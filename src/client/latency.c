@@ -71,6 +71,7 @@ void latency_note_turn(struct executor *executor, uint64_t us, uint64_t writing_
     uint64_t work_us = us - writing_us;
     struct latency *latency = &executor->latency;
     latency->turns++;
+    latency->turns_us += us;
     latency->turns_over_5ms += us > TURN_LONG_US;
     latency->longest_turn_us = us > latency->longest_turn_us ? us : latency->longest_turn_us;
     latency->longest_work_us =
@@ -85,6 +86,7 @@ void latency_reset_turns(struct executor *executor)
 {
     struct latency *latency = &executor->latency;
     latency->turns = 0;
+    latency->turns_us = 0;
     latency->turns_over_5ms = 0;
     latency->longest_turn_us = 0;
     latency->longest_work_us = 0;

@@ -45,6 +45,7 @@ struct latency {
     struct latency_series series[LATENCY_EVENTS];
     uint64_t commands_us; /* of this turn's commands that are samples */
     uint64_t turns;
+    uint64_t turns_us; /* their total duration */
     uint64_t turns_over_5ms;
     uint64_t longest_turn_us;
     uint64_t longest_work_us; /* of a turn, without the writing of the log */

@@ -85,6 +85,8 @@ enum execute_result node_client_no_evict(struct session *session, const struct s
 {
     (void)arguments_count;
     if (read_switch(session, arguments[2], &session->is_no_evict)) {
+        /* The Sentinel port needs no password, so its clients get no privilege. */
+        session->is_no_evict &= session->kind != SESSION_SENTINEL;
         client_memory_note(session);
     }
     return EXECUTE_TAKEN;
@@ -138,7 +140,8 @@ enum execute_result node_client_help(struct session *session, const struct slice
         "KILL <ip:port>",
         "    Close the connection from that address.",
         "KILL <option> <value> [<option> <value> [...]]",
-        "    Close connections by ADDR, LADDR, TYPE, USER, ID; SKIPME yes|no spares this one.",
+        "    Close connections by ADDR, LADDR, TYPE, USER, ID, MAXAGE; SKIPME yes|no spares this "
+        "one.",
         "LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB)] [ID <id> [<id> ...]]",
         "    Give one line about each connection.",
         "NO-EVICT (ON|OFF)",

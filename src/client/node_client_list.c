@@ -53,7 +53,7 @@ void node_describe_client(const struct session *session, uint64_t now_ms, struct
         "ssub=%u multi=%d qbuf=%llu qbuf-free=%llu argv-mem=%zu multi-mem=%zu rbs=%zu rbp=0 "
         "obl=%zu "
         "oll=0 omem=%zu tot-mem=%zu events=r cmd=%s user=%.*s redir=%lld resp=%d lib-name=%s "
-        "lib-ver=%s\n",
+        "lib-ver=%s watch=%u\n",
         (unsigned long long)session->id, session->address, session->local_address,
         session->descriptor, session->name == NULL ? "" : session->name,
         (unsigned long long)(now_ms - session->created_ms) / 1000,
@@ -67,7 +67,27 @@ void node_describe_client(const struct session *session, uint64_t now_ms, struct
         (int)login_name(session).size, (const char *)login_name(session).bytes,
         tracking_redirect_shown(session), (int)session->reply.protocol,
         session->library_name == NULL ? "" : session->library_name,
-        session->library_version == NULL ? "" : session->library_version);
+        session->library_version == NULL ? "" : session->library_version,
+        session->transaction.watches_count);
+}
+
+void node_count_clients(const struct executor *executor, struct buf *out)
+{
+    uint32_t subscribers = 0;
+    uint32_t watching = 0;
+    uint64_t watched_keys = 0;
+    for (struct list *link = executor->sessions.next; link != &executor->sessions;
+         link = link->next) {
+        const struct session *session = LIST_MEMBER(link, struct session, link);
+        subscribers += pubsub_listens(session);
+        watching += session->transaction.watches_count > 0;
+        watched_keys += session->transaction.watches_count;
+    }
+    buf_append_format(out,
+                      "pubsub_clients:%u\r\nwatching_clients:%u\r\ntotal_watched_keys:%llu\r\n"
+                      "total_blocking_keys:%u\r\n",
+                      subscribers, watching, (unsigned long long)watched_keys,
+                      executor->blocked.keys.count);
 }
 
 static void reply_text(struct session *session, struct buf *text)
@@ -194,11 +214,27 @@ enum execute_result node_client_list(struct session *session, const struct slice
 struct kill_filter {
     struct slice address;
     struct slice local_address;
-    uint64_t id; /* 0: any */
+    uint64_t id;          /* 0: any */
+    uint64_t age_seconds; /* MAXAGE: only connections at least this old */
     enum client_type type;
     struct slice user;
     bool spares_self;
 };
+
+static bool parse_age(struct session *session, struct slice word, uint64_t *seconds)
+{
+    int64_t number;
+    if (!number_parse_int64(word, &number)) {
+        reply_error(&session->reply, "ERR maxage is not an integer or out of range");
+        return false;
+    }
+    if (number < 1) {
+        reply_error(&session->reply, "ERR maxage should be greater than 0");
+        return false;
+    }
+    *seconds = (uint64_t)number;
+    return true;
+}
 
 static bool parse_filter(struct session *session, const struct slice *arguments, uint32_t count,
                          struct kill_filter *filter)
@@ -212,6 +248,10 @@ static bool parse_filter(struct session *session, const struct slice *arguments,
                 return false;
             }
             filter->id = (uint64_t)id;
+        } else if (slice_is_word(arguments[i], "maxage")) {
+            if (!parse_age(session, value, &filter->age_seconds)) {
+                return false;
+            }
         } else if (slice_is_word(arguments[i], "addr")) {
             filter->address = value;
         } else if (slice_is_word(arguments[i], "laddr")) {
@@ -242,8 +282,9 @@ static bool parse_filter(struct session *session, const struct slice *arguments,
 
 static bool matches(const struct session *session, const struct kill_filter *filter)
 {
+    uint64_t age_seconds = (executor_now_ms(session->executor) - session->created_ms) / 1000;
     return is_client(session) && is_of_type(session, filter->type) &&
-           (filter->id == 0 || filter->id == session->id) &&
+           age_seconds >= filter->age_seconds && (filter->id == 0 || filter->id == session->id) &&
            (filter->user.bytes == NULL || slice_equals(filter->user, login_name(session))) &&
            (filter->address.bytes == NULL ||
             slice_equals(filter->address, slice_of_string(session->address))) &&
@@ -307,7 +348,8 @@ enum execute_result node_client_unblock(struct session *session, const struct sl
         reply_error(&session->reply, "ERR value is not an integer or out of range");
     } else {
         struct session *found = id < 1 ? NULL : node_find_client(session->executor, (uint64_t)id);
-        reply_integer(&session->reply, found != NULL && blocked_unblock(found, is_error) ? 1 : 0);
+        reply_integer(&session->reply, found != NULL && (blocked_unblock(found, is_error) ||
+                                                         node_wait_unblock(found, is_error)));
     }
     return EXECUTE_TAKEN;
 }

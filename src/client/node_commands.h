@@ -74,6 +74,9 @@ node_command node_client_info, node_client_kill, node_client_list, node_client_u
 /* A line of CLIENT LIST, fields and order as in Redis 7.0. */
 void node_describe_client(const struct session *session, uint64_t now_ms, struct buf *out);
 
+/* Appends the fields of INFO that count subscribers, and watched and awaited keys. */
+void node_count_clients(const struct executor *executor, struct buf *out);
+
 /* The client that CLIENT ID gives this number, or NULL. */
 struct session *node_find_client(struct executor *executor, uint64_t id);
 
@@ -90,6 +93,8 @@ node_command node_lolwut;
 
 /* node_wait.c */
 node_command node_wait, node_waitaof;
+/* CLIENT UNBLOCK: ends a client's WAIT or WAITAOF. False: it is in neither. */
+bool node_wait_unblock(struct session *session, bool is_error);
 
 /* node_export.c */
 node_command node_psync, node_replconf, node_sync;

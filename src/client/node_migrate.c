@@ -173,6 +173,8 @@ static void write_address(const struct slice *arguments, char out[LIMIT_ADDRESS_
 static void note_end(struct migration *migration, enum remote_call_state state)
 {
     static const char *const errors[] = {
+        /* Redis notices a refused connection only when it writes. */
+        [REMOTE_CALL_REFUSED] = "IOERR error or timeout writing to target instance",
         [REMOTE_CALL_NOT_CONNECTED] = "IOERR error or timeout connecting to the client",
         [REMOTE_CALL_NOT_SENT] = "IOERR error or timeout writing to target instance",
         [REMOTE_CALL_NOT_ANSWERED] = "IOERR error or timeout reading from target instance",

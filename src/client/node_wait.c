@@ -1,27 +1,11 @@
 /* node_wait.c -- WAIT and WAITAOF: how many nodes have a client's writes on disk. */
 #include "base/number.h"
 #include "client/node_commands.h"
+#include "replica/copies.h"
 
-/* How many other nodes are known to have the session's last write on disk. A follower knows only
- * what being answered proves: a majority has it. */
 static int64_t acknowledged_by(const struct session *session)
 {
-    const struct replica *replica = session->executor->replica;
-    if (replica_raft_status(replica)->role != RAFT_LEADER) {
-        const struct raft_configuration *configuration = replica_configuration(replica);
-        uint32_t voters = 0;
-        for (uint32_t i = 0; i < configuration->members_count; i++) {
-            voters += configuration->members[i].role == RAFT_VOTER;
-        }
-        return voters / 2;
-    }
-    struct raft_progress progress[LIMIT_MEMBERS];
-    uint32_t count = replica_get_progress(replica, progress, LIMIT_MEMBERS);
-    int64_t acknowledged = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        acknowledged += progress[i].match_index >= session->write_index;
-    }
-    return acknowledged;
+    return copies_count(session->executor->replica, session->write_index);
 }
 
 /* numreplicas and timeout, which stand at the end. */
@@ -49,7 +33,9 @@ static bool waits_on(struct session *session, bool is_enough, int64_t timeout_ms
 {
     uint64_t now_ms = executor_now_ms(session->executor);
     bool is_overdue = node_waits(session) && now_ms >= session->wait_until_ms;
-    if (!is_enough && !is_overdue) {
+    bool is_in_exec = session->requests_count > 0; /* which cannot wait */
+    if (!is_enough && !is_overdue && !is_in_exec) {
+        copies_watch(session->executor->replica);
         (void)node_wait_begin(session,
                               timeout_ms == 0 ? UINT64_MAX : now_ms + (uint64_t)timeout_ms);
         return true;
@@ -58,13 +44,36 @@ static bool waits_on(struct session *session, bool is_enough, int64_t timeout_ms
     return false;
 }
 
+bool node_wait_unblock(struct session *session, bool is_error)
+{
+    if (!node_waits(session) || (session->last_command->id != COMMAND_WAIT &&
+                                 session->last_command->id != COMMAND_WAITAOF)) {
+        return false;
+    }
+    session->wait_until_ms = 1; /* long ago */
+    session->is_wait_aborted = is_error;
+    return true;
+}
+
+/* Replies with the error of CLIENT UNBLOCK ... ERROR, if that has ended the wait. */
+static bool was_aborted(struct session *session)
+{
+    bool is_aborted = node_waits(session) && session->is_wait_aborted;
+    session->is_wait_aborted = false;
+    if (is_aborted) {
+        node_wait_end(session);
+        reply_error(&session->reply, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
+    }
+    return is_aborted;
+}
+
 enum execute_result node_wait(struct session *session, const struct slice *arguments,
                               uint32_t arguments_count)
 {
     (void)arguments_count;
     int64_t wanted;
     int64_t timeout_ms;
-    if (!parse_wait(session, arguments + 1, &wanted, &timeout_ms)) {
+    if (was_aborted(session) || !parse_wait(session, arguments + 1, &wanted, &timeout_ms)) {
         return EXECUTE_TAKEN;
     }
     int64_t acknowledged = acknowledged_by(session);
@@ -87,7 +96,7 @@ enum execute_result node_waitaof(struct session *session, const struct slice *ar
         reply_error(&session->reply, "ERR value is out of range, value must between 0 and 1");
         return EXECUTE_TAKEN;
     }
-    if (!parse_wait(session, arguments + 2, &wanted, &timeout_ms)) {
+    if (was_aborted(session) || !parse_wait(session, arguments + 2, &wanted, &timeout_ms)) {
         return EXECUTE_TAKEN;
     }
     const struct raft_status *status = replica_raft_status(session->executor->replica);

@@ -132,7 +132,11 @@ static void config(struct question *question)
     size_t begin = reply_deferred_begin(reply);
     uint64_t count = 0;
     for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
-        if (glob_matches(question->arguments[3], slice_of_string(pairs[i][0]), true)) {
+        bool is_wanted = false;
+        for (uint32_t j = 3; j < question->arguments_count && !is_wanted; j++) {
+            is_wanted = glob_matches(question->arguments[j], slice_of_string(pairs[i][0]), true);
+        }
+        if (is_wanted) {
             reply_bulk_string(reply, pairs[i][0]);
             reply_bulk_string(reply, pairs[i][1]);
             count++;
@@ -146,7 +150,7 @@ static void help(struct question *question)
     static const char *const lines[] = {
         "CKQUORUM <master-name>",
         "    Tell whether enough nodes are up to choose a leader.",
-        "CONFIG GET <param>",
+        "CONFIG GET <param> [<param> ...]",
         "    Show how this node is announced.",
         "FAILOVER <master-name>",
         "    Have another node lead, as QUORUM TRANSFER does.",
@@ -234,7 +238,9 @@ static enum execute_result answer(struct session *session, const struct slice *a
     }
     for (size_t i = 0; i < sizeof(subcommands) / sizeof(subcommands[0]); i++) {
         const struct subcommand *subcommand = &subcommands[i];
-        if (arguments_count == subcommand->arguments_count &&
+        bool has_more =
+            subcommand->answer == config && arguments_count > subcommand->arguments_count;
+        if ((arguments_count == subcommand->arguments_count || has_more) &&
             slice_is_word(arguments[1], subcommand->name)) {
             if (!subcommand->names_master || !refuses_name(&question)) {
                 roster_look(session->executor->replica, session->has_tls, &question.roster);
@@ -271,14 +277,28 @@ static void info(struct session *session)
     buf_deinit(&text);
 }
 
-/* Commands about the connection, which are the same on both ports. */
+/* Commands about the connection, which client libraries send to both ports. */
 static bool is_shared(const struct command *command)
 {
     static const enum command_id ids[] = {
-        COMMAND_AUTH,        COMMAND_CLIENT_GETNAME, COMMAND_CLIENT_HELP,    COMMAND_CLIENT_ID,
-        COMMAND_CLIENT_INFO, COMMAND_CLIENT_SETINFO, COMMAND_CLIENT_SETNAME, COMMAND_HELLO,
-        COMMAND_PING,        COMMAND_PSUBSCRIBE,     COMMAND_PUNSUBSCRIBE,   COMMAND_QUIT,
-        COMMAND_RESET,       COMMAND_SUBSCRIBE,      COMMAND_UNSUBSCRIBE,
+        COMMAND_AUTH,
+        COMMAND_CLIENT_GETNAME,
+        COMMAND_CLIENT_HELP,
+        COMMAND_CLIENT_ID,
+        COMMAND_CLIENT_INFO,
+        COMMAND_CLIENT_SETINFO,
+        COMMAND_CLIENT_SETNAME,
+        COMMAND_HELLO,
+        COMMAND_PING,
+        COMMAND_PSUBSCRIBE,
+        COMMAND_PUNSUBSCRIBE,
+        COMMAND_QUIT,
+        COMMAND_RESET,
+        COMMAND_SUBSCRIBE,
+        COMMAND_UNSUBSCRIBE,
+        COMMAND_CLIENT_NO_EVICT,
+        COMMAND_CLIENT_NO_TOUCH,
+        COMMAND_CLIENT_TRACKING,
     };
     for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
         if (command->id == ids[i]) {

@@ -79,7 +79,8 @@ struct session {
     bool awaits_debugger; /* its EVAL is the next to be answered: session_debug */
     bool is_no_evict;
     bool is_no_touch;
-    bool is_held_back; /* counted in held_back_count: client_pause.h */
+    bool is_wait_aborted; /* CLIENT UNBLOCK ... ERROR has ended its WAIT */
+    bool is_held_back;    /* counted in held_back_count: client_pause.h */
     enum session_reply_mode reply_mode;
     enum session_debug_mode debug_mode;
     struct reply reply; /* protocol, and output below */

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "client/executor_internal.h"
+#include "command/command_keys.h"
 
 void tracking_init(struct tracking *tracking, uint64_t hash_seed)
 {
@@ -236,6 +237,7 @@ void tracking_begin_command(struct executor *executor, struct session *session,
     tracking->changer = session->tracking.number;
     tracking->reader = is_read && remembers_reads(session) ? session : NULL;
     tracking->script = is_script ? run : NULL;
+    tracking->logged_read = !is_script && run->command->class == COMMAND_CLASS_WRITE ? run : NULL;
     tracking->script_state = TRACKING_SCRIPT_UNREAD;
 }
 
@@ -256,15 +258,39 @@ static void remember_declared(struct tracking *tracking)
     }
 }
 
+/* PFCOUNT is a read to clients, but it goes through the log and looks its keys up as a write does.
+ * They are remembered at its end, because it may change the key itself. */
+static void remember_keys(struct tracking *tracking, const struct command_context *run)
+{
+    struct command_keys keys;
+    struct command_key key;
+    command_keys_begin(&keys, run->command, run->arguments, run->arguments_count);
+    while (command_keys_next(&keys, &key)) {
+        remember(tracking, run->arguments[key.argument]);
+    }
+}
+
+void tracking_note_call(struct executor *executor, const struct command *command)
+{
+    if ((command->flags & COMMAND_FLAG_READONLY) != 0 && command->class == COMMAND_CLASS_WRITE &&
+        executor->tracking.script != NULL) {
+        tracking_note_read(executor, slice_of(NULL, 0)); /* a script's declared keys count */
+    }
+}
+
 void tracking_end_command(struct executor *executor)
 {
     struct tracking *tracking = &executor->tracking;
+    if (tracking->reader != NULL && tracking->logged_read != NULL) {
+        remember_keys(tracking, tracking->logged_read);
+    }
     if (tracking->reader != NULL && tracking->script_state == TRACKING_SCRIPT_READS_AGAIN) {
         remember_declared(tracking);
     }
     tracking->changer = 0;
     tracking->reader = NULL;
     tracking->script = NULL;
+    tracking->logged_read = NULL;
 }
 
 void tracking_note_read(struct executor *executor, struct slice name)

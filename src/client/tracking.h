@@ -31,6 +31,7 @@
 #include "base/slice.h"
 #include "client/tracking_table.h"
 
+struct command;
 struct command_context;
 struct executor;
 struct session;
@@ -100,6 +101,8 @@ struct tracking {
     uint64_t changer;                     /* whose it is; 0: nobody's of this node */
     struct session *reader;               /* whose reads are remembered; NULL: nobody's */
     const struct command_context *script; /* NULL: it is none */
+    /* The command, if it goes through the log and is no script; else NULL. */
+    const struct command_context *logged_read;
     enum tracking_script script_state;
 };
 
@@ -139,6 +142,8 @@ void tracking_end_command(struct executor *executor);
 
 /* A key was looked up for reading. */
 void tracking_note_read(struct executor *executor, struct slice name);
+/* A script has run a command. */
+void tracking_note_call(struct executor *executor, const struct command *command);
 /* A key changed; by no client if it expired. */
 void tracking_note_change(struct executor *executor, struct slice name, bool has_expired);
 /* All keys may be other ones. */

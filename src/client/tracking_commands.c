@@ -171,7 +171,8 @@ enum execute_result node_client_tracking(struct session *session, const struct s
         reply_error(&session->reply, error);
         return EXECUTE_TAKEN;
     }
-    if (!wanted.is_on) {
+    /* The Sentinel port has no keys to track. It needs no password, so it must not reveal any. */
+    if (!wanted.is_on || session->kind == SESSION_SENTINEL) {
         tracking_stop(session);
     } else if (check_prefixes(session, &prefixes)) {
         tracking_start(session, &wanted, prefixes.names, prefixes.count);

@@ -73,7 +73,7 @@ void transaction_queue(struct session *session, const struct command *command,
     struct transaction *transaction = &session->transaction;
     char refusal[DISK_REFUSAL_BYTES];
     size_t before = buf_size(&session->output);
-    if (exec_may_wait(command)) {
+    if (exec_may_wait(session->executor->replica, command)) {
         abort_with(session, "ERR Command not allowed inside a transaction");
     } else if (disk_full_refuses(session->executor->replica,
                                  transaction_flags(session, command, arguments), refusal)) {

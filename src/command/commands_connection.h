@@ -48,7 +48,7 @@ SUBCOMMAND(CLIENT_KILL, "client", "kill", NODE, NO_HANDLER, -3, 0, 0, 0,
         .categories = "connection",
         .syntax = "(filter=old-ip-port|(new-format=[ID client-id:integer] [type=TYPE (NORMAL|"
                   "MASTER|SLAVE|REPLICA|PUBSUB)] [USER username] [ADDR ip-port] [LADDR ip-port] "
-                  "[SKIPME yes-no])...)",
+                  "[SKIPME yes-no] [MAXAGE maxage:integer])...)",
         .summary = "Closes the connections that match.")
 SUBCOMMAND(CLIENT_LIST, "client", "list", NODE, NO_HANDLER, -2, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,

@@ -12,7 +12,8 @@ struct dump_reader {
     struct container *container;
     const struct container_limits *limits; /* that it is filled by */
     bool bad;
-    uint64_t room; /* bytes that packed texts may yet come to, of LIMIT_BULK_BYTES */
+    bool keeps_active_times; /* of streams' consumers: LEVEL_REDIS_7_4 */
+    uint64_t room;           /* bytes that packed texts may yet come to, of LIMIT_BULK_BYTES */
     /* A member of a hash or sorted set that waits for what belongs to it. */
     bool has_member;
     struct buf member;

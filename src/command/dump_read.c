@@ -229,6 +229,7 @@ enum result dump_read(const struct keyspace *keyspace, struct slice payload, str
 {
     struct dump_reader reader = {
         .bytes = bytes_reader_of(slice_of(payload.bytes, payload.size - DUMP_FOOTER_BYTES)),
+        .keeps_active_times = keyspace_level(keyspace) >= LEVEL_REDIS_7_4,
         .room = LIMIT_BULK_BYTES};
     *out = (struct dump_value){0};
     uint8_t type = bytes_get_u8(&reader.bytes);

@@ -262,9 +262,7 @@ static void read_consumer(struct dump_reader *reader, struct stream_group *group
     struct buf scratch = {0};
     struct slice name = dump_get_text(reader, &scratch);
     int64_t seen_ms = (int64_t)bytes_get_u64(&reader->bytes);
-    if (has_active_time) {
-        (void)bytes_get_u64(&reader->bytes);
-    }
+    int64_t active_ms = has_active_time ? (int64_t)bytes_get_u64(&reader->bytes) : seen_ms;
     uint64_t count = dump_get_length(reader);
     if (reader->bad || reader->bytes.bad || stream_consumer_find(group, name) != NULL) {
         reader->bad = true;
@@ -272,6 +270,9 @@ static void read_consumer(struct dump_reader *reader, struct stream_group *group
         return;
     }
     struct stream_consumer *consumer = stream_consumer_create(group, name, seen_ms);
+    if (reader->keeps_active_times) {
+        stream_consumer_set_times(consumer, seen_ms, active_ms);
+    }
     buf_deinit(&scratch);
     for (uint64_t i = 0; i < count && !reader->bad; i++) {
         struct stream_pending *pending = find_pending(list, get_raw_id(&reader->bytes));

@@ -8,6 +8,8 @@
 
 #include "command/hash_support.h"
 
+#define FIELDS_COUNT_ERROR "ERR Number of fields must be a positive integer"
+
 struct field_arguments {
     uint32_t first; /* argument */
     uint32_t count;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "command/command_events.h"
+#include "command/later_commands.h"
 
 enum { ID_TEXT_BYTES_MAX = 127 };
 
@@ -216,12 +217,36 @@ struct stream_consumer *command_take_consumer(struct command_context *context, s
                                               struct stream_group *group, struct slice name)
 {
     struct stream_consumer *consumer = stream_consumer_find(group, name);
-    if (consumer != NULL) {
-        stream_consumer_set_seen(consumer, context->now_ms);
-        return consumer;
+    int64_t active_ms = STREAM_NEVER_ACTIVE;
+    if (consumer == NULL) {
+        command_notify(context, NOTIFY_STREAM, "xgroup-createconsumer", key);
+        consumer = stream_consumer_create(group, name, context->now_ms);
+    } else {
+        active_ms = stream_consumer_active_ms(consumer);
     }
-    command_notify(context, NOTIFY_STREAM, "xgroup-createconsumer", key);
-    return stream_consumer_create(group, name, context->now_ms);
+    stream_consumer_set_times(consumer, context->now_ms,
+                              command_follows_7_4(context) ? active_ms : context->now_ms);
+    return consumer;
+}
+
+void command_note_attempt(struct command_context *context, uint32_t argument,
+                          struct slice group_name, struct slice name)
+{
+    if (!command_follows_7_4(context)) {
+        return;
+    }
+    struct keyspace_change change;
+    struct stream_group *group =
+        stream_group_find(command_change_groups(context, argument, &change), group_name);
+    change.is_quiet = stream_consumer_find(group, name) != NULL;
+    (void)command_take_consumer(context, context->arguments[argument], group, name);
+    (void)keyspace_change_end(&change);
+}
+
+void command_deliver(const struct command_context *context, const struct stream_pending *pending)
+{
+    stream_consumer_set_times(pending->consumer, context->now_ms, context->now_ms);
+    stream_pending_put(stream_consumer_group(pending->consumer), pending);
 }
 
 /* ---- Replies ---- */

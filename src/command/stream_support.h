@@ -67,6 +67,15 @@ struct stream *command_change_groups(struct command_context *context, uint32_t a
 struct stream_consumer *command_take_consumer(struct command_context *context, struct slice key,
                                               struct stream_group *group, struct slice name);
 
+/* Since Redis 7.2, an attempt to read or claim creates the consumer and sets its seen time, even if
+ * it gets nothing. argument: the key, which has a group of that name. Call it outside a change. */
+void command_note_attempt(struct command_context *context, uint32_t argument,
+                          struct slice group_name, struct slice name);
+
+/* Makes an entry pending for a consumer that command_take_consumer returned, which is active now.
+ */
+void command_deliver(const struct command_context *context, const struct stream_pending *pending);
+
 void command_reply_stream_id(struct reply *reply, struct stream_id id);
 
 /* An ID with its fields and values. */

@@ -118,6 +118,7 @@ bool command_read_trim_options(struct command_context *context, bool is_add,
                                struct trim_options *out)
 {
     *out = (struct trim_options){.id_argument = context->arguments_count};
+    out->trim.misses_rewound = keyspace_level(context->keyspace) < LEVEL_REWOUND_ACKED;
     struct trim_reader reader = {.context = context, .out = out, .at = 2};
     bool is_good = true;
     while (is_good && reader.at < context->arguments_count &&

@@ -5,6 +5,7 @@
 #include "command/bit_support.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
+#include "command/later_commands.h"
 #include "command/meter.h"
 
 bool command_read_bit_offset(struct command_context *context, struct slice text, uint32_t bits,
@@ -163,7 +164,8 @@ void handle_bitcount(struct command_context *context)
     if (!command_find_string(context, 1, &string)) {
         return;
     }
-    if (string.item == NULL) {
+    /* Since Redis 7.4, the arguments are checked even if the key does not exist. */
+    if (string.item == NULL && !command_follows_7_4(context)) {
         reply_integer(context->reply, 0);
         return;
     }
@@ -171,7 +173,7 @@ void handle_bitcount(struct command_context *context)
         command_refuse_syntax(context);
         return;
     }
-    if (read_range(context, 2, string.text.size, &first, &end) &&
+    if (read_range(context, 2, string.item == NULL ? 0 : string.text.size, &first, &end) &&
         command_spend(context, (end - first) / BITS_A_STEP)) {
         reply_integer(context->reply, (int64_t)count_bits(string.text, first, end));
     }
@@ -207,7 +209,9 @@ void handle_bitpos(struct command_context *context)
         return;
     }
     if (string.item == NULL) {
-        reply_integer(context->reply, bit == 1 ? -1 : 0);
+        if (!command_follows_7_4(context) || read_range(context, 3, 0, &first, &end)) {
+            reply_integer(context->reply, bit == 1 ? -1 : 0);
+        }
         return;
     }
     if (!read_range(context, 3, string.text.size, &first, &end)) {

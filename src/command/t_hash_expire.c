@@ -3,6 +3,7 @@
  *
  * Times are by the log's clock, as those of keys: t_expire.c.
  */
+#include "base/level.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/field_arguments.h"
@@ -18,6 +19,14 @@ enum {
 };
 
 #define COUNT_ERROR "ERR Parameter `numFields` should be greater than 0"
+
+/* The fields of the commands that take no time. A script can store the text of an error, so the
+ * corrected text waits for a feature level. */
+static bool read_named_fields(struct command_context *context, struct field_arguments *out)
+{
+    bool is_corrected = keyspace_level(context->keyspace) >= LEVEL_REDIS_7_4;
+    return command_read_fields(context, 2, is_corrected ? FIELDS_COUNT_ERROR : COUNT_ERROR, out);
+}
 
 /* When a field is to get another time. */
 enum time_condition {
@@ -136,8 +145,7 @@ static void report(struct command_context *context, int64_t base_ms, int64_t uni
 {
     const struct hash_table *hash = NULL;
     struct field_arguments fields;
-    if (!command_find_hash(context, &hash) ||
-        !command_read_fields(context, 2, COUNT_ERROR, &fields)) {
+    if (!command_find_hash(context, &hash) || !read_named_fields(context, &fields)) {
         return;
     }
     if (hash == NULL) {
@@ -183,8 +191,7 @@ void handle_hpersist(struct command_context *context)
 {
     const struct hash_table *found = NULL;
     struct field_arguments fields;
-    if (!command_find_hash(context, &found) ||
-        !command_read_fields(context, 2, COUNT_ERROR, &fields)) {
+    if (!command_find_hash(context, &found) || !read_named_fields(context, &fields)) {
         return;
     }
     struct keyspace_change change;

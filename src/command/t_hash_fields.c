@@ -5,8 +5,6 @@
 #include "command/command_handlers.h"
 #include "command/field_arguments.h"
 
-#define COUNT_ERROR "ERR Number of fields must be a positive integer"
-
 /* Replies with a field of a hash that is being changed; returns whether it is there. */
 static bool reply_value(struct command_context *context, const struct hash_table *hash,
                         struct slice field)
@@ -27,7 +25,7 @@ void handle_hgetdel(struct command_context *context)
     const struct hash_table *found = NULL;
     struct field_arguments fields;
     if (!command_find_hash(context, &found) ||
-        !command_read_fields(context, 2, COUNT_ERROR, &fields)) {
+        !command_read_fields(context, 2, FIELDS_COUNT_ERROR, &fields)) {
         return;
     }
     struct keyspace_change change;
@@ -69,7 +67,7 @@ static bool read_get_options(struct command_context *context, struct get_options
         out->changes_times = true;
         argument = 4;
     }
-    return command_read_fields(context, argument, COUNT_ERROR, &out->fields);
+    return command_read_fields(context, argument, FIELDS_COUNT_ERROR, &out->fields);
 }
 
 void handle_hgetex(struct command_context *context)

@@ -1,5 +1,6 @@
 /* t_stream_info.c -- XINFO: what a stream, its groups and their consumers look like inside. */
 #include "command/command_handlers.h"
+#include "command/later_commands.h"
 #include "command/stream_support.h"
 
 enum { FULL_COUNT_DEFAULT = 10 };
@@ -127,10 +128,16 @@ static void reply_full_group(struct command_context *context, const struct strea
     reply_array(reply, stream_consumers_count(group));
     for (uint32_t i = 0; i < stream_consumers_count(group); i++) {
         const struct stream_consumer *consumer = stream_consumer_at(group, i);
-        reply_map(reply, 4);
+        int64_t active_ms = stream_consumer_active_ms(consumer);
+        reply_map(reply, command_follows_7_4(context) ? 5 : 4);
         reply_text_field(reply, "name", stream_consumer_name(consumer));
         reply_number_field(reply, "seen-time",
                            (uint64_t)(stream_consumer_seen_ms(consumer) - epoch_ms));
+        if (command_follows_7_4(context)) {
+            reply_number_field(reply, "active-time",
+                               (uint64_t)active_ms -
+                                   (active_ms == STREAM_NEVER_ACTIVE ? 0 : (uint64_t)epoch_ms));
+        }
         reply_number_field(reply, "pel-count", stream_consumer_pending_count(consumer));
         reply_bulk_string(reply, "pending");
         reply_pending(context, group, consumer, count_max);
@@ -201,6 +208,13 @@ void handle_xinfo_groups(struct command_context *context)
     }
 }
 
+/* RESTORE may have set any time, so the difference is computed without a sign. */
+static uint64_t ms_since(const struct command_context *context, int64_t time_ms)
+{
+    uint64_t ms = (uint64_t)context->estimate_ms - (uint64_t)time_ms;
+    return ms > INT64_MAX ? 0 : ms;
+}
+
 void handle_xinfo_consumers(struct command_context *context)
 {
     const struct stream *stream = find_stream(context);
@@ -211,10 +225,17 @@ void handle_xinfo_consumers(struct command_context *context)
     reply_array(context->reply, stream_consumers_count(group));
     for (uint32_t i = 0; i < stream_consumers_count(group); i++) {
         const struct stream_consumer *consumer = stream_consumer_at(group, i);
-        int64_t idle_ms = context->estimate_ms - stream_consumer_seen_ms(consumer);
-        reply_map(context->reply, 3);
+        int64_t active_ms = stream_consumer_active_ms(consumer);
+        reply_map(context->reply, command_follows_7_4(context) ? 4 : 3);
         reply_text_field(context->reply, "name", stream_consumer_name(consumer));
         reply_number_field(context->reply, "pending", stream_consumer_pending_count(consumer));
-        reply_number_field(context->reply, "idle", idle_ms < 0 ? 0 : (uint64_t)idle_ms);
+        reply_number_field(context->reply, "idle",
+                           ms_since(context, stream_consumer_seen_ms(consumer)));
+        if (command_follows_7_4(context)) {
+            reply_bulk_string(context->reply, "inactive");
+            reply_integer(context->reply, active_ms == STREAM_NEVER_ACTIVE
+                                              ? -1
+                                              : (int64_t)ms_since(context, active_ms));
+        }
     }
 }

@@ -165,7 +165,7 @@ static void take(struct command_context *context, const struct claim *claim,
     } else if (!claim->is_bare) {
         pending->deliveries++;
     }
-    stream_pending_put(claim->group, pending);
+    command_deliver(context, pending);
     if (claim->is_bare) {
         command_reply_stream_id(context->reply, pending->id);
     } else {
@@ -260,6 +260,7 @@ static bool claim_one(struct command_context *context, const struct claim *claim
 static void begin_claim(struct command_context *context, struct claim *claim,
                         struct keyspace_change *change)
 {
+    command_note_attempt(context, 1, context->arguments[2], context->arguments[3]);
     claim->stream = command_change_groups(context, 1, change);
     claim->group = stream_group_find(claim->stream, context->arguments[2]);
 }

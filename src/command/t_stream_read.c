@@ -161,6 +161,12 @@ static bool read_group_place(struct command_context *context, uint32_t argument,
                                "use the > ID to get new messages. The $ ID would just return an "
                                "empty result set.");
     }
+    if (slice_equals(text, SLICE_LITERAL("+")) && command_follows_7_4(context)) {
+        return refuse(context, "ERR The + ID is meaningless in the context of XREADGROUP: you want "
+                               "to read the history of this consumer by specifying a proper ID, or "
+                               "use the > ID to get new messages. The + ID would just return an "
+                               "empty result set.");
+    }
     if (slice_equals(text, SLICE_LITERAL(">"))) {
         *out = STREAM_ID_MAX;
         return true;
@@ -203,7 +209,7 @@ static void claim_idle(struct command_context *context, const struct group_read 
         pending.consumer = read->consumer;
         pending.delivered_ms = context->now_ms;
         pending.deliveries++;
-        stream_pending_put(read->group, &pending);
+        command_deliver(context, &pending);
     }
 }
 
@@ -227,7 +233,7 @@ static void read_new(struct command_context *context, const struct group_read *r
                                                    .consumer = read->consumer,
                                                    .delivered_ms = context->now_ms,
                                                    .deliveries = 1};
-            stream_pending_put(read->group, &pending);
+            command_deliver(context, &pending);
         }
         if (read->options->claim_ms >= 0) {
             command_reply_stream_delivery(context->reply, &entry, 0, 0);
@@ -296,6 +302,7 @@ static void read_for_group(struct command_context *context, const struct stream_
                               .group = stream_group_find(found, name)};
     bool is_new = stream_id_compare(place, STREAM_ID_MAX) == 0;
     if (is_new && !finds_new(context, found, &read)) {
+        command_note_attempt(context, key, name, context->arguments[options->group + 1]);
         return;
     }
     begin_stream(streams, context->arguments[key]);

@@ -215,6 +215,7 @@ static void expire(struct keyspace *keyspace, const struct spot *spot)
         keyspace_tell(keyspace, KEYSPACE_EXPIRED, spot);
         keyspace->stats.expired_keys += spot->number < LIMIT_DATABASES;
     } else { /* a hash, of which no field is there any more */
+        keyspace->stats.expired_fields += item_container(*spot->link)->count;
         keyspace_tell(keyspace, KEYSPACE_FIELDS_EXPIRED, spot);
         keyspace_tell(keyspace, KEYSPACE_EMPTIED, spot);
     }
@@ -371,6 +372,7 @@ void keyspace_reset_stats(struct keyspace *keyspace)
     keyspace->stats.hits = 0;
     keyspace->stats.misses = 0;
     keyspace->stats.expired_keys = 0;
+    keyspace->stats.expired_fields = 0;
     keyspace->garbage.containers_freed = 0;
 }
 

@@ -131,9 +131,10 @@ uint64_t keyspace_expiring_count(const struct keyspace *keyspace, uint32_t datab
 struct keyspace_stats {
     uint64_t hits; /* lookups of reads that found a key */
     uint64_t misses;
-    uint64_t expired_keys; /* removed because their time came */
-    uint64_t memory_bytes; /* of keys, values and tables, as the allocator counts, about right */
-    uint64_t mutations;    /* changes since the start (rdb_changes_since_last_save) */
+    uint64_t expired_keys;   /* removed because their time came */
+    uint64_t expired_fields; /* of hashes */
+    uint64_t memory_bytes;   /* of keys, values and tables, as the allocator counts, about right */
+    uint64_t mutations;      /* changes since the start (rdb_changes_since_last_save) */
     uint64_t containers_to_free; /* of many elements, removed and still in memory */
     uint64_t containers_freed;   /* after they had waited for it */
 };

@@ -92,6 +92,7 @@ static uint32_t remove_some(struct keyspace *keyspace, uint32_t number, uint32_t
         hash_table_of(keyspace_change_begin(&change, keyspace, number, spot.key, VALUE_TYPE_HASH));
     uint32_t removed = hash_table_remove_due(hash, count_max);
     ASSERT(removed > 0);
+    keyspace->stats.expired_fields += removed;
     keyspace_tell(keyspace, KEYSPACE_FIELDS_EXPIRED, &spot);
     if (hash->table.count == 0) {
         keyspace_tell(keyspace, KEYSPACE_EMPTIED, &spot);

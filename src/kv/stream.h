@@ -133,6 +133,9 @@ struct stream_trim {
     uint64_t length_max;     /* MAXLEN: so many entries stay */
     struct stream_id id_min; /* MINID: those from this ID on stay */
     uint64_t removed_max;    /* LIMIT; 0: none. Only with is_about. */
+    /* Below LEVEL_REWOUND_ACKED: pending entries below the base of their node are overlooked
+     * (stream_rewound.h), so that old entries of the log replay as they did. */
+    bool misses_rewound;
 };
 
 /* Removes the oldest entries; returns how many. With STREAM_REFERENCES_GO also all that is pending

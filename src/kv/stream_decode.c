@@ -54,14 +54,23 @@ static struct stream_group *get_group_number(const struct stream *stream,
 
 static bool get_consumer(struct stream *stream, uint64_t number, struct bytes_reader *reader)
 {
+    struct bytes_reader ahead = *reader;
+    bool has_active = bytes_get_u8(&ahead) == 0;
+    uint64_t active_ms = 0;
+    if (has_active) {
+        *reader = ahead;
+        active_ms = bytes_get_u64(reader);
+    }
     struct stream_group *group = get_group_number(stream, reader);
     struct slice name = bytes_get_slice(reader);
     uint64_t seen_ms = bytes_get_u64(reader);
     if (reader->bad || group == NULL || name.size > LIMIT_BULK_BYTES ||
-        stream_consumer_find(group, name) != NULL) {
+        (has_active && active_ms == seen_ms) || stream_consumer_find(group, name) != NULL) {
         return false;
     }
-    stream_add_consumer(group, name, number)->seen_ms = (int64_t)seen_ms;
+    struct stream_consumer *consumer = stream_add_consumer(group, name, number);
+    consumer->seen_ms = (int64_t)seen_ms;
+    consumer->active_ms = (int64_t)(has_active ? active_ms : seen_ms);
     return true;
 }
 

@@ -32,6 +32,10 @@ static void put_group(const struct stream_group *group, struct buf *out)
 
 static void put_consumer(const struct stream_consumer *consumer, struct buf *out)
 {
+    if (consumer->active_ms != consumer->seen_ms) {
+        bytes_put_u8(out, 0); /* no group has this number */
+        bytes_put_u64(out, (uint64_t)consumer->active_ms);
+    }
     bytes_put_varint(out, consumer->group->part.number);
     bytes_put_slice(out, slice_of(consumer->name, consumer->name_size));
     bytes_put_u64(out, (uint64_t)consumer->seen_ms);

@@ -2,6 +2,7 @@
 #include "kv/stream_group.h"
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "kv/stream_ids.h"
 #include "kv/stream_internal.h"
@@ -335,6 +336,7 @@ struct stream_consumer *stream_consumer_create(struct stream_group *group, struc
                 name);
     struct stream_consumer *consumer = stream_add_consumer(group, name, 0);
     consumer->seen_ms = seen_ms;
+    consumer->active_ms = seen_ms;
     return consumer;
 }
 
@@ -366,13 +368,23 @@ int64_t stream_consumer_seen_ms(const struct stream_consumer *consumer)
     return consumer->seen_ms;
 }
 
-void stream_consumer_set_seen(struct stream_consumer *consumer, int64_t seen_ms)
+int64_t stream_consumer_active_ms(const struct stream_consumer *consumer)
+{
+    return consumer->active_ms;
+}
+
+void stream_consumer_set_times(struct stream_consumer *consumer, int64_t seen_ms, int64_t active_ms)
 {
     struct stream_group *group = consumer->group;
-    if (consumer->seen_ms != seen_ms) {
-        stream_note(group->stream, CONTAINER_SET_CONSUMER, (uint64_t)seen_ms,
-                    stream_group_name(group), stream_consumer_name(consumer));
-        stream_part_touch(group->stream, &consumer->part);
-        consumer->seen_ms = seen_ms;
+    if (consumer->seen_ms == seen_ms && consumer->active_ms == active_ms) {
+        return;
     }
+    /* With equal times, the state hash must be that of versions that had only one. */
+    uint64_t noted =
+        active_ms == seen_ms ? (uint64_t)seen_ms : hash_mix((uint64_t)seen_ms, (uint64_t)active_ms);
+    stream_note(group->stream, CONTAINER_SET_CONSUMER, noted, stream_group_name(group),
+                stream_consumer_name(consumer));
+    stream_part_touch(group->stream, &consumer->part);
+    consumer->seen_ms = seen_ms;
+    consumer->active_ms = active_ms;
 }

@@ -69,9 +69,16 @@ void stream_consumer_remove(struct stream_consumer *consumer);
 struct slice stream_consumer_name(const struct stream_consumer *consumer);
 struct stream_group *stream_consumer_group(const struct stream_consumer *consumer);
 
-/* When it was last heard of, by the log's clock. */
+/* The active time of a consumer that has never been given a pending entry. */
+#define STREAM_NEVER_ACTIVE (-1)
+
+/* When a consumer last tried to read or claim (seen), and when it was last given a pending entry
+ * (active), by the log's clock. A new consumer has its seen time as both. The two times may differ
+ * only from LEVEL_REDIS_7_4 on, because earlier versions cannot decode such a consumer. */
 int64_t stream_consumer_seen_ms(const struct stream_consumer *consumer);
-void stream_consumer_set_seen(struct stream_consumer *consumer, int64_t seen_ms);
+int64_t stream_consumer_active_ms(const struct stream_consumer *consumer);
+void stream_consumer_set_times(struct stream_consumer *consumer, int64_t seen_ms,
+                               int64_t active_ms);
 
 /* ---- Pending entries: those delivered to a consumer and not acknowledged ---- */
 

@@ -89,6 +89,7 @@ struct stream_consumer {
     struct stream_part part;
     struct stream_group *group;
     int64_t seen_ms;
+    int64_t active_ms;
     struct id_table pending; /* struct stream_id */
     uint32_t name_size;
     uint8_t name[];

@@ -8,7 +8,8 @@
  *     KIND      BYTES, besides the number
  *     head      last_id, max_deleted_id, entries_added, next_number
  *     group     name (slice), last_id, entries_read + 1
- *     consumer  number of its group, name (slice), seen_ms (u64)
+ *     consumer  number of its group, name (slice), seen_ms (u64); if active_ms differs from
+ *               seen_ms, these are preceded by a zero byte and active_ms (u64)
  *     node      stream_node.h
  *     pending   number of its group, count; for each its ms less that of the one before, seq,
  *               number of its consumer, delivered_ms (u64), deliveries

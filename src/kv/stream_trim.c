@@ -5,6 +5,7 @@
 #include "kv/stream_internal.h"
 #include "kv/stream_node.h"
 #include "kv/stream_parts.h"
+#include "kv/stream_rewound.h"
 
 /* Whether all of a node, as the first one, has to go. By ID its last one tells, also if that is
  * deleted. */
@@ -88,12 +89,13 @@ static struct stream_id first_unread(const struct stream *stream)
     return first;
 }
 
-/* Whether something of a node is pending; that may be an entry that is deleted. */
-static bool has_pending(const struct stream *stream, const struct stream_node *node)
+/* Whether an ID from first to the end of a node is pending; its entry may be deleted. */
+static bool has_pending(const struct stream *stream, const struct stream_node *node,
+                        struct stream_id first)
 {
     for (uint32_t i = 0; i < stream->groups.count; i++) {
         struct stream_pending pending;
-        if (stream_pending_from(stream_group_at(stream, i), node->base, &pending) &&
+        if (stream_pending_from(stream_group_at(stream, i), first, &pending) &&
             stream_id_compare(pending.id, node->last_added) <= 0) {
             return true;
         }
@@ -118,9 +120,13 @@ static bool find_free(const struct stream *stream, const struct stream_node *nod
 
 /* Counts those of a node, up to count_max. */
 static uint64_t count_free(const struct stream *stream, const struct stream_node *node,
-                           struct stream_id end, uint64_t count_max)
+                           const struct stream_trim *trim, struct stream_id end, uint64_t count_max)
 {
-    if (stream_id_compare(node->last_added, end) < 0 && !has_pending(stream, node)) {
+    /* An exact trim of part of such a node stopped earlier versions: it has no result to keep. */
+    bool misses = trim->misses_rewound && (trim->is_about || count_max >= node->live);
+    bool is_rewound = !misses && node == stream_node_at(stream, 0) && stream_node_is_rewound(node);
+    if (stream_id_compare(node->last_added, end) < 0 &&
+        !has_pending(stream, node, is_rewound ? STREAM_ID_MIN : node->base)) {
         return node->live < count_max ? node->live : count_max;
     }
     struct stream_entry entry;
@@ -208,12 +214,15 @@ static uint64_t trim_free(struct stream *stream, const struct stream_trim *trim)
            (trim->is_by_id || stream->head.length > trim->length_max)) {
         struct stream_node *node = stream_node_at(stream, position);
         uint64_t wanted = trim->is_by_id ? UINT64_MAX : stream->head.length - trim->length_max;
-        uint64_t count = node->is_kept ? 0 : count_free(stream, node, end, wanted);
+        uint64_t count = node->is_kept ? 0 : count_free(stream, node, trim, end, wanted);
         if (count == 0 && stream_id_compare(node->last_added, end) >= 0) {
             break;
         }
         if (count == 0) {
-            keep(stream, node);
+            /* The former result for a rewound node varies, so is_kept must not hide it. */
+            if (!trim->misses_rewound || position > 0 || !stream_node_is_rewound(node)) {
+                keep(stream, node);
+            }
             position++;
             continue;
         }

@@ -72,6 +72,9 @@ static uint64_t digest_group(uint64_t digest, const struct stream_group *group)
         const struct stream_consumer *consumer = stream_consumer_at(group, i);
         digest = hash_mix(digest, hash_bytes(SEED_ELEMENT, stream_consumer_name(consumer)));
         digest = hash_mix(digest, (uint64_t)stream_consumer_seen_ms(consumer));
+        if (stream_consumer_active_ms(consumer) != stream_consumer_seen_ms(consumer)) {
+            digest = hash_mix(digest, (uint64_t)stream_consumer_active_ms(consumer));
+        }
     }
     struct stream_pending pending = {.id = STREAM_ID_MIN};
     while (stream_pending_from(group, pending.id, &pending)) {

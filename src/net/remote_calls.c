@@ -119,7 +119,7 @@ static void connect_next(struct remote_call *call)
             return;
         }
     }
-    fail(call);
+    finish(call, call->addresses_count > 0 ? REMOTE_CALL_REFUSED : REMOTE_CALL_NOT_CONNECTED);
 }
 
 static void on_broken(struct connection *connection, int error)

@@ -170,6 +170,7 @@ static bool survives_limits(struct resp_conn *conn)
                   "abuses somebody's browser");
     }
     if (max > 0 && buf_size(&conn->socket.input) > max) {
+        conn->common->stats.query_limit_closes++;
         return resp_conn_close_with(conn,
                                     "closed, its command is larger than client-query-buffer-limit");
     }

@@ -18,6 +18,7 @@ bool resp_output_survives_limits(struct resp_conn *conn)
     }
     const char *excess =
         resp_guard_find_excess(&conn->common->options, &unsent, &conn->soft_over_since_ms);
+    conn->common->stats.output_limit_closes += excess != NULL;
     return excess == NULL || resp_conn_close_with(conn, excess);
 }
 

@@ -83,6 +83,8 @@ void resp_server_drain(struct resp_server *server);
 struct resp_server_stats {
     uint64_t connections_received;
     uint64_t connections_rejected;
+    uint64_t query_limit_closes;  /* clients closed by client-query-buffer-limit */
+    uint64_t output_limit_closes; /* clients closed by client-output-buffer-limit */
     uint64_t input_bytes;
     uint64_t output_bytes;
 };

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/level.h"
 #include "command/meter.h"
 #include "replica/exec_weight.h"
 #include "replica/replica_internal.h"
@@ -22,10 +23,13 @@ bool exec_is_control(const struct command *command)
     return false;
 }
 
-bool exec_may_wait(const struct command *command)
+bool exec_may_wait(const struct replica *replica, const struct command *command)
 {
-    return (command->flags & COMMAND_FLAG_NO_MULTI) != 0 || command->id == COMMAND_WAIT ||
-           command->id == COMMAND_WAITAOF || command->id == COMMAND_CONFIG_REWRITE ||
+    if (command->id == COMMAND_WAIT || command->id == COMMAND_WAITAOF) {
+        /* From that level on they answer at once in a transaction, as in Redis. */
+        return keyspace_level(replica->keyspace) < LEVEL_REDIS_7_4;
+    }
+    return (command->flags & COMMAND_FLAG_NO_MULTI) != 0 || command->id == COMMAND_CONFIG_REWRITE ||
            command->id == COMMAND_MIGRATE ||
            (command->container != NULL &&
             slice_is_word(slice_of_string(command->container), "quorum"));

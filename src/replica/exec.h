@@ -23,7 +23,7 @@ enum { EXEC_ARGUMENTS = 3 };
 /* What begins and ends transactions, and is never part of one. */
 bool exec_is_control(const struct command *command);
 /* What waits for something other than the keyspace, and has no place in one unit. */
-bool exec_may_wait(const struct command *command);
+bool exec_may_wait(const struct replica *replica, const struct command *command);
 
 /* Whether a command of an entry is a transaction. */
 bool exec_is_entry(const struct command_arguments *arguments);

@@ -41,6 +41,8 @@ struct host_facts {
     double cpu_user_seconds, cpu_system_seconds;
     uint64_t connections_received;
     uint64_t connections_rejected;
+    uint64_t query_limit_closes;                  /* clients closed by client-query-buffer-limit */
+    uint64_t output_limit_closes;                 /* clients closed by client-output-buffer-limit */
     uint64_t net_input_bytes, net_output_bytes;   /* clients */
     uint64_t peer_input_bytes, peer_output_bytes; /* other nodes */
     /* Links with them that are up, of both directions, and those that lack something. */

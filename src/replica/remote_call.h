@@ -20,6 +20,7 @@ struct remote_request {
 enum remote_call_state {
     REMOTE_CALL_WAITS,
     REMOTE_CALL_ANSWERED,
+    REMOTE_CALL_REFUSED, /* none of the server's addresses accepted the connection */
     /* It ended, or was silent for too long, before */
     REMOTE_CALL_NOT_CONNECTED, /* it was reached */
     REMOTE_CALL_NOT_SENT,      /* it had taken all commands */

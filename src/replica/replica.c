@@ -186,6 +186,10 @@ enum result replica_on_message(struct replica *replica, const struct peer_messag
     case PEER_MESSAGE_SCRIPT_KILL:
         script_permit_kill(replica, message->script_kill);
         break;
+    case PEER_MESSAGE_PROGRESS_WANTED:
+    case PEER_MESSAGE_PROGRESS:
+        copies_on_message(replica, message);
+        break;
     case PEER_MESSAGE_SKIP_REQUEST:
     case PEER_MESSAGE_SKIP_ANSWER:
     case PEER_MESSAGE_SKIP_SURVEY:
@@ -359,6 +363,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     first_users_turn(replica);
     disk_full_turn(replica);
     replicas_up_turn(replica);
+    copies_turn(replica);
     snapshot_receive_turn(replica);
     snapshot_send_turn(replica);
     if (!replica_is_paused(replica)) {

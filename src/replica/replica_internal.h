@@ -6,6 +6,7 @@
 #include "replica/announce.h"
 #include "replica/audience.h"
 #include "replica/batch.h"
+#include "replica/copies.h"
 #include "replica/disk_full.h"
 #include "replica/divergence.h"
 #include "replica/eviction.h"
@@ -108,6 +109,7 @@ struct replica {
     struct metering metering;
     struct fair_share share;
     struct quarantine quarantine;
+    struct copies copies;
     struct skips skips;
     struct skip_request skip_request;
     struct skip_survey skip_survey;

@@ -189,7 +189,7 @@ void run_part(struct replica *replica, const struct applied_command *whole,
     retries_begin_part(&replica->retries, reply);
     if (command == NULL) {
         buf_append_slice(reply->out, buf_slice(&errors));
-    } else if (exec_may_wait(command) || exec_is_control(command)) {
+    } else if (exec_may_wait(replica, command) || exec_is_control(command)) {
         reply_error(reply, "ERR Command not allowed inside a transaction"); /* a forged entry */
     } else if (command->class == COMMAND_CLASS_NODE) {
         replica->retries.may_differ = true; /* there is a reply on one node alone */

@@ -27,6 +27,7 @@ void budget_use(struct budget *budget)
 void budget_begin(struct budget *budget, uint64_t steps, jmp_buf *spent)
 {
     budget->left = steps;
+    budget->given = steps;
     budget->spent = spent;
     budget->credit = BUDGET_SETTLED_STEPS;
     budget->is_large = false;

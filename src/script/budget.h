@@ -26,6 +26,7 @@ enum {
 struct budget {
     struct arena *arena; /* first: what is allocated is charged, too */
     uint64_t left;
+    uint64_t given;         /* steps that were left at budget_begin */
     int64_t credit;         /* steps that can be metered before the next settlement */
     bool is_metered;        /* LEVEL_BUDGETS */
     bool is_portable;       /* LEVEL_PORTABLE_SCRIPTS */

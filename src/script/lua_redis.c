@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/logger.h"
+#include "base/redis_version.h"
 #include "script/budget.h"
 #include "script/debugger.h"
 #include "script/digest.h"
@@ -325,13 +326,14 @@ void lua_redis_open(lua_State *lua, struct lua_redis *redis, const struct reach 
         {"sha1hex", redis_sha1hex},
         {"status_reply", redis_status_reply},
     };
-    static const struct {
+    const uint32_t version = redis->is_redis_7_4 ? REDIS_VERSION_7_4 : REDIS_VERSION_7_0;
+    const struct {
         const char *name;
         int value;
     } numbers[] = {
         {"LOG_DEBUG", LOGGER_DEBUG},         {"LOG_NOTICE", LOGGER_NOTICE},
         {"LOG_VERBOSE", LOGGER_VERBOSE},     {"LOG_WARNING", LOGGER_WARNING},
-        {"REDIS_VERSION_NUM", 0x0007000f},   {"REPL_ALL", REPLICATE_ALL},
+        {"REDIS_VERSION_NUM", (int)version}, {"REPL_ALL", REPLICATE_ALL},
         {"REPL_AOF", REPLICATE_AOF},         {"REPL_NONE", REPLICATE_NONE},
         {"REPL_REPLICA", REPLICATE_REPLICA}, {"REPL_SLAVE", REPLICATE_REPLICA},
     };
@@ -350,7 +352,7 @@ void lua_redis_open(lua_State *lua, struct lua_redis *redis, const struct reach 
         }
     }
     if (reach_has_of_redis(reach, "REDIS_VERSION")) {
-        lua_pushliteral(lua, "7.0.15");
+        lua_pushstring(lua, redis_version_format(version).text);
         lua_setfield(lua, -2, "REDIS_VERSION");
     }
 }

@@ -16,6 +16,7 @@ struct lua_redis {
     struct debugger *debugger;    /* that the script runs in; NULL: none */
     enum reply_protocol protocol; /* of replies to redis.call: redis.setresp */
     struct buf reply;             /* to the newest call */
+    bool is_redis_7_4;            /* LEVEL_REDIS_7_4: that version, and os.clock */
     uint32_t log_lines; /* that redis.log was to write in this run; differs between nodes */
 };
 

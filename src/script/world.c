@@ -10,6 +10,7 @@
 #include <lua5.1/lualib.h>
 #include <string.h>
 
+#include "script/budget.h"
 #include "script/lua_base.h"
 #include "script/lua_math.h"
 #include "script/lua_msgpack.h"
@@ -164,6 +165,23 @@ static int open_bit(lua_State *lua)
     return 1;
 }
 
+/* A real clock would differ between nodes, so the time is estimated from the script's steps. */
+static int os_clock(lua_State *lua)
+{
+    enum { STEPS_A_SECOND = 200 * 1000 * 1000 };
+    lua_pushnumber(lua, (lua_Number)(budget_current->given - budget_left(budget_current)) /
+                            STEPS_A_SECOND);
+    return 1;
+}
+
+static int open_os(lua_State *lua)
+{
+    lua_newtable(lua);
+    lua_pushcfunction(lua, os_clock);
+    lua_setfield(lua, -2, "clock");
+    return 1;
+}
+
 /* Pushes the veil of a library. */
 static void open_library(lua_State *lua, const char *name, lua_CFunction open)
 {
@@ -241,6 +259,10 @@ void world_fill(lua_State *lua, struct lua_redis *redis, const struct reach *rea
     lua_newtable(lua);
     take_basics(lua, reach);
     take_libraries(lua, reach);
+    if (redis->is_redis_7_4 && reach_has_variable(reach, "os")) {
+        open_library(lua, "os", open_os);
+        lua_setfield(lua, -2, "os");
+    }
     lua_redis_open(lua, redis, reach);
     veil(lua);
     lua_setfield(lua, -2, "redis");

@@ -132,6 +132,13 @@
       RANGE(0, INT64_MAX)) \
     X(BYTES, set_max_listpack_value, "set-max-listpack-value", "64", SET | CONFIG_HIDDEN, \
       RANGE(0, INT64_MAX)) \
+    X(STRING, locale_collate, "locale-collate", "", SET | CONFIG_HIDDEN) \
+    X(STRING, cluster_announce_human_nodename, "cluster-announce-human-nodename", "", \
+      SET | CONFIG_HIDDEN) \
+    X(LONG, max_new_connections_per_cycle, "max-new-connections-per-cycle", "10", \
+      SET | CONFIG_HIDDEN, RANGE(1, INT32_MAX)) \
+    X(LONG, max_new_tls_connections_per_cycle, "max-new-tls-connections-per-cycle", "1", \
+      SET | CONFIG_HIDDEN, RANGE(1, INT32_MAX)) \
     X(BOOLEAN, gopher_enabled, "gopher-enabled", "no", SET | CONFIG_HIDDEN) \
     /* What only Redis's own tests set. */ \
     X(SIGNED, rdb_key_save_delay, "rdb-key-save-delay", "0", SET | CONFIG_HIDDEN, \

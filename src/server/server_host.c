@@ -90,6 +90,8 @@ static void fill_network(struct server *server, struct host_facts *facts)
     resp_server_get_stats(server->resp, &clients);
     facts->connections_received = clients.connections_received;
     facts->connections_rejected = clients.connections_rejected;
+    facts->query_limit_closes = clients.query_limit_closes;
+    facts->output_limit_closes = clients.output_limit_closes;
     facts->net_input_bytes = clients.input_bytes;
     facts->net_output_bytes = clients.output_bytes;
     facts->net_has_io_uring = transport_has_io_uring(server->loop.transport);

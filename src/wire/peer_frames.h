@@ -262,6 +262,17 @@ MESSAGE_FRAME(SKIP_REPORT, 28, 40, 0, URGENT, LEVEL_SKIP,
 MESSAGE_FRAME(SKIP_NOTICE, 29, 16, 0, URGENT, LEVEL_SKIP,
               struct peer_skip_notice, skip_notice, 0)
 
+/* To the leader: a client is in WAIT, so the sender wants PROGRESS frames for a while.
+ *        0    8  term */
+MESSAGE_FRAME(PROGRESS_WANTED, 30, 8, 0, URGENT, LEVEL_FOLLOWER_WAIT,
+              uint64_t, progress_wanted, 0)
+/* From the leader: how much of its log each member but the receiver has on disk.
+ *        0    8  term
+ *   and, for each of these members:
+ *        0    8  index */
+MESSAGE_FRAME(PROGRESS, 31, 8, LIMIT_MEMBERS * 8, URGENT, LEVEL_FOLLOWER_WAIT,
+              struct peer_progress, progress, 0)
+
 /* clang-format on */
 #undef MESSAGE_FRAME
 #undef RAFT_FRAME

@@ -19,6 +19,13 @@ enum peer_message_type {
 #include "wire/peer_frames.h"
 };
 
+/* How much of the leader's log each member has on disk, without the receiver's own progress. */
+struct peer_progress {
+    uint64_t term;
+    uint64_t count;
+    uint64_t indexes[LIMIT_MEMBERS];
+};
+
 /* The batch keeps its sequence through every resend. */
 struct peer_forward {
     struct batch_header header;

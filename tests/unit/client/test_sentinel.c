@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/executor.h"
+#include "replica/health.h"
 #include "replica/replica.h"
 #include "unit/client/four_clients.h"
 
@@ -92,6 +93,55 @@ UNIT_TEST(client_sentinel, without_a_leader_nobody_is_told)
     CU_ASSERT_STRING_EQUAL(lab_client_ask(last, "SENTINEL MASTERS", 10), "*0\r\n");
     CU_ASSERT(has(lab_client_ask(last, "SENTINEL MASTER mymaster", 10), "-ERR No leader is known"));
     CU_ASSERT(has(lab_client_ask(last, "SENTINEL CKQUORUM mymaster", 10), "-NOQUORUM"));
+    close_sentinels(clients);
+}
+
+/* The leader stays, while the followers begin to stop, one after the other. */
+UNIT_TEST(client_sentinel, ckquorum_needs_a_majority_of_usable_nodes)
+{
+    static const char *const answers[] = {"+OK 2 usable", "-NOQUORUM 1 usable"};
+    struct lab_client clients[3];
+    struct lab_node *leader = open_sentinels(20, clients);
+    for (uint32_t i = 0; i < 2; i++) {
+        struct lab_node *node = &four.lab.nodes[(leader->number + 1 + i) % 3];
+        lab_begin_turn(node);
+        replica_note_stop(node->replica);
+        replica_review_service(node->replica);
+        lab_run_for(&four.lab, 100);
+        struct lab_client *client = &clients[leader->number];
+        CU_ASSERT_STRING_EQUAL(lab_client_ask(client, ASK, 10), address_of(leader));
+        CU_ASSERT(has(lab_client_ask(client, "SENTINEL CKQUORUM mymaster", 10), answers[i]));
+    }
+    close_sentinels(clients);
+}
+
+UNIT_TEST(client_sentinel, libraries_can_connect_and_learn_nothing_about_keys)
+{
+    static const char *const greetings[] = {"CLIENT TRACKING ON OPTIN",  "CLIENT TRACKING OFF",
+                                            "CLIENT TRACKING ON BCAST",  "CLIENT NO-TOUCH ON",
+                                            "CLIENT NO-EVICT ON",        "CLIENT SETNAME app",
+                                            "CLIENT SETINFO LIB-NAME go"};
+    struct lab_client clients[3];
+    (void)open_sentinels(21, clients);
+    CU_ASSERT(has(lab_client_ask(&clients[0], "HELLO 3", 10), "sentinel"));
+    for (size_t i = 0; i < sizeof(greetings) / sizeof(greetings[0]); i++) {
+        CU_ASSERT_STRING_EQUAL(lab_client_ask(&clients[0], greetings[i], 10), "+OK\r\n");
+    }
+    CU_ASSERT(has(lab_client_ask(&clients[0], "CLIENT TRACKING MAYBE", 10), "-ERR syntax error"));
+    CU_ASSERT(has(lab_client_ask(&clients[0], "CLIENT INFO", 10), " flags=T "));
+    EXPECT(0, "SET secret 1", "+OK\r\n");
+    EXPECT(0, "FLUSHALL", "+OK\r\n");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[0], 100), "");
+    CU_ASSERT(has(lab_client_ask(&clients[0], "SENTINEL CONFIG GET *-ip *-port", 10), "%2\r\n"));
+    close_sentinels(clients);
+}
+
+UNIT_TEST(client_sentinel, replicaof_no_one_does_not_pretend_to_promote_a_replica)
+{
+    struct lab_client clients[3];
+    uint32_t leader = open_sentinels(22, clients)->number;
+    EXPECT(leader, "REPLICAOF NO ONE", "+OK\r\n");
+    CU_ASSERT(has(four_ask((leader + 1) % 3, "REPLICAOF NO ONE"), "use QUORUM TRANSFER"));
     close_sentinels(clients);
 }
 

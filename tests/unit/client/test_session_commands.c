@@ -40,7 +40,7 @@ UNIT_TEST(client_session_commands, transactions_that_are_no_good)
     expect(client, "MULTI", "-ERR MULTI calls can not be nested\r\n");
     expect(client, "DISCARD", "+OK\r\n");
     expect(client, "MULTI", "+OK\r\n");
-    expect(client, "WAIT 0 0", "-ERR Command not allowed inside a transaction\r\n");
+    expect(client, "SAVE", "-ERR Command not allowed inside a transaction\r\n");
     expect(client, "EXEC", "-EXECABORT Transaction discarded because of previous errors.\r\n");
     /* A command about the connection has its place among the others. */
     expect(client, "MULTI", "+OK\r\n");

@@ -248,6 +248,19 @@ UNIT_TEST(client_tracking, prefixes_hear_of_all_changes_in_one_message)
     four_close();
 }
 
+/* Both writes are in one entry, so one message covers them. */
+UNIT_TEST(client_tracking, noloop_hides_a_key_only_if_the_client_changed_it_last)
+{
+    open_four(20);
+    EXPECT(0, "CLIENT TRACKING ON BCAST NOLOOP", "+OK\r\n");
+    lab_client_say(&four.clients[0], "SET a own");
+    EXPECT(3, "SET a other", "+OK\r\n");
+    EXPECT_HEARD(0, "+OK\r\n" INVALID("1", KEY("a")));
+    lab_client_say(&four.clients[3], "SET a other");
+    EXPECT(0, "SET a own", "+OK\r\n");
+    four_close();
+}
+
 UNIT_TEST(client_tracking, another_connection_may_be_told_instead)
 {
     open_four(10);

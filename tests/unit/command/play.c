@@ -125,6 +125,7 @@ static void open_keyspace(struct play *play, uint32_t level)
     play->keyspace = keyspace_create(1);
     keyspace_set_settings(play->keyspace, level, 0);
     play->context.keyspace = play->keyspace;
+    script_engine_set_level(play->context.scripts, level);
     if (play->watcher != NULL) {
         play->watcher->begin(play->watcher->context, play->keyspace);
     }
@@ -156,6 +157,8 @@ static void run_directive(struct play *play)
     } else if (slice_is_word(play->words[0], "level")) {
         close_keyspace(play);
         open_keyspace(play, (uint32_t)number);
+    } else if (slice_is_word(play->words[0], "redis-7.0")) {
+        play->context.is_redis_7_0 = number != 0;
     } else if (slice_is_word(play->words[0], "bulk-bytes-max")) {
         play->context.bulk_bytes_max = (uint32_t)number;
     } else if (slice_is_word(play->words[0], "remove-due")) {

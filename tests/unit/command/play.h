@@ -13,7 +13,8 @@
  *     +OK                   its reply as RESP, each CRLF a line end, other odd bytes as \xHH,
  *                           an empty line as ""
  *     @ clock 5000          the log's clock (and the estimate); also: estimate, protocol, database,
- *                           bulk-bytes-max, remove-due, level (the cluster's, with no keys)
+ *                           bulk-bytes-max, remove-due, level (the cluster's, with no keys),
+ *                           redis-7.0 (1: as if redis-version were below 7.2)
  *     # comment             and empty lines: kept
  */
 void play_run(struct slice text, struct buf *out);

@@ -103,7 +103,7 @@ static void forget_seen(struct stream *stream)
     for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
         const struct stream_group *group = stream_group_at(stream, i);
         for (uint32_t j = 0; j < stream_consumers_count(group); j++) {
-            stream_consumer_set_seen(stream_consumer_at(group, j), 0);
+            stream_consumer_set_times(stream_consumer_at(group, j), 0, 0);
         }
     }
 }

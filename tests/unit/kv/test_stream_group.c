@@ -167,7 +167,8 @@ static void step(struct stream *stream, struct model *model, struct prng *prng)
         remove_consumer(model_group, consumer, number);
         return;
     }
-    stream_consumer_set_seen(consumer, (int64_t)prng_below(prng, 1000));
+    int64_t seen_ms = (int64_t)prng_below(prng, 1000);
+    stream_consumer_set_times(consumer, seen_ms, seen_ms - seen_ms % 3); /* equal or not */
     change_pending(group, model_group, consumer, number, prng);
 }
 

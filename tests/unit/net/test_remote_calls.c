@@ -132,7 +132,7 @@ UNIT_TEST(remote_calls, says_that_nobody_is_there)
     begin(&fixture);
     (void)shutdown(fixture.listener, SHUT_RDWR);
     say(&fixture, "PING\r\n", 1);
-    CU_ASSERT_EQUAL(run(&fixture, ""), REMOTE_CALL_NOT_CONNECTED);
+    CU_ASSERT_EQUAL(run(&fixture, ""), REMOTE_CALL_REFUSED);
     end(&fixture);
     begin(&fixture);
     (void)snprintf(fixture.address, sizeof(fixture.address), "127.0.0.1:none");
