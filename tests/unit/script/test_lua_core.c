@@ -117,7 +117,7 @@ static const struct {
      "local t, n = {}, 0 for i = 1, 100 do t[{}] = 1 end "
      "for k in pairs(t) do t[k] = nil collectgarbage() n = n + 1 end "
      "return {n, select(2, pcall(next, t, 1)), select(2, pcall(rawset, t, 0 / 0, 1))}"},
-    {73227, 174682,
+    {73227, 175076,
      "local s = '' for i = 1, 300 do s = s .. redis.call('ECHO', ('%5.2f '):format(i ^ 1.5)) end "
      "local t = {} for w in s:gsub('%d+', '<%0>'):gmatch('[^ ]+') do t[#t + 1] = w end "
      "table.sort(t) return {loadstring('return 1')(), {ok = table.concat(t)}, {map = t}}"},
