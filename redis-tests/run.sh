@@ -172,10 +172,10 @@ fi
 timeout 10 redis-cli -p "$leader" FLUSHALL >"$directory/flushall"
 echo '== Conversations, word for word with redis-server'
 counted 180 "$python" redis-tests/side_by_side/conversations.py --target-port "$leader"
-check 'the nodes answer as Redis 7.4 again' set_redis_version 7.4.0 "${redis[@]}"
 echo '== Keyspace notifications and messages, word for word with redis-server'
 counted 180 "$python" redis-tests/side_by_side/events.py --target-port "$leader" --listen-port "$follower"
 counted 180 "$python" redis-tests/side_by_side/events.py --target-port "$follower" --listen-port "$follower"
+check 'the nodes answer as Redis 7.4 again' set_redis_version 7.4.0 "${redis[@]}"
 timeout 10 redis-cli -p "$leader" FLUSHALL >"$directory/flushall"
 echo '== The debugger of scripts, word for word with redis-server'
 counted 180 "$python" redis-tests/side_by_side/debugger.py --target-port "$leader"

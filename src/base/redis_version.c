@@ -7,7 +7,7 @@
 
 enum { PARTS = 3, PART_BITS = 8 };
 
-bool redis_version_parse(struct slice text, uint32_t *out)
+bool version_parse_redis(struct slice text, uint32_t *out)
 {
     uint32_t version = 0;
     uint32_t parts = 0;
@@ -30,7 +30,7 @@ bool redis_version_parse(struct slice text, uint32_t *out)
     return parts > 1;
 }
 
-struct redis_version_text redis_version_format(uint32_t version)
+struct redis_version_text version_format_redis(uint32_t version)
 {
     struct redis_version_text out;
     (void)snprintf(out.text, sizeof(out.text), "%u.%u.%u", version >> 2 * PART_BITS & UINT8_MAX,

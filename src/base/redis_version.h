@@ -19,9 +19,9 @@ struct redis_version_text {
 };
 
 /* Parses "7.2.4", or "7.2" as 7.2.0. Each part is at most 255, and the first is at least 1. */
-MUST_CHECK bool redis_version_parse(struct slice text, uint32_t *out);
+MUST_CHECK bool version_parse_redis(struct slice text, uint32_t *out);
 
 /* The text always has three parts. */
-struct redis_version_text redis_version_format(uint32_t version);
+struct redis_version_text version_format_redis(uint32_t version);
 
 #endif

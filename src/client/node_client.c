@@ -140,8 +140,7 @@ enum execute_result node_client_help(struct session *session, const struct slice
         "KILL <ip:port>",
         "    Close the connection from that address.",
         "KILL <option> <value> [<option> <value> [...]]",
-        "    Close connections by ADDR, LADDR, TYPE, USER, ID, MAXAGE; SKIPME yes|no spares this "
-        "one.",
+        "    Close connections by ADDR, LADDR, TYPE, USER, ID, MAXAGE; SKIPME yes spares this one.",
         "LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB)] [ID <id> [<id> ...]]",
         "    Give one line about each connection.",
         "NO-EVICT (ON|OFF)",

@@ -155,7 +155,7 @@ const char *node_mode(const struct session *session)
 
 struct redis_version_text node_redis_version(const struct session *session)
 {
-    return redis_version_format(replica_options(session->executor->replica)->redis_version);
+    return version_format_redis(replica_options(session->executor->replica)->redis_version);
 }
 
 bool node_calls_itself_replica(const struct session *session)

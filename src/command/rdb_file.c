@@ -31,7 +31,7 @@ void rdb_file_begin(struct rdb_file *file, int64_t unix_s)
     char text[NUMBER_INT64_BYTES];
     *file = (struct rdb_file){.database = NO_DATABASE};
     buf_append_slice(&file->out, SLICE_LITERAL("REDIS0010"));
-    put_note(file, "redis-ver", redis_version_format(REDIS_VERSION_7_0).text);
+    put_note(file, "redis-ver", version_format_redis(REDIS_VERSION_7_0).text);
     put_note(file, "redis-bits", "64");
     text[number_format_int64(unix_s, text)] = '\0';
     put_note(file, "ctime", text);

@@ -352,7 +352,7 @@ void lua_redis_open(lua_State *lua, struct lua_redis *redis, const struct reach 
         }
     }
     if (reach_has_of_redis(reach, "REDIS_VERSION")) {
-        lua_pushstring(lua, redis_version_format(version).text);
+        lua_pushstring(lua, version_format_redis(version).text);
         lua_setfield(lua, -2, "REDIS_VERSION");
     }
 }

@@ -31,7 +31,7 @@ bool config_check_not_empty(struct slice value, struct buf *reason)
 bool config_check_redis_version(struct slice value, struct buf *reason)
 {
     uint32_t version;
-    return redis_version_parse(value, &version) ||
+    return version_parse_redis(value, &version) ||
            refuse(reason, value, "is not a version of Redis: write it like 7.0.15");
 }
 

@@ -524,7 +524,7 @@ struct replica_options config_replica_options(const struct config *config)
     options.password = buf_slice(&config->requirepass);
     options.bulk_bytes_max = (uint32_t)config->proto_max_bulk_bytes;
     bool is_version =
-        redis_version_parse(slice_of_string(config->redis_version), &options.redis_version);
+        version_parse_redis(slice_of_string(config->redis_version), &options.redis_version);
     ASSERT(is_version); /* config_check_redis_version has accepted it */
     options.clients_bytes_max = clients_bytes_max(config);
     options.audit_events = config->audit_log[0] == '\0' ? 0 : options.audit_events;

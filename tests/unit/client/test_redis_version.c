@@ -19,11 +19,11 @@ UNIT_TEST(client_redis_version, versions_are_parsed_and_formatted)
                                       "0.1.0", "7.256.0", "7.-1.0", "7.x", "7.2.4 "};
     uint32_t version = 0;
     for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
-        CU_ASSERT_TRUE(redis_version_parse(slice_of_string(good[i][0]), &version));
-        CU_ASSERT_STRING_EQUAL(redis_version_format(version).text, good[i][1]);
+        CU_ASSERT_TRUE(version_parse_redis(slice_of_string(good[i][0]), &version));
+        CU_ASSERT_STRING_EQUAL(version_format_redis(version).text, good[i][1]);
     }
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        CU_ASSERT_FALSE(redis_version_parse(slice_of_string(bad[i]), &version));
+        CU_ASSERT_FALSE(version_parse_redis(slice_of_string(bad[i]), &version));
     }
 }
 
