@@ -169,13 +169,13 @@ void keyspace_note(struct keyspace *keyspace, const struct mutation *mutation)
     keyspace->state_hash = state_hash_mix(keyspace->state_hash, mutation);
     keyspace->stats.mutations++;
     keyspace->steps += MUTATION_STEPS + (mutation->key.size + mutation->bytes.size) / BYTES_A_STEP;
-    if (keyspace->changes != NULL) {
+    if (keyspace->changes != NULL && !mutation->is_quiet) {
         keyspace_log_change(keyspace, mutation);
     }
     if (keyspace->recorder != NULL) {
         keyspace->recorder->on_mutation(keyspace->recorder->context, mutation);
     }
-    if (keyspace->listener != NULL && is_change_of_key(mutation->kind)) {
+    if (keyspace->listener != NULL && is_change_of_key(mutation->kind) && !mutation->is_quiet) {
         keyspace->listener(keyspace->listener_context, KEYSPACE_CHANGED, mutation->database,
                            mutation->key);
     }
@@ -215,6 +215,7 @@ static void expire(struct keyspace *keyspace, const struct spot *spot)
         keyspace_tell(keyspace, KEYSPACE_EXPIRED, spot);
         keyspace->stats.expired_keys += spot->number < LIMIT_DATABASES;
     } else { /* a hash, of which no field is there any more */
+        keyspace->stats.expired_fields += item_container(*spot->link)->count;
         keyspace_tell(keyspace, KEYSPACE_FIELDS_EXPIRED, spot);
         keyspace_tell(keyspace, KEYSPACE_EMPTIED, spot);
     }
@@ -371,6 +372,7 @@ void keyspace_reset_stats(struct keyspace *keyspace)
     keyspace->stats.hits = 0;
     keyspace->stats.misses = 0;
     keyspace->stats.expired_keys = 0;
+    keyspace->stats.expired_fields = 0;
     keyspace->garbage.containers_freed = 0;
 }
 

@@ -41,6 +41,8 @@ struct host_facts {
     double cpu_user_seconds, cpu_system_seconds;
     uint64_t connections_received;
     uint64_t connections_rejected;
+    uint64_t query_limit_closes;                  /* clients closed by client-query-buffer-limit */
+    uint64_t output_limit_closes;                 /* clients closed by client-output-buffer-limit */
     uint64_t net_input_bytes, net_output_bytes;   /* clients */
     uint64_t peer_input_bytes, peer_output_bytes; /* other nodes */
     /* Links with them that are up, of both directions, and those that lack something. */
@@ -140,6 +142,8 @@ struct replica_host {
     enum rdb_stream_state (*rdb_take)(void *context, struct rdb_stream *stream, size_t bytes_max,
                                       struct buf *out);
     void (*rdb_end)(void *context, struct rdb_stream *stream);
+    /* MEMORY PURGE: returns what the allocators keep unused to the operating system. */
+    void (*purge_memory)(void *context);
     /* DEBUG SLEEP: waits, on purpose. */
     void (*sleep)(void *context, uint64_t microseconds);
     /* DEBUG RELOAD: reads the newest snapshot back, as at a start, and waits for it; none is under

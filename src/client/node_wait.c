@@ -1,0 +1,112 @@
+/* node_wait.c -- WAIT and WAITAOF: how many nodes have a client's writes on disk. */
+#include "base/number.h"
+#include "client/node_commands.h"
+#include "replica/copies.h"
+
+static int64_t acknowledged_by(const struct session *session)
+{
+    return copies_count(session->executor->replica, session->write_index);
+}
+
+/* numreplicas and timeout, which stand at the end. */
+static bool parse_wait(struct session *session, const struct slice *arguments, int64_t *wanted,
+                       int64_t *timeout_ms)
+{
+    if (!number_parse_int64(arguments[0], wanted)) {
+        reply_error(&session->reply, "ERR value is not an integer or out of range");
+        return false;
+    }
+    if (!number_parse_int64(arguments[1], timeout_ms)) {
+        reply_error(&session->reply, "ERR timeout is not an integer or out of range");
+        return false;
+    }
+    if (*timeout_ms < 0) {
+        reply_error(&session->reply, "ERR timeout is negative");
+        return false;
+    }
+    return true;
+}
+
+/* Stalls the session until that is so, or the time is over; the network offers the command again
+ * after every turn. */
+static bool waits_on(struct session *session, bool is_enough, int64_t timeout_ms)
+{
+    uint64_t now_ms = executor_now_ms(session->executor);
+    bool is_overdue = node_waits(session) && now_ms >= session->wait_until_ms;
+    bool is_in_exec = session->requests_count > 0; /* which cannot wait */
+    if (!is_enough && !is_overdue && !is_in_exec) {
+        copies_watch(session->executor->replica);
+        (void)node_wait_begin(session,
+                              timeout_ms == 0 ? UINT64_MAX : now_ms + (uint64_t)timeout_ms);
+        return true;
+    }
+    node_wait_end(session);
+    return false;
+}
+
+bool node_wait_unblock(struct session *session, bool is_error)
+{
+    if (!node_waits(session) || (session->last_command->id != COMMAND_WAIT &&
+                                 session->last_command->id != COMMAND_WAITAOF)) {
+        return false;
+    }
+    session->wait_until_ms = 1; /* long ago */
+    session->is_wait_aborted = is_error;
+    return true;
+}
+
+/* Replies with the error of CLIENT UNBLOCK ... ERROR, if that has ended the wait. */
+static bool was_aborted(struct session *session)
+{
+    bool is_aborted = node_waits(session) && session->is_wait_aborted;
+    session->is_wait_aborted = false;
+    if (is_aborted) {
+        node_wait_end(session);
+        reply_error(&session->reply, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
+    }
+    return is_aborted;
+}
+
+enum execute_result node_wait(struct session *session, const struct slice *arguments,
+                              uint32_t arguments_count)
+{
+    (void)arguments_count;
+    int64_t wanted;
+    int64_t timeout_ms;
+    if (was_aborted(session) || !parse_wait(session, arguments + 1, &wanted, &timeout_ms)) {
+        return EXECUTE_TAKEN;
+    }
+    int64_t acknowledged = acknowledged_by(session);
+    if (waits_on(session, acknowledged >= wanted, timeout_ms)) {
+        return EXECUTE_STALLED;
+    }
+    reply_integer(&session->reply, acknowledged);
+    return EXECUTE_TAKEN;
+}
+
+/* What is acknowledged is on disks: the log is what Redis has its append-only file for. */
+enum execute_result node_waitaof(struct session *session, const struct slice *arguments,
+                                 uint32_t arguments_count)
+{
+    (void)arguments_count;
+    int64_t wanted_here;
+    int64_t wanted;
+    int64_t timeout_ms;
+    if (!number_parse_int64(arguments[1], &wanted_here) || wanted_here < 0 || wanted_here > 1) {
+        reply_error(&session->reply, "ERR value is out of range, value must between 0 and 1");
+        return EXECUTE_TAKEN;
+    }
+    if (was_aborted(session) || !parse_wait(session, arguments + 2, &wanted, &timeout_ms)) {
+        return EXECUTE_TAKEN;
+    }
+    const struct raft_status *status = replica_raft_status(session->executor->replica);
+    int64_t here = status->persisted_index >= session->write_index;
+    int64_t acknowledged = acknowledged_by(session);
+    if (waits_on(session, here >= wanted_here && acknowledged >= wanted, timeout_ms)) {
+        return EXECUTE_STALLED;
+    }
+    reply_array(&session->reply, 2);
+    reply_integer(&session->reply, here);
+    reply_integer(&session->reply, acknowledged);
+    return EXECUTE_TAKEN;
+}
