@@ -61,6 +61,12 @@ enum {
     LEVEL_WATCH_ABSENT = 4,
     /* DUMP of a stream does not count nodes whose entries are all trimmed. */
     LEVEL_STREAM_DUMP = 4,
+    /* Each script sees a later TIME than the script before it. */
+    LEVEL_SCRIPT_CLOCK = 4,
+    /* Using a script keeps it in the script cache. */
+    LEVEL_SCRIPT_RENEWAL = 4,
+    /* Scripts may call blocking commands, which then do not block. */
+    LEVEL_SCRIPT_BLOCKING = 4,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 4,

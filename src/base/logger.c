@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { LOGGER_LINE_BYTES = 1024 };
+#include "base/quote.h"
 
 static struct {
     logger_sink *sink;
@@ -33,10 +33,12 @@ void logger_log(enum logger_level level, const char *format, ...)
     if (logger.sink == NULL || level < logger.level) {
         return;
     }
-    char line[LOGGER_LINE_BYTES];
+    char text[LOGGER_LINE_BYTES];
     va_list arguments;
     va_start(arguments, format);
-    (void)vsnprintf(line, sizeof(line), format, arguments);
+    (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
+    char line[LOGGER_LINE_BYTES];
+    (void)quote_line(slice_of_string(text), line, sizeof(line));
     logger.sink(level, line, logger.context);
 }

@@ -62,6 +62,38 @@ size_t utf8_encode(uint32_t code, uint8_t bytes[4])
     return size;
 }
 
+/* The character of a well-formed sequence. */
+static uint32_t decode(const uint8_t *bytes, size_t size)
+{
+    uint32_t code = size == 1 ? bytes[0] : bytes[0] & (0x7fu >> size);
+    for (size_t i = 1; i < size; i++) {
+        code = code << 6 | (bytes[i] & 0x3fu);
+    }
+    return code;
+}
+
+static bool is_printable(uint32_t code)
+{
+    bool is_control = code < 0x20 || (code >= 0x7f && code <= 0x9f);
+    bool is_separator = code == 0x2028 || code == 0x2029;
+    bool is_bidirectional = code == 0x61c || code == 0x200e || code == 0x200f ||
+                            (code >= 0x202a && code <= 0x202e) ||
+                            (code >= 0x2066 && code <= 0x2069);
+    return !is_control && !is_separator && !is_bidirectional;
+}
+
+/* Of the character that text begins with; 0: it is malformed. */
+static size_t character_size(struct slice text)
+{
+    return text.bytes[0] < 0x80 ? 1 : multibyte_size(text.bytes, text.size);
+}
+
+size_t utf8_printable_size(struct slice text)
+{
+    size_t size = text.size == 0 ? 0 : character_size(text);
+    return size > 0 && is_printable(decode(text.bytes, size)) ? size : 0;
+}
+
 /* ---- JSON ---- */
 
 static bool is_plain_in_json(uint8_t byte)
@@ -176,5 +208,24 @@ void utf8_append_json(struct buf *out, struct slice text)
 {
     buf_append_byte(out, '"');
     utf8_escape_json(out, text);
+    buf_append_byte(out, '"');
+}
+
+void utf8_append_printable_json(struct buf *out, struct slice text)
+{
+    size_t begin = 0;
+    buf_append_byte(out, '"');
+    for (size_t at = 0; at < text.size; at++) {
+        size_t size =
+            text.bytes[at] < 0x7f ? 0 : character_size(slice_of(text.bytes + at, text.size - at));
+        if (size > 0 && !is_printable(decode(text.bytes + at, size))) {
+            utf8_escape_json(out, slice_of(text.bytes + begin, at - begin));
+            buf_append_format(out, "\\u%04x", (unsigned)decode(text.bytes + at, size));
+            begin = at + size;
+        }
+    }
+    if (begin < text.size) {
+        utf8_escape_json(out, slice_of(text.bytes + begin, text.size - begin));
+    }
     buf_append_byte(out, '"');
 }

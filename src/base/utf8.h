@@ -18,11 +18,18 @@ bool utf8_is_valid(struct slice text);
 /* Writes a character as UTF-8 and returns how many bytes that are. code is below 0x110000. */
 size_t utf8_encode(uint32_t code, uint8_t bytes[4]);
 
+/* The size of the character that text begins with, if it is safe within a line; otherwise 0. Not
+ * safe are malformed bytes, control characters, line separators and bidirectional controls. */
+size_t utf8_printable_size(struct slice text);
+
 /* Appends text as a JSON string with its quotes. A byte that is not part of well-formed UTF-8
  * becomes U+FFFD; whoever must not lose it asks utf8_is_valid first. RFC 8259, section 7. */
 void utf8_append_json(struct buf *out, struct slice text);
 
-/* The same without the quotes; and how many bytes that gives for text that is UTF-8. */
+/* As utf8_append_json, for a log: it escapes every character that utf8_printable_size rejects. */
+void utf8_append_printable_json(struct buf *out, struct slice text);
+
+/* utf8_append_json without the quotes; and how many bytes that gives for text that is UTF-8. */
 void utf8_escape_json(struct buf *out, struct slice text);
 uint64_t utf8_json_bytes(struct slice text);
 

@@ -111,12 +111,12 @@ static void put_value(struct buf *line, struct slice value)
     struct slice shown = cut(value);
     bool is_text = utf8_is_valid(shown);
     if (is_text && shown.size == value.size) {
-        utf8_append_json(line, value);
+        utf8_append_printable_json(line, value);
         return;
     }
     buf_append_format(line, is_text ? "{\"text\":" : "{\"base64\":");
     if (is_text) {
-        utf8_append_json(line, shown);
+        utf8_append_printable_json(line, shown);
     } else {
         buf_append_byte(line, '"');
         base64_encode(line, shown);
@@ -131,7 +131,7 @@ static void put_value(struct buf *line, struct slice value)
 static void put_string(struct buf *line, const char *name, const char *text)
 {
     buf_append_format(line, ",\"%s\":", name);
-    utf8_append_json(line, slice_of_string(text));
+    utf8_append_printable_json(line, slice_of_string(text));
 }
 
 /* user without bytes: nobody knows. */

@@ -518,6 +518,9 @@ void executor_run_again(struct executor *executor, struct command_context *conte
         context->meter = &meter;
         command_run(context);
         context->meter = NULL;
+        if (context->needs_renewal) {
+            script_renewals_add(&executor->renewals, context);
+        }
         executor->long_reads.steps += meter.steps;
         if (meter.steps >= LARGE_READ_STEPS && context->client != NULL) {
             client_memory_note((struct session *)(uintptr_t)context->client);

@@ -277,6 +277,7 @@ static bool end_turn(void *context)
     executor->resting.busy_since_ms = 0;
     has_more = tracking_turn(executor) || has_more;
     has_more = change_feeds_turn(executor) || has_more;
+    has_more = script_renewals_turn(&executor->renewals, executor->replica) || has_more;
     executor_wake_stalled(executor);
     executor_sample(executor);
     sentinel_turn(executor);

@@ -20,6 +20,7 @@
 #include "client/pubsub.h"
 #include "client/readers.h"
 #include "client/resting.h"
+#include "client/script_renewals.h"
 #include "client/sentinel.h"
 #include "client/session_internal.h"
 #include "client/slow_log.h"
@@ -62,6 +63,7 @@ struct executor {
     struct tracking tracking;
     struct change_feeds feeds;
     struct export export;
+    struct script_renewals renewals;
     struct slow_log slow_log;
     struct acl_log acl_log;
     struct audit audit;
@@ -74,6 +76,7 @@ struct executor {
     uint64_t ended_us;            /* when it ended, if the next may begin there: else 0 */
     uint64_t call_begin_us;       /* when the newest command of a script began */
     uint64_t call_end_steps;      /* of the script when its last call ended; 0: it made none */
+    int64_t time_us;              /* of the last reply to TIME */
     struct command_events events; /* of the command being applied */
     uint32_t notify_classes;      /* of keyspace events: those that are sent */
     bool has_stalled_idle;   /* one is stalled by a pause or a bound, not by its own requests */

@@ -76,6 +76,7 @@ void executor_destroy(struct executor *executor)
     /* Sessions that end with their reads ask the replica whether that is to be written down. */
     long_reads_deinit(&executor->long_reads);
     readers_deinit(&executor->readers);
+    script_renewals_deinit(&executor->renewals);
     replica_destroy(executor->replica);
     deinit(executor);
     mem_free(executor);

@@ -24,8 +24,10 @@ void executor_count_error(struct executor *executor, struct slice text)
     size_t size = 0;
     while (size < text.size && size < sizeof(code) - 1 && text.bytes[size] > ' ') {
         char letter = (char)text.bytes[size];
-        /* Scripts choose any, and INFO gives these two a meaning: as in Redis. */
-        code[size++] = letter == ':' || letter == '#' ? '_' : letter;
+        /* Scripts choose any, and INFO gives these two a meaning: as in Redis. Bytes
+         * outside ASCII could be a line separator, or malformed UTF-8 in /metrics. */
+        code[size] = letter == ':' || letter == '#' || text.bytes[size] > '~' ? '_' : letter;
+        size++;
     }
     error_stats_add(executor->errors, &executor->errors_count, slice_of(code, size), 1);
 }

@@ -1,5 +1,6 @@
 /* node_client_list.c -- CLIENT LIST, INFO and KILL: the connections of this node. */
 #include "base/number.h"
+#include "base/quote.h"
 #include "client/client_pause.h"
 #include "client/node_commands.h"
 #include "command/acl_users.h"
@@ -52,8 +53,7 @@ void node_describe_client(const struct session *session, uint64_t now_ms, struct
         "id=%llu addr=%s laddr=%s fd=%d name=%s age=%llu idle=%llu flags=%s db=%u sub=%u psub=%u "
         "ssub=%u multi=%d qbuf=%llu qbuf-free=%llu argv-mem=%zu multi-mem=%zu rbs=%zu rbp=0 "
         "obl=%zu "
-        "oll=0 omem=%zu tot-mem=%zu events=r cmd=%s user=%.*s redir=%lld resp=%d lib-name=%s "
-        "lib-ver=%s\n",
+        "oll=0 omem=%zu tot-mem=%zu events=r cmd=%s user=",
         (unsigned long long)session->id, session->address, session->local_address,
         session->descriptor, session->name == NULL ? "" : session->name,
         (unsigned long long)(now_ms - session->created_ms) / 1000,
@@ -63,8 +63,9 @@ void node_describe_client(const struct session *session, uint64_t now_ms, struct
         session->transaction.is_open ? (int)session->transaction.commands_count : -1,
         (unsigned long long)input, (unsigned long long)input_free, buf_size(&session->requests),
         session->transaction.commands.capacity + session->transaction.watches.capacity,
-        session->output.capacity, output, output, client_memory_of(session), command,
-        (int)login_name(session).size, (const char *)login_name(session).bytes,
+        session->output.capacity, output, output, client_memory_of(session), command);
+    quote_append_line(out, login_name(session));
+    buf_append_format(out, " redir=%lld resp=%d lib-name=%s lib-ver=%s\n",
         tracking_redirect_shown(session), (int)session->reply.protocol,
         session->library_name == NULL ? "" : session->library_name,
         session->library_version == NULL ? "" : session->library_version);

@@ -56,6 +56,18 @@ static bool pick_data(struct export_client *client, struct slice names)
     return true;
 }
 
+/* Whether text can be a field in a line of INFO without adding a line or a field. */
+static bool is_info_value(struct slice text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = text.bytes[i];
+        if (byte <= ' ' || byte > '~' || byte == ',' || byte == '=') {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* False: there is no such option, or it does not take that. */
 static bool take_option(struct export_client *client, struct slice name, struct slice value)
 {
@@ -66,7 +78,7 @@ static bool take_option(struct export_client *client, struct slice name, struct 
         return is_port;
     }
     if (slice_is_word(name, "ip-address")) {
-        bool fits = value.size < sizeof(client->host);
+        bool fits = value.size < sizeof(client->host) && is_info_value(value);
         (void)snprintf(client->host, sizeof(client->host), "%.*s", fits ? (int)value.size : 0,
                        (const char *)value.bytes);
         return fits;

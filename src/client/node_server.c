@@ -42,6 +42,12 @@ enum execute_result node_time(struct session *session, const struct slice *argum
     (void)arguments_count;
     const struct replica_host *host = node_host(session);
     int64_t now_us = host->wall_us(host->context);
+    /* Clients use the time as a unique name, and a pipeline can ask twice in one microsecond. A
+     * clock that was set back further is reported as it is. */
+    enum { AHEAD_US_MAX = 100 * 1000 };
+    int64_t ahead_us = session->executor->time_us - now_us;
+    now_us += ahead_us >= 0 && ahead_us < AHEAD_US_MAX ? ahead_us + 1 : 0;
+    session->executor->time_us = now_us;
     reply_array(&session->reply, 2);
     reply_bulk_integer(&session->reply, now_us / 1000000);
     reply_bulk_integer(&session->reply, now_us % 1000000);

@@ -2,11 +2,14 @@
 #include "client/script_calls.h"
 
 #include "client/monitor.h"
+#include "client/node_commands.h"
 #include "replica/disk_full.h"
 #include "replica/eviction.h"
 #include "replica/replicas_up.h"
 #include "script/script.h"
 #include "wire/entry_payload.h"
+
+enum { MICROSECOND_STEPS = 100 };
 
 static void refused(struct executor *executor, const struct command_context *call)
 {
@@ -49,6 +52,21 @@ static void note(const struct command_context *call, enum command_moment moment)
     }
 }
 
+/* Only this node runs the script, so the call can be charged by the time that it took. */
+static void ask_node(struct command_context *call)
+{
+    enum { CALL_STEPS = 1000 };
+    struct session *session = (struct session *)(uintptr_t)call->client;
+    uint64_t begin_us = executor_clock_us(call->executor);
+    const struct reply own = session->reply;
+    session->reply = *call->reply;
+    (void)node_command_find(call->command->id)(session, call->arguments, call->arguments_count);
+    *call->reply = session->reply;
+    session->reply = own;
+    uint64_t took_us = executor_clock_us(call->executor) - begin_us;
+    (void)script_engine_spend(call->scripts, CALL_STEPS + took_us * MICROSECOND_STEPS);
+}
+
 void script_calls_listen(struct executor *executor, struct command_context *context)
 {
     if (!command_runs_script(context->command)) {
@@ -58,6 +76,7 @@ void script_calls_listen(struct executor *executor, struct command_context *cont
     context->executor = executor;
     context->note_inner = note;
     if (context->client != NULL) {
+        context->ask_node = ask_node;
         monitor_show_script(context->client, context);
     }
 }
@@ -76,7 +95,6 @@ uint32_t script_calls_conditions(const struct replica *replica, const struct com
 
 bool script_calls_has_just_ended(const struct executor *executor, const struct command *command)
 {
-    enum { MICROSECOND_STEPS = 100 };
     const struct replica *replica = executor->replica;
     return executor->call_end_steps != 0 && command_runs_script(command) &&
            script_engine_steps(replica_scripts(replica)) - executor->call_end_steps <

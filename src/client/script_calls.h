@@ -2,6 +2,7 @@
  * (private to client).
  *
  * Every node runs every script and counts what it calls; shown are those of this node's clients.
+ * A script that runs on this node alone also gets its answers to INFO and PUBSUB from here.
  */
 #ifndef QUORUM_CLIENT_SCRIPT_CALLS_H
 #define QUORUM_CLIENT_SCRIPT_CALLS_H

@@ -50,6 +50,7 @@ struct acl_user;
 struct acl_users;
 struct command_events;
 struct meter;
+struct script_clock;
 struct script_engine;
 
 /* What a user lacks who may not run a command (acl_user.h), in the order in which one is said
@@ -87,7 +88,9 @@ struct command_context {
     enum command_miss miss;        /* set by the handler; the reply is what a transaction gets */
     bool is_in_script;             /* a script runs it */
     bool is_applied;               /* every node runs it, so it must not see facts of this node */
-    bool needs_node;     /* set by an applied read-only script that asked for such a fact */
+    bool needs_node;     /* set by an applied script that asked for such a fact and wrote nothing */
+    bool is_rerun;       /* the client's node runs that script again, as a read */
+    bool needs_renewal;  /* set by a read whose script is close to eviction (script_store.h) */
     struct meter *meter; /* meter.h; NULL: no budgets apply, as to entries of older levels */
     bool is_full;        /* of a script: it may not run commands with COMMAND_FLAG_DENYOOM */
     bool lacks_replicas; /* nor may it write */
@@ -99,14 +102,18 @@ struct command_context {
                             report of a living key; equals now_ms when applying */
     struct prng *prng;   /* when applying: seeded from the entry, so the same on every node */
     struct script_engine *scripts; /* in which EVAL runs */
+    struct script_clock *clock;    /* for TIME in scripts (script_clock.h) */
     struct acl_users *users;       /* of the cluster, which ACL changes */
     const struct acl_user *user;   /* whose rights bound the command; NULL: nobody's */
     struct acl_denial denial;      /* set where he may not run it, and it was not run */
     bool may_differ;    /* set by a script: its reply may be another one on other nodes */
     bool repeats_error; /* set by a handler: its error was given to a script, and counted then */
     /* Hears of the commands that a script calls, whose replies begin their buffers; NULL: nobody
-     * does. The other two are the executor's own. */
+     * does.  */
     void (*note_inner)(const struct command_context *inner, enum command_moment moment);
+    /* Answers a script's call of INFO or another command that the executor implements; NULL: the
+     * script cannot call them. */
+    void (*ask_node)(struct command_context *inner);
     void *executor;
     const void *client; /* whose command it is; NULL: of no client of this node */
     const struct command_context *running; /* for FUNCTION STATS: FCALL that is at rest, or NULL */
@@ -177,7 +184,8 @@ uint32_t command_level(const struct command *command);
  */
 bool command_replies_alike(const struct command *command);
 
-/* Whether the reply depends on how this node has used or stored a key. */
+/* Whether a command that scripts may call reports facts of one node, such as INFO or how the node
+ * stores a key. */
 bool command_tells_of_node(const struct command *command);
 
 /* The row of an id. */

@@ -31,6 +31,23 @@ bool command_replies_alike(const struct command *command)
 
 bool command_tells_of_node(const struct command *command)
 {
-    return command->id == COMMAND_OBJECT_FREQ || command->id == COMMAND_OBJECT_IDLETIME ||
-           command->id == COMMAND_MEMORY_USAGE;
+    switch ((int)command->id) {
+    case COMMAND_INFO:
+    case COMMAND_LASTSAVE:
+    case COMMAND_MEMORY_DOCTOR:
+    case COMMAND_MEMORY_STATS:
+    case COMMAND_MEMORY_USAGE:
+    case COMMAND_OBJECT_FREQ:
+    case COMMAND_OBJECT_IDLETIME:
+    case COMMAND_PUBSUB_CHANNELS:
+    case COMMAND_PUBSUB_NUMPAT:
+    case COMMAND_PUBSUB_NUMSUB:
+    case COMMAND_PUBSUB_SHARDCHANNELS:
+    case COMMAND_PUBSUB_SHARDNUMSUB:
+    case COMMAND_SLOWLOG_GET:
+    case COMMAND_SLOWLOG_LEN:
+        return true;
+    default:
+        return false;
+    }
 }

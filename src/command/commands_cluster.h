@@ -206,6 +206,12 @@ SUBCOMMAND(QUORUM_REMOVE, "quorum", "remove", NODE, NO_HANDLER, -3, 0, 0, 0,
         .tips = "nondeterministic_output",
         .syntax = "id [FORCE]",
         .summary = "Removes a member.")
+SUBCOMMAND(QUORUM_RENEW_SCRIPTS, "quorum", "renew-scripts", WRITE, handle_quorum_renew_scripts,
+           -3, 0, 0, 0, ADMIN | NOSCRIPT | STALE,
+        .level = LEVEL_SCRIPT_RENEWAL, .since = "7.0.15", .group = "cluster",
+        .complexity = "O(N), N being the scripts.",
+        .syntax = "sha1...",
+        .summary = "Marks cached scripts as used. Nodes send it for scripts that ran as reads.")
 SUBCOMMAND(QUORUM_RETRY, "quorum", "retry", NODE, NO_HANDLER, -3, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",

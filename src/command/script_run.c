@@ -8,6 +8,7 @@
 #include "command/command_wait.h"
 #include "command/debug_protocol.h"
 #include "command/meter.h"
+#include "command/script_clock.h"
 
 /* Scripts with one of these run though there is no memory for writes. */
 #define NEEDS_NO_MEMORY (SCRIPT_FLAG_ALLOW_OOM | SCRIPT_FLAG_NO_WRITES)
@@ -21,7 +22,7 @@ enum {
     MEMORY_STRINGS = 4,
     MEMORY_BYTES_MIN = 8 * 1024 * 1024,
     REPLY_SLACK_BYTES = 1024 * 1024,
-    /* What a killed script counts for: the engine does not say how far it got. */
+    /* What a script that was stopped counts for: the engine does not say how far it got. */
     KILLED_STEPS = 20 * 1000 * 1000,
 };
 
@@ -32,20 +33,39 @@ struct running {
     uint32_t database;               /* SELECTed by the script */
     bool has_cut_reply;              /* a command's reply was too large for the script */
     bool reads_only;
+    bool has_asked_node;  /* it was refused a fact of one node, which a rerun would get */
+    bool has_tried_write; /* in a rerun */
+    int64_t time_us;      /* its TIME; 0: it has not asked yet */
     struct meter meter; /* of its commands, if the context has one */
 };
 
 #define FULL "OOM command not allowed when used memory > 'maxmemory'."
+#define NOT_ALLOWED "ERR This Redis command is not allowed from script"
+#define FACT_AND_WRITE                                                                             \
+    "ERR A script cannot both write and call INFO, MEMORY, PUBSUB or another command whose reply " \
+    "differs between nodes: call that command in a separate script"
+/* A script can store an error, so entries below LEVEL_NO_LOCAL_FACTS keep their text. */
+#define FORMER_FACT_AND_WRITE                                                                      \
+    "ERR This command tells of one node alone, and all nodes run a script that may write: use "    \
+    "EVAL_RO or FCALL_RO, or ask outside of the script"
 
 /* ---- What scripts call ---- */
 
-/* Seconds and microseconds of the log's clock: the same on every node, and in all of a script. */
-static void reply_time(const struct command_context *context, struct reply *reply)
+/* A script sees one time from its start to its end. */
+static int64_t time_of(struct running *running)
 {
-    int64_t now_ms = context->now_ms - keyspace_epoch(context->keyspace);
+    if (running->time_us == 0) {
+        running->time_us = script_clock_take(running->context);
+    }
+    return running->time_us;
+}
+
+static void reply_time(struct running *running, struct reply *reply)
+{
+    int64_t now_us = time_of(running);
     reply_array(reply, 2);
-    reply_bulk_integer(reply, now_ms / 1000);
-    reply_bulk_integer(reply, now_ms % 1000 * 1000);
+    reply_bulk_integer(reply, now_us / 1000000);
+    reply_bulk_integer(reply, now_us % 1000000);
 }
 
 /* A sample reply is the same on every node. */
@@ -71,7 +91,7 @@ static bool run_connection_command(struct running *running, struct command_conte
         }
         return true;
     case COMMAND_TIME:
-        reply_time(inner, inner->reply);
+        reply_time(running, inner->reply);
         return true;
     case COMMAND_DEBUG:
         debug_protocol_reply(inner->reply, inner->arguments[2], true);
@@ -81,29 +101,37 @@ static bool run_connection_command(struct running *running, struct command_conte
     }
 }
 
-/* BLPOP and its kin are no commands of scripts anyway. */
-static bool waits(const struct command *command, const struct slice *arguments, uint32_t count)
+/* A blocking command makes one attempt, as in a transaction. */
+static bool may_try_once(const struct command_context *context, const struct command *command)
 {
-    struct command_wait wait;
     return (command->flags & COMMAND_FLAG_BLOCKING) != 0 &&
-           command_wait_read(command, arguments, count, &wait);
+           keyspace_level(context->keyspace) >= LEVEL_SCRIPT_BLOCKING;
 }
 
-/* Even a read-only script that all nodes run must not see a fact of one node: its steps and its
- * random numbers would differ. The client's node runs such a script again, alone. */
-static bool hides_node(const struct running *running)
+static bool waits(const struct command_context *inner)
 {
-    struct command_context *context = running->context;
-    if (!running->reads_only) {
-        return true;
+    struct command_wait wait;
+    return (inner->command->flags & COMMAND_FLAG_BLOCKING) != 0 &&
+           !may_try_once(inner, inner->command) &&
+           command_wait_read(inner->command, inner->arguments, inner->arguments_count, &wait);
+}
+
+/* A script that all nodes run must not see a fact of one node, even if it only reads: its steps and
+ * its random numbers would differ. It gets an error. If it ends without a write, the client's node
+ * discards that run and runs it again, alone. */
+static const char *find_refusal_of_fact(struct running *running, const struct command *command)
+{
+    const struct command_context *context = running->context;
+    if (keyspace_level(context->keyspace) < LEVEL_NO_LOCAL_FACTS && context->is_applied) {
+        return running->reads_only || command->handler == NULL ? NULL : FORMER_FACT_AND_WRITE;
     }
-    context->needs_node =
-        context->is_applied && keyspace_level(context->keyspace) >= LEVEL_NO_LOCAL_FACTS;
-    return context->needs_node;
+    running->has_asked_node = context->is_applied;
+    bool is_read = !context->is_applied && (running->reads_only || context->is_rerun);
+    return is_read ? NULL : FACT_AND_WRITE;
 }
 
 /* Why a script may not run a command, or NULL. */
-static const char *find_refusal(const struct running *running, const struct command *command,
+static const char *find_refusal(struct running *running, const struct command *command,
                                 const struct slice *arguments, uint32_t arguments_count)
 {
     if (command == NULL) {
@@ -112,17 +140,20 @@ static const char *find_refusal(const struct running *running, const struct comm
     if (!command_accepts_count(command, arguments_count)) {
         return "ERR Wrong number of args calling Redis command from script";
     }
-    if ((command->flags & COMMAND_FLAG_NOSCRIPT) != 0 &&
+    if ((command->flags & COMMAND_FLAG_NOSCRIPT) != 0 && !may_try_once(running->context, command) &&
         !(arguments_count == 3 && is_sample(command, arguments))) {
-        return "ERR This Redis command is not allowed from script";
+        return NOT_ALLOWED;
     }
     bool is_write = command->class == COMMAND_CLASS_WRITE;
     if (is_write && running->reads_only) {
         return "ERR Write commands are not allowed from read-only scripts.";
     }
-    if (command_tells_of_node(command) && hides_node(running)) {
-        return "ERR This command tells of one node alone, and all nodes run a script that may "
-               "write: use EVAL_RO or FCALL_RO, or ask outside of the script";
+    if (is_write && running->context->is_rerun) {
+        running->has_tried_write = true;
+        return FACT_AND_WRITE;
+    }
+    if (command_tells_of_node(command)) {
+        return find_refusal_of_fact(running, command);
     }
     if (script_engine_has_written(running->context->scripts)) {
         return NULL; /* it would be done by halves */
@@ -142,7 +173,7 @@ static bool run(struct running *running, struct command_context *inner)
 {
     const struct command *command = inner->command;
     running->context->may_differ |= !command_replies_alike(command);
-    if (waits(command, inner->arguments, inner->arguments_count)) {
+    if (waits(inner)) {
         reply_error_format(inner->reply,
                            "ERR %s command is not allowed with BLOCK option from scripts",
                            command->name);
@@ -152,8 +183,10 @@ static bool run(struct running *running, struct command_context *inner)
             keyspace_set_cause(inner->keyspace, (uint16_t)command->id);
         }
         command_run(inner);
+    } else if (!inner->is_applied && inner->ask_node != NULL && command_tells_of_node(command)) {
+        inner->ask_node(inner);
     } else if (!run_connection_command(running, inner)) {
-        reply_error(inner->reply, "ERR This Redis command is not allowed from script");
+        reply_error(inner->reply, NOT_ALLOWED);
         return false;
     }
     return true;
@@ -173,6 +206,24 @@ static const char *find_denial(const struct running *running, struct command_con
                       inner->arguments_count, &inner->denial)
                ? NULL
                : acl_script_refusal(&inner->denial);
+}
+
+static bool will_rerun(const struct running *running)
+{
+    return running->has_asked_node && !script_engine_has_written(running->context->scripts);
+}
+
+static void refuse(const struct running *running, const struct command_context *inner,
+                   const char *refusal)
+{
+    reply_error(inner->reply, refusal);
+    /* An error that only leads to a rerun is not counted. */
+    if (!will_rerun(running) || inner->command == NULL || !command_tells_of_node(inner->command)) {
+        note(inner, COMMAND_REFUSED);
+    }
+    if (running->has_tried_write) { /* with pcall, the script could report a write as done */
+        (void)script_engine_spend(inner->scripts, UINT64_MAX);
+    }
 }
 
 static bool call(void *context, const struct slice *arguments, uint32_t arguments_count,
@@ -197,8 +248,7 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     const char *refusal = find_refusal(running, inner.command, arguments, arguments_count);
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
     if (refusal != NULL) {
-        reply_error(reply, refusal);
-        note(&inner, COMMAND_REFUSED);
+        refuse(running, &inner, refusal);
         return false;
     }
     note(&inner, COMMAND_BEGINS);
@@ -269,6 +319,10 @@ static const char *find_remedy(const struct running *running)
 static void reply_ended(const struct running *running)
 {
     const struct command_context *context = running->context;
+    if (running->has_tried_write) {
+        reply_error(context->reply, FACT_AND_WRITE ". This script has written nothing");
+        return;
+    }
     bool has_written = script_engine_has_written(context->scripts);
     reply_error_format(context->reply,
                        "ERR The script was ended, for it took more steps or memory than a script "
@@ -293,8 +347,12 @@ static void run_script(struct running *running, struct script_call *script)
     if (!script_run(context->scripts, script, &host, context->reply)) {
         reply_ended(running);
     }
-    context->repeats_error = script_repeats_error(context->scripts);
-    command_charge(context, script_was_killed(context->scripts)
+    context->repeats_error = script_repeats_error(context->scripts) || running->has_tried_write;
+    context->needs_node = will_rerun(running) && !script_was_killed(context->scripts);
+    if (context->needs_node) {
+        (void)time_of(running); /* all nodes reserve the time that the rerun may ask for */
+    }
+    command_charge(context, script_was_killed(context->scripts) || running->has_tried_write
                                 ? KILLED_STEPS
                                 : script_engine_steps(context->scripts) + running->meter.steps);
 }

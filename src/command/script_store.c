@@ -1,13 +1,17 @@
 /* script_store.c -- see script_store.h.
  *
- * Key "s" with the digest: a letter, 'L' of a script that was loaded, 'E' of one that EVAL brought,
- * and the text. Key "evaluated": a list of the latter's digests, oldest first.
+ * Key "s" with the digest: a letter and the text. Key "evaluated": a list of the digests of the
+ * scripts that came with EVAL, in the order of their eviction.
+ *
+ * Moving a script to the end of that list at every use would slow down EVALSHA. So the last
+ * RECENT_MAX scripts of the list have a letter of their own, and only the others are moved.
  */
 #include "command/script_store.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/level.h"
 #include "kv/keyspace_change.h"
 #include "kv/keyspace_limits.h"
 #include "kv/list.h"
@@ -17,6 +21,14 @@ enum {
     KEY_BYTES = 1 + SCRIPT_DIGEST_BYTES,
     /* As many as Redis keeps since 7.4. Part of the replicated behaviour. */
     EVALUATED_MAX = 500,
+    RECENT_MAX = EVALUATED_MAX / 2,
+};
+
+/* The first byte of a script's value. */
+enum {
+    LOADED = 'L',
+    RECENT = 'R',
+    AGING = 'E', /* below LEVEL_SCRIPT_RENEWAL, every script that came with EVAL */
 };
 
 #define EVALUATED SLICE_LITERAL("evaluated")
@@ -55,6 +67,17 @@ bool script_store_find(struct keyspace *keyspace, struct slice digest, struct sl
     return true;
 }
 
+static bool has_letter(struct keyspace *keyspace, struct slice key, char letter)
+{
+    struct slice kept;
+    return find(keyspace, key, &kept) && kept.bytes[0] == letter;
+}
+
+static void set_letter(struct keyspace *keyspace, struct slice key, char letter)
+{
+    (void)keyspace_set_range(keyspace, KEYSPACE_LIBRARY, key, 0, slice_of(&letter, 1));
+}
+
 static void keep(struct keyspace *keyspace, struct slice key, char letter, struct slice text)
 {
     struct buf kept = {0};
@@ -69,10 +92,38 @@ void script_store_load(struct keyspace *keyspace, const char digest[SCRIPT_DIGES
                        struct slice text)
 {
     struct script_key key;
-    struct slice kept;
     struct slice name = key_of(digest, &key);
-    if (!find(keyspace, name, &kept) || kept.bytes[0] != 'L') {
-        keep(keyspace, name, 'L', text);
+    if (!has_letter(keyspace, name, LOADED)) {
+        keep(keyspace, name, LOADED, text);
+    }
+}
+
+static bool has_renewal(const struct keyspace *keyspace)
+{
+    return keyspace_level(keyspace) >= LEVEL_SCRIPT_RENEWAL;
+}
+
+static struct slice key_at(const struct list_value *list, uint64_t index, struct script_key *key)
+{
+    struct list_walk walk;
+    struct slice digest = {0};
+    list_walk_begin(&walk, list, index, false);
+    (void)list_walk_next(&walk, &digest);
+    return key_of((const char *)digest.bytes, key);
+}
+
+/* After a digest was appended to the list: marks the script that has left the recent ones. */
+static void age_one(struct keyspace *keyspace)
+{
+    const struct item *item = keyspace_lookup_write(keyspace, KEYSPACE_LIBRARY, EVALUATED);
+    const struct container *container = keyspace_item_value(item).container;
+    if (container->count <= RECENT_MAX) {
+        return;
+    }
+    struct script_key key;
+    struct slice name = key_at(list_value_of_const(container), container->count - RECENT_MAX - 1, &key);
+    if (has_letter(keyspace, name, RECENT)) {
+        set_letter(keyspace, name, AGING);
     }
 }
 
@@ -86,11 +137,7 @@ static bool enter(struct keyspace *keyspace, const char *digest, struct script_k
     struct list_value *list = list_value_of(container);
     bool is_full = container->count >= EVALUATED_MAX;
     if (is_full) {
-        struct list_walk walk;
-        struct slice first = {0};
-        list_walk_begin(&walk, list, 0, false);
-        (void)list_walk_next(&walk, &first);
-        (void)key_of((const char *)first.bytes, oldest);
+        (void)key_at(list, 0, oldest);
         list_value_remove(list, 0, 1);
     }
     list_value_push(list, false, slice_of(digest, SCRIPT_DIGEST_BYTES));
@@ -102,15 +149,71 @@ void script_store_note(struct keyspace *keyspace, const char digest[SCRIPT_DIGES
                        struct slice text)
 {
     struct script_key key;
-    struct slice kept;
-    keep(keyspace, key_of(digest, &key), 'E', text);
+    keep(keyspace, key_of(digest, &key), has_renewal(keyspace) ? RECENT : AGING, text);
     struct script_key oldest;
     if (enter(keyspace, digest, &oldest)) {
         struct slice gone = slice_of(oldest.text, KEY_BYTES);
-        if (find(keyspace, gone, &kept) && kept.bytes[0] == 'E') {
+        if (has_letter(keyspace, gone, AGING)) {
             (void)keyspace_delete(keyspace, KEYSPACE_LIBRARY, gone);
         }
     }
+    age_one(keyspace);
+}
+
+static void move_to_end(struct keyspace *keyspace, struct slice digest)
+{
+    struct keyspace_change change;
+    struct list_value *list = list_value_of(
+        keyspace_change_begin(&change, keyspace, KEYSPACE_LIBRARY, EVALUATED, VALUE_TYPE_LIST));
+    struct list_walk walk;
+    struct slice listed;
+    list_walk_begin(&walk, list, 0, false);
+    while (list_walk_next(&walk, &listed)) {
+        if (slice_equals(listed, digest)) {
+            list_walk_remove(&walk, list);
+            break;
+        }
+    }
+    list_value_push(list, false, digest);
+    (void)keyspace_change_end(&change);
+}
+
+bool script_store_renew(struct keyspace *keyspace, struct slice digest)
+{
+    if (digest.size != SCRIPT_DIGEST_BYTES || !has_renewal(keyspace)) {
+        return false;
+    }
+    struct script_key key;
+    struct slice name = key_of((const char *)digest.bytes, &key);
+    if (!has_letter(keyspace, name, AGING)) {
+        return false;
+    }
+    set_letter(keyspace, name, RECENT);
+    move_to_end(keyspace, slice_of(name.bytes + 1, SCRIPT_DIGEST_BYTES));
+    age_one(keyspace);
+    return true;
+}
+
+bool script_store_use(struct command_context *context, const char digest[SCRIPT_DIGEST_BYTES],
+                      struct slice *text)
+{
+    struct keyspace *keyspace = context->keyspace;
+    struct script_key key = {.text = "s"};
+    memcpy(key.text + 1, digest, SCRIPT_DIGEST_BYTES);
+    struct slice kept;
+    if (!find(keyspace, slice_of(key.text, KEY_BYTES), &kept)) {
+        return false;
+    }
+    if (kept.bytes[0] == AGING && has_renewal(keyspace)) {
+        if (context->is_applied) {
+            (void)script_store_renew(keyspace, slice_of(digest, SCRIPT_DIGEST_BYTES));
+            (void)find(keyspace, slice_of(key.text, KEY_BYTES), &kept); /* it may have moved */
+        } else {
+            context->needs_renewal = true;
+        }
+    }
+    *text = slice_of(kept.bytes + 1, kept.size - 1);
+    return true;
 }
 
 static void gather(const struct item *item, void *context)

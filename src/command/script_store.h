@@ -2,7 +2,7 @@
  * one node knows, all know, also after a restart.
  *
  * They are keys of a database of their own (KEYSPACE_LIBRARY). A script that was loaded stays until
- * SCRIPT FLUSH; of those that only came with EVAL the newest are kept.
+ * SCRIPT FLUSH; of those that only came with EVAL, the recently used ones are kept.
  */
 #ifndef QUORUM_COMMAND_SCRIPT_STORE_H
 #define QUORUM_COMMAND_SCRIPT_STORE_H
@@ -14,6 +14,14 @@
  * until the next change of the keyspace. */
 MUST_CHECK bool script_store_find(struct keyspace *keyspace, struct slice digest,
                                   struct slice *text);
+
+/* As script_store_find, for a command that will run the script; the digest is in lower case. If the
+ * script is close to eviction, an applied command renews it, and a read sets needs_renewal. */
+MUST_CHECK bool script_store_use(struct command_context *context,
+                                 const char digest[SCRIPT_DIGEST_BYTES], struct slice *text);
+
+/* Makes a script the last one to be evicted, if it is close to eviction. Returns whether it was. */
+bool script_store_renew(struct keyspace *keyspace, struct slice digest);
 
 /* Keeps a script, which compiles: for good, or as one that EVAL brought and that is not known yet.
  */

@@ -1,15 +1,18 @@
 /* t_script.c -- EVAL and its relatives, and SCRIPT. */
 #include "command/command_handlers.h"
 #include "command/command_support.h"
+#include "command/meter.h"
 #include "command/script_run.h"
 #include "command/script_store.h"
 
-/* Keeps a script that comes with EVAL, unless it is known and so compiles; false after an error. */
+/* Stores a script that comes with EVAL, unless it is known and so compiles; false after an error.
+ * EVAL_RO stores nothing. */
 static bool keep(struct command_context *context, const char digest[SCRIPT_DIGEST_BYTES],
                  struct slice text)
 {
     struct slice known;
-    if (script_store_find(context->keyspace, slice_of(digest, SCRIPT_DIGEST_BYTES), &known)) {
+    if (script_store_use(context, digest, &known) ||
+        context->command->class != COMMAND_CLASS_WRITE) {
         return true;
     }
     if (!script_check(context->scripts, text, context->reply)) {
@@ -29,7 +32,7 @@ void handle_eval(struct command_context *context)
     script_digest(text, digest);
     struct script_run_options options = {.digest = digest, .has_flags = script_run_has_flags(text)};
     if (script_read_flags(text, &options.flags, context->reply) &&
-        (context->command->class != COMMAND_CLASS_WRITE || keep(context, digest, text))) {
+        keep(context, digest, text)) {
         script_run_text(context, text, &options);
     }
 }
@@ -41,12 +44,14 @@ void handle_evalsha(struct command_context *context)
     if (is_digest && !script_run_has_keys(context)) {
         return;
     }
-    if (!is_digest || !script_store_find(context->keyspace, context->arguments[1], &text)) {
+    char digest[SCRIPT_DIGEST_BYTES];
+    if (is_digest) {
+        script_digest_fold(context->arguments[1].bytes, digest);
+    }
+    if (!is_digest || !script_store_use(context, digest, &text)) {
         reply_error(context->reply, "NOSCRIPT No matching script. Please use EVAL.");
         return;
     }
-    char digest[SCRIPT_DIGEST_BYTES];
-    script_digest_fold(context->arguments[1].bytes, digest);
     struct script_run_options options = {.digest = digest, .has_flags = script_run_has_flags(text)};
     if (script_read_flags(text, &options.flags, context->reply)) {
         script_run_text(context, text, &options);
@@ -67,6 +72,19 @@ void handle_script_load(struct command_context *context)
     script_digest(text, digest);
     script_store_load(context->keyspace, digest, text);
     reply_bulk(context->reply, slice_of(digest, sizeof(digest)));
+}
+
+void handle_quorum_renew_scripts(struct command_context *context)
+{
+    enum { RENEWAL_STEPS = 1000 };
+    if (!command_spend(context, (uint64_t)(context->arguments_count - 2) * RENEWAL_STEPS)) {
+        return;
+    }
+    int64_t renewed = 0;
+    for (uint32_t i = 2; i < context->arguments_count; i++) {
+        renewed += script_store_renew(context->keyspace, context->arguments[i]);
+    }
+    reply_integer(context->reply, renewed);
 }
 
 void handle_script_exists(struct command_context *context)

@@ -2,6 +2,7 @@
 #ifndef QUORUM_REPLICA_REPLICA_INTERNAL_H
 #define QUORUM_REPLICA_REPLICA_INTERNAL_H
 
+#include "command/script_clock.h"
 #include "kv/change_log.h"
 #include "replica/announce.h"
 #include "replica/audience.h"
@@ -64,6 +65,7 @@ struct replica {
     struct raft *raft;
     struct keyspace *keyspace;
     struct script_engine *scripts;
+    struct script_clock script_clock;
     struct acl_users *users;
     struct first_users first_users;
     struct audience audience;

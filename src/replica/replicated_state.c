@@ -6,13 +6,21 @@
 #include "base/level.h"
 #include "replica/snapshot_orders.h"
 
-enum { FORMAT_VERSION_FIRST = 1, FORMAT_VERSION = 2 };
+enum { FORMAT_VERSION_FIRST = 1, FORMAT_VERSION_SETTINGS = 2, FORMAT_VERSION = 3 };
+
+static uint8_t version_of_level(uint32_t level)
+{
+    if (level == LEVEL_FIRST) {
+        return FORMAT_VERSION_FIRST;
+    }
+    return level < LEVEL_SCRIPT_CLOCK ? FORMAT_VERSION_SETTINGS : FORMAT_VERSION;
+}
 
 void replicated_state_encode(const struct replicated_state *state, struct buf *out)
 {
     size_t before = buf_size(out);
-    bool is_first = state->settings.level == LEVEL_FIRST;
-    bytes_put_u8(out, is_first ? FORMAT_VERSION_FIRST : FORMAT_VERSION);
+    uint8_t version = version_of_level(state->settings.level);
+    bytes_put_u8(out, version);
     bytes_put_u64(out, state->hash_seed);
     bytes_put_u64(out, state->sequences.incarnation_floor);
     bytes_put_varint(out, state->sequences.count);
@@ -22,9 +30,12 @@ void replicated_state_encode(const struct replicated_state *state, struct buf *o
         bytes_put_u64(out, row->incarnation);
         bytes_put_u64(out, row->sequence);
     }
-    if (!is_first) {
+    if (version >= FORMAT_VERSION_SETTINGS) {
         bytes_put_u32(out, state->settings.level);
         bytes_put_u64(out, (uint64_t)state->settings.epoch_ms);
+    }
+    if (version >= FORMAT_VERSION) {
+        bytes_put_u64(out, (uint64_t)state->script_time_us);
     }
     ASSERT(buf_size(out) - before <= REPLICA_STATE_BYTES_MAX);
 }
@@ -73,6 +84,7 @@ enum result replicated_state_decode(struct slice bytes, struct replicated_state 
         return RESULT_CORRUPT;
     }
     state.settings = decode_settings(&reader, version);
+    state.script_time_us = version >= FORMAT_VERSION ? (int64_t)bytes_get_u64(&reader) : 0;
     if (reader.bad || bytes_left(&reader) > 0 || state.settings.level < LEVEL_FIRST) {
         return RESULT_CORRUPT;
     }

@@ -2,11 +2,14 @@
  * configuration, and its bytes: replica_state of a snapshot, opaque to everybody else.
  *
  * Bytes (numbers little-endian):
- *   u8      format version: 2; 1 while the cluster's level is LEVEL_FIRST, for nodes that read no
- * other u64     hash seed of the keyspace (see replica_hash_seed) u64     incarnation floor of the
- * sequences table varint  rows of the sequences table, at most LIMIT_MEMBERS; then for each,
- * ascending by origin u64 origin, u64 incarnation, u64 sequence u32     the cluster's level, in
- * version 2 u64     epoch_ms, in version 2 (log_clock.h) and nothing behind it.
+ *   u8      format version: 3; or 2 or 1 below LEVEL_SCRIPT_CLOCK, for nodes that read no other
+ *   u64     hash seed of the keyspace (see replica_hash_seed)
+ *   u64     incarnation floor of the sequences table
+ *   varint  rows of the sequences table, at most LIMIT_MEMBERS; then for each, ascending by origin:
+ *           u64 origin, u64 incarnation, u64 sequence
+ *   u32     the cluster's level, from version 2 on
+ *   u64     epoch_ms (log_clock.h), from version 2 on
+ *   u64     script_time_us, from version 3 on
  */
 #ifndef QUORUM_REPLICA_REPLICATED_STATE_H
 #define QUORUM_REPLICA_REPLICATED_STATE_H
@@ -20,6 +23,7 @@ struct replicated_state {
     uint64_t hash_seed;
     struct sequences sequences;
     struct entry_settings settings;
+    int64_t script_time_us; /* applied_us of command/script_clock.h */
 };
 
 /* Appends the bytes; never more than REPLICA_STATE_BYTES_MAX. */

@@ -45,6 +45,7 @@ void run_begin(struct replica *replica, struct applied_command *command, struct 
     run->is_applied = true;
     run->bulk_bytes_max = LIMIT_BULK_BYTES;
     run->scripts = replica->scripts;
+    run->clock = &replica->script_clock;
     script_engine_set_level(run->scripts, keyspace_level(run->keyspace));
     run->users = replica->users;
     run->user = find_user(replica);
@@ -67,8 +68,8 @@ static bool has_client(const struct applied_command *command)
     return command->waiter != NULL && command->waiter->client != NULL;
 }
 
-/* A read-only script has asked for a fact of one node. The client's node answers it as a read at
- * this place in the log, with its own random numbers. Its steps count only against other such
+/* A script has asked for a fact of one node, and has not written. The client's node answers it as a
+ * read at this index of the log, with its own random numbers. Its steps count only against other such
  * scripts of the transaction, because no other node knows them. */
 static void run_again_locally(struct replica *replica, struct applied_command *command,
                               size_t reply_start)
@@ -79,7 +80,12 @@ static void run_again_locally(struct replica *replica, struct applied_command *c
     }
     command_charge(run, RERUN_STEPS);
     run->may_differ = true;
-    if (!has_client(command) || replica->work.is_ending) {
+    if (replica->work.is_ending) {
+        return;
+    }
+    buf_truncate(run->reply->out, reply_start);
+    if (!has_client(command)) {
+        reply_null(run->reply); /* the error of the first run does not count as a failed call */
         return;
     }
     struct meter meter;
@@ -89,7 +95,7 @@ static void run_again_locally(struct replica *replica, struct applied_command *c
     read.meter = &meter;
     read.prng = &replica->prng;
     read.is_applied = false;
-    buf_truncate(run->reply->out, reply_start);
+    read.is_rerun = true;
     command_run(&read);
     replica->metering.rerun_steps = meter.steps;
     run->repeats_error = read.repeats_error;

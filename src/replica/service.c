@@ -79,7 +79,7 @@ uint64_t replica_shown_index(const struct replica *replica)
     return begun > replica->applied_index ? begun : replica->applied_index;
 }
 
-void replica_prepare_read(const struct replica *replica, struct command_context *context)
+void replica_prepare_read(struct replica *replica, struct command_context *context)
 {
     const struct log_clock *clock = &replica->clock;
     int64_t now_ms = keyspace_clock(replica->keyspace);
@@ -92,6 +92,7 @@ void replica_prepare_read(const struct replica *replica, struct command_context 
     context->told_ms = told_ms > now_ms ? told_ms : now_ms;
     context->bulk_bytes_max = replica->options.bulk_bytes_max;
     context->scripts = replica->scripts;
+    context->clock = &replica->script_clock;
     script_engine_set_level(context->scripts, keyspace_level(context->keyspace));
     context->users = replica->users;
 }

@@ -61,7 +61,7 @@ uint64_t replica_shown_index(const struct replica *replica);
 const struct change_log *replica_changes(const struct replica *replica);
 
 /* Fills in what a client's read goes by, beside itself, its reply and its random numbers. */
-void replica_prepare_read(const struct replica *replica, struct command_context *context);
+void replica_prepare_read(struct replica *replica, struct command_context *context);
 
 /* Prepares the meter of such a read. */
 void replica_meter_read(struct replica *replica, struct meter *meter);

@@ -236,7 +236,8 @@ static void begin(struct replica *replica)
     keyspace_snapshot_begin(replica->keyspace, &keyspace);
     struct replicated_state state = {.hash_seed = replica->hash_seed,
                                      .sequences = replica->sequences,
-                                     .settings = settings_in_force(replica)};
+                                     .settings = settings_in_force(replica),
+                                     .script_time_us = replica->script_clock.applied_us};
     buf_clear(&save->replica_state);
     replicated_state_encode(&state, &save->replica_state);
     save->meta = (struct replica_state_meta){.index = replica->applied_index,

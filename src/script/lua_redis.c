@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/logger.h"
+#include "base/quote.h"
 #include "script/budget.h"
 #include "script/debugger.h"
 #include "script/digest.h"
@@ -194,13 +195,16 @@ static int redis_sha1hex(lua_State *lua)
 
 /* ---- The rest ---- */
 
-static void write_log_line(struct lua_redis *redis, enum logger_level level, const char *line)
+/* The prefix keeps a script from imitating a message of the server. */
+static void write_log_line(struct lua_redis *redis, enum logger_level level, struct slice text)
 {
     if (level < logger_level() || redis->log_lines > LOG_LINES_MAX) {
         return;
     }
     if (redis->log_lines++ < LOG_LINES_MAX) {
-        logger_log(level, "%s", line);
+        char line[LOGGER_LINE_BYTES];
+        (void)quote_line(text, line, sizeof(line)); /* the logger would stop at a NUL */
+        logger_log(level, "script: %s", line);
     } else {
         logger_log(LOGGER_WARNING,
                    "a script has written %d lines with redis.log: its further lines are omitted",
@@ -234,7 +238,7 @@ static int redis_log(lua_State *lua)
     }
     luaL_pushresult(&line);
     budget_meter(LOG_STEPS + lua_objlen(lua, -1) / CHECKED_BYTES_A_STEP);
-    write_log_line(redis_of(lua), (enum logger_level)(int)level, lua_tostring(lua, -1));
+    write_log_line(redis_of(lua), (enum logger_level)(int)level, argument_text(lua, -1));
     return 0;
 }
 

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "command/acl_users.h"
 #include "command/command.h"
+#include "command/script_clock.h"
 #include "fuzz/fuzz.h"
 #include "kv/keyspace_snapshot.h"
 #include "script/script.h"
@@ -32,6 +33,7 @@ static void run(struct keyspace *keyspace, struct acl_users *users,
         struct command_context context = {.keyspace = keyspace,
                                           .users = users,
                                           .scripts = scripts,
+                                          .clock = &(struct script_clock){0},
                                           .command = command,
                                           .arguments = parsed->arguments,
                                           .arguments_count = parsed->arguments_count,

@@ -39,3 +39,25 @@ UNIT_TEST(quote, knows_every_byte)
         buf_deinit(&out);
     }
 }
+
+UNIT_TEST(quote, a_line_is_cut_between_characters_and_escapes)
+{
+    char line[6];
+    CU_ASSERT_EQUAL(quote_line(SLICE_LITERAL("abc\xc3\xa4"), line, sizeof(line)), 5);
+    CU_ASSERT_EQUAL(quote_line(SLICE_LITERAL("abcd\xc3\xa4"), line, sizeof(line)), 4);
+    CU_ASSERT_STRING_EQUAL(line, "abcd");
+    CU_ASSERT_EQUAL(quote_line(SLICE_LITERAL("\n\x01"), line, sizeof(line)), 1);
+    CU_ASSERT_STRING_EQUAL(line, "\\n");
+    CU_ASSERT_EQUAL(quote_line(SLICE_LITERAL("a\xc3"), line, sizeof(line)), 2);
+    CU_ASSERT_STRING_EQUAL(line, "a\\xc3");
+}
+
+UNIT_TEST(quote, a_long_line_is_appended_whole)
+{
+    char breaks[300];
+    memset(breaks, '\n', sizeof(breaks));
+    struct buf out = {0};
+    quote_append_line(&out, slice_of(breaks, sizeof(breaks)));
+    CU_ASSERT_EQUAL(buf_size(&out), 2 * sizeof(breaks));
+    buf_deinit(&out);
+}

@@ -2,6 +2,7 @@
 #include "unit/client/budget_lab.h"
 
 #include "lib/unit.h"
+#include "replica/service.h"
 
 struct lab_node *budget_lab_open(uint32_t script_part_steps)
 {
@@ -13,6 +14,16 @@ struct lab_node *budget_lab_open(uint32_t script_part_steps)
     lab_run_for(&lab, 500);
     expect(&clients[0], "QUORUM SET command-max-steps 1000000", "+OK\r\n");
     return leader;
+}
+
+void budget_lab_open_at_level_3(void)
+{
+    (void)open_three_with(&(struct lab_options){.nodes_count = 3, .seed = 7, .outdated = 4});
+    lab_crash(&lab.nodes[2]);
+    lab.nodes[2].level = 3;
+    lab_start(&lab.nodes[2]);
+    lab_run_for(&lab, 5000);
+    CU_ASSERT_EQUAL(keyspace_level(replica_keyspace(lab.nodes[0].replica)), 3);
 }
 
 void budget_lab_send(struct lab_client *client, const char *name, const char *text)

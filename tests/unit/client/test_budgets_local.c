@@ -39,14 +39,9 @@ UNIT_TEST(budgets_local, cheap_scripts_that_run_on_one_node_do_not_use_up_the_bu
 
 UNIT_TEST(budgets_local, scripts_bring_a_snapshot_while_a_member_is_not_upgraded)
 {
-    (void)open_three_with(&(struct lab_options){.nodes_count = 3, .seed = 7, .outdated = 4});
-    lab_crash(&lab.nodes[2]);
-    lab.nodes[2].level = LEVEL_BUDGETS - 1;
-    lab_start(&lab.nodes[2]);
-    lab_run_for(&lab, 5000);
+    budget_lab_open_at_level_3();
     struct replica *replica = lab.nodes[0].replica;
     uint64_t saved = replica->save.index;
-    CU_ASSERT_EQUAL(keyspace_level(replica->keyspace), LEVEL_BUDGETS - 1);
     replica->metering.unsaved_steps = 499 * BUDGET_LAB_STEPS + BUDGET_LAB_STEPS / 2;
     CU_ASSERT_STRING_EQUAL(budget_lab_eval(&clients[0], "return 1"), ":1\r\n");
     lab_run_for(&lab, 1000);

@@ -267,7 +267,7 @@ static void count_line(enum logger_level level, const char *line, void *context)
 {
     (void)level;
     uint32_t *counts = context;
-    counts[0] += strcmp(line, "again") == 0;
+    counts[0] += strcmp(line, "script: again") == 0;
     counts[1] += strstr(line, "further lines are omitted") != NULL;
 }
 

@@ -20,6 +20,7 @@ static bool takes_number(const struct command *command)
         "pfcount",
         "script|load",
         "script|flush",
+        "quorum|renew-scripts",
         "acl|setuser",
         "acl|deluser",
         "quorum|set",

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "command/acl_users.h"
 #include "command/command.h"
+#include "command/script_clock.h"
 
 enum { WORDS_MAX = 32 };
 
@@ -16,6 +17,7 @@ struct play {
     struct command_context context;
     struct keyspace *keyspace;
     struct prng prng;
+    struct script_clock clock;
     struct reply reply;
     struct buf reply_bytes;
     struct buf word_bytes;
@@ -203,6 +205,7 @@ void play_run_watched(struct slice text, struct buf *out, const struct play_watc
                                             .prng = &play.prng,
                                             .bulk_bytes_max = LIMIT_BULK_BYTES,
                                             .scripts = script_engine_create(),
+                                            .clock = &play.clock,
                                             .users = &users};
     open_keyspace(&play, LEVEL_LATEST);
     struct buf line = {0};

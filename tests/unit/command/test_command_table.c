@@ -56,7 +56,8 @@ UNIT_TEST(command_table, classes_agree_with_flags)
         bool is_message = id == COMMAND_PUBLISH || id == COMMAND_SPUBLISH;
         /* As EXEC. Known scripts are state, and yet no keys. */
         bool is_script = id == COMMAND_EVAL || id == COMMAND_EVALSHA || id == COMMAND_FCALL ||
-                         id == COMMAND_SCRIPT_LOAD || id == COMMAND_SCRIPT_FLUSH;
+                         id == COMMAND_SCRIPT_LOAD || id == COMMAND_SCRIPT_FLUSH ||
+                         id == COMMAND_QUORUM_RENEW_SCRIPTS;
         /* Nor are the cluster's options, nor its users. */
         bool is_option = id == COMMAND_QUORUM_SET || id == COMMAND_QUORUM_USERS ||
                          id == COMMAND_QUORUM_PAUSE_EXPIRY || id == COMMAND_ACL_SETUSER ||

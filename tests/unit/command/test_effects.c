@@ -12,6 +12,7 @@
 #include "command/dump.h"
 #include "command/effects.h"
 #include "command/retry_store.h"
+#include "command/script_clock.h"
 #include "kv/keyspace_change.h"
 #include "kv/stream_group.h"
 #include "kv/value_digest.h"
@@ -66,6 +67,7 @@ static void repeat(struct mirror *mirror, const struct resp_command *given, cons
                                           .told_ms = keyspace_clock(mirror->copy),
                                           .prng = &prng,
                                           .scripts = mirror->scripts,
+                                          .clock = &(struct script_clock){0},
                                           .bulk_bytes_max = LIMIT_BULK_BYTES};
         command->handler(&context);
     }
