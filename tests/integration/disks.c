@@ -48,15 +48,24 @@ static void start_on_small_disks(struct cluster *cluster)
 
 /* ---- Full ---- */
 
+/* A follower also refuses writes while the leader's disk is low. That can be before it has measured
+ * its own disk, so only a refusal that names the node shows that the node knows. */
+static bool is_refusal_of_own_disk(const redisReply *reply, uint32_t node)
+{
+    char cause[64];
+    (void)snprintf(cause, sizeof(cause), ", node-%u has too little room", node + 1);
+    return reply->type == REDIS_REPLY_ERROR && strncmp(reply->str, "DISKFULL ", 9) == 0 &&
+           strstr(reply->str, cause) != NULL;
+}
+
 static void wait_write(struct cluster *cluster, uint32_t node, bool is_refused)
 {
     redisContext *client = redis_client_open(cluster->nodes[node].redis_port);
     uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
     for (bool is_right = false; !is_right;) {
         redisReply *reply = redis_client_call(client, "SET disk:probe v");
-        is_right = is_refused ? reply->type == REDIS_REPLY_ERROR &&
-                                    strncmp(reply->str, "DISKFULL ", 9) == 0
-                              : reply->type == REDIS_REPLY_STATUS;
+        is_right =
+            is_refused ? is_refusal_of_own_disk(reply, node) : reply->type == REDIS_REPLY_STATUS;
         if (!is_right && check_now_ms() > end_ms) {
             FAIL("node-%u answers a write with %s", node + 1, redis_client_show(reply));
         }
