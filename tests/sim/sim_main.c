@@ -11,8 +11,8 @@
  *
  * SIGINT ends it after the present run. The first line names seed and commit, the last one says how
  * to do it again. Ends at the first run that fails, with exit status 1; every 20th run is made
- * twice and the two are compared. With at least 500 runs every kind of fault must have struck as
- * often as lab_fault.h says.
+ * twice and the two are compared. A kind of fault that is significantly rarer than its floor
+ * (lab_fault.h, lab_floor.h) fails the search, too.
  */
 #include <inttypes.h>
 #include <signal.h>
@@ -27,13 +27,12 @@
 
 #include "base/logger.h"
 #include "base/version.h"
+#include "sim/lab_floor.h"
 #include "sim/sim_run.h"
 
 enum {
     JOBS_MAX = 64,
     TWICE_EVERY = 20,
-    FLOORS_FROM = 500,
-    FLOORS_PER = 1000,
     /* Processor time of one run: it hangs. */
     RUN_SECONDS_MAX = 60,
     LINE_BYTES = 80,
@@ -242,30 +241,36 @@ static void add(struct sim_totals *sum, const struct sim_totals *one)
     }
     for (int i = 0; i < LAB_FAULTS; i++) {
         sum->faults.counts[i] += one->faults.counts[i];
+        sum->squares.counts[i] += one->squares.counts[i];
     }
 }
 
 /* Prints the number of each kind of fault; returns how many are under their floor. */
 static uint32_t print_faults(const struct sim_totals *totals)
 {
-#define FAULT_ROW(name, words, floor) {words, floor},
+#define FAULT_ROW(name, words, ...) {words, {__VA_ARGS__}},
     static const struct {
         const char *words;
-        uint64_t floor;
+        struct lab_floor floor;
     } kinds[] = {LAB_FAULT_TABLE(FAULT_ROW)};
 #undef FAULT_ROW
     uint32_t under = 0;
     uint64_t sum = 0;
     for (int i = 0; i < LAB_FAULTS; i++) {
-        uint64_t floor = kinds[i].floor * totals->runs / FLOORS_PER;
-        bool is_under = totals->runs >= FLOORS_FROM && totals->faults.counts[i] < floor;
-        printf("  %12" PRIu64 " %s", totals->faults.counts[i], kinds[i].words);
-        if (is_under) {
-            printf(" (at least %" PRIu64 " are wanted)", floor);
+        uint64_t count = totals->faults.counts[i];
+        uint64_t count_min = lab_floor_count_min(&kinds[i].floor, totals->runs);
+        printf("  %12" PRIu64 " %s", count, kinds[i].words);
+        if (totals->runs >= LAB_FLOOR_RUNS && count > 0) {
+            printf(" (mean %.0f, burst %.1f)",
+                   (double)count * LAB_FLOOR_RUNS / (double)totals->runs,
+                   (double)totals->squares.counts[i] / (double)count);
+        }
+        if (count < count_min) {
+            printf(" (at least %" PRIu64 " are wanted)", count_min);
+            under++;
         }
         printf("\n");
-        under += is_under;
-        sum += totals->faults.counts[i];
+        sum += count;
     }
     printf("  %12" PRIu64 " faults in all\n", sum);
     return under;

@@ -484,6 +484,7 @@ static void count(struct sim_totals *totals, const struct run *run)
     }
     for (int i = 0; i < LAB_FAULTS; i++) {
         totals->faults.counts[i] += lab->faults.counts[i];
+        totals->squares.counts[i] += lab->faults.counts[i] * lab->faults.counts[i];
     }
 }
 

@@ -23,6 +23,7 @@ struct sim_totals {
     uint64_t entered; /* transactions in ledgers, acknowledged */
     uint64_t configurations_max;
     struct lab_faults faults;
+    struct lab_faults squares; /* of each run's counts, summed: for lab_floor.h */
 };
 
 /* Runs one seed and adds to totals; returns a hash of everything that happened. A failure is told

@@ -1,0 +1,24 @@
+/* lab_floor.h -- whether the simulator still inflicts a kind of fault often enough.
+ *
+ * The count of a kind scatters around its mean, and in a small sample it can be below the floor by
+ * chance. The floor is therefore lowered, as far as needed, for such a sample. A long search has to
+ * reach the full floor.
+ */
+#ifndef QUORUM_TESTS_SIM_LAB_FLOOR_H
+#define QUORUM_TESTS_SIM_LAB_FLOOR_H
+
+#include <stdint.h>
+
+enum { LAB_FLOOR_RUNS = 1000 };
+
+struct lab_floor {
+    uint64_t floor; /* the lowest acceptable count in LAB_FLOOR_RUNS runs */
+    double mean;    /* the usual count in LAB_FLOOR_RUNS runs */
+    double burst; /* the sum of the squares of each run's count, divided by the sum of the counts */
+};
+
+/* The lowest count that passes in this many runs. A kind that has its mean and burst falls below it
+ * with a probability of at most 1 in 100,000. */
+uint64_t lab_floor_count_min(const struct lab_floor *floor, uint64_t runs);
+
+#endif
