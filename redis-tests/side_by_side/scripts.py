@@ -8,7 +8,7 @@ import programs
 from arguments import mixed_case
 from relays import LIBRARY, RELAY, RELAY_RESP3, digest
 
-# About a node, and so refused in scripts, which all nodes run; redis-server answers.
+# About one node, and so refused in a script that writes; redis-server answers.
 OF_A_NODE = ((b"PUBSUB",), (b"OBJECT", b"IDLETIME"), (b"OBJECT", b"FREQ"), (b"MEMORY", b"USAGE"))
 
 

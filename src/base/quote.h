@@ -10,8 +10,8 @@
 void quote_append(struct buf *out, struct slice bytes);
 
 /* Makes text safe within one line of a log. Printable UTF-8 stays as it is, and other bytes are
- * escaped as in quote_append. Writes the whole characters and escapes that fit into out, followed by
- * a NUL, and returns how many bytes of text they stand for. Allocates nothing. */
+ * escaped as in quote_append. Writes the whole characters and escapes that fit into out, followed
+ * by a NUL, and returns how many bytes of text they stand for. Allocates nothing. */
 size_t quote_line(struct slice text, char *out, size_t out_size);
 
 /* Appends all of text, escaped as by quote_line. */

@@ -66,9 +66,9 @@ void node_describe_client(const struct session *session, uint64_t now_ms, struct
         session->output.capacity, output, output, client_memory_of(session), command);
     quote_append_line(out, login_name(session));
     buf_append_format(out, " redir=%lld resp=%d lib-name=%s lib-ver=%s\n",
-        tracking_redirect_shown(session), (int)session->reply.protocol,
-        session->library_name == NULL ? "" : session->library_name,
-        session->library_version == NULL ? "" : session->library_version);
+                      tracking_redirect_shown(session), (int)session->reply.protocol,
+                      session->library_name == NULL ? "" : session->library_name,
+                      session->library_version == NULL ? "" : session->library_version);
 }
 
 static void reply_text(struct session *session, struct buf *text)

@@ -36,7 +36,7 @@ struct running {
     bool has_asked_node;  /* it was refused a fact of one node, which a rerun would get */
     bool has_tried_write; /* in a rerun */
     int64_t time_us;      /* its TIME; 0: it has not asked yet */
-    struct meter meter; /* of its commands, if the context has one */
+    struct meter meter;   /* of its commands, if the context has one */
 };
 
 #define FULL "OOM command not allowed when used memory > 'maxmemory'."

@@ -121,7 +121,8 @@ static void age_one(struct keyspace *keyspace)
         return;
     }
     struct script_key key;
-    struct slice name = key_at(list_value_of_const(container), container->count - RECENT_MAX - 1, &key);
+    struct slice name =
+        key_at(list_value_of_const(container), container->count - RECENT_MAX - 1, &key);
     if (has_letter(keyspace, name, RECENT)) {
         set_letter(keyspace, name, AGING);
     }

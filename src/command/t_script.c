@@ -31,8 +31,7 @@ void handle_eval(struct command_context *context)
     char digest[SCRIPT_DIGEST_BYTES];
     script_digest(text, digest);
     struct script_run_options options = {.digest = digest, .has_flags = script_run_has_flags(text)};
-    if (script_read_flags(text, &options.flags, context->reply) &&
-        keep(context, digest, text)) {
+    if (script_read_flags(text, &options.flags, context->reply) && keep(context, digest, text)) {
         script_run_text(context, text, &options);
     }
 }

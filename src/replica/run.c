@@ -69,8 +69,8 @@ static bool has_client(const struct applied_command *command)
 }
 
 /* A script has asked for a fact of one node, and has not written. The client's node answers it as a
- * read at this index of the log, with its own random numbers. Its steps count only against other such
- * scripts of the transaction, because no other node knows them. */
+ * read at this index of the log, with its own random numbers. Its steps count only against other
+ * such scripts of the transaction, because no other node knows them. */
 static void run_again_locally(struct replica *replica, struct applied_command *command,
                               size_t reply_start)
 {
