@@ -67,13 +67,13 @@ bool script_store_find(struct keyspace *keyspace, struct slice digest, struct sl
     return true;
 }
 
-static bool has_letter(struct keyspace *keyspace, struct slice key, char letter)
+static bool has_letter(struct keyspace *keyspace, struct slice key, uint8_t letter)
 {
     struct slice kept;
     return find(keyspace, key, &kept) && kept.bytes[0] == letter;
 }
 
-static void set_letter(struct keyspace *keyspace, struct slice key, char letter)
+static void set_letter(struct keyspace *keyspace, struct slice key, uint8_t letter)
 {
     (void)keyspace_set_range(keyspace, KEYSPACE_LIBRARY, key, 0, slice_of(&letter, 1));
 }
