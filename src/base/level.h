@@ -67,6 +67,12 @@ enum {
     LEVEL_FOLLOWER_WAIT = 4,
     /* Trimming with ACKED keeps the pending entries of a stream that XSETID has rewound. */
     LEVEL_REWOUND_ACKED = 4,
+    /* Each script sees a later TIME than the script before it. */
+    LEVEL_SCRIPT_CLOCK = 4,
+    /* Using a script keeps it in the script cache. */
+    LEVEL_SCRIPT_RENEWAL = 4,
+    /* Scripts may call blocking commands, which then do not block. */
+    LEVEL_SCRIPT_BLOCKING = 4,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 4,
