@@ -61,6 +61,10 @@ enum {
     LEVEL_WATCH_ABSENT = 4,
     /* DUMP of a stream does not count nodes whose entries are all trimmed. */
     LEVEL_STREAM_DUMP = 4,
+    /* ACL checks the keys that a command really uses, and the Redis equivalents of QUORUM. */
+    LEVEL_EXACT_ACL = 4,
+    /* ACL rules may name commands and categories that version 0.2.0 does not know. */
+    LEVEL_ACL_NAMES = 4,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 4,

@@ -77,7 +77,7 @@ static const char *event_of(const struct change *change)
                                              : command_by_id((enum command_id)change->cause)->name;
 }
 
-/* The key's type and, of a string that is not large, the value: as they are now. */
+/* The key's current type, and the value of a string that is not large if the user may GET it. */
 static void put_value(const struct change_feed *feed, struct reply *reply,
                       const struct change *change)
 {
@@ -95,7 +95,8 @@ static void put_value(const struct change_feed *feed, struct reply *reply,
     if (value.type == VALUE_TYPE_STRING) {
         text = value_text(&value, scratch);
     }
-    if (value.type != VALUE_TYPE_STRING || text.size > VALUE_BYTES_MAX) {
+    if (value.type != VALUE_TYPE_STRING || text.size > VALUE_BYTES_MAX ||
+        !acl_allows_key(login_user(feed->session), command_by_id(COMMAND_GET), change->key)) {
         reply_null(reply);
     } else {
         reply_bulk(reply, text);

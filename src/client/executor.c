@@ -10,6 +10,7 @@
 #include "client/node_quarantine.h"
 #include "client/refusal.h"
 #include "client/reply_weight.h"
+#include "client/requirepass.h"
 #include "client/script_calls.h"
 #include "client/script_debug.h"
 #include "client/size_limit.h"
@@ -78,7 +79,9 @@ static const char *find_refusal_of_arguments(const struct session *session,
     reason = reason == NULL ? replicas_up_find_refusal(session->executor->replica, command, flags)
                             : reason;
     reason = reason == NULL ? script_debug_find_refusal(session, command) : reason;
-    return reason;
+    return reason == NULL ? requirepass_find_refusal(session->executor->replica, command, arguments,
+                                                     arguments_count)
+                          : reason;
 }
 
 /* The arguments as the log gets them. */

@@ -81,11 +81,4 @@ enum { EXECUTOR_REFUSAL_BYTES = 160 };
 bool executor_allows(const struct executor *executor, struct slice user, enum command_id id,
                      char *error);
 
-/* Whether a password from "host:port" is to be looked at (guesses.h), and that it was wrong. */
-bool executor_admits_try(struct executor *executor, const char *address);
-void executor_note_wrong_try(struct executor *executor, const char *address);
-
-/* Counts a wrong one, which was refused, for INFO (acl_access_denied_auth). */
-void executor_count_wrong_password(struct executor *executor);
-
 #endif

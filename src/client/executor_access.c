@@ -29,23 +29,7 @@ bool executor_allows(const struct executor *executor, struct slice user, enum co
     return false;
 }
 
-bool executor_admits_try(struct executor *executor, const char *address)
-{
-    return guesses_admit(&executor->guesses, address, executor_now_ms(executor));
-}
-
-void executor_note_wrong_try(struct executor *executor, const char *address)
-{
-    guesses_note_wrong(&executor->guesses, address, executor_now_ms(executor));
-    executor_count_wrong_password(executor);
-}
-
 bool executor_accepts(const struct executor *executor, struct slice user, struct slice password)
 {
     return acl_users_accept(replica_users(executor->replica), user, password);
-}
-
-void executor_count_wrong_password(struct executor *executor)
-{
-    executor->wrong_passwords++;
 }

@@ -13,6 +13,7 @@
 #include "client/monitor.h"
 #include "client/refusal.h"
 #include "client/script_calls.h"
+#include "command/acl_user.h"
 
 /* NULL: it is not from a client of this node, or nobody waits for it any more. */
 static struct session *session_of(const struct applied_command *command)
@@ -176,6 +177,14 @@ static void run_node_command(void *context, struct applied_command *part)
         return;
     }
     size_t before = buf_size(&session->output);
+    if (!acl_allows(login_user(session), run->command, run->arguments, run->arguments_count,
+                    &run->denial)) { /* the user's rules have changed since it was queued */
+        part->reply_start = buf_size(run->reply->out);
+        acl_refuse_part(run->reply, &run->denial);
+        note_denial(part);
+        tell_audit_log(part);
+        return;
+    }
     if (node_command_find(run->command->id) == NULL) {
         run->database = session->database;
         executor_run(executor, run);

@@ -67,6 +67,7 @@ struct executor {
     struct audit audit;
     struct acl_words acl_words;
     struct guesses guesses;
+    uint64_t overdue_login_round; /* the last read round that a login stopped waiting for */
     uint64_t denials[ACL_NO_SORT_OPTION + 1]; /* commands refused to users, by reason */
     uint64_t users_seen;                      /* their generation, as of login_turn */
     struct latency latency;

@@ -22,6 +22,7 @@ static void init(struct executor *executor, uint64_t seed)
     export_init(&executor->export);
     slow_log_init(&executor->slow_log);
     acl_log_init(&executor->acl_log);
+    executor->guesses.seed = hash_mix(seed, 7);
     prng_init(&executor->prng, seed);
 }
 

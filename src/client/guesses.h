@@ -1,42 +1,54 @@
-/* guesses.h -- who tries passwords is slowed down, by address, and nobody else is.
+/* guesses.h -- limits how fast passwords can be guessed, for each pair of address and user.
  *
- * One wrong password a second is a program that was not told of a new one. Where more come, from
- * the fiftieth on few tries of that address are looked at, and the others refused unseen: right
- * ones, too, for else the answer would tell.
+ * After GUESSES_FREE wrong passwords, the pair's next password is checked only GUESSES_PACE_MS after
+ * its last wrong one. A right password waits as well, or the delay would reveal the result. A wrong
+ * password that is sent again reveals nothing, so it neither waits nor counts: a client with a stale
+ * password delays nobody.
  */
 #ifndef QUORUM_CLIENT_GUESSES_H
 #define QUORUM_CLIENT_GUESSES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slice.h"
 
 enum {
-    GUESSES_FREE = 50,          /* wrong ones that cost nothing */
-    GUESSES_PACE_MS = 200,      /* from one try that is looked at to the next, from then on */
-    GUESSES_FORGIVEN_MS = 1000, /* after so long, one of them is forgotten */
-    GUESSES_PLACES = 1024,      /* addresses that are remembered: those of the latest wrong ones */
+    GUESSES_FREE = 50,              /* wrong passwords that cause no delay */
+    GUESSES_MAX = 2 * GUESSES_FREE, /* the count stops here, so the delays end soon after an attack */
+    GUESSES_PACE_MS = 200,
+    GUESSES_FORGIVEN_MS = 1000, /* the count falls by one in this time */
+    GUESSES_REMEMBERED = 8,     /* wrong passwords of one pair */
+    GUESSES_BUCKETS = 256,
+    GUESSES_WAYS = 4, /* pairs in a bucket; a new pair replaces the one with the lowest count */
 };
 
+/* Zeroed memory is valid. */
 struct guesses {
-    struct guesses_place {
-        uint64_t address; /* a hash; 0: free */
+    uint64_t seed;
+    struct guesses_pair {
+        uint64_t key; /* a hash; 0: free */
         uint32_t wrong;
-        uint64_t last_ms; /* up to which wrong ones were forgotten */
-        uint64_t next_ms; /* no further try is looked at before */
-    } places[GUESSES_PLACES];
+        uint32_t next_remembered;
+        uint64_t forgiven_ms; /* the count has been lowered for the time up to here */
+        uint64_t wrong_ms;    /* of the last wrong password that counted */
+        uint64_t remembered[GUESSES_REMEMBERED];
+    } pairs[GUESSES_BUCKETS][GUESSES_WAYS];
 };
 
-/* Whether a try from "host:port" is to be looked at. */
-bool guesses_admit(struct guesses *guesses, const char *address, uint64_t now_ms);
+/* One attempt to log in, as hashes. */
+struct guess {
+    uint64_t pair;
+    uint64_t password;
+};
 
-/* What the others are told. */
-#define GUESSES_REFUSAL                                                                            \
-    "TRYAGAIN too many wrong passwords came from your address: this one was not looked at. Try "   \
-    "again in a second"
+/* address is "host:port". All users that do not exist share one count, so that invented names
+ * cannot fill the table. */
+struct guess guesses_identify(const struct guesses *guesses, const char *address, struct slice user,
+                              bool user_exists, struct slice password);
 
-/* It was wrong. */
-void guesses_note_wrong(struct guesses *guesses, const char *address, uint64_t now_ms);
+/* The time from which the attempt may be checked; 0: at once. */
+uint64_t guesses_due_ms(struct guesses *guesses, struct guess guess, uint64_t now_ms);
+
+void guesses_note_wrong(struct guesses *guesses, struct guess guess, uint64_t now_ms);
 
 #endif

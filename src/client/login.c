@@ -87,18 +87,31 @@ bool login_allows(struct session *session, const struct command *command,
     return false;
 }
 
+static bool may_run(const struct acl_user *user, enum command_id id)
+{
+    const struct command *command = command_by_id(id);
+    const struct slice name = slice_of_string(command->name);
+    struct acl_denial denial;
+    return acl_allows(user, command, &name, 1, &denial);
+}
+
+/* Whether the user may still receive all that the client has asked to be sent. */
 static bool hears_what_it_may(struct session *session)
 {
     const struct acl_user *user = login_user(session);
     return user->is_free ||
-           (pubsub_may_listen(session, user) && change_feed_is_allowed(session, user));
+           (pubsub_may_listen(session, user) && change_feed_is_allowed(session, user) &&
+            (!session_monitors(session) || may_run(user, COMMAND_MONITOR)) &&
+            (!export_is_client(session) || may_run(user, COMMAND_PSYNC) ||
+             may_run(user, COMMAND_SYNC)));
 }
 
 /* In BLPOP, WAIT and the like: the answer may never come. That of ACL LOAD does. */
 static bool waits_for_others(const struct session *session)
 {
     return session->blocked != NULL ||
-           (session->wait_until_ms != 0 && session->last_command->id != COMMAND_ACL_LOAD);
+           (session->wait_until_ms != 0 && session->last_command != NULL &&
+            session->last_command->id != COMMAND_ACL_LOAD);
 }
 
 void login_turn(struct executor *executor)

@@ -79,6 +79,12 @@ static enum execute_result begin_load(struct session *session)
     if (!host->read_users(host->context, &lines, &session->reply)) {
         return EXECUTE_TAKEN;
     }
+    if (acl_users_level(buf_slice(&lines)) >
+        keyspace_level(replica_keyspace(session->executor->replica))) {
+        reply_error(&session->reply, "ERR " ACL_LATER_NAMES);
+        buf_deinit(&lines);
+        return EXECUTE_TAKEN;
+    }
     const struct slice words[] = {SLICE_LITERAL("QUORUM"), SLICE_LITERAL("USERS"),
                                   buf_slice(&lines)};
     enum execute_result result = node_log_ask(session, words, 3);

@@ -79,37 +79,27 @@ enum execute_result node_select(struct session *session, const struct slice *arg
     return EXECUTE_TAKEN;
 }
 
-static void tell_refusal(const struct session *session, struct slice user, const char *reason)
+/* command: AUTH or HELLO, as the client wrote it. Replies with the error, if there is one. */
+static enum password_verdict authenticate(struct session *session, struct slice user,
+                                          struct slice password, struct slice command)
 {
-    audit_note_refusal(session->executor, &(struct audit_refusal){.via = "resp",
-                                                                  .address = session->address,
-                                                                  .user = user,
-                                                                  .reason = reason});
-}
-
-/* command: AUTH or HELLO, as the client wrote it. False after having replied with the error. */
-static bool authenticate(struct session *session, struct slice user, struct slice password,
-                         struct slice command)
-{
-    struct executor *executor = session->executor;
-    uint64_t now_ms = executor_now_ms(executor);
-    if (!guesses_admit(&executor->guesses, session->address, now_ms)) {
-        reply_error(&session->reply, GUESSES_REFUSAL);
-        tell_refusal(session, user, AUDIT_TOO_MANY_TRIES);
-        return false;
-    }
-    if (executor_accepts(executor, user, password)) {
+    enum password_verdict verdict = password_check_decide(session, user, password);
+    switch (verdict) {
+    case PASSWORD_RIGHT:
         login_as(session, user);
         login_tell(session);
-        return true;
+        break;
+    case PASSWORD_WRONG:
+        acl_log_password(session, user, command);
+        reply_error(&session->reply, WRONG_PASSWORD);
+        break;
+    case PASSWORD_NOT_CHECKED:
+        reply_error(&session->reply, PASSWORD_REFUSAL);
+        break;
+    case PASSWORD_WAITS:
+        break;
     }
-    guesses_note_wrong(&executor->guesses, session->address, now_ms);
-    acl_log_password(session, user, command);
-    tell_refusal(session, user, AUDIT_WRONG_PASSWORD);
-    session->wrong_passwords++;
-    executor_count_wrong_password(executor);
-    reply_error(&session->reply, WRONG_PASSWORD);
-    return false;
+    return verdict;
 }
 
 enum execute_result node_auth(struct session *session, const struct slice *arguments,
@@ -119,17 +109,23 @@ enum execute_result node_auth(struct session *session, const struct slice *argum
         reply_error(&session->reply, "ERR syntax error");
         return EXECUTE_TAKEN;
     }
+    if (password_check_waits(session)) {
+        return EXECUTE_STALLED;
+    }
     if (arguments_count == 2 && acl_users_ask_nothing(replica_users(session->executor->replica))) {
+        password_check_cancel(session);
         reply_error(&session->reply,
                     "ERR AUTH <password> called without any password configured for the default "
                     "user. Are you sure your configuration is correct?");
         return EXECUTE_TAKEN;
     }
     struct slice user = arguments_count == 3 ? arguments[1] : SLICE_LITERAL("default");
-    if (authenticate(session, user, arguments[arguments_count - 1], arguments[0])) {
+    enum password_verdict verdict =
+        authenticate(session, user, arguments[arguments_count - 1], arguments[0]);
+    if (verdict == PASSWORD_RIGHT) {
         reply_ok(&session->reply);
     }
-    return EXECUTE_TAKEN;
+    return verdict == PASSWORD_WAITS ? EXECUTE_STALLED : EXECUTE_TAKEN;
 }
 
 bool node_set_name(struct session *session, struct slice name)
@@ -186,17 +182,16 @@ static void reply_hello(struct session *session)
     reply_array(reply, 0);
 }
 
-/* The options of HELLO, taken one after the other; false when an error was replied. */
-static bool take_hello_options(struct session *session, const struct slice *arguments,
-                               uint32_t arguments_count, struct slice *name)
+/* Finds the name, and the user with its password; false when an error was replied. */
+static bool read_hello_options(struct session *session, const struct slice *arguments,
+                               uint32_t arguments_count, struct slice *name,
+                               const struct slice **credentials)
 {
     uint32_t i = 2;
     while (i < arguments_count) {
         uint32_t left = arguments_count - i - 1;
         if (slice_is_word(arguments[i], "auth") && left >= 2) {
-            if (!authenticate(session, arguments[i + 1], arguments[i + 2], arguments[0])) {
-                return false;
-            }
+            *credentials = &arguments[i + 1];
             i += 3;
         } else if (slice_is_word(arguments[i], "setname") && left >= 1) {
             *name = arguments[i + 1];
@@ -226,8 +221,18 @@ enum execute_result node_hello(struct session *session, const struct slice *argu
         }
     }
     struct slice name = {0};
-    if (!take_hello_options(session, arguments, arguments_count, &name)) {
+    const struct slice *credentials = NULL;
+    if (!read_hello_options(session, arguments, arguments_count, &name, &credentials)) {
         return EXECUTE_TAKEN;
+    }
+    if (credentials != NULL) {
+        enum password_verdict verdict =
+            password_check_waits(session)
+                ? PASSWORD_WAITS
+                : authenticate(session, credentials[0], credentials[1], arguments[0]);
+        if (verdict != PASSWORD_RIGHT) {
+            return verdict == PASSWORD_WAITS ? EXECUTE_STALLED : EXECUTE_TAKEN;
+        }
     }
     if (session_needs_auth(session)) {
         reply_error(&session->reply,

@@ -16,6 +16,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/refusal.h"
+#include "command/acl_user.h"
 #include "command/migrate_options.h"
 #include "replica/exec.h"
 #include "replica/remote_call.h"
@@ -361,6 +362,7 @@ enum execute_result node_migrate(struct session *session, const struct slice *ar
     if (replica_is_paused(replica)) {
         return EXECUTE_STALLED; /* the state is between two entries */
     }
+    char denial[ACL_REFUSAL_BYTES];
     switch (session->migration->stage) {
     case MIGRATION_ROUND:
         switch (replica_round_state(replica, session->migration->round)) {
@@ -368,7 +370,13 @@ enum execute_result node_migrate(struct session *session, const struct slice *ar
             return EXECUTE_STALLED;
         case REPLICA_ROUND_FAILED:
             return answer(session, refusal_find_reason(replica));
-        case REPLICA_ROUND_DONE:
+        case REPLICA_ROUND_DONE: /* only now does this node know the user's current rules */
+            node_wait_end(session);
+            if (!login_allows(session, command_by_id(COMMAND_MIGRATE), arguments, arguments_count,
+                              denial)) {
+                return answer(session, denial);
+            }
+            (void)node_wait_begin(session, UINT64_MAX);
             return begin_call(session, arguments, &options, timeout_ms);
         }
         break;

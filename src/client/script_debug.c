@@ -4,6 +4,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/readers.h"
+#include "command/acl_user.h"
 #include "command/meter.h"
 #include "script/debugger.h"
 #include "script/script.h"
@@ -86,7 +87,12 @@ static void run(void *context, const struct dialogue *client)
     keyspace_set_applied_index(eval->keyspace, replica_applied_index(replica) + 1);
     script_engine_set_rest(eval->scripts, NULL, NULL); /* nobody else has to have a turn */
     script_engine_set_debugger(eval->scripts, debugger);
-    command_run(eval);
+    if (acl_allows(eval->user, eval->command, eval->arguments, eval->arguments_count,
+                   &eval->denial)) {
+        command_run(eval);
+    } else { /* the user's rules have changed since the command was taken */
+        acl_refuse(&reply, &eval->denial);
+    }
     debugger_end(debugger);
     client->tell(client->context, buf_slice(&out));
 }
@@ -110,6 +116,7 @@ bool session_debug(struct session *session)
                                    .database = request.database,
                                    .arguments = executor_peek_arguments(session, &request),
                                    .arguments_count = request.arguments_count,
+                                   .user = login_user(session),
                                    .client = session};
     const struct replica_host *host = replica_host(replica);
     const char *error = script_engine_open(replica_scripts(replica))

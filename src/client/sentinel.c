@@ -321,7 +321,8 @@ enum execute_result sentinel_execute(struct session *session, const struct slice
         refuse_unknown(session, arguments[0]);
     } else if (command_resolve(arguments, arguments_count, &session->reply) != NULL) {
         session->last_command = command;
-        (void)executor_run_node(session, command, arguments, arguments_count);
+        session->is_stalled = !executor_run_node(session, command, arguments, arguments_count);
+        result = session->is_stalled ? EXECUTE_STALLED : EXECUTE_TAKEN; /* a login may wait */
     }
     if (result == EXECUTE_TAKEN) {
         session_touch(session);

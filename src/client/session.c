@@ -69,6 +69,8 @@ void session_close(struct session *session)
     }
     if (session->wait_until_ms != 0) {
         session->executor->waiting_count--;
+    }
+    if (session->wait_until_ms != 0 && session->last_command != NULL) { /* not an HTTP login */
         /* What it waits for may happen all the same. */
         audit_note(session, &(struct audit_act){.command = session->last_command,
                                                 .reply = SLICE_LITERAL("-UNKNOWN")});

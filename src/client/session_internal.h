@@ -21,6 +21,7 @@
 #include "client/client_memory.h"
 #include "client/login.h"
 #include "client/numbering.h"
+#include "client/password_check.h"
 #include "client/pubsub.h"
 #include "client/session.h"
 #include "client/tracking.h"
@@ -73,6 +74,7 @@ struct session {
     bool is_evicted; /* killed for what clients take */
     bool is_stalled;
     struct session_login login;
+    struct password_check password_check;
     uint32_t wrong_passwords; /* that it has sent */
     bool is_local_reader;     /* READONLY */
     bool has_tls;

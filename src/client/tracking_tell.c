@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "client/executor_internal.h"
 #include "client/tracking.h"
+#include "command/acl_user.h"
 
 enum {
     /* Of messages in one turn: about a millisecond. The last one may exceed it. */
@@ -262,13 +263,18 @@ static bool concerns(const struct session *session, const struct match *match)
     return !own->is_no_loop || match->key->changer != own->number;
 }
 
+static bool is_reported(struct session *session, const struct match *match)
+{
+    return concerns(session, match) && acl_may_read(login_user(session), match->key->name);
+}
+
 static void tell_group(struct session *session, void *context)
 {
     const struct group *group = context;
     uint64_t count = 0;
     size_t bytes = 0;
     for (uint32_t i = 0; i < group->count; i++) {
-        if (concerns(session, &group->matches[i])) {
+        if (is_reported(session, &group->matches[i])) {
             count++;
             bytes += NAME_FRAMING_BYTES + group->matches[i].key->name.size;
         }
@@ -279,7 +285,7 @@ static void tell_group(struct session *session, void *context)
     }
     reply_array(reply, count);
     for (uint32_t i = 0; i < group->count; i++) {
-        if (concerns(session, &group->matches[i])) {
+        if (is_reported(session, &group->matches[i])) {
             reply_bulk(reply, group->matches[i].key->name);
         }
     }

@@ -11,11 +11,11 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "command/acl_names.h"
 #include "command/acl_user.h"
 #include "command/command_docs.h"
 #include "command/command_support.h"
 
-#define UNKNOWN_COMMAND "Unknown command or category name in ACL"
 #define NONE ROW_INDEX_NONE
 
 enum { SET_WORDS = (COMMAND_ID_COUNT + 63) / 64, HASHED_BYTES = 256 };
@@ -226,8 +226,11 @@ static const char *apply_first(struct acl_commands *commands, struct slice rule,
     const uint8_t *bar = rule.size == 0 ? NULL : memchr(rule.bytes, '|', rule.size);
     size_t size = bar == NULL ? rule.size : (size_t)(bar - rule.bytes);
     const struct command *command = command_lookup(slice_of(rule.bytes, size));
-    if (bar == NULL || command == NULL) {
-        return UNKNOWN_COMMAND;
+    if (bar == NULL) {
+        return ACL_UNKNOWN_NAME;
+    }
+    if (command == NULL) { /* "+failover|abort" allows nothing here, and is not kept */
+        return is_allowed && acl_names_are_used(rule) ? NULL : ACL_UNKNOWN_NAME;
     }
     struct slice first = slice_of(bar + 1, rule.size - size - 1);
     bar = first.size == 0 ? NULL : memchr(first.bytes, '|', first.size);
@@ -236,10 +239,10 @@ static const char *apply_first(struct acl_commands *commands, struct slice rule,
             bar != NULL && command_lookup_subcommand(
                                command, slice_of(first.bytes, (size_t)(bar - first.bytes))) != NULL;
         return is_known && is_allowed ? "Allowing first-arg of a subcommand is not supported"
-                                      : UNKNOWN_COMMAND;
+                                      : ACL_UNKNOWN_NAME;
     }
     if (!is_allowed || bar != NULL) {
-        return UNKNOWN_COMMAND;
+        return ACL_UNKNOWN_NAME;
     }
     if (first.size == 0 || !acl_is_one_word(first)) {
         return "Syntax error";
@@ -302,7 +305,7 @@ static void apply_set(struct acl_commands *commands, struct slice text,
     set_change(&commands->repeated, members, false);
     struct acl_command_set without = remove_covered(commands, text);
     if (set_equals(&without, &commands->allowed) && !has_repeated(commands) &&
-        !has_firsts(commands, members)) {
+        !has_firsts(commands, members) && !acl_names_have(text)) {
         return;
     }
     /* These rules are never looked up, so any hash will do that spreads them. */
@@ -327,15 +330,17 @@ const char *acl_commands_apply(struct acl_commands *commands, struct slice rule,
         return NULL;
     }
     if (rule.size > 0 && rule.bytes[0] == '@') {
-        if (!set_add_category(&members, slice_of(rule.bytes + 1, rule.size - 1))) {
-            return UNKNOWN_COMMAND;
+        if (!set_add_category(&members, slice_of(rule.bytes + 1, rule.size - 1)) &&
+            !acl_names_have(rule)) {
+            return ACL_UNKNOWN_NAME;
         }
     } else {
         const struct command *command = command_lookup_full(rule);
-        if (command == NULL) {
+        if (command == NULL && !acl_names_have(rule)) {
             return apply_first(commands, rule, is_allowed);
         }
-        for (uint32_t i = 0, count = command_subcommands_count(command); i <= count; i++) {
+        uint32_t count = command == NULL ? 0 : 1 + command_subcommands_count(command);
+        for (uint32_t i = 0; i < count; i++) {
             set_add(&members, command->id + i);
         }
     }
@@ -366,6 +371,28 @@ bool acl_commands_allow(const struct acl_commands *commands, enum command_id id,
     }
     uint32_t rule = first_argument == NULL ? NONE : find_first(commands, id, *first_argument);
     return rule != NONE && is_in_effect(commands, rule);
+}
+
+bool acl_commands_allow_by_name(const struct acl_commands *commands, enum command_id id)
+{
+    for (uint32_t i = commands->sets_count; i > 0; i--) {
+        const struct acl_set_rule *set = &commands->sets[i - 1];
+        if (set_has(&set->members, id) && text_of(commands, set->rule).bytes[0] != '@') {
+            return commands->rules[set->rule].is_allowed && set_has(&commands->allowed, id);
+        }
+    }
+    return false;
+}
+
+bool acl_commands_deny_name(const struct acl_commands *commands, const char *name)
+{
+    for (uint32_t i = 0; i < commands->sets_count; i++) {
+        uint32_t rule = commands->sets[i].rule;
+        if (slice_is_word(text_of(commands, rule), name)) {
+            return !commands->rules[rule].is_allowed;
+        }
+    }
+    return false;
 }
 
 bool acl_commands_are_all(const struct acl_commands *commands)

@@ -2,7 +2,8 @@
  *
  * The description is part of the replicated state, so which rules it keeps must never change. A new
  * rule replaces an equal rule and the rules about parts of the same command. It is appended only if
- * the permissions would differ without it.
+ * the permissions would differ without it. A rule with a name of acl_names.h is always kept: it
+ * takes effect when a later version has that command, and the description stays the same.
  */
 #ifndef QUORUM_COMMAND_ACL_COMMANDS_H
 #define QUORUM_COMMAND_ACL_COMMANDS_H
@@ -38,6 +39,8 @@ struct acl_commands {
 /* Frees the memory; afterwards nothing is allowed. */
 void acl_commands_deinit(struct acl_commands *commands);
 
+#define ACL_UNKNOWN_NAME "Unknown command or category name in ACL"
+
 /* Applies "get", "config|get", "select|0" or "@read". Returns the error, or NULL. */
 const char *acl_commands_apply(struct acl_commands *commands, struct slice rule, bool is_allowed);
 
@@ -47,6 +50,12 @@ void acl_commands_copy(struct acl_commands *out, const struct acl_commands *comm
 /* first_argument: NULL if the command has none. */
 bool acl_commands_allow(const struct acl_commands *commands, enum command_id id,
                         const struct slice *first_argument);
+
+/* Whether a rule that names the command or its container allows it, and not only a category. */
+bool acl_commands_allow_by_name(const struct acl_commands *commands, enum command_id id);
+
+/* Whether the description has the rule "-name". */
+bool acl_commands_deny_name(const struct acl_commands *commands, const char *name);
 
 /* Whether the description is exactly "+@all". */
 bool acl_commands_are_all(const struct acl_commands *commands);

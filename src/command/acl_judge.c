@@ -1,6 +1,8 @@
 /* acl_judge.c -- whether a user may run a command: see acl_user.h. */
 #include <stdio.h>
 
+#include "base/level.h"
+#include "command/acl_equivalents.h"
 #include "command/acl_user.h"
 #include "command/command_keys.h"
 
@@ -90,17 +92,32 @@ static const char *find_sort_option(const struct slice *arguments, uint32_t coun
     return NULL;
 }
 
-/* What a selector has against a command, and in *argument where that stands. */
-static enum acl_reason judge(const struct acl_selector *selector, const struct command *command,
-                             const struct slice *arguments, uint32_t count, uint32_t *argument)
+/* False if nodes of version 0.2.0 may apply the command too, and must come to the same verdict. */
+static bool is_exact(const struct acl_call *call)
 {
+    const struct command_context *context = call->context;
+    return context == NULL || !context->is_applied ||
+           keyspace_level(context->keyspace) >= LEVEL_EXACT_ACL;
+}
+
+/* What a selector has against a command, and in *argument where that stands. */
+static enum acl_reason judge(const struct acl_selector *selector, const struct acl_call *call,
+                             uint32_t *argument)
+{
+    const struct command *command = call->command;
+    const struct slice *arguments = call->arguments;
+    uint32_t count = call->count;
     if (!allows_command(selector, command, arguments, count)) {
         return ACL_NO_COMMAND;
     }
     if (!selector->keys.is_all) {
         struct command_keys keys;
         struct command_key key;
-        command_keys_begin(&keys, command, arguments, count);
+        if (is_exact(call)) {
+            command_keys_begin_exact(&keys, command, arguments, count);
+        } else {
+            command_keys_begin(&keys, command, arguments, count);
+        }
         while (command_keys_next(&keys, &key)) {
             if (!acl_patterns_match(&selector->keys, arguments[key.argument],
                                     rights_for(key.flags))) {
@@ -123,17 +140,17 @@ static enum acl_reason judge(const struct acl_selector *selector, const struct c
 }
 
 /* Of an otherwise allowed SORT. */
-static bool allows_sort(const struct acl_user *user, const struct command *command,
-                        const struct slice *arguments, uint32_t count, struct acl_denial *denial)
+static bool allows_sort(const struct acl_user *user, const struct acl_call *call,
+                        struct acl_denial *denial)
 {
-    const char *option = command->id == COMMAND_SORT || command->id == COMMAND_SORT_RO
-                             ? find_sort_option(arguments, count)
+    const char *option = call->command->id == COMMAND_SORT || call->command->id == COMMAND_SORT_RO
+                             ? find_sort_option(call->arguments, call->count)
                              : NULL;
     uint32_t argument;
     for (uint32_t i = 0; i < user->selectors_count && option != NULL; i++) {
         const struct acl_selector *selector = &user->selectors[i];
         if (reads_all_keys(selector) &&
-            judge(selector, command, arguments, count, &argument) == ACL_ALLOWED) {
+            judge(selector, call, &argument) == ACL_ALLOWED) {
             option = NULL;
         }
     }
@@ -143,28 +160,47 @@ static bool allows_sort(const struct acl_user *user, const struct command *comma
     return option == NULL;
 }
 
-bool acl_allows_slow(const struct acl_user *user, const struct command *command,
-                     const struct slice *arguments, uint32_t arguments_count,
+/* Checks an otherwise allowed subcommand of QUORUM. */
+static bool allows_equivalents(const struct acl_user *user, const struct acl_call *call,
+                               struct acl_denial *denial)
+{
+    const char *denied = acl_equivalents_find_denied(user, call->command);
+    if (denied == NULL || !is_exact(call)) {
+        return true;
+    }
+    *denial = (struct acl_denial){ACL_NO_COMMAND, slice_of_string(denied)};
+    return false;
+}
+
+bool acl_allows_slow(const struct acl_user *user, const struct acl_call *call,
                      struct acl_denial *denial)
 {
     enum acl_reason nearest = ACL_ALLOWED;
     uint32_t nearest_argument = 0;
     for (uint32_t i = 0; i < user->selectors_count; i++) {
         uint32_t argument = 0;
-        enum acl_reason reason =
-            judge(&user->selectors[i], command, arguments, arguments_count, &argument);
+        enum acl_reason reason = judge(&user->selectors[i], call, &argument);
         if (reason == ACL_ALLOWED) {
-            return allows_sort(user, command, arguments, arguments_count, denial);
+            return allows_sort(user, call, denial) && allows_equivalents(user, call, denial);
         }
         if (reason > nearest || (reason == nearest && argument > nearest_argument)) {
             nearest = reason;
             nearest_argument = argument;
         }
     }
-    *denial =
-        (struct acl_denial){nearest, nearest == ACL_NO_COMMAND ? slice_of_string(command->name)
-                                                               : arguments[nearest_argument]};
+    *denial = (struct acl_denial){nearest, nearest == ACL_NO_COMMAND
+                                               ? slice_of_string(call->command->name)
+                                               : call->arguments[nearest_argument]};
     return false;
+}
+
+bool acl_may_read(const struct acl_user *user, struct slice key)
+{
+    bool is_allowed = user->is_free;
+    for (uint32_t i = 0; i < user->selectors_count && !is_allowed; i++) {
+        is_allowed = acl_patterns_match(&user->selectors[i].keys, key, ACL_READS);
+    }
+    return is_allowed;
 }
 
 bool acl_allows_key(const struct acl_user *user, const struct command *command, struct slice key)

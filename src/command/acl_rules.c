@@ -5,6 +5,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "command/acl_names.h"
 #include "command/acl_user.h"
 
 #define SYNTAX "Syntax error"
@@ -76,7 +77,8 @@ static const char *apply_channel(struct acl_selector *selector, struct slice cha
 /* ---- Selectors ---- */
 
 /* Returns what is wrong, or NULL. */
-static const char *apply_to_selector(struct acl_selector *selector, struct slice word)
+static const char *apply_to_selector(const struct acl_user *user, struct acl_selector *selector,
+                                     struct slice word)
 {
     if (slice_is_word(word, "allkeys") || slice_is_word(word, "~*")) {
         acl_patterns_clear(&selector->keys, true);
@@ -97,6 +99,9 @@ static const char *apply_to_selector(struct acl_selector *selector, struct slice
     } else if (word.bytes[0] == '&') {
         return apply_channel(selector, behind(word, 1));
     } else if (word.bytes[0] == '+' || word.bytes[0] == '-') {
+        if (user->refuses_later_names && acl_names_are_used(behind(word, 1))) {
+            return ACL_UNKNOWN_NAME;
+        }
         return acl_commands_apply(&selector->commands, behind(word, 1), word.bytes[0] == '+');
     } else {
         return SYNTAX;
@@ -118,7 +123,7 @@ static const char *add_selector(struct acl_user *user, struct slice text)
     const char *error = NULL;
     for (struct slice word; error == NULL && (word = slice_take_word(&rest)).size > 0;) {
         bool is_end = word.bytes[word.size - 1] == ')'; /* whoever reads it again will think so */
-        error = is_end ? SYNTAX : apply_to_selector(selector, word);
+        error = is_end ? SYNTAX : apply_to_selector(user, selector, word);
     }
     return error;
 }
@@ -263,7 +268,7 @@ static const char *apply(struct acl_user *user, struct password_edits *edits, st
     } else if (word.size > 0 && word.bytes[0] == '(') {
         return add_selector(user, word);
     } else {
-        return apply_to_selector(&user->selectors[0], word);
+        return apply_to_selector(user, &user->selectors[0], word);
     }
     return NULL;
 }

@@ -27,6 +27,7 @@ struct acl_user {
     struct slice name;
     uint64_t since;      /* index of the entry that made him: another of his name has another */
     bool gives_channels; /* who or what is new or reset here may hear all channels */
+    bool refuses_later_names; /* rules are applied below LEVEL_ACL_NAMES: acl_names.h */
     bool is_on;
     bool has_no_password; /* any will do */
     enum acl_sanitize sanitize;
@@ -85,19 +86,41 @@ void acl_describe_channels(const struct acl_selector *selector, struct buf *out)
 
 /* ---- Judging (acl_judge.c) ---- */
 
-/* Whether a user may run a command, of whose arguments some may be missing. NULL: whoever is bound
- * by no rules, such as a node itself. */
-bool acl_allows_slow(const struct acl_user *user, const struct command *command,
-                     const struct slice *arguments, uint32_t arguments_count,
+/* A command with its arguments, some of which may be missing. */
+struct acl_call {
+    const struct command *command;
+    const struct slice *arguments;
+    uint32_t count;
+    const struct command_context *context; /* that runs the command; NULL: none does yet */
+};
+
+bool acl_allows_slow(const struct acl_user *user, const struct acl_call *call,
                      struct acl_denial *denial);
 
+/* Whether a user may run a command. No rules apply to the user NULL, which is a node itself. */
 static inline bool acl_allows(const struct acl_user *user, const struct command *command,
                               const struct slice *arguments, uint32_t arguments_count,
                               struct acl_denial *denial)
 {
     return user == NULL || user->is_free ||
-           acl_allows_slow(user, command, arguments, arguments_count, denial);
+           acl_allows_slow(user, &(struct acl_call){command, arguments, arguments_count, NULL},
+                           denial);
 }
+
+/* Whether the user of a context may run a command. If all nodes apply the command, the check is
+ * that of the cluster's feature level. */
+static inline bool acl_context_allows(const struct command_context *context,
+                                      const struct command *command, const struct slice *arguments,
+                                      uint32_t arguments_count, struct acl_denial *denial)
+{
+    const struct acl_user *user = context->user;
+    return user == NULL || user->is_free ||
+           acl_allows_slow(user, &(struct acl_call){command, arguments, arguments_count, context},
+                           denial);
+}
+
+/* Whether any selector lets the user read a key. */
+bool acl_may_read(const struct acl_user *user, struct slice key);
 
 /* Whether he may read a key with a command that names none. */
 bool acl_allows_key(const struct acl_user *user, const struct command *command, struct slice key);

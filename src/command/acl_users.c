@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "kv/value.h"
 
@@ -278,12 +279,41 @@ bool acl_users_read(struct acl_users *users, struct slice line, struct buf *erro
     }
     struct acl_user *user = acl_user_create(name);
     user->since = 1; /* until it is known */
+    user->refuses_later_names = users->refuses_later_names;
+    user->gives_channels = users->gives_channels;
+    user->selectors[0].channels.is_all = users->gives_channels;
     if (!acl_user_apply_line(user, line, error)) {
         acl_user_destroy(user);
         return false;
     }
     place_unsorted(users, user);
     return true;
+}
+
+bool acl_users_read_all(struct acl_users *users, struct slice text, struct buf *error)
+{
+    bool is_good = true;
+    while (text.size > 0 && is_good) {
+        const uint8_t *end = memchr(text.bytes, '\n', text.size);
+        size_t size = end == NULL ? text.size : (size_t)(end - text.bytes);
+        is_good = acl_users_read(users, slice_of(text.bytes, size), error);
+        size += size < text.size;
+        text = slice_of(text.bytes + size, text.size - size);
+    }
+    acl_users_sort(users);
+    return is_good;
+}
+
+uint32_t acl_users_level(struct slice text)
+{
+    struct acl_users users;
+    struct buf error = {0};
+    acl_users_init(&users);
+    users.refuses_later_names = true;
+    bool is_known = acl_users_read_all(&users, text, &error);
+    acl_users_deinit(&users);
+    buf_deinit(&error);
+    return is_known ? LEVEL_USERS : LEVEL_ACL_NAMES;
 }
 
 void acl_users_write(const struct acl_users *users, struct buf *out)

@@ -16,6 +16,8 @@ struct acl_users {
     struct row_index unsorted; /* of all rows by name, from acl_users_read to acl_users_sort */
     uint64_t generation;       /* counts changes: a user that was found before may be gone since */
     bool are_awaited;          /* the cluster's first ones are on their way into the log */
+    bool gives_channels;       /* acl_users_read passes these two on to each user */
+    bool refuses_later_names;
     /* The hash of this node's requirepass, which its clients may log in as "default" with, beside
      * his passwords in the cluster; they have to. Without is_set: there is none. */
     struct {
@@ -60,6 +62,18 @@ uint32_t acl_users_remove(struct acl_users *users, struct keyspace *keyspace,
 MUST_CHECK bool acl_users_read(struct acl_users *users, struct slice line, struct buf *error);
 /* Must follow the last acl_users_read, before the users are used in any other way. */
 void acl_users_sort(struct acl_users *users);
+
+/* Reads all lines of a text, and sorts the users. False after having appended to error what is
+ * wrong. */
+MUST_CHECK bool acl_users_read_all(struct acl_users *users, struct slice text, struct buf *error);
+
+/* The feature level that the rules of such lines need. */
+uint32_t acl_users_level(struct slice text);
+
+/* The reason why such lines cannot be used yet. */
+#define ACL_LATER_NAMES                                                                            \
+    "the users cannot be loaded before all nodes know their rules: finish the upgrade, or remove "  \
+    "the rules that name commands which version 0.2.0 lacks"
 
 /* Appends such lines, without passwords in the clear. */
 void acl_users_write(const struct acl_users *users, struct buf *out);

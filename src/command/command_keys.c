@@ -57,6 +57,7 @@ static int64_t find_sort_store(const struct command_keys *keys)
         struct slice word = keys->arguments[i];
         if (slice_is_word(word, "store")) {
             found = (int64_t)i + 1;
+            i += keys->is_exact;
         } else if (slice_is_word(word, "limit")) {
             i += 2;
         } else if (slice_is_word(word, "by") || slice_is_word(word, "get")) {
@@ -66,9 +67,42 @@ static int64_t find_sort_store(const struct command_keys *keys)
     return found;
 }
 
-/* Behind the first such keyword at its position or later. 0: none. */
+/* The position after STREAMS. A group or a consumer may have that name, too. 0: none. */
+static int64_t find_streams(const struct command_keys *keys)
+{
+    for (uint32_t i = 1; i + 1 < keys->count; i++) {
+        if (slice_is_word(keys->arguments[i], "streams")) {
+            return (int64_t)i + 1;
+        }
+        i += slice_is_word(keys->arguments[i], "group") ? 2 : 0;
+    }
+    return 0;
+}
+
+/* GEORADIUS writes to the operand of its last STORE or STOREDIST. 0: that is not this keyword. */
+static int64_t find_geo_store(const struct command_keys *keys, const struct key_spec *spec)
+{
+    int64_t found = 0;
+    for (uint32_t i = (uint32_t)spec->first; i + 1 < keys->count; i++) {
+        struct slice word = keys->arguments[i];
+        if (slice_is_word(word, "store") || slice_is_word(word, "storedist")) {
+            i++;
+            found = slice_is_same_word(word, spec->keyword) ? i : 0;
+        }
+    }
+    return found;
+}
+
+/* The position after the keyword of a specification. 0: none. */
 static int64_t find_keyword(const struct command_keys *keys, const struct key_spec *spec)
 {
+    enum command_id id = keys->command->id;
+    if (keys->is_exact && id == COMMAND_XREADGROUP) {
+        return find_streams(keys);
+    }
+    if (keys->is_exact && (id == COMMAND_GEORADIUS || id == COMMAND_GEORADIUSBYMEMBER)) {
+        return find_geo_store(keys, spec);
+    }
     for (uint32_t i = (uint32_t)spec->first; i + 1 < keys->count; i++) {
         if (slice_is_same_word(keys->arguments[i], spec->keyword)) {
             return (int64_t)i + 1;
@@ -130,6 +164,25 @@ void command_keys_begin(struct command_keys *keys, const struct command *command
         begin_migrate(keys);
     } else if (command_has_keys(command)) {
         keys->specs = command_docs_of(command)->key_specs;
+    }
+}
+
+/* Redis specifies no keys for DEBUG. */
+static const char *find_debug_specs(struct slice subcommand)
+{
+    if (slice_is_word(subcommand, "object") || slice_is_word(subcommand, "digest-value")) {
+        return "RO/access@2:-1";
+    }
+    return slice_is_word(subcommand, "diverge") ? "OW/update@2" : NULL;
+}
+
+void command_keys_begin_exact(struct command_keys *keys, const struct command *command,
+                              const struct slice *arguments, uint32_t count)
+{
+    command_keys_begin(keys, command, arguments, count);
+    keys->is_exact = true;
+    if (command->id == COMMAND_DEBUG && count > 2) {
+        keys->specs = find_debug_specs(arguments[1]);
     }
 }
 

@@ -15,6 +15,7 @@ struct command_keys {
     const struct slice *arguments;
     uint32_t count;
     bool is_broken; /* there are not as many keys as the arguments say, or they make no sense */
+    bool is_exact;  /* see command_keys_begin_exact */
     const char *specs;
     struct slice flags; /* of the specification under way */
     int64_t next;
@@ -28,6 +29,11 @@ bool command_has_keys(const struct command *command);
 /* Begins a walk. It borrows the arguments, of which some may be missing. */
 void command_keys_begin(struct command_keys *keys, const struct command *command,
                         const struct slice *arguments, uint32_t count);
+
+/* Begins a walk over the keys that the handler uses. COMMAND GETKEYS answers as Redis 7.0 does,
+ * which misses a key if an option is repeated, or if an operand looks like an option. */
+void command_keys_begin_exact(struct command_keys *keys, const struct command *command,
+                              const struct slice *arguments, uint32_t count);
 
 /* The next key; false: there is none, or is_broken. */
 MUST_CHECK bool command_keys_next(struct command_keys *keys, struct command_key *out);

@@ -169,7 +169,7 @@ static void note(const struct command_context *inner, enum command_moment moment
 /* The same for the rights of the script's user. */
 static const char *find_denial(const struct running *running, struct command_context *inner)
 {
-    return acl_allows(running->context->user, inner->command, inner->arguments,
+    return acl_context_allows(running->context, inner->command, inner->arguments,
                       inner->arguments_count, &inner->denial)
                ? NULL
                : acl_script_refusal(&inner->denial);
@@ -219,7 +219,7 @@ static int may_call(void *context, const struct slice *arguments, uint32_t argum
     struct acl_denial denial;
     return command == NULL
                ? -1
-               : acl_allows(running->context->user, command, arguments, arguments_count, &denial);
+               : acl_context_allows(running->context, command, arguments, arguments_count, &denial);
 }
 
 /* Reads numkeys, which may be 0 here; false after an error. */

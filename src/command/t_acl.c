@@ -1,4 +1,5 @@
 /* t_acl.c -- ACL: users, made and changed by the log, so on all nodes at one index. */
+#include "base/level.h"
 #include "command/acl_users.h"
 #include "command/command_docs.h"
 #include "command/command_handlers.h"
@@ -25,6 +26,11 @@ static bool gives_channels(const struct command_context *context)
            slice_equals(context->arguments[3], SLICE_LITERAL(ACL_GIVES_CHANNELS));
 }
 
+static bool refuses_later_names(const struct command_context *context)
+{
+    return keyspace_level(context->keyspace) < LEVEL_ACL_NAMES;
+}
+
 void handle_acl_setuser(struct command_context *context)
 {
     struct slice name = context->arguments[2];
@@ -36,6 +42,7 @@ void handle_acl_setuser(struct command_context *context)
     const struct acl_user *known = acl_users_find(context->users, name);
     struct acl_user *user = known == NULL ? acl_user_create(name) : acl_user_copy(known);
     struct buf error = {0};
+    user->refuses_later_names = refuses_later_names(context);
     user->gives_channels = first > 3;
     user->selectors[0].channels.is_all |= user->gives_channels && known == NULL;
     if (acl_user_apply(user, context->arguments + first, context->arguments_count - first,
@@ -85,26 +92,6 @@ void handle_acl_users(struct command_context *context)
     }
 }
 
-/* Takes users out of lines of "user NAME RULE...", as they are in files. False after an error. */
-static bool read_users(struct command_context *context, struct slice text, struct acl_users *out)
-{
-    struct buf error = {0};
-    bool is_good = true;
-    while (text.size > 0 && is_good) {
-        const uint8_t *end = memchr(text.bytes, '\n', text.size);
-        size_t size = end == NULL ? text.size : (size_t)(end - text.bytes);
-        is_good = acl_users_read(out, slice_of(text.bytes, size), &error);
-        size += size < text.size;
-        text = slice_of(text.bytes + size, text.size - size);
-    }
-    acl_users_sort(out);
-    if (!is_good) {
-        reply_reason(context->reply, &error);
-    }
-    buf_deinit(&error);
-    return is_good;
-}
-
 /* All of them take the place of all that there are, or none does. "default" is as if he had never
  * been changed, if nothing is said of him. With NX nothing is done once somebody changed a user. */
 void handle_quorum_users(struct command_context *context)
@@ -115,11 +102,16 @@ void handle_quorum_users(struct command_context *context)
         reply_ok(context->reply);
         return;
     }
+    struct buf error = {0};
     acl_users_init(&users);
-    if (read_users(context, context->arguments[context->arguments_count - 1], &users)) {
+    users.refuses_later_names = refuses_later_names(context);
+    if (acl_users_read_all(&users, context->arguments[context->arguments_count - 1], &error)) {
         acl_users_replace(context->users, context->keyspace, &users);
         reply_ok(context->reply);
+    } else {
+        reply_reason(context->reply, &error);
     }
+    buf_deinit(&error);
     acl_users_deinit(&users);
 }
 
@@ -217,9 +209,11 @@ void handle_acl_dryrun(struct command_context *context)
         return;
     }
     struct acl_denial denial;
+    struct command_context as_user = *context;
+    as_user.user = user;
     if (!command_accepts_count(command, count)) {
         command_refuse_count(command, context->reply);
-    } else if (acl_allows(user, command, words, count, &denial)) {
+    } else if (acl_context_allows(&as_user, command, words, count, &denial)) {
         reply_ok(context->reply);
     } else {
         reply_dry_denial(context->reply, &denial);

@@ -3,12 +3,15 @@
  *
  * RFC 7617 and RFC 6750. A name that is no user's stands for "default": programs that have to give
  * one give any.
+ *
+ * The first request with given credentials on a connection is a login (client/password_check.h),
+ * and may wait. Later requests with the same credentials are only compared with this node's users.
  */
 #include <string.h>
 
 #include "base/base64.h"
 #include "client/audit.h"
-#include "client/guesses.h"
+#include "client/password_check.h"
 #include "net/http_internal.h"
 
 #define DEFAULT SLICE_LITERAL("default")
@@ -45,24 +48,85 @@ static bool split_basic(struct slice credentials, struct buf *decoded, struct sl
     return colon != NULL;
 }
 
-/* Whether the header's user, or "default", is let in; he is request->user then. */
-static bool let_in(struct http_request *request, struct slice header)
+static struct executor *executor_of_request(const struct http_request *request)
 {
-    const struct executor *executor = executor_of(request->server->loop->replica);
-    struct buf decoded = {0};
+    return executor_of(request->server->loop->replica);
+}
+
+/* Sets request->user, and *password, which may point into decoded. False: there is no password. */
+static bool read_credentials(struct http_request *request, struct slice header, struct buf *decoded,
+                             struct slice *password)
+{
     struct slice credentials;
     struct slice user = DEFAULT;
-    struct slice password = {0};
-    bool has_password = credentials_of(header, "bearer", &password) ||
+    bool has_password = credentials_of(header, "bearer", password) ||
                         (credentials_of(header, "basic", &credentials) &&
-                         split_basic(credentials, &decoded, &user, &password));
-    user = executor_knows_user(executor, user) ? user : DEFAULT;
-    bool is_default = slice_equals(user, DEFAULT);
-    bool is_right = (is_default && executor_is_open(executor)) ||
-                    (has_password && executor_accepts(executor, user, password));
-    buf_append_slice(&request->user, user);
+                         split_basic(credentials, decoded, &user, password));
+    buf_clear(&request->user);
+    buf_append_slice(&request->user,
+                     executor_knows_user(executor_of_request(request), user) ? user : DEFAULT);
+    return has_password;
+}
+
+static bool needs_no_password(const struct http_request *request)
+{
+    return slice_equals(buf_slice(&request->user), DEFAULT) &&
+           executor_is_open(executor_of_request(request));
+}
+
+/* Whether the connection has logged in with these credentials, and they are still right. */
+static bool is_logged_in(struct http_request *request, struct slice header)
+{
+    if (!slice_equals(header, buf_slice(&request->connection->credentials))) {
+        return false;
+    }
+    struct buf decoded = {0};
+    struct slice password = {0};
+    bool has_password = read_credentials(request, header, &decoded, &password);
+    bool is_right = needs_no_password(request) ||
+                    (has_password && executor_accepts(executor_of_request(request),
+                                                      buf_slice(&request->user), password));
     buf_deinit(&decoded);
     return is_right;
+}
+
+/* The login waits in a session of its own, like a command. */
+static void begin_login(struct http_request *request)
+{
+    const struct session_options options = {.kind = SESSION_HTTP,
+                                            .owner = request,
+                                            .address = request->connection->address,
+                                            .local_address = "http",
+                                            .descriptor = -1};
+    request->session = session_open(executor_of_request(request), &options);
+    request->is_logging_in = true;
+    http_request_defer(request);
+}
+
+static enum password_verdict log_in(struct http_request *request, struct slice header)
+{
+    if (!request->is_logging_in) {
+        begin_login(request);
+    }
+    if (password_check_waits(request->session)) {
+        return PASSWORD_WAITS;
+    }
+    struct buf decoded = {0};
+    struct slice password = {0};
+    bool has_password = read_credentials(request, header, &decoded, &password);
+    enum password_verdict verdict = PASSWORD_RIGHT;
+    if (needs_no_password(request)) {
+        password_check_cancel(request->session);
+    } else { /* no user has the empty name, so a header without a password is always wrong */
+        struct slice user = has_password ? buf_slice(&request->user) : SLICE_LITERAL("");
+        verdict = password_check_decide(request->session, user, has_password ? password : header);
+    }
+    buf_deinit(&decoded);
+    if (verdict != PASSWORD_WAITS) {
+        request->is_logging_in = false;
+        http_request_end_session(request);
+    }
+    return verdict;
 }
 
 void http_note_refusal(const struct http_request *request, const char *reason)
@@ -74,37 +138,50 @@ void http_note_refusal(const struct http_request *request, const char *reason)
     audit_note_refusal(executor_of(request->server->loop->replica), &refusal);
 }
 
-static void note_wrong_password(const struct http_request *request)
+static void ask_for_password(struct http_request *request, const char *reason)
 {
-    struct http_server *server = request->server;
-    executor_note_wrong_try(executor_of(server->loop->replica), request->connection->address);
-    client_warn(&server->warnings, server->loop->now_ms, request->connection->address,
-                "HTTP: wrong password");
+    http_reply_header(request, "WWW-Authenticate", "Basic realm=\"quorum\", charset=\"UTF-8\"");
+    http_reply_error(request, 401, reason);
+}
+
+static bool check_anonymous(struct http_request *request)
+{
+    if (executor_is_open(executor_of_request(request))) {
+        buf_append_slice(&request->user, DEFAULT);
+        return true;
+    }
+    http_note_refusal(request, "authentication required");
+    ask_for_password(request, "authentication required");
+    return false;
 }
 
 bool http_auth_check(struct http_request *request)
 {
+    struct http_connection *connection = request->connection;
+    struct http_server *server = request->server;
     struct slice header = slice_of(NULL, 0);
-    bool has_header = http_request_header(request, "authorization", &header);
-    if (has_header && !executor_admits_try(executor_of(request->server->loop->replica),
-                                           request->connection->address)) {
-        http_note_refusal(request, AUDIT_TOO_MANY_TRIES);
-        http_reply_error(request, 429, GUESSES_REFUSAL);
-        return false;
+    if (!http_request_header(request, "authorization", &header) || header.size == 0) {
+        return check_anonymous(request);
     }
-    if (let_in(request, header)) {
+    if (!request->is_logging_in && is_logged_in(request, header)) {
         return true;
     }
-    if (has_header) {
-        note_wrong_password(request);
+    buf_clear(&connection->credentials);
+    switch (log_in(request, header)) {
+    case PASSWORD_RIGHT:
+        buf_append_slice(&connection->credentials, header);
+        return true;
+    case PASSWORD_WRONG:
+        client_warn(&server->warnings, server->loop->now_ms, connection->address,
+                    "HTTP: wrong password");
+        ask_for_password(request, AUDIT_WRONG_PASSWORD);
+        break;
+    case PASSWORD_NOT_CHECKED:
+        http_reply_error(request, 429, PASSWORD_REFUSAL);
+        break;
+    case PASSWORD_WAITS:
+        break;
     }
-    if (!has_header) {
-        buf_clear(&request->user); /* he has not said who he is */
-    }
-    const char *reason = has_header ? AUDIT_WRONG_PASSWORD : "authentication required";
-    http_note_refusal(request, reason);
-    http_reply_header(request, "WWW-Authenticate", "Basic realm=\"quorum\", charset=\"UTF-8\"");
-    http_reply_error(request, 401, reason);
     return false;
 }
 

@@ -45,9 +45,11 @@ static struct http_connection *of(struct connection *socket)
 
 /* ---- Requests ---- */
 
-static bool has_whole_request(const struct http_connection *connection)
+/* Whether a request waits for the server, and not for more bytes from the client. */
+static bool has_waiting_request(const struct http_connection *connection)
 {
-    return connection->request != NULL && connection->request->is_whole;
+    const struct http_request *request = connection->request;
+    return request != NULL && (request->is_whole || request->is_logging_in);
 }
 
 bool http_connection_owes(const struct http_connection *connection)
@@ -58,7 +60,7 @@ bool http_connection_owes(const struct http_connection *connection)
 /* Whether what comes in has to wait. */
 static bool is_held(const struct http_connection *connection)
 {
-    return has_whole_request(connection) || connection->is_writing_value ||
+    return has_waiting_request(connection) || connection->is_writing_value ||
            buf_size(&connection->output) >= UNSENT_BYTES_MAX;
 }
 
@@ -185,7 +187,7 @@ static void leave(struct http_connection *connection)
 /* Closes, or waits for what is to come next. */
 static void settle(struct http_connection *connection)
 {
-    bool is_quiet = !http_connection_owes(connection) && !has_whole_request(connection);
+    bool is_quiet = !http_connection_owes(connection) && !has_waiting_request(connection);
     if (is_quiet && connection->socket.has_ended) {
         http_connection_close(connection);
         return;
@@ -199,7 +201,7 @@ static void settle(struct http_connection *connection)
     if (connection->socket.has_ended || connection->is_shut) {
         leave(connection);
     }
-    if (!http_front_is_amid(&connection->front)) {
+    if (!http_front_is_amid(&connection->front) || has_waiting_request(connection)) {
         http_pace_end(&connection->asking);
     } else if (!connection->asking.is_on) {
         http_pace_begin(&connection->asking, connection->server->loop->now_ms);
@@ -325,7 +327,7 @@ void http_connection_check(struct http_connection *connection)
         return;
     }
     http_pace_end(&connection->taking);
-    if (has_whole_request(connection)) {
+    if (has_waiting_request(connection)) {
         connection->waited_ms = connection->server->loop->now_ms;
         return;
     }
@@ -386,6 +388,7 @@ void http_connection_close(struct http_connection *connection)
     list_remove(&connection->link);
     connection_close(&connection->socket);
     http_value_deinit(&connection->value);
+    buf_deinit(&connection->credentials);
     buf_deinit(&connection->tail);
     buf_deinit(&connection->output);
     mem_free(connection);

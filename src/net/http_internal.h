@@ -87,6 +87,7 @@ struct http_connection {
     struct http_value value;      /* a large one that goes out behind output, */
     struct buf tail;              /* and what follows it */
     struct http_request *request; /* that comes in or waits for its answer; NULL: none */
+    struct buf credentials;       /* the Authorization header of its last login */
     bool is_from_loopback;
     bool is_writing_value;
     bool is_skipping; /* the request was answered before its body had come */
@@ -155,6 +156,7 @@ struct http_request {
     const char *type;       /* of the answer's body; NULL: JSON */
     bool is_kept;           /* the client may keep it, if it asks whether it still holds */
     bool is_whole;          /* its last byte has come */
+    bool is_logging_in;     /* it waits for the check of its password, and its body is not read */
 
     /* The command of a route that is one, until the executor has taken it. */
     struct slice arguments[HTTP_ARGUMENTS_MAX];
@@ -216,6 +218,8 @@ void http_connection_close(struct http_connection *connection);
 
 /* The head is there: refuses what need not wait for the body. */
 void http_route_begin(struct http_request *request);
+/* The session of a request that is logging in was touched. */
+void http_route_resume(struct http_request *request);
 /* The request is whole. */
 void http_route_run(struct http_request *request);
 
@@ -276,7 +280,8 @@ void http_origins_answer(struct http_request *request);
 
 /* ---- http_auth.c ---- */
 
-/* True when no password is set or the request carries it; else false after a 401. */
+/* True when no password is set or the request carries it. False after an error was answered, or
+ * with is_logging_in set: then the call is repeated when the request's session is touched. */
 bool http_auth_check(struct http_request *request);
 /* Whether its user has the right to a command; false after having answered. */
 bool http_auth_check_right(struct http_request *request, enum command_id right);

@@ -64,16 +64,9 @@ static bool admits(struct http_request *request, enum http_access access)
 }
 
 /* The order: may this client talk to us, is there such a thing, may it be done so. */
-void http_route_begin(struct http_request *request)
+static void check_head(struct http_request *request)
 {
     const struct http_route *route = find_route(request);
-    http_origins_tell(request);
-    if (http_origins_are_asked_for(request)) {
-        if (admits(request, HTTP_PUBLIC)) {
-            http_origins_answer(request);
-        }
-        return;
-    }
     if (!admits(request, route == NULL ? HTTP_GUARDED : route->access)) {
         return;
     }
@@ -100,8 +93,30 @@ void http_route_begin(struct http_request *request)
     }
 }
 
+void http_route_begin(struct http_request *request)
+{
+    http_origins_tell(request);
+    if (!http_origins_are_asked_for(request)) {
+        check_head(request);
+    } else if (admits(request, HTTP_PUBLIC)) {
+        http_origins_answer(request);
+    }
+}
+
+void http_route_resume(struct http_request *request)
+{
+    const struct http_connection *connection = request->connection;
+    check_head(request);
+    if (connection->request != NULL && connection->request->is_whole) { /* not answered yet */
+        http_route_run(connection->request);
+    }
+}
+
 void http_route_run(struct http_request *request)
 {
+    if (request->is_logging_in) {
+        return;
+    }
     const char *detail = request->body == NULL ? NULL : http_json_end(request->body);
     if (detail != NULL) {
         http_reply_detail(request, 400, "invalid JSON", detail);

@@ -233,7 +233,11 @@ void http_server_serve(struct http_server *server, struct session *session)
     struct http_request *request = session_owner(session);
     struct http_connection *connection = request->connection;
     ASSERT(request->server == server);
-    http_command_serve(request);
+    if (request->is_logging_in) {
+        http_route_resume(request);
+    } else {
+        http_command_serve(request);
+    }
     http_connection_go_on(connection);
 }
 

@@ -2,6 +2,7 @@
 #include "replica/first_users.h"
 
 #include "base/level.h"
+#include "base/logger.h"
 #include "command/acl_users.h"
 #include "replica/replica_internal.h"
 
@@ -11,6 +12,7 @@ void replica_propose_users(struct replica *replica, struct slice lines)
     if (!acl_users_were_changed(replica->keyspace)) {
         buf_append_slice(&replica->first_users.lines, lines);
     }
+    replica->first_users.level = acl_users_level(buf_slice(&replica->first_users.lines));
     /* Until they are in force nobody is let in as the "default" that they may be about. */
     replica->users->are_awaited = buf_size(&replica->first_users.lines) > 0;
 }
@@ -25,6 +27,13 @@ void first_users_turn(struct replica *replica)
     if (!replica->users->are_awaited || acl_users_were_changed(replica->keyspace)) {
         replica->users->are_awaited = false;
         buf_deinit(&first->lines);
+        return;
+    }
+    if (keyspace_level(replica->keyspace) < first->level) {
+        if (!first->has_warned) {
+            logger_log(LOGGER_WARNING, ACL_LATER_NAMES);
+        }
+        first->has_warned = true;
         return;
     }
     const struct slice words[] = {SLICE_LITERAL("QUORUM"), SLICE_LITERAL("USERS"),

@@ -100,7 +100,7 @@ static void run_handler(struct replica *replica, struct applied_command *command
     struct command_context *run = &command->run;
     size_t before = buf_size(run->reply->out);
     keyspace_set_cause(replica->keyspace, (uint16_t)run->command->id);
-    if (!acl_allows(run->user, command_as_named(run->command, run->arguments), run->arguments,
+    if (!acl_context_allows(run, command_as_named(run->command, run->arguments), run->arguments,
                     run->arguments_count, &run->denial)) {
         refuse(command);
     } else if (command_runs_script(run->command)) {

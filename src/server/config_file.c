@@ -129,7 +129,9 @@ static void apply_line(const struct file *file, struct slice line, const struct 
         return;
     }
     if (slice_is_word(name, "user")) {
-        config_add_user(file->config, line);
+        if (!config_add_user_words(file->config, words)) {
+            fail(file, name, SLICE_LITERAL("only a password or a selector may contain blanks"));
+        }
         return;
     }
     struct buf reason = {0};
@@ -143,6 +145,13 @@ static void apply_line(const struct file *file, struct slice line, const struct 
         fail(file, line, buf_slice(&reason));
     }
     buf_deinit(&reason);
+}
+
+static bool is_unquoted_user(struct slice line)
+{
+    bool has_quotes =
+        memchr(line.bytes, '"', line.size) != NULL || memchr(line.bytes, '\'', line.size) != NULL;
+    return !has_quotes && slice_is_word(slice_take_word(&line), "user");
 }
 
 static void read_line(const struct file *file, struct slice line)
@@ -160,6 +169,8 @@ static void read_line(const struct file *file, struct slice line)
     struct buf reason = {0};
     if (config_words_split(line, &words, &reason)) {
         apply_line(file, line, &words);
+    } else if (is_unquoted_user(line)) { /* it may have any number of rules */
+        config_add_user(file->config, line);
     } else {
         fail(file, line, buf_slice(&reason));
     }

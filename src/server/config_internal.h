@@ -132,7 +132,18 @@ void config_add_user(struct config *config, struct slice line);
 
 /* Reads lines "user NAME RULE..."; source: where they are from, for the error. Appends them without
  * passwords in the clear. False after having appended to error what is wrong. */
-bool config_read_users(struct slice text, const char *source, struct buf *lines, struct buf *error);
+bool config_read_users(const struct config *config, struct slice text, const char *source,
+                       struct buf *lines, struct buf *error);
+
+/* Reads such lines into initialised users. False after having appended to error what is wrong. */
+struct acl_users;
+bool config_parse_users(struct slice text, const char *source, struct acl_users *users,
+                        struct buf *error);
+
+/* Adds a line of a configuration file, whose words may have been quoted. False: a name or a pattern
+ * contains a blank. */
+struct config_words;
+bool config_add_user_words(struct config *config, const struct config_words *words);
 
 /* ---- Addresses (config_address.c) ---- */
 

@@ -227,6 +227,7 @@ bool config_reload_run(struct config_reload *reload, struct config *config, bool
     take_values(reload, config, &fresh, &next);
     if (is_possible(&next, check, context)) {
         is_changed = tell_changes(reload, config, &fresh, &next, has_cluster);
+        config_string_set(&next.users, slice_of_string(fresh.users)); /* only to compare them */
         config_deinit(config);
         *config = next;
     } else {

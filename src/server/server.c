@@ -51,6 +51,7 @@ static void init_identity(struct server *server)
     (void)snprintf(info->sentinel_address, sizeof(info->sentinel_address), "%s",
                    server_sentinel_address(config));
     info->tls_port = config->tls_port;
+    info->has_password = buf_size(&config->requirepass) > 0;
     (void)snprintf(info->version, sizeof(info->version), "%s", version_text());
     replica_tell_memory_options(&config->replica.memory, info);
     server->self_id = node_id_of_name(config->id);
@@ -152,6 +153,7 @@ static bool create_replica(struct server *server, struct server_data *data)
     struct buf users = {0};
     result = server_read_users(config, &users);
     replica_propose_users(server->loop.replica, buf_slice(&users));
+    ignored_users_compare(&server->ignored_users, buf_slice(&users));
     buf_deinit(&users);
     server->state_saved_index = data->state.index;
     server->loop.is_awake = true; /* executor_create began a turn */

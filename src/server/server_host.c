@@ -284,6 +284,8 @@ void server_host_deinit(struct server *server)
     file_rewrite_destroy(server->rewrite);
     file_rewrite_destroy(server->users_rewrite);
     buf_deinit(&server->users_text);
+    ignored_users_deinit(&server->ignored_users);
+    user_reset_deinit(&server->user_reset);
     config_list_clear(&server->rewritten);
 }
 

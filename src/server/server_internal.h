@@ -14,10 +14,12 @@
 #include "replica/replica.h"
 #include "server/config_reload.h"
 #include "server/debug_children.h"
+#include "server/ignored_users.h"
 #include "server/oom_score.h"
 #include "server/server.h"
 #include "server/server_tls.h"
 #include "server/service_notify.h"
+#include "server/user_reset.h"
 #include "storage/audit_file.h"
 #include "storage/data_dir.h"
 #include "storage/disk_reserve.h"
@@ -98,6 +100,8 @@ struct server {
     struct config_list rewritten;       /* the lines that it puts in */
     struct file_rewrite *users_rewrite; /* ACL SAVE under way, or NULL */
     struct buf users_text;              /* what it writes */
+    struct ignored_users ignored_users;
+    struct user_reset user_reset;
     uint64_t cluster_changes; /* of the cluster's options, up to which this node goes by them */
     struct cluster_options cluster_options; /* as this node went by them last */
     struct peer_node_info self_info;
@@ -233,6 +237,8 @@ bool server_rewrite_is_over(struct file_rewrite **rewrite, int *error);
  * logged: they cannot be read. And what the replica asks about them. */
 MUST_CHECK enum result server_read_users(const struct config *config, struct buf *lines);
 void server_users_init(struct server *server);
+/* Appends the text of an ACL file. False after having appended to error what is wrong. */
+bool server_users_read_text(const char *path, struct buf *content, struct buf *error);
 
 /* server_config.c: what it asks about options; and once a turn: has this node go by the cluster's,
  * if they have changed. */

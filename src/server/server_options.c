@@ -71,6 +71,7 @@ void server_apply_options(struct server *server)
     executor_set_options(executor_of(server->loop.replica), &replica);
     replica_tell_memory_options(&replica.memory, &server->self_info);
     tell_address(server);
+    server->self_info.has_password = buf_size(&config->requirepass) > 0;
     peer_net_set_self(server->peers, &server->self_info);
     server_apply_secret(server);
     disk_reserve_set_free_bytes_min(server->reserve, config->disk_free_bytes_min);
@@ -113,4 +114,10 @@ void server_reload(struct server *server)
         server_apply_options(server);
     }
     server_config_tell_ignored(server);
+    struct buf users = {0};
+    if (server_read_users(server->config, &users) == RESULT_OK) {
+        ignored_users_compare(&server->ignored_users, buf_slice(&users));
+    }
+    buf_deinit(&users);
+    user_reset_look_again(&server->user_reset);
 }

@@ -15,23 +15,28 @@ enum { FILE_BYTES_MAX = 16 * 1024 * 1024 };
     "cluster: "                                                                                    \
     "ACL SETUSER on any node is enough. For a file to load and save give the option aclfile"
 
-static bool read_file(const char *path, struct buf *out, struct buf *error)
+bool server_users_read_text(const char *path, struct buf *content, struct buf *error)
 {
     FILE *stream = fopen(path, "re");
     if (stream == NULL) {
         buf_append_format(error, "cannot open the ACL file %s: %s", path, strerror(errno));
         return false;
     }
-    struct buf content = {0};
-    size_t size = fread(buf_reserve(&content, FILE_BYTES_MAX + 1), 1, FILE_BYTES_MAX + 1, stream);
-    buf_commit(&content, size);
+    size_t size = fread(buf_reserve(content, FILE_BYTES_MAX + 1), 1, FILE_BYTES_MAX + 1, stream);
+    buf_commit(content, size);
     bool is_good = ferror(stream) == 0 && size <= FILE_BYTES_MAX;
     (void)fclose(stream);
-    if (is_good) {
-        is_good = config_read_users(buf_slice(&content), path, out, error);
-    } else {
+    if (!is_good) {
         buf_append_format(error, "cannot read the ACL file %s, or it is larger than 16 MiB", path);
     }
+    return is_good;
+}
+
+static bool read_file(const struct config *config, struct buf *out, struct buf *error)
+{
+    struct buf content = {0};
+    bool is_good = server_users_read_text(config->aclfile, &content, error) &&
+                   config_read_users(config, buf_slice(&content), config->aclfile, out, error);
     buf_deinit(&content);
     return is_good;
 }
@@ -51,8 +56,8 @@ enum result server_read_users(const struct config *config, struct buf *lines)
     }
     bool is_good =
         buf_size(&error) == 0 &&
-        (has_file ? read_file(config->aclfile, lines, &error)
-                  : config_read_users(slice_of_string(config->users), "user", lines, &error));
+        (has_file ? read_file(config, lines, &error)
+                  : config_read_users(config, slice_of_string(config->users), "user", lines, &error));
     if (!is_good) {
         logger_log(LOGGER_ERROR, "%.*s", (int)buf_size(&error),
                    (const char *)buf_slice(&error).bytes);
@@ -77,7 +82,7 @@ static bool read_users(void *context, struct buf *out, struct reply *reply)
         reply_error(reply, NO_FILE);
         return false;
     }
-    bool is_good = read_file(server->config->aclfile, out, &error);
+    bool is_good = read_file(server->config, out, &error);
     if (!is_good) {
         reply_error_format(reply, "ERR %.*s", (int)buf_size(&error),
                            (const char *)buf_slice(&error).bytes);

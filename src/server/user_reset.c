@@ -1,0 +1,173 @@
+/* user_reset.c -- see user_reset.h. */
+#include "server/user_reset.h"
+
+#include <limits.h>
+#include <stdio.h>
+
+#include "base/level.h"
+#include "base/logger.h"
+#include "base/mem.h"
+#include "base/utf8.h"
+#include "command/acl_users.h"
+#include "replica/service.h"
+#include "server/config_internal.h"
+#include "server/server_internal.h"
+
+void user_reset_deinit(struct user_reset *reset)
+{
+    buf_deinit(&reset->name);
+    buf_deinit(&reset->rules);
+    reset->batch = 0;
+}
+
+void user_reset_look_again(struct user_reset *reset)
+{
+    reset->has_looked = false;
+}
+
+/* Writes to the log, and to the audit log whichever events it is configured for. */
+static void report(const struct server *server, const char *outcome, const char *text)
+{
+    struct slice name = buf_slice(&server->user_reset.name);
+    logger_log(LOGGER_WARNING, USER_RESET_FILE ": user '%.*s' %s", (int)name.size,
+               (const char *)name.bytes, text);
+    if (server->config->audit_log[0] == '\0') {
+        return;
+    }
+    struct buf line = {0};
+    buf_append_format(&line, "\"event\":\"admin\",\"user\":null,\"address\":\"" USER_RESET_FILE
+                             "\",\"via\":\"file\",\"command\":\"acl|setuser\",\"arguments\":[");
+    utf8_append_json(&line, name);
+    buf_append_format(&line, "],\"outcome\":\"%s\"", outcome);
+    audit_file_append(server->audit, buf_slice(&line));
+    buf_deinit(&line);
+}
+
+/* Returns the only user that a line has named, or NULL. */
+static const struct acl_user *find_only(const struct acl_users *users)
+{
+    const struct acl_user *found = NULL;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < users->count; i++) {
+        if (users->rows[i]->since != 0) {
+            found = users->rows[i];
+            count++;
+        }
+    }
+    return count == 1 ? found : NULL;
+}
+
+/* False after having appended to error what is wrong. */
+static bool parse(struct user_reset *reset, struct slice text, const char *path, struct buf *error)
+{
+    struct acl_users users;
+    acl_users_init(&users);
+    const struct acl_user *user = NULL;
+    if (config_parse_users(text, path, &users, error) && (user = find_only(&users)) == NULL) {
+        buf_append_format(error, "%s must have exactly one line 'user NAME RULE...'", path);
+    }
+    if (user != NULL) {
+        struct buf lines = {0};
+        acl_users_write(&users, &lines);
+        reset->level = acl_users_level(buf_slice(&lines));
+        buf_deinit(&lines);
+        buf_append_slice(&reset->name, user->name);
+        acl_user_describe(user, &reset->rules);
+    }
+    acl_users_deinit(&users);
+    return user != NULL;
+}
+
+/* The file is deleted first: a crash may lose a reset, but can never repeat one. */
+static void take_file(struct server *server)
+{
+    const char *directory = server->config->data;
+    char path[PATH_MAX];
+    struct buf text = {0};
+    struct buf error = {0};
+    (void)snprintf(path, sizeof(path), "%s/" USER_RESET_FILE, directory);
+    if (!server_users_read_text(path, &text, &error) ||
+        !parse(&server->user_reset, buf_slice(&text), path, &error)) {
+        logger_log(LOGGER_ERROR, "no user is reset: %.*s. Correct the file, and send SIGHUP",
+                   (int)buf_size(&error), (const char *)buf_slice(&error).bytes);
+    } else if (data_dir_clear_mark(directory, USER_RESET_FILE) != RESULT_OK) {
+        logger_log(LOGGER_ERROR, "no user is reset, because %s cannot be deleted", path);
+        user_reset_deinit(&server->user_reset);
+    } else {
+        report(server, "requested",
+               "will be reset as soon as the cluster has a leader. The file is deleted");
+    }
+    buf_deinit(&text);
+    buf_deinit(&error);
+}
+
+/* Proposes ACL SETUSER as a command of the node itself, to which no rules apply. */
+static void propose(struct user_reset *reset, struct replica *replica)
+{
+    struct slice rest = buf_slice(&reset->rules);
+    const struct slice first[] = {SLICE_LITERAL("ACL"), SLICE_LITERAL("SETUSER"),
+                                  buf_slice(&reset->name), SLICE_LITERAL("reset")};
+    uint32_t count = sizeof(first) / sizeof(first[0]);
+    uint32_t capacity = count;
+    struct slice *words = (void *)mem_copy_bytes(first, sizeof(first));
+    for (struct slice word; (word = slice_take_word(&rest)).size > 0;) {
+        words = mem_grow(words, count, &capacity, sizeof(*words));
+        words[count++] = word;
+    }
+    reset->batch = replica_write_watched(replica, 0, words, count);
+    mem_free(words);
+}
+
+/* Proposes the reset if it can be applied now. Returns false if it is abandoned. */
+static bool try_to_propose(struct server *server)
+{
+    struct replica *replica = server->loop.replica;
+    uint32_t level = keyspace_level(replica_keyspace(replica));
+    /* The cluster would ignore its first users if this one came before them. */
+    if (replica_raft_status(replica)->leader == RAFT_ID_NONE || level < LEVEL_USERS ||
+        replica_users(replica)->are_awaited || replica_is_state_missing(replica)) {
+        return true;
+    }
+    if (level < server->user_reset.level) {
+        report(server, "error", "was not reset: " ACL_LATER_NAMES);
+        return false;
+    }
+    propose(&server->user_reset, replica);
+    return true;
+}
+
+/* Returns false when the reset is over. */
+static bool advance(struct server *server)
+{
+    uint64_t batch = server->user_reset.batch;
+    switch (batch == 0 ? BATCH_DROPPED : replica_write_outcome(server->loop.replica, batch)) {
+    case BATCH_WAITS:
+        return true;
+    case BATCH_DROPPED:
+        server->user_reset.batch = 0;
+        return try_to_propose(server);
+    case BATCH_APPLIED:
+        report(server, "done", "was reset on all nodes");
+        return false;
+    case BATCH_UNKNOWN:
+        report(server, "unknown",
+               "may have been reset: the leader did not confirm it in time. If you cannot log in, "
+               "write the file again");
+        return false;
+    }
+    return false;
+}
+
+void user_reset_turn(struct server *server)
+{
+    struct user_reset *reset = &server->user_reset;
+    if (!reset->has_looked && buf_size(&reset->name) == 0) {
+        reset->has_looked = true;
+        if (data_dir_has_mark(server->config->data, USER_RESET_FILE)) {
+            take_file(server);
+        }
+    }
+    if (buf_size(&reset->name) > 0 && !advance(server)) {
+        user_reset_deinit(reset);
+    }
+}
