@@ -167,6 +167,7 @@ stage "redis suite (sample)" redis-tests/suite/quick.sh "$root/release" "$root/r
 beside reload tests/reload/run.sh "$root/release"
 beside careless tests/careless/run.py "$root/release"
 beside files tests/files/run.py "$root/release"
+beside users tests/users/run.py "$root/release"
 beside "audit log" tests/audit/run.sh "$root/release"
 beside "export and import" tests/export/run.sh "$root/release"
 beside "tls clients" tests/tls/run.sh "$root/release"

@@ -13,7 +13,6 @@ import socket
 import subprocess
 import sys
 import threading
-import traceback
 import urllib.request
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -21,6 +20,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "contract"))
 from nodes import PATIENCE_SECONDS, Client, Cluster, wait_until  # noqa: E402
+from runner import run_tests  # noqa: E402
 
 KEYS = 6000  # of 1,000 bytes: well above the size from which files are freed in steps
 ROUNDS = 3
@@ -281,17 +281,7 @@ TESTS = [
 def main() -> int:
     hard = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    chosen = [test for test in TESTS if test.__name__ in sys.argv[2:] or len(sys.argv) == 2]
-    failed = 0
-    for test in chosen:
-        try:
-            test(Path(sys.argv[1]).resolve())
-            print(f"  ok: {test.__name__}", flush=True)
-        except Exception:
-            failed += 1
-            print(f"  FAILED: {test.__name__}\n{traceback.format_exc()}", flush=True)
-    print(f"{len(chosen) - failed} passed, {failed} failed")
-    return 1 if failed > 0 or not chosen else 0
+    return run_tests(TESTS)
 
 
 if __name__ == "__main__":
