@@ -7,7 +7,7 @@
  *     event       denied, admin, write; login, logout; dropped, with how many are missing
  *     user        null: it has not been seen who it is
  *     address     of the client
- *     via         resp, http, exec (a transaction), script
+ *     via         resp, http, exec (a transaction), script; file (server/user_reset.h)
  *     command     as COMMAND names it, "config|set", and its arguments behind that; cut as SLOWLOG
  *                 cuts them, which "more_arguments" and "more_bytes" tell; bytes that are no UTF-8
  *                 are {"base64":...}; passwords are not shown

@@ -1,9 +1,9 @@
 /* guesses.h -- limits how fast passwords can be guessed, for each pair of address and user.
  *
- * After GUESSES_FREE wrong passwords, the pair's next password is checked only GUESSES_PACE_MS after
- * its last wrong one. A right password waits as well, or the delay would reveal the result. A wrong
- * password that is sent again reveals nothing, so it neither waits nor counts: a client with a stale
- * password delays nobody.
+ * After GUESSES_FREE wrong passwords, the pair's next password is checked only GUESSES_PACE_MS
+ * after its last wrong one. A right password waits as well, or the delay would reveal the result. A
+ * wrong password that is sent again reveals nothing, so it neither waits nor counts: a client with
+ * a stale password delays nobody.
  */
 #ifndef QUORUM_CLIENT_GUESSES_H
 #define QUORUM_CLIENT_GUESSES_H
@@ -13,8 +13,9 @@
 #include "base/slice.h"
 
 enum {
-    GUESSES_FREE = 50,              /* wrong passwords that cause no delay */
-    GUESSES_MAX = 2 * GUESSES_FREE, /* the count stops here, so the delays end soon after an attack */
+    GUESSES_FREE = 50, /* wrong passwords that cause no delay */
+    GUESSES_MAX =
+        2 * GUESSES_FREE, /* the count stops here, so the delays end soon after an attack */
     GUESSES_PACE_MS = 200,
     GUESSES_FORGIVEN_MS = 1000, /* the count falls by one in this time */
     GUESSES_REMEMBERED = 8,     /* wrong passwords of one pair */

@@ -1,8 +1,8 @@
 /* password_check.h -- checks the password of a login, for RESP and HTTP alike.
  *
  * A check may wait twice. First it waits for a read round, so that it sees every change of users
- * that was acknowledged before it began. A node without a quorum uses the users that it has, so that
- * operators can still log in. Then the check waits if the address is guessing (guesses.h).
+ * that was acknowledged before it began. A node without a quorum uses the users that it has, so
+ * that operators can still log in. Then the check waits if the address is guessing (guesses.h).
  *
  * A session that waits is stalled. When it is touched, the caller repeats the same calls.
  */

@@ -149,8 +149,7 @@ static bool allows_sort(const struct acl_user *user, const struct acl_call *call
     uint32_t argument;
     for (uint32_t i = 0; i < user->selectors_count && option != NULL; i++) {
         const struct acl_selector *selector = &user->selectors[i];
-        if (reads_all_keys(selector) &&
-            judge(selector, call, &argument) == ACL_ALLOWED) {
+        if (reads_all_keys(selector) && judge(selector, call, &argument) == ACL_ALLOWED) {
             option = NULL;
         }
     }

@@ -72,7 +72,7 @@ uint32_t acl_users_level(struct slice text);
 
 /* The reason why such lines cannot be used yet. */
 #define ACL_LATER_NAMES                                                                            \
-    "the users cannot be loaded before all nodes know their rules: finish the upgrade, or remove "  \
+    "the users cannot be loaded before all nodes know their rules: finish the upgrade, or remove " \
     "the rules that name commands which version 0.2.0 lacks"
 
 /* Appends such lines, without passwords in the clear. */

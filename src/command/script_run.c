@@ -170,7 +170,7 @@ static void note(const struct command_context *inner, enum command_moment moment
 static const char *find_denial(const struct running *running, struct command_context *inner)
 {
     return acl_context_allows(running->context, inner->command, inner->arguments,
-                      inner->arguments_count, &inner->denial)
+                              inner->arguments_count, &inner->denial)
                ? NULL
                : acl_script_refusal(&inner->denial);
 }

@@ -101,7 +101,7 @@ static void run_handler(struct replica *replica, struct applied_command *command
     size_t before = buf_size(run->reply->out);
     keyspace_set_cause(replica->keyspace, (uint16_t)run->command->id);
     if (!acl_context_allows(run, command_as_named(run->command, run->arguments), run->arguments,
-                    run->arguments_count, &run->denial)) {
+                            run->arguments_count, &run->denial)) {
         refuse(command);
     } else if (command_runs_script(run->command)) {
         script_permit_count(replica, true);

@@ -555,7 +555,8 @@ static bool check_join(const struct config *config, struct buf *reason)
 static bool check_users(const struct config *config, struct buf *reason)
 {
     struct buf lines = {0};
-    bool is_good = config_read_users(config, slice_of_string(config->users), "the users", &lines, reason);
+    bool is_good =
+        config_read_users(config, slice_of_string(config->users), "the users", &lines, reason);
     buf_deinit(&lines);
     return is_good;
 }

@@ -1,5 +1,5 @@
-/* ignored_users.h -- logs a warning if the users of aclfile or of the 'user' lines differ from those
- * of the cluster, which are the ones in effect. */
+/* ignored_users.h -- logs a warning if the users of aclfile or of the 'user' lines differ from
+ * those of the cluster, which are the ones in effect. */
 #ifndef QUORUM_SERVER_IGNORED_USERS_H
 #define QUORUM_SERVER_IGNORED_USERS_H
 

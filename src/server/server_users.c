@@ -54,10 +54,10 @@ enum result server_read_users(const struct config *config, struct buf *lines)
                           "keep one of them",
                           config->aclfile);
     }
-    bool is_good =
-        buf_size(&error) == 0 &&
-        (has_file ? read_file(config, lines, &error)
-                  : config_read_users(config, slice_of_string(config->users), "user", lines, &error));
+    bool is_good = buf_size(&error) == 0 &&
+                   (has_file ? read_file(config, lines, &error)
+                             : config_read_users(config, slice_of_string(config->users), "user",
+                                                 lines, &error));
     if (!is_good) {
         logger_log(LOGGER_ERROR, "%.*s", (int)buf_size(&error),
                    (const char *)buf_slice(&error).bytes);

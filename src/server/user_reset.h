@@ -1,4 +1,5 @@
-/* user_reset.h -- the way back in after a lockout, for whoever can write to a node's data directory.
+/* user_reset.h -- the way back in after a lockout, for whoever can write to a node's data
+ * directory.
  *
  * At its start and on SIGHUP, a node looks for the file USER_RESET_FILE in its data directory. The
  * file holds one line "user NAME RULE...". The node deletes the file, and then replaces that user

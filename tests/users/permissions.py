@@ -240,6 +240,15 @@ def commands_without_keys_reach_no_value(build: Path) -> None:
                     assert CANARY not in reply, f"{words}: {reply}"
 
 
+def the_prompt_of_the_debugger_is_checked(build: Path) -> None:
+    with protected_node(build) as node, closing(Resp(node.port, "narrow")) as client:
+        client.ask("SCRIPT", "DEBUG", "YES")
+        client.ask("EVAL", "return 1", "0")
+        assert '"v"' in client.ask("redis", "GET", "app:string")
+        assert DENIED.search(client.ask("redis", "GET", "secret:string"))
+        assert DENIED.search(client.ask("eval", "redis.pcall('GET', 'secret:string')"))
+
+
 def sort_patterns_need_all_keys(build: Path) -> None:
     with protected_node(build) as node:
         node.admin.ask("RPUSH", "app:names", "string")
@@ -320,6 +329,7 @@ TESTS = [
     every_key_and_channel_is_checked,
     every_command_can_be_denied,
     commands_without_keys_reach_no_value,
+    the_prompt_of_the_debugger_is_checked,
     sort_patterns_need_all_keys,
     quorum_needs_its_redis_equivalents,
     every_route_is_checked,

@@ -20,8 +20,10 @@ static uint32_t open_with_ann(uint64_t seed, uint32_t *other)
 UNIT_TEST(client_logins, wait_for_a_change_that_the_node_has_not_applied)
 {
     static const char *const logins[][2] = {
-        {"AUTH ann old", WRONG},          {"AUTH ann new", OK},
-        {"HELLO 2 AUTH ann old", WRONG},  {"HELLO 2 AUTH ann old AUTH ann new", "*14\r\n"},
+        {"AUTH ann old", WRONG},
+        {"AUTH ann new", OK},
+        {"HELLO 2 AUTH ann old", WRONG},
+        {"HELLO 2 AUTH ann old AUTH ann new", "*14\r\n"},
     };
     uint32_t stale = 0;
     for (uint32_t i = 0; i < 16; i++) {

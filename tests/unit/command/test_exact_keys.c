@@ -10,7 +10,8 @@ enum { WORDS_MAX = 16 };
 
 static struct {
     struct buf used; /* the keys of the command that runs, each followed by a blank */
-    uint32_t count;  /* of all used keys */
+    const char *command;
+    uint32_t count; /* of the keys that this command has used */
     uint32_t unchecked;
 } seen;
 
@@ -51,7 +52,8 @@ static void look(void *context, const char *line)
         words[count++] = slice_take_word(&rest);
     }
     struct slice used = buf_slice(&seen.used);
-    for (struct slice key; (key = slice_take_word(&used)).size > 0; seen.count++) {
+    for (struct slice key; (key = slice_take_word(&used)).size > 0;) {
+        seen.count += unit_begins(line + strlen("> "), seen.command);
         if (!is_checked(words, count, key) && seen.unchecked++ == 0) {
             printf("'%s' uses '%.*s' unchecked\n", line, (int)key.size, (const char *)key.bytes);
         }
@@ -64,7 +66,7 @@ static void end(void *context)
     (void)context;
 }
 
-/* Runs the command with all sequences of up to `length` of the options. */
+/* Runs the setup and the command, with all sequences of up to `length` of the options. */
 static void try_all(const char *setup, const char *command, const char *options, uint32_t length)
 {
     struct slice words[WORDS_MAX];
@@ -74,12 +76,11 @@ static void try_all(const char *setup, const char *command, const char *options,
     }
     struct buf text = {0};
     struct buf out = {0};
-    buf_append_format(&text, "%s", setup);
     uint32_t sequences = 1;
     for (uint32_t size = 1; size <= length; size++) {
         sequences *= count;
         for (uint32_t number = 0; number < sequences; number++) {
-            buf_append_format(&text, "> %s", command);
+            buf_append_format(&text, "%s> %s", setup, command);
             for (uint32_t i = 0, left = number; i < size; i++, left /= count) {
                 buf_append_byte(&text, ' ');
                 buf_append_slice(&text, words[left % count]);
@@ -87,9 +88,10 @@ static void try_all(const char *setup, const char *command, const char *options,
             buf_append_byte(&text, '\n');
         }
     }
+    seen.command = command;
     seen.count = seen.unchecked = 0;
     play_run_watched(buf_slice(&text), &out, &(struct play_watcher){NULL, begin, look, end});
-    CU_ASSERT(seen.count > 50);
+    CU_ASSERT(seen.count > 10);
     CU_ASSERT_EQUAL(seen.unchecked, 0);
     buf_deinit(&seen.used);
     buf_deinit(&text);
@@ -105,12 +107,12 @@ UNIT_TEST(command_exact_keys, of_georadius)
 
 UNIT_TEST(command_exact_keys, of_sort)
 {
-    try_all("> RPUSH k 1\n", "SORT k", "store by get limit 1 a", 5);
+    try_all("> SADD k 1\n", "SORT k", "store by get limit 1 a", 5);
 }
 
 UNIT_TEST(command_exact_keys, of_stream_reads)
 {
-    const char *setup = "> XGROUP CREATE 0 0 0 MKSTREAM\n> XGROUP CREATE 0 streams 0\n";
+    const char *setup = "> DEL 0\n> XGROUP CREATE 0 0 0 MKSTREAM\n";
     try_all(setup, "XREADGROUP", "group streams noack 0", 8);
     try_all(setup, "XREAD", "streams count group 0 1", 6);
 }
