@@ -135,6 +135,9 @@ void config_add_user(struct config *config, struct slice line);
 bool config_read_users(const struct config *config, struct slice text, const char *source,
                        struct buf *lines, struct buf *error);
 
+/* Appends the text of an ACL file. False after having appended to error what is wrong. */
+bool config_read_users_text(const char *path, struct buf *content, struct buf *error);
+
 /* Reads such lines into initialised users. False after having appended to error what is wrong. */
 struct acl_users;
 bool config_parse_users(struct slice text, const char *source, struct acl_users *users,

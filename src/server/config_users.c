@@ -1,8 +1,30 @@
 /* config_users.c -- users as they are written in files: a line each, "user NAME RULE...". */
 #include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "command/acl_users.h"
 #include "server/config_internal.h"
+
+enum { FILE_BYTES_MAX = 16 * 1024 * 1024 };
+
+bool config_read_users_text(const char *path, struct buf *content, struct buf *error)
+{
+    FILE *stream = fopen(path, "re");
+    if (stream == NULL) {
+        buf_append_format(error, "cannot open the ACL file %s: %s", path, strerror(errno));
+        return false;
+    }
+    size_t size = fread(buf_reserve(content, FILE_BYTES_MAX + 1), 1, FILE_BYTES_MAX + 1, stream);
+    buf_commit(content, size);
+    bool is_good = ferror(stream) == 0 && size <= FILE_BYTES_MAX;
+    (void)fclose(stream);
+    if (!is_good) {
+        buf_append_format(error, "cannot read the ACL file %s, or it is larger than 16 MiB", path);
+    }
+    return is_good;
+}
 
 void config_add_user(struct config *config, struct slice line)
 {

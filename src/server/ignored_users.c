@@ -4,8 +4,8 @@
 #include "base/assert.h"
 #include "base/logger.h"
 #include "command/acl_users.h"
+#include "raft/raft.h"
 #include "replica/service.h"
-#include "server/server_internal.h"
 
 enum { NAMES_MAX = 8, NAME_BYTES_MAX = 64 };
 
@@ -68,17 +68,15 @@ static void find_differences(const struct acl_users *configured, const struct ac
     }
 }
 
-static void warn(const struct server *server)
+static void warn(struct slice lines, const struct acl_users *current, const char *file)
 {
     struct acl_users configured;
     struct differences differences = {0};
     acl_users_init(&configured);
-    bool is_read =
-        acl_users_read_all(&configured, buf_slice(&server->ignored_users.lines), &differences.text);
+    bool is_read = acl_users_read_all(&configured, lines, &differences.text);
     ASSERT(is_read); /* acl_users_write made the lines */
-    find_differences(&configured, replica_users(server->loop.replica), &differences);
+    find_differences(&configured, current, &differences);
     if (differences.count > 0) {
-        const char *file = server->config->aclfile;
         bool has_file = file[0] != '\0';
         logger_log(LOGGER_WARNING,
                    "the users in %s are ignored, because the cluster has its own, and they differ: "
@@ -92,10 +90,8 @@ static void warn(const struct server *server)
     acl_users_deinit(&configured);
 }
 
-void ignored_users_turn(struct server *server)
+void ignored_users_turn(struct ignored_users *ignored, struct replica *replica, const char *file)
 {
-    struct ignored_users *ignored = &server->ignored_users;
-    struct replica *replica = server->loop.replica;
     if (buf_size(&ignored->lines) == 0 || replica_users(replica)->are_awaited ||
         replica_raft_status(replica)->leader == RAFT_ID_NONE) {
         return;
@@ -105,7 +101,7 @@ void ignored_users_turn(struct server *server)
     if (state == REPLICA_ROUND_FAILED) {
         ignored->round = replica_join_round(replica);
     } else if (state == REPLICA_ROUND_DONE) {
-        warn(server);
+        warn(buf_slice(&ignored->lines), replica_users(replica), file);
         ignored_users_deinit(ignored);
     }
 }

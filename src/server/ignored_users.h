@@ -5,7 +5,7 @@
 
 #include "base/buf.h"
 
-struct server;
+struct replica;
 
 /* Zeroed memory: there is nothing to compare. */
 struct ignored_users {
@@ -17,7 +17,7 @@ void ignored_users_deinit(struct ignored_users *ignored);
 /* Has these users compared as soon as the node has caught up. No lines: none are configured. */
 void ignored_users_compare(struct ignored_users *ignored, struct slice lines);
 
-/* Called once in each iteration of the event loop. */
-void ignored_users_turn(struct server *server);
+/* Called once in each iteration of the event loop. file is the option aclfile. */
+void ignored_users_turn(struct ignored_users *ignored, struct replica *replica, const char *file);
 
 #endif

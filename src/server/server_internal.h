@@ -237,8 +237,6 @@ bool server_rewrite_is_over(struct file_rewrite **rewrite, int *error);
  * logged: they cannot be read. And what the replica asks about them. */
 MUST_CHECK enum result server_read_users(const struct config *config, struct buf *lines);
 void server_users_init(struct server *server);
-/* Appends the text of an ACL file. False after having appended to error what is wrong. */
-bool server_users_read_text(const char *path, struct buf *content, struct buf *error);
 
 /* server_config.c: what it asks about options; and once a turn: has this node go by the cluster's,
  * if they have changed. */

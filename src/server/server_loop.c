@@ -213,8 +213,8 @@ static void end_turn(struct server *server)
     }
     server_config_follow(server);
     server_audit_follow(server);
-    ignored_users_turn(server);
-    user_reset_turn(server);
+    ignored_users_turn(&server->ignored_users, server->loop.replica, server->config->aclfile);
+    user_reset_turn(&server->user_reset, server->loop.replica, server->config, server->audit);
     serve_clients(server);
     server->has_more_work = ready.has_more_work || replica_has_new_requests(server->loop.replica) ||
                             executor_has_touched(executor_of(server->loop.replica));

@@ -1,6 +1,4 @@
 /* server_users.c -- users in files: 'user' lines of the configuration, and the ACL file. */
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/logger.h"
@@ -8,34 +6,15 @@
 #include "server/server_internal.h"
 #include "storage/file_rewrite.h"
 
-enum { FILE_BYTES_MAX = 16 * 1024 * 1024 };
-
 #define NO_FILE                                                                                    \
     "ERR This Redis instance is not configured to use an ACL file. Users are kept by the "         \
     "cluster: "                                                                                    \
     "ACL SETUSER on any node is enough. For a file to load and save give the option aclfile"
 
-bool server_users_read_text(const char *path, struct buf *content, struct buf *error)
-{
-    FILE *stream = fopen(path, "re");
-    if (stream == NULL) {
-        buf_append_format(error, "cannot open the ACL file %s: %s", path, strerror(errno));
-        return false;
-    }
-    size_t size = fread(buf_reserve(content, FILE_BYTES_MAX + 1), 1, FILE_BYTES_MAX + 1, stream);
-    buf_commit(content, size);
-    bool is_good = ferror(stream) == 0 && size <= FILE_BYTES_MAX;
-    (void)fclose(stream);
-    if (!is_good) {
-        buf_append_format(error, "cannot read the ACL file %s, or it is larger than 16 MiB", path);
-    }
-    return is_good;
-}
-
 static bool read_file(const struct config *config, struct buf *out, struct buf *error)
 {
     struct buf content = {0};
-    bool is_good = server_users_read_text(config->aclfile, &content, error) &&
+    bool is_good = config_read_users_text(config->aclfile, &content, error) &&
                    config_read_users(config, buf_slice(&content), config->aclfile, out, error);
     buf_deinit(&content);
     return is_good;

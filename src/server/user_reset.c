@@ -9,9 +9,19 @@
 #include "base/mem.h"
 #include "base/utf8.h"
 #include "command/acl_users.h"
+#include "replica/replica.h"
 #include "replica/service.h"
 #include "server/config_internal.h"
-#include "server/server_internal.h"
+#include "storage/audit_file.h"
+#include "storage/data_dir.h"
+
+/* A reset and the parts of the node that it uses. */
+struct job {
+    struct user_reset *reset;
+    struct replica *replica;
+    const struct config *config;
+    struct audit_file *audit;
+};
 
 void user_reset_deinit(struct user_reset *reset)
 {
@@ -26,12 +36,12 @@ void user_reset_look_again(struct user_reset *reset)
 }
 
 /* Writes to the log, and to the audit log whichever events it is configured for. */
-static void report(const struct server *server, const char *outcome, const char *text)
+static void report(const struct job *job, const char *outcome, const char *text)
 {
-    struct slice name = buf_slice(&server->user_reset.name);
+    struct slice name = buf_slice(&job->reset->name);
     logger_log(LOGGER_WARNING, USER_RESET_FILE ": user '%.*s' %s", (int)name.size,
                (const char *)name.bytes, text);
-    if (server->config->audit_log[0] == '\0') {
+    if (job->config->audit_log[0] == '\0') {
         return;
     }
     struct buf line = {0};
@@ -39,7 +49,7 @@ static void report(const struct server *server, const char *outcome, const char 
                              "\",\"via\":\"file\",\"command\":\"acl|setuser\",\"arguments\":[");
     utf8_append_json(&line, name);
     buf_append_format(&line, "],\"outcome\":\"%s\"", outcome);
-    audit_file_append(server->audit, buf_slice(&line));
+    audit_file_append(job->audit, buf_slice(&line));
     buf_deinit(&line);
 }
 
@@ -79,22 +89,22 @@ static bool parse(struct user_reset *reset, struct slice text, const char *path,
 }
 
 /* The file is deleted first: a crash may lose a reset, but can never repeat one. */
-static void take_file(struct server *server)
+static void take_file(const struct job *job)
 {
-    const char *directory = server->config->data;
+    const char *directory = job->config->data;
     char path[PATH_MAX];
     struct buf text = {0};
     struct buf error = {0};
     (void)snprintf(path, sizeof(path), "%s/" USER_RESET_FILE, directory);
     if (!server_users_read_text(path, &text, &error) ||
-        !parse(&server->user_reset, buf_slice(&text), path, &error)) {
+        !parse(job->reset, buf_slice(&text), path, &error)) {
         logger_log(LOGGER_ERROR, "no user is reset: %.*s. Correct the file, and send SIGHUP",
                    (int)buf_size(&error), (const char *)buf_slice(&error).bytes);
     } else if (data_dir_clear_mark(directory, USER_RESET_FILE) != RESULT_OK) {
         logger_log(LOGGER_ERROR, "no user is reset, because %s cannot be deleted", path);
-        user_reset_deinit(&server->user_reset);
+        user_reset_deinit(job->reset);
     } else {
-        report(server, "requested",
+        report(job, "requested",
                "will be reset as soon as the cluster has a leader. The file is deleted");
     }
     buf_deinit(&text);
@@ -119,38 +129,38 @@ static void propose(struct user_reset *reset, struct replica *replica)
 }
 
 /* Proposes the reset if it can be applied now. Returns false if it is abandoned. */
-static bool try_to_propose(struct server *server)
+static bool try_to_propose(const struct job *job)
 {
-    struct replica *replica = server->loop.replica;
+    struct replica *replica = job->replica;
     uint32_t level = keyspace_level(replica_keyspace(replica));
     /* The cluster would ignore its first users if this one came before them. */
     if (replica_raft_status(replica)->leader == RAFT_ID_NONE || level < LEVEL_USERS ||
         replica_users(replica)->are_awaited || replica_is_state_missing(replica)) {
         return true;
     }
-    if (level < server->user_reset.level) {
-        report(server, "error", "was not reset: " ACL_LATER_NAMES);
+    if (level < job->reset->level) {
+        report(job, "error", "was not reset: " ACL_LATER_NAMES);
         return false;
     }
-    propose(&server->user_reset, replica);
+    propose(job->reset, replica);
     return true;
 }
 
 /* Returns false when the reset is over. */
-static bool advance(struct server *server)
+static bool advance(const struct job *job)
 {
-    uint64_t batch = server->user_reset.batch;
-    switch (batch == 0 ? BATCH_DROPPED : replica_write_outcome(server->loop.replica, batch)) {
+    uint64_t batch = job->reset->batch;
+    switch (batch == 0 ? BATCH_DROPPED : replica_write_outcome(job->replica, batch)) {
     case BATCH_WAITS:
         return true;
     case BATCH_DROPPED:
-        server->user_reset.batch = 0;
-        return try_to_propose(server);
+        job->reset->batch = 0;
+        return try_to_propose(job);
     case BATCH_APPLIED:
-        report(server, "done", "was reset on all nodes");
+        report(job, "done", "was reset on all nodes");
         return false;
     case BATCH_UNKNOWN:
-        report(server, "unknown",
+        report(job, "unknown",
                "may have been reset: the leader did not confirm it in time. If you cannot log in, "
                "write the file again");
         return false;
@@ -158,16 +168,17 @@ static bool advance(struct server *server)
     return false;
 }
 
-void user_reset_turn(struct server *server)
+void user_reset_turn(struct user_reset *reset, struct replica *replica, const struct config *config,
+                     struct audit_file *audit)
 {
-    struct user_reset *reset = &server->user_reset;
+    const struct job job = {reset, replica, config, audit};
     if (!reset->has_looked && buf_size(&reset->name) == 0) {
         reset->has_looked = true;
-        if (data_dir_has_mark(server->config->data, USER_RESET_FILE)) {
-            take_file(server);
+        if (data_dir_has_mark(config->data, USER_RESET_FILE)) {
+            take_file(&job);
         }
     }
-    if (buf_size(&reset->name) > 0 && !advance(server)) {
+    if (buf_size(&reset->name) > 0 && !advance(&job)) {
         user_reset_deinit(reset);
     }
 }

@@ -13,7 +13,9 @@
 
 #define USER_RESET_FILE "reset-user.acl"
 
-struct server;
+struct audit_file;
+struct config;
+struct replica;
 
 /* Zeroed memory: the node has not looked for the file yet. */
 struct user_reset {
@@ -29,6 +31,7 @@ void user_reset_deinit(struct user_reset *reset);
 void user_reset_look_again(struct user_reset *reset);
 
 /* Called once in each iteration of the event loop. */
-void user_reset_turn(struct server *server);
+void user_reset_turn(struct user_reset *reset, struct replica *replica, const struct config *config,
+                     struct audit_file *audit);
 
 #endif

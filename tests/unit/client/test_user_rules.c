@@ -43,6 +43,17 @@ UNIT_TEST(client_user_rules, a_queued_node_command_is_checked_again)
     four_close();
 }
 
+UNIT_TEST(client_user_rules, sharded_channels_are_checked)
+{
+    (void)four_open(8);
+    EXPECT(0, "ACL SETUSER ann on nopass ~* &a +@all", OK);
+    EXPECT(1, "AUTH ann x", OK);
+    EXPECT(1, "SPUBLISH a hello", ":0\r\n");
+    HAS(1, "SPUBLISH b hello", "-NOPERM");
+    HAS(1, "SSUBSCRIBE a b", "-NOPERM");
+    four_close();
+}
+
 UNIT_TEST(client_user_rules, a_monitor_ends_with_its_permission)
 {
     (void)four_open(2);
