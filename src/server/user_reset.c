@@ -96,7 +96,7 @@ static void take_file(const struct job *job)
     struct buf text = {0};
     struct buf error = {0};
     (void)snprintf(path, sizeof(path), "%s/" USER_RESET_FILE, directory);
-    if (!server_users_read_text(path, &text, &error) ||
+    if (!config_read_users_text(path, &text, &error) ||
         !parse(job->reset, buf_slice(&text), path, &error)) {
         logger_log(LOGGER_ERROR, "no user is reset: %.*s. Correct the file, and send SIGHUP",
                    (int)buf_size(&error), (const char *)buf_slice(&error).bytes);
