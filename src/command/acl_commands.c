@@ -373,15 +373,22 @@ bool acl_commands_allow(const struct acl_commands *commands, enum command_id id,
     return rule != NONE && is_in_effect(commands, rule);
 }
 
+/* Redundant rules must not count: a node that loads the description drops them. */
 bool acl_commands_allow_by_name(const struct acl_commands *commands, enum command_id id)
 {
-    for (uint32_t i = commands->sets_count; i > 0; i--) {
-        const struct acl_set_rule *set = &commands->sets[i - 1];
-        if (set_has(&set->members, id) && text_of(commands, set->rule).bytes[0] != '@') {
-            return commands->rules[set->rule].is_allowed && set_has(&commands->allowed, id);
+    struct acl_command_set allowed = set_of_all_or_none(commands->begins_with_all);
+    bool is_named = false;
+    for (uint32_t i = 0; i < commands->sets_count; i++) {
+        const struct acl_set_rule *set = &commands->sets[i];
+        const struct acl_command_set before = allowed;
+        set_change(&allowed, &set->members, commands->rules[set->rule].is_allowed);
+        if (set_has(&set->members, id) && text_of(commands, set->rule).bytes[0] != '@' &&
+            !set_equals(&before, &allowed)) {
+            is_named = true;
         }
+        is_named = is_named && set_has(&allowed, id);
     }
-    return false;
+    return is_named;
 }
 
 bool acl_commands_deny_name(const struct acl_commands *commands, const char *name)

@@ -82,6 +82,24 @@ UNIT_TEST(client_user_rules, migrate_uses_the_rules_after_its_read_round)
     four_close();
 }
 
+/* A later rule can make an earlier one redundant. A node that loads the user from a snapshot then
+ * drops that rule, and must come to the same verdict as a node that still has it. */
+UNIT_TEST(client_user_rules, a_redundant_rule_grants_nothing_by_name)
+{
+    struct acl_user *user = acl_user_create(SLICE_LITERAL("ann"));
+    struct buf error = {0};
+    CU_ASSERT(acl_user_apply_line(user, SLICE_LITERAL("+@all -@admin +quorum|backup +@admin -acl"),
+                                  &error));
+    struct acl_user *loaded = acl_user_copy(user);
+    const struct command *backup = command_by_id(COMMAND_QUORUM_BACKUP);
+    const struct slice name = SLICE_LITERAL("quorum");
+    struct acl_denial denial;
+    CU_ASSERT_FALSE(acl_allows(user, backup, &name, 1, &denial));
+    CU_ASSERT_FALSE(acl_allows(loaded, backup, &name, 1, &denial));
+    acl_user_destroy(loaded);
+    acl_user_destroy(user);
+}
+
 #define TWO_STORES "'georadius','a',1,1,9,'km','store','a2','store','b'"
 
 UNIT_TEST(client_user_rules, applied_commands_are_checked_as_their_level_did)
