@@ -3,6 +3,7 @@
 
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "replica/quarantine.h"
 
 /* A command of a transaction cannot wait. It runs at its position in the log, where the users are
  * current. */
@@ -11,10 +12,14 @@ static bool is_in_transaction(const struct session *session)
     return session->requests_count > 0;
 }
 
-/* Whether an earlier login has waited in vain, and nothing has improved since. */
-static bool is_without_quorum(const struct executor *executor)
+/* A quarantined node applies nothing. A node without a leader has had its chance if an earlier
+ * login waited in vain and no round has completed since. */
+static bool is_round_hopeless(const struct executor *executor)
 {
     const struct replica *replica = executor->replica;
+    if (replica_quarantined(replica) != NULL) {
+        return true;
+    }
     return replica_raft_status(replica)->leader == RAFT_ID_NONE &&
            replica_round_state(replica, executor->overdue_login_round) != REPLICA_ROUND_DONE;
 }
@@ -26,7 +31,7 @@ bool password_check_waits(struct session *session)
     uint64_t now_ms = executor_now_ms(executor);
     if (!node_waits(session)) {
         *check = (struct password_check){.begun_ms = now_ms};
-        if (is_in_transaction(session) || is_without_quorum(executor)) {
+        if (is_in_transaction(session) || is_round_hopeless(executor)) {
             return false;
         }
         check->round = replica_join_round(executor->replica);
