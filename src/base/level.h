@@ -73,6 +73,10 @@ enum {
     LEVEL_SCRIPT_RENEWAL = 4,
     /* Scripts may call blocking commands, which then do not block. */
     LEVEL_SCRIPT_BLOCKING = 4,
+    /* ACL checks the keys that a command really uses, and the Redis equivalents of QUORUM. */
+    LEVEL_EXACT_ACL = 4,
+    /* ACL rules may name commands and categories that version 0.2.0 does not know. */
+    LEVEL_ACL_NAMES = 4,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 4,
