@@ -79,8 +79,11 @@ OPTION(server, port, PORT, "port", NULL, node, "PORT",
        "peer port, for the other nodes (9001)",
        .alias = "raft-port", RANGE(0, 65535), CLIENTS_SAY("raft-port"))
 OPTION(server, http, PORT, "http", NULL, node, "PORT",
-       "port of the HTTP API (8001)",
-       RANGE(1, 65535))
+       "port of the HTTP API (8001); 0: none",
+       RANGE(0, 65535))
+OPTION(server, health_port, PORT, "health-port", "0", node, "PORT",
+       "plain HTTP port that serves only /livez, /readyz and /health; 0: none",
+       RANGE(0, 65535))
 OPTION(server, redis, PORT, "redis", NULL, node, "PORT",
        "port for Redis clients (6379); 0: none",
        RANGE(0, 65535), .flags = CONFIG_MUTABLE, CLIENTS_SAY("redis", "port"))
@@ -116,10 +119,16 @@ OPTION(server, announce_raft, STRING, "announce-raft", NULL, cluster, "ADDRESS",
        .check = config_check_announced)
 OPTION(server, announce_http, STRING, "announce-http", NULL, cluster, "ADDRESS",
        "host:port by which HTTP clients reach this node",
-       .check = config_check_announced)
+       .check = config_check_announced_if_any)
+OPTION(server, announce_https, STRING, "announce-https", NULL, cluster, "ADDRESS",
+       "host:port by which HTTPS clients reach this node",
+       .check = config_check_announced_if_any)
 OPTION(server, announce_redis, STRING, "announce-redis", NULL, cluster, "ADDRESS",
        "host:port by which Redis clients reach this node",
-       .check = config_check_announced)
+       .check = config_check_announced_if_any)
+OPTION(server, announce_tls_port, PORT, "cluster-announce-tls-port", "0", cluster, "PORT",
+       "port by which Redis clients with TLS reach this node; 0: tls-port",
+       RANGE(0, 65535), .flags = CONFIG_MUTABLE)
 OPTION(server, announce_sentinel, STRING, "announce-sentinel", NULL, cluster, "ADDRESS",
        "host:port by which clients reach this node's Sentinel port",
        .check = config_check_announced_if_any)

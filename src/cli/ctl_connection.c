@@ -38,12 +38,12 @@ static bool authenticate(redisContext *context, const struct ctl_target *target,
 }
 
 /* Has a connection speak TLS; NULL with the cause in error. */
-static redisContext *secure(redisContext *plain, const struct ctl_tls *tls, char *error,
+static redisContext *secure(redisContext *plain, const struct ctl_target *target, char *error,
                             size_t error_bytes)
 {
     int descriptor = fcntl(plain->fd, F_DUPFD_CLOEXEC, 0);
     redisFree(plain);
-    descriptor = ctl_tls_begin(descriptor, tls, error, error_bytes);
+    descriptor = ctl_tls_begin(descriptor, target->host, target->tls, error, error_bytes);
     return descriptor < 0 ? NULL : redisConnectFd(descriptor);
 }
 
@@ -58,7 +58,7 @@ redisContext *ctl_connect(const struct ctl_target *target, char *error, size_t e
         return NULL;
     }
     if (target->tls != NULL) {
-        context = secure(context, target->tls, error, error_bytes);
+        context = secure(context, target, error, error_bytes);
         if (context == NULL) {
             return NULL;
         }
@@ -74,9 +74,10 @@ redisContext *ctl_connect(const struct ctl_target *target, char *error, size_t e
 const char *ctl_remedy(const char *error)
 {
     bool is_refused = strncmp(error, "NOAUTH", 6) == 0 || strncmp(error, "WRONGPASS", 9) == 0;
-    return is_refused ? "the password is taken from -a, or from REDISCLI_AUTH or "
-                        "QUORUM_REQUIREPASS of the environment"
-                      : "";
+    return is_refused
+               ? "the password is taken from -a, or from REDISCLI_AUTH or "
+                 "QUORUM_REQUIREPASS of the environment, and the user from --user or QUORUM_USER"
+               : "";
 }
 
 enum ctl_exit ctl_complain(const struct ctl_target *target, const char *error)

@@ -84,6 +84,7 @@ int ctl_info_members(const char *info, struct ctl_member members[LIMIT_MEMBERS])
         part(line, "redis", member->redis, sizeof(member->redis));
         part(line, "reachable", member->reachable, sizeof(member->reachable));
         part(line, "version", member->version, sizeof(member->version));
+        part(line, "https", member->https, sizeof(member->https));
         member->tls_port = number(line, "tls_port");
         member->match = number(line, "match");
     }

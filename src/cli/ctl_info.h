@@ -24,6 +24,7 @@ struct ctl_member {
     char role[16]; /* voter, learner, joining */
     char raft[LIMIT_ADDRESS_BYTES];
     char http[LIMIT_ADDRESS_BYTES];
+    char https[LIMIT_ADDRESS_BYTES];
     char redis[LIMIT_ADDRESS_BYTES];
     uint64_t tls_port; /* at the host of that; 0: none, or not told */
     /* Of a leader's view of another one: "1", "0"; "" from any other node. */

@@ -71,13 +71,17 @@ static bool fail(struct reading *reading, const char *why, const char *argument)
     return false;
 }
 
+/* NULL if the variable is missing or empty. */
+static const char *variable(const char *name)
+{
+    const char *value = getenv(name);
+    return value != NULL && value[0] != '\0' ? value : NULL;
+}
+
 static const char *password_of_environment(void)
 {
-    const char *password = getenv("REDISCLI_AUTH");
-    if (password == NULL || password[0] == '\0') {
-        password = getenv("QUORUM_REQUIREPASS");
-    }
-    return password != NULL && password[0] != '\0' ? password : NULL;
+    const char *password = variable("REDISCLI_AUTH");
+    return password != NULL ? password : variable("QUORUM_REQUIREPASS");
 }
 
 static bool set_host(struct ctl_target *target, const char *text)
@@ -259,11 +263,56 @@ static bool settle_tls(struct reading *reading)
 }
 
 /* Without a password there is no AUTH, and the command would run as the default user. */
-static bool check_user(struct reading *reading)
+static bool settle_user(struct reading *reading)
 {
-    const struct ctl_target *target = &reading->out->target;
+    struct ctl_target *target = &reading->out->target;
+    bool is_given = target->user != NULL;
+    if (!is_given && takes(reading->command, CTL_OPTION_USER)) {
+        target->user = variable("QUORUM_USER");
+    }
     return target->user == NULL || target->password != NULL ||
-           fail(reading, "--user needs a password, from REDISCLI_AUTH or", "-a");
+           fail(reading,
+                is_given ? "--user needs a password, from REDISCLI_AUTH or"
+                         : "QUORUM_USER needs a password, from REDISCLI_AUTH or",
+                "-a");
+}
+
+/* Connects with the files that the node itself uses to connect to other nodes. */
+static void take_node_certificate(struct ctl_options *out)
+{
+    bool has_client = variable("QUORUM_TLS_CLIENT_CERT_FILE") != NULL;
+    out->tls = (struct ctl_tls){
+        .ca_file = variable("QUORUM_TLS_CA_CERT_FILE"),
+        .ca_dir = variable("QUORUM_TLS_CA_CERT_DIR"),
+        .cert_file = variable(has_client ? "QUORUM_TLS_CLIENT_CERT_FILE" : "QUORUM_TLS_CERT_FILE"),
+        .key_file = variable(has_client ? "QUORUM_TLS_CLIENT_KEY_FILE" : "QUORUM_TLS_KEY_FILE"),
+        .key_pass =
+            variable(has_client ? "QUORUM_TLS_CLIENT_KEY_FILE_PASS" : "QUORUM_TLS_KEY_FILE_PASS"),
+    };
+    out->target.tls = &out->tls;
+}
+
+/* In a container, the environment has the node's options, and the health check has no flags. */
+static bool settle_port(struct reading *reading)
+{
+    struct ctl_options *out = reading->out;
+    if (!takes(reading->command, CTL_OPTION_PORT) || ctl_options_has(out, CTL_OPTION_PORT)) {
+        return true;
+    }
+    const char *port = variable("QUORUM_REDIS");
+    const char *tls_port = variable("QUORUM_TLS_PORT");
+    bool is_tls_only = port != NULL && strcmp(port, "0") == 0;
+    if (tls_port == NULL || strcmp(tls_port, "0") == 0 ||
+        (!is_tls_only && out->target.tls == NULL)) {
+        return port == NULL || set_port(&out->target, port) ||
+               fail(reading, "QUORUM_REDIS of the environment is no port:", port);
+    }
+    if ((out->given & CTL_OPTIONS_TLS) == 0) {
+        take_node_certificate(out);
+    }
+    out->target.tls = &out->tls;
+    return set_port(&out->target, tls_port) ||
+           fail(reading, "QUORUM_TLS_PORT of the environment is no port:", tls_port);
 }
 
 bool ctl_options_parse(const struct ctl_command *command, int argc, const char *const *argv,
@@ -276,11 +325,8 @@ bool ctl_options_parse(const struct ctl_command *command, int argc, const char *
         out->given = CTL_BIT(CTL_OPTION_HELP);
         return true;
     }
-    const char *port = getenv("QUORUM_REDIS");
-    if (port != NULL && port[0] != '\0' && !set_port(&out->target, port)) {
-        return fail(&reading, "QUORUM_REDIS of the environment is no port:", port);
-    }
-    return read_all(&reading) && check_user(&reading) && settle_tls(&reading);
+    return read_all(&reading) && settle_user(&reading) && settle_tls(&reading) &&
+           settle_port(&reading);
 }
 
 const char *ctl_option_name(enum ctl_option option, bool *takes_value)
@@ -292,15 +338,17 @@ const char *ctl_option_name(enum ctl_option option, bool *takes_value)
 const char ctl_node_help[] =
     "  -h HOST      of the node to ask; default: localhost\n"
     "  -p PORT      its port for Redis clients; default: QUORUM_REDIS of the environment, else\n"
-    "               6379\n"
+    "               6379. With --tls, or if QUORUM_REDIS is 0: QUORUM_TLS_PORT, and without\n"
+    "               --tls also the node's certificate files from QUORUM_TLS_...\n"
     "  -a PASSWORD  default: REDISCLI_AUTH, else QUORUM_REQUIREPASS, from the environment,\n"
     "               where other users of this machine do not see it\n"
-    "  --user NAME  the ACL user that the password belongs to; default: the user 'default'\n"
+    "  --user NAME  the ACL user that the password belongs to; default: QUORUM_USER of the\n"
+    "               environment, else the user 'default'\n"
     "  --tls        speaks TLS; the others, as of redis-cli, belong to it:\n"
-    "  --cacert FILE, --cacertdir DIR  whose certificates are believed; default: this machine's\n"
-    "               authorities\n"
+    "  --cacert FILE, --cacertdir DIR  the trusted CAs; default: the system's trust store, and\n"
+    "               then the node's certificate must name the host\n"
     "  --cert FILE, --key FILE  shown to the node\n"
-    "  --sni NAME   for a node with several certificates\n"
+    "  --sni NAME   the name to ask for, and to accept in the certificate besides the host\n"
     "  --insecure   does not check the node's certificate\n";
 
 void ctl_help_write(const struct ctl_command *command, struct buf *out)

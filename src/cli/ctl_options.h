@@ -101,8 +101,8 @@ struct ctl_command {
 };
 
 /*
- * Reads what follows the command's name; the host is localhost, the port QUORUM_REDIS of the
- * environment or 6379, the password that of the environment, unless they are given.
+ * Reads what follows the command's name. The host defaults to localhost; the port, the user and the
+ * password default to those of the environment (see ctl_node_help).
  *
  * An option's value follows it or, for long names, a "=". "--" ends the options. Returns false with
  * one line in error (CTL_ERROR_BYTES) when the line makes no sense for this command; with --help

@@ -7,6 +7,7 @@
  */
 #include "cli/ctl_tls.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -17,6 +18,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/limits.h"
 #include "base/mem.h"
 #include "tls/tls_stream.h"
 
@@ -191,17 +193,64 @@ static void end_all(void)
     }
 }
 
+/* ---- The server's name ---- */
+
+static bool has_authority(const struct ctl_tls *tls)
+{
+    return tls->ca_file != NULL || tls->ca_dir != NULL;
+}
+
+/* A server with a public certificate may need the name to choose it. RFC 6066 allows no address. */
+static const char *name_to_send(const char *host, const struct ctl_tls *tls)
+{
+    struct in6_addr address;
+    bool is_address =
+        inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
+    return tls->server_name != NULL || has_authority(tls) || is_address ? tls->server_name : host;
+}
+
+/* Once for each host: some commands connect again and again. */
+static void warn_of_mismatch(const char *host)
+{
+    static char warned[4096] = " ";
+    char entry[LIMIT_ADDRESS_BYTES + 2];
+    (void)snprintf(entry, sizeof(entry), " %s ", host);
+    if (strstr(warned, entry) == NULL) {
+        size_t used = strlen(warned);
+        (void)snprintf(warned + used, sizeof(warned) - used, "%s ", host);
+        (void)fprintf(stderr,
+                      "quorumctl: warning: the server's certificate is not valid for '%s'; connect "
+                      "by a name that it has, or give that name with --sni\n",
+                      host);
+    }
+}
+
+/* Returns NULL, or why the server is refused. */
+static const char *check_name(const struct tls_stream *stream, const char *host,
+                              const struct ctl_tls *tls)
+{
+    if (tls->is_insecure || tls_stream_is_of_host(stream, host) ||
+        (tls->server_name != NULL && tls_stream_is_of_host(stream, tls->server_name))) {
+        return NULL;
+    }
+    if (has_authority(tls)) {
+        warn_of_mismatch(host);
+        return NULL;
+    }
+    return "its certificate is not valid for this host name; connect by a name that it has, or "
+           "give that name with --sni";
+}
+
 /* ---- The interface ---- */
 
 static struct tls_context *make_context(const struct ctl_tls *tls, struct buf *reason)
 {
-    bool has_authority = tls->ca_file != NULL || tls->ca_dir != NULL;
     const struct tls_options options = {
         .demand = tls->is_insecure ? TLS_DEMAND_NONE : TLS_DEMAND_CERTIFICATE,
-        .believes_machine = !has_authority,
+        .believes_machine = !has_authority(tls),
         .cert_file = tls->cert_file == NULL ? "" : tls->cert_file,
         .key_file = tls->key_file == NULL ? "" : tls->key_file,
-        .key_pass = "",
+        .key_pass = tls->key_pass == NULL ? "" : tls->key_pass,
         .ca_file = tls->ca_file == NULL ? "" : tls->ca_file,
         .ca_dir = tls->ca_dir == NULL ? "" : tls->ca_dir,
         .protocols = "",
@@ -232,7 +281,8 @@ static int start(struct relay *relay)
     return pair[0];
 }
 
-int ctl_tls_begin(int descriptor, const struct ctl_tls *tls, char *error, size_t error_bytes)
+int ctl_tls_begin(int descriptor, const char *host, const struct ctl_tls *tls, char *error,
+                  size_t error_bytes)
 {
     struct buf reason = {0};
     struct tls_context *context = make_context(tls, &reason);
@@ -244,10 +294,12 @@ int ctl_tls_begin(int descriptor, const struct ctl_tls *tls, char *error, size_t
         return -1;
     }
     struct relay *relay = mem_alloc_zeroed(1, sizeof(*relay));
-    *relay = (struct relay){
-        .tls = tls_stream_create(context, tls->server_name), .node = descriptor, .local = -1};
+    *relay = (struct relay){.tls = tls_stream_create(context, name_to_send(host, tls)),
+                            .node = descriptor,
+                            .local = -1};
     tls_context_destroy(context);
     const char *failure = shake(relay);
+    failure = failure == NULL ? check_name(relay->tls, host, tls) : failure;
     int plain = failure == NULL ? start(relay) : -1;
     if (plain < 0) {
         (void)snprintf(error, error_bytes, "no TLS with it: %s",

@@ -11,12 +11,17 @@ struct ctl_tls {
     const char *ca_dir;
     const char *cert_file;
     const char *key_file;
+    const char *key_pass;
     const char *server_name;
     bool is_insecure; /* the node's certificate is not checked */
 };
 
-/* Takes over a connected socket, makes the handshake, and returns a socket for plain text in its
- * place, between which and the former a thread goes on moving bytes; -1: see error. */
-int ctl_tls_begin(int descriptor, const struct ctl_tls *tls, char *error, size_t error_bytes);
+/* Takes over a socket that is connected to host, makes the handshake, and returns a socket for
+ * plain text in its place. A thread moves the bytes between the two. -1: see error.
+ *
+ * The certificate must name host or server_name if the system's trust store is used. With ca_file
+ * or ca_dir, a mismatch is only a warning on standard error. */
+int ctl_tls_begin(int descriptor, const char *host, const struct ctl_tls *tls, char *error,
+                  size_t error_bytes);
 
 #endif

@@ -43,6 +43,7 @@ static void try_doors(const struct ctl_member *member, struct ctl_findings *out)
         {"Redis port", member->redis, 0, true},
         {"TLS port", member->tls_port == 0 ? "" : member->redis, (int)member->tls_port, true},
         {"HTTP port", member->http, 0, true},
+        {"HTTPS port", member->https, 0, true},
         {"Raft port", member->raft, 0, false},
     };
     for (size_t i = 0; i < sizeof(doors) / sizeof(doors[0]); i++) {

@@ -195,7 +195,8 @@ static void judge_certificates(const struct ctl_survey *survey, struct ctl_findi
                              days < 0 ? "the certificate of %s ended %lld days ago"
                                       : "the certificate of %s ends in %lld days",
                              node->member.id, days < 0 ? -days : days);
-            ctl_findings_remedy(out, "put a new one in its place, and kill -HUP the node");
+            ctl_findings_remedy(out, "the node's log says whether it is its own or a CA's: replace "
+                                     "it, and kill -HUP the node");
         }
     }
     if (has_any && least >= CERTIFICATE_DAYS) {

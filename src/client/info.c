@@ -11,6 +11,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/node_quarantine.h"
+#include "client/roster.h"
 #include "command/script_store.h"
 #include "kv/keyspace_limits.h"
 #include "kv/keyspace_retries.h"
@@ -286,7 +287,7 @@ static void followers(struct info *info)
     }
     for (uint32_t i = 0; i < count; i++) {
         struct address address;
-        (void)address_split(replica_node_redis_address(replica, progress[i].id), &address);
+        roster_redis_address(replica, progress[i].id, info->session->has_tls, &address);
         LINE("slave%u:ip=%s,port=%u,state=%s,offset=%llu,lag=%llu\r\n", i, address.host,
              address.port, progress[i].recently_active ? "online" : "unreachable",
              (u64)progress[i].match_index,
@@ -299,7 +300,7 @@ static void link_to_leader(struct info *info)
 {
     const struct replica *replica = info->replica;
     struct address address;
-    (void)address_split(replica_node_redis_address(replica, info->figures.raft.leader), &address);
+    roster_redis_address(replica, info->figures.raft.leader, info->session->has_tls, &address);
     bool is_up = info->figures.raft.leader != RAFT_ID_NONE;
     uint64_t heard_ms = info->figures.leader_heard_ms;
     long long silent_s =
@@ -427,6 +428,9 @@ static void raft_nodes(struct info *info)
         const struct peer_node_info *told = replica_peer_info(replica, member->id);
         if (told != NULL && told->tls_port != 0) {
             LINE(",tls_port=%u", told->tls_port);
+        }
+        if (told != NULL && told->https_address[0] != '\0') {
+            LINE(",https=%s", told->https_address);
         }
         LINE(",version=%s\r\n", member_version_text(replica, member->id));
     }

@@ -18,7 +18,7 @@ void metrics_write_process(struct metrics *metrics)
                       (int64_t)facts->uptime_ms, METRIC_MILLI);
     if (facts->certificate_ends_s != 0) {
         metric_text_gauge(text, "quorum_tls_certificate_end_time_seconds",
-                          "Unix time at which the certificate of this node ends.",
+                          "Unix time at which this node's certificate, its chain or a CA expires.",
                           facts->certificate_ends_s, METRIC_WHOLE);
     }
     double cpu_seconds = facts->cpu_user_seconds + facts->cpu_system_seconds;

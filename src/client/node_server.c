@@ -4,6 +4,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/refusal.h"
+#include "client/roster.h"
 #include "replica/snapshot.h"
 
 /* Raft's log is the append-only file, and what cuts it short is a snapshot. */
@@ -86,7 +87,7 @@ static void reply_replica_role(struct session *session)
     const struct raft_status *status = replica_raft_status(replica);
     struct reply *reply = &session->reply;
     struct address leader;
-    (void)address_split(replica_node_redis_address(replica, replica_last_leader(replica)), &leader);
+    roster_redis_address(replica, replica_last_leader(replica), session->has_tls, &leader);
     reply_array(reply, 5);
     reply_bulk_string(reply, "slave");
     reply_bulk_string(reply, leader.host);
@@ -115,7 +116,7 @@ enum execute_result node_role(struct session *session, const struct slice *argum
     reply_array(reply, count);
     for (uint32_t i = 0; i < count; i++) {
         struct address address;
-        (void)address_split(replica_node_redis_address(replica, progress[i].id), &address);
+        roster_redis_address(replica, progress[i].id, session->has_tls, &address);
         reply_array(reply, 3);
         reply_bulk_string(reply, address.host);
         reply_bulk_integer(reply, address.port);

@@ -16,16 +16,13 @@ static void write_id(uint64_t id, const uint8_t *cluster_id, char out[ROSTER_ID_
     }
 }
 
-static void look_at_addresses(const struct replica *replica, const struct peer_node_info *told,
-                              bool has_tls, struct roster_node *node)
+void roster_redis_address(const struct replica *replica, uint64_t id, bool has_tls,
+                          struct address *out)
 {
-    (void)address_split(replica_node_redis_address(replica, node->member->id), &node->redis);
-    if (told == NULL) {
-        return;
-    }
-    (void)address_split(told->sentinel_address, &node->sentinel);
-    if (has_tls && told->tls_port != 0 && node->redis.port != 0) {
-        node->redis.port = told->tls_port;
+    const struct peer_node_info *told = replica_peer_info(replica, id);
+    (void)address_split(replica_node_redis_address(replica, id), out);
+    if (has_tls && told != NULL && told->tls_port != 0 && out->port != 0) {
+        out->port = told->tls_port;
     }
 }
 
@@ -62,7 +59,10 @@ void roster_look(const struct replica *replica, bool has_tls, struct roster *out
         node->is_self = id == status->id;
         node->silent_ms = replica_silent_ms(replica, id);
         write_id(id, configuration->cluster_id, node->id);
-        look_at_addresses(replica, told, has_tls, node);
+        roster_redis_address(replica, id, has_tls, &node->redis);
+        if (told != NULL) {
+            (void)address_split(told->sentinel_address, &node->sentinel);
+        }
         bool is_leader = id == status->leader;
         node->serves = node->redis.port != 0 && told != NULL &&
                        (is_leader || !told->is_out_of_service) &&

@@ -42,6 +42,11 @@ struct roster {
  * members until the next turn. */
 void roster_look(const struct replica *replica, bool has_tls, struct roster *out);
 
+/* Where a Redis client reaches a node. A client that uses TLS gets the node's announced TLS port.
+ */
+void roster_redis_address(const struct replica *replica, uint64_t id, bool has_tls,
+                          struct address *out);
+
 /* This node; NULL: it is no member. */
 const struct roster_node *roster_self(const struct roster *roster);
 

@@ -10,12 +10,14 @@
 
 void sentinel_init(struct sentinel *sentinel, uint64_t seed)
 {
-    pubsub_init(&sentinel->pubsub, seed);
+    pubsub_init(&sentinel->plain.pubsub, seed);
+    pubsub_init(&sentinel->tls.pubsub, seed);
 }
 
 void sentinel_deinit(struct sentinel *sentinel)
 {
-    pubsub_deinit(&sentinel->pubsub);
+    pubsub_deinit(&sentinel->plain.pubsub);
+    pubsub_deinit(&sentinel->tls.pubsub);
 }
 
 void executor_set_sentinel_name(struct executor *executor, const char *name)

@@ -32,12 +32,18 @@ struct sentinel_told {
     bool is_down;
 };
 
-struct sentinel {
-    char name[SENTINEL_NAME_BYTES]; /* of the one master */
+/* Subscribers that get the same addresses in their events. */
+struct sentinel_audience {
     struct pubsub pubsub;
     struct sentinel_told master; /* id 0: there was none yet */
     struct sentinel_told others[LIMIT_MEMBERS];
     uint32_t others_count;
+};
+
+struct sentinel {
+    char name[SENTINEL_NAME_BYTES]; /* of the one master */
+    struct sentinel_audience plain;
+    struct sentinel_audience tls;
     uint64_t look_at_ms;
     uint64_t seen_leader;
     bool was_settled;

@@ -16,32 +16,34 @@ enum {
     EVENT_BYTES = 4 * LIMIT_ADDRESS_BYTES + SENTINEL_NAME_BYTES + 64,
 };
 
-static void publish(struct executor *executor, const char *channel, const char *message)
+static void publish(struct executor *executor, struct sentinel_audience *audience,
+                    const char *channel, const char *message)
 {
-    pubsub_publish(&executor->sentinel.pubsub, &executor->fanout, false, slice_of_string(channel),
+    pubsub_publish(&audience->pubsub, &executor->fanout, false, slice_of_string(channel),
                    slice_of_string(message));
 }
 
-static void publish_master(struct executor *executor, const char *channel)
+static void publish_master(struct executor *executor, struct sentinel_audience *audience,
+                           const char *channel)
 {
     const struct sentinel *sentinel = &executor->sentinel;
     char text[EVENT_BYTES];
     (void)snprintf(text, sizeof(text), "master %s %s %u", sentinel->name,
-                   sentinel->master.redis.host, sentinel->master.redis.port);
-    publish(executor, channel, text);
+                   audience->master.redis.host, audience->master.redis.port);
+    publish(executor, audience, channel, text);
 }
 
-static void publish_replica(struct executor *executor, const char *channel,
-                            const struct address *replica)
+static void publish_replica(struct executor *executor, struct sentinel_audience *audience,
+                            const char *channel, const struct address *replica)
 {
     const struct sentinel *sentinel = &executor->sentinel;
     char name[LIMIT_ADDRESS_BYTES + 8];
     char text[EVENT_BYTES];
     address_write(replica, name);
     (void)snprintf(text, sizeof(text), "slave %s %s %u @ %s %s %u", name, replica->host,
-                   replica->port, sentinel->name, sentinel->master.redis.host,
-                   sentinel->master.redis.port);
-    publish(executor, channel, text);
+                   replica->port, sentinel->name, audience->master.redis.host,
+                   audience->master.redis.port);
+    publish(executor, audience, channel, text);
 }
 
 static bool is_same_address(const struct address *a, const struct address *b)
@@ -50,15 +52,16 @@ static bool is_same_address(const struct address *a, const struct address *b)
 }
 
 /* Of who leads. Returns whether it is another one than before. */
-static bool tell_master(struct executor *executor, const struct roster *roster)
+static bool tell_master(struct executor *executor, struct sentinel_audience *audience,
+                        const struct roster *roster)
 {
     struct sentinel *sentinel = &executor->sentinel;
-    struct sentinel_told *told = &sentinel->master;
+    struct sentinel_told *told = &audience->master;
     const struct roster_node *leader = roster->leader;
     if (leader == NULL) {
         if (told->id != RAFT_ID_NONE && !told->is_down) {
             told->is_down = true;
-            publish_master(executor, "+sdown");
+            publish_master(executor, audience, "+sdown");
         }
         return false;
     }
@@ -67,7 +70,7 @@ static bool tell_master(struct executor *executor, const struct roster *roster)
     bool is_first = before.id == RAFT_ID_NONE;
     if (!is_first && is_same_address(&before.redis, &told->redis)) {
         if (before.is_down) {
-            publish_master(executor, "-sdown");
+            publish_master(executor, audience, "-sdown");
         }
         return false;
     }
@@ -75,7 +78,7 @@ static bool tell_master(struct executor *executor, const struct roster *roster)
         char text[EVENT_BYTES];
         (void)snprintf(text, sizeof(text), "%s %s %u %s %u", sentinel->name, before.redis.host,
                        before.redis.port, told->redis.host, told->redis.port);
-        publish(executor, "+switch-master", text);
+        publish(executor, audience, "+switch-master", text);
     }
     return true;
 }
@@ -92,13 +95,13 @@ static const struct sentinel_told *find_told(const struct sentinel_told *told, u
 }
 
 /* Of all others; while nobody leads, nobody follows. */
-static void tell_replicas(struct executor *executor, const struct roster *roster, bool is_switched)
+static void tell_replicas(struct executor *executor, struct sentinel_audience *audience,
+                          const struct roster *roster, bool is_switched)
 {
-    struct sentinel *sentinel = &executor->sentinel;
     struct sentinel_told before[LIMIT_MEMBERS];
-    uint32_t before_count = sentinel->others_count;
-    memcpy(before, sentinel->others, sizeof(before));
-    sentinel->others_count = 0;
+    uint32_t before_count = audience->others_count;
+    memcpy(before, audience->others, sizeof(before));
+    audience->others_count = 0;
     for (uint32_t i = 0; i < roster->count; i++) {
         const struct roster_node *node = &roster->nodes[i];
         if (node == roster->leader || node->redis.port == 0) {
@@ -107,15 +110,25 @@ static void tell_replicas(struct executor *executor, const struct roster *roster
         const struct sentinel_told *told = find_told(before, before_count, node->member->id);
         bool is_new = told == NULL || !is_same_address(&told->redis, &node->redis);
         if (is_new || is_switched) {
-            publish_replica(executor, "+slave", &node->redis);
+            publish_replica(executor, audience, "+slave", &node->redis);
         }
         if (!node->serves && (is_new || is_switched || !told->is_down)) {
-            publish_replica(executor, "+sdown", &node->redis);
+            publish_replica(executor, audience, "+sdown", &node->redis);
         } else if (node->serves && !is_new && told->is_down) {
-            publish_replica(executor, "-sdown", &node->redis);
+            publish_replica(executor, audience, "-sdown", &node->redis);
         }
-        sentinel->others[sentinel->others_count++] = (struct sentinel_told){
+        audience->others[audience->others_count++] = (struct sentinel_told){
             .id = node->member->id, .redis = node->redis, .is_down = !node->serves};
+    }
+}
+
+static void tell(struct executor *executor, struct sentinel_audience *audience, bool has_tls)
+{
+    struct roster roster;
+    roster_look(executor->replica, has_tls, &roster);
+    bool is_switched = tell_master(executor, audience, &roster);
+    if (roster.leader != NULL) {
+        tell_replicas(executor, audience, &roster, is_switched);
     }
 }
 
@@ -135,10 +148,6 @@ void sentinel_turn(struct executor *executor)
     sentinel->seen_leader = status->leader;
     sentinel->was_settled = status->is_leader_settled;
     sentinel->look_at_ms = executor_now_ms(executor) + LOOK_AGAIN_MS;
-    struct roster roster;
-    roster_look(replica, false, &roster);
-    bool is_switched = tell_master(executor, &roster);
-    if (roster.leader != NULL) {
-        tell_replicas(executor, &roster, is_switched);
-    }
+    tell(executor, &sentinel->plain, false);
+    tell(executor, &sentinel->tls, true);
 }

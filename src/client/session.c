@@ -17,6 +17,15 @@
 
 enum { SESSION_KEEP_BYTES = 16 * 1024 };
 
+static struct pubsub *pubsub_of(const struct session *session)
+{
+    struct executor *executor = session->executor;
+    if (session->kind != SESSION_SENTINEL) {
+        return &executor->pubsub;
+    }
+    return session->has_tls ? &executor->sentinel.tls.pubsub : &executor->sentinel.plain.pubsub;
+}
+
 struct session *session_open(struct executor *executor, const struct session_options *options)
 {
     struct session *session = mem_alloc_zeroed(1, sizeof(*session));
@@ -46,9 +55,7 @@ struct session *session_open(struct executor *executor, const struct session_opt
     (void)snprintf(session->local_address, sizeof(session->local_address), "%s",
                    options->local_address);
     list_init(&session->touched_link);
-    pubsub_session_init(&session->subscriptions, options->kind == SESSION_SENTINEL
-                                                     ? &executor->sentinel.pubsub
-                                                     : &executor->pubsub);
+    pubsub_session_init(&session->subscriptions, pubsub_of(session));
     list_init(&session->held_link);
     list_init(&session->monitor_link);
     client_memory_begin(session);
@@ -57,6 +64,12 @@ struct session *session_open(struct executor *executor, const struct session_opt
         executor->clients_count++;
     }
     return session;
+}
+
+void session_note_tls(struct session *session)
+{
+    session->has_tls = true;
+    pubsub_session_init(&session->subscriptions, pubsub_of(session));
 }
 
 void session_close(struct session *session)

@@ -41,6 +41,9 @@ struct session_options {
 /* Opens a session; closed with session_close. */
 struct session *session_open(struct executor *executor, const struct session_options *options);
 
+/* The client turns out to use TLS. Only before its first command. */
+void session_note_tls(struct session *session);
+
 /* The client is gone: unanswered requests go on without it, nothing more is written for it, and
  * the owner is not called for again. The pointer is void afterwards. */
 void session_close(struct session *session);

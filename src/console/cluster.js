@@ -3,7 +3,7 @@
 import {size} from '/console/bytes.js';
 import {chart, rate} from '/console/charts.js';
 import {el, table} from '/console/parts.js';
-import {history, latest, listeners} from '/console/pulse.js';
+import {consoleOf, history, latest, listeners} from '/console/pulse.js';
 import {isHeard, judge, sentence, sum} from '/console/verdict.js';
 
 const number = (value) => value >= 100 || Number.isInteger(value)
@@ -37,8 +37,8 @@ function diskOf(member, info) {
 
 /** A member's name, which leads to its console. */
 function linkTo(member) {
-  return member.httpAddr
-    ? el('a', {href: `${location.protocol}//${member.httpAddr}/`}, member.id) : member.id;
+  const href = consoleOf(member);
+  return href ? el('a', {href}, member.id) : member.id;
 }
 
 function describeLag(member, members, info) {
@@ -95,7 +95,7 @@ export function cluster(view) {
     if (info && !refusal) {
       // Only what has changed is written anew: a link keeps the focus, a reader its place.
       const now = JSON.stringify([judge(list, info), info.raft_leader_id, size(Number(info.disk_free_bytes)),
-        list.map((member) => [member.id, member.httpAddr, isHeard(member), member.role, member.version,
+        list.map((member) => [member.id, consoleOf(member), isHeard(member), member.role, member.version,
           lagOf(member, info)])]);
       if (now !== told) {
         advice.replaceChildren(...advise(list, info));

@@ -7,7 +7,7 @@ import {command} from '/console/command.js';
 import {keys} from '/console/keys.js';
 import {call, forgetUser, hasUser, setUser} from '/console/node.js';
 import {button, el, openDialog} from '/console/parts.js';
-import {beat, latest, listeners} from '/console/pulse.js';
+import {beat, consoleOf, latest, listeners} from '/console/pulse.js';
 import {judge, PROBLEM, sentence, sum} from '/console/verdict.js';
 
 const VIEWS = {cluster, keys, command, activity, backup};
@@ -50,8 +50,8 @@ function explain({status, message}) {
 
 function others() {
   const {members = [], info = {}} = latest;
-  return members.filter((member) => member.id !== info.raft_node_id && member.httpAddr)
-    .map((member) => el('a', {href: `${location.protocol}//${member.httpAddr}/`}, member.id));
+  return members.filter((member) => member.id !== info.raft_node_id && consoleOf(member))
+    .map((member) => el('a', {href: consoleOf(member)}, member.id));
 }
 
 let shown = '';

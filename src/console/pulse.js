@@ -20,6 +20,14 @@ export function where(db) {
   return {db, local: Boolean(latest.info) && !hasLeader(latest.members, latest.info)};
 }
 
+/** The URL of a member's console, with this page's scheme; null if the member has none. */
+export function consoleOf(member) {
+  // If no node has HTTPS, a proxy added it, and the announced HTTP addresses lead to that proxy.
+  const isHttps = location.protocol === 'https:' && latest.members?.some(({httpsAddr}) => httpsAddr);
+  const address = isHttps ? member.httpsAddr : member.httpAddr;
+  return address ? `${location.protocol}//${address}/` : null;
+}
+
 function readInfo(text) {
   const info = Object.create(null);
   for (const line of text.split('\r\n')) {

@@ -57,7 +57,8 @@ static bool is_own_host(const struct http_server *server, struct slice host)
         const struct raft_member *member = &configuration->members[i];
         const struct peer_node_info *info = replica_peer_info(server->loop->replica, member->id);
         if (is_host_of(host, member->http_address) ||
-            (info != NULL && is_host_of(host, info->http_address))) {
+            (info != NULL &&
+             (is_host_of(host, info->http_address) || is_host_of(host, info->https_address)))) {
             return true;
         }
     }

@@ -25,11 +25,17 @@ static bool is_plain_address(const char *address)
     return address[0] != '\0' && address[strspn(address, LETTERS)] == '\0';
 }
 
-static void redirect(struct http_request *request, const struct replica_status *replica)
+static bool has_tls(const struct http_request *request)
+{
+    return request->connection->socket.tls != NULL;
+}
+
+static void redirect(struct http_request *request, const struct replica_status *replica,
+                     const char *address)
 {
     struct buf location;
     buf_init(&location);
-    buf_append_format(&location, "http://%s", replica->leader_http_address);
+    buf_append_format(&location, "%s://%s", has_tls(request) ? "https" : "http", address);
     buf_append_slice(&location, request->path);
     buf_append_byte(&location, '?');
     http_query_encode(&request->query, &location);
@@ -58,14 +64,22 @@ static bool pass_redirect(struct http_request *request)
     if (replica.raft.role == RAFT_LEADER) {
         return true;
     }
-    if (replica.raft.leader == RAFT_ID_NONE || !is_plain_address(replica.leader_http_address)) {
+    const struct peer_node_info *leader =
+        replica_peer_info(request->server->loop->replica, replica.raft.leader);
+    const char *https_address = leader == NULL ? "" : leader->https_address;
+    const char *address = has_tls(request) ? https_address : replica.leader_http_address;
+    /* A redirect never changes the scheme. If the leader does not offer it, this node answers. */
+    if (leader != NULL && address[0] == '\0' && (has_tls(request) || leader->is_http_closed)) {
+        return true;
+    }
+    if (replica.raft.leader == RAFT_ID_NONE || !is_plain_address(address)) {
         http_reply_error_with_leader(request, 503,
                                      replica.raft.leader == RAFT_ID_NONE
                                          ? SLICE_LITERAL("no leader")
                                          : SLICE_LITERAL("the leader's HTTP address is unknown"));
         return false;
     }
-    redirect(request, &replica);
+    redirect(request, &replica, address);
     return false;
 }
 

@@ -36,7 +36,10 @@ static void put_details(struct http_server *server, const struct raft_member *me
     buf_append_format(body, "{\"id\":");
     utf8_append_json(body, slice_of_string(http_member_name(server, member, spare)));
     put_address(body, "raftAddr", member->raft_address, info->raft_address);
-    put_address(body, "httpAddr", member->http_address, info->http_address);
+    put_address(body, "httpAddr", replica_node_http_address(server->loop->replica, member->id), "");
+    if (info->https_address[0] != '\0') {
+        put_address(body, "httpsAddr", "", info->https_address);
+    }
     put_address(body, "redisAddr", member->redis_address, info->redis_address);
     buf_append_format(body, ",\"role\":\"%s\"", raft_member_role_text(member->role));
     if (member->id == status->id) {

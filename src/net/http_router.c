@@ -63,10 +63,21 @@ static bool admits(struct http_request *request, enum http_access access)
            (access == HTTP_PUBLIC || http_auth_check(request));
 }
 
+static bool is_health_check(const struct http_route *route)
+{
+    return route != NULL &&
+           (route->handle == http_health_live || route->handle == http_health_ready ||
+            route->handle == http_status_health);
+}
+
 /* The order: may this client talk to us, is there such a thing, may it be done so. */
 void http_route_begin(struct http_request *request)
 {
     const struct http_route *route = find_route(request);
+    if (request->server->options.is_for_health && !is_health_check(route)) {
+        http_reply_error(request, 404, "this port serves only /livez, /readyz and /health");
+        return;
+    }
     http_origins_tell(request);
     if (http_origins_are_asked_for(request)) {
         if (admits(request, HTTP_PUBLIC)) {

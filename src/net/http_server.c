@@ -208,7 +208,9 @@ enum result http_server_open(struct loop *loop, const struct http_server_options
     const struct timeval second = {.tv_sec = 1};
     (void)event_add(server->tick, &second);
     struct listener *listener = NULL;
-    enum result result = http_server_listen(server, DOOR_PLAIN, options, &listener);
+    enum result result = options->is_plain_closed
+                             ? RESULT_OK
+                             : http_server_listen(server, DOOR_PLAIN, options, &listener);
     if (result != RESULT_OK) {
         http_server_close(server);
         return result;

@@ -26,6 +26,8 @@ struct http_server_options {
     uint32_t header_bytes_max;   /* 431 beyond it */
     uint32_t timeout_seconds;    /* of a connection between requests; 0: never */
     uint32_t grace_ms;           /* for a head to come in, and before 1 KiB/s is asked; 0: 10 s */
+    bool is_plain_closed;        /* http_server_open listens nowhere */
+    bool is_for_health;          /* serves only the health checks */
     bool has_console;            /* at "/" */
     bool is_protected;           /* protected-mode with no password: loopback only, 403 else */
 };

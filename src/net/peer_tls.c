@@ -13,8 +13,6 @@
 #include "net/peer_internal.h"
 #include "tls/tls_stream.h"
 
-enum { HANDSHAKE_RECORD = 0x16 };
-
 /* ---- Which links ---- */
 
 bool peer_tls_is_for(const struct peer_link *link)
@@ -28,7 +26,7 @@ bool peer_tls_answer(struct peer_conn *conn)
     struct peer_greeting greeting = conn->greeting;
     const struct tls_context *context = conn->net->tls.accept;
     bool is_first = conn->socket.tls == NULL && conn->proving.step == PEER_PROVING_NOT;
-    if (!is_first || greeting.count == 0 || greeting.bytes[0] != HANDSHAKE_RECORD) {
+    if (!is_first || !tls_stream_is_handshake(slice_of(greeting.bytes, greeting.count))) {
         return false;
     }
     if (context == NULL) {

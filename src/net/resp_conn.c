@@ -110,6 +110,7 @@ void resp_conn_open(struct resp_common *common, int descriptor, const struct tls
     struct resp_conn *conn = mem_alloc_zeroed(1, sizeof(*conn) + address_bytes);
     memcpy(conn->address, address, address_bytes);
     conn->common = common;
+    conn->may_be_tls = tls == NULL && common->options.detects_tls;
     conn->parser = resp_parser_create();
     struct session_options options = {
         .kind = common->options.kind,

@@ -22,6 +22,7 @@ struct resp_conn {
     bool is_stranger; /* has not sent the password yet */
     bool is_hostile;  /* to be closed at once */
     bool is_left;     /* another process has the client: to be closed in a later turn */
+    bool may_be_tls;  /* its first byte will show whether it uses TLS */
     uint64_t ended_ms;
     uint64_t stranger_since_ms;  /* 0: is none */
     uint64_t soft_over_since_ms; /* 0: output is under the soft limit */

@@ -4,6 +4,7 @@
 
 #include "net/resp_conn_internal.h"
 #include "net/resp_guard.h"
+#include "tls/tls_stream.h"
 
 enum {
     /* One read, in which a command with 64 KB comes whole; behind the begin of a large one more and
@@ -125,6 +126,12 @@ void resp_input_note_buffers(struct resp_conn *conn)
 size_t resp_input_take(struct connection *connection, struct slice bytes)
 {
     struct resp_conn *conn = resp_conn_of(connection);
+    if (conn->may_be_tls && bytes.size > 0) {
+        conn->may_be_tls = conn->common->tls != NULL && tls_stream_is_handshake(bytes);
+        if (conn->may_be_tls) {
+            return 0; /* resp_input_on_read begins the handshake */
+        }
+    }
     note_input(conn, bytes.size);
     size_t done = execute(conn, bytes);
     size_t left = bytes.size - done;
@@ -179,9 +186,24 @@ static bool survives_limits(struct resp_conn *conn)
     return true;
 }
 
+/* The connection may be gone afterwards. */
+static void begin_tls(struct resp_conn *conn)
+{
+    struct buf first = conn->socket.input;
+    buf_init(&conn->socket.input);
+    conn->may_be_tls = false;
+    session_note_tls(conn->session);
+    connection_secure(&conn->socket, conn->common->tls, buf_slice(&first));
+    buf_deinit(&first);
+}
+
 void resp_input_on_read(struct connection *connection)
 {
     struct resp_conn *conn = resp_conn_of(connection);
+    if (conn->may_be_tls && buf_size(&connection->input) > 0) {
+        begin_tls(conn);
+        return;
+    }
     resp_input_note_buffers(conn);
     if (connection->has_ended) {
         if (resp_conn_is_settled(conn)) {

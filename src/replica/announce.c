@@ -37,6 +37,7 @@ void replica_set_client_addresses(struct replica *replica, const struct peer_nod
     self->tls_port = info->tls_port;
     memcpy(self->redis_address, info->redis_address, sizeof(self->redis_address));
     memcpy(self->sentinel_address, info->sentinel_address, sizeof(self->sentinel_address));
+    memcpy(self->https_address, info->https_address, sizeof(self->https_address));
     announce_to_all(replica);
 }
 

@@ -136,8 +136,8 @@ void replica_move(struct replica *replica, const struct raft_member *addresses);
 /* Whether it has yet to be recorded. */
 bool replica_is_moving(const struct replica *replica);
 
-/* Redis clients reach this node otherwise from now on, as info says in redis_address, tls_port and
- * sentinel_address: tells the other nodes. */
+/* Takes redis_address, tls_port, sentinel_address and https_address from info, and sends them to
+ * the other nodes. */
 void replica_set_client_addresses(struct replica *replica, const struct peer_node_info *info);
 
 /* Once a second, and when a stop begins: tells the other nodes if clients are better served by them

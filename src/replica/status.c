@@ -88,6 +88,11 @@ const char *replica_node_name(const struct replica *replica, uint64_t id)
 
 const char *replica_node_http_address(const struct replica *replica, uint64_t id)
 {
+    /* A membership change can replace a recorded address, but not remove it. */
+    const struct peer_node_info *info = replica_peer_info(replica, id);
+    if (info != NULL && info->is_http_closed) {
+        return "";
+    }
     return lookup(replica, id, offsetof(struct raft_member, http_address),
                   offsetof(struct peer_node_info, http_address));
 }

@@ -134,6 +134,7 @@ struct config {
 
 enum config_outcome {
     CONFIG_RUN,        /* start; text holds warnings for the log, one a line */
+    CONFIG_CHECK,      /* --check-config: as CONFIG_EXIT_OK if server_check passes, too */
     CONFIG_EXIT_OK,    /* print text on standard output and exit 0: --help and the like */
     CONFIG_EXIT_ERROR, /* print text on standard error and exit 1 */
 };
@@ -154,6 +155,11 @@ enum config_place { CONFIG_RAFT, CONFIG_HTTP, CONFIG_REDIS };
 /* The address that the options give this node in the place of the recorded one; NULL: none. */
 const char *config_moved_address(const struct config *config, enum config_place place,
                                  const char *recorded);
+
+struct peer_node_info;
+
+/* Sets the fields of out that say where clients reach this node. */
+void config_announce_client_addresses(const struct config *config, struct peer_node_info *out);
 
 /* Frees all that config holds. */
 void config_deinit(struct config *config);

@@ -123,8 +123,6 @@
     X(WORD, cluster_preferred_endpoint_type, "cluster-preferred-endpoint-type", "ip", SET, \
       WORDS("ip", "hostname", "unknown-endpoint")) \
     X(LONG, cluster_announce_port, "cluster-announce-port", "0", SET, RANGE(0, UINT16_MAX)) \
-    X(LONG, cluster_announce_tls_port, "cluster-announce-tls-port", "0", SET, \
-      RANGE(0, UINT16_MAX)) \
     X(LONG, cluster_announce_bus_port, "cluster-announce-bus-port", "0", SET, \
       RANGE(0, UINT16_MAX)) \
     /* Of files for other versions of Redis. CONFIG GET shows these only when they are named. */ \

@@ -105,7 +105,7 @@ static bool resolve_local_cluster(struct config *config, struct buf *warnings, s
     for (int i = 0; i < LOCAL_NODES; i++) {
         bool is_this = i == place;
         append_item(&config->peers, local_names[i], is_this ? config->port : LOCAL_PORT + i);
-        if (!config_is_set(config, "peer-http")) {
+        if (!config_is_set(config, "peer-http") && !(is_this && config->http == 0)) {
             append_item(&config->peer_http, local_names[i],
                         is_this ? config->http : LOCAL_HTTP + i);
         }
@@ -186,7 +186,7 @@ static void resolve_node(struct config *config, struct buf *warnings)
     if (config->port == 0) {
         config->port = (uint16_t)(LOCAL_PORT + offset);
     }
-    if (config->http == 0) {
+    if (config->http == 0 && !config_is_set(config, "http")) {
         config->http = (uint16_t)(LOCAL_HTTP + offset);
     }
     if (config->redis == 0 && !config_is_set(config, "redis")) {
@@ -375,7 +375,18 @@ static struct slice own_host(const struct config *config)
 /* Where the others send Redis clients. */
 static uint16_t port_of_clients(const struct config *config)
 {
-    return config->redis != 0 ? config->redis : config->tls_port;
+    bool is_forwarded = config->tls_port != 0 && config->announce_tls_port != 0;
+    return config->redis != 0 ? config->redis
+           : is_forwarded     ? config->announce_tls_port
+                              : config->tls_port;
+}
+
+/* Browsers know the node by the host of its HTTP address, if it has one. */
+static void announce_https(struct config *config)
+{
+    const char *known =
+        config->announce_http[0] != '\0' ? config->announce_http : config->announce_raft;
+    announce(&config->announce_https, "", parsed(known).host, config->https);
 }
 
 static void resolve_announced(struct config *config)
@@ -385,15 +396,21 @@ static void resolve_announced(struct config *config)
     /* The pieces borrow from announce_raft, which stays as it is from here on. */
     struct slice host = parsed(config->announce_raft).host;
     announce(&config->announce_http, self->http_address, host, config->http);
+    announce_https(config);
     announce(&config->announce_redis, "", host, port_of_clients(config));
     announce(&config->announce_sentinel, "", host, config->sentinel_port);
     copy_text(self->raft_address, LIMIT_ADDRESS_BYTES, slice_of_string(config->announce_raft));
-    copy_text(self->http_address, LIMIT_ADDRESS_BYTES, slice_of_string(config->announce_http));
+    copy_text(self->http_address, LIMIT_ADDRESS_BYTES,
+              slice_of_string(config->http == 0 ? "" : config->announce_http));
     copy_text(self->redis_address, LIMIT_ADDRESS_BYTES, slice_of_string(config->announce_redis));
 }
 
 void config_derive_anew(struct config *config)
 {
+    if (!config_is_set(config, "announce-https")) {
+        config->announce_https[0] = '\0';
+        announce_https(config);
+    }
     if (!config_is_set(config, "announce-redis")) {
         config->announce_redis[0] = '\0';
         announce(&config->announce_redis, "", parsed(config->announce_raft).host,
@@ -461,29 +478,9 @@ bool config_resolve_members(struct config *config, struct buf *warnings, struct 
 
 /* ---- Together ---- */
 
-static bool has_ports_apart(const struct config *config, struct buf *reason)
-{
-    const struct {
-        const char *name;
-        uint16_t port;
-    } ports[] = {{"port", config->port},   {"http", config->http},
-                 {"redis", config->redis}, {"tls-port", config->tls_port},
-                 {"https", config->https}, {"sentinel-port", config->sentinel_port}};
-    for (size_t j = 1; j < sizeof(ports) / sizeof(ports[0]); j++) {
-        for (size_t i = 0; i < j; i++) {
-            if (ports[i].port != 0 && ports[i].port == ports[j].port) {
-                buf_append_format(reason, "%s and %s are both %u; each needs a port of its own",
-                                  ports[i].name, ports[j].name, ports[i].port);
-                return false;
-            }
-        }
-    }
-    return true;
-}
-
 bool config_check_together(const struct config *config, struct buf *reason)
 {
-    if (!has_ports_apart(config, reason) || !config_has_files_apart(config, reason) ||
+    if (!config_has_ports_apart(config, reason) || !config_has_files_apart(config, reason) ||
         !config_check_guard(config, reason)) {
         return false;
     }

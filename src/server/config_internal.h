@@ -261,6 +261,9 @@ void config_derive_anew(struct config *config);
 /* Demands between options that each are well-formed. False with a reason. */
 bool config_check_together(const struct config *config, struct buf *reason);
 
+/* config_ports.c: whether no two ports are the same. False with a reason. */
+bool config_has_ports_apart(const struct config *config, struct buf *reason);
+
 /* config.c: whether no two of them write to one file. False with a reason. */
 bool config_has_files_apart(const struct config *config, struct buf *reason);
 

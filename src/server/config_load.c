@@ -9,7 +9,7 @@ static const char usage[] =
     "Usage: quorum [FILE] [--OPTION VALUE | --OPTION=VALUE]...\n"
     "       quorum -                     read the configuration file from standard input\n"
     "       quorum --print-config ...    show the options in force, as a configuration file\n"
-    "       quorum --check-config ...    check the options and exit\n"
+    "       quorum --check-config ...    check the options and the files they name, and exit\n"
     "       quorum --help | --version\n"
     "\n"
     "Every option may stand in the file as 'OPTION VALUE', on the command line, and in the\n"
@@ -146,6 +146,7 @@ static enum config_outcome finish(enum action action, struct config *config, str
     } else if (action == ACTION_PRINT) {
         config_print(config, text);
     } else if (action == ACTION_CHECK) {
+        outcome = CONFIG_CHECK;
         buf_append_slice(text, buf_slice(warnings));
         if (config->join[0] != '\0') {
             buf_append_format(text, "configuration ok: %s, to join the cluster of %s\n", config->id,

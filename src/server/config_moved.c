@@ -23,7 +23,7 @@ static const char *announced(const struct config *config, enum config_place plac
     case CONFIG_RAFT:
         return config->announce_raft;
     case CONFIG_HTTP:
-        return config->announce_http;
+        return config->http == 0 ? "" : config->announce_http;
     case CONFIG_REDIS:
         return config->announce_redis;
     }

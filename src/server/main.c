@@ -15,6 +15,19 @@ static void print(FILE *file, const struct buf *text)
     (void)fflush(file);
 }
 
+/* verdict: what config_load has to say if the files and addresses are good, too. */
+static int check(const struct config *config, const struct buf *verdict)
+{
+    struct buf findings = {0};
+    bool is_good = server_check(config, &findings);
+    if (is_good) {
+        buf_append_slice(&findings, buf_slice(verdict));
+    }
+    print(is_good ? stdout : stderr, &findings);
+    buf_deinit(&findings);
+    return is_good ? 0 : 1;
+}
+
 int main(int argc, char **argv)
 {
     if (rdb_writer_is_meant(argc, argv)) {
@@ -27,6 +40,9 @@ int main(int argc, char **argv)
     case CONFIG_RUN:
         print(stderr, &text); /* warnings */
         exit_code = server_run(&config, argc, argv);
+        break;
+    case CONFIG_CHECK:
+        exit_code = check(&config, &text);
         break;
     case CONFIG_EXIT_OK:
         print(stdout, &text);

@@ -46,11 +46,7 @@ static void init_identity(struct server *server)
     struct peer_node_info *info = &server->self_info;
     (void)snprintf(info->name, sizeof(info->name), "%s", config->id);
     (void)snprintf(info->raft_address, sizeof(info->raft_address), "%s", config->announce_raft);
-    (void)snprintf(info->http_address, sizeof(info->http_address), "%s", config->announce_http);
-    (void)snprintf(info->redis_address, sizeof(info->redis_address), "%s", config->announce_redis);
-    (void)snprintf(info->sentinel_address, sizeof(info->sentinel_address), "%s",
-                   server_sentinel_address(config));
-    info->tls_port = config->tls_port;
+    config_announce_client_addresses(config, info);
     (void)snprintf(info->version, sizeof(info->version), "%s", version_text());
     replica_tell_memory_options(&config->replica.memory, info);
     server->self_id = node_id_of_name(config->id);
@@ -165,6 +161,7 @@ struct http_server_options server_http_options(const struct config *config)
         .bind_addresses = (const char *const *)config->bind.items,
         .bind_addresses_count = config->bind.count,
         .ports = {config->http, config->https},
+        .is_plain_closed = config->http == 0,
         .connections_max = config->http_max_connections,
         .body_bytes_max = config->http_max_body_bytes,
         .header_bytes_max = 32 * 1024,
@@ -172,6 +169,26 @@ struct http_server_options server_http_options(const struct config *config)
         .has_console = config->console,
         .is_protected = config->protected_mode,
     };
+}
+
+struct http_server_options server_health_options(const struct config *config)
+{
+    enum { CONNECTIONS_MAX = 64, BODY_BYTES_MAX = 1024 };
+    struct http_server_options options = server_http_options(config);
+    options.ports[DOOR_PLAIN] = config->health_port;
+    options.ports[DOOR_TLS] = 0;
+    options.is_plain_closed = false;
+    options.is_for_health = true;
+    options.has_console = false;
+    options.connections_max = CONNECTIONS_MAX;
+    options.body_bytes_max = BODY_BYTES_MAX;
+    return options;
+}
+
+bool server_open_health(struct loop *loop, const struct config *config, struct http_server **out)
+{
+    struct http_server_options options = server_health_options(config);
+    return config->health_port == 0 || http_server_open(loop, &options, out) == RESULT_OK;
 }
 
 static bool open_clients(struct server *server)
@@ -183,7 +200,8 @@ static bool open_clients(struct server *server)
     server->resp = resp_server_create(&server->loop, &resp);
     server->sentinel = resp_server_create(&server->loop, &sentinel);
     executor_set_sentinel_name(executor_of(server->loop.replica), server->config->sentinel_name);
-    if (http_server_open(&server->loop, &http, &server->http) != RESULT_OK) {
+    if (http_server_open(&server->loop, &http, &server->http) != RESULT_OK ||
+        !server_open_health(&server->loop, server->config, &server->health)) {
         return false;
     }
     http_server_set_origins(server->http, server->config->http_origins);
@@ -231,18 +249,6 @@ static void greet(const struct server *server, const struct server_data *data)
                http_server_port(server->http, DOOR_PLAIN), peer_net_port(server->peers));
 }
 
-static bool read_tls(struct server *server)
-{
-    struct buf reason = {0};
-    bool is_read = server_tls_read(server->config, &server->tls, &reason);
-    if (!is_read) {
-        logger_log(LOGGER_ERROR, "cannot start with TLS: %.*s", (int)buf_size(&reason),
-                   (const char *)buf_slice(&reason).bytes);
-    }
-    buf_deinit(&reason);
-    return is_read;
-}
-
 /* Everything in order; false leaves what was opened to be closed. */
 static bool start(struct server *server, struct server_data *data)
 {
@@ -250,7 +256,7 @@ static bool start(struct server *server, struct server_data *data)
     if (data_dir_lock(config->data, &server->lock) != RESULT_OK) {
         return false;
     }
-    if (!read_tls(server)) {
+    if (!server_tls_open(config, &server->tls)) {
         return false;
     }
     if (!loop_open(&server->loop)) {
@@ -287,6 +293,9 @@ static void stop(struct server *server)
     resp_server_close(server->sentinel);
     if (server->http != NULL) {
         http_server_close(server->http);
+    }
+    if (server->health != NULL) {
+        http_server_close(server->health);
     }
     remote_calls_destroy(server->remote_calls);
     server_state_close(server);

@@ -11,4 +11,8 @@
  */
 int server_run(struct config *config, int argc, char *const *argv);
 
+/* Whether a node could start with config, as far as that shows without changing anything on disk.
+ * Appends a line to text for each error, and one that begins with "warning: " for each warning. */
+bool server_check(const struct config *config, struct buf *text);
+
 #endif

@@ -360,16 +360,21 @@ static enum result open_both(struct server *server, struct server_data *data)
     return open_log(server, is_new, data);
 }
 
-bool server_data_open(struct server *server, struct server_data *data)
+bool server_data_is_usable(const struct config *config)
 {
-    if (data_dir_has_mark(server->config->data, DATA_DIR_RESTORING)) {
+    if (data_dir_has_mark(config->data, DATA_DIR_RESTORING)) {
         logger_log(LOGGER_ERROR,
                    "'quorumctl restore' into %s did not come to its end: remove what is in that "
                    "directory, and restore again",
-                   server->config->data);
+                   config->data);
         return false;
     }
-    if (!open_reserve(server, data)) {
+    return true;
+}
+
+bool server_data_open(struct server *server, struct server_data *data)
+{
+    if (!server_data_is_usable(server->config) || !open_reserve(server, data)) {
         return false;
     }
     enum result result = open_both(server, data);

@@ -324,6 +324,7 @@ struct resp_server_options server_sentinel_options(const struct config *config)
     options.ports[DOOR_PLAIN] = config->sentinel_port;
     options.ports[DOOR_TLS] = 0;
     options.is_tls_alone = config->redis == 0 && config->tls_port != 0;
+    options.detects_tls = config->redis != 0 && config->tls_port != 0;
     options.bulk_bytes_max = LIMIT_UNAUTHENTICATED_BULK_BYTES;
     options.query_buffer_bytes_max = QUERY_BYTES;
     options.output_bytes_hard = OUTPUT_BYTES;

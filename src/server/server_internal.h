@@ -61,6 +61,7 @@ struct server_founding {
 struct server_starting {
     struct loop loop;
     struct http_server *http; /* NULL: it is there */
+    struct http_server *health;
     uint64_t turned_ms;
     uint64_t told_ms;
 };
@@ -89,6 +90,7 @@ struct server {
     struct resp_server *sentinel; /* clients of the Sentinel port */
     struct server_tls tls;
     struct http_server *http;
+    struct http_server *health; /* NULL: there is no health-port */
     struct audit_file *audit;
     struct remote_calls *remote_calls; /* NULL: there was none yet */
     struct replica_host host;
@@ -145,6 +147,8 @@ bool server_bootstrap(struct server *server, bool is_new);
 /* server_data.c: opens the reserve, state.db and raft.db, and reads what the node goes on from;
  * does about damage what the options say. False when it cannot be (logged). */
 bool server_data_open(struct server *server, struct server_data *data);
+/* False (logged) if an unfinished restore has left the data directory unusable. */
+bool server_data_is_usable(const struct config *config);
 void server_data_deinit(struct server_data *data);
 void server_data_close(struct server *server);
 
@@ -204,6 +208,9 @@ void server_join_turn(struct server *server);
 
 /* server.c; borrowed from config. */
 struct http_server_options server_http_options(const struct config *config);
+struct http_server_options server_health_options(const struct config *config);
+/* Opens the health-port, if there is one. False when that fails (logged). */
+bool server_open_health(struct loop *loop, const struct config *config, struct http_server **out);
 
 /* server_host.c: what the replica asks of the program. */
 void server_host_init(struct server *server);

@@ -2,7 +2,7 @@
  * runs.
  *
  * New sockets are open before the old ones are closed, so there is always somebody to connect to,
- * and what cannot be had changes nothing. The port of plain HTTP stays, and follows 'bind'.
+ * and what cannot be had changes nothing. The ports of plain HTTP stay, and follow 'bind'.
  */
 #include "base/logger.h"
 #include "server/config_internal.h"
@@ -13,14 +13,16 @@ struct entrance {
     const char *name;   /* for the log */
     enum session_kind kind;
     enum door door;
+    bool is_for_health;
 };
 
 static const struct entrance entrances[] = {
-    {"port", "redis", SESSION_RESP, DOOR_PLAIN},
-    {"tls-port", "redis with TLS", SESSION_RESP, DOOR_TLS},
-    {"sentinel-port", "sentinel", SESSION_SENTINEL, DOOR_PLAIN},
-    {"http", "http", SESSION_HTTP, DOOR_PLAIN},
-    {"https", "https", SESSION_HTTP, DOOR_TLS},
+    {"port", "redis", SESSION_RESP, DOOR_PLAIN, false},
+    {"tls-port", "redis with TLS", SESSION_RESP, DOOR_TLS, false},
+    {"sentinel-port", "sentinel", SESSION_SENTINEL, DOOR_PLAIN, false},
+    {"http", "http", SESSION_HTTP, DOOR_PLAIN, false},
+    {"https", "https", SESSION_HTTP, DOOR_TLS, false},
+    {"health-port", "health checks", SESSION_HTTP, DOOR_PLAIN, true},
 };
 enum { ENTRANCES_COUNT = sizeof(entrances) / sizeof(entrances[0]) };
 
@@ -38,7 +40,9 @@ static uint16_t port_of(const struct entrance *entrance, const struct config *co
     case SESSION_SENTINEL:
         return config->sentinel_port;
     case SESSION_HTTP:
-        return is_plain ? config->http : config->https;
+        return entrance->is_for_health ? config->health_port
+               : is_plain              ? config->http
+                                       : config->https;
     }
     return 0;
 }
@@ -61,18 +65,30 @@ static struct resp_server *resp_server_of(const struct server *server,
     return entrance->kind == SESSION_SENTINEL ? server->sentinel : server->resp;
 }
 
+static struct http_server *http_server_of(const struct server *server,
+                                          const struct entrance *entrance)
+{
+    return entrance->is_for_health ? server->health : server->http;
+}
+
+static struct http_server_options http_options_of(const struct entrance *entrance,
+                                                  const struct config *config)
+{
+    return entrance->is_for_health ? server_health_options(config) : server_http_options(config);
+}
+
 static bool open_entrance(struct server *server, const struct entrance *entrance,
                           const struct config *config, bool is_running, struct listener **out)
 {
     struct resp_server_options resp = entrance->kind == SESSION_SENTINEL
                                           ? server_sentinel_options(config)
                                           : server_resp_options(config);
-    struct http_server_options http = server_http_options(config);
+    struct http_server_options http = http_options_of(entrance, config);
     resp.is_running = is_running;
     http.is_running = is_running;
     enum result result =
         entrance->kind == SESSION_HTTP
-            ? http_server_listen(server->http, entrance->door, &http, out)
+            ? http_server_listen(http_server_of(server, entrance), entrance->door, &http, out)
             : resp_server_listen(resp_server_of(server, entrance), entrance->door, &resp, out);
     return result == RESULT_OK;
 }
@@ -81,8 +97,8 @@ static void move_entrance(struct server *server, const struct entrance *entrance
                           const struct config *config, struct listener *listener)
 {
     if (entrance->kind == SESSION_HTTP) {
-        struct http_server_options http = server_http_options(config);
-        http_server_move(server->http, entrance->door, &http, listener);
+        struct http_server_options http = http_options_of(entrance, config);
+        http_server_move(http_server_of(server, entrance), entrance->door, &http, listener);
     } else {
         resp_server_move(resp_server_of(server, entrance), entrance->door, listener);
     }

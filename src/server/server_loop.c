@@ -314,6 +314,9 @@ void server_begin_stop(struct server *server, const char *why)
     resp_server_drain(server->resp);
     resp_server_drain(server->sentinel);
     http_server_drain(server->http);
+    if (server->health != NULL) {
+        http_server_drain(server->health);
+    }
 }
 
 static void on_signal(evutil_socket_t number, short what, void *context)

@@ -1,7 +1,6 @@
 /* server_options.c -- see server_options.h. */
 #include "server/server_options.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/logger.h"
@@ -23,22 +22,15 @@ static struct replica_options replica_options_of(const struct server *server)
     return options;
 }
 
-const char *server_sentinel_address(const struct config *config)
-{
-    return config->sentinel_port == 0 ? "" : config->announce_sentinel;
-}
-
 static void tell_address(struct server *server)
 {
     struct peer_node_info *info = &server->self_info;
-    const char *address = server->config->announce_redis;
-    const char *sentinel = server_sentinel_address(server->config);
-    bool is_moved = strcmp(info->redis_address, address) != 0;
-    if (is_moved || info->tls_port != server->config->tls_port ||
-        strcmp(info->sentinel_address, sentinel) != 0) {
-        (void)snprintf(info->sentinel_address, sizeof(info->sentinel_address), "%s", sentinel);
-        (void)snprintf(info->redis_address, sizeof(info->redis_address), "%s", address);
-        info->tls_port = server->config->tls_port;
+    const struct peer_node_info before = *info;
+    config_announce_client_addresses(server->config, info);
+    bool is_moved = strcmp(info->redis_address, before.redis_address) != 0;
+    if (is_moved || info->tls_port != before.tls_port ||
+        strcmp(info->sentinel_address, before.sentinel_address) != 0 ||
+        strcmp(info->https_address, before.https_address) != 0) {
         replica_set_client_addresses(server->loop.replica, info);
         server->is_moved = server->is_moved || is_moved;
     }
@@ -65,6 +57,9 @@ void server_apply_options(struct server *server)
     resp_server_set_options(server->sentinel, &options);
     executor_set_sentinel_name(executor_of(server->loop.replica), config->sentinel_name);
     http_server_set_protected(server->http, config->protected_mode);
+    if (server->health != NULL) {
+        http_server_set_protected(server->health, config->protected_mode);
+    }
     http_server_set_origins(server->http, config->http_origins);
     struct replica_options replica = replica_options_of(server);
     server_memory_fit_options(server, &replica);

@@ -5,9 +5,6 @@
 struct config;
 struct server;
 
-/* Where clients reach its Sentinel port, for the others to tell; "": it has none. */
-const char *server_sentinel_address(const struct config *config);
-
 /* Has links with other nodes begin with a proof of the cluster's secret, as the options say. */
 void server_apply_secret(struct server *server);
 

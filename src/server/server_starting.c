@@ -1,11 +1,11 @@
 /* server_starting.c -- what a node says before it is there: while it reads its data, or waits for
  * the other nodes of a new cluster.
  *
- * The HTTP port is open from the start on, so that a liveness probe does not take a node for dead
- * that reads a large state; there is no replica yet, and all but probes are refused. It has an
- * event loop of its own: the links to the peers are on the node's, and must stay silent until it
- * knows what it has. Reading goes on in pieces on the one thread there is, and calls in here in
- * between.
+ * The HTTP, HTTPS and health ports are open from the start on, so that a liveness probe does not
+ * take a node for dead that reads a large state; there is no replica yet, and all but probes are
+ * refused. It has an event loop of its own: the links to the peers are on the node's, and must stay
+ * silent until it knows what it has. Reading goes on in pieces on the one thread there is, and
+ * calls in here in between.
  */
 #include "base/logger.h"
 #include "net/transport.h"
@@ -18,6 +18,21 @@ enum {
     ROUNDS = 4,
 };
 
+static bool open_https(struct server *server, const struct http_server_options *options)
+{
+    struct http_server *http = server->starting.http;
+    struct listener *listener = NULL;
+    if (options->ports[DOOR_TLS] == 0) {
+        return true;
+    }
+    if (http_server_listen(http, DOOR_TLS, options, &listener) != RESULT_OK) {
+        return false;
+    }
+    http_server_set_tls(http, server->tls.clients);
+    http_server_move(http, DOOR_TLS, options, listener);
+    return true;
+}
+
 bool server_starting_open(struct server *server)
 {
     struct server_starting *starting = &server->starting;
@@ -26,7 +41,9 @@ bool server_starting_open(struct server *server)
         logger_log(LOGGER_ERROR, "cannot create the event loop");
         return false;
     }
-    return http_server_open(&starting->loop, &options, &starting->http) == RESULT_OK;
+    return http_server_open(&starting->loop, &options, &starting->http) == RESULT_OK &&
+           open_https(server, &options) &&
+           server_open_health(&starting->loop, server->config, &starting->health);
 }
 
 void server_starting_turn(void *context)
@@ -55,6 +72,10 @@ void server_starting_close(struct server *server)
     if (starting->http != NULL) {
         http_server_close(starting->http);
         starting->http = NULL;
+    }
+    if (starting->health != NULL) {
+        http_server_close(starting->health);
+        starting->health = NULL;
     }
     loop_close(&starting->loop);
 }

@@ -3,6 +3,7 @@
 
 #include <time.h>
 
+#include "base/address.h"
 #include "base/logger.h"
 #include "server/server_internal.h"
 
@@ -90,6 +91,20 @@ bool server_tls_read(const struct config *next, struct server_tls *out, struct b
     return true;
 }
 
+bool server_tls_open(const struct config *config, struct server_tls *out)
+{
+    struct buf reason = {0};
+    bool is_read = server_tls_read(config, out, &reason);
+    if (is_read) {
+        server_tls_warn_of_links(config, out);
+    } else {
+        logger_log(LOGGER_ERROR, "cannot start with TLS: %.*s", (int)buf_size(&reason),
+                   (const char *)buf_slice(&reason).bytes);
+    }
+    buf_deinit(&reason);
+    return is_read;
+}
+
 void server_tls_free(struct server_tls *tls)
 {
     tls_context_destroy(tls->clients);
@@ -131,24 +146,99 @@ void server_tls_take(struct server *server, const struct config *next,
     server_tls_begin_peers(server, next);
     server_tls_begin_targets(server);
     server_tls_free(&former);
+    server_tls_warn_of_links(next, &server->tls);
 }
 
-/* ---- Their end ---- */
+/* ---- Fitness for links between nodes ---- */
 
-static int64_t end_of(const struct server_tls *tls)
+static const char *file_of(const struct config *config, const struct server_tls *tls,
+                           const struct tls_context *context)
 {
-    const struct tls_context *const all[] = {tls->clients, tls->peers, tls->dialled, tls->targets};
-    int64_t end_s = INT64_MAX;
-    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
-        int64_t one_s = all[i] == NULL ? INT64_MAX : tls_context_expires_s(all[i]);
-        end_s = one_s < end_s ? one_s : end_s;
+    bool has_own = context == tls->dialled && config->tls_client_cert_file[0] != '\0';
+    return has_own ? config->tls_client_cert_file : config->tls_cert_file;
+}
+
+/* Returns the context of links whose certificate lacks the key usage for its role, or NULL. */
+static const struct tls_context *find_without_usage(const struct server_tls *tls)
+{
+    if (tls->peers == NULL) {
+        return NULL;
     }
-    return end_s;
+    return !tls_context_has_usage(tls->peers)     ? tls->peers
+           : !tls_context_has_usage(tls->dialled) ? tls->dialled
+                                                  : NULL;
+}
+
+/* False, with a reason, if other nodes will refuse a certificate because of its key usage. */
+static bool check_usage(const struct config *config, const struct server_tls *tls,
+                        struct buf *reason)
+{
+    const struct tls_context *unfit = find_without_usage(tls);
+    if (unfit != NULL) {
+        bool is_dialled = unfit == tls->dialled;
+        buf_append_format(reason,
+                          "the certificate in '%s' does not allow %s, so other nodes will refuse "
+                          "it; use one with both serverAuth and clientAuth%s",
+                          file_of(config, tls, unfit), is_dialled ? "clientAuth" : "serverAuth",
+                          is_dialled ? ", or set tls-client-cert-file" : "");
+    }
+    return unfit == NULL;
+}
+
+/* Other nodes may trust other CAs or names than this node does, so this is only a warning. */
+static bool check_as_peer(const struct config *config, const struct server_tls *tls,
+                          const struct tls_context *context, struct buf *reason)
+{
+    struct address raft;
+    const char *failure = tls_context_verify_own(context);
+    if (failure != NULL) {
+        buf_append_format(reason,
+                          "the certificate in '%s' fails verification with this node's CAs (%s), "
+                          "so other nodes will probably refuse it; check its chain and "
+                          "tls-ca-cert-file",
+                          file_of(config, tls, context), failure);
+        return false;
+    }
+    if (config->tls_peer_names[0] == '\0' && address_split(config->announce_raft, &raft) &&
+        !tls_context_has_name(context, config->id) && !tls_context_has_name(context, raft.host)) {
+        buf_append_format(reason,
+                          "the certificate in '%s' names neither %s nor %s, so other nodes will "
+                          "refuse it unless their tls-peer-names allows it",
+                          file_of(config, tls, context), config->id, raft.host);
+        return false;
+    }
+    return true;
+}
+
+void server_tls_warn_of_links(const struct config *config, const struct server_tls *tls)
+{
+    struct buf reason = {0};
+    if (tls->peers != NULL &&
+        !(check_usage(config, tls, &reason) && check_as_peer(config, tls, tls->peers, &reason) &&
+          check_as_peer(config, tls, tls->dialled, &reason))) {
+        logger_log(LOGGER_WARNING, "%.*s", (int)buf_size(&reason),
+                   (const char *)buf_slice(&reason).bytes);
+    }
+    buf_deinit(&reason);
+}
+
+/* ---- Expiry ---- */
+
+static const struct tls_expiry *first_expiry(const struct server_tls *tls)
+{
+    static const struct tls_expiry never = {.at_s = INT64_MAX};
+    const struct tls_context *const all[] = {tls->clients, tls->peers, tls->dialled, tls->targets};
+    const struct tls_expiry *first = &never;
+    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+        const struct tls_expiry *one = all[i] == NULL ? &never : tls_context_expiry(all[i]);
+        first = one->at_s < first->at_s ? one : first;
+    }
+    return first;
 }
 
 int64_t server_tls_expires_s(const struct server *server)
 {
-    int64_t end_s = end_of(&server->tls);
+    int64_t end_s = first_expiry(&server->tls)->at_s;
     return end_s == INT64_MAX ? 0 : end_s;
 }
 
@@ -165,36 +255,45 @@ bool server_tls_is_better(const struct server *server, const struct config *next
                           const struct server_tls *fresh, struct buf *reason)
 {
     int64_t now_s = server->loop.wall_ms / 1000;
-    if (end_of(fresh) > now_s || end_of(&server->tls) <= now_s) {
-        return true;
+    const struct tls_expiry *expiry = first_expiry(fresh);
+    if (expiry->at_s <= now_s && first_expiry(&server->tls)->at_s > now_s) {
+        char date[DATE_BYTES];
+        format_end(expiry->at_s, date, sizeof(date));
+        buf_append_format(reason, "%s expired on %s; give a new one", expiry->what, date);
+        return false;
     }
+    return find_without_usage(&server->tls) != NULL || check_usage(next, fresh, reason);
+}
+
+static void warn_of_expiry(const struct tls_expiry *expiry, int64_t now_s, enum logger_level level)
+{
     char date[DATE_BYTES];
-    format_end(end_of(fresh), date, sizeof(date));
-    buf_append_format(reason,
-                      "the certificate in '%s', or one behind it, has ended on %s; give a "
-                      "new one",
-                      next->tls_cert_file, date);
-    return false;
+    format_end(expiry->at_s, date, sizeof(date));
+    logger_log(level, "%s %s on %s: replace it and send SIGHUP", expiry->what,
+               expiry->at_s > now_s ? "expires" : "expired", date);
+}
+
+static bool is_near(const struct tls_expiry *expiry, int64_t now_s)
+{
+    return expiry->at_s - now_s <= WARNED_DAYS * DAY_S;
+}
+
+void server_tls_warn_of_expiry(const struct server_tls *tls, int64_t now_s)
+{
+    if (is_near(first_expiry(tls), now_s)) {
+        warn_of_expiry(first_expiry(tls), now_s, LOGGER_WARNING);
+    }
 }
 
 void server_tls_tick(struct server *server)
 {
-    int64_t end_s = end_of(&server->tls);
-    int64_t left_s = end_s - server->loop.wall_ms / 1000;
     uint64_t *warned_ms = &server->tls.warned_ms;
     uint64_t now_ms = server->loop.now_ms;
-    if (left_s > WARNED_DAYS * DAY_S ||
-        (*warned_ms != 0 && now_ms - *warned_ms < DAY_S * UINT64_C(1000))) {
-        return;
+    bool is_due = *warned_ms == 0 || now_ms - *warned_ms >= DAY_S * UINT64_C(1000);
+    const struct tls_expiry *expiry = first_expiry(&server->tls);
+    int64_t now_s = server->loop.wall_ms / 1000;
+    if (is_due && is_near(expiry, now_s)) {
+        warn_of_expiry(expiry, now_s, expiry->at_s > now_s ? LOGGER_WARNING : LOGGER_ERROR);
+        *warned_ms = now_ms;
     }
-    *warned_ms = now_ms;
-    char date[DATE_BYTES];
-    format_end(end_s, date, sizeof(date));
-    logger_log(left_s > 0 ? LOGGER_WARNING : LOGGER_ERROR,
-               left_s > 0
-                   ? "the certificate in '%s', or one behind it, ends on %s: put a new one in "
-                     "its place and send SIGHUP"
-                   : "the certificate in '%s', or one behind it, has ended on %s, and clients "
-                     "refuse it: put a new one in its place and send SIGHUP",
-               server->config->tls_cert_file, date);
 }

@@ -22,10 +22,18 @@ struct server_tls {
 
 /* Reads the files that next names. False with a reason, and nothing is to be freed. */
 bool server_tls_read(const struct config *next, struct server_tls *out, struct buf *reason);
+/* Reads the files for a start, and logs errors and warnings. */
+bool server_tls_open(const struct config *config, struct server_tls *out);
 void server_tls_free(struct server_tls *tls);
 
-/* Whether these may take the place of those in use: what has ended is no better than what has not.
- * False with a reason. */
+/* Logs a warning if other nodes are likely to refuse this node's certificates. */
+void server_tls_warn_of_links(const struct config *config, const struct server_tls *tls);
+
+/* Logs a warning if a certificate has expired or will expire soon. */
+void server_tls_warn_of_expiry(const struct server_tls *tls, int64_t now_s);
+
+/* Whether fresh may replace the certificates in use. An expired certificate, or one whose key usage
+ * breaks the links between nodes, never replaces one that works. False with a reason. */
 bool server_tls_is_better(const struct server *server, const struct config *next,
                           const struct server_tls *fresh, struct buf *reason);
 

@@ -10,6 +10,9 @@
  * a descriptor, or -1 with errno. */
 int append_file_open(const char *path, int flags, mode_t mode);
 
+/* Returns the errno with which append_file_open would fail, or 0. Creates and opens nothing. */
+int append_file_check(const char *path);
+
 /* Whether the path still leads to the file that is open. */
 bool append_file_is_at(const char *path, int descriptor);
 

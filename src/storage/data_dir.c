@@ -93,22 +93,26 @@ static bool is_empty(int descriptor)
 
 /* An empty directory of ours (a fresh mount, a mkdir by hand) is closed to others; one that holds
  * files others may have read or changed already is for the operator to judge. */
-static enum result check_access(int descriptor, const char *directory)
+static enum result check_access(int descriptor, const char *directory, bool is_trial)
 {
     struct stat status;
     if (fstat(descriptor, &status) != 0) {
         return failed("examine", directory);
     }
     if (status.st_uid != geteuid()) {
-        logger_log(LOGGER_ERROR,
+        logger_log(is_trial ? LOGGER_WARNING : LOGGER_ERROR,
                    "data directory %s belongs to user %u, this process runs as user %u; "
                    "run as its owner, or change it with: chown %u %s",
                    directory, (unsigned)status.st_uid, (unsigned)geteuid(), (unsigned)geteuid(),
                    directory);
-        return RESULT_IO;
+        if (!is_trial) {
+            return RESULT_IO;
+        }
     }
     bool is_open = (status.st_mode & FOREIGN_ACCESS_MASK) != 0;
-    if (is_open && is_empty(descriptor) && fchmod(descriptor, DIRECTORY_MODE) == 0) {
+    if (is_open && is_empty(descriptor) && is_trial) {
+        is_open = false;
+    } else if (is_open && is_empty(descriptor) && fchmod(descriptor, DIRECTORY_MODE) == 0) {
         logger_log(LOGGER_NOTICE, "data directory %s was open to other users; now mode 0700",
                    directory);
         is_open = false;
@@ -126,6 +130,15 @@ static enum result check_access(int descriptor, const char *directory)
     return RESULT_OK;
 }
 
+static enum result refuse_length(const char *path, size_t bytes)
+{
+    logger_log(LOGGER_ERROR,
+               "use a shorter path for the data directory: SQLite takes %d bytes at most, links "
+               "resolved, and this one has %zu: %s",
+               (int)BYTES_MAX, bytes, path);
+    return RESULT_IO;
+}
+
 static enum result check_length(int descriptor, const char *directory)
 {
     char path[PATH_MAX];
@@ -134,15 +147,92 @@ static enum result check_length(int descriptor, const char *directory)
     }
     size_t bytes = strlen(path);
     bool is_in_use = faccessat(descriptor, "raft.db", F_OK, 0) == 0;
-    if (bytes <= (is_in_use ? BYTES_MAX_IN_USE : BYTES_MAX)) {
+    return bytes <= (is_in_use ? BYTES_MAX_IN_USE : BYTES_MAX) ? RESULT_OK
+                                                               : refuse_length(path, bytes);
+}
+
+/* ---- A trial that changes nothing ---- */
+
+/* Writes the absolute path that path will have once its missing directories exist. Returns the
+ * length of the part that exists now, or 0 with errno. */
+static size_t resolve_future(const char *path, char out[PATH_MAX])
+{
+    char parts[PATH_MAX];
+    char *rest = NULL;
+    errno = ENAMETOOLONG;
+    if (snprintf(parts, sizeof(parts), "%s", path) >= PATH_MAX ||
+        realpath(path[0] == '/' ? "/" : ".", out) == NULL) {
+        return 0;
+    }
+    size_t existing = strlen(out);
+    for (char *part = strtok_r(parts, "/", &rest); part != NULL;
+         part = strtok_r(NULL, "/", &rest)) {
+        char next[PATH_MAX];
+        struct stat status;
+        errno = ENAMETOOLONG;
+        if (snprintf(next, sizeof(next), "%s/%s", out[1] == '\0' ? "" : out, part) >= PATH_MAX) {
+            return 0;
+        }
+        char resolved[PATH_MAX];
+        bool exists = realpath(next, resolved) != NULL;
+        int error = errno;
+        if (!exists && (error != ENOENT || lstat(next, &status) == 0)) { /* or a dangling link */
+            errno = error;
+            return 0;
+        }
+        (void)snprintf(out, PATH_MAX, "%s", exists ? resolved : next);
+        existing = exists ? strlen(out) : existing;
+    }
+    return existing;
+}
+
+static enum result check_creation(const char *directory)
+{
+    char path[PATH_MAX];
+    size_t existing = resolve_future(directory, path);
+    if (existing > 0 && strlen(path) > BYTES_MAX) {
+        return refuse_length(path, strlen(path));
+    }
+    path[existing] = '\0';
+    return existing > 0 && faccessat(AT_FDCWD, path, R_OK | W_OK | X_OK, AT_EACCESS) == 0
+               ? RESULT_OK
+               : failed("create directory", directory);
+}
+
+enum result data_dir_check(const char *directory)
+{
+    int descriptor = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat status;
+    if (descriptor < 0 && errno == EACCES && stat(directory, &status) == 0 &&
+        status.st_uid != geteuid()) {
+        logger_log(LOGGER_WARNING, "data directory %s belongs to user %u: check it as that user",
+                   directory, (unsigned)status.st_uid);
         return RESULT_OK;
     }
-    logger_log(LOGGER_ERROR,
-               "use a shorter path for the data directory: SQLite takes %d bytes at most, links "
-               "resolved, and this one has %zu: %s",
-               (int)BYTES_MAX, bytes, path);
-    return RESULT_IO;
+    if (descriptor < 0) {
+        return errno == ENOENT ? check_creation(directory)
+                               : failed("open data directory", directory);
+    }
+    enum result result = check_length(descriptor, directory);
+    if (result == RESULT_OK) {
+        result = check_access(descriptor, directory, true);
+    }
+    (void)close(descriptor);
+    return result;
 }
+
+bool data_dir_creates(const char *directory, const char *path)
+{
+    char created[PATH_MAX];
+    char file[PATH_MAX];
+    if (resolve_future(directory, created) == 0 || resolve_future(path, file) == 0) {
+        return false;
+    }
+    size_t size = (size_t)(strrchr(file, '/') - file);
+    return strncmp(created, file, size) == 0 && (created[size] == '/' || created[size] == '\0');
+}
+
+/* ---- The lock ---- */
 
 /* A directory, and what it is called in messages. */
 struct named_directory {
@@ -209,7 +299,7 @@ enum result data_dir_lock(const char *directory, struct data_dir_lock *lock)
     }
     result = check_length(descriptor, directory);
     if (result == RESULT_OK) {
-        result = check_access(descriptor, directory);
+        result = check_access(descriptor, directory, false);
     }
     if (result == RESULT_OK) {
         struct named_directory ours = {"data directory", directory};

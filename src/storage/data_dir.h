@@ -20,8 +20,15 @@ struct data_dir_lock {
 MUST_CHECK enum result data_dir_lock(const char *directory, struct data_dir_lock *lock);
 void data_dir_unlock(struct data_dir_lock *lock);
 
-/* The same for a directory that holds no node's data, which what calls: who else may enter it is
- * not judged. */
+/* Whether data_dir_lock would succeed once no other process holds the lock. Changes nothing, and
+ * logs as data_dir_lock does. Another owner is only a warning: the node may run as that user. */
+MUST_CHECK enum result data_dir_check(const char *directory);
+
+/* Whether data_dir_lock creates the directory that the file at path would be in. */
+bool data_dir_creates(const char *directory, const char *path);
+
+/* As data_dir_lock, for a directory that holds no node's data; what names it in messages. Access by
+ * other users is not checked. */
 MUST_CHECK enum result data_dir_lock_other(const char *directory, const char *what,
                                            struct data_dir_lock *lock);
 

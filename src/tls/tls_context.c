@@ -4,7 +4,6 @@
 #include <openssl/err.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
 
 #include "base/mem.h"
 #include "tls/tls_internal.h"
@@ -100,7 +99,8 @@ static bool use_certificate(SSL_CTX *ssl, const struct tls_options *options, str
            tls_files_use_key(ssl, options, reason);
 }
 
-static bool use_authorities(SSL_CTX *ssl, const struct tls_options *options, struct buf *reason)
+static bool use_authorities(SSL_CTX *ssl, const struct tls_options *options, STACK_OF(X509) * out,
+                            struct buf *reason)
 {
     if (options->believes_machine) {
         return SSL_CTX_set_default_verify_paths(ssl) == 1;
@@ -112,33 +112,13 @@ static bool use_authorities(SSL_CTX *ssl, const struct tls_options *options, str
                                   "tls-auth-clients to no");
         return false;
     }
-    return tls_files_use_authorities(ssl, options, reason);
-}
-
-static int64_t end_of(const X509 *certificate)
-{
-    struct tm end;
-    return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1 ? (int64_t)timegm(&end)
-                                                                       : INT64_MAX;
-}
-
-/* The first end of all that clients are shown. */
-static int64_t find_end(SSL_CTX *ssl)
-{
-    const X509 *own = SSL_CTX_get0_certificate(ssl);
-    int64_t end_s = own == NULL ? INT64_MAX : end_of(own);
-    STACK_OF(X509) *chain = NULL;
-    (void)SSL_CTX_get0_chain_certs(ssl, &chain);
-    for (int i = 0; chain != NULL && i < sk_X509_num(chain); i++) {
-        int64_t other_s = end_of(sk_X509_value(chain, i));
-        end_s = other_s < end_s ? other_s : end_s;
-    }
-    return end_s;
+    return tls_files_use_authorities(ssl, options, out, reason);
 }
 
 /* ---- Life ---- */
 
-static bool set_up(SSL_CTX *ssl, const struct tls_options *options, struct buf *reason)
+static bool set_up(SSL_CTX *ssl, const struct tls_options *options, STACK_OF(X509) * authorities,
+                   struct buf *reason)
 {
     /* A client cannot make us sign again and again on one connection, nor learn from lengths. */
     (void)SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
@@ -151,7 +131,7 @@ static bool set_up(SSL_CTX *ssl, const struct tls_options *options, struct buf *
     keep_sessions(ssl, options);
     return choose_protocols(ssl, options->protocols, reason) &&
            choose_ciphers(ssl, options, reason) && use_certificate(ssl, options, reason) &&
-           use_authorities(ssl, options, reason) &&
+           use_authorities(ssl, options, authorities, reason) &&
            (options->dh_file[0] == '\0' || tls_files_use_dh(ssl, options->dh_file, reason));
 }
 
@@ -163,12 +143,16 @@ struct tls_context *tls_context_create(const struct tls_options *options, struct
         buf_append_format(reason, "OpenSSL cannot be used: %s", why == NULL ? "no memory" : why);
         return NULL;
     }
-    if (!set_up(ssl, options, reason)) {
+    STACK_OF(X509) *authorities = sk_X509_new_null();
+    struct tls_context *context = NULL;
+    if (set_up(ssl, options, authorities, reason)) {
+        context = mem_alloc(sizeof(*context));
+        *context = (struct tls_context){.ssl = ssl, .is_server = options->is_server};
+        tls_chain_find_expiry(ssl, options, authorities, &context->expiry);
+    } else {
         SSL_CTX_free(ssl);
-        return NULL;
     }
-    struct tls_context *context = mem_alloc(sizeof(*context));
-    *context = (struct tls_context){ssl, options->is_server, find_end(ssl)};
+    sk_X509_pop_free(authorities, X509_free);
     return context;
 }
 
@@ -178,9 +162,4 @@ void tls_context_destroy(struct tls_context *context)
         SSL_CTX_free(context->ssl);
         mem_free(context);
     }
-}
-
-int64_t tls_context_expires_s(const struct tls_context *context)
-{
-    return context->expires_s;
 }

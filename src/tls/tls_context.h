@@ -50,8 +50,24 @@ struct tls_context *tls_context_create(const struct tls_options *options, struct
 /* NULL is allowed. */
 void tls_context_destroy(struct tls_context *context);
 
-/* The Unix time in seconds from which on our certificate, or one that came with it, is no longer
- * valid; INT64_MAX: there is none. */
-int64_t tls_context_expires_s(const struct tls_context *context);
+enum { TLS_TEXT_BYTES = 512 };
+
+/* The first certificate to expire among those that connections need: the context's own, its chain,
+ * and the CAs. An expired cross-signature or CA that no connection needs does not count. */
+struct tls_expiry {
+    int64_t at_s;              /* Unix time; INT64_MAX: there is no certificate */
+    char what[TLS_TEXT_BYTES]; /* for messages, such as "the CA certificate '/CN=ca'" */
+};
+const struct tls_expiry *tls_context_expiry(const struct tls_context *context);
+
+/* Whether the key usage of the context's certificate allows its role: serverAuth or clientAuth. */
+bool tls_context_has_usage(const struct tls_context *context);
+
+/* Verifies the context's certificate as a peer with the same CAs would. Returns NULL, or OpenSSL's
+ * reason for refusing it. The context must have a certificate. */
+const char *tls_context_verify_own(const struct tls_context *context);
+
+/* Whether that certificate is valid for a host name or IP address, or has it as its common name. */
+bool tls_context_has_name(const struct tls_context *context, const char *name);
 
 #endif

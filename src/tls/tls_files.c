@@ -3,14 +3,18 @@
  *
  * They are read here, not by OpenSSL, whose reasons hide the system's.
  */
+#include <dirent.h>
 #include <errno.h>
+#include <limits.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/x509v3.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
+#include <unistd.h>
 
 #include "tls/tls_internal.h"
+#include "tls/tls_pem.h"
 
 enum { FILE_BYTES_MAX = 16 * 1024 * 1024 };
 
@@ -48,10 +52,25 @@ static bool read_file(const char *path, struct buf *out, struct buf *reason)
     return error == 0 || refuse_unread(reason, path, error);
 }
 
-/* The text of a file for OpenSSL to read from. NULL with a reason. */
+static bool refuse_damaged(struct buf *reason, const char *path, uint32_t number)
+{
+    ERR_clear_error();
+    buf_append_format(reason, "'%s' is damaged or truncated in PEM block %u; copy the file again",
+                      path, number);
+    return false;
+}
+
+/* The blocks of a file for OpenSSL to read from. NULL with a reason. */
 static BIO *open_pem(const char *path, struct buf *text, struct buf *reason)
 {
-    if (!read_file(path, text, reason)) {
+    struct buf content = {0};
+    bool is_read = read_file(path, &content, reason);
+    uint32_t damaged = is_read ? tls_pem_normalize(buf_slice(&content), text) : 0;
+    buf_deinit(&content);
+    if (damaged != 0) {
+        (void)refuse_damaged(reason, path, damaged);
+    }
+    if (!is_read || damaged != 0) {
         return NULL;
     }
     buf_append_byte(text, '\0');
@@ -68,79 +87,167 @@ static void close_pem(BIO *pem, struct buf *text)
 
 /* ---- Certificates ---- */
 
-static bool add_certificate(SSL_CTX *ssl, X509 *certificate, uint32_t number)
+/* Appends the next block to certificates if it is a certificate. False: the block is damaged. */
+static bool read_block(BIO *pem, STACK_OF(X509) * certificates)
 {
-    bool is_added = number == 0 ? SSL_CTX_use_certificate(ssl, certificate) == 1
-                                : SSL_CTX_add1_chain_cert(ssl, certificate) == 1;
-    X509_free(certificate);
-    return is_added;
+    char *label = NULL;
+    char *header = NULL;
+    unsigned char *data = NULL;
+    long size = 0;
+    bool is_good = PEM_read_bio(pem, &label, &header, &data, &size) == 1;
+    if (is_good &&
+        (strcmp(label, PEM_STRING_X509) == 0 || strcmp(label, PEM_STRING_X509_OLD) == 0 ||
+         strcmp(label, PEM_STRING_X509_TRUSTED) == 0)) {
+        const unsigned char *at = data;
+        X509 *certificate = d2i_X509_AUX(NULL, &at, size);
+        is_good = certificate != NULL && X509_get0_pubkey(certificate) != NULL &&
+                  sk_X509_push(certificates, certificate) > 0;
+        if (!is_good) {
+            X509_free(certificate);
+        }
+    }
+    OPENSSL_free(label);
+    OPENSSL_free(header);
+    OPENSSL_clear_free(data, (size_t)size);
+    return is_good;
+}
+
+/* A changed character can leave a certificate readable. Its signature shows the damage if the
+ * issuer is in the same file. */
+static bool has_wrong_signature(STACK_OF(X509) * certificates, X509 *certificate)
+{
+    bool has_issuer = false;
+    for (int i = 0; i < sk_X509_num(certificates); i++) {
+        X509 *issuer = sk_X509_value(certificates, i);
+        /* Without a key identifier, a CA of the same name need not be the issuer. */
+        bool is_named = X509_get0_authority_key_id(certificate) != NULL &&
+                        X509_get0_subject_key_id(issuer) != NULL;
+        if (is_named && X509_check_issued(issuer, certificate) == X509_V_OK) {
+            if (X509_verify(certificate, X509_get0_pubkey(issuer)) == 1) {
+                return false;
+            }
+            has_issuer = true;
+        }
+    }
+    return has_issuer;
+}
+
+static bool check_certificates(STACK_OF(X509) * certificates, const char *path, struct buf *reason)
+{
+    for (int i = 0; i < sk_X509_num(certificates); i++) {
+        if (has_wrong_signature(certificates, sk_X509_value(certificates, i))) {
+            buf_append_format(reason,
+                              "'%s' is damaged: certificate %d has a wrong signature; copy the "
+                              "file again",
+                              path, i + 1);
+            return false;
+        }
+    }
+    return sk_X509_num(certificates) > 0 ||
+           refuse(reason, path,
+                  "holds no certificate in PEM form: a text that begins with "
+                  "-----BEGIN CERTIFICATE-----");
+}
+
+/* All certificates of a file, at least one; other blocks are skipped. NULL with a reason. */
+static STACK_OF(X509) * read_certificates(const char *path, struct buf *reason)
+{
+    struct buf text = {0};
+    BIO *pem = open_pem(path, &text, reason);
+    STACK_OF(X509) *certificates = sk_X509_new_null();
+    bool is_good = pem != NULL;
+    for (uint32_t number = 1; is_good && !BIO_eof(pem); number++) {
+        is_good = read_block(pem, certificates) || refuse_damaged(reason, path, number);
+    }
+    is_good = is_good && check_certificates(certificates, path, reason);
+    close_pem(pem, &text);
+    if (!is_good) {
+        sk_X509_pop_free(certificates, X509_free);
+        return NULL;
+    }
+    return certificates;
 }
 
 bool tls_files_use_certificate(SSL_CTX *ssl, const char *path, struct buf *reason)
 {
-    struct buf text = {0};
-    BIO *pem = open_pem(path, &text, reason);
-    if (pem == NULL) {
-        buf_deinit(&text);
+    STACK_OF(X509) *certificates = read_certificates(path, reason);
+    if (certificates == NULL) {
         return false;
     }
-    uint32_t count = 0;
-    bool is_good = true;
-    X509 *certificate;
-    while (is_good && (certificate = PEM_read_bio_X509(pem, NULL, NULL, NULL)) != NULL) {
-        is_good = add_certificate(ssl, certificate, count++);
+    bool is_good = SSL_CTX_use_certificate(ssl, sk_X509_value(certificates, 0)) == 1;
+    for (int i = 1; is_good && i < sk_X509_num(certificates); i++) {
+        is_good = SSL_CTX_add1_chain_cert(ssl, sk_X509_value(certificates, i)) == 1;
     }
-    const char *detail = is_good ? NULL : ERR_reason_error_string(ERR_peek_last_error());
-    close_pem(pem, &text);
     if (!is_good) {
+        const char *detail = ERR_reason_error_string(ERR_peek_last_error());
         buf_append_format(reason,
                           "'%s' has a certificate that OpenSSL refuses: %s; have another made",
                           path, detail == NULL ? "no reason given" : detail);
-        return false;
+        ERR_clear_error();
     }
-    return count > 0 || refuse(reason, path,
-                               "holds no certificate in PEM form: a text that begins with "
-                               "-----BEGIN CERTIFICATE-----");
+    sk_X509_pop_free(certificates, X509_free);
+    return is_good;
 }
 
-/* Everything that one of these has signed is believed. */
-static bool add_authorities(SSL_CTX *ssl, const char *path, struct buf *reason)
+/* ---- Certificate authorities ---- */
+
+static bool read_authorities(const char *path, STACK_OF(X509) * out, struct buf *reason)
 {
-    struct buf text = {0};
-    BIO *pem = open_pem(path, &text, reason);
-    if (pem == NULL) {
-        buf_deinit(&text);
-        return false;
-    }
-    uint32_t count = 0;
-    X509 *certificate;
-    while ((certificate = PEM_read_bio_X509(pem, NULL, NULL, NULL)) != NULL) {
-        /* One that stands there twice is no mistake to anybody. */
-        (void)X509_STORE_add_cert(SSL_CTX_get_cert_store(ssl), certificate);
-        (void)SSL_CTX_add_client_CA(ssl, certificate);
-        X509_free(certificate);
-        count++;
-    }
-    close_pem(pem, &text);
-    return count > 0 || refuse(reason, path,
-                               "holds no certificate of an authority in PEM form: a text that "
-                               "begins with -----BEGIN CERTIFICATE-----");
+    STACK_OF(X509) *certificates = read_certificates(path, reason);
+    bool is_good = certificates != NULL && X509_add_certs(out, certificates, X509_ADD_FLAG_UP_REF);
+    sk_X509_pop_free(certificates, X509_free);
+    return is_good;
 }
 
-bool tls_files_use_authorities(SSL_CTX *ssl, const struct tls_options *options, struct buf *reason)
+/* Whether OpenSSL looks for certificates under this name: eight hex digits, a dot and a number. */
+static bool is_hashed_name(const char *name)
 {
-    struct stat status;
-    if (options->ca_file[0] != '\0' && !add_authorities(ssl, options->ca_file, reason)) {
+    return strspn(name, "0123456789abcdef") == 8 && name[8] == '.' && name[9] != '\0' &&
+           name[9 + strspn(name + 9, "0123456789")] == '\0';
+}
+
+/* OpenSSL reads the directory during handshakes. A server also reads it now, to find damage and
+ * expiry dates. */
+static bool use_directory(SSL_CTX *ssl, const struct tls_options *options, STACK_OF(X509) * out,
+                          struct buf *reason)
+{
+    DIR *directory = opendir(options->ca_dir);
+    bool is_good = (directory != NULL && SSL_CTX_load_verify_dir(ssl, options->ca_dir) == 1) ||
+                   refuse(reason, options->ca_dir,
+                          "is no directory that can be read; give one with CA certificates, and "
+                          "run 'openssl rehash' on it");
+    const struct dirent *entry;
+    while (is_good && options->is_server && (entry = readdir(directory)) != NULL) {
+        char path[PATH_MAX];
+        (void)snprintf(path, sizeof(path), "%s/%s", options->ca_dir, entry->d_name);
+        /* Removing a CA leaves its link dangling until the next rehash. */
+        if (is_hashed_name(entry->d_name) && access(path, F_OK) == 0) {
+            is_good = read_authorities(path, out, reason);
+        }
+    }
+    if (directory != NULL) {
+        (void)closedir(directory);
+    }
+    return is_good;
+}
+
+bool tls_files_use_authorities(SSL_CTX *ssl, const struct tls_options *options,
+                               STACK_OF(X509) * out, struct buf *reason)
+{
+    bool has_directory = options->ca_dir[0] != '\0';
+    if (options->ca_file[0] != '\0' && !read_authorities(options->ca_file, out, reason)) {
         return false;
     }
-    if (options->ca_dir[0] == '\0') {
-        return true;
+    for (int i = 0; i < sk_X509_num(out); i++) {
+        /* A certificate that appears twice is no error. */
+        (void)X509_STORE_add_cert(SSL_CTX_get_cert_store(ssl), sk_X509_value(out, i));
+        /* Some clients send only a certificate of a CA that the server names. A directory can gain
+         * CAs at any time, so with a directory the server names none, which means any. */
+        if (!has_directory) {
+            (void)SSL_CTX_add_client_CA(ssl, sk_X509_value(out, i));
+        }
     }
-    bool is_directory = stat(options->ca_dir, &status) == 0 && S_ISDIR(status.st_mode);
-    return (is_directory && SSL_CTX_load_verify_dir(ssl, options->ca_dir) == 1) ||
-           refuse(reason, options->ca_dir,
-                  "is no directory that can be read; give one with the certificates of "
-                  "authorities, behind 'openssl rehash' of it");
+    return !has_directory || use_directory(ssl, options, out, reason);
 }
 
 /* ---- Keys ---- */

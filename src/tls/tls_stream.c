@@ -174,11 +174,16 @@ static bool has_failed(struct tls_stream *stream, int result)
     return true;
 }
 
+bool tls_stream_is_handshake(struct slice first)
+{
+    return first.size > 0 && first.bytes[0] == HANDSHAKE_RECORD;
+}
+
 static bool is_begun_in_plain(struct tls_stream *stream)
 {
     if (!stream->has_begun && stream->input.size > 0) {
         stream->has_begun = true;
-        stream->is_plain = stream->is_server && stream->input.bytes[0] != HANDSHAKE_RECORD;
+        stream->is_plain = stream->is_server && !tls_stream_is_handshake(stream->input);
     }
     return stream->is_plain;
 }

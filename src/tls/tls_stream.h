@@ -22,6 +22,9 @@
 
 struct tls_stream;
 
+/* Whether the first bytes of a connection begin a TLS handshake. */
+bool tls_stream_is_handshake(struct slice first);
+
 /* server_name: whom we call, for a server with several certificates; NULL: no matter. */
 struct tls_stream *tls_stream_create(const struct tls_context *context, const char *server_name);
 

@@ -56,6 +56,8 @@ void peer_body_put_node_info(struct buf *out, const struct peer_node_info *info)
         bytes_put_u64(out, info->memory.limit_bytes);
         bytes_put_u64(out, info->memory.capacity_bytes);
         bytes_put_u64(out, info->memory.available_bytes);
+        peer_body_put_text(out, info->https_address, sizeof(info->https_address));
+        peer_body_put_flag(out, info->is_http_closed);
     }
 }
 
@@ -95,6 +97,10 @@ static void get_more_info(struct bytes_reader *reader, struct peer_node_info *ou
     if (bytes_left(reader) > 0) { /* Version 0.2.0 ends here. */
         get_memory(reader, &out->memory);
     }
+    if (bytes_left(reader) > 0) {
+        peer_body_get_text(reader, out->https_address, sizeof(out->https_address));
+        out->is_http_closed = peer_body_get_flag(reader);
+    }
     (void)bytes_get_bytes(reader, bytes_left(reader));
 }
 
@@ -119,6 +125,8 @@ bool peer_body_get_node_info(struct bytes_reader *reader, struct peer_node_info 
     out->sentinel_address[0] = '\0';
     out->is_save_behind = false;
     out->memory = (struct peer_memory){0};
+    out->https_address[0] = '\0';
+    out->is_http_closed = false;
     if (bytes_left(reader) > 0) {
         get_more_info(reader, out);
     }

@@ -149,7 +149,10 @@ MESSAGE_FRAME(FORWARD_REFUSED, 13, 24, 0, URGENT, LEVEL_FIRST,
  *     1280    8  memory.source (enum peer_memory_source)
  *     1288    8  memory.limit_bytes
  *     1296    8  memory.capacity_bytes
- *     1304    8  memory.available_bytes */
+ *     1304    8  memory.available_bytes
+ *     1312  264  https_address
+ *     1576    1  is_http_closed
+ *     1577    7  zero */
 MESSAGE_FRAME(NODE_INFO, 14, 944, 4096, URGENT, LEVEL_FIRST,
               struct peer_node_info, node_info, 0)
 

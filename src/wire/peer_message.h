@@ -82,6 +82,8 @@ struct peer_node_info {
     char sentinel_address[LIMIT_ADDRESS_BYTES];
     bool is_save_behind; /* its log outgrows its saves: a leader is to take writes more slowly */
     struct peer_memory memory;
+    char https_address[LIMIT_ADDRESS_BYTES];
+    bool is_http_closed; /* it has no plain HTTP port, whatever address the Raft log records */
 };
 
 /* A snapshot is told from any other by all four together. */

@@ -2,7 +2,11 @@
 # shell.sh, with build set; goes to a temporary directory and clears up behind itself.
 # shellcheck shell=bash disable=SC2034,SC2154 # what those use who source it, and what shell.sh sets
 for variable in $(compgen -e | grep '^QUORUM_'); do unset "$variable"; done
-released=$(tests/lib/released.sh) || released=''
+released=$(tests/lib/released.sh)
+case $? in
+0 | 3) ;; # 3: the history lacks it, and what needs it is skipped
+*) give_up 'the released version cannot be built' ;;
+esac
 here=$PWD/tests/tls
 directory=$(mktemp -d) || exit 1
 pids=()

@@ -122,10 +122,10 @@ check 'nothing has changed' prints node shown_name
 check 'nor in what CONFIG GET shows' prints ca.crt eval 'plain CONFIG GET tls-ca-cert-file | tail -n 1'
 make_certificate ended ca -1
 check 'one that has ended is refused' eval \
-    'plain CONFIG SET tls-cert-file ended.crt tls-key-file ended.key | grep "has ended on"'
+    'plain CONFIG SET tls-cert-file ended.crt tls-key-file ended.key | grep "expired on"'
 check 'both together do' prints OK plain CONFIG SET tls-cert-file next.crt tls-key-file next.key
 check 'for new connections' prints next shown_name
-check 'the log warns of its end' wait_until 10 says "certificate in 'next.crt', or one behind it, ends on"
+check 'the log warns of its end' wait_until 10 says "certificate '/CN=next' in 'next.crt' expires on"
 make_certificate third ca 90
 mv third.crt next.crt
 kill -HUP "$pid"

@@ -428,7 +428,8 @@ static void expect_answer(const char *flags, const char *said)
 {
     struct start start;
     load(&start, NULL, flags, no_environment);
-    CU_ASSERT_EQUAL(start.outcome, CONFIG_EXIT_OK);
+    bool is_check = strstr(flags, "--check-config") != NULL;
+    CU_ASSERT_EQUAL(start.outcome, is_check ? CONFIG_CHECK : CONFIG_EXIT_OK);
     CU_ASSERT_PTR_NOT_NULL(strstr(text_of(&start), said));
     end(&start);
 }
