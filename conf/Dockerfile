@@ -38,6 +38,7 @@ VOLUME /data
 WORKDIR /data
 EXPOSE 6379 8001 9001
 STOPSIGNAL SIGTERM
+# quorumctl takes port, TLS files, QUORUM_USER and password from the environment: see docs/tls.md.
 HEALTHCHECK --interval=5s --timeout=5s --start-period=300s --retries=6 \
     CMD ["quorumctl", "ping", "--ready"]
 ENTRYPOINT ["docker-entrypoint.sh"]

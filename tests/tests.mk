@@ -2,7 +2,7 @@
 
 .PHONY: test unit integration-programs test-integration test-redis test-redis-suite test-programs \
         test-finding test-links test-moving side-by-side test-package test-console test-compose \
-        upgrade-programs test-upgrade test-contract \
+        upgrade-programs test-upgrade test-contract test-hardened \
         contract-list test-arm64 test-kubernetes metrics-programs test-metrics sim sim-storage mutants chaos fuzz \
         fuzz-targets fuzz-replay coverage bench bench-quick bench-growth bench-snapshots tidy check-format \
         lint format quarantine-programs test-quarantine test-careless
@@ -148,6 +148,8 @@ test-moving: $(BUILD)/quorum $(BUILD)/quorumctl    ## replicas of Redis's; a Red
 test-links: $(BUILD)/quorum              ## a running cluster's links get TLS, then a secret, node by node
 	tests/tls/links.sh $(BUILD)
 	tests/tls/secret.sh $(BUILD)
+test-hardened: $(BUILD)/quorum $(BUILD)/quorumctl    ## the manual on a cluster with TLS only and no default user
+	tests/tls/hardened.sh $(BUILD)
 test-kubernetes: $(BUILD)/quorum         ## conf/kubernetes: the manifests, and the pods as containers
 	tests/kubernetes/run.sh $(BUILD)
 contract-list:                           ## list again what a release offered: RELEASE=85071259

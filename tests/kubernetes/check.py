@@ -97,7 +97,8 @@ class StartLine(unittest.TestCase):
         status, options, complaint = started_as(host, FOUNDERS=self.founders, **more)
         self.assertEqual((status, complaint), (0, ""))
         taken = subprocess.run(
-            [BUILD / "quorum", "--check-config"],
+            # The volume exists only in a pod.
+            [BUILD / "quorum", "--check-config", "--data", BUILD / "no-data"],
             env=environment(**options),
             capture_output=True,
             text=True,

@@ -78,6 +78,13 @@ prints() { # expected, command...
     return 1
 }
 
+# Whether the command's output has a line that matches, whatever its exit status.
+has() { # pattern, command...
+    local output
+    output=$("${@:2}" 2>&1 | tr -d '\r')
+    grep -Eq -- "$1" <<<"$output" || { echo "$output" && return 1; }
+}
+
 # Sets the array free_ports to so many TCP ports on which nothing listens. Below the kernel's range
 # for outgoing connections, which would take them while we are not looking.
 find_free_ports() { # count [lowest port] [ports to choose from]

@@ -47,10 +47,11 @@ static X509 *fill(const struct unit_certificate *of, EVP_PKEY *key)
     (void)ASN1_INTEGER_set(X509_get_serialNumber(certificate), ++number);
     (void)X509_gmtime_adj(X509_getm_notBefore(certificate), -100L * DAY_S);
     (void)X509_gmtime_adj(X509_getm_notAfter(certificate), (long)of->days * DAY_S + DAY_S / 2);
-    (void)X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_ASC,
-                                     (const unsigned char *)of->name, -1, -1, 0);
+    (void)X509_NAME_add_entry_by_txt(
+        X509_get_subject_name(certificate), "CN", MBSTRING_ASC,
+        (const unsigned char *)(of->twin == NULL ? of->name : of->twin), -1, -1, 0);
     (void)X509_set_pubkey(certificate, key);
-    if (of->authority == NULL) {
+    if (of->authority == NULL || of->is_authority) {
         add_extension(certificate, NID_basic_constraints, "critical,CA:TRUE");
     }
     if (of->dns_name != NULL) {
@@ -61,15 +62,21 @@ static X509 *fill(const struct unit_certificate *of, EVP_PKEY *key)
     return certificate;
 }
 
+static EVP_PKEY *read_key(const struct unit_certificates *certificates, const char *name)
+{
+    FILE *file = open_file(certificates, name, "key", "r");
+    EVP_PKEY *key = PEM_read_PrivateKey(file, NULL, NULL, NULL);
+    (void)fclose(file);
+    return key;
+}
+
 static void sign(const struct unit_certificates *certificates, X509 *certificate,
                  const char *authority)
 {
     FILE *file = open_file(certificates, authority, "crt", "r");
     X509 *signer = PEM_read_X509(file, NULL, NULL, NULL);
     (void)fclose(file);
-    file = open_file(certificates, authority, "key", "r");
-    EVP_PKEY *key = PEM_read_PrivateKey(file, NULL, NULL, NULL);
-    (void)fclose(file);
+    EVP_PKEY *key = read_key(certificates, authority);
     CU_ASSERT_PTR_NOT_NULL_FATAL(signer);
     (void)X509_set_issuer_name(certificate, X509_get_subject_name(signer));
     CU_ASSERT_TRUE_FATAL(X509_sign(certificate, key, EVP_sha256()) > 0);
@@ -80,7 +87,7 @@ static void sign(const struct unit_certificates *certificates, X509 *certificate
 void unit_certificate_make(const struct unit_certificates *certificates,
                            const struct unit_certificate *of)
 {
-    EVP_PKEY *key = EVP_EC_gen("P-256");
+    EVP_PKEY *key = of->twin == NULL ? EVP_EC_gen("P-256") : read_key(certificates, of->twin);
     CU_ASSERT_PTR_NOT_NULL_FATAL(key);
     X509 *certificate = fill(of, key);
     if (of->authority == NULL) {

@@ -3,6 +3,7 @@
 #ifndef QUORUM_TESTS_LIB_UNIT_CERTIFICATE_H
 #define QUORUM_TESTS_LIB_UNIT_CERTIFICATE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 enum { UNIT_PATH_BYTES = 128 };
@@ -22,6 +23,8 @@ struct unit_certificate {
     int days;              /* it has left; below 0: it has ended */
     const char *password;  /* of the key; NULL: none */
     const char *dns_name;  /* a further name; NULL: none */
+    bool is_authority;     /* although another one signs it */
+    const char *twin;      /* an earlier name, whose subject and key it has; NULL: its own */
 };
 void unit_certificate_make(const struct unit_certificates *certificates,
                            const struct unit_certificate *certificate);

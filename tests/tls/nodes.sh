@@ -1,25 +1,14 @@
 # nodes.sh -- three nodes whose links are switched over while clients write. To be sourced, behind
 # shell.sh, with build set; goes to a temporary directory and clears up behind itself.
 # shellcheck shell=bash disable=SC2034,SC2154 # what those use who source it, and what shell.sh sets
-for variable in $(compgen -e | grep '^QUORUM_'); do unset "$variable"; done
 released=$(tests/lib/released.sh)
 case $? in
 0 | 3) ;; # 3: the history lacks it, and what needs it is skipped
 *) give_up 'the released version cannot be built' ;;
 esac
 here=$PWD/tests/tls
-directory=$(mktemp -d) || exit 1
-pids=()
-stop() {
-    {
-        kill -KILL "${pids[@]}"
-        wait
-    } 2>/dev/null
-    rm -rf "$directory"
-}
-trap stop EXIT
-trap 'exit 130' INT TERM
-cd "$directory" || exit 1
+# shellcheck source=tests/tls/scratch.sh
+. tests/tls/scratch.sh
 
 find_free_ports 15
 peers="n1=localhost:${free_ports[0]},n2=localhost:${free_ports[1]},n3=localhost:${free_ports[2]}"

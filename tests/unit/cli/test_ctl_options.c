@@ -33,6 +33,9 @@ static bool parse(const char *const *words)
 static void clear_environment(void)
 {
     (void)unsetenv("QUORUM_REDIS");
+    (void)unsetenv("QUORUM_USER");
+    (void)unsetenv("QUORUM_TLS_PORT");
+    (void)unsetenv("QUORUM_TLS_CERT_FILE");
     (void)unsetenv("REDISCLI_AUTH");
     (void)unsetenv("QUORUM_REQUIREPASS");
 }
@@ -205,4 +208,37 @@ UNIT_TEST(ctl_options, addresses_are_host_and_port_with_v6_in_brackets)
     CU_ASSERT_FALSE(ctl_target_set_address(&target, "host:"));
     CU_ASSERT_FALSE(ctl_target_set_address(&target, "host:65536"));
     CU_ASSERT_FALSE(ctl_target_set_address(&target, "host:6379x"));
+}
+
+UNIT_TEST(ctl_options, takes_the_user_from_the_environment)
+{
+    clear_environment();
+    (void)setenv("QUORUM_USER", "admin", 1);
+    CU_ASSERT_FALSE(PARSE("file"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "QUORUM_USER needs a password"));
+    const struct ctl_command offline = {.name = "offline"};
+    CU_ASSERT_TRUE(ctl_options_parse(&offline, 0, NULL, &options, error));
+    CU_ASSERT_TRUE_FATAL(PARSE("file", "-a", "secret"));
+    CU_ASSERT_STRING_EQUAL(options.target.user, "admin");
+    CU_ASSERT_TRUE_FATAL(PARSE("file", "-a", "secret", "--user", "other"));
+    CU_ASSERT_STRING_EQUAL(options.target.user, "other");
+    clear_environment();
+}
+
+UNIT_TEST(ctl_options, follows_the_environment_of_a_node_with_tls)
+{
+    clear_environment();
+    (void)setenv("QUORUM_TLS_PORT", "7002", 1);
+    (void)setenv("QUORUM_TLS_CERT_FILE", "node.crt", 1);
+    CU_ASSERT_TRUE(PARSE("file") && options.target.port == 6379 && options.target.tls == NULL);
+    CU_ASSERT_TRUE(PARSE("file", "--tls") && options.target.port == 7002);
+    CU_ASSERT_PTR_NULL(options.tls.cert_file);
+    (void)setenv("QUORUM_REDIS", "0", 1);
+    CU_ASSERT_TRUE_FATAL(PARSE("file") && options.target.port == 7002);
+    CU_ASSERT_STRING_EQUAL(options.target.tls->cert_file, "node.crt");
+    CU_ASSERT_TRUE(PARSE("file", "-p", "1") && options.target.tls == NULL);
+    (void)unsetenv("QUORUM_TLS_PORT");
+    CU_ASSERT_FALSE(PARSE("file"));
+    CU_ASSERT_TRUE(PARSE("file", "-p", "1"));
+    clear_environment();
 }

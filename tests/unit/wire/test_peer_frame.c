@@ -239,6 +239,12 @@ UNIT_TEST(peer_frame, node_info_round_trips)
     CU_ASSERT_EQUAL(out.node_info.memory.limit_bytes, 30);
     CU_ASSERT_EQUAL(out.node_info.memory.capacity_bytes, 20);
     CU_ASSERT_EQUAL(out.node_info.memory.available_bytes, 10);
+    CU_ASSERT_FALSE(out.node_info.is_http_closed);
+    info.node_info.is_http_closed = true;
+    (void)snprintf(info.node_info.https_address, 16, "localhost:8443");
+    sample_round_trip(&info, &scratch, &out, &frame);
+    CU_ASSERT_TRUE(out.node_info.is_http_closed);
+    CU_ASSERT_STRING_EQUAL(out.node_info.https_address, "localhost:8443");
     /* What stands in memory behind a NUL stays at home. */
     (void)snprintf(info.node_info.name + 8, 16, "secret");
     sample_round_trip(&info, &scratch, &out, &frame);
