@@ -302,7 +302,8 @@ static bool settle_port(struct reading *reading)
     const char *port = variable("QUORUM_REDIS");
     const char *tls_port = variable("QUORUM_TLS_PORT");
     bool is_tls_only = port != NULL && strcmp(port, "0") == 0;
-    if (tls_port == NULL || strcmp(tls_port, "0") == 0 ||
+    /* For a service named quorum-tls, Kubernetes sets QUORUM_TLS_PORT to a URL. */
+    if (tls_port == NULL || strcmp(tls_port, "0") == 0 || strstr(tls_port, "://") != NULL ||
         (!is_tls_only && out->target.tls == NULL)) {
         return port == NULL || set_port(&out->target, port) ||
                fail(reading, "QUORUM_REDIS of the environment is no port:", port);

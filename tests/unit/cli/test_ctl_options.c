@@ -228,6 +228,8 @@ UNIT_TEST(ctl_options, takes_the_user_from_the_environment)
 UNIT_TEST(ctl_options, follows_the_environment_of_a_node_with_tls)
 {
     clear_environment();
+    (void)setenv("QUORUM_TLS_PORT", "tcp://10.0.0.1:1", 1);
+    CU_ASSERT_TRUE(PARSE("file", "--tls") && options.target.port == 6379);
     (void)setenv("QUORUM_TLS_PORT", "7002", 1);
     (void)setenv("QUORUM_TLS_CERT_FILE", "node.crt", 1);
     CU_ASSERT_TRUE(PARSE("file") && options.target.port == 6379 && options.target.tls == NULL);
