@@ -174,6 +174,9 @@ beside "export and import" tests/export/run.sh "$root/release"
 beside "live import" tests/import_live/run.py "$root/release"
 beside "live import (random)" tests/import_live/search.py "$root/release" 1 3
 beside "tls clients" tests/tls/run.sh "$root/release"
+beside "tls hardened" tests/tls/hardened.sh "$root/release"
+beside "tls beside plain" tests/tls/beside.sh "$root/release"
+beside "check-config" tests/tls/check_config.sh "$root/release"
 beside "tls links" tests/tls/links.sh "$root/release"
 beside "cluster secret" tests/tls/secret.sh "$root/release"
 together

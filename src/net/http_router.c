@@ -63,6 +63,13 @@ static bool admits(struct http_request *request, enum http_access access)
            (access == HTTP_PUBLIC || http_auth_check(request));
 }
 
+static bool is_health_check(const struct http_route *route)
+{
+    return route != NULL &&
+           (route->handle == http_health_live || route->handle == http_health_ready ||
+            route->handle == http_status_health);
+}
+
 /* The order: may this client talk to us, is there such a thing, may it be done so. */
 static void check_head(struct http_request *request)
 {
@@ -95,6 +102,10 @@ static void check_head(struct http_request *request)
 
 void http_route_begin(struct http_request *request)
 {
+    if (request->server->options.is_for_health && !is_health_check(find_route(request))) {
+        http_reply_error(request, 404, "this port serves only /livez, /readyz and /health");
+        return;
+    }
     http_origins_tell(request);
     if (!http_origins_are_asked_for(request)) {
         check_head(request);
