@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "lib/unit.h"
+#include "replica/replica_internal.h"
+#include "unit/replica/snapshot_lab.h"
 #include "unit/replica/three_nodes.h"
 
 static const struct health_facts GOOD = {.has_leader = true,
@@ -189,6 +191,51 @@ UNIT_TEST(health, a_node_that_comes_back_is_ready_when_it_has_caught_up)
     CU_ASSERT_TRUE(was_behind);
     CU_ASSERT_TRUE(node_fails(late, ""));
     close_three();
+}
+
+/* The node lacks far fewer than HEALTH_BEHIND_MAX entries, so only the fetch makes it unready. */
+UNIT_TEST(health, a_node_is_not_ready_in_any_phase_of_a_snapshot_fetch)
+{
+    struct lab_node *leader = snapshot_lab_open_with(&lab, &clients[0], 3, 3);
+    leader->state.padding_bytes = 2000000;
+    struct lab_node *late = snapshot_lab_leave_behind(&lab, &clients[0]);
+    late->state.delay_ms_max = 20;
+    lab_network_heal(&lab.network);
+    bool was_in[RECEIVE_INSTALLING + 1] = {false};
+    for (int i = 0; i < 60000 && late->state.installs == 0; i++) {
+        lab_run_for(&lab, 1);
+        was_in[late->replica->receive.phase] = true;
+        if (late->replica->receive.phase != RECEIVE_NONE) {
+            char reason[HEALTH_TEXT_BYTES];
+            replica_describe_health(late->replica, reason);
+            CU_ASSERT_PTR_NOT_NULL_FATAL(strstr(reason, "applied: the state is being fetched"));
+            CU_ASSERT_TRUE(node_fails(leader, ""));
+        }
+    }
+    for (int phase = RECEIVE_FETCHING; phase <= RECEIVE_INSTALLING; phase++) {
+        CU_ASSERT_TRUE(was_in[phase]);
+    }
+    CU_ASSERT_TRUE(snapshot_lab_converge(&lab, 5000));
+    CU_ASSERT_TRUE(node_fails(late, ""));
+    snapshot_lab_close_with(&lab, &clients[0]);
+}
+
+UNIT_TEST(health, a_node_that_has_lost_its_state_is_not_ready_before_the_fetch_begins)
+{
+    (void)snapshot_lab_open_with(&lab, &clients[0], 3, 5);
+    struct lab_node *follower = lab_follower(&lab);
+    snapshot_lab_write(&clients[0], 0, 200);
+    CU_ASSERT_TRUE(snapshot_lab_converge(&lab, 5000));
+    lab_crash(follower);
+    follower->is_state_missing = true;
+    snapshot_lab_start(follower);
+    char reason[HEALTH_TEXT_BYTES];
+    replica_describe_health(follower->replica, reason);
+    CU_ASSERT_EQUAL(follower->replica->receive.phase, RECEIVE_NONE);
+    CU_ASSERT_PTR_NOT_NULL(strstr(reason, "applied: the state is being fetched"));
+    CU_ASSERT_TRUE(snapshot_lab_converge(&lab, 20000));
+    CU_ASSERT_TRUE(node_fails(follower, ""));
+    snapshot_lab_close_with(&lab, &clients[0]);
 }
 
 UNIT_TEST(health, a_node_that_was_removed_is_not_ready)
