@@ -102,7 +102,8 @@ static void fail(struct config_findings *findings, const char *source, struct sl
 
 /* ---- Environment ---- */
 
-enum { NAME_BYTES_MAX = 64 };
+/* A Kubernetes service and its port may each have a name of 63 characters. */
+enum { NAME_BYTES_MAX = 256 };
 
 /* QUORUM_HTTP_TIMEOUT=30 -> "http-timeout". An empty slice when it is none of ours. */
 static struct slice environment_name(const char *variable, char name[NAME_BYTES_MAX])
@@ -119,6 +120,11 @@ static struct slice environment_name(const char *variable, char name[NAME_BYTES_
         name[size] = (char)(c == '_' ? '-' : c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c);
     }
     return slice_of(name, size);
+}
+
+static bool contains(struct slice name, const char *part)
+{
+    return memmem(name.bytes, name.size, part, strlen(part)) != NULL;
 }
 
 /* Whether name has "port-", digits, and a protocol behind them: port-9001-tcp, port-9001-tcp-addr.
@@ -157,8 +163,35 @@ static bool is_of_a_service(struct slice name, const char *value)
     bool is_url = (scheme == 3 && (memcmp(value, "tcp", 3) == 0 || memcmp(value, "udp", 3) == 0)) ||
                   (scheme == 4 && memcmp(value, "sctp", 4) == 0);
     return slice_ends_with(name, "service-host") || slice_ends_with(name, "service-port") ||
-           memmem(name.bytes, name.size, "service-port-", strlen("service-port-")) != NULL ||
-           (is_url && slice_ends_with(name, "port")) || has_port_and_protocol(name);
+           contains(name, "service-port-") || (is_url && slice_ends_with(name, "port")) ||
+           has_port_and_protocol(name);
+}
+
+/* Whether a variable that names no option is meant for another program. */
+static bool is_for_another_program(struct slice name, const char *value)
+{
+    /* What quorumctl reads. tests/files/run.py fails if a variable is missing here. */
+    static const char *const QUORUMCTL[] = {"source-password", "user"};
+    for (size_t i = 0; i < sizeof(QUORUMCTL) / sizeof(QUORUMCTL[0]); i++) {
+        if (slice_is_word(name, QUORUMCTL[i])) {
+            return true;
+        }
+    }
+    /* A Docker link sets ALIAS_NAME=/container/alias, and ALIAS_ENV_X for each variable X of the
+     * linked container. */
+    bool is_link_name = slice_is_word(name, "name") || slice_ends_with(name, "-name");
+    return (is_link_name && value[0] == '/') || contains(name, "-env-") ||
+           (name.size > 4 && memcmp(name.bytes, "env-", 4) == 0);
+}
+
+/* Whether the value must stay out of the log. A misspelled secret is still a secret. */
+static bool may_be_secret(struct slice name, const struct config_directive *directive)
+{
+    const char *nearest = directive == NULL ? config_table_nearest(name) : NULL;
+    const struct config_directive *meant =
+        nearest == NULL ? directive : config_table_find(slice_of_string(nearest));
+    return meant == NULL || (meant->flags & CONFIG_SECRET) != 0 ||
+           (directive == NULL && (contains(name, "pass") || contains(name, "secret")));
 }
 
 void config_read_environment(struct config *config, char *const *environment,
@@ -171,11 +204,12 @@ void config_read_environment(struct config *config, char *const *environment,
             continue;
         }
         const char *value = strchr(*environment, '=') + 1;
-        if (is_of_a_service(name, value)) {
+        const struct config_directive *directive = config_table_find(name);
+        if (is_of_a_service(name, value) ||
+            (directive == NULL && is_for_another_program(name, value))) {
             continue;
         }
         struct buf reason = {0};
-        const struct config_directive *directive = config_table_find(name);
         if (directive == NULL) {
             config_append_unknown(name, &reason);
         } else if (config_take_value(config, directive, slice_of_string(value), findings,
@@ -183,7 +217,7 @@ void config_read_environment(struct config *config, char *const *environment,
             config_set_origin(config, directive, CONFIG_FROM_ENVIRONMENT, 0);
         }
         if (buf_size(&reason) > 0) {
-            bool is_secret = directive != NULL && (directive->flags & CONFIG_SECRET) != 0;
+            bool is_secret = may_be_secret(name, directive);
             size_t shown = is_secret ? (size_t)(value - *environment) : strlen(*environment);
             fail(findings, "the environment", slice_of(*environment, shown), buf_slice(&reason));
         }

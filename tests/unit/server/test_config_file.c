@@ -27,6 +27,33 @@ UNIT_TEST(config_file, passes_over_the_variables_of_services)
     end(&start);
 }
 
+UNIT_TEST(config_file, ignores_the_variables_of_other_programs)
+{
+    struct start start;
+    load_in(&start,
+            "QUORUM_SOURCE_PASSWORD=old QUORUM_USER=admin QUORUM_NAME=/web/quorum "
+            "QUORUM_1_NAME=/web/quorum_1 QUORUM_ENV_QUORUM_ID=a QUORUM_1_ENV_LANG=C "
+            "QUORUM_WITH_A_NAME_THAT_HELM_MADE_AS_LONG_AS_KUBERNETES_ALLOWS_IT_SERVICE_HOST=a");
+    CU_ASSERT_EQUAL(start.outcome, CONFIG_RUN);
+    CU_ASSERT_STRING_EQUAL(text_of(&start), "");
+    end(&start);
+}
+
+UNIT_TEST(config_file, reports_misspelled_variables_without_their_secrets)
+{
+    static const char *const variables[] = {
+        "QUORUM_REQUIREPAS=hidden",     "QUORUM_PASSWORD=hidden", "QUORUM_SOURCE_PASSWRD=hidden",
+        "QUORUM_CLUSTER_SECERT=hidden", "QUORUM_NAME=node-1",     "QUORUM_USERS=a"};
+    for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]); i++) {
+        struct start start;
+        load_in(&start, variables[i]);
+        CU_ASSERT_EQUAL(start.outcome, CONFIG_EXIT_ERROR);
+        CU_ASSERT_PTR_NOT_NULL(strstr(text_of(&start), "unknown option"));
+        CU_ASSERT_PTR_NULL(strstr(text_of(&start), "hidden"));
+        end(&start);
+    }
+}
+
 UNIT_TEST(config_file, tells_all_slips_at_once)
 {
     struct start start;
