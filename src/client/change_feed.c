@@ -14,6 +14,10 @@ enum {
     CHANGES_AT_ONCE = 1024,
     /* What a client has not taken, before it gets more; the last message may exceed it. */
     UNTAKEN_BYTES_MAX = 128 * 1024,
+    /* The limit is lower until a feed has produced more than a client's machine usually accepts
+     * without the program reading. Little is then produced for a client that never reads. */
+    UNTAKEN_BYTES_AT_FIRST = 16 * 1024,
+    FIRST_BYTES = 512 * 1024,
     /* Larger strings are for the client to read. */
     VALUE_BYTES_MAX = 64 * 1024,
     /* From the last message to a sign of life. */
@@ -28,7 +32,8 @@ struct change_feed {
     uint32_t database;
     bool has_values;
     bool is_full;
-    uint64_t told_ms; /* when it was told anything last */
+    uint64_t told_ms;        /* when it was told anything last */
+    uint64_t produced_bytes; /* of all its changes */
     size_t pattern_bytes;
     uint8_t pattern[];
 };
@@ -165,9 +170,12 @@ static enum progress advance(struct change_feed *feed, uint32_t *left)
     const struct change_log *log = replica_changes(replica);
     const struct acl_user *user = login_user(session);
     uint32_t count = *left < CHANGES_AT_ONCE ? *left : CHANGES_AT_ONCE;
+    size_t untaken_max =
+        feed->produced_bytes < FIRST_BYTES ? UNTAKEN_BYTES_AT_FIRST : UNTAKEN_BYTES_MAX;
     *left -= count;
     for (; count > 0; count--) {
-        if (buf_size(&session->output) >= UNTAKEN_BYTES_MAX) {
+        size_t untaken = buf_size(&session->output);
+        if (untaken >= untaken_max) {
             *left += count;
             return FEED_IS_FULL;
         }
@@ -184,6 +192,7 @@ static enum progress advance(struct change_feed *feed, uint32_t *left)
         }
         if (is_wanted(feed, user, &change)) {
             tell_change(feed, &change);
+            feed->produced_bytes += buf_size(&session->output) - untaken;
         }
     }
     return FEED_HAS_MORE;
@@ -310,6 +319,11 @@ void change_feed_end(struct session *session)
         session->feed = NULL;
         session->executor->feeds.count--;
     }
+}
+
+bool change_feed_is_on(const struct session *session)
+{
+    return session->feed != NULL;
 }
 
 bool change_feed_is_full(const struct session *session)

@@ -55,6 +55,9 @@ void change_feed_begin(struct session *session, const struct change_feed_options
 /* No effect on a session that has none. */
 void change_feed_end(struct session *session);
 
+/* Whether the session has a feed. */
+bool change_feed_is_on(const struct session *session);
+
 /* Whether it waits for its client to take what there is; and goes on when he has. */
 bool change_feed_is_full(const struct session *session);
 void change_feed_refill(struct session *session);

@@ -1,5 +1,4 @@
 /* change_place.c -- places in the log of changes as clients write and read them: change_feed.h. */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/number.h"
@@ -7,12 +6,14 @@
 
 void change_place_write(struct change_place place, char text[CHANGE_PLACE_BYTES])
 {
-    if (place.part == 0) {
-        (void)snprintf(text, CHANGE_PLACE_BYTES, "%llu", (unsigned long long)place.index - 1);
-    } else {
-        (void)snprintf(text, CHANGE_PLACE_BYTES, "%llu-%u", (unsigned long long)place.index,
-                       (unsigned)place.part);
+    char digits[2 * NUMBER_INT64_BYTES];
+    size_t size = number_format_uint64(place.part == 0 ? place.index - 1 : place.index, digits);
+    if (place.part != 0) {
+        digits[size++] = '-';
+        size += number_format_uint64(place.part, digits + size);
     }
+    memcpy(text, digits, size); /* at most 20 digits, a dash and 10 digits */
+    text[size] = '\0';
 }
 
 bool change_place_read(struct slice text, bool is_from, struct change_place *out)

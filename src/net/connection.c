@@ -18,6 +18,7 @@ enum {
      * behind it; more is read on to where it lies. */
     KEPT_BYTES_LITTLE = 16 * 1024,
     KEEPALIVE_PROBES = 3,
+    UNSENT_BYTES_LIMITED = 16 * 1024,
     /* An input buffer that is larger, and mostly empty, is made smaller. */
     INPUT_BYTES_LARGE = 1024 * 1024,
 };
@@ -471,6 +472,11 @@ void connection_keep_alive(const struct connection *connection, int idle_seconds
     set_option(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, idle_seconds);
     set_option(descriptor, IPPROTO_TCP, TCP_KEEPINTVL, interval_seconds);
     set_option(descriptor, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
+}
+
+void connection_limit_unsent(const struct connection *connection)
+{
+    set_option(connection->descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, UNSENT_BYTES_LIMITED);
 }
 
 uint64_t connection_untaken_bytes(const struct connection *connection)

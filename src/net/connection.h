@@ -166,6 +166,11 @@ bool connection_greet(struct connection *connection, struct slice bytes);
 void connection_keep_alive(const struct connection *connection, int idle_seconds,
                            int interval_seconds);
 
+/* Makes the socket count as full as soon as a little waits in it unsent; the kernel would otherwise
+ * accept megabytes for a client that does not read. Bytes in flight are not limited, so a distant
+ * client that reads keeps its throughput. For output that can be produced later at no cost. */
+void connection_limit_unsent(const struct connection *connection);
+
 /* Of what was sent, bytes that the other machine has not taken yet. */
 uint64_t connection_untaken_bytes(const struct connection *connection);
 

@@ -16,9 +16,12 @@ static void begin_reply(struct buf *out)
     buf_append(out, "{\"ok\":true,\"reply\":", 19);
 }
 
-static void end_reply(const struct http_request *request, struct buf *out)
+static void end_reply(struct http_request *request, struct buf *out)
 {
-    buf_append_format(out, "%s}", request->tree.is_base64 ? ",\"encoding\":\"base64\"" : "");
+    buf_append_format(out, "%s", request->tree.is_base64 ? ",\"encoding\":\"base64\"" : "");
+    buf_append_slice(out, buf_slice(&request->ignored));
+    buf_clear(&request->ignored);
+    buf_append_byte(out, '}');
 }
 
 static void write_on(struct http_request *request)
@@ -46,7 +49,7 @@ static void on_gone(struct http_request *request)
 
 static size_t look_on(struct http_request *request)
 {
-    static const struct http_stream STREAM = {write_on, on_gone};
+    static const struct http_stream STREAM = {.on_room = write_on, .on_gone = on_gone};
     if (!http_tree_look(&request->tree, HTTP_PIECE_BYTES)) {
         return HTTP_PIECE_BYTES;
     }

@@ -94,6 +94,7 @@ static void on_begun(struct http_request *request, const struct reply_element *r
                    request->answered_index);
     http_reply_header(request, "Content-Disposition", name);
     request->type = "application/vnd.sqlite3";
+    request->stream_bytes = download.bytes;
     http_request_end_deferral(request);
     if (http_stream_begin(request, 200, &STREAM, NULL)) {
         request->stream_context = mem_alloc(sizeof(download));

@@ -6,16 +6,25 @@
  */
 #include "base/assert.h"
 #include "base/base64.h"
+#include "base/number.h"
 #include "base/utf8.h"
 #include "net/http_internal.h"
+
+/* Events are written once for each client, and printf would take most of that time. */
+static void put_text(struct buf *out, const char *text)
+{
+    buf_append_slice(out, slice_of_string(text));
+}
 
 /* A string of any bytes, or null; and how it is written, if that is not as it is. */
 static void put_string(struct buf *out, const char *name, const struct reply_element *element,
                        const char *encoding_name)
 {
-    buf_append_format(out, ",\"%s\":", name);
+    put_text(out, ",\"");
+    put_text(out, name);
+    put_text(out, "\":");
     if (element->kind == REPLY_KIND_NULL) {
-        buf_append_format(out, "null");
+        put_text(out, "null");
     } else if (utf8_is_valid(element->text)) {
         utf8_append_json(out, element->text);
     } else {
@@ -28,9 +37,11 @@ static void put_string(struct buf *out, const char *name, const struct reply_ele
 static void put_change(struct buf *out, struct slice *elements)
 {
     uint64_t count = reply_take(elements).count;
-    buf_append_format(out, "data: {\"event\":");
+    char digits[NUMBER_INT64_BYTES];
+    put_text(out, "data: {\"event\":");
     utf8_append_json(out, reply_take(elements).text);
-    buf_append_format(out, ",\"database\":%lld", (long long)reply_take(elements).integer);
+    put_text(out, ",\"database\":");
+    buf_append(out, digits, number_format_int64(reply_take(elements).integer, digits));
     struct reply_element key = reply_take(elements);
     put_string(out, "key", &key, "keyEncoding");
     if (count > 3) {
@@ -39,7 +50,7 @@ static void put_change(struct buf *out, struct slice *elements)
         put_string(out, "type", &type, "typeEncoding");
         put_string(out, "value", &value, "encoding");
     }
-    buf_append_format(out, "}\n");
+    put_text(out, "}\n");
 }
 
 /* Writes a message as an event. */
@@ -57,7 +68,7 @@ static void put_event(struct buf *out, struct slice message)
         buf_append_format(out, "}\n\n");
         return;
     }
-    buf_append_format(out, "id: ");
+    put_text(out, "id: ");
     buf_append_slice(out, place);
     buf_append_byte(out, '\n');
     if (slice_equals(kind, SLICE_LITERAL("change"))) {
@@ -73,7 +84,8 @@ static void write_events(struct http_request *request)
     struct buf *output = session_output(session);
     struct buf *events = &request->server->scratch;
     buf_clear(events);
-    while (buf_size(output) > 0 && http_stream_has_room(request)) {
+    while (buf_size(output) > 0 && http_stream_has_room(request) &&
+           !request->connection->socket.is_full) {
         size_t bytes = 0;
         enum parse parsed = reply_skip(buf_slice(output), &bytes);
         ASSERT(parsed == PARSE_DONE);
@@ -98,7 +110,8 @@ static void on_gone(struct http_request *request)
     (void)request; /* the session goes with it */
 }
 
-static const struct http_stream STREAM = {.on_room = write_events, .on_gone = on_gone};
+static const struct http_stream STREAM = {
+    .on_room = write_events, .on_gone = on_gone, .is_endless = true};
 
 /* The first message, or why there is none. */
 static void on_begin(struct http_request *request, const struct reply_element *reply)
@@ -108,6 +121,7 @@ static void on_begin(struct http_request *request, const struct reply_element *r
         return;
     }
     request->type = "text/event-stream";
+    connection_limit_unsent(&request->connection->socket);
     http_request_end_deferral(request);
     if (http_stream_begin(request, 200, &STREAM, NULL)) {
         write_events(request);

@@ -103,16 +103,30 @@ static bool is_form_type(struct slice type)
     return false;
 }
 
-/* Whether a page of this server sent it: "scheme://authority" with the request's own. */
+/* Whether the browser reports that the page and the address it called have the same origin, and
+ * that origin cannot come from DNS rebinding. Rebinding needs a name of the attacker's, for which
+ * the proxy has no certificate. */
+static bool is_page_behind_proxy(const struct http_request *request, struct slice scheme,
+                                 struct slice authority)
+{
+    struct slice site;
+    return http_request_header(request, "sec-fetch-site", &site) &&
+           slice_is_word(site, "same-origin") &&
+           (slice_is_word(scheme, "https") || is_own_host(request->server, host_of(authority)));
+}
+
+/* Whether a page of this server sent the request. Its origin is "scheme://authority" with the
+ * request's own authority, unless a proxy has replaced the Host. */
 static bool is_own_origin(const struct http_request *request, struct slice origin)
 {
     const uint8_t *colon = origin.size == 0 ? NULL : memchr(origin.bytes, ':', origin.size);
-    if (colon == NULL) {
+    size_t left = colon == NULL ? 0 : origin.size - (size_t)(colon - origin.bytes);
+    if (left < 3 || memcmp(colon, "://", 3) != 0) {
         return false;
     }
-    size_t left = origin.size - (size_t)(colon - origin.bytes);
-    return left >= 3 && memcmp(colon, "://", 3) == 0 &&
-           slice_is_same_word(slice_of(colon + 3, left - 3), request->authority);
+    struct slice authority = slice_of(colon + 3, left - 3);
+    return slice_is_same_word(authority, request->authority) ||
+           is_page_behind_proxy(request, slice_of(origin.bytes, origin.size - left), authority);
 }
 
 static bool is_from_other_site(const struct http_request *request)
@@ -135,7 +149,9 @@ bool http_check_origin(struct http_request *request)
     }
     if (is_from_other_site(request)) {
         http_note_refusal(request, "a request from another web site");
-        http_reply_error(request, 403, "requests from other web sites are refused");
+        http_reply_detail(request, 403, "requests from other web sites are refused",
+                          "if the page is yours, add its origin to http-origins; a proxy in front "
+                          "of this node can instead pass on the browser's Host header");
         return false;
     }
     if (http_request_header(request, "content-type", &value) && is_form_type(value)) {

@@ -96,11 +96,15 @@ static void take_step(struct http_connection *connection, const struct http_fron
     switch (step->kind) {
     case HTTP_FRONT_HEAD:
         connection->request = http_request_create(connection, taken);
-        http_route_begin(connection->request);
+        if (http_spare_admits(connection->request)) {
+            http_route_begin(connection->request);
+        }
         break;
     case HTTP_FRONT_CONTENT:
         if (connection->request != NULL && connection->request->body != NULL) {
             http_json_read(connection->request->body, taken);
+        } else if (connection->request != NULL && taken.size > 0) {
+            connection->request->has_ignored_body = true;
         }
         break;
     case HTTP_FRONT_CONTINUE:
@@ -169,16 +173,36 @@ static void refill(struct connection *socket)
 
 /* ---- What comes next ---- */
 
-/* From here on it holds no place. */
+static void give_up_slot(struct http_connection *connection)
+{
+    list_remove(&connection->link);
+    connection->server->connections_count -= connection->slot == HTTP_SLOT_HELD;
+    connection->server->leaving_count -= connection->slot == HTTP_SLOT_LEAVING;
+}
+
+static void take_slot(struct http_connection *connection, enum http_slot slot)
+{
+    struct http_server *server = connection->server;
+    connection->slot = slot;
+    list_push_back(slot == HTTP_SLOT_HELD      ? &server->connections
+                   : slot == HTTP_SLOT_LEAVING ? &server->leaving
+                                               : &server->spares,
+                   &connection->link);
+    server->connections_count += slot == HTTP_SLOT_HELD;
+    server->leaving_count += slot == HTTP_SLOT_LEAVING;
+}
+
+void http_connection_set_slot(struct http_connection *connection, enum http_slot slot)
+{
+    give_up_slot(connection);
+    take_slot(connection, slot);
+}
+
+/* From here on it does not count against http-max-connections. */
 static void leave(struct http_connection *connection)
 {
-    if (!connection->is_leaving) {
-        struct http_server *server = connection->server;
-        connection->is_leaving = true;
-        list_remove(&connection->link);
-        list_push_back(&server->leaving, &connection->link);
-        server->connections_count--;
-        server->leaving_count++;
+    if (connection->slot == HTTP_SLOT_HELD) {
+        http_connection_set_slot(connection, HTTP_SLOT_LEAVING);
     }
 }
 
@@ -334,25 +358,8 @@ void http_connection_check(struct http_connection *connection)
 
 /* ---- Life ---- */
 
-/* Answers without waiting for a request. */
-static void turn_away(struct http_connection *connection)
-{
-    const struct http_server *server = connection->server;
-    char detail[128];
-    (void)snprintf(detail, sizeof(detail), "http-max-connections is %u: raise it, or close some",
-                   (unsigned)server->options.connections_max);
-    client_warn(&connection->server->warnings, server->loop->now_ms, connection->address,
-                "HTTP: refused, http-max-connections is reached");
-    leave(connection);
-    connection->is_closing = true;
-    connection->request = http_request_create(connection, slice_of(NULL, 0));
-    http_reply_header(connection->request, "Retry-After", "1");
-    http_reply_detail(connection->request, 503, "too many HTTP connections", detail);
-    http_front_end(&connection->front);
-}
-
 void http_connection_open(struct http_server *server, int descriptor, const struct tls_context *tls,
-                          const struct sockaddr *address)
+                          const struct sockaddr *address, enum http_slot slot)
 {
     struct http_connection *connection = mem_alloc_zeroed(1, sizeof(*connection));
     connection->server = server;
@@ -362,28 +369,19 @@ void http_connection_open(struct http_server *server, int descriptor, const stru
     connection_init(&connection->socket, server->loop, &HTTP_PROTOCOL, &connection->output,
                     &server->traffic);
     connection_open(&connection->socket, descriptor);
+    take_slot(connection, slot);
     if (tls != NULL) {
         connection_secure(&connection->socket, tls, slice_of(NULL, 0));
-    }
-    list_push_back(&server->connections, &connection->link);
-    if (server->connections_count++ >= server->options.connections_max) {
-        turn_away(connection);
     }
     http_connection_go_on(connection);
 }
 
 void http_connection_close(struct http_connection *connection)
 {
-    struct http_server *server = connection->server;
     if (connection->request != NULL) {
         http_request_destroy(connection->request);
     }
-    if (connection->is_leaving) {
-        server->leaving_count--;
-    } else {
-        server->connections_count--;
-    }
-    list_remove(&connection->link);
+    give_up_slot(connection);
     connection_close(&connection->socket);
     http_value_deinit(&connection->value);
     buf_deinit(&connection->tail);

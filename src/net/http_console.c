@@ -52,6 +52,16 @@ bool http_console_has(const struct http_request *request)
            (request->path.size > 1 || wants_page(request));
 }
 
+const char *http_console_hint(const struct http_request *request)
+{
+    bool is_directory = request->path.size > 1 && slice_ends_with(request->path, "/");
+    if (!request->server->options.has_console || !is_directory || !wants_page(request)) {
+        return NULL;
+    }
+    return "the console is at /. A proxy must remove its path prefix: in nginx, end the address "
+           "in proxy_pass with a slash";
+}
+
 void http_console(struct http_request *request)
 {
     const struct console_file *file = find_file(request->path);

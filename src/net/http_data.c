@@ -91,11 +91,11 @@ static void on_done(struct http_request *request, const struct reply_element *re
  * a member that may be a misspelt "value". False after having answered. */
 static bool check_members(struct http_request *request)
 {
-    static const char *const NAMES[] = {"key", "value", "encoding", "ttl", NULL};
+    uint32_t next = 0;
     char text[160];
     struct slice other;
     if (http_json_has(request->body, "value") ||
-        !http_json_find_other(request->body, NAMES, &other)) {
+        !http_ignored_find_member(request, &next, &other)) {
         return true;
     }
     (void)snprintf(text, sizeof(text), "unknown member \"%.*s\", and no \"value\"",

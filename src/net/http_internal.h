@@ -75,12 +75,23 @@ struct http_stream {
     void (*on_room)(struct http_request *request);
     /* The client is gone, or the server closes, before the end; so is the request, behind this. */
     void (*on_gone)(struct http_request *request);
+    /* It has no natural end, so it is complete wherever a stopping server ends it. */
+    bool is_endless;
+};
+
+/* How a connection counts against http-max-connections. */
+enum http_slot {
+    HTTP_SLOT_HELD,     /* it counts */
+    HTTP_SLOT_LEAVING,  /* one side has sent its last byte */
+    HTTP_SLOT_SPARE,    /* it is over the limit, and serves only a health check */
+    HTTP_SLOT_BORROWED, /* a spare connection with a descriptor from the range of peers */
 };
 
 /* One TCP connection; http_connection.c. */
 struct http_connection {
     struct connection socket;
-    struct list link; /* of server->connections or server->leaving */
+    struct list link; /* of server->connections, ->leaving or ->spares */
+    enum http_slot slot;
     struct http_server *server;
     struct http_front front;
     struct buf output;            /* of answers, not sent */
@@ -92,7 +103,6 @@ struct http_connection {
     bool is_skipping; /* the request was answered before its body had come */
     bool is_closing;  /* no further request is read */
     bool is_shut;     /* our side is closed: what comes is dropped until the client's is */
-    bool is_leaving;  /* it holds no place any more */
     uint64_t shut_ms;
     uint64_t waited_ms;      /* when it was last seen to wait for us */
     uint64_t asked_bytes;    /* by the client, when last seen */
@@ -118,15 +128,17 @@ struct http_server {
     uint64_t opened_ms;
     struct list connections; /* those that hold a place, */
     uint32_t connections_count;
-    struct list leaving; /* and those that sent their last byte, or were refused; oldest first */
+    struct list leaving; /* and those that sent their last byte; oldest first */
     uint32_t leaving_count;
+    struct list spares;   /* spare and borrowed connections, oldest first */
     struct list deferred; /* requests, oldest first */
     uint32_t deferred_count;
     struct list working; /* requests that have something large to look through */
     struct client_warnings warnings;
     struct connection_traffic traffic;
-    struct buf scratch; /* the body being written */
-    char date[96];      /* for the head of answers, of the second date_s */
+    struct http_history *history; /* NULL: no sample was taken yet */
+    struct buf scratch;           /* the body being written */
+    char date[96];                /* for the head of answers, of the second date_s */
     int64_t date_s;
 };
 
@@ -155,6 +167,9 @@ struct http_request {
     const char *type;       /* of the answer's body; NULL: JSON */
     bool is_kept;           /* the client may keep it, if it asks whether it still holds */
     bool is_whole;          /* its last byte has come */
+    bool has_ignored_body;  /* it has a body, and the route reads none */
+    struct buf ignored;     /* JSON members that end the reply, each with a comma before it */
+    uint64_t stream_bytes;  /* the length of a streamed reply, if known at its start; else 0 */
 
     /* The command of a route that is one, until the executor has taken it. */
     struct slice arguments[HTTP_ARGUMENTS_MAX];
@@ -201,7 +216,8 @@ struct http_request {
 
 /* Takes over an accepted socket. tls: NULL for a plain one. */
 void http_connection_open(struct http_server *server, int descriptor, const struct tls_context *tls,
-                          const struct sockaddr *address);
+                          const struct sockaddr *address, enum http_slot slot);
+void http_connection_set_slot(struct http_connection *connection, enum http_slot slot);
 /* Behind an answer: reads what waited, sends, closes. The connection may be gone afterwards. */
 void http_connection_go_on(struct http_connection *connection);
 /* Once a second: who is too slow. The connection may be gone afterwards. */
@@ -211,6 +227,30 @@ bool http_connection_owes(const struct http_connection *connection);
 /* Writes more of a large value into the output. */
 void http_connection_write_value(struct http_connection *connection);
 void http_connection_close(struct http_connection *connection);
+
+/* ---- http_spare.c: connections beyond http-max-connections ---- */
+
+static inline bool http_spare_is(const struct http_connection *connection)
+{
+    return connection->slot == HTTP_SLOT_SPARE || connection->slot == HTTP_SLOT_BORROWED;
+}
+
+/* Takes ownership of an accepted socket: opens it as a regular or spare connection, or refuses it.
+ */
+void http_spare_accept(struct http_server *server, int descriptor, const struct tls_context *tls,
+                       const struct sockaddr *address);
+/* Whether the request's connection may serve it; false after having answered 503. */
+bool http_spare_admits(struct http_request *request);
+/* Replaces http_connection_check for a spare connection. */
+void http_spare_check(struct http_connection *connection);
+
+/* ---- http_ignored.c: the parts of a request that its route does not read ---- */
+
+/* Lists them in request->ignored and in a header. The request is whole. */
+void http_ignored_note(struct http_request *request);
+/* Finds the next ignored member of the body. *next is 0 at first. False: there is no other. */
+bool http_ignored_find_member(const struct http_request *request, uint32_t *next,
+                              struct slice *name);
 
 /* ---- http_router.c ---- */
 
@@ -285,7 +325,7 @@ void http_note_refusal(const struct http_request *request, const char *reason);
 
 /* ---- http_reply.c: each answers and destroys the request ---- */
 
-/* Sends what is in server->scratch as the body. */
+/* Sends what is in server->scratch as the body. A JSON object gets request->ignored added. */
 void http_reply_scratch(struct http_request *request, int status);
 /* Sends content as the body; with status 304 its head alone. */
 void http_reply_content(struct http_request *request, int status, struct slice content);
@@ -352,6 +392,12 @@ void http_any_command(struct http_request *request);
 /* Whether the path is one of the console's files, and to be answered with it. */
 bool http_console_has(const struct http_request *request);
 void http_console(struct http_request *request);
+/* Advice for a browser that asked for an unknown path and may want the console; NULL: none. */
+const char *http_console_hint(const struct http_request *request);
+
+void http_history(struct http_request *request);
+/* Records the node's load for /history; to be called once a second. */
+void http_history_sample(struct http_server *server);
 
 void http_changes(struct http_request *request);
 void http_backup(struct http_request *request);

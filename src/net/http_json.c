@@ -581,18 +581,11 @@ enum http_json_kind http_json_find(const struct http_json *json, const char *nam
     return member->kind;
 }
 
-bool http_json_find_other(const struct http_json *json, const char *const *names,
-                          struct slice *name)
+bool http_json_member_name(const struct http_json *json, uint32_t number, struct slice *name)
 {
-    for (uint32_t i = 0; i < json->members_count; i++) {
-        *name = name_of(json, &json->members[i]);
-        const char *const *known = names;
-        while (*known != NULL && !slice_equals(*name, slice_of_string(*known))) {
-            known++;
-        }
-        if (*known == NULL) {
-            return true;
-        }
+    if (number >= json->members_count) {
+        return false;
     }
-    return false;
+    *name = name_of(json, &json->members[number]);
+    return true;
 }

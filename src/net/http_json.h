@@ -112,8 +112,7 @@ enum http_json_kind http_json_find(const struct http_json *json, const char *nam
 /* Whether there is such a member, be it null. */
 bool http_json_has(const struct http_json *json, const char *name);
 
-/* The first member whose name is not among these (NULL behind the last); false: there is none. */
-bool http_json_find_other(const struct http_json *json, const char *const *names,
-                          struct slice *name);
+/* The name of a member, counted from 0 in the order of the body; false: there are fewer. */
+bool http_json_member_name(const struct http_json *json, uint32_t number, struct slice *name);
 
 #endif

@@ -141,6 +141,11 @@ static void end_request(struct http_request *request)
 void http_reply_scratch(struct http_request *request, int status)
 {
     struct buf *body = &request->server->scratch;
+    if (request->type == NULL && buf_size(&request->ignored) > 0) {
+        buf_truncate(body, buf_size(body) - 1); /* the closing brace */
+        buf_append_slice(body, buf_slice(&request->ignored));
+        buf_append_byte(body, '}');
+    }
     buf_append_byte(body, '\n');
     http_reply_head(request, status, buf_size(body));
     if (request->method != HTTP_HEAD) {
@@ -166,6 +171,7 @@ void http_reply_value(struct http_request *request, struct slice fields)
     struct buf *tail = &connection->tail;
     put_text(tail, request->value.is_base64 ? "\",\"encoding\":\"base64\"" : "\"");
     buf_append_slice(tail, fields);
+    buf_append_slice(tail, buf_slice(&request->ignored));
     put_text(tail, "}\n");
     http_reply_head(request, 200,
                     sizeof(BEGIN) - 1 + request->value.encoded_bytes + buf_size(tail));

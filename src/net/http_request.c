@@ -130,6 +130,7 @@ void http_request_destroy(struct http_request *request)
     http_tree_deinit(&request->tree);
     http_query_deinit(&request->query);
     buf_deinit(&request->extra);
+    buf_deinit(&request->ignored);
     buf_deinit(&request->user);
     mem_free(request);
 }

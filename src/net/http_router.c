@@ -24,6 +24,7 @@ static const struct http_route ROUTES[] = {
     {"/health", GET_ONLY, HTTP_PUBLIC, BY_ITSELF, HTTP_BODY_NONE, http_status_health},
     {"/version", GET_ONLY, HTTP_PUBLIC, BY_ITSELF, HTTP_BODY_NONE, http_status_version},
     {"/metrics", GET_ONLY, HTTP_GUARDED, COMMAND_INFO, HTTP_BODY_NONE, http_metrics},
+    {"/history", GET_ONLY, HTTP_GUARDED, COMMAND_INFO, HTTP_BODY_NONE, http_history},
     {"/livez", GET_ONLY, HTTP_PROBE, BY_ITSELF, HTTP_BODY_NONE, http_health_live},
     {"/readyz", GET_ONLY, HTTP_PROBE, BY_ITSELF, HTTP_BODY_NONE, http_health_ready},
     {"/cluster/members", GET_ONLY, HTTP_GUARDED, COMMAND_QUORUM_MEMBERS, HTTP_BODY_NONE,
@@ -78,7 +79,7 @@ void http_route_begin(struct http_request *request)
         return;
     }
     if (route == NULL) {
-        http_reply_error(request, 404, "not found");
+        http_reply_detail(request, 404, "not found", http_console_hint(request));
         return;
     }
     if ((route->methods & request->method) == 0) {
@@ -107,5 +108,6 @@ void http_route_run(struct http_request *request)
         http_reply_detail(request, 400, "invalid JSON", detail);
         return;
     }
+    http_ignored_note(request);
     request->route->handle(request);
 }

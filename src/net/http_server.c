@@ -2,11 +2,9 @@
 #include "net/http_server.h"
 
 #include <string.h>
-#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
-#include "net/descriptor_ranges.h"
 #include "net/http_internal.h"
 
 enum {
@@ -49,6 +47,8 @@ static void on_tick(evutil_socket_t unused, short events, void *context)
     }
     for_each(&server->connections, http_connection_check);
     for_each(&server->leaving, http_connection_check);
+    for_each(&server->spares, http_spare_check);
+    http_history_sample(server);
     buf_clear_and_shrink(&server->scratch, SCRATCH_KEEP_BYTES);
 }
 
@@ -78,22 +78,6 @@ static void on_work(evutil_socket_t unused, short events, void *context)
     }
 }
 
-/* The descriptor cannot be kept, so the answer is sent at once or not at all. */
-static void refuse(struct http_server *server, int descriptor, bool has_tls,
-                   const struct sockaddr *address)
-{
-    static const char answer[] = "HTTP/1.1 503 Service Unavailable\r\nRetry-After: 1\r\n"
-                                 "Connection: close\r\nContent-Length: 0\r\n\r\n";
-    char address_text[LISTENER_ADDRESS_TEXT_BYTES];
-    listener_format_address(address, address_text);
-    client_warn(&server->warnings, server->loop->now_ms, address_text,
-                "HTTP: refused, no descriptor is left for clients (ulimit -n)");
-    if (!has_tls) {
-        (void)send(descriptor, answer, sizeof(answer) - 1, MSG_NOSIGNAL | MSG_DONTWAIT);
-    }
-    (void)close(descriptor);
-}
-
 static void let_in(struct http_server *server, int descriptor, const struct tls_context *tls,
                    const struct sockaddr *address)
 {
@@ -103,11 +87,7 @@ static void let_in(struct http_server *server, int descriptor, const struct tls_
     if (is_full && !list_is_empty(&server->leaving)) {
         http_connection_close(LIST_MEMBER(server->leaving.next, struct http_connection, link));
     }
-    if (descriptor_ranges_move(DESCRIPTOR_RANGE_CLIENTS, &descriptor)) {
-        http_connection_open(server, descriptor, tls, address);
-    } else {
-        refuse(server, descriptor, tls != NULL, address);
-    }
+    http_spare_accept(server, descriptor, tls, address);
 }
 
 static void on_accept_plain(int descriptor, const struct sockaddr *address, socklen_t address_bytes,
@@ -196,6 +176,7 @@ enum result http_server_open(struct loop *loop, const struct http_server_options
     server->date_s = -1;
     list_init(&server->connections);
     list_init(&server->leaving);
+    list_init(&server->spares);
     list_init(&server->deferred);
     list_init(&server->working);
     server->options.bind_addresses = NULL;
@@ -245,11 +226,12 @@ static void close_doors(struct http_server *server)
     }
 }
 
-/* An answer without an end ends now, as a whole one: its client goes on at another node. */
+/* An endless reply ends now, and its client resumes on another node. Any other streamed reply
+ * continues, because ending it would make a part of a backup look like a whole one. */
 static void end_stream(struct http_connection *connection)
 {
     struct http_request *request = connection->request;
-    if (request != NULL && request->stream != NULL) {
+    if (request != NULL && request->stream != NULL && request->stream->is_endless) {
         connection->is_closing = true;
         request->stream->on_gone(request);
         http_stream_end(request);
@@ -277,7 +259,7 @@ static uint32_t count_owing(const struct list *connections)
 uint32_t http_server_unanswered(const struct http_server *server)
 {
     return server->deferred_count + count_owing(&server->connections) +
-           count_owing(&server->leaving);
+           count_owing(&server->leaving) + count_owing(&server->spares);
 }
 
 void http_server_close(struct http_server *server)
@@ -285,10 +267,12 @@ void http_server_close(struct http_server *server)
     close_doors(server);
     for_each(&server->connections, http_connection_close);
     for_each(&server->leaving, http_connection_close);
+    for_each(&server->spares, http_connection_close);
     event_free(server->tick);
     event_free(server->work_event);
     free_names(server);
     mem_free(server->origins);
+    mem_free(server->history);
     buf_deinit(&server->scratch);
     mem_free(server);
 }

@@ -21,7 +21,7 @@ struct http_server_options {
     uint32_t bind_addresses_count;
     uint16_t ports[DOORS_COUNT]; /* 0: any free one, see http_server_port */
     bool is_running;             /* of a listener: as in struct listener_options */
-    uint32_t connections_max;    /* further ones are answered 503 and closed */
+    uint32_t connections_max;    /* further ones get 503, except for a health check */
     uint64_t body_bytes_max;     /* 413 beyond it */
     uint32_t header_bytes_max;   /* 431 beyond it */
     uint32_t timeout_seconds;    /* of a connection between requests; 0: never */

@@ -1,5 +1,8 @@
 /* http_stream.c -- an answer whose length nobody knows when it begins: HTTP/1.1 gets it in chunks
  * (RFC 9112, section 7.1), HTTP/1.0 until the connection ends.
+ *
+ * nginx speaks HTTP/1.0 to its upstream by default, and there a broken connection looks like the
+ * end of the body. HTTP/1.0 therefore gets a Content-Length whenever the length is known.
  */
 #include "net/http_internal.h"
 
@@ -9,7 +12,10 @@ enum { UNSENT_BYTES_MAX = 64 * 1024 };
 bool http_stream_begin(struct http_request *request, int status, const struct http_stream *stream,
                        void *context)
 {
-    http_reply_head(request, status, HTTP_BYTES_UNKNOWN);
+    bool has_length = request->connection->front.head.is_old && request->stream_bytes > 0;
+    /* Otherwise nginx holds back events, and copies a backup into a temporary file. */
+    http_reply_header(request, "X-Accel-Buffering", "no");
+    http_reply_head(request, status, has_length ? request->stream_bytes : HTTP_BYTES_UNKNOWN);
     if (request->method == HTTP_HEAD) {
         http_request_destroy(request);
         return false;

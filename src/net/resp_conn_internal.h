@@ -18,10 +18,11 @@ struct resp_conn {
     struct session *session;
     struct resp_parser *parser;
     enum hold hold;
-    bool is_finished; /* no byte of the client is executed any more */
-    bool is_stranger; /* has not sent the password yet */
-    bool is_hostile;  /* to be closed at once */
-    bool is_left;     /* another process has the client: to be closed in a later turn */
+    bool is_finished;  /* no byte of the client is executed any more */
+    bool is_stranger;  /* has not sent the password yet */
+    bool is_hostile;   /* to be closed at once */
+    bool is_left;      /* another process has the client: to be closed in a later turn */
+    bool has_had_feed; /* has run QUORUM CHANGES, so its socket holds little unsent output */
     uint64_t ended_ms;
     uint64_t stranger_since_ms;  /* 0: is none */
     uint64_t soft_over_since_ms; /* 0: output is under the soft limit */

@@ -1,5 +1,6 @@
 /* resp_output.c -- what a Redis client is owed: sending it, and closing when it is sent. The design
  * is in resp_conn.c. */
+#include "client/change_feed.h"
 #include "net/resp_conn_internal.h"
 #include "net/resp_guard.h"
 
@@ -100,6 +101,10 @@ void resp_conn_serve(struct resp_conn *conn)
         return;
     }
     conn->is_finished = conn->is_finished || session_is_closing(conn->session);
+    if (!conn->has_had_feed && change_feed_is_on(conn->session)) {
+        conn->has_had_feed = true;
+        connection_limit_unsent(&conn->socket);
+    }
     refill(conn);
     if (is_handed_over(conn)) {
         return;

@@ -20,7 +20,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "contract"))
-from nodes import PATIENCE_SECONDS, Client, Cluster, wait_until  # noqa: E402
+from nodes import PATIENCE_SECONDS, Client, Cluster, environment, wait_until  # noqa: E402
 
 KEYS = 6000  # of 1,000 bytes: well above the size from which files are freed in steps
 ROUNDS = 3
@@ -249,6 +249,7 @@ def clients_cannot_take_the_descriptors_of_files(build: Path) -> None:
             with connections(cluster.redis[0], FILES_MAX - allowed) as more:
                 assert more[-1].recv(100) == b"-ERR max number of clients reached\r\n"
                 with connections(cluster.raft[0], 64), connections(cluster.http[0], 1) as http:
+                    http[0].sendall(b"GET /version HTTP/1.0\r\n\r\n")
                     assert http[0].recv(100).startswith(b"HTTP/1.1 503 ")
                     target = ("127.0.0.1", str(cluster.redis[0]))
                     assert client.text("MIGRATE", *target, "key", "1", "1000").startswith("IOERR")
@@ -269,12 +270,31 @@ def a_node_starts_with_more_log_files_than_descriptors(build: Path) -> None:
             assert client.text("GET", "last") == "written"
 
 
+def no_variable_of_our_programs_stops_a_node(build: Path) -> None:
+    """Every QUORUM_ variable that quorumctl reads, or that the image or a manifest sets."""
+    root = Path(__file__).resolve().parents[2]
+    names = {name for file in (root / "src" / "cli").glob("*.c")
+             for name in re.findall(r'"(QUORUM_[A-Z_]+)"', file.read_text())}
+    for pattern in ("docker-compose.yml", "conf/Dockerfile", "conf/*.sh", "conf/kubernetes/*",
+                    "conf/service/*", "conf/manual/quorumctl.1"):
+        for file in root.glob(pattern):
+            names.update(re.findall(r"\bQUORUM_[A-Z][A-Z_]*", file.read_text()))
+    names.discard("QUORUM_OPTION")  # stands for any option in comments
+    assert {"QUORUM_SOURCE_PASSWORD", "QUORUM_PEERS"} <= names, names
+    for name in [*sorted(names), "QUORUM_MISSPELLED"]:
+        done = subprocess.run([build / "quorum", "--check-config"], env=environment(**{name: "1"}),
+                              capture_output=True, text=True, check=False)
+        is_unknown = "unknown option" in done.stdout + done.stderr
+        assert is_unknown == (name not in names), f"{name}: {done.stdout}{done.stderr}"
+
+
 TESTS = [
     all_readers_at_once,
     a_backup_is_copied_while_the_next_is_made,
     a_bad_snapshot_copy_is_replaced,
     clients_cannot_take_the_descriptors_of_files,
     a_node_starts_with_more_log_files_than_descriptors,
+    no_variable_of_our_programs_stops_a_node,
 ]
 
 

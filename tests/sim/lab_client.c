@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "client/change_feed.h"
 #include "client/session_internal.h"
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
@@ -174,7 +175,8 @@ void lab_clients_serve(struct lab_node *node)
     for (struct list *link = node->lab->clients.next; link != &node->lab->clients;
          link = link->next) {
         struct lab_client *client = LIST_MEMBER(link, struct lab_client, link);
-        if (client->node == node && client->is_slow) {
+        if (client->node == node && (client->is_slow || (client->session != NULL &&
+                                                         change_feed_is_full(client->session)))) {
             session_refill(client->session);
         }
     }

@@ -8,6 +8,8 @@
 #include "net/http_internal.h"
 #include "test_http_lab.h"
 
+#define SAME_ORIGIN "\r\nSec-Fetch-Site: same-origin"
+
 UNIT_TEST(http_check, h17_no_page_of_another_site_writes)
 {
     static const struct {
@@ -18,6 +20,19 @@ UNIT_TEST(http_check, h17_no_page_of_another_site_writes)
         {POST("/put") "\r\nSec-Fetch-Site: same-origin", 200},
         {POST("/put") "\r\nOrigin: http://localhost:1", 403},
         {POST("/put") "\r\nOrigin: null", 403},
+        /* Behind a proxy that replaces the Host. A foreign name without TLS may be rebound. */
+        {POST("/put") "\r\nOrigin: http://localhost:1" SAME_ORIGIN, 200},
+        {POST("/put") "\r\nOrigin: http://[::1]:1" SAME_ORIGIN, 200},
+        {POST("/put") "\r\nOrigin: https://proxy.example" SAME_ORIGIN, 200},
+        {POST("/put") "\r\nOrigin: http://evil.example" SAME_ORIGIN, 403},
+        {POST("/put") "\r\nOrigin: http://localhost.evil.example" SAME_ORIGIN, 403},
+        {POST("/put") "\r\nOrigin: null" SAME_ORIGIN, 403},
+        {POST("/put") "\r\nOrigin: https://evil.example", 403},
+        {POST("/put") "\r\nOrigin: https://evil.example\r\nSec-Fetch-Site: none", 403},
+        {POST("/put") "\r\nOrigin: http://localhost:1\r\nSec-Fetch-Site: same-site", 403},
+        {POST("/put") "\r\nOrigin: http://evil.example\r\nX-Forwarded-Host: evil.example", 403},
+        {"POST /put HTTP/1.1\r\nHost: evil.example\r\nOrigin: https://evil.example" SAME_ORIGIN,
+         403},
         {POST("/put") "\r\nOrigin: http://localhost.evil.example", 403},
         {POST("/put") "\r\nSec-Fetch-Site: cross-site", 403},
         {POST("/put") "\r\nSec-Fetch-Site: same-site", 403},
@@ -82,7 +97,7 @@ UNIT_TEST(http_check, h18_json_that_parsers_read_differently_is_refused)
     nest(&body, HTTP_JSON_DEPTH_MAX);
     CU_ASSERT_TRUE(
         http_lab_is_answer(http_lab_ask(&node, POST("/put"), (const char *)buf_slice(&body).bytes),
-                           200, "{\"ok\":true}"));
+                           200, "{\"ok\":true,\"ignored\":[\"more\"]}"));
     nest(&body, HTTP_JSON_DEPTH_MAX + 1);
     CU_ASSERT_TRUE(http_lab_is_answer(
         http_lab_ask(&node, POST("/put"), (const char *)buf_slice(&body).bytes), 400,
@@ -137,7 +152,8 @@ UNIT_TEST(http_check, h20_an_answer_repeats_nothing_that_splits_it)
                      "GET /get?key=%0d%0aX-Split:%20y&redirect=true&x=%0d%0aX-Split:y HTTP/1.1\r\n"
                      "Host: evil.example",
                      NULL);
-    CU_ASSERT_TRUE(http_lab_is_answer(answer, 404, "{\"ok\":false,\"error\":\"key not found\"}"));
+    CU_ASSERT_TRUE(http_lab_is_answer(
+        answer, 404, "{\"ok\":false,\"error\":\"key not found\",\"ignoredParameters\":[\"x\"]}"));
     CU_ASSERT_PTR_NULL(strstr(answer, "X-Split"));
     CU_ASSERT_PTR_NULL(strstr(answer, "evil"));
     http_lab_close(&node);

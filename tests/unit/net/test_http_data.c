@@ -136,12 +136,17 @@ UNIT_TEST(http_data, a_misspelt_value_is_named)
     http_lab_open(&node, NULL, true);
     CU_ASSERT_TRUE(http_lab_is_answer(
         http_lab_ask(&node, POST("/put"), "{\"key\":\"a\",\"vlaue\":\"1\"}"), 400,
-        "{\"ok\":false,\"error\":\"unknown member \\\"vlaue\\\", and no \\\"value\\\"\"}"));
+        "{\"ok\":false,\"error\":\"unknown member \\\"vlaue\\\", and no \\\"value\\\"\","
+        "\"ignored\":[\"vlaue\"]}"));
     CU_ASSERT_TRUE(
         http_lab_is_like(http_lab_ask(&node, GET("/get?key=a"), NULL), 404, "key not found"));
-    CU_ASSERT_TRUE(puts_ok(&node, "{\"key\":\"a\",\"value\":\"1\",\"vlaue\":\"2\"}"));
+    CU_ASSERT_TRUE(http_lab_is_answer(
+        http_lab_ask(&node, POST("/put"), "{\"key\":\"a\",\"value\":\"1\",\"vlaue\":\"2\"}"), 200,
+        "{\"ok\":true,\"ignored\":[\"vlaue\"]}"));
     CU_ASSERT_TRUE(puts_ok(&node, "{\"key\":\"b\",\"ttl\":1000}"));
-    CU_ASSERT_TRUE(puts_ok(&node, "{\"key\":\"b\",\"value\":null,\"x\":1}"));
+    CU_ASSERT_TRUE(http_lab_is_answer(
+        http_lab_ask(&node, POST("/put"), "{\"key\":\"b\",\"value\":null,\"x\":1}"), 200,
+        "{\"ok\":true,\"ignored\":[\"x\"]}"));
     CU_ASSERT_TRUE(http_lab_is_answer(http_lab_ask(&node, GET("/get?key=b"), NULL), 200,
                                       "{\"ok\":true,\"value\":\"\"}"));
     http_lab_close(&node);

@@ -130,17 +130,16 @@ UNIT_TEST(http_json, members_and_depth_are_bounded)
     buf_deinit(&text);
 }
 
-UNIT_TEST(http_json, a_member_that_is_not_known_is_found)
+UNIT_TEST(http_json, members_are_listed_in_order)
 {
-    static const char *const NAMES[] = {"key", "value", NULL};
     struct http_json json;
     struct slice name;
     CU_ASSERT_PTR_NULL(read_json(&json, SLICE_LITERAL("{\"key\":1,\"vlaue\":2,\"value\":3}"), 100));
-    CU_ASSERT_TRUE(http_json_find_other(&json, NAMES, &name));
+    CU_ASSERT_TRUE(http_json_member_name(&json, 1, &name));
     CU_ASSERT_TRUE(slice_equals(name, SLICE_LITERAL("vlaue")));
     http_json_deinit(&json);
     CU_ASSERT_PTR_NULL(read_json(&json, SLICE_LITERAL("{\"value\":1,\"key\":2}"), 100));
-    CU_ASSERT_FALSE(http_json_find_other(&json, NAMES, &name));
+    CU_ASSERT_FALSE(http_json_member_name(&json, 2, &name));
     http_json_deinit(&json);
 }
 

@@ -36,7 +36,14 @@ static void host_get_peer(void *context, uint64_t peer, struct host_peer *out)
     *out = (struct host_peer){0};
 }
 
-static const struct replica_host HOST = {.monotonic_us = host_monotonic_us,
+static void host_get_facts(void *context, struct host_facts *out)
+{
+    (void)context;
+    *out = (struct host_facts){.storage_commits = 7, .storage_fsync_us_total = 900};
+}
+
+static const struct replica_host HOST = {.get_facts = host_get_facts,
+                                         .monotonic_us = host_monotonic_us,
                                          .turn_us = host_monotonic_us,
                                          .wall_us = host_wall_us,
                                          .get_peer = host_get_peer};
@@ -83,6 +90,7 @@ static void open_replica(struct http_lab *node, const char *password)
     memset(start->new_cluster_id, 1, sizeof(start->new_cluster_id));
     start->incarnation = 1;
     start->options.password = password == NULL ? slice_of(NULL, 0) : slice_of_string(password);
+    start->options.changes_log_bytes = 16 << 20;
     start->host = &HOST;
     struct executor *executor = NULL;
     enum result result =

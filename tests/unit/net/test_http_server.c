@@ -460,6 +460,7 @@ UNIT_TEST(http_server, connections_over_the_limit_are_told_and_closed)
     }
     http_lab_turn(&node);
     int excess = http_lab_connect(&node);
+    http_lab_send(excess, SLICE_LITERAL(GET("/status") "\r\n\r\n"));
     http_lab_receive(&node, excess, &text, NULL);
     CU_ASSERT_TRUE(strncmp((const char *)buf_slice(&text).bytes, "HTTP/1.1 503 ", 13) == 0);
     (void)close(excess);

@@ -54,7 +54,7 @@ static void on_gone(struct http_request *request)
 
 static void handle(struct http_request *request)
 {
-    static const struct http_stream STREAM = {on_room, on_gone};
+    static const struct http_stream STREAM = {.on_room = on_room, .on_gone = on_gone};
     request->type = "text/plain";
     writer.request = http_stream_begin(request, 200, &STREAM, &writer) ? request : NULL;
     CU_ASSERT_TRUE(writer.request == NULL || request->stream_context == &writer);
@@ -210,4 +210,25 @@ UNIT_TEST(http_stream, is_told_that_its_client_or_the_server_has_gone)
     http_lab_close(&node);
     CU_ASSERT_EQUAL(writer.gone_count, 2);
     (void)close(client);
+}
+
+/* The last chunk would make a part of a backup look like all of it. */
+UNIT_TEST(http_stream, a_stopping_server_does_not_pretend_that_it_is_complete)
+{
+    struct http_lab node;
+    struct buf text = {0};
+    writer = (struct writer){.is_patient = true, .part_bytes = 5};
+    http_lab_open(&node, NULL, true);
+    int client = ask(&node, "1.1", HTTP_POST);
+    wait_begun(&node);
+    http_server_drain(node.server);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(writer.request);
+    write_part(writer.request);
+    http_lab_receive(&node, client, &text, "aaaaa\r\n");
+    CU_ASSERT_TRUE(slice_ends_with(buf_slice(&text), "aaaaa\r\n"));
+    http_lab_close(&node);
+    char byte;
+    CU_ASSERT_TRUE(read(client, &byte, 1) <= 0);
+    (void)close(client);
+    buf_deinit(&text);
 }

@@ -44,7 +44,8 @@ static struct replica *create_replica(const struct loop *loop, const char *passw
                  .timers = {.election_ms_min = 20, .election_ms_max = 40, .heartbeat_ms = 5}},
         .incarnation = 1,
         .new_cluster_id = {1},
-        .options = {.password = password == NULL ? slice_of(NULL, 0) : slice_of_string(password)},
+        .options = {.password = password == NULL ? slice_of(NULL, 0) : slice_of_string(password),
+                    .changes_log_bytes = 16 << 20},
         .host = &host,
     };
     struct raft_member member = {.id = 1, .role = RAFT_VOTER, .name = "node-1"};
