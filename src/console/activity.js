@@ -1,8 +1,8 @@
 // activity.js -- what this node is busy with: commands that took long, and its clients.
 
-import {show} from '/console/bytes.js';
-import {call} from '/console/node.js';
-import {button, complaint, confirmFirst, el, say, table} from '/console/parts.js';
+import {showName} from './bytes.js';
+import {call} from './node.js';
+import {button, complaint, confirmFirst, el, say, table} from './parts.js';
 
 const SLOW_SHOWN = 50;
 const CLIENTS_SHOWN = 200;
@@ -12,7 +12,7 @@ function slowLog(entries) {
     : table(`The last ${entries.length}`, ['When', 'Took', 'Command', 'Client'],
       entries.map(([, at, us, words, address]) => [
         new Date(at * 1000).toLocaleString(), `${(us / 1000).toFixed(1)} ms`,
-        el('code', {class: 'bytes'}, words.map((word) => show(word, 80)).join(' ')), address]));
+        el('code', {class: 'bytes'}, words.map((word) => showName(word, 80)).join(' ')), address]));
 }
 
 function closeClient(client, again) {
@@ -28,7 +28,7 @@ function clients(text, again) {
   return all.length === 0 ? el('p', {}, 'No Redis client is connected to this node.')
     : table(`${Math.min(all.length, CLIENTS_SHOWN)} of ${all.length}`,
       ['Address', 'Name', 'User', 'Last command', 'Idle', 'Close'], all.slice(0, CLIENTS_SHOWN).map((client) => [
-        client.addr, client.name || '–', client.user, client.cmd, `${client.idle} s`,
+        client.addr, client.name || '–', showName(client.user ?? ''), client.cmd, `${client.idle} s`,
         button('Close', () => closeClient(client, again), {'aria-label': `Close ${client.addr}`})]));
 }
 

@@ -1,8 +1,8 @@
 // backup.js -- a backup now, and how to take them regularly.
 
-import {download} from '/console/node.js';
-import {button, complaint, el, say} from '/console/parts.js';
-import {latest} from '/console/pulse.js';
+import {download} from './node.js';
+import {button, complaint, el, say} from './parts.js';
+import {latest} from './pulse.js';
 
 function line(text) {
   // Browsers let a page write to the clipboard over HTTPS, or on the same machine.
@@ -18,7 +18,7 @@ function downloader() {
     take.disabled = true;
     outcome.replaceChildren(el('p', {}, 'The node saves its state and sends it.'));
     try {
-      const file = await download('/backup');
+      const file = await download('backup');
       const address = URL.createObjectURL(file);
       el('a', {href: address, download: file.name}).click();
       setTimeout(() => URL.revokeObjectURL(address), 60000);

@@ -5,6 +5,15 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true});
 const NAMES = {'\n': '\\n', '\r': '\\r', '\t': '\\t', '\\': '\\\\'};
 const MEANT = {n: '\n', r: '\r', t: '\t', a: '\x07', b: '\b'};
+const CONTROL = /[\0-\x08\x0b-\x1f\x7f]/; // of ASCII, except tab and newline
+/** Characters beyond ASCII that cannot be seen, look like a space, or reorder the text around them. */
+const INVISIBLE = /(?![\0-\x7f])[\p{C}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/gu;
+/** Spaces that a reader cannot see or count: at either end, or next to another one. */
+const ODD_SPACES = /^ +| +$| {2,}/g;
+const ESCAPE = /\\(x[0-9a-fA-F]{2}|u\{(?:10|[0-9a-fA-F])?[0-9a-fA-F]{1,4}\}|[^])/g;
+
+const hex = (character) => '\\x' + character.charCodeAt(0).toString(16).padStart(2, '0');
+const codePoint = (character) => `\\u{${character.codePointAt(0).toString(16)}}`;
 
 export function toBytes(text) {
   const array = encoder.encode(text);
@@ -24,33 +33,79 @@ export function toText(bytes) {
   }
 }
 
-/** Whether a form gives back what it shows: an area changes \r, a line loses \n, too. */
-export function isPlain(text, isArea) {
-  return text !== null && !(isArea ? /[\0-\x08\x0b-\x1f\x7f]/ : /[\0-\x1f\x7f]/).test(text);
+/** Whether the bytes are UTF-8 without control characters other than tab and newline. */
+export function isText(bytes) {
+  return !CONTROL.test(bytes) && toText(bytes) !== null;
 }
 
-/** Bytes with \n, \x00 and the like for those that are no letters. */
+/** Whether a form shows all of a text and gives it back: an area changes \r, a line also loses \n. */
+export function isPlain(text, isArea) {
+  return text !== null && !CONTROL.test(text) && (isArea || !/[\t\n]/.test(text)) &&
+    text.search(INVISIBLE) < 0;
+}
+
+/** Text with its invisible characters written as \u{202e}. */
+export function reveal(text) {
+  return text.replace(INVISIBLE, codePoint);
+}
+
+/** JSON with its invisible characters written as JSON escapes, so that it means the same. */
+export function revealJson(json) {
+  return json.replace(INVISIBLE, (character) => character.replace(/[^]/g, (unit) =>
+    '\\u' + unit.charCodeAt(0).toString(16).padStart(4, '0')));
+}
+
+/** Bytes with \n, \x00, \u{202e} and the like for all that are not visible characters. */
 export function escapeBytes(bytes) {
   const text = toText(bytes);
-  const hex = (character) => '\\x' + character.charCodeAt(0).toString(16).padStart(2, '0');
   return text === null
     ? bytes.replace(/[^ -\[\]-~]/g, (character) => NAMES[character] ?? hex(character))
-    : text.replace(/[\0-\x1f\x7f\\]/g, (character) => NAMES[character] ?? hex(character));
+    : reveal(text.replace(/[\0-\x1f\x7f\\]/g, (character) => NAMES[character] ?? hex(character)));
 }
 
-/** What escapeBytes has written, or a person in its way. */
+/** The bytes that an escape stands for, given without its backslash; undefined: it has no meaning. */
+function meaningOf(code) {
+  if (code.length === 1) {
+    return MEANT[code];
+  }
+  return code[0] === 'x' ? String.fromCharCode(parseInt(code.slice(1), 16))
+    : toBytes(String.fromCodePoint(parseInt(code.slice(2, -1), 16)));
+}
+
+/** The reverse of escapeBytes, also for what a person has typed. */
 export function unescapeBytes(text) {
-  return toBytes(text).replace(/\\(x[0-9a-fA-F]{2}|[^])/g, (_, code) =>
-    code.length === 3 ? String.fromCharCode(parseInt(code.slice(1), 16)) : MEANT[code] ?? code);
+  return toBytes(text).replace(ESCAPE, (_, code) => meaningOf(code) ?? code);
 }
 
-/** For people, cut where it gets long. */
-export function show(bytes, most = 300) {
-  const cut = bytes.length > most ? bytes.slice(0, most) : bytes;
+/** The reverse of showName. A backslash that begins no escape stays, as in App\Models. */
+export function readName(text) {
+  return toBytes(text).replace(ESCAPE, (all, code) => code === '\\' ? code : meaningOf(code) ?? all);
+}
+
+/** A glob pattern in which the escapes of showName match the bytes they stand for. */
+export function readPattern(text) {
+  return toBytes(text).replace(ESCAPE, (all, code) => meaningOf(code)?.replace(/[*?[\]\\]/, '\\$&') ?? all);
+}
+
+/** Applies write to the first bytes, and marks the cut if there are more. */
+function cutTo(most, bytes, write) {
   // A cut may have gone through a character: what is left of it goes, too.
-  const whole = cut === bytes ? bytes : cut.replace(/[\xc0-\xff][\x80-\xbf]{0,2}$/, '');
-  const text = toText(whole);
-  return (isPlain(text, true) ? text : escapeBytes(whole)) + (cut === bytes ? '' : ' …');
+  return bytes.length <= most ? write(bytes)
+    : write(bytes.slice(0, most).replace(/[\xc0-\xff][\x80-\xbf]{0,2}$/, '')) + ' …';
+}
+
+/** A value for people, cut where it gets long. */
+export function show(bytes, most = 300) {
+  return cutTo(most, bytes, (part) => isText(part) ? reveal(toText(part)) : escapeBytes(part));
+}
+
+/** A key, field or member for people, on one line. Spaces, backslashes and accents that would make two
+ * names look alike are escaped. */
+export function showName(bytes, most = 300) {
+  return cutTo(most, bytes, (part) => {
+    const text = escapeBytes(part).replace(ODD_SPACES, (spaces) => spaces.replace(/ /g, hex));
+    return text === text.normalize() ? text : text.replace(/[^\0-\x7f]/gu, codePoint);
+  });
 }
 
 /** Bytes and their numbers, sixteen a line. */

@@ -1,8 +1,8 @@
 // charts.js -- figures of the last minutes as lines.
 
-import {el} from '/console/parts.js';
+import {el} from './parts.js';
 
-const WIDTH = 300, HEIGHT = 80, SPAN_MS = 300000;
+const WIDTH = 300, HEIGHT = 80, SPAN_MS_LEAST = 10000;
 const SVG = 'http://www.w3.org/2000/svg';
 
 function svg(name, attributes) {
@@ -21,14 +21,14 @@ export function rate(name, per = null) {
 }
 
 /** values: {at, value}; a gap where value is null. */
-function path(values, most, now) {
+function path(values, most, now, span) {
   let isDrawing = false;
   return values.map(({at, value}) => {
     if (value === null) {
       isDrawing = false;
       return '';
     }
-    const x = WIDTH * (1 - (now - at) / SPAN_MS);
+    const x = WIDTH * (1 - (now - at) / span);
     const y = HEIGHT - 2 - (HEIGHT - 6) * value / most;
     const step = `${isDrawing ? 'L' : 'M'}${x.toFixed(1)} ${y.toFixed(1)}`;
     isDrawing = true;
@@ -41,13 +41,14 @@ function path(values, most, now) {
 export function chart(title, measure, write) {
   const line = svg('path', {fill: 'none'});
   const picture = svg('svg', {viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img'});
-  const now = el('strong', {}), most = el('span', {class: 'most'});
+  const now = el('strong', {}), most = el('span', {}), since = el('span', {});
   picture.append(line);
-  const figure = el('figure', {}, el('figcaption', {}, title, now), picture, most);
+  const figure = el('figure', {}, el('figcaption', {}, title, now), picture, el('p', {class: 'most'}, since, most));
   figure.draw = (history) => {
     const values = history.map(({at, info}, i) => {
       const before = history[i - 1];
-      const isKnown = info && before?.info && at - before.at < 10000;
+      // A load balancer may have sent the two requests to different nodes.
+      const isKnown = info && before?.info?.raft_node_id === info.raft_node_id && at - before.at < 10000;
       return {at, value: isKnown ? measure(info, before.info, (at - before.at) / 1000) : null};
     });
     const known = values.map(({value}) => value).filter((value) => value !== null);
@@ -55,7 +56,11 @@ export function chart(title, measure, write) {
     now.textContent = known.length > 0 ? write(known.at(-1)) : '–';
     most.textContent = known.length > 0 ? `most in 5 minutes: ${write(highest)}` : '';
     picture.setAttribute('aria-label', `${title}: now ${now.textContent}, ${most.textContent}`);
-    line.setAttribute('d', path(values, highest || 1, history.at(-1)?.at ?? 0));
+    // A node that has just started has less history, which then gets the whole width.
+    const end = history.at(-1)?.at ?? 0;
+    const span = Math.max(SPAN_MS_LEAST, end - (history[0]?.at ?? 0));
+    since.textContent = span < 120000 ? `${Math.round(span / 1000)} s ago` : `${Math.round(span / 60000)} min ago`;
+    line.setAttribute('d', path(values, highest || 1, end, span));
   };
   return figure;
 }

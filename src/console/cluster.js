@@ -1,10 +1,10 @@
 // cluster.js -- the cluster at a glance: what is wrong and what to do, the nodes, the last minutes.
 
-import {size} from '/console/bytes.js';
-import {chart, rate} from '/console/charts.js';
-import {el, table} from '/console/parts.js';
-import {history, latest, listeners} from '/console/pulse.js';
-import {isHeard, judge, sentence, sum} from '/console/verdict.js';
+import {size} from './bytes.js';
+import {chart, rate} from './charts.js';
+import {el, table} from './parts.js';
+import {history, latest, listeners} from './pulse.js';
+import {isHeard, judge, sentence, sum} from './verdict.js';
 
 const number = (value) => value >= 100 || Number.isInteger(value)
   ? Math.round(value).toLocaleString('en') : value.toFixed(1);

@@ -1,8 +1,8 @@
 // command.js -- a command line, with what each command does and takes.
 
-import {escapeBytes, isPlain, toBytes, toText, unescapeBytes} from '/console/bytes.js';
-import {call, Refusal} from '/console/node.js';
-import {confirmFirst, el} from '/console/parts.js';
+import {isText, showName, toBytes, toText, unescapeBytes} from './bytes.js';
+import {call, Refusal} from './node.js';
+import {confirmFirst, el} from './parts.js';
 
 /** They hit everybody, and cannot be taken back. */
 const GRAVE = ['flushall', 'flushdb', 'swapdb', 'shutdown', 'debug', 'script flush', 'function flush'];
@@ -36,8 +36,11 @@ function write(reply, indent = '') {
     return '(nil)';
   }
   if (typeof reply === 'string') {
+    const name = showName(reply, Infinity);
+    const isProse = reply.includes('\n') && isText(reply.replace(/\r\n/g, '\n')); // such as INFO
     const text = toText(reply);
-    return isPlain(text?.replace(/\r\n/g, '\n') ?? null, true) ? text : `"${escapeBytes(reply)}"`;
+    // Quotes mark a string with escapes; it can be pasted into a command.
+    return isProse || name === text?.replace(/\\/g, '\\\\') ? text : `"${name.replace(/"/g, '\\"')}"`;
   }
   if (typeof reply !== 'object') {
     return String(reply);

@@ -1,10 +1,10 @@
-// keys.js -- keys by prefix, a bounded number at a time, and the one that is looked at.
+// keys.js -- keys by prefix or pattern, a bounded number at a time, and the one that is looked at.
 
-import {show, toBytes} from '/console/bytes.js';
-import {call} from '/console/node.js';
-import {button, complaint, edit, el, say} from '/console/parts.js';
-import {where} from '/console/pulse.js';
-import {ADD, duration, openKey} from '/console/values.js';
+import {readName, readPattern, showName} from './bytes.js';
+import {call} from './node.js';
+import {button, complaint, edit, el, say} from './parts.js';
+import {where} from './pulse.js';
+import {ADD, duration, openKey} from './values.js';
 
 const FOUND_MOST = 200; // at a time
 const CALLS_MOST = 20; // each looks at some
@@ -17,8 +17,14 @@ for i, key in ipairs(KEYS) do
 end
 return out`;
 
-function pattern(prefix) {
-  return prefix.replace(/[*?[\]\\]/g, '\\$&') + '*';
+/** A search for the keys that begin with these bytes. */
+function byPrefix(prefix) {
+  return {prefix, pattern: prefix.replace(/[*?[\]\\]/g, '\\$&') + '*', text: showName(prefix, Infinity)};
+}
+
+/** A search for the keys that match a pattern as it was typed. They are not grouped. */
+function byPattern(text) {
+  return {prefix: null, pattern: readPattern(text) || '*', text};
 }
 
 /** Searches on into search.found until there are some more. */
@@ -26,7 +32,7 @@ async function searchOn(search) {
   const wanted = search.found.size + FOUND_MOST;
   for (let i = 0; i < CALLS_MOST && search.cursor !== null && search.found.size < wanted; i++) {
     const [cursor, keys] = await call(
-      ['SCAN', search.cursor, 'MATCH', pattern(search.prefix), 'COUNT', LOOK_AT], where(search.db));
+      ['SCAN', search.cursor, 'MATCH', search.pattern, 'COUNT', LOOK_AT], where(search.db));
     keys.forEach((key) => search.found.add(key));
     search.cursor = cursor === '0' ? null : cursor;
   }
@@ -37,7 +43,7 @@ function branch(search) {
   const groups = new Map();
   const leaves = [];
   for (const key of search.found) {
-    const colon = key.indexOf(':', search.prefix.length);
+    const colon = search.prefix === null ? -1 : key.indexOf(':', search.prefix.length);
     if (colon < 0 || colon === key.length - 1) {
       leaves.push(key);
     } else {
@@ -62,9 +68,9 @@ async function describe(items, db) {
 }
 
 function crumbs(search, look) {
-  const parts = search.prefix.split(/(?<=:)/).filter((part) => part.endsWith(':'));
+  const parts = (search.prefix ?? '').split(/(?<=:)/).filter((part) => part.endsWith(':'));
   return el('p', {class: 'crumbs'}, button('All keys', () => look('')), parts.map((part, i) =>
-    button(show(part), () => look(parts.slice(0, i + 1).join('')))));
+    button(showName(part), () => look(parts.slice(0, i + 1).join('')))));
 }
 
 function list(search, look, open) {
@@ -75,7 +81,7 @@ function list(search, look, open) {
     if (items.size < FOUND_MOST) {
       items.set(key, about);
     }
-    return el('li', {}, button(show(key, 120) || '(empty name)', () => open(key)), about);
+    return el('li', {}, button(showName(key, 120) || '(empty name)', () => open(key)), about);
   });
   if (items.size > 0) {
     describe(items, search.db);
@@ -85,7 +91,7 @@ function list(search, look, open) {
     el('p', {role: 'status'}, search.found.size === 0 && search.cursor === null ? 'No such keys.'
       : `${search.found.size} ${search.found.size === 1 ? 'key' : 'keys'}${more}`),
     el('ul', {class: 'keys'}, groups.map(([group, count]) => el('li', {},
-      button(show(group, 120), () => look(group), {class: 'group'}),
+      button(showName(group, 120), () => look(group), {class: 'group'}),
       el('span', {class: 'about'}, `${count} ${count === 1 ? 'key' : 'keys'}${more}`))), rows),
   ];
 }
@@ -107,7 +113,8 @@ function addKey(db, open) {
 
 export function keys(view) {
   const found = el('div', {class: 'found'}), value = el('section', {class: 'value', tabindex: '-1', 'aria-label': 'Value'});
-  const prefix = el('input', {type: 'search', spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off'});
+  const kind = el('select', {}, el('option', {value: 'prefix'}, 'Prefix'), el('option', {value: 'pattern'}, 'Pattern'));
+  const text = el('input', {type: 'search', spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off'});
   const db = el('select', {}, Array.from({length: DATABASES}, (_, i) => el('option', {value: i}, i)));
   const frame = el('div', {class: 'split'}, found, value);
   let search = null;
@@ -116,7 +123,7 @@ export function keys(view) {
     frame.classList.add('open');
     await openKey(value, key, Number(db.value), () => {
       frame.classList.remove('open');
-      look(search.prefix);
+      begin(search);
     });
     value.focus();
   };
@@ -132,18 +139,25 @@ export function keys(view) {
         ...(own.cursor === null ? [] : [button('Search on', () => goOn(own))]));
     }
   };
-  const look = (bytes) => {
-    search = {prefix: bytes, db: Number(db.value), cursor: '0', found: new Set()};
-    prefix.value = show(bytes);
+  const describeKind = () => {
+    text.placeholder = kind.value === 'pattern' ? 'user:*:name, h?llo, [ab]*' : '';
+  };
+  const begin = (wanted) => {
+    search = {...wanted, db: Number(db.value), cursor: '0', found: new Set()};
+    kind.value = wanted.prefix === null ? 'pattern' : 'prefix';
+    text.value = wanted.text;
+    describeKind();
     return goOn(search);
   };
+  const look = (prefix) => begin(byPrefix(prefix));
+  kind.addEventListener('change', describeKind);
   db.addEventListener('change', () => look(''));
   view.append(el('h1', {}, 'Keys'),
     el('form', {class: 'bar', role: 'search', onsubmit: (event) => {
       event.preventDefault();
-      look(toBytes(prefix.value));
+      begin(kind.value === 'pattern' ? byPattern(text.value) : byPrefix(readName(text.value)));
     }},
-    el('label', {}, 'Keys that begin with', prefix), el('label', {}, 'Database', db),
+    el('label', {}, 'Search by', kind), el('label', {}, 'Search for', text), el('label', {}, 'Database', db),
     el('button', {type: 'submit'}, 'Search'), button('New key', () => addKey(Number(db.value), open), {class: 'first'})),
     frame);
   look('');

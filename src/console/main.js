@@ -1,14 +1,14 @@
 // main.js -- the frame of the page: which view is shown, how the cluster is, who has logged in.
 
-import {activity} from '/console/activity.js';
-import {backup} from '/console/backup.js';
-import {cluster} from '/console/cluster.js';
-import {command} from '/console/command.js';
-import {keys} from '/console/keys.js';
-import {call, forgetUser, hasUser, setUser} from '/console/node.js';
-import {button, el, openDialog} from '/console/parts.js';
-import {beat, latest, listeners} from '/console/pulse.js';
-import {judge, PROBLEM, sentence, sum} from '/console/verdict.js';
+import {activity} from './activity.js';
+import {backup} from './backup.js';
+import {cluster} from './cluster.js';
+import {command} from './command.js';
+import {keys} from './keys.js';
+import {call, forgetUser, hasUser, setUser} from './node.js';
+import {button, el, openDialog} from './parts.js';
+import {beat, latest, listeners} from './pulse.js';
+import {judge, PROBLEM, sentence, sum} from './verdict.js';
 
 const VIEWS = {cluster, keys, command, activity, backup};
 const view = document.getElementById('view');
@@ -40,9 +40,10 @@ function explain({status, message}) {
     return [`${message}.`, 'Start it again; its log says why it ended. The others go on if they are a majority:'];
   }
   if (status === 401) {
-    return ['This node asks for a password.', 'Log in to see how the cluster is.'];
+    return message.startsWith('The proxy') ? ['A password is needed.', message]
+      : ['This node asks for a password.', 'Log in to see how the cluster is.'];
   }
-  if (status === 403) {
+  if (status === 403 && message.startsWith('NOPERM')) {
     return ['This user may not see how the cluster is.', message];
   }
   return [status === 503 ? 'This node does not serve yet.' : 'This node refuses to say how it is.', message];
@@ -137,6 +138,7 @@ async function showUser() {
   }
 }
 
+document.getElementById('unloaded').remove();
 listeners.add(showVerdict);
 go();
 showUser();

@@ -1,7 +1,9 @@
 // node.js -- asks the node that this page came from, as the user who logged in.
 
 const ANSWER_MS = 8000;
-const STORED = 'quorum-authorization';
+// Paths are relative to the page, because a proxy may serve it under a prefix. Another prefix of the
+// same site may lead to another cluster, which must not get this password.
+const STORED = `quorum-authorization ${location.pathname}`;
 
 /** Why there is no answer: status is that of HTTP, 0 when the node does not answer at all. */
 export class Refusal extends Error {
@@ -9,6 +11,36 @@ export class Refusal extends Error {
     super(text);
     this.status = status;
   }
+}
+
+/** The refusal for a response that is not the node's JSON, and so comes from a proxy. */
+function refusalOfProxy(status) {
+  const proxy = `The proxy at ${location.host}`;
+  if (status >= 502 && status <= 504) {
+    return new Refusal(0, `${proxy} gets no answer from the node (HTTP ${status})`);
+  }
+  const ADVICE = {
+    401: 'it asks for its own login, and the console sends only the user and password entered here',
+    404: `it must forward every path below ${location.pathname}`,
+    413: 'raise its limit on request bodies (nginx: client_max_body_size)',
+  };
+  return new Refusal(status, `${proxy} answered HTTP ${status} in place of the node: ${ADVICE[status] ?? 'see its log'}.`);
+}
+
+/** The refusal for a response with another status than 200, or one that is not JSON. */
+function refusalOf(status, text) {
+  let error;
+  try {
+    ({error} = JSON.parse(text));
+  } catch {
+    // Then a proxy has written it.
+  }
+  if (typeof error !== 'string') {
+    return status === 200 ? new Refusal(status, `the answer of ${location.host} cannot be read`) : refusalOfProxy(status);
+  }
+  return new Refusal(status, error !== 'requests from other web sites are refused' ? error
+    : `A proxy has replaced the Host header, so the node takes this page for another site. Add ${location.origin} ` +
+      'to http-origins, or have the proxy pass on the header (nginx: proxy_set_header Host $http_host).');
 }
 
 /** name and password are text. Kept until the tab is closed, and sent to nobody else. */
@@ -46,18 +78,16 @@ async function fetchBody(path, options, milliseconds, read) {
 
 async function ask(path, options = {}, milliseconds = ANSWER_MS) {
   const [status, text] = await fetchBody(path, options, milliseconds, (response) => response.text());
-  let answer;
+  if (status !== 200) {
+    throw refusalOf(status, text);
+  }
   try {
     // Numbers that JavaScript would round stay as they are written: "#" stands in no base64.
-    answer = JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d{16,}/g, (token) =>
+    return JSON.parse(text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"|-?\d{16,}/g, (token) =>
       token[0] === '"' ? token : `"#${token}"`));
   } catch {
-    throw new Refusal(status, `the answer of ${location.host} cannot be read`);
+    throw refusalOf(status, text);
   }
-  if (status !== 200) {
-    throw new Refusal(status, answer.error ?? `HTTP status ${status}`);
-  }
-  return answer;
 }
 
 /** What a GET route answers. */
@@ -69,9 +99,9 @@ export function get(path, milliseconds) {
 export async function download(path) {
   const [status, body] = await fetchBody(path, {}, undefined, async (response) => response.ok
     ? new File([await response.blob()], response.headers.get('Content-Disposition').split('"')[1])
-    : response.json());
+    : response.text());
   if (status !== 200) {
-    throw new Refusal(status, body.error);
+    throw refusalOf(status, body);
   }
   return body;
 }
@@ -96,5 +126,5 @@ function decode(value) {
 export async function call(words, {db = 0, local = false, milliseconds} = {}) {
   const query = `encoding=base64${db === 0 ? '' : `&db=${db}`}${local ? '&local=true' : ''}`;
   const body = JSON.stringify(words.map((word) => btoa(String(word))));
-  return decode((await ask(`/cmd?${query}`, {method: 'POST', body}, milliseconds)).reply);
+  return decode((await ask(`cmd?${query}`, {method: 'POST', body}, milliseconds)).reply);
 }

@@ -1,9 +1,9 @@
 // parts.js -- what all views are made of. Text of users only ever becomes text.
 
-import {escapeBytes, isPlain, toBytes, toText, unescapeBytes} from '/console/bytes.js';
+import {escapeBytes, isPlain, reveal, toBytes, toText, unescapeBytes} from './bytes.js';
 
 /** An element with attributes; those that begin with "on" are listeners. Children are elements, or
- * text; null and false are left out. */
+ * text, whose invisible characters are revealed; null and false are left out. */
 export function el(name, attributes = {}, ...children) {
   const element = document.createElement(name);
   for (const [key, value] of Object.entries(attributes)) {
@@ -15,7 +15,8 @@ export function el(name, attributes = {}, ...children) {
       element.setAttribute(key, value);
     }
   }
-  element.append(...children.flat(Infinity).filter((child) => child !== null && child !== false));
+  element.append(...children.flat(Infinity).filter((child) => child !== null && child !== false)
+    .map((child) => typeof child === 'string' ? reveal(child) : child));
   return element;
 }
 

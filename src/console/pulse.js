@@ -1,12 +1,13 @@
 // pulse.js -- asks the node once a second how it is, while somebody looks, and keeps what it said in
-// the last minutes.
+// the last minutes. The node's own history covers the time in which this page did not ask.
 
-import {call, get, Refusal} from '/console/node.js';
-import {hasLeader} from '/console/verdict.js';
+import {call, get, Refusal} from './node.js';
+import {hasLeader} from './verdict.js';
 
 const EVERY_MS = 1000;
 const ANSWER_MS = 3000;
-const KEPT = 300;
+const KEPT_MS = 300000;
+const GAP_MS = 3000;
 
 /** Told after each answer: {info, members} or {refusal}. */
 export const listeners = new Set();
@@ -34,7 +35,7 @@ function readInfo(text) {
 async function look() {
   try {
     const [text, list] = await Promise.all([
-      call(['INFO'], {milliseconds: ANSWER_MS}), get('/cluster/members', ANSWER_MS)]);
+      call(['INFO'], {milliseconds: ANSWER_MS}), get('cluster/members', ANSWER_MS)]);
     return {info: readInfo(text), members: list.details};
   } catch (refusal) {
     if (!(refusal instanceof Refusal)) {
@@ -42,6 +43,33 @@ async function look() {
     }
     return {refusal, info: latest.info, members: latest.members};
   }
+}
+
+/** Fills the time before now with the node's samples, unless this page has been watching. */
+async function catchUp({raft_node_id}) {
+  const last = history.at(-1);
+  if (last?.info && Date.now() - last.at < GAP_MS) {
+    return;
+  }
+  try {
+    const {samples} = await get('history', ANSWER_MS);
+    const now = Date.now();
+    const points = samples.map(({ageMs, ...info}) => ({at: now - ageMs, info: {...info, raft_node_id}}));
+    const older = history.filter(({at}) => at < (points[0]?.at ?? Infinity));
+    history.splice(0, history.length, ...older, ...points);
+  } catch {
+    // The charts then have a gap.
+  }
+}
+
+/** Adds a point. One that closely follows a sample of the node replaces it, because a rate over a few
+ * milliseconds would be mostly noise. */
+function remember(point) {
+  while (point.at - history.at(-1)?.at < EVERY_MS / 2) {
+    history.pop();
+  }
+  history.push(point);
+  history.splice(0, history.findIndex(({at}) => point.at - at <= KEPT_MS));
 }
 
 let timer = 0;
@@ -53,10 +81,14 @@ export async function beat() {
     return; // the one under way goes on, or the page's return does
   }
   isLooking = true;
-  latest = await look();
+  const seen = await look();
+  const at = Date.now();
+  if (!seen.refusal) {
+    await catchUp(seen.info);
+  }
+  latest = seen;
   isLooking = false;
-  history.push({at: Date.now(), info: latest.refusal ? null : latest.info});
-  history.splice(0, history.length - KEPT);
+  remember({at, info: latest.refusal ? null : latest.info});
   listeners.forEach((listener) => listener(latest));
   // Who is not let in asks no more until he has logged in: each time would count as a try, and fill
   // the audit log.

@@ -1,10 +1,10 @@
 // values.js -- one key: what it holds, and how to change that. What somebody else has changed
 // meanwhile is not overwritten: a script compares before it writes.
 
-import {dump, isPlain, show, size, toText} from '/console/bytes.js';
-import {call} from '/console/node.js';
-import {button, complaint, confirmFirst, edit, el, say, table} from '/console/parts.js';
-import {where} from '/console/pulse.js';
+import {dump, isText, revealJson, show, showName, size, toBytes, toText} from './bytes.js';
+import {call} from './node.js';
+import {button, complaint, confirmFirst, edit, el, say, table} from './parts.js';
+import {where} from './pulse.js';
 
 const PAGE = 100;
 const SHOWN_BYTES = 256 * 1024;
@@ -97,7 +97,8 @@ const TYPES = {
     load: async (key, from, at) => {
       const entries = await call(['XRANGE', key, from === '0' ? '-' : `(${from}`, '+', 'COUNT', PAGE], at);
       return {
-        rows: entries.map(([id, fields]) => [id, pairs(fields ?? []).map((pair) => pair.map((part) => show(part)).join(': ')).join('\n')]),
+        rows: entries.map(([id, fields]) => [id, toBytes(pairs(fields ?? [])
+          .map(([field, value]) => `${showName(field)}: ${show(value)}`).join('\n'))]),
         next: entries.length === PAGE ? entries.at(-1)[0] : null,
       };
     },
@@ -123,7 +124,7 @@ function addElement({key, type, db, again}) {
 
 function actions(row, {key, type, db, again}) {
   const {columns, set, remove} = TYPES[type];
-  const named = show(row[0], 60);
+  const named = showName(row[0], 60);
   return el('span', {class: 'buttons'},
     set && button('Edit', () => edit(`${columns[0]} ${named}`, [
       {name: 'value', label: columns[1], value: row[1], isArea: true},
@@ -148,7 +149,7 @@ async function showContainer(place, about) {
     rows.push(...loaded.rows);
     body.replaceChildren(
       table(`${rows.length} of ${all}`, [...columns, 'Change'], rows.map((row) =>
-        [...row.map((cell) => el('span', {class: 'bytes'}, show(cell))), actions(row, about)])),
+        [...row.map((cell, i) => el('span', {class: 'bytes'}, (i === 0 ? showName : show)(cell))), actions(row, about)])),
       ...(loaded.next === null ? [] : [button('Show more', () => more(loaded.next))]));
   };
   await more('0');
@@ -159,7 +160,7 @@ async function showContainer(place, about) {
 
 const VIEWERS = {
   Text: (bytes) => show(bytes, SHOWN_BYTES),
-  JSON: (bytes) => JSON.stringify(JSON.parse(toText(bytes)), null, 2),
+  JSON: (bytes) => revealJson(JSON.stringify(JSON.parse(toText(bytes)), null, 2)),
   Bytes: (bytes) => dump(bytes.slice(0, SHOWN_BYTES / 16)),
 };
 
@@ -181,7 +182,7 @@ async function showString(place, {key, db, again}) {
   const draw = () => {
     text.textContent = VIEWERS[viewer.value](bytes);
   };
-  viewer.value = names.includes('JSON') ? 'JSON' : isPlain(toText(bytes), true) || bytes.length === 0 ? 'Text' : 'Bytes';
+  viewer.value = names.includes('JSON') ? 'JSON' : isText(bytes) ? 'Text' : 'Bytes';
   viewer.addEventListener('change', draw);
   draw();
   const isWhole = length === bytes.length;
@@ -211,7 +212,7 @@ function changeLife({key, db, again}, left) {
 }
 
 function remove({key, db}, close) {
-  confirmFirst(`Delete ${show(key, 60)}?`, 'All that it holds is gone then. It cannot be brought back.', 'Delete', async () => {
+  confirmFirst(`Delete ${showName(key, 60)}?`, 'All that it holds is gone then. It cannot be brought back.', 'Delete', async () => {
     await call(['UNLINK', key], {db});
     say('Deleted.');
   }).then((isDone) => isDone && close());
@@ -241,5 +242,5 @@ export async function openKey(place, key, db, close) {
   if (own !== opened) {
     return; // another one was asked for meanwhile
   }
-  place.replaceChildren(button('Back to the keys', close, {class: 'back'}), el('h2', {class: 'bytes'}, show(key, 200)), body);
+  place.replaceChildren(button('Back to the keys', close, {class: 'back'}), el('h2', {class: 'bytes'}, showName(key, 200)), body);
 }

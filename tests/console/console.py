@@ -8,12 +8,14 @@ other dies, and the page has to say so. Each view is left as a picture; with PIC
 on a phone and a wide screen, by day and at night. Ends in "N passed, N failed".
 """
 
+import json
 import os
 import subprocess
 import sys
 import tempfile
 import time
 import traceback
+import urllib.request
 from pathlib import Path
 from typing import Callable
 
@@ -21,7 +23,7 @@ sys.dont_write_bytecode = True  # before the next ones: the sources stay as they
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "contract"))
 from browser import PATIENCE_SECONDS, Browser  # noqa: E402
-from nodes import Cluster  # noqa: E402
+from nodes import Client, Cluster, wait_until  # noqa: E402
 
 ALL_PICTURES = os.environ.get("PICTURES") == "all"
 PHONE = (360, 740)
@@ -117,6 +119,81 @@ class Person:
         assert self.node.text("LRANGE", "queue", "0", "-1") == "[(b'$', b'second')]", \
             self.node.text("LRANGE", "queue", "0", "-1")
         assert self.node.text("EXISTS", "score", "tags") == "0"
+
+    def tells_similar_names_apart(self) -> None:
+        browser = self.browser
+        names = {"odd:a b": "odd:a b", "odd:a  b": r"odd:a\x20\x20b", "odd:a b ": r"odd:a b\x20",
+                 "odd:a\u00a0b": r"odd:a\u{a0}b", "odd:a\u200b b": r"odd:a\u{200b} b",
+                 "odd:a\tb": r"odd:a\tb", "odd:a\\tb": r"odd:a\\tb", "odd:\u00e9": "odd:\u00e9",
+                 "odd:e\u0301": r"odd:e\u{301}", "odd:\u202etxt.exe": r"odd:\u{202e}txt.exe"}
+        for number, key in enumerate(names):
+            self.node.text("SET", key, f"value {number}.")
+        browser.click("All keys")
+        browser.click("odd:")
+        for number, shown in enumerate(names.values()):
+            browser.click(shown)
+            browser.reads(f"value {number}.")
+        self.keep("names")
+        browser.write("Search for", r"odd:a\x20\x20")
+        browser.enter()
+        browser.reads("\n1 key\n")
+
+    def sees_invisible_characters_in_values(self) -> None:
+        browser = self.browser
+        self.node.text("SET", "text", "pay\n\u202e001")
+        self.node.text("SET", "json", '{"to":"\\u2066ann"}')
+        self.node.text("HSET", "fields", " f", "a\u200fb")
+        self.node.text("XADD", "entries", "1-1", "Zoë", "日本\u202d")
+        for key, shown in (("json", r'"to": "\u2066ann"'), ("fields", r"\x20f"),
+                           ("fields", r"a\u{200f}b"), ("entries", r"Zoë: 日本\u{202d}"),
+                           ("text", "pay\n\\u{202e}001")):
+            browser.click("All keys")
+            browser.click(key)
+            browser.reads(shown)
+        browser.click("Edit")
+        browser.reads(r"pay\n\u{202e}001")
+        browser.finish("Save")
+        assert self.node.text("GET", "text") == "pay\n\u202e001"
+        browser.click("Commands")
+        for line, shown in ((r'KEYS "odd:\u{202e}*"', r'1) "odd:\u{202e}txt.exe"'),
+                            ('KEYS "odd:* "', r'1) "odd:a b\x20"'),
+                            ("NOSUCH \u202eabc", r"'\u{202e}abc'")):
+            browser.write("Command", line)
+            browser.enter()
+            browser.reads(shown)
+        assert "\u202e" not in browser.text()
+
+    def searches_by_pattern(self) -> None:
+        browser = self.browser
+        self.node.text("MSET", "cart:7:sum", "1", "cart:8:sum", "2", "cart:8:note", "3", "star*", "4")
+        browser.click("Keys")
+        browser.reads("Search by")
+        browser.choose("Search by", "Pattern")
+        for pattern, found in ((r"*\*", ["star*"]), (r"*\u{202e}*", [r"odd:\u{202e}txt.exe"]),
+                               ("none*", []), ("c?rt:[7-9]:s*", ["cart:7:sum", "cart:8:sum"])):
+            browser.write("Search for", pattern)
+            browser.enter()
+            browser.comes_true("JSON.stringify([...document.querySelectorAll('.keys button')].map((key) => "
+                               f"key.textContent)) === JSON.stringify({json.dumps(found)})")
+        self.keep("pattern")
+
+    def finds_the_charts_filled_on_a_new_page(self) -> None:
+        """The clients came and went while no page was open, so only the node can have counted them."""
+        self.browser.open("about:blank")
+        crowd = [Client(self.cluster.redis[1]) for _ in range(40)]
+        address = f"http://localhost:{self.cluster.http[1]}/"
+
+        def last_counts() -> list[int]:
+            with urllib.request.urlopen(address + "history") as answer:
+                return [sample["connected_clients"] for sample in json.load(answer)["samples"][-1:]]
+
+        wait_until("the node has counted them", lambda: last_counts() == [41])
+        for client in crowd:
+            client.close()
+        wait_until("the node has seen them leave", lambda: last_counts() == [1])
+        self.browser.open(address)
+        self.browser.reads("most in 5 minutes: 41\n")
+        self.keep("history")
 
     def runs_commands(self) -> None:
         browser = self.browser
@@ -226,6 +303,10 @@ STEPS: list[Callable[[Person], None]] = [
     Person.makes_and_changes_a_key,
     Person.overwrites_no_change_of_others,
     Person.goes_through_keys_of_all_types,
+    Person.tells_similar_names_apart,
+    Person.sees_invisible_characters_in_values,
+    Person.searches_by_pattern,
+    Person.finds_the_charts_filled_on_a_new_page,
     Person.runs_commands,
     Person.sees_who_is_there,
     Person.downloads_a_backup,
