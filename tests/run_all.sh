@@ -155,6 +155,7 @@ make_beside compose release "$root/release/quorum" test-compose
 make_beside metrics release metrics-programs test-metrics
 make_beside kubernetes release "$root/release/quorum" test-kubernetes
 make_beside console release "$root/release/quorum" test-console
+make_beside proxies release "$root/release/quorum" test-proxies
 make_beside contract release "$root/release/quorum" test-contract
 make_beside upgrade release upgrade-programs test-upgrade
 make_beside quarantine release quarantine-programs test-quarantine

@@ -143,6 +143,9 @@ test-contract: $(BUILD)/quorum $(BUILD)/quorumctl    ## all that the released ve
 	tests/contract/contract.py check $(BUILD)
 test-console: $(BUILD)/quorum $(BUILD)/quorumctl    ## the console in a browser, with pictures of it: PICTURES=all
 	PICTURES=$(PICTURES) tests/console/console.py $(BUILD) build/console
+.PHONY: test-proxies
+test-proxies: $(BUILD)/quorum $(BUILD)/quorumctl    ## the HTTP API and the console behind nginx
+	tests/console/proxies.py $(BUILD) build/nginx
 test-moving: $(BUILD)/quorum $(BUILD)/quorumctl    ## replicas of Redis's; a Redis moves in and out again: KEYS=12000
 	tests/export/run.sh $(BUILD)
 test-links: $(BUILD)/quorum              ## a running cluster's links get TLS, then a secret, node by node

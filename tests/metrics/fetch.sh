@@ -5,19 +5,6 @@
 #     tests/metrics/fetch.sh build/prometheus    afterwards its usr/bin has prometheus and promtool
 set -euo pipefail
 directory=${1:?the directory is missing}
-mkdir -p "$directory"
-cd "$directory"
-[ -x usr/bin/promtool ] && exit 0
-download() {
-    local packages=(prometheus)
-    # Since Debian 13 promtool has a package of its own.
-    [ -z "$(apt-cache search --names-only '^promtool$')" ] || packages+=(promtool)
-    apt-get -q -o APT::Sandbox::User=root download "${packages[@]}"
-}
-# The package lists of a fresh machine are empty.
-if ! download >log 2>&1 && ! { apt-get -q update && download; } >log 2>&1; then
-    echo "cannot get the package prometheus; see $directory/log" >&2
-    exit 1
-fi
-for package in ./*.deb; do dpkg-deb --extract "$package" .; done
-rm ./*.deb
+[ -x "$directory/usr/bin/promtool" ] && exit 0
+# Since Debian 13 promtool has a package of its own.
+exec "$(dirname "$0")/../lib/unpack_packages.sh" "$directory" prometheus '?promtool'
