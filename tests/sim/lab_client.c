@@ -157,6 +157,9 @@ static void serve(struct lab_client *client)
         if (client->session == NULL) {
             return;
         }
+        if (!client->is_slow) {
+            change_feed_refill(client->session); /* it has read everything, and gets more at once */
+        }
         bool is_handed_over = session_debug(client->session);
         ASSERT(!is_handed_over); /* lab_host.c refuses */
         client->is_stalled = false;
@@ -175,8 +178,7 @@ void lab_clients_serve(struct lab_node *node)
     for (struct list *link = node->lab->clients.next; link != &node->lab->clients;
          link = link->next) {
         struct lab_client *client = LIST_MEMBER(link, struct lab_client, link);
-        if (client->node == node && (client->is_slow || (client->session != NULL &&
-                                                         change_feed_is_full(client->session)))) {
+        if (client->node == node && client->is_slow) {
             session_refill(client->session);
         }
     }
