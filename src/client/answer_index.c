@@ -40,7 +40,14 @@ enum answer_index_state answer_index_look(struct session *session,
         return ANSWER_INDEX_MISSED;
     }
     (void)node_wait_begin(session, now_ms + replica_options(replica)->request_timeout_ms);
+    session->awaits_index = true;
     return ANSWER_INDEX_WAITS;
+}
+
+bool answer_index_is_pending(const struct session *session)
+{
+    return session->awaits_index && executor_now_ms(session->executor) < session->wait_until_ms &&
+           session->least_index > replica_shown_index(session->executor->replica);
 }
 
 uint64_t session_answered_index(const struct session *session)

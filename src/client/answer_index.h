@@ -7,6 +7,7 @@
 #ifndef QUORUM_CLIENT_ANSWER_INDEX_H
 #define QUORUM_CLIENT_ANSWER_INDEX_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct session;
@@ -22,5 +23,8 @@ enum answer_index_state {
 /* Whether this node shows the entry that the session's reads are to show at least. */
 enum answer_index_state answer_index_look(struct session *session,
                                           char refusal[ANSWER_INDEX_REFUSAL_BYTES]);
+
+/* Whether the session's read would only wait again, so that waking it is useless. */
+bool answer_index_is_pending(const struct session *session);
 
 #endif

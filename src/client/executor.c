@@ -556,7 +556,7 @@ void executor_wake_stalled(struct executor *executor)
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
         if (session->is_stalled && session->requests_count == 0 &&
-            (is_free || session->wait_until_ms != 0)) {
+            (is_free || session->wait_until_ms != 0) && !answer_index_is_pending(session)) {
             session->is_stalled = false;
             session_touch(session);
         }

@@ -131,6 +131,7 @@ node_command *node_command_find(enum command_id id)
 
 enum execute_result node_wait_begin(struct session *session, uint64_t until_ms)
 {
+    session->awaits_index = false;
     if (!node_waits(session)) {
         session->wait_until_ms = until_ms;
         session->executor->waiting_count++;

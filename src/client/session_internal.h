@@ -102,6 +102,7 @@ struct session {
     uint64_t write_index;    /* entry of the newest write that was answered; 0: none */
     uint64_t answered_index; /* that the newest answer to a read or write shows; 0: none */
     uint64_t least_index;    /* that reads wait for: answer_index.h; 0: for none */
+    bool awaits_index;       /* its present wait is for least_index */
     uint64_t wait_until_ms; /* WAIT, QUORUM and the like: 0 when not waiting; UINT64_MAX for ever */
     uint64_t level_wait_until_ms; /* level_wait.h: end of the latest wait; 0: none */
     uint64_t awaited_index;       /* SAVE waits for a snapshot of this index */

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/executor_internal.h"
 #include "lib/unit.h"
 #include "unit/replica/three_nodes.h"
 
@@ -62,6 +63,20 @@ UNIT_TEST(client_answer_index, a_local_read_waits_for_it)
     CU_ASSERT_STRING_EQUAL(lab_client_hear(reader, 1000), "");
     lab_network_heal(&lab.network);
     CU_ASSERT_STRING_EQUAL(lab_client_hear(reader, 1500), "$3\r\nnew\r\n+PONG\r\n");
+    close_three();
+}
+
+/* Otherwise every waiting read would be dispatched again after every write. */
+UNIT_TEST(client_answer_index, a_waiting_read_is_not_woken_before_its_entry_is_there)
+{
+    struct lab_node *leader = open_three(64);
+    struct lab_client *reader = &clients[leader->number];
+    struct executor *executor = executor_of(leader->replica);
+    expect(reader, "CLIENT INDEX 1000000", "+OK\r\n");
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(reader, "GET key", 100), "");
+    CU_ASSERT_EQUAL(executor->waiting_count, 1);
+    executor_wake_stalled(executor);
+    CU_ASSERT_FALSE(executor_has_touched(executor));
     close_three();
 }
 
