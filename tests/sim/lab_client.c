@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "client/change_feed.h"
 #include "client/session_internal.h"
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
@@ -155,6 +156,9 @@ static void serve(struct lab_client *client)
         take_replies(client);
         if (client->session == NULL) {
             return;
+        }
+        if (!client->is_slow) {
+            change_feed_refill(client->session); /* it has read everything, and gets more at once */
         }
         bool is_handed_over = session_debug(client->session);
         ASSERT(!is_handed_over); /* lab_host.c refuses */
