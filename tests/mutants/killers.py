@@ -73,18 +73,28 @@ class Stage:
         self.program = program
         self.seconds_max = SECONDS_MAX
         self.silence_max = float("inf")  # of one unit test
+        self.wrapper = []  # a command that runs the program
 
     def took(self, seconds):
         self.seconds_max = max(SECONDS_MIN, SLOWER * seconds)
 
-    @staticmethod
-    def start(directory, command, environment):
+    def start(self, directory, command, environment):
         # stdbuf loads a library in front of the sanitizer's, which would end the program at once.
         environment = {**os.environ, "ASAN_OPTIONS": "verify_asan_link_order=0", **environment}
-        return subprocess.Popen(["stdbuf", "-o0"] + command, cwd=directory,
+        return subprocess.Popen(self.wrapper + ["stdbuf", "-o0"] + command, cwd=directory,
                                 env=environment, stdin=subprocess.DEVNULL,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                 start_new_session=True)
+
+
+def suites_of(root, directory):
+    """The suites of a directory of unit tests, each with the files that define it."""
+    suites = {}
+    for path in sorted(glob.glob(os.path.join(root, "tests", "unit", directory, "*.c"))):
+        with open(path, encoding="utf-8") as file:
+            for suite in set(re.findall(r"^UNIT_TEST\((\w+),", file.read(), re.MULTILINE)):
+                suites.setdefault(suite, []).append(path)
+    return suites
 
 
 class UnitTests(Stage):
@@ -93,11 +103,7 @@ class UnitTests(Stage):
 
     def __init__(self, killer, program, root, without, only=()):
         super().__init__(killer, "tests", program)
-        suites = set()
-        for path in glob.glob(os.path.join(root, "tests", "unit", killer, "*.c")):
-            with open(path, encoding="utf-8") as file:
-                suites.update(re.findall(r"^UNIT_TEST\((\w+),", file.read(), re.MULTILINE))
-        self.suites = sorted(set(only) or suites - set(without))
+        self.suites = sorted(only or set(suites_of(root, killer)) - set(without))
 
     def run(self, directory, hint=None):
         chosen = [hint] if hint else self.suites
@@ -173,6 +179,27 @@ class Simulator(Stage):
                 named = re.search(r"replay: make sim SEED=(\d+)", line)
                 seed = int(named.group(1)) if named else seed
             return Finding("simulator", str(seed), seed) if _await(process) != 0 else None
+        finally:
+            if process.returncode is None:
+                _end(process)
+
+
+class Program(Stage):
+    """A test program or script that reports through its exit status."""
+
+    def __init__(self, killer, command):
+        super().__init__(killer, "program", command[0])
+        self.command = command
+
+    def run(self, directory, hint=None):
+        process = self.start(directory, self.command, {})
+        try:
+            for line in _lines_of(process, time.monotonic() + self.seconds_max):
+                if line is None:
+                    return Finding(f"{self.killer} (endless)", None)
+                if line.lstrip().startswith("FAILED"):
+                    return Finding(f"{self.killer}: {line.strip()}", None)
+            return Finding(self.killer, None) if _await(process) != 0 else None
         finally:
             if process.returncode is None:
                 _end(process)

@@ -21,6 +21,7 @@ import argparse
 import os
 import queue
 import random
+import shlex
 import shutil
 import subprocess
 import sys
@@ -37,12 +38,15 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 WORKERS_MAX = 2
 SAMPLE_TEST_SECONDS = 100  # what a unit test may take, nobody having measured it
 BUILD_SECONDS_MAX = 600
+COPIED = ("Makefile", "README.md", "LICENSE", "src", "tests", "redis-tests", "deps", "conf", "docs")
 ROW = "%-38s %-9s %-74s %5s %4s s"
 
 
 def build(tree, mode, targets, *, quiet_warnings):
-    """Builds targets in a tree; returns what make said when it failed, and None when it did not."""
-    command = ["make", "--no-print-directory", "-j2", "MODE=" + mode]
+    """Builds targets in a tree; returns what make said when it failed, and None when it did not.
+    MUTANTS_MAKE replaces make, for example by "make CC='ccache gcc'"."""
+    command = shlex.split(os.environ.get("MUTANTS_MAKE", "make"))
+    command += ["--no-print-directory", "-j2", "MODE=" + mode]
     if quiet_warnings:
         command.append("WARN=-w")  # a mutant may leave something unused behind
     environment = {k: v for k, v in os.environ.items() if k not in ("MAKEFLAGS", "MAKELEVEL")}
@@ -62,7 +66,7 @@ class Tree:
         self.directory = directory
         self.mode = mode
         os.makedirs(os.path.join(directory, "build"))
-        for name in ("Makefile", "src", "tests", "deps", "conf"):
+        for name in COPIED:
             self._copy(name)
         self._copy("build/deps.stamp")
         objects = os.path.join("build", mode)
