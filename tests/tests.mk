@@ -5,7 +5,7 @@
         upgrade-programs test-upgrade test-contract \
         contract-list test-arm64 test-kubernetes metrics-programs test-metrics sim sim-storage mutants chaos fuzz \
         fuzz-targets fuzz-replay coverage bench bench-quick bench-growth bench-snapshots tidy check-format \
-        lint format quarantine-programs test-quarantine test-careless
+        mutants-sample lint format quarantine-programs test-quarantine test-careless
 
 test:                                    ## everything CI runs; ends in one line with the counts
 	@deps/install.sh build test
@@ -18,6 +18,8 @@ LAYERS_linear := base
 # What the tests of a directory need besides: a cluster of nodes in one thread, with clients.
 WITH_replica  := $(wildcard tests/sim/lab*.c) tests/sim/sim_client.c
 WITH_client   := $(WITH_replica) $(wildcard tests/unit/replica/*_lab.c) tests/unit/replica/three_nodes.c
+WITH_cli      := tests/unit/storage/fixture.c tests/unit/storage/state_fixture.c
+LDLIBS_manual := $(LDLIBS_cli)
 UNIT_replica  := $(LAYERS_client)
 $(BUILD)/unit-%: $$(call objects,$$(wildcard tests/unit/$$*/*.c tests/lib/unit*.c) \
                    $$(filter-out tests/$$*/main.c,$$(wildcard tests/$$*/*.c)) $$(WITH_$$*)) \
@@ -65,6 +67,9 @@ sim-storage: $(BUILD)/sim-storage        ## storage on a faulty simulated disk: 
 mutants: build/deps.stamp                ## known bugs put in, one by one: tests must notice; ONLY=name
 	@deps/install.sh build test
 	@MAKEFLAGS= tests/mutants/run.py $(if $(ONLY),--only $(ONLY))
+mutants-sample: build/deps.stamp         ## random small changes of new code: SEED=n COUNT=30
+	@deps/install.sh build test
+	@MAKEFLAGS= tests/mutants/sample.py $(if $(SEED),--seed $(SEED)) $(if $(COUNT),--count $(COUNT))
 
 # ---- Fuzz targets: replayed with any compiler, searching with clang's libFuzzer (MODE=fuzz) ----
 

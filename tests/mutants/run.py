@@ -38,7 +38,8 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 WORKERS_MAX = 2
 SAMPLE_TEST_SECONDS = 100  # what a unit test may take, nobody having measured it
 BUILD_SECONDS_MAX = 600
-COPIED = ("Makefile", "README.md", "LICENSE", "src", "tests", "redis-tests", "deps", "conf", "docs")
+COPIED = ("Makefile", "README.md", "LICENSE", "docker-compose.yml", "src", "tests", "redis-tests",
+          "deps", "conf", "docs")
 ROW = "%-38s %-9s %-74s %5s %4s s"
 
 
