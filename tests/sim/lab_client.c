@@ -124,7 +124,7 @@ void lab_client_say(struct lab_client *client, const char *words)
 static void take_replies(struct lab_client *client)
 {
     struct buf *output = session_output(client->session);
-    while (client->session != NULL && buf_size(output) > 0) {
+    while (!client->is_raw && client->session != NULL && buf_size(output) > 0) {
         size_t size;
         enum parse parsed = reply_skip(buf_slice(output), &size);
         ASSERT(parsed == PARSE_DONE);

@@ -26,6 +26,7 @@ struct lab_client {
     struct buf waiting;      /* commands not taken, as batch_put_command */
     bool is_stalled;
     bool is_slow;
+    bool is_raw; /* set by a test that takes the session's output itself, because it is not RESP */
     struct buf replies; /* all replies, when there is no on_reply */
     struct buf heard;   /* what lab_client_hear returned last */
     uint32_t replies_count;

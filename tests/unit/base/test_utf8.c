@@ -63,3 +63,17 @@ UNIT_TEST(utf8, json_never_carries_malformed_utf8)
                "b\"");
     check_json(SLICE_LITERAL("\xe2\x82"), "\"\xef\xbf\xbd\xef\xbf\xbd\"");
 }
+
+UNIT_TEST(utf8, a_character_gets_longer_exactly_at_its_limits)
+{
+    static const struct {
+        uint32_t code;
+        const char *bytes;
+    } cases[] = {{0x7f, "\x7f"},          {0x80, "\xc2\x80"},       {0x7ff, "\xdf\xbf"},
+                 {0x800, "\xe0\xa0\x80"}, {0xffff, "\xef\xbf\xbf"}, {0x10000, "\xf0\x90\x80\x80"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        uint8_t bytes[4];
+        size_t size = utf8_encode(cases[i].code, bytes);
+        CU_ASSERT(slice_equals(slice_of(bytes, size), slice_of_string(cases[i].bytes)));
+    }
+}

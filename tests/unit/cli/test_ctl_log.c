@@ -7,7 +7,8 @@
 #include "wire/entry_skip.h"
 
 #define HEAD "# node node-1, entries from "
-#define SET_K(index) #index " 2026-12-21 17:00:00.00" #index "Z from node-2: db0 \"SET\" \"k\" \"1\"\n"
+#define SET_K(index)                                                                               \
+#index " 2026-12-21 17:00:00.00" #index "Z from node-2: db0 \"SET\" \"k\" \"1\"\n"
 #define UNCOMMITTED "# not known to be committed from here on\n"
 
 UNIT_TEST(ctl_log, lists_the_writers_of_a_key_within_a_range)
@@ -62,7 +63,8 @@ UNIT_TEST(ctl_log, shows_and_verifies_entries_without_commands)
 UNIT_TEST(ctl_log, does_not_show_the_fields_of_a_cut_entry)
 {
     static const struct command_line line = {
-        "log data --from 2", CTL_NO, "....000Z\n    the payload cannot be read further: ...", "..."};
+        "log data --from 2", CTL_NO, "....000Z\n    the payload cannot be read further: ...",
+        "..."};
     struct entry_header header = {.kind = ENTRY_SETTINGS, .stamp_ms = STOPPED_BEGIN_MS};
     struct buf payloads[3] = {{0}};
     entry_payload_put_settings(&payloads[0], &header, &(struct entry_settings){3, 7});

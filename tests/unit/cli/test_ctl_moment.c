@@ -67,3 +67,13 @@ UNIT_TEST(ctl_moment, refuses_the_rest)
         }
     }
 }
+
+UNIT_TEST(ctl_moment, the_ends_of_each_range)
+{
+    CU_ASSERT(is_index("978307199", LAST_INDEX, 978307199));
+    CU_ASSERT(is_time("978307200", INT64_C(978307200000)));
+    CU_ASSERT(is_time("@253402300799", INT64_C(253402300799000)));
+    CU_ASSERT_FALSE(ctl_moment_parse("@253402300800", LAST_INDEX, &moment));
+    CU_ASSERT(is_time("2026-12-21T17:00:00.9999Z", INT64_C(1797872400999)));
+    CU_ASSERT_FALSE(ctl_moment_parse("2026-12-21T17:00:00Zulu", LAST_INDEX, &moment));
+}

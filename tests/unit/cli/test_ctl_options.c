@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/ctl_commands.h"
 #include "lib/unit.h"
 
 static const struct ctl_command command = {
@@ -38,6 +39,20 @@ static void clear_environment(void)
 }
 
 #define PARSE(...) parse((const char *const[]){__VA_ARGS__, NULL})
+
+UNIT_TEST(ctl_options, tls_options_need_tls_for_the_nodes_or_for_the_source)
+{
+    static const struct {
+        const char *source;
+        bool is_accepted;
+    } cases[] = {
+        {"rediss://127.0.0.1:1", true}, {"redis://127.0.0.1:1", false}, {"dump.rdb", false}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const char *const words[] = {cases[i].source, "--insecure"};
+        CU_ASSERT_EQUAL(ctl_options_parse(&ctl_command_import, 2, words, &options, error),
+                        cases[i].is_accepted);
+    }
+}
 
 UNIT_TEST(ctl_options, reads_options_and_arguments_in_any_order)
 {

@@ -46,7 +46,8 @@ UNIT_TEST(ctl_restore, until_a_time_keeps_the_writes_of_exactly_that_time)
         {"log at --key later", CTL_OK, "# node a, entries from 3 on\n", ""},
         {"restore backup of-backup" AT "02Z", CTL_OK, "...as of index 2, ...17:00:02.000Z...", ""},
         {"restore backup x" AT "01.999Z", CTL_FAILED, "...", "...backup is of entry 2...later..."},
-        {"restore backup x" AT "04.001Z", CTL_FAILED, "...", "...ends at ...04.001Z...--until 7 ..."},
+        {"restore backup x" AT "04.001Z", CTL_FAILED, "...",
+         "...ends at ...04.001Z...--until 7 ..."},
     };
     stopped_create(3);
     write_each_second(2, 4);
@@ -181,7 +182,8 @@ UNIT_TEST(ctl_restore, avoids_a_backup_that_contains_a_skipped_command)
          "...-5.db is not used: ...command of entry 4, ...undid in entry 6\n..."},
         {"restore at-3 b" UNTIL "7", CTL_OK, "...as of index 7, ...", "...entry 2, ...entry 8;..."},
         {"restore at-6 c" UNTIL "6", CTL_OK, "...as of index 6, ...", "...entry 5, ...entry 7;..."},
-        {"restore at-4 x" UNTIL "6", CTL_FAILED, "...", "...not used...cannot reach that moment..."},
+        {"restore at-4 x" UNTIL "6", CTL_FAILED, "...",
+         "...not used...cannot reach that moment..."},
         {"restore at-4 d" UNTIL "5", CTL_OK, "...as of index 5, ...",
          "...contain a command of entry 4, ...undid later, in entry 6;..."},
         {"restore series x" UNTIL "8", CTL_FAILED, "...", "...no backup is from before that..."},

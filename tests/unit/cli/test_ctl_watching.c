@@ -121,7 +121,8 @@ UNIT_TEST(ctl_status, asks_the_first_address_that_answers)
                    nodes[C].port, nodes[B].port, nodes[C].port);
     (void)snprintf(error, sizeof(error), "quorumctl: 127.0.0.1:%d: Connection refused\n",
                    nodes[C].port);
-    (void)command_line_check(&(struct command_line){words, CTL_OK, "... 2 of 3 voters\n...", error});
+    (void)command_line_check(
+        &(struct command_line){words, CTL_OK, "... 2 of 3 voters\n...", error});
     close_nodes();
 }
 

@@ -6,7 +6,7 @@
 
 #include "client/executor.h"
 #include "replica/replica.h"
-#include "unit/client/four_clients.h"
+#include "unit/client/exchanges.h"
 
 #define ASK "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"
 #define SUBSCRIBED(channel) "*3\r\n$9\r\nsubscribe\r\n" channel "\r\n:1\r\n"
@@ -52,6 +52,38 @@ static const char *address_of(const struct lab_node *node)
 static bool has(const char *text, const char *part)
 {
     return strstr(text, part) != NULL;
+}
+
+UNIT_TEST(client_sentinel, describes_itself_and_the_other_sentinels)
+{
+    static const struct exchange exchanges[] = {
+        {"SENTINEL", "-ERR unknown subcommand..."},
+        {"SENTINEL NOTHING", "-ERR unknown subcommand...NOTHING..."},
+        {"NOTHING", "-ERR unknown command 'NOTHING' on the Sentinel port..."},
+        {"SENTINEL FAILOVER other", "-ERR No such master..."},
+        {"SENTINEL CONFIG SET x", "-ERR Only SENTINEL CONFIG GET..."},
+        {"SENTINEL CONFIG GET announce-ip", "*2\r\n$11\r\nannounce-ip\r\n$8\r\n10.0.0.1\r\n"},
+        {"SENTINEL CONFIG GET *port", "*2\r\n$13\r\nannounce-port\r\n$5\r\n26379\r\n"},
+        {"SENTINEL CONFIG GET *", "*8\r\n..."},
+        {"SENTINEL MASTERS", "*1\r\n*...mymaster...num-other-sentinels\r\n$1\r\n2\r\n..."},
+        {"SENTINEL SENTINELS mymaster", "*2\r\n...10.0.0.2\r\n...10.0.0.3\r\n..."},
+        {"INFO", "...status=ok,address=10.0...:6379,slaves=2,sentinels=3\r\n..."},
+        {"SUBSCRIBE c", SUBSCRIBED("$1\r\nc")},
+        {"SENTINEL MASTERS", "-ERR Can't execute..."},
+    };
+    struct lab_client clients[3];
+    (void)open_sentinels(1, clients);
+    EXCHANGES_CHECK(&clients[0], exchanges);
+    EXPECT_NO_TEXT(lab_client_ask(&clients[1], "SENTINEL SENTINELS mymaster", 100),
+                   "...10.0.0.2\r\n...");
+    lab_crash(&four.lab.nodes[0]);
+    lab_crash(&four.lab.nodes[2]);
+    lab_run_for(&four.lab, 5000);
+    EXPECT_TEXT(lab_client_ask(&clients[1], "INFO", 100), "...status=odown,address=,...");
+    EXPECT_TEXT(lab_client_ask(&clients[1], "SENTINEL MASTERS", 100), "*0\r\n");
+    EXPECT_NO_TEXT(lab_client_ask(&clients[1], "SENTINEL REPLICAS mymaster", 100),
+                   "...master-link-status\r\n$2\r\nok...");
+    close_sentinels(clients);
 }
 
 UNIT_TEST(client_sentinel, every_node_tells_who_leads)

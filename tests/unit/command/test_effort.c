@@ -65,6 +65,36 @@ static void fill(void)
     run("setrange s 99999 x");
 }
 
+UNIT_TEST(effort, follows_the_options_of_a_range)
+{
+    static const struct {
+        const char *command;
+        const char *same; /* a command with the same effort */
+    } cases[] = {
+        {"zrange z 0 999 byscore limit 0 10", "zrange z 0 9"},
+        {"zrange z 0 999 byscore limit 995 10", "zrange z 0 4"},
+        {"zrange z 0 999 byscore limit 0", "zrange z 0 -1"},
+        {"zrange z 0 999 byscore limit x 10", "zrange z 0 -1"},
+        {"zrange z 0 999 withscores byscore limit 0 10", "zrange z 0 9"},
+        {"zrange z 9 0 byscore rev", "zrange z 0 9"},
+        {"zrange z - + bylex", "zrange z 0 -1"},
+        {"zrange z a b byscore", "zrange none 0 -1"},
+        {"zrangebyscore l 0 999", "zrange none 0 -1"},
+        {"zrandmember z x", "zrandmember z 1"},
+        {"xrange x - + count", "xrange x - +"},
+        {"xrange x - + count -1", "xrange x - +"},
+        {"xrange l - +", "xrange none - +"},
+    };
+    fill();
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        if (effort_of(cases[i].command) != effort_of(cases[i].same)) {
+            (void)fprintf(stderr, "%s\n", cases[i].command);
+            CU_FAIL("a command has another effort");
+        }
+    }
+    keyspace_destroy(keyspace);
+}
+
 UNIT_TEST(effort, grows_with_what_a_command_goes_through)
 {
     fill();

@@ -1,7 +1,7 @@
 /* test_http_json.c -- JSON objects as they come in, cut in every way (H18). */
 #include <stdio.h>
 
-#include "lib/unit.h"
+#include "lib/unit_text.h"
 #include "net/http_json.h"
 
 /* Reads text in pieces of piece_bytes; returns what is wrong with it. */
@@ -33,6 +33,53 @@ static bool gives(struct slice text, const char *wanted)
         }
     }
     return true;
+}
+
+#define VALUE(text) "{\"a\":" text "}"
+
+UNIT_TEST(http_json, characters_and_numbers_at_the_ends_of_their_ranges)
+{
+    static const struct {
+        const char *text;
+        const char *error; /* a pattern of unit_text.h; "": none */
+    } cases[] = {
+        {VALUE("\"\xc2\x80 \xdf\xbf \xe0\xa0\x80 \xef\xbf\xbf\""), ""},
+        {VALUE("\"\xf0\x90\x80\x80 \xf4\x8f\xbf\xbf\""), ""},
+        {VALUE("\"\x80\""), "...UTF-8..."},
+        {VALUE("\"\xc1\xbf\""), "...UTF-8..."},
+        {VALUE("\"\xe0\x9f\xbf\""), "...UTF-8..."},
+        {VALUE("\"\xf4\x90\x80\x80\""), "...UTF-8..."},
+        {VALUE("\"\\ud7ff \\ue000 \\ud800\\udc00 \\udbff\\udfff\""), ""},
+        {VALUE("\"\\udc00\""), "...half a character..."},
+        {VALUE("\"\\ud800\\n\\udc00\""), "...half a character..."},
+        {VALUE("\"\\u00g0\""), "...four hexadecimal digits..."},
+        {VALUE("[0,9,-0,1E2,1e-2,1.5e+2]"), ""},
+        {VALUE("-"), "...number..."},
+        {VALUE("-.5"), "...number..."},
+        {VALUE("01"), "...number..."},
+        {VALUE("1."), "...number..."},
+        {VALUE("1.e2"), "...number..."},
+        {VALUE("1e"), "...number..."},
+        {VALUE("1-2"), "...number..."},
+        {VALUE("/"), "...a value expected, not '/'..."},
+        {VALUE("!"), "...not '!'..."},
+        {VALUE("~"), "...not '~'..."},
+        {VALUE("\x7f"), "...not byte 0x7f..."},
+        {VALUE("\x1f"), "...not byte 0x1f..."},
+        {VALUE("tr e"), "...not byte 0x20..."},
+        {"{\"a\",1}", "...':' ..."},
+        {VALUE("1") "x", "...nothing ..."},
+        {"\xff{}", "...not UTF-16..."},
+        {"\xfe{}", "...not UTF-16..."},
+        {"\xef\xbb\xbe{}", "...not byte 0xbe..."},
+        {"\xef\xff", "...not byte 0xff..."},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct http_json json;
+        const char *error = read_json(&json, slice_of_string(cases[i].text), 1);
+        EXPECT_TEXT(error == NULL ? "" : error, cases[i].error);
+        http_json_deinit(&json);
+    }
 }
 
 UNIT_TEST(http_json, members_are_kept_decoded)

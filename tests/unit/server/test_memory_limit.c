@@ -67,6 +67,38 @@ static void check(enum peer_memory_source source, uint64_t limit_mb, uint64_t fr
     CU_ASSERT_EQUAL(found.free_bytes, free_mb * MB);
 }
 
+UNIT_TEST(memory_limit, ignores_other_controllers_other_roots_and_malformed_lines)
+{
+    open_machine();
+    put("proc/self/cgroup", "9:memory\n4:cpuset:/wrong\n3:cpu,memory:/box/in\n");
+    put("proc/self/mountinfo", "1 0 0:1 / /wrong rw - cgroup cgroup\n"
+                               "2 0 0:2 / /wrong rw - cgroup cgroup rw,cpuset\n"
+                               "3 0 0:3 /bix /wrong rw - cgroup cgroup rw,memory\n"
+                               "4 0 0:4 / /cg rw - cgroup cgroup rw,memory\n");
+    put("wrong/memory.limit_in_bytes", "104857600\n");
+    put("cg/wrong/memory.limit_in_bytes", "104857600\n");
+    put("cg/box/in/memory.limit_in_bytes", "0\n");
+    put("cg/box/memory.limit_in_bytes", "8589934592\n");
+    check(PEER_MEMORY_RAM, 8192, 6144);
+    put("cg/box/memory.limit_in_bytes", "1073741824\n");
+    check(PEER_MEMORY_CGROUP, 1024, 1024);
+    close_machine();
+}
+
+UNIT_TEST(memory_limit, counts_all_memory_as_free_if_the_kernel_reports_nonsense)
+{
+    open_machine();
+    put("proc/meminfo", "MemTotal: 1048576 kB\n");
+    check(PEER_MEMORY_RAM, 1024, 1024);
+    put("proc/meminfo", "MemTotal: 1048576 kB\nMemAvailable: 2097152 kB\n");
+    check(PEER_MEMORY_RAM, 1024, 1024);
+    put("proc/meminfo", "");
+    CU_ASSERT_FALSE(
+        memory_limit_measure(&(struct memory_limit_sources){root, UINT64_MAX, UINT64_MAX},
+                             &(struct memory_measurement){0}));
+    close_machine();
+}
+
 UNIT_TEST(memory_limit, is_the_lowest_of_a_version_2_group_and_its_parents)
 {
     open_machine();
