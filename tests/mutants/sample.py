@@ -13,7 +13,7 @@ those tests only, the cheapest first.
 A mutant is noticed when a test fails with it, passes without it, and fails with it again. A timeout
 counts only if the run without the mutant was several times faster than the limit. A mutant that does
 not build is not noticed. Mutants can send signals and open connections by mistake, so tests run in
-namespaces with their own processes, network and /tmp (unshare and ip must work).
+namespaces with their own processes, network, /tmp and /dev/shm (unshare and ip must work).
 
 Prints a row for each mutant and then the rate. Exits with 1 if a sample's rate is below --percent.
 """
@@ -44,7 +44,7 @@ DATA_BYTES_MAX = 6 << 30  # a mutant that allocates in an endless loop must not 
 FILE_BYTES_MAX = 8 << 30
 # Runs a command in the copy of the tree that is the current directory; its parent becomes /tmp.
 ISOLATED = ('tree=${PWD##*/} && ip link set lo up && mount --bind .. /tmp && cd "/tmp/$tree" && '
-            'MUTANT_PROBES=/tmp/probes TMPDIR=/tmp "$@"; exit')
+            'mount -t tmpfs tmpfs /dev/shm && MUTANT_PROBES=/tmp/probes TMPDIR=/tmp "$@"; exit')
 
 
 def isolation():

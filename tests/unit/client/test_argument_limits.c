@@ -282,3 +282,24 @@ UNIT_TEST(client_argument_limits, cluster_commands_on_a_follower)
     EXPECT_NO_TEXT(four_ask(follower, "GET a"), "-MOVED...");
     four_close();
 }
+
+#define REPLY_OF(bytes) "EVAL return(('x'):rep(" #bytes ")) 0"
+
+UNIT_TEST(client_argument_limits, a_reply_of_one_kibibyte_is_stored_and_changes_its_protocol)
+{
+    static const struct exchange exchanges[] = {
+        {"CLIENT SESSION s", ":1\r\n"},
+        {REPLY_OF(1015), "$1015\r\n..."}, /* 1,024 bytes with its header and its end */
+        {REPLY_OF(1016), "$1016\r\n..."},
+        {"SET a x", OK},
+        {"INCR a", NO_INTEGER},
+        {"CLIENT SESSION s 1", ":..."},
+        {REPLY_OF(1015), "$1015\r\n..."},
+        {REPLY_OF(1016), "-..."},
+        {"HELLO 3", "%..."},
+        {"CLIENT SESSION s 3", ":..."},
+        {"SET a x", OK},
+        {"INCR a", NO_INTEGER},
+    };
+    CHECK_ALL(exchanges);
+}

@@ -1,15 +1,18 @@
-/* test_small_files.c -- copies of files, the note of a snapshot transfer and the names of backups,
+/* test_small_files.c -- copies and bundles of files, received snapshots and the names of backups,
  * when something is missing, damaged or in the way. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "lib/unit.h"
 #include "lib/unit_log.h"
 #include "storage/backup_series.h"
 #include "storage/file_copy.h"
+#include "storage/received_file.h"
 #include "storage/snapshot_note.h"
+#include "storage/state_bundle.h"
 #include "unit/storage/fixture.h"
 
 static struct fixture fixture;
@@ -84,5 +87,78 @@ UNIT_TEST(backup_series, sorts_by_time_and_then_by_index)
     backup_series_close(&series);
     CU_ASSERT_EQUAL(backup_series_open(&series, fixture_path(&fixture, "none")), RESULT_IO);
     backup_series_close(&series);
+    fixture_deinit(&fixture);
+}
+
+/* Receives bytes of a snapshot of 16 bytes, and stops. */
+static void receive(const char *bytes)
+{
+    struct received_file file;
+    received_file_open(&file, fixture.directory);
+    received_file_begin(&file, &(struct snapshot_kept){.index = 9, .term = 2, .bytes = 16});
+    received_file_write(&file, slice_of_string(bytes));
+    received_file_close(&file);
+}
+
+UNIT_TEST(received_file, resumes_only_if_the_file_has_what_the_note_says)
+{
+    static const struct {
+        off_t size; /* that the file is given, of the 4 bytes that were received */
+        uint64_t kept;
+    } cases[] = {{3, 0}, {4, 4}, {9, 4}};
+    char path[PATH_MAX];
+    struct received_file file;
+    fixture_init(&fixture);
+    received_file_open(&file, fixture.directory);
+    (void)snprintf(path, sizeof(path), "%s", file.path);
+    received_file_close(&file);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        receive("abcd");
+        CU_ASSERT_EQUAL(truncate(path, cases[i].size), 0);
+        received_file_open(&file, fixture.directory);
+        CU_ASSERT_EQUAL(file.kept.have, cases[i].kept);
+        CU_ASSERT_EQUAL(received_file_finish(&file, 4, hash_bytes(0, SLICE_LITERAL("abcd"))),
+                        cases[i].kept == 0 ? RESULT_NOT_FOUND : RESULT_OK);
+        received_file_close(&file);
+    }
+    receive("12345678901234567"); /* more than the snapshot has */
+    received_file_open(&file, fixture.directory);
+    CU_ASSERT_EQUAL(file.kept.index, 0);
+    received_file_close(&file);
+    receive("abcd");
+    received_file_open(&file, fixture.directory);
+    CU_ASSERT_EQUAL(received_file_finish(&file, 5, hash_bytes(0, SLICE_LITERAL("abcd"))),
+                    RESULT_CORRUPT);
+    received_file_close(&file);
+    fixture_deinit(&fixture);
+}
+
+UNIT_TEST(state_bundle, a_read_fails_when_a_closed_file_was_replaced_or_removed)
+{
+    static const char *const names[] = {"b", "b.1", "b.2", "b.3", "b.4", "b.5"};
+    char path[PATH_MAX];
+    uint8_t bytes[8];
+    fixture_init(&fixture);
+    (void)snprintf(path, sizeof(path), "%s", fixture_path(&fixture, "b"));
+    CU_ASSERT(state_bundle_open(path) == NULL && errno == ENOENT);
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        make_file(names[i], (const char[]){(char)('0' + i), '\0'});
+    }
+    struct state_bundle *bundle = state_bundle_open(path);
+    CU_ASSERT(state_bundle_read(bundle, 0, bytes, 6) && memcmp(bytes, "012345", 6) == 0);
+    CU_ASSERT(!state_bundle_read(bundle, 0, bytes, 7) && errno == ENODATA);
+    make_file("b.4", "");
+    CU_ASSERT(!state_bundle_read(bundle, 4, bytes, 1) && errno == ENODATA);
+    CU_ASSERT_EQUAL(rename(path, fixture_path(&fixture, "b.5")), 0);
+    CU_ASSERT(!state_bundle_read(bundle, 5, bytes, 1) && errno == ESTALE);
+    make_file("b.9", "");
+    make_file("b.0", "");
+    make_file("b.tmp", "");
+    state_bundle_unlink_changes(path);
+    CU_ASSERT(!state_bundle_read(bundle, 5, bytes, 1) && errno == ENOENT);
+    CU_ASSERT(state_bundle_read(bundle, 0, bytes, 4)); /* these are open */
+    CU_ASSERT_EQUAL(fixture_file_size(&fixture, "b.9"), -1);
+    CU_ASSERT(fixture_file_size(&fixture, "b.0") == 0 && fixture_file_size(&fixture, "b.tmp") == 0);
+    state_bundle_close(bundle);
     fixture_deinit(&fixture);
 }
