@@ -7,14 +7,16 @@
 
 enum { CANNED_INFO_BYTES = 4096, CANNED_REPLIES_MAX = 4 };
 
+struct canned_reply {
+    const char *command; /* its words with spaces between them, or their beginning */
+    const char *resp;
+};
+
 /* A test changes the replies only while no client is connected. */
 struct canned_node {
     int port;
-    char info[CANNED_INFO_BYTES]; /* the text that INFO returns */
-    struct {
-        const char *command; /* its words with spaces between them, or their beginning */
-        const char *resp;
-    } replies[CANNED_REPLIES_MAX]; /* tried before info; any other command gets an error */
+    char info[CANNED_INFO_BYTES];                    /* the text that INFO returns */
+    struct canned_reply replies[CANNED_REPLIES_MAX]; /* tried first; else INFO, or an error */
     int listener;
     bool is_up;
     pthread_t thread;

@@ -47,8 +47,7 @@ static void close_nodes(void)
 
 static void set_reply(int node, int place, const char *command, const char *resp)
 {
-    nodes[node].replies[place].command = command;
-    nodes[node].replies[place].resp = resp;
+    nodes[node].replies[place] = (struct canned_reply){command, resp};
 }
 
 /* Runs a command against a node, and returns its output. */

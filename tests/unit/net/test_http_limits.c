@@ -63,7 +63,7 @@ static const char *events_of(const char *head)
 
 static void run_command(const char *words)
 {
-    EXPECT_TEXT(http_lab_ask(&node, JSON_TO("/command"), words), DONE);
+    EXPECT_TEXT(http_lab_ask(&node, JSON_TO("/cmd"), words), DONE);
 }
 
 UNIT_TEST(http_limits, changes_begin_at_their_position_and_follow_their_filters)
