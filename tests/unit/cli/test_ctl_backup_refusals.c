@@ -37,7 +37,7 @@ UNIT_TEST(ctl_backup_refusals, nothing_is_kept_of_a_backup_that_is_refused)
         {"backup file", "*6\r\n" INDEX BYTES HASH, ABC, CTL_NO, UNKNOWN},
         {"backup file", "*6\r\n" INDEX TERM HASH, ABC, CTL_NO, UNKNOWN},
         {"backup file", "*6\r\n" INDEX TERM BYTES, ABC, CTL_NO, UNKNOWN},
-        {"backup --to series", "-ERR no\r\n", ABC, CTL_NO, "...: ERR no\n"},
+        {"backup --to series", "-ERR no\r\n", ABC, CTL_NO, "...: ERR no\n...stays\n"},
         {"backup file", BEGUN, "+abc\r\n", CTL_NO, OTHER_SIZE},
         {"backup file", BEGUN, "$0\r\n\r\n", CTL_NO, OTHER_SIZE},
         {"backup file", BEGUN, "$4\r\nabcd\r\n", CTL_NO, OTHER_SIZE},
