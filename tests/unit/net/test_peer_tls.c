@@ -109,3 +109,14 @@ UNIT_TEST(peer_tls, a_certificate_has_to_name_the_node)
     CU_ASSERT_EQUAL(fixture.lab->nodes[0].recorder.records_count, 0);
     end(&fixture);
 }
+
+UNIT_TEST(peer_tls, a_node_that_demands_it_reports_a_failed_handshake_and_does_not_fall_back)
+{
+    struct fixture fixture;
+    begin(&fixture);
+    set_tls(&fixture, 0, "node", true);
+    lab_introduce(fixture.lab, 2);
+    CU_ASSERT(wait_for_lines(&fixture, ": no connection: ", 1));
+    CU_ASSERT_EQUAL(lab_lines_with(fixture.lab, ", without TLS: "), 0);
+    end(&fixture);
+}

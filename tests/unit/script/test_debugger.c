@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/unit.h"
+#include "lib/unit_text.h"
 #include "script/debugger.h"
 #include "script/script.h"
 #include "wire/reply_reader.h"
@@ -337,4 +337,25 @@ UNIT_TEST(debugger, ends_the_script_when_nobody_listens)
     CU_ASSERT_STRING_EQUAL(debug("return return", ""),
                            "<endsession>\n-ERR Error compiling script (new function): "
                            "user_script:1: unexpected symbol near 'return'\r\n");
+}
+
+UNIT_TEST(debugger, its_commands_at_the_ends_of_their_ranges)
+{
+    static const struct {
+        const char *said;
+        const char *read; /* a pattern of unit_text.h */
+    } cases[] = {
+        {"b 2\n", "...#2 ..."},
+        {"b 3\n", "Wrong line number.\n..."},
+        {"maxlen 59\n", "<value> replies are truncated at 60 bytes.\n..."},
+        {"maxlen 61\n", "<value> replies are truncated at 61 bytes.\n..."},
+        {"maxlen 0\n", "<value> replies are unlimited.\n..."},
+        {"maxlen 0\ne return {1, 2}\n", "...<retval> {1; 2}\n..."},
+        {"p KEYS\n", "<value> {\"k\"}\n..."},
+        {"p ARGV\n", "<value> {}\n..."},
+        {"h\n", "Redis Lua debugger help:\n...next line of code.\n..."},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        EXPECT_TEXT(debug_on("local a = 1\nreturn a", cases[i].said), cases[i].read);
+    }
 }

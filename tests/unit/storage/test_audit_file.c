@@ -189,3 +189,22 @@ UNIT_TEST(audit_file, another_path_takes_what_waits_for_one_that_cannot_be_writt
     CU_ASSERT_EQUAL(audit_file_try(directory), EISDIR);
     close_all();
 }
+
+/* The thread usually finds the new path and the line together. */
+UNIT_TEST(audit_file, a_line_right_after_a_change_of_path_goes_to_the_new_file)
+{
+    enum { ROUNDS = 50 };
+    open_at("a");
+    for (unsigned i = 0; i < ROUNDS; i++) {
+        const char *name = i % 2 == 0 ? "a" : "b";
+        audit_file_set_path(file, path_of(name));
+        append(i);
+        wait_for_lines(i + 1);
+        CU_ASSERT_EQUAL(take_numbers(name, i, NULL), 1);
+    }
+    CU_ASSERT_FALSE(audit_file_is_off(file));
+    audit_file_set_path(file, "");
+    CU_ASSERT(audit_file_is_off(file));
+    audit_file_destroy(file);
+    CU_ASSERT_EQUAL(rmdir(directory), 0);
+}
