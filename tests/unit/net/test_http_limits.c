@@ -96,12 +96,12 @@ UNIT_TEST(http_limits, changes_begin_at_their_position_and_follow_their_filters)
     http_lab_close(&node);
 }
 
-UNIT_TEST(http_limits, the_status_marks_a_member_only_while_its_disk_is_low)
+UNIT_TEST(http_limits, the_list_marks_a_member_only_while_its_disk_is_low)
 {
     static const char marked[] = "...\"reachable\":true,\"disk\":\"low\"...";
     http_lab_open(&node, "", false);
-    EXPECT_NO_TEXT(http_lab_ask(&node, GET("/status"), ""), marked);
+    EXPECT_NO_TEXT(http_lab_ask(&node, GET(), ""), marked);
     replica_set_disk_state(node.loop.replica, REPLICA_DISK_LOW);
-    EXPECT_TEXT(http_lab_ask(&node, GET("/status"), ""), marked);
+    EXPECT_TEXT(http_lab_ask(&node, GET(), ""), marked);
     http_lab_close(&node);
 }
