@@ -100,8 +100,8 @@ UNIT_TEST(http_limits, the_list_marks_a_member_only_while_its_disk_is_low)
 {
     static const char marked[] = "...\"reachable\":true,\"disk\":\"low\"...";
     http_lab_open(&node, "", false);
-    EXPECT_NO_TEXT(http_lab_ask(&node, GET(), ""), marked);
+    EXPECT_NO_TEXT(http_lab_ask(&node, GET("/cluster/members"), ""), marked);
     replica_set_disk_state(node.loop.replica, REPLICA_DISK_LOW);
-    EXPECT_TEXT(http_lab_ask(&node, GET(), ""), marked);
+    EXPECT_TEXT(http_lab_ask(&node, GET("/cluster/members"), ""), marked);
     http_lab_close(&node);
 }
