@@ -47,9 +47,12 @@ ISOLATED = ('tree=${PWD##*/} && ip link set lo up && mount --bind .. /tmp && cd 
             'mount -t tmpfs tmpfs /dev/shm && MUTANT_PROBES=/tmp/probes TMPDIR=/tmp "$@"; exit')
 
 
-def isolation():
+def isolation(stage):
+    """The command that runs a stage. Real nodes get no memory limit, because they would adapt their
+    own limits to it."""
+    data = [] if isinstance(stage, killers.Program) else [f"--data={DATA_BYTES_MAX}:"]
     user = [] if os.geteuid() == 0 else ["--map-root-user"]
-    return ["prlimit", f"--data={DATA_BYTES_MAX}:", f"--fsize={FILE_BYTES_MAX}:", "--core=0:",
+    return ["prlimit", *data, f"--fsize={FILE_BYTES_MAX}:", "--core=0:",
             "unshare", *user, "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
             "sh", "-c", ISOLATED, "sh"]
 
@@ -114,9 +117,9 @@ class Original:
         if check.name not in self.reaches:
             if not self.is_measured(check):
                 self.rows[check.name] = self._measure(check)
-                with open(self.path + ".new", "w", encoding="utf-8") as file:
+                with open(f"{self.path}.{os.getpid()}", "w", encoding="utf-8") as file:
                     file.write(json.dumps(self.rows))
-                os.replace(self.path + ".new", self.path)
+                os.replace(file.name, self.path)
             self.reaches[check.name] = set(self.rows[check.name]["reach"])
             check.stage.took(self.seconds(check))
         return self.reaches[check.name]
@@ -135,7 +138,7 @@ class Bench:
         self.units = list(areas.unit_checks(self.tree.directory, build))
         self.others = list(areas.area_checks(self.tree.directory, build))
         for check in self.units + self.others:
-            check.stage.wrapper = isolation()
+            check.stage.wrapper = isolation(check.stage)
 
     def checks_for(self, mutant):
         """The tests that can notice a mutant. Those of an area are measured only when needed."""

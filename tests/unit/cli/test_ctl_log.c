@@ -1,7 +1,9 @@
 /* test_ctl_log.c -- quorumctl log and verify on a stopped node: ranges, remarks and damage. */
-#include <stdio.h>
+#include <errno.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "cli/ctl_input.h"
 #include "unit/cli/command_line.h"
 #include "unit/cli/stopped_node.h"
 #include "wire/entry_skip.h"
@@ -119,4 +121,19 @@ UNIT_TEST(ctl_log, cuts_a_command_after_64_arguments)
     stopped_close();
     COMMAND_LINES_CHECK(lines);
     stopped_remove();
+}
+
+UNIT_TEST(ctl_log, verify_reads_all_of_standard_input_whatever_errno_was)
+{
+    struct ctl_input input;
+    struct stat status;
+    int ends[2];
+    int former = dup(STDIN_FILENO);
+    CU_ASSERT_FATAL(pipe(ends) == 0 && write(ends[1], "abc", 3) == 3 && close(ends[1]) == 0);
+    CU_ASSERT_FATAL(dup2(ends[0], STDIN_FILENO) == STDIN_FILENO);
+    errno = EINTR;
+    CU_ASSERT(ctl_input_open(&input, "-") && stat(input.path, &status) == 0 && status.st_size == 3);
+    ctl_input_close(&input);
+    CU_ASSERT(dup2(former, STDIN_FILENO) == STDIN_FILENO);
+    CU_ASSERT(close(former) == 0 && (ends[0] == STDIN_FILENO || close(ends[0]) == 0));
 }

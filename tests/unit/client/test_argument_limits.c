@@ -260,6 +260,7 @@ UNIT_TEST(client_argument_limits, cluster_commands_on_a_follower)
         {"CLUSTER COUNTKEYSINSLOT -1", "-ERR Invalid slot\r\n"},
         {"CLUSTER COUNTKEYSINSLOT 16383", ":0\r\n"},
         {"DBSIZE", ":0\r\n"},
+        {"MIGRATE 127.0.0.1 1 a 0 5", "+NOKEY\r\n"}, /* the node's own commands stay here */
         {"GET a", "-MOVED 15495 ..."},
     };
     char words[128];
