@@ -68,7 +68,8 @@ void node_describe_client(const struct session *session, uint64_t now_ms, struct
     buf_append_format(out, " redir=%lld resp=%d lib-name=%s lib-ver=%s watch=%u\n",
                       tracking_redirect_shown(session), (int)session->reply.protocol,
                       session->library_name == NULL ? "" : session->library_name,
-                      session->library_version == NULL ? "" : session->library_version, session->transaction.watches_count);
+                      session->library_version == NULL ? "" : session->library_version,
+                      session->transaction.watches_count);
 }
 
 void node_count_clients(const struct executor *executor, struct buf *out)
