@@ -105,16 +105,21 @@ static bool needs_empty_queue(const struct command *command)
     return command->id == COMMAND_EXEC || command->id == COMMAND_WATCH;
 }
 
+/* Whether a command (NULL: an unknown one) may begin while earlier requests are unanswered. */
+static bool can_join_queue(const struct session *session, const struct command *command)
+{
+    bool is_data = command != NULL && command->class != COMMAND_CLASS_NODE;
+    return is_data && !needs_empty_queue(command) && !session->is_unsettled &&
+           !session_is_busy(session) && buf_size(&session->requests) < QUEUE_BYTES_MAX;
+}
+
 static enum execute_result take(struct executor *executor, struct session *session,
                                 const struct slice *arguments, uint32_t arguments_count)
 {
     buf_clear(&executor->scratch);
     struct reply nowhere = {.out = &executor->scratch, .protocol = session->reply.protocol};
     const struct command *command = command_resolve(arguments, arguments_count, &nowhere);
-    bool is_data = command != NULL && command->class != COMMAND_CLASS_NODE;
-    if (session->requests_count > 0 &&
-        (!is_data || needs_empty_queue(command) || session->is_unsettled ||
-         session_is_busy(session) || buf_size(&session->requests) >= QUEUE_BYTES_MAX)) {
+    if (session->requests_count > 0 && !can_join_queue(session, command)) {
         return stall(session);
     }
     if (command == NULL || !check_access(session, command)) {
