@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "client/answer_index.h"
 #include "client/client_pause.h"
-#include "client/level_wait.h"
 #include "client/monitor.h"
 #include "client/node_commands.h"
 #include "client/node_quarantine.h"
@@ -16,6 +15,7 @@
 #include "client/script_calls.h"
 #include "client/script_debug.h"
 #include "client/size_limit.h"
+#include "client/startup_wait.h"
 #include "client/transaction.h"
 #include "command/acl_user.h"
 #include "command/command_wait.h"
@@ -60,15 +60,22 @@ static enum execute_result stall(struct session *session)
 }
 
 /* Why a command cannot be begun in the state that the session or the node is in; NULL: it can. */
-static const char *find_refusal(const struct session *session, const struct command *command)
+static const char *find_refusal(const struct session *session, const struct command *command,
+                                const struct slice *arguments, uint32_t arguments_count)
 {
+    struct replica *replica = session->executor->replica;
     if (command->id == COMMAND_WATCH && session->transaction.is_open) {
         return "ERR WATCH inside MULTI is not allowed";
     }
     bool is_data = command->class != COMMAND_CLASS_NODE;
-    return is_data && replica_is_state_missing(session->executor->replica)
-               ? ERROR_STATE_MISSING
-               : node_quarantine_find_refusal(session->executor->replica, command);
+    const char *reason = is_data && replica_is_state_missing(replica)
+                             ? ERROR_STATE_MISSING
+                             : node_quarantine_find_refusal(replica, command);
+    if (reason == NULL && startup_wait_lacks_login(session, command, arguments, arguments_count)) {
+        return replica_is_state_missing(replica) ? ERROR_STATE_MISSING
+                                                 : refusal_find_reason(replica);
+    }
+    return reason;
 }
 
 /* The same for what it is given, and for what it needs beyond this node's state. */
@@ -149,7 +156,7 @@ static enum execute_result take(struct executor *executor, struct session *sessi
     }
     uint32_t flags = transaction_flags(session, command, arguments);
     if (client_pause_holds(session, command, flags) ||
-        level_wait_holds(session, command, arguments, arguments_count)) {
+        startup_wait_holds(session, command, arguments, arguments_count)) {
         return stall(session);
     }
     char level_refusal[COMMAND_LEVEL_REFUSAL_BYTES];
@@ -170,7 +177,7 @@ static enum execute_result take(struct executor *executor, struct session *sessi
         executor_show(session, command, session->database, arguments, arguments_count);
         return EXECUTE_TAKEN;
     }
-    reason = find_refusal(session, command);
+    reason = find_refusal(session, command, arguments, arguments_count);
     if (reason != NULL) {
         return refuse_data(session, command, reason);
     }
@@ -216,6 +223,7 @@ static enum execute_result refuse(struct session *session, const struct slice *a
     struct executor *executor = session->executor;
     size_t before = buf_size(&session->output);
     bool is_silent = session_take_silence(session);
+    node_wait_end(session); /* it may have waited until the node knew the users */
     const struct command *command = command_resolve(arguments, arguments_count, &session->reply);
     if (command != NULL) {
         reply_error(&session->reply, "NOAUTH Authentication required.");
@@ -417,46 +425,6 @@ void executor_send_write(struct session *session, const struct command *command,
                                         .user = login_given(session),
                                         .number = numbering_given(session)};
     session->write_batch = replica_write(replica, &waiter, &given);
-}
-
-/* Returns the text of an error reply, or nothing. */
-static struct slice count_call(struct executor *executor, const struct command *command,
-                               const struct buf *out, size_t before, uint64_t begin_us)
-{
-    struct command_stats *stats = &executor->stats[command->id];
-    executor->commands_processed++;
-    stats->calls++;
-    if (!script_calls_has_just_ended(executor, command)) {
-        executor->ended_us = executor_clock_us(executor);
-    }
-    executor->last_us = executor->ended_us - begin_us;
-    stats->microseconds += executor->last_us;
-    latency_note_command(executor, command, executor->last_us);
-    struct slice text = buf_slice(out);
-    if (text.size == before || text.bytes[before] != '-') {
-        return slice_of(NULL, 0);
-    }
-    stats->failed_calls++;
-    return slice_of(text.bytes + before + 1, text.size - before - 1);
-}
-
-void executor_count_command(struct executor *executor, const struct command *command,
-                            const struct buf *out, size_t before, uint64_t begin_us)
-{
-    struct slice error = count_call(executor, command, out, before, begin_us);
-    if (error.size > 0) {
-        executor_count_error(executor, error);
-    }
-}
-
-void executor_count_run(struct executor *executor, const struct command_context *run, size_t before,
-                        uint64_t begin_us)
-{
-    const struct command *named = command_as_named(run->command, run->arguments);
-    struct slice error = count_call(executor, named, run->reply->out, before, begin_us);
-    if (error.size > 0 && !run->repeats_error) {
-        executor_count_error(executor, error);
-    }
 }
 
 bool executor_run_node(struct session *session, const struct command *command,

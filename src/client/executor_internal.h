@@ -72,6 +72,7 @@ struct executor {
     uint64_t overdue_login_round; /* the last read round that a login stopped waiting for */
     uint64_t denials[ACL_NO_SORT_OPTION + 1]; /* commands refused to users, by reason */
     uint64_t users_seen;                      /* their generation, as of login_turn */
+    bool has_provisional_logins;              /* login.h */
     struct latency latency;
     uint64_t last_us;             /* what the newest command took */
     uint64_t ended_us;            /* when it ended, if the next may begin there: else 0 */

@@ -1,5 +1,7 @@
-/* executor_stats.c -- what the executor counts for INFO besides the commands themselves. */
+/* executor_stats.c -- what the executor counts for INFO. */
 #include "client/executor_internal.h"
+
+#include "client/script_calls.h"
 
 void executor_sample(struct executor *executor)
 {
@@ -45,4 +47,44 @@ uint64_t executor_note_memory(struct executor *executor, const struct host_facts
         executor->memory_peak_bytes = used_bytes;
     }
     return used_bytes;
+}
+
+/* Returns the text of an error reply, or nothing. */
+static struct slice count_call(struct executor *executor, const struct command *command,
+                               const struct buf *out, size_t before, uint64_t begin_us)
+{
+    struct command_stats *stats = &executor->stats[command->id];
+    executor->commands_processed++;
+    stats->calls++;
+    if (!script_calls_has_just_ended(executor, command)) {
+        executor->ended_us = executor_clock_us(executor);
+    }
+    executor->last_us = executor->ended_us - begin_us;
+    stats->microseconds += executor->last_us;
+    latency_note_command(executor, command, executor->last_us);
+    struct slice text = buf_slice(out);
+    if (text.size == before || text.bytes[before] != '-') {
+        return slice_of(NULL, 0);
+    }
+    stats->failed_calls++;
+    return slice_of(text.bytes + before + 1, text.size - before - 1);
+}
+
+void executor_count_command(struct executor *executor, const struct command *command,
+                            const struct buf *out, size_t before, uint64_t begin_us)
+{
+    struct slice error = count_call(executor, command, out, before, begin_us);
+    if (error.size > 0) {
+        executor_count_error(executor, error);
+    }
+}
+
+void executor_count_run(struct executor *executor, const struct command_context *run, size_t before,
+                        uint64_t begin_us)
+{
+    const struct command *named = command_as_named(run->command, run->arguments);
+    struct slice error = count_call(executor, named, run->reply->out, before, begin_us);
+    if (error.size > 0 && !run->repeats_error) {
+        executor_count_error(executor, error);
+    }
 }

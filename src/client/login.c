@@ -3,6 +3,8 @@
 
 #include "base/mem.h"
 #include "client/executor_internal.h"
+#include "client/monitor.h"
+#include "client/startup_wait.h"
 #include "command/acl_users.h"
 
 #define DEFAULT SLICE_LITERAL("default")
@@ -12,10 +14,20 @@ static struct acl_users *users_of(const struct session *session)
     return replica_users(session->executor->replica);
 }
 
+/* Admits a client as "default", which has no password as far as this node knows. */
+static void admit(struct session *session)
+{
+    session->login.is_done = replica_knows_users(session->executor->replica);
+    session->login.is_provisional = !session->login.is_done;
+    session->executor->has_provisional_logins |= session->login.is_provisional;
+}
+
 void login_begin(struct session *session)
 {
     login_end(session);
-    session->login.is_done = acl_users_are_open(users_of(session));
+    if (acl_users_are_open(users_of(session))) {
+        admit(session);
+    }
 }
 
 void login_end(struct session *session)
@@ -34,6 +46,8 @@ void login_as(struct session *session, struct slice name)
     if (!slice_equals(name, DEFAULT)) {
         session->login.name = mem_copy_bytes(name.bytes, name.size);
         session->login.since = acl_users_find(users_of(session), name)->since;
+    } else if (acl_users_are_open(users_of(session))) {
+        admit(session); /* any password was accepted */
     }
 }
 
@@ -70,7 +84,8 @@ bool login_allows(struct session *session, const struct command *command,
                   const struct slice *arguments, uint32_t arguments_count, char *refusal)
 {
     struct acl_denial denial;
-    if (session->wait_until_ms != 0 || /* it was allowed, and is under way: ACL LOAD */
+    /* A command that is under way was allowed when it began: ACL LOAD. */
+    if ((session->wait_until_ms != 0 && !startup_wait_is_on(session)) ||
         acl_allows(login_user(session), command, arguments, arguments_count, &denial) ||
         denial.reason == ACL_NO_SORT_OPTION) { /* that is refused when it runs */
         return true;
@@ -114,8 +129,35 @@ static bool waits_for_others(const struct session *session)
             session->last_command->id != COMMAND_ACL_LOAD);
 }
 
+/* Confirms provisional logins once the users are known, or withdraws them. */
+static void settle_provisional(struct executor *executor)
+{
+    const struct acl_user *by_default = acl_users_default(replica_users(executor->replica));
+    bool is_open = by_default->is_on && by_default->has_no_password;
+    if (is_open && !replica_knows_users(executor->replica)) {
+        return;
+    }
+    executor->has_provisional_logins = false;
+    for (struct list *link = executor->sessions.next; link != &executor->sessions;
+         link = link->next) {
+        struct session *session = LIST_MEMBER(link, struct session, link);
+        if (!session->is_open || !session->login.is_provisional) {
+            continue;
+        }
+        session->login.is_provisional = false;
+        session->login.is_done = is_open;
+        if (!is_open &&
+            (pubsub_listens(session) || session_monitors(session) || session->tracking.is_on)) {
+            session_kill(session);
+        }
+    }
+}
+
 void login_turn(struct executor *executor)
 {
+    if (executor->has_provisional_logins) {
+        settle_provisional(executor);
+    }
     uint64_t generation = replica_users(executor->replica)->generation;
     if (generation == executor->users_seen) {
         return;

@@ -14,6 +14,8 @@ struct session;
 
 struct session_login {
     bool is_done; /* it may give commands; else a password is asked for */
+    /* It has no password, and the node does not know yet whether the cluster demands one. */
+    bool is_provisional;
     bool is_told; /* the audit log has its begin, and gets its end */
     char *name;   /* of its user; NULL: "default" */
     uint64_t since;
@@ -46,7 +48,7 @@ bool login_allows(struct session *session, const struct command *command,
 const struct acl_user *login_user(struct session *session);
 
 /* Once a turn: when users have changed, closes the connections of those who are gone, and of those
- * who listen to channels that they may not hear any more. */
+ * who listen to channels that they may not hear any more. Also settles provisional logins. */
 void login_turn(struct executor *executor);
 
 #endif

@@ -107,10 +107,10 @@ struct session {
     uint64_t least_index;    /* that reads wait for: answer_index.h; 0: for none */
     bool awaits_index;       /* its present wait is for least_index */
     uint64_t wait_until_ms; /* WAIT, QUORUM and the like: 0 when not waiting; UINT64_MAX for ever */
-    uint64_t level_wait_until_ms; /* level_wait.h: end of the latest wait; 0: none */
-    uint64_t awaited_index;       /* SAVE waits for a snapshot of this index */
-    uint64_t awaited_round;       /* QUORUM CHANGES waits for it */
-    uint64_t awaited_failures;    /* and failures that happened before it do not count */
+    uint64_t startup_wait_until_ms; /* startup_wait.h: end of the latest wait; 0: none */
+    uint64_t awaited_index;         /* SAVE waits for a snapshot of this index */
+    uint64_t awaited_round;         /* QUORUM CHANGES waits for it */
+    uint64_t awaited_failures;      /* and failures that happened before it do not count */
     struct slot_walk *slot_walk;  /* of CLUSTER COUNTKEYSINSLOT and its kin; NULL: there is none */
     struct migration *migration;  /* MIGRATE's; NULL: there is none */
     struct export_client *export; /* NULL: it is no replica of Redis's kind */

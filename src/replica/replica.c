@@ -556,6 +556,7 @@ enum result replica_create(const struct replica_start *start, uint64_t now_ms, i
     }
     snapshot_send_start_from(replica, &start->transfers);
     snapshot_receive_start_from(replica, &start->transfers);
+    replica->first_users.are_known = replica->applied_index > 0;
     replica->has_started = true;
     return RESULT_OK;
 }

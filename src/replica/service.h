@@ -83,6 +83,10 @@ struct script_engine *replica_scripts(const struct replica *replica);
 /* Who may log in and do what, as of the applied index. */
 struct acl_users *replica_users(const struct replica *replica);
 
+/* False while a node that started without a state has not caught up with a leader. Its users are
+ * then only the built-in "default", which has no password. */
+bool replica_knows_users(const struct replica *replica);
+
 /* ---- Scripts ---- */
 
 enum script_kill {

@@ -19,6 +19,7 @@ static struct {
     enum rdb_stream_state state; /* that taking returns */
     bool is_refused;
     bool has_mark, has_keys, has_functions;
+    bool has_part; /* the next call yields the beginning of the file */
     int open_count;
 } file;
 
@@ -39,9 +40,10 @@ static enum rdb_stream_state take_file(void *context, struct rdb_stream *stream,
     (void)context;
     (void)stream;
     (void)bytes_max;
-    if (file.state == RDB_STREAM_ENDED) {
+    if (file.state == RDB_STREAM_ENDED || file.has_part) {
         buf_append_format(out, FILE_TEXT);
     }
+    file.has_part = false;
     return file.state;
 }
 
@@ -211,6 +213,9 @@ UNIT_TEST(client_export_limits, a_client_is_closed_when_its_file_fails_or_stalls
     SET_OPTION(NODE->replica, export_timeout_seconds, 2);
     file.state = RDB_STREAM_GOES_ON;
     (void)start(NULL, "SYNC");
+    (void)received(5000); /* while the file is prepared, the receiver cannot be late */
+    CU_ASSERT_PTR_NOT_NULL_FATAL(follower.session);
+    file.has_part = true;
     (void)received(1000);
     EXPECT_TEXT(info(), "...state=send_bulk...");
     (void)received(1500);

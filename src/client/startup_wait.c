@@ -1,0 +1,107 @@
+/* startup_wait.c -- see startup_wait.h. */
+#include "client/startup_wait.h"
+
+#include "base/level.h"
+#include "client/executor_internal.h"
+#include "client/node_commands.h"
+#include "client/node_quarantine.h"
+#include "command/cluster_options.h"
+#include "replica/command_level.h"
+
+/* After a wait has timed out, the rest of the pipeline does not wait again for this long. */
+enum { GRACE_MS = 1000 };
+
+static uint32_t needed_level(const struct session *session, const struct command *command,
+                             const struct slice *arguments, uint32_t arguments_count)
+{
+    uint32_t level = command_level(command);
+    if (session->numbering.is_on && command->class == COMMAND_CLASS_WRITE) {
+        level = level > LEVEL_RETRIES ? level : LEVEL_RETRIES; /* an HTTP Idempotency-Key */
+    }
+    for (uint32_t i = 2; command->id == COMMAND_CONFIG_SET && i + 1 < arguments_count; i += 2) {
+        uint32_t of_option = cluster_options_level(arguments[i], arguments[i + 1]);
+        level = level > of_option ? level : of_option;
+    }
+    return level;
+}
+
+static bool reaches_cluster(const struct session *session, const struct command *command)
+{
+    static const enum command_id node_commands[] = {
+        COMMAND_ACL_LOAD,        COMMAND_CLUSTER_FAILOVER,
+        COMMAND_CLUSTER_FORGET,  COMMAND_CLUSTER_MEET,
+        COMMAND_MIGRATE,         COMMAND_PSYNC,
+        COMMAND_QUORUM_ADD,      COMMAND_QUORUM_ADDRESSES,
+        COMMAND_QUORUM_BACKUP,   COMMAND_QUORUM_CHANGES,
+        COMMAND_QUORUM_PROMOTE,  COMMAND_QUORUM_REMOVE,
+        COMMAND_QUORUM_TRANSFER, COMMAND_SYNC};
+    for (size_t i = 0; i < sizeof(node_commands) / sizeof(node_commands[0]); i++) {
+        if (command->id == node_commands[i]) {
+            return true;
+        }
+    }
+    /* A local read sees a state in which no password was demanded. */
+    return command->class == COMMAND_CLASS_WRITE ||
+           (command->class == COMMAND_CLASS_READ && !session->is_local_reader);
+}
+
+bool startup_wait_lacks_login(const struct session *session, const struct command *command,
+                              const struct slice *arguments, uint32_t arguments_count)
+{
+    return session->login.is_provisional &&
+           (reaches_cluster(session, command) ||
+            (command->id == COMMAND_CONFIG_SET &&
+             needed_level(session, command, arguments, arguments_count) > LEVEL_FIRST));
+}
+
+bool startup_wait_is_on(const struct session *session)
+{
+    return node_waits(session) && session->wait_until_ms == session->startup_wait_until_ms;
+}
+
+/* A node that lacks its state or is quarantined has an answer at once. */
+static bool has_reason(const struct session *session, const struct command *command,
+                       const struct slice *arguments, uint32_t arguments_count)
+{
+    const struct replica *replica = session->executor->replica;
+    if (replica_is_state_missing(replica) ||
+        node_quarantine_find_refusal(replica, command) != NULL) {
+        return false;
+    }
+    return startup_wait_lacks_login(session, command, arguments, arguments_count) ||
+           command_level_is_expected(replica,
+                                     needed_level(session, command, arguments, arguments_count));
+}
+
+bool startup_wait_holds(struct session *session, const struct command *command,
+                        const struct slice *arguments, uint32_t arguments_count)
+{
+    const struct replica *replica = session->executor->replica;
+    bool is_waiting = startup_wait_is_on(session);
+    bool has_started =
+        keyspace_level(replica_keyspace(replica)) == LEVEL_LATEST && !session->login.is_provisional;
+    if (!is_waiting && (has_started || node_waits(session))) {
+        return false;
+    }
+    if (!has_reason(session, command, arguments, arguments_count)) {
+        node_wait_end(session);
+        session->startup_wait_until_ms = is_waiting ? 0 : session->startup_wait_until_ms;
+        return false;
+    }
+    uint64_t now_ms = executor_now_ms(session->executor);
+    uint64_t until_ms = session->startup_wait_until_ms;
+    if (is_waiting && now_ms >= until_ms) {
+        node_wait_end(session);
+        session->startup_wait_until_ms = now_ms;
+        return false;
+    }
+    if (is_waiting || session->requests_count > 0) {
+        return true;
+    }
+    if (until_ms != 0 && now_ms >= until_ms && now_ms < until_ms + GRACE_MS) {
+        return false;
+    }
+    session->startup_wait_until_ms = now_ms + replica_options(replica)->request_timeout_ms;
+    (void)node_wait_begin(session, session->startup_wait_until_ms);
+    return true;
+}
