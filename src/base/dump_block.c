@@ -173,7 +173,7 @@ static struct slice next_listpack(struct dump_block *block)
     while (size >> shift >= 0x80) {
         shift += 7;
     }
-    bool may_be_padded = block->takes_padding && shift > 0 && size == ((uint64_t)0x80 << shift) - 1;
+    bool may_be_padded = block->takes_padding && dump_block_is_padded(size);
     if (may_be_padded && bytes_left(&block->reader) > 0 && *block->reader.at == 0) {
         block->has_padding = true;
         shift += 7;

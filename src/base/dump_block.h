@@ -28,9 +28,8 @@ struct dump_block {
     uint64_t last;  /* and where that of the walk did */
     int64_t integer;
     bool bad;
-    /* Redis 7.0 and earlier end a listpack element of exactly 2^14 - 1, 2^21 - 1 or 2^28 - 1 bytes
-     * with a length that has a leading zero byte. Set takes_padding after dump_block_begin to
-     * accept that; has_padding then reports whether it occurred. */
+    /* Set takes_padding after dump_block_begin to accept padded lengths (dump_block_is_padded) as
+     * well as short ones. has_padding then reports whether one occurred. */
     bool takes_padding;
     bool has_padding;
     const uint8_t *begin;
@@ -38,6 +37,13 @@ struct dump_block {
 };
 
 #define DUMP_BLOCK_UNCOUNTED UINT64_MAX
+
+/* Whether Redis 7.0 writes a leading zero byte in the length that ends a listpack element of this
+ * size. The newest versions of Redis and Valkey do not, and neither kind reads the other's form. */
+static inline bool dump_block_is_padded(uint64_t size)
+{
+    return size == (1 << 14) - 1 || size == (1 << 21) - 1 || size == (1 << 28) - 1;
+}
 
 void dump_block_begin(struct dump_block *block, enum dump_block_kind kind, struct slice bytes);
 

@@ -61,6 +61,9 @@ enum {
     LEVEL_WATCH_ABSENT = 4,
     /* DUMP of a stream does not count nodes whose entries are all trimmed. */
     LEVEL_STREAM_DUMP = 4,
+    /* RESTORE reads the padded listpack lengths of Redis 7.0 (base/dump_block.h). DUMP writes them
+     * from LEVEL_STREAM_DUMP on. */
+    LEVEL_PADDED_LISTPACKS = LEVEL_STREAM_DUMP,
     /* Commands behave as in Redis 7.4; DELIFEQ, LOLWUT, MODULE and REPLICAOF exist. */
     LEVEL_REDIS_7_4 = 4,
     /* The leader reports the members' progress to a follower that has a client in WAIT. */

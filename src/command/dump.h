@@ -27,7 +27,8 @@ enum rdb_type dump_plain_type(const struct value *value);
 void dump_put_plain(const struct value *value, struct buf *out);
 
 /* The payload of a stream at feature levels 1 to 3, where a script may store it. It counts nodes
- * that have no entries left but does not contain them, so RESTORE refuses it if there is one. */
+ * that have no entries left but does not contain them, so RESTORE refuses it if there is one.
+ * Its listpack lengths are never padded (base/dump_block.h). */
 void dump_write_former_stream(const struct value *value, struct buf *out);
 
 /* Whether a payload has a version that is known and the CRC that belongs to it. */

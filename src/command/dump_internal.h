@@ -3,6 +3,7 @@
 #define QUORUM_COMMAND_DUMP_INTERNAL_H
 
 #include "base/bytes.h"
+#include "base/dump_block.h"
 #include "base/limits.h"
 #include "base/rdb.h"
 #include "command/dump.h"
@@ -13,6 +14,7 @@ struct dump_reader {
     const struct container_limits *limits; /* that it is filled by */
     bool bad;
     bool keeps_active_times; /* of streams' consumers: LEVEL_REDIS_7_4 */
+    bool takes_padding;      /* in listpacks: LEVEL_PADDED_LISTPACKS */
     uint64_t room;           /* bytes that packed texts may yet come to, of LIMIT_BULK_BYTES */
     /* A member of a hash or sorted set that waits for what belongs to it. */
     bool has_member;
@@ -41,6 +43,13 @@ static inline struct slice dump_get_text(struct dump_reader *reader, struct buf 
     struct slice text = rdb_get_text(&reader->bytes, scratch, &reader->room);
     reader->bad = reader->bad || reader->bytes.bad;
     return text;
+}
+
+static inline void dump_begin_block(const struct dump_reader *reader, struct dump_block *block,
+                                    enum dump_block_kind kind, struct slice bytes)
+{
+    dump_block_begin(block, kind, bytes);
+    block->takes_padding = reader->takes_padding;
 }
 
 /* Version and CRC of the payload that begins at an offset. */

@@ -141,7 +141,7 @@ static void read_block(struct dump_reader *reader, enum dump_block_kind kind)
     struct slice bytes = dump_get_text(reader, &scratch);
     struct dump_block block;
     struct slice text;
-    dump_block_begin(&block, kind, bytes);
+    dump_begin_block(reader, &block, kind, bytes);
     while (!reader->bad && dump_block_next(&block, &text)) {
         add_text(reader, text);
     }
@@ -230,6 +230,7 @@ enum result dump_read(const struct keyspace *keyspace, struct slice payload, str
     struct dump_reader reader = {
         .bytes = bytes_reader_of(slice_of(payload.bytes, payload.size - DUMP_FOOTER_BYTES)),
         .keeps_active_times = keyspace_level(keyspace) >= LEVEL_REDIS_7_4,
+        .takes_padding = keyspace_level(keyspace) >= LEVEL_PADDED_LISTPACKS,
         .room = LIMIT_BULK_BYTES};
     *out = (struct dump_value){0};
     uint8_t type = bytes_get_u8(&reader.bytes);

@@ -144,7 +144,7 @@ static void read_entry(struct node_reader *node)
 
 static void read_node(struct node_reader *node, struct slice bytes)
 {
-    dump_block_begin(&node->block, DUMP_BLOCK_LISTPACK, bytes);
+    dump_begin_block(node->reader, &node->block, DUMP_BLOCK_LISTPACK, bytes);
     node->live = next_integer(node);
     node->deleted = next_integer(node);
     uint32_t fields_count = next_pairs_count(node);

@@ -25,6 +25,7 @@ enum {
 struct listpack {
     struct buf bytes; /* of its elements */
     uint64_t count;
+    bool pads; /* as Redis 7.0 does, which aborts on the short form: dump_block_is_padded */
 };
 
 /* Ends an element whose bytes were written into the room that was made for it, with its size again:
@@ -34,6 +35,9 @@ static void end_element(struct listpack *pack, uint8_t *element, size_t size)
     uint8_t *at = element + size;
     uint32_t shift = 0;
     while (size >> shift >= 0x80) {
+        shift += 7;
+    }
+    if (pack->pads && dump_block_is_padded(size)) {
         shift += 7;
     }
     *at++ = (uint8_t)(size >> shift);
@@ -131,7 +135,7 @@ static void put_entry(struct node *node, struct stream_entry entry)
 
 static void put_node(struct buf *out, struct node *node)
 {
-    struct listpack pack = {.count = 0};
+    struct listpack pack = {.pads = node->entries.pads};
     struct slice field;
     struct slice value;
     put_integer(&pack, node->entries_count);
@@ -159,10 +163,10 @@ static void put_node(struct buf *out, struct node *node)
 }
 
 /* Returns the number of nodes written. A node whose entries are all trimmed is left out. */
-static uint64_t put_entries(struct buf *out, const struct stream *stream)
+static uint64_t put_entries(struct buf *out, const struct stream *stream, bool pads)
 {
     uint64_t nodes_count = 0;
-    struct node node = {.entries_count = 0};
+    struct node node = {.entries.pads = pads};
     struct stream_walk walk;
     struct stream_entry entry;
     stream_walk_begin(&walk, stream, STREAM_ID_MIN, STREAM_ID_MAX, false);
@@ -224,16 +228,16 @@ static void put_group(struct buf *out, const struct stream_group *group)
     }
 }
 
-static void put_stream(struct buf *out, const struct container *container, bool counts_empty_nodes)
+static void put_stream(struct buf *out, const struct container *container, bool is_former)
 {
     const struct stream *stream = stream_of_const(container);
     const struct stream_head *head = stream_head(stream);
     /* About what it needs: a buffer of many megabytes that grows in steps costs as much again. */
     (void)buf_reserve(out, container->bytes);
     size_t begin = buf_size(out);
-    uint64_t nodes_count = put_entries(out, stream);
+    uint64_t nodes_count = put_entries(out, stream, !is_former);
     struct buf count = {0};
-    rdb_put_length(&count, counts_empty_nodes ? stream_nodes_count(stream) : nodes_count);
+    rdb_put_length(&count, is_former ? stream_nodes_count(stream) : nodes_count);
     buf_insert(out, begin, buf_slice(&count).bytes, buf_size(&count));
     buf_deinit(&count);
     rdb_put_length(out, head->length);

@@ -64,7 +64,7 @@ static uint64_t read_packed(const struct timed_reader *timed)
     struct dump_block block;
     struct slice text;
     (void)bytes_get_u64(&reader->bytes);
-    dump_block_begin(&block, DUMP_BLOCK_LISTPACK, dump_get_text(reader, &scratch));
+    dump_begin_block(reader, &block, DUMP_BLOCK_LISTPACK, dump_get_text(reader, &scratch));
     uint64_t count = 0;
     while (!reader->bad && dump_block_next(&block, &text)) {
         int64_t unix_ms = 0;

@@ -62,6 +62,8 @@ ask "${redis[0]}" FUNCTION LOAD $'#!lua name=greetings\nredis.register_function(
 # Of more elements than one row of a snapshot has.
 ask "${redis[0]}" EVAL 'for i = 1, 3000 do redis.call("HSET", "large:h", i, i) redis.call("RPUSH", "large:l", i)
     redis.call("XADD", "large:x", i .. "-1", "n", i) redis.call("ZADD", "large:z", i, i) end' 0
+# Redis 7.0 pads the listpack length after a value of this size.
+ask "${redis[0]}" EVAL 'redis.call("XADD", "padded:x", "*", "f", string.rep("x", 16378), "g", 1)' 0
 check 'redis-cli --rdb gets a file' timeout 30 redis-cli -p "${redis[follower]}" --rdb dump.rdb
 check 'that Redis takes for sound' redis-check-rdb dump.rdb
 redis-server --port "${copies[2]}" --save '' --dir . --dbfilename dump.rdb --logfile copy2 &

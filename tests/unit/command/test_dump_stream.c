@@ -4,8 +4,10 @@
 #include <time.h>
 
 #include "base/crc64.h"
+#include "base/level.h"
 #include "command/dump_internal.h"
 #include "kv/keyspace.h"
+#include "kv/keyspace_limits.h"
 #include "kv/stream.h"
 #include "lib/unit.h"
 
@@ -97,4 +99,39 @@ UNIT_TEST(dump_stream, deleted_entries_cost_no_copy_of_their_fields)
     keyspace_destroy(keyspace);
     buf_deinit(&payload);
     buf_deinit(&field);
+}
+
+static bool is_read(const struct keyspace *keyspace, const struct buf *payload)
+{
+    struct dump_value value;
+    enum result result = dump_read(keyspace, buf_slice(payload), &value);
+    dump_release(&value);
+    return result == RESULT_OK;
+}
+
+UNIT_TEST(dump_stream, padded_lengths_wait_for_their_level)
+{
+    static const uint8_t zeros[16378];
+    const struct slice texts[] = {SLICE_LITERAL("f"), slice_of(zeros, sizeof(zeros))};
+    struct keyspace *keyspace = keyspace_create(1);
+    struct container *container = keyspace_create_container(keyspace, VALUE_TYPE_STREAM);
+    const struct value value = {.type = VALUE_TYPE_STREAM, .container = container};
+    struct buf former = {0};
+    struct buf padded = {0};
+    stream_append(stream_of(container), (struct stream_id){1, 1}, texts, 1,
+                  keyspace_limits(keyspace));
+    dump_write_former_stream(&value, &former);
+    dump_write(&value, 0, &padded);
+    CU_ASSERT_EQUAL(buf_size(&padded), buf_size(&former) + 1);
+
+    keyspace_set_settings(keyspace, LEVEL_PADDED_LISTPACKS - 1, 0);
+    CU_ASSERT_TRUE(is_read(keyspace, &former));
+    CU_ASSERT_FALSE(is_read(keyspace, &padded));
+    keyspace_set_settings(keyspace, LEVEL_PADDED_LISTPACKS, 0);
+    CU_ASSERT_TRUE(is_read(keyspace, &former));
+    CU_ASSERT_TRUE(is_read(keyspace, &padded));
+    container_free(container);
+    keyspace_destroy(keyspace);
+    buf_deinit(&former);
+    buf_deinit(&padded);
 }
