@@ -12,6 +12,7 @@
 #include "cli/import_aof.h"
 #include "cli/import_load.h"
 #include "cli/import_parts.h"
+#include "cli/import_rewrite.h"
 
 enum {
     ANSWER_SECONDS = 30,
@@ -242,11 +243,16 @@ static void check_commands(struct check *check, struct slice commands)
 {
     struct import_aof aof;
     struct resp_command command;
+    struct import_rewrite rewrite = {.note = NULL};
     import_aof_begin(&aof, commands);
     while (import_aof_next(&aof, &command)) {
+        const struct resp_command *sent = import_rewrite(&rewrite, &command);
         check->needs_transactions = true;
-        check_command(check, &command, aof.database);
+        if (sent != NULL) {
+            check_command(check, sent, aof.database);
+        }
     }
+    import_rewrite_free(&rewrite);
     import_aof_end(&aof);
 }
 

@@ -19,6 +19,14 @@ static const char too_large_element[] = "an element exceeds one write; see reque
  */
 enum { PAYLOAD_VERSION = 11, PAYLOAD_VERSION_TIMED = 12, PAYLOAD_EXTRA_BYTES = 11 };
 
+void import_put_footer(struct buf *out, size_t begin)
+{
+    uint8_t type = buf_size(out) > begin ? buf_slice(out).bytes[begin] : RDB_STRING;
+    bool is_timed = type == RDB_HASH_TIMED || type == RDB_HASH_TIMED_LISTPACK;
+    bytes_put_u16(out, is_timed ? PAYLOAD_VERSION_TIMED : PAYLOAD_VERSION);
+    bytes_put_u64(out, crc64(slice_of(buf_slice(out).bytes + begin, buf_size(out) - begin)));
+}
+
 void import_put_restore(struct buf *out, const struct import_rdb_item *item)
 {
     struct reply writer = {.out = out, .protocol = REPLY_RESP2};
@@ -30,8 +38,7 @@ void import_put_restore(struct buf *out, const struct import_rdb_item *item)
     size_t begin = buf_size(out);
     bytes_put_u8(out, item->type);
     buf_append_slice(out, item->value);
-    bytes_put_u16(out, item->type >= RDB_HASH_TIMED ? PAYLOAD_VERSION_TIMED : PAYLOAD_VERSION);
-    bytes_put_u64(out, crc64(slice_of(buf_slice(out).bytes + begin, buf_size(out) - begin)));
+    import_put_footer(out, begin);
     reply_bulk_end(&writer, bulk);
     reply_bulk_string(&writer, "REPLACE");
     reply_bulk_string(&writer, "ABSTTL");
@@ -128,26 +135,15 @@ static enum ctl_exit take_item(struct import_target *target, const struct import
     return CTL_OK;
 }
 
-/* Prints each kind of note once. shown holds those that were printed. */
-static void print_note(struct import_report *report, const char *note, struct buf *shown)
-{
-    struct slice all = buf_slice(shown);
-    if (all.size == 0 || memmem(all.bytes, all.size, note, strlen(note)) == NULL) {
-        buf_append_slice(shown, slice_of_string(note));
-        import_report_say(report, "note: %s", note);
-    }
-}
-
 enum ctl_exit import_load(struct import_target *target, struct slice file,
                           struct import_picks *picks, uint64_t before, uint64_t total)
 {
     struct import_rdb rdb;
     struct import_rdb_item item;
-    struct buf notes = {0};
     enum ctl_exit answer = import_rdb_begin(&rdb, file) ? CTL_OK : CTL_NO;
     while (answer == CTL_OK && import_rdb_next(&rdb, &item) < IMPORT_RDB_END) {
         if (item.note != NULL) {
-            print_note(target->report, item.note, &notes);
+            import_report_note(target->report, item.note);
         }
         answer = take_item(target, &item, picks);
         if (answer == CTL_OK && import_target_is_full(target)) {
@@ -158,6 +154,5 @@ enum ctl_exit import_load(struct import_target *target, struct slice file,
         }
     }
     import_rdb_end(&rdb);
-    buf_deinit(&notes);
     return answer == CTL_OK ? import_target_flush(target) : answer;
 }

@@ -31,6 +31,9 @@ struct import_plan import_load_plan(const struct import_target *target,
 /* Whether the RESTORE of a key is small enough for the cluster. */
 bool import_restore_fits(const struct import_target *target, const struct import_rdb_item *item);
 
+/* Ends the payload at offset begin with a version that the cluster reads, and with its checksum. */
+void import_put_footer(struct buf *out, size_t begin);
+
 /* Appends "RESTORE key time payload REPLACE ABSTTL": the payload is the value as the file has it,
  * with the version and the checksum that belong behind it. */
 void import_put_restore(struct buf *out, const struct import_rdb_item *item);

@@ -100,7 +100,17 @@ bool import_report_has_lost(const struct import_report *report, uint64_t databas
 void import_report_clear(struct import_report *report)
 {
     buf_deinit(&report->names);
+    buf_deinit(&report->notes);
     *report = (struct import_report){.keys = 0};
+}
+
+void import_report_note(struct import_report *report, const char *note)
+{
+    struct slice all = buf_slice(&report->notes);
+    if (all.size == 0 || memmem(all.bytes, all.size, note, strlen(note)) == NULL) {
+        buf_append_slice(&report->notes, slice_of_string(note));
+        import_report_say(report, "note: %s", note);
+    }
 }
 
 void import_report_begin(struct import_report *report, uint64_t done)

@@ -26,6 +26,7 @@ struct import_report {
     struct import_reason reasons[IMPORT_REASONS_MAX];
     uint32_t reasons_count;
     struct buf names; /* of what is lost: database (varint) and name, the first MiB of them */
+    struct buf notes; /* those that were printed */
     int64_t shown_ms; /* when progress was last told */
     int64_t begun_ms;
     uint64_t begun_at; /* how much was done then */
@@ -52,6 +53,9 @@ void import_report_end_line(struct import_report *report);
 /* A line of its own on standard error. */
 void import_report_say(struct import_report *report, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* Prints a note on what the import changes or leaves out, unless it was printed before. */
+void import_report_note(struct import_report *report, const char *note);
 
 /* From here on progress is counted, and the rate with it. */
 void import_report_begin(struct import_report *report, uint64_t done);

@@ -1,7 +1,7 @@
 /* import_stream.c -- see import_stream.h.
  *
- * Commands are sent on as they are, but for a LIMIT that means nothing. SELECT is followed. MULTI
- * and EXEC fall away, as each batch is a transaction itself (import_target.h) and none ends between
+ * Commands are sent in the form that import_rewrite.h gives them. SELECT is followed. MULTI and
+ * EXEC fall away, as each batch is a transaction itself (import_target.h) and none ends between
  * them.
  */
 #include "cli/import_stream.h"
@@ -20,6 +20,7 @@ void import_stream_end(struct import_stream *stream)
 {
     resp_parser_destroy(stream->parser);
     stream->parser = NULL;
+    import_rewrite_free(&stream->rewrite);
 }
 
 /* "#TS:1700000000": an append-only file may note the time. */
@@ -152,52 +153,28 @@ static const char *find_obstacle(uint64_t database, const struct import_target *
     return database >= LIMIT_DATABASES ? import_no_such_database : NULL;
 }
 
-/* Redis writes "MAXLEN ~ 100 LIMIT 10" down as "MAXLEN = 130 LIMIT 10", and takes that from no
- * client. Returns where such a LIMIT stands; 0: nowhere. */
-static uint32_t find_idle_limit(const struct resp_command *command)
+static void put_command(struct reply *writer, const struct resp_command *command)
 {
-    const struct slice *words = command->arguments;
-    bool is_exact = false;
-    uint32_t limit = 0;
-    if (!slice_is_word(words[0], "xadd") && !slice_is_word(words[0], "xtrim")) {
-        return 0;
-    }
-    for (uint32_t at = 2; at + 1 < command->arguments_count; at++) {
-        if (slice_is_word(words[at], "maxlen") || slice_is_word(words[at], "minid")) {
-            is_exact = slice_is_word(words[at + 1], "=");
-            at += is_exact || slice_is_word(words[at + 1], "~") ? 2 : 1;
-        } else if (slice_is_word(words[at], "limit")) {
-            limit = at++;
-        } else if (!slice_is_word(words[at], "nomkstream")) {
-            break;
-        }
-    }
-    return is_exact ? limit : 0;
-}
-
-static void put_command(struct buf *out, const struct resp_command *command, struct slice bytes)
-{
-    uint32_t limit = find_idle_limit(command);
-    if (limit == 0) {
-        buf_append(out, bytes.bytes, command->consumed);
-        return;
-    }
-    struct reply writer = {.out = out, .protocol = REPLY_RESP2};
-    reply_array(&writer, command->arguments_count - 2);
+    reply_array(writer, command->arguments_count);
     for (uint32_t i = 0; i < command->arguments_count; i++) {
-        if (i != limit && i != limit + 1) {
-            reply_bulk(&writer, command->arguments[i]);
-        }
+        reply_bulk(writer, command->arguments[i]);
     }
 }
 
 static void send_command(struct import_stream *stream, struct import_target *target,
-                         const struct resp_command *command, struct slice bytes)
+                         const struct resp_command *original)
 {
-    const struct slice *words = command->arguments;
-    enum route route = target->has_only ? route_of(stream, command, target->only) : ROUTE_SEND;
+    const struct resp_command *command = import_rewrite(&stream->rewrite, original);
+    const struct slice *words = original->arguments;
+    enum route route = target->has_only ? route_of(stream, original, target->only) : ROUTE_SEND;
     stream->is_lost |= route == ROUTE_LOST;
     if (route == ROUTE_SKIP || route == ROUTE_LOST) {
+        return;
+    }
+    if (stream->rewrite.note != NULL) {
+        import_report_note(target->report, stream->rewrite.note);
+    }
+    if (command == NULL) {
         return;
     }
     bool needs_database = route != ROUTE_LOAD_SCRIPT && !is_global(words[0]);
@@ -212,7 +189,7 @@ static void send_command(struct import_stream *stream, struct import_target *tar
     struct reply writer = {.out = import_target_add(target, database, &target->report->commands),
                            .protocol = REPLY_RESP2};
     if (route == ROUTE_SEND) {
-        put_command(writer.out, command, bytes);
+        put_command(&writer, command);
         return;
     }
     reply_array(&writer, route == ROUTE_DELETE ? 2 : 3);
@@ -239,7 +216,7 @@ enum parse import_stream_take(struct import_stream *stream, struct import_target
     }
     *consumed = command.consumed;
     if (command.arguments_count > 0 && !follow(stream, &command) && target != NULL) {
-        send_command(stream, target, &command, bytes);
+        send_command(stream, target, &command);
     }
     return PARSE_DONE;
 }

@@ -3,11 +3,13 @@
 #ifndef QUORUM_CLI_IMPORT_STREAM_H
 #define QUORUM_CLI_IMPORT_STREAM_H
 
+#include "cli/import_rewrite.h"
 #include "cli/import_target.h"
 #include "wire/resp_parser.h"
 
 struct import_stream {
     struct resp_parser *parser;
+    struct import_rewrite rewrite;
     uint64_t database;
     bool is_in_transaction; /* between MULTI and EXEC: the batch may not end here */
     bool is_lost; /* one database is wanted, and a command may have brought keys from another */

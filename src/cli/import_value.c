@@ -235,6 +235,9 @@ static uint8_t convert_hash(uint32_t type, struct slice value, struct buf *out)
 
 /* ---- Conversion ---- */
 
+const char import_note_producers[] =
+    "the IDs of idempotent stream producers (XADD IDMP) are not imported";
+
 static void convert_stream(uint32_t type, struct slice value, struct buf *scratch,
                            struct import_value *out)
 {
@@ -244,7 +247,7 @@ static void convert_stream(uint32_t type, struct slice value, struct buf *scratc
     if (stream.has_released) {
         out->note = "stream entries that XNACK released are pending for the consumer \"\"";
     } else if (stream.has_producers) {
-        out->note = "the IDs of idempotent stream producers (XADD IDMP) are not imported";
+        out->note = import_note_producers;
     }
     if (was_miscounted || type > RDB_STREAM_3) {
         import_entries_put(scratch, &stream, NULL);

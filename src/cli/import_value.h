@@ -37,6 +37,9 @@ void import_value_skip_module(struct bytes_reader *reader);
 /* Reads the number by which a module calls itself: nine characters, and ten bits of a version. */
 void import_value_module_name(uint64_t id, char out[10]);
 
+/* The note for a stream that loses its idempotent producers. */
+extern const char import_note_producers[];
+
 /* A value as RESTORE reads it. */
 struct import_value {
     uint8_t type;       /* enum rdb_type */

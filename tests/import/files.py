@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from inputs import YEAR_2100_MS, aof, call, key, length, library, listpack, rdb, redis_server
-from inputs import string, text
+from inputs import payload, string, text
 from nodes import PATIENCE_SECONDS, Client, Cluster, environment, wait_until
 
 PRICE = "redis.register_function('price', function() return %d end)"
@@ -341,11 +341,11 @@ def describe_stream(client: Client, name: bytes, has_times: bool) -> list[Any]:
     return facts
 
 
-def describe(client: Client, name: bytes) -> Any:
+def describe(client: Client, name: bytes, has_times: bool) -> Any:
     """All that a key holds, in a form that Redis and Quorum share."""
     kind = call(client, "TYPE", name)
     if kind == b"stream":
-        value: Any = describe_stream(client, name, name != b"busy")
+        value: Any = describe_stream(client, name, has_times and name != b"busy")
     elif kind == b"hash":
         flat = call(client, "HGETALL", name)
         value = dict(zip(flat[::2], flat[1::2]))
@@ -359,11 +359,12 @@ def describe(client: Client, name: bytes) -> Any:
     return kind, value, call(client, "PEXPIRETIME", name)
 
 
-def expect_same(rig: Rig, source: Client) -> None:
+def expect_same(rig: Rig, source: Client, has_times: bool = True) -> None:
     names = sorted(call(source, "KEYS", "*"))
     assert names and rig.keys() == b" ".join(names).decode(), rig.keys()
     for name in names:
-        assert describe(rig.client, name) == describe(source, name), f"{name!r} differs"
+        ours, theirs = describe(rig.client, name, has_times), describe(source, name, has_times)
+        assert ours == theirs, f"{name!r} differs: {str(ours)[:300]} != {str(theirs)[:300]}"
 
 
 def large_values_come_in_parts(rig: Rig) -> None:
@@ -441,6 +442,85 @@ def several_nodes_take_less_in_one_write(rig: Rig) -> None:
         assert call(client, "LRANGE", "list", 0, -1) == pieces * 2
 
 
+# ---- What a server accepts only from its master ----
+
+
+def replay_equals_that_of_redis(rig: Rig) -> None:
+    """Each time in the past is followed by a command that needs the key."""
+    commands: list[str | list[bytes]] = [f"XADD s 1-{i} f v" for i in range(1, 9)]
+    commands += [
+        "XADD s MAXLEN = 7 LIMIT 100 LIMIT 1 2-0 f v",
+        "XADD s LIMIT 1 NOMKSTREAM MINID = 1-5 3-0 f v",
+        "XTRIM s MAXLEN = 4 LIMIT 1 LIMIT 1",
+        "XGROUP CREATE s g 0 ENTRIESREAD -1",
+        "XCLAIM s g c 0 2-0 TIME 1000 RETRYCOUNT 3 FORCE JUSTID LASTID 2-0",
+        "XCLAIM s g c 0 1-1 TIME 1000 RETRYCOUNT 3 FORCE JUSTID LASTID 2-0",
+        "XGROUP SETID s g 3-0 ENTRIESREAD 10",
+        "XADD empty MAXLEN 0 0-1 x y",
+        "XSETID empty 0-0 ENTRIESADDED 0 MAXDELETEDID 0-0",
+        "XADD all MINID = 18446744073709551615-18446744073709551615 LIMIT 5 1-1 f v",
+        *("SET set a PXAT 1000", "APPEND set b", "PERSIST set"),
+        *("RPUSH list a", "PEXPIREAT list 1000", "RPUSH list b", "PERSIST list"),
+        [b"RESTORE", b"restored", b"1000", payload(b"\0\1a", 10), b"ABSTTL", b"IDLETIME", b"5"],
+        [b"RESTORE-ASKING", b"migrated", b"0", payload(b"\0\1a", 10)],
+        *("PERSIST restored", "SET far v PXAT 9223372036854775806", "SET gone v PXAT 1000"),
+        *("PFADD log a b", "PFCOUNT log", "PFDEBUG TODENSE log", "PFMERGE merged log"),
+    ]
+    rig.write("appendonly.aof", aof(*commands))
+    rig.fill()
+    rig.run("import appendonly.aof --force", 0, f"{len(commands)} changes")
+    with redis_server(rig.directory, "--appendonly", "yes") as (source, _):
+        expect_same(rig, source, has_times=False)
+
+
+def commands_of_later_servers_arrive(rig: Rig) -> None:
+    valkey = b"\x16\1\1f\1v" + struct.pack("<q", YEAR_2100_MS)
+    producers = b"\x1a" + stream(2, bytes([5, 0, 0, 0, 2, 0, 16, 16, 0, 0, 0]))
+    commands: list[str | list[bytes]] = [
+        [b"FUNCTION", b"RESTORE", payload(b"", 80), b"FLUSH"],
+        [b"FUNCTION", b"RESTORE", payload(library("later", PRICE % 8), 80)],
+        [b"RESTORE", b"valkey", b"0", payload(valkey, 80)],
+        [b"RESTORE", b"s", b"0", payload(producers, 13)],
+        *("XCFGSET s IDMP-MAXSIZE 5", "XIDMPRECORD s p i 5-1"),
+        "XADD s KEEPREF IDMP p j MAXLEN = 2 LIMIT 1 6-0 f v",
+        *("HSETEX h NX PXAT 1000 FIELDS 2 a 1 gone 1", "HINCRBY h a 1", "HPERSIST h FIELDS 1 a"),
+        *("HSETEX h FIELDS 1 b 3 PXAT 1000", f"HPEXPIREAT h {YEAR_2100_MS} FIELDS 1 b XX"),
+    ]
+    rig.write("input", aof(*commands))
+    rig.fill()
+    rig.run("import input --force", 0, "note: the IDs of idempotent stream producers")
+    assert rig("FCALL", "price", 0) == 8
+    assert rig("HPEXPIRETIME", "valkey", "FIELDS", 1, "f") == [YEAR_2100_MS]
+    assert [entry[0] for entry in rig("XRANGE", "s", "-", "+")] == [b"5-1", b"6-0"]
+    assert rig("HMGET", "h", "a", "b", "gone") == [b"2", b"3", None]
+    assert rig("HPEXPIRETIME", "h", "FIELDS", 2, "a", "b") == [-1, YEAR_2100_MS]
+    rig.empty()
+    damaged = payload(b"\0\1a", 80).replace(b"a", b"b", 1)
+    rig.load(aof([b"RESTORE", b"k", b"0", damaged]), 1, "checksum")
+    assert rig.keys() == ""
+
+
+def padded_listpacks_go_both_ways(rig: Rig) -> None:
+    """Redis 7.0 pads the length after an element of 2^14 - 1 or 2^21 - 1 bytes."""
+    options = ["--sanitize-dump-payload", "yes"]
+    options += [f"--{kind}-max-listpack-value 4000000" for kind in ("hash", "zset")]
+    with redis_server(rig.directory, *" ".join(options).split()) as (source, _):
+        for size in (122, 125, 16377, 16378, 16379, 2097146):
+            word = b"x" * size
+            call(source, "XADD", f"stream{size}", "1-1", word, word)
+            call(source, "XADD", f"stream{size}", "1-2", "f", word, word, "v")
+            call(source, "RPUSH", f"list{size}", word, "next")
+            call(source, "HSET", f"hash{size}", word, word, "f", "v")
+            call(source, "ZADD", f"zset{size}", 1, word, 2, "next")
+        names = call(source, "KEYS", "*")
+        for name in names:
+            rig("RESTORE", name, 0, call(source, "DUMP", name))
+        expect_same(rig, source)
+        for name in names:
+            call(source, "RESTORE", name, 0, rig("DUMP", name), "REPLACE")
+        expect_same(rig, source)
+
+
 TESTS = [
     bad_input_removes_nothing,
     what_the_cluster_would_refuse_removes_nothing,
@@ -455,6 +535,9 @@ TESTS = [
     a_failed_part_leaves_the_old_value,
     large_commands_come_in_parts,
     several_nodes_take_less_in_one_write,
+    replay_equals_that_of_redis,
+    commands_of_later_servers_arrive,
+    padded_listpacks_go_both_ways,
 ]
 
 

@@ -49,6 +49,16 @@ def rdb(*items: bytes, header: bytes = b"REDIS0011") -> bytes:
     return header + b"".join(items) + b"\xff" + bytes(8)
 
 
+def payload(body: bytes, version: int) -> bytes:
+    """As DUMP writes it: with the RDB version and a CRC-64."""
+    data, crc = body + struct.pack("<H", version), 0
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x95AC9329AC4BC9B5 if crc & 1 else 0)
+    return data + struct.pack("<Q", crc)
+
+
 def aof(*commands: str | list[bytes]) -> bytes:
     return b"".join(resp.encode(c.encode().split() if isinstance(c, str) else c) for c in commands)
 

@@ -181,6 +181,49 @@ UNIT_TEST(import_stream, a_database_filter_considers_every_command)
     }
 }
 
+UNIT_TEST(import_stream, forms_that_only_a_master_may_send_are_rewritten)
+{
+    static const struct {
+        const char *stream;
+        const char *sent; /* NULL: unchanged */
+    } cases[] = {
+        {"XADD s MAXLEN = 5 LIMIT 9 LIMIT 1 1-1 f v", "XADD s MAXLEN = 5 1-1 f v"},
+        {"xadd s limit 9 nomkstream minid = 1-0 1-1 limit 2",
+         "xadd s nomkstream minid = 1-0 1-1 limit 2"},
+        {"XADD s KEEPREF MAXLEN = 5 LIMIT 9 1-1 f v", "XADD s KEEPREF MAXLEN = 5 1-1 f v"},
+        {"XTRIM limit MAXLEN = 5 ACKED LIMIT 9", "XTRIM limit MAXLEN = 5 ACKED"},
+        {"XTRIM s DELREF LIMIT 0 MINID = 5", "XTRIM s DELREF MINID = 5"},
+        {"XTRIM s MAXLEN ~ 1 MAXLEN = 5", "XTRIM s MAXLEN = 5"},
+        {"XADD s IDMP limit acked MAXLEN = 5 LIMIT 9 1-1 f v", "XADD s MAXLEN = 5 1-1 f v"},
+        {"XADD s IDMPAUTO p 1-1 idmp v", "XADD s 1-1 idmp v"},
+        {"XCFGSET s IDMP-MAXSIZE 5;XIDMPRECORD s p i 1-1;XLEN s", "XLEN s"},
+        {"HSETEX h NX PXAT 5 FIELDS 1 nx xx", "HSETEX h PXAT 5 FIELDS 1 nx xx"},
+        {"HSETEX h FXX FIELDS 1 fields 1 PXAT 5", "HSETEX h FXX PXAT 5 FIELDS 1 fields 1"},
+        {"HPEXPIREAT fields 5 FIELDS 2 a b NX", "HPEXPIREAT fields 5 NX FIELDS 2 a b"},
+        {"RESTORE-ASKING k 0 damaged-payload REPLACE", "RESTORE k 0 damaged-payload REPLACE"},
+        {"XTRIM s MAXLEN ~ 5 LIMIT 9;XTRIM s LIMIT 9;XTRIM s MAXLEN =;XADD s IDMP p", NULL},
+        {"HSETEX h FIELDS 2 f v;HSETEX h FIELDS;HPEXPIREAT h 5 FIELDS x;HSETEX h NX", NULL},
+        {"RESTORE k 0;RESTORE k 0 x;FUNCTION RESTORE damaged-payload", NULL},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct buf input = {0};
+        struct buf sent = {0};
+        begin();
+        target.bulk_max = 100;
+        encode(cases[i].stream, &input);
+        encode("SELECT 0", &sent);
+        encode(cases[i].sent == NULL ? cases[i].stream : cases[i].sent, &sent);
+        buf_append_byte(&sent, '\0');
+        if (!gives(buf_slice(&input), (const char *)buf_slice(&sent).bytes)) {
+            (void)fprintf(stderr, "wrong: %s\n", cases[i].stream);
+            CU_FAIL("a command is rewritten wrongly");
+        }
+        buf_deinit(&input);
+        buf_deinit(&sent);
+        end();
+    }
+}
+
 UNIT_TEST(import_stream, flushall_counts_from_a_database_that_no_cluster_has)
 {
     begin();
