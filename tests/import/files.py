@@ -11,13 +11,13 @@ import shutil
 import struct
 import subprocess
 import sys
-import traceback
 from pathlib import Path
 from typing import Any
 
 from inputs import YEAR_2100_MS, aof, call, key, length, library, listpack, rdb, redis_server
 from inputs import payload, string, text
 from nodes import PATIENCE_SECONDS, Client, Cluster, environment, wait_until
+from runner import run_tests
 
 PRICE = "redis.register_function('price', function() return %d end)"
 GOOD = rdb(string(b"a"), string(b"b"))
@@ -541,21 +541,7 @@ TESTS = [
 ]
 
 
-def main() -> int:
-    chosen = [test for test in TESTS if test.__name__ in sys.argv[2:] or len(sys.argv) == 2]
-    failed = 0
-    with Cluster(Path(sys.argv[1]).resolve(), 1) as cluster:
-        wait_until("functions work", lambda: cluster.clients[0].text("FUNCTION", "FLUSH") == "OK")
-        for test in chosen:
-            try:
-                test(Rig(cluster, test.__name__))
-                print(f"  ok: {test.__name__}", flush=True)
-            except Exception:
-                failed += 1
-                print(f"  FAILED: {test.__name__}\n{traceback.format_exc()}", flush=True)
-    print(f"{len(chosen) - failed} passed, {failed} failed")
-    return 1 if failed > 0 or not chosen else 0
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    with Cluster(Path(sys.argv[1]).resolve(), 1) as shared:
+        wait_until("functions work", lambda: shared.clients[0].text("FUNCTION", "FLUSH") == "OK")
+        sys.exit(run_tests(TESTS, lambda test: test(Rig(shared, test.__name__))))

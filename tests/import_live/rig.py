@@ -8,7 +8,6 @@ import subprocess
 import sys
 import tempfile
 import threading
-import traceback
 from pathlib import Path
 from typing import Any, Callable, Iterator
 
@@ -19,21 +18,6 @@ from nodes import (PATIENCE_SECONDS, Client, Cluster, environment, free_ports, r
 
 SUCCESS = "Nothing is missing: move the clients now."
 BACKLOG_BYTES = 16384
-
-
-def run_tests(tests: list[Any], names: list[str], run: Callable[[Any], None]) -> int:
-    """Runs the named tests, or all of them. Prints the counts, and returns the exit status."""
-    results = []
-    for test in (test for test in tests if test.__name__ in names or not names):
-        try:
-            run(test)
-            results.append(f"  ok: {test.__name__}")
-        except Exception:
-            results.append(f"  FAILED: {test.__name__}\n{traceback.format_exc()}")
-        print(results[-1], flush=True)
-    passed = sum(result.startswith("  ok") for result in results)
-    print(f"{passed} passed, {len(results) - passed} failed")
-    return 0 if 0 < passed == len(results) else 1
 
 
 def ask(port: int, *lines: str | list[str]) -> Any:

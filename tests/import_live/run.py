@@ -10,8 +10,9 @@ import sys
 from pathlib import Path
 from typing import Callable
 
-from rig import (Cluster, Import, ask, assert_equal_data, info, mirrored, redis_server, run_tests,
+from rig import (Cluster, Import, ask, assert_equal_data, info, mirrored, redis_server,
                  source_server, wait_until)
+from runner import run_tests
 
 RIGHTS = "~* +psync +replconf +ping +info +client +select +@read"  # as the manual lists them
 LARGE = """for i = 1, 3000 do
@@ -301,4 +302,4 @@ def set_up(test: Callable[[Cluster, int], None], cluster: Cluster) -> None:
 if __name__ == "__main__":
     with Cluster(Path(sys.argv[1]).resolve(), 1) as shared:
         wait_until("scripts run", lambda: shared.clients[0].text("FUNCTION", "FLUSH") == "OK")
-        sys.exit(run_tests(TESTS, sys.argv[2:], lambda test: set_up(test, shared)))
+        sys.exit(run_tests(TESTS, lambda test: set_up(test, shared)))
