@@ -85,6 +85,23 @@ static void rewrite_trimming(struct import_rewrite *rewrite, const struct resp_c
     copy(rewrite, original, end, UINT32_MAX);
 }
 
+/* ---- XGROUP ---- */
+
+/* A group's count of read entries can overflow in Redis, which then propagates a negative count.
+ * The group still has to move, so the count becomes unknown. */
+static bool rewrite_group(struct import_rewrite *rewrite, const struct resp_command *original)
+{
+    uint32_t last = original->arguments_count - 1;
+    int64_t count = 0;
+    if (last != 6 || !slice_is_word(original->arguments[last - 1], "entriesread") ||
+        !number_parse_int64(original->arguments[last], &count) || count >= 0) {
+        return false;
+    }
+    copy(rewrite, original, 0, last);
+    add(rewrite, SLICE_LITERAL("-1"));
+    return true;
+}
+
 /* ---- Hash fields ---- */
 
 static void copy_field_options(struct import_rewrite *rewrite, const struct resp_command *original,
@@ -195,6 +212,9 @@ static bool rewrite_command(struct import_rewrite *rewrite, const struct resp_co
     if (slice_is_word(verb, "xadd") || slice_is_word(verb, "xtrim")) {
         rewrite_trimming(rewrite, original);
         return true;
+    }
+    if (slice_is_word(verb, "xgroup")) {
+        return rewrite_group(rewrite, original);
     }
     if (slice_is_word(verb, "xcfgset") || slice_is_word(verb, "xidmprecord")) {
         rewrite->note = import_note_producers; /* both concern nothing else */

@@ -272,7 +272,8 @@ static void note_refusal(struct import_target *target, uint32_t number, const ch
             PARSE_DONE &&
         command.arguments_count > 0) {
         struct slice verb = command.arguments[0];
-        name = command.arguments[command.arguments_count > 1 ? 1 : 0];
+        bool is_group = slice_is_word(verb, "xgroup") && command.arguments_count > 2;
+        name = command.arguments[is_group ? 2 : command.arguments_count > 1];
         if (!slice_is_word(verb, "restore")) {
             (void)snprintf(reason, sizeof(reason), "%.*s: %s",
                            (int)(verb.size > 32 ? 32 : verb.size), (const char *)verb.bytes, error);

@@ -497,6 +497,7 @@ def commands_of_later_servers_arrive(rig: Rig) -> None:
     rig.empty()
     damaged = payload(b"\0\1a", 80).replace(b"a", b"b", 1)
     rig.load(aof([b"RESTORE", b"k", b"0", damaged]), 1, "checksum")
+    rig.load(aof("XGROUP SETID absent g 0"), 1, 'not taken: "absent"')
     assert rig.keys() == ""
 
 
