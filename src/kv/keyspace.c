@@ -58,6 +58,7 @@ void keyspace_bury(struct keyspace *keyspace, struct keyspace *old)
     keyspace->stats.hits += old->stats.hits;
     keyspace->stats.misses += old->stats.misses;
     keyspace->stats.expired_keys += old->stats.expired_keys;
+    keyspace->stats.expired_fields += old->stats.expired_fields;
     keyspace->stats.mutations += old->stats.mutations;
     keyspace->retries.dropped += old->retries.dropped;
     keyspace_set_access(keyspace,

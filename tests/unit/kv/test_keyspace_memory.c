@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "kv/keyspace_snapshot.h"
 #include "kv/value.h"
+#include "kv/keyspace_internal.h"
 #include "lib/unit.h"
 
 /* Keys of 16 bytes with values of size bytes; returns nothing. */
@@ -75,6 +76,18 @@ UNIT_TEST(keyspace_memory, a_buried_keyspace_is_freed_by_housekeeping_in_steps)
     CU_ASSERT(keep_house(keyspace) > 100);
     CU_ASSERT_EQUAL(memory_of(keyspace), own);
     CU_ASSERT_EQUAL(keyspace_keys_count(keyspace, 0), 100);
+    keyspace_destroy(keyspace);
+}
+
+UNIT_TEST(keyspace_memory, counters_of_removals_survive_a_snapshot_install)
+{
+    struct keyspace *old = keyspace_create(1);
+    old->stats.expired_fields = 2;
+    struct keyspace *keyspace = keyspace_create(2);
+    keyspace_bury(keyspace, old);
+    struct keyspace_stats stats;
+    keyspace_get_stats(keyspace, &stats);
+    CU_ASSERT_EQUAL(stats.expired_fields, 2);
     keyspace_destroy(keyspace);
 }
 
