@@ -27,7 +27,7 @@ static void refused(struct executor *executor, const struct command_context *cal
 static void ended(struct executor *executor, const struct command_context *call)
 {
     export_note_message(&executor->export, call);
-    tracking_note_call(executor, call->command);
+    tracking_note_call(executor, call);
     executor_count_command(executor, call->command, call->reply->out, 0, executor->call_begin_us);
     executor->call_end_steps = script_engine_steps(call->scripts);
     if (call->client != NULL) {

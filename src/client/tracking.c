@@ -270,11 +270,24 @@ static void remember_keys(struct tracking *tracking, const struct command_contex
     }
 }
 
-void tracking_note_call(struct executor *executor, const struct command *command)
+static void note_script_read(struct tracking *tracking)
 {
+    if (tracking->script_state == TRACKING_SCRIPT_UNREAD) {
+        remember_declared(tracking);
+        tracking->script_state = TRACKING_SCRIPT_REMEMBERED;
+    } else if (tracking->script_state == TRACKING_SCRIPT_CHANGED) {
+        tracking->script_state = TRACKING_SCRIPT_READS_AGAIN;
+    }
+}
+
+void tracking_note_call(struct executor *executor, const struct command_context *call)
+{
+    struct tracking *tracking = &executor->tracking;
+    const struct command *command = call->command;
     if ((command->flags & COMMAND_FLAG_READONLY) != 0 && command->class == COMMAND_CLASS_WRITE &&
-        executor->tracking.script != NULL) {
-        tracking_note_read(executor, slice_of(NULL, 0)); /* a script's declared keys count */
+        tracking->reader != NULL && tracking->script != NULL) {
+        note_script_read(tracking);
+        remember_keys(tracking, call);
     }
 }
 
@@ -299,14 +312,10 @@ void tracking_note_read(struct executor *executor, struct slice name)
     if (tracking->reader == NULL) {
         return;
     }
-    if (tracking->script == NULL) {
-        remember(tracking, name);
-    } else if (tracking->script_state == TRACKING_SCRIPT_UNREAD) {
-        remember_declared(tracking);
-        tracking->script_state = TRACKING_SCRIPT_REMEMBERED;
-    } else if (tracking->script_state == TRACKING_SCRIPT_CHANGED) {
-        tracking->script_state = TRACKING_SCRIPT_READS_AGAIN;
+    if (tracking->script != NULL) {
+        note_script_read(tracking);
     }
+    remember(tracking, name);
 }
 
 void tracking_tell_later(struct tracking *tracking, struct tracked_key *key)

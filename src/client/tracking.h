@@ -69,8 +69,8 @@ struct tracking_length {
     uint32_t count;
 };
 
-/* What a script reads is remembered under the keys that it declares: at its first read, and once
- * more at its end, if it read after it had changed something. */
+/* The keys that a script reads are remembered, as in Redis 7.2. So are the keys that it declares,
+ * as in Redis 7.0: at its first read, and again at its end if it read after a change. */
 enum tracking_script {
     TRACKING_SCRIPT_UNREAD,
     TRACKING_SCRIPT_REMEMBERED,
@@ -143,7 +143,7 @@ void tracking_end_command(struct executor *executor);
 /* A key was looked up for reading. */
 void tracking_note_read(struct executor *executor, struct slice name);
 /* A script has run a command. */
-void tracking_note_call(struct executor *executor, const struct command *command);
+void tracking_note_call(struct executor *executor, const struct command_context *call);
 /* A key changed; by no client if it expired. */
 void tracking_note_change(struct executor *executor, struct slice name, bool has_expired);
 /* All keys may be other ones. */

@@ -175,8 +175,8 @@ UNIT_TEST(client_tracking, own_changes_are_told_behind_the_reply)
     four_close();
 }
 
-/* The keys that a script declares are remembered when it reads, whatever it reads. */
-UNIT_TEST(client_tracking, scripts_are_tracked_by_what_they_declare)
+/* Redis 7.0 tracks the keys that a script declares, and Redis 7.2 the keys that it reads. */
+UNIT_TEST(client_tracking, scripts_are_tracked_by_what_they_declare_and_read)
 {
     open_four(7);
     EXPECT(0, "CLIENT TRACKING ON", "+OK\r\n");
@@ -184,13 +184,29 @@ UNIT_TEST(client_tracking, scripts_are_tracked_by_what_they_declare)
     EXPECT(0, "EVAL_RO return(redis.call('ping')) 2 a b", "+PONG\r\n");
     CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, 0);
     EXPECT(0, "EVAL_RO return(redis.call('get','x')) 2 a b", "$1\r\n1\r\n");
-    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, 2);
+    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, 3);
     EXPECT(1, "MSET a 1 b 1 x 1", "+OK\r\n");
-    EXPECT_HEARD(0, INVALID("1", KEY("a")) INVALID("1", KEY("b")));
+    EXPECT_HEARD(0, INVALID("1", KEY("a")) INVALID("1", KEY("b")) INVALID("1", KEY("x")));
     EXPECT(0,
            "EVAL redis.call('get','a');redis.call('set','a',2);return(redis.call('get','a')) 1 a",
            "$1\r\n2\r\n" INVALID("1", KEY("a")));
     EXPECT(1, "SET a 3", "+OK\r\n");
+    EXPECT_HEARD(0, INVALID("1", KEY("a")));
+    four_close();
+}
+
+UNIT_TEST(client_tracking, a_key_that_a_script_reads_needs_no_declaration)
+{
+    open_four(7);
+    EXPECT(0, "CLIENT TRACKING ON", "+OK\r\n");
+    EXPECT(0, "EVAL redis.call('get','a');redis.call('set','a',2);return(redis.call('get','a')) 0",
+           "$1\r\n2\r\n" INVALID("1", KEY("a")));
+    EXPECT(1, "SET a 3", "+OK\r\n");
+    EXPECT_HEARD(0, INVALID("1", KEY("a")));
+    /* Only the second run of this script, on the client's node, reaches GET. */
+    EXPECT(0, "EVAL redis.call('pubsub','numpat');return(redis.call('get','a')) 0", "$1\r\n3\r\n");
+    CU_ASSERT_EQUAL(tracking_of(0)->remembered.count, 1);
+    EXPECT(1, "SET a 4", "+OK\r\n");
     EXPECT_HEARD(0, INVALID("1", KEY("a")));
     four_close();
 }

@@ -33,7 +33,7 @@ static const struct {
      "XREAD STREAMS a b 0 0,XREVRANGE a + -"},
 };
 
-enum way { ALONE, IN_TRANSACTION, IN_SCRIPT, WAYS };
+enum way { ALONE, IN_TRANSACTION, IN_SCRIPT, UNDECLARED, WAYS };
 
 static const char *ask(uint32_t client, const char *words)
 {
@@ -47,9 +47,9 @@ static void read_keys(const char *command, enum way way)
         lab_client_say(&four.clients[0], "MULTI");
         lab_client_say(&four.clients[0], command);
         CU_ASSERT_PTR_NOT_NULL(strstr(ask(0, "EXEC"), "+QUEUED\r\n*1\r\n"));
-    } else if (way == IN_SCRIPT) {
-        (void)snprintf(script, sizeof(script), "EVAL return(redis.pcall(unpack(ARGV))) 2 a b %s",
-                       command);
+    } else if (way == IN_SCRIPT || way == UNDECLARED) {
+        (void)snprintf(script, sizeof(script), "EVAL return(redis.pcall(unpack(ARGV))) %s %s",
+                       way == IN_SCRIPT ? "2 a b" : "0", command);
         CU_ASSERT(ask(0, script)[0] != '\0');
     } else {
         CU_ASSERT_PTR_NULL(strstr(ask(0, command), "wrong number"));
