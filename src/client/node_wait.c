@@ -27,6 +27,14 @@ static bool parse_wait(struct session *session, const struct slice *arguments, i
     return true;
 }
 
+/* An HTTP request always gets an answer, so it waits for request-timeout at most. */
+static uint64_t find_deadline_ms(const struct session *session, uint64_t now_ms, int64_t timeout_ms)
+{
+    uint64_t deadline_ms = timeout_ms == 0 ? UINT64_MAX : now_ms + (uint64_t)timeout_ms;
+    uint64_t limit_ms = now_ms + replica_options(session->executor->replica)->request_timeout_ms;
+    return session->kind == SESSION_HTTP && deadline_ms > limit_ms ? limit_ms : deadline_ms;
+}
+
 /* Stalls the session until that is so, or the time is over; the network offers the command again
  * after every turn. */
 static bool waits_on(struct session *session, bool is_enough, int64_t timeout_ms)
@@ -36,8 +44,7 @@ static bool waits_on(struct session *session, bool is_enough, int64_t timeout_ms
     bool is_in_exec = session->requests_count > 0; /* which cannot wait */
     if (!is_enough && !is_overdue && !is_in_exec) {
         copies_watch(session->executor->replica);
-        (void)node_wait_begin(session,
-                              timeout_ms == 0 ? UINT64_MAX : now_ms + (uint64_t)timeout_ms);
+        (void)node_wait_begin(session, find_deadline_ms(session, now_ms, timeout_ms));
         return true;
     }
     node_wait_end(session);

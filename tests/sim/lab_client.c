@@ -44,6 +44,11 @@ void lab_client_open_sentinel(struct lab_client *client, struct lab_node *node)
     open_as(client, node, SESSION_SENTINEL, NULL);
 }
 
+void lab_client_open_http(struct lab_client *client, struct lab_node *node)
+{
+    open_as(client, node, SESSION_HTTP, NULL);
+}
+
 void lab_client_slow_down(struct lab_client *client)
 {
     client->is_slow = true;

@@ -41,6 +41,9 @@ void lab_client_open(struct lab_client *client, struct lab_node *node,
 /* The same by the Sentinel port. */
 void lab_client_open_sentinel(struct lab_client *client, struct lab_node *node);
 
+/* The same as one HTTP request. */
+void lab_client_open_http(struct lab_client *client, struct lab_node *node);
+
 /* From now on it takes only a few replies a turn of its node: the reads behind them are answered
  * that much later. */
 void lab_client_slow_down(struct lab_client *client);

@@ -29,6 +29,25 @@ UNIT_TEST(client_wait, every_node_counts_both_others)
     four_close();
 }
 
+UNIT_TEST(client_wait, an_http_request_waits_no_longer_than_the_request_timeout)
+{
+    static const char *const waits[][2] = {{"WAIT 3 0", ":2\r\n"},
+                                           {"WAIT 3 3600000", ":2\r\n"},
+                                           {"WAITAOF 1 3 0", "*2\r\n:1\r\n:2\r\n"}};
+    struct lab_node *leader = four_open(1);
+    uint64_t timeout_ms = replica_options(leader->replica)->request_timeout_ms;
+    EXPECT(3, "WAIT 3 0", "");
+    for (size_t i = 0; i < sizeof(waits) / sizeof(waits[0]); i++) {
+        struct lab_client request = {0};
+        lab_client_open_http(&request, leader);
+        CU_ASSERT_STRING_EQUAL(lab_client_ask(&request, waits[i][0], timeout_ms - 100), "");
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(&request, 200), waits[i][1]);
+        lab_client_deinit(&request);
+    }
+    EXPECT_HEARD(3, ""); /* a Redis client has no such limit */
+    four_close();
+}
+
 UNIT_TEST(client_wait, a_follower_waits_for_a_member_that_lacks_the_write)
 {
     uint32_t own;
