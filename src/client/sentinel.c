@@ -340,7 +340,8 @@ enum execute_result sentinel_execute(struct session *session, const struct slice
     } else if (command->id == COMMAND_INFO) {
         info(session);
     } else if (!is_shared(command)) {
-        refuse_unknown(session, arguments[0]);
+        refuse_unknown(session,
+                       command->container != NULL ? slice_of_string(command->name) : arguments[0]);
     } else if (command_resolve(arguments, arguments_count, &session->reply) != NULL) {
         session->last_command = command;
         session->is_stalled = !executor_run_node(session, command, arguments, arguments_count);

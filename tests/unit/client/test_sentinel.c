@@ -61,6 +61,7 @@ UNIT_TEST(client_sentinel, describes_itself_and_the_other_sentinels)
         {"SENTINEL", "-ERR unknown subcommand..."},
         {"SENTINEL NOTHING", "-ERR unknown subcommand...NOTHING..."},
         {"NOTHING", "-ERR unknown command 'NOTHING' on the Sentinel port..."},
+        {"CLIENT LIST", "-ERR unknown command 'client|list' on the Sentinel port..."},
         {"SENTINEL FAILOVER other", "-ERR No such master..."},
         {"SENTINEL CONFIG SET x", "-ERR Only SENTINEL CONFIG GET..."},
         {"SENTINEL CONFIG GET announce-ip", "*2\r\n$11\r\nannounce-ip\r\n$8\r\n10.0.0.1\r\n"},
