@@ -122,6 +122,9 @@ static void park(struct blocked_client *client)
             place->key = key;
             place->argument = wait->keys_first + i;
             list_push_back(&key->places, &place->link);
+            if (wait->group != 0 && key->groups_count++ == 0) {
+                blocked->group_keys++;
+            }
         }
     }
     uint64_t timeout_ms = (uint64_t)wait->timeout_ms;
@@ -161,6 +164,9 @@ void blocked_leave(struct session *session)
     }
     for (uint32_t i = 0; i < client->places_count; i++) {
         list_remove(&client->places[i].link);
+        if (client->wait.group != 0 && --client->places[i].key->groups_count == 0) {
+            blocked->group_keys--;
+        }
         blocked_key_table_settle(&blocked->keys, client->places[i].key);
     }
     blocked_timers_remove(blocked, client);

@@ -49,6 +49,7 @@ struct blocked {
     uint32_t clients_count; /* parked ones, those with a try under way included */
     uint64_t bytes;         /* of the arguments held */
     uint32_t groups_count;  /* clients that wait in XREADGROUP, among clients_count */
+    uint32_t group_keys;    /* keys for which those clients wait */
     uint64_t hearings;      /* calls of blocked_hear that had events */
     uint64_t announced_to;  /* the leader that knows of those who wait in XREAD */
 };

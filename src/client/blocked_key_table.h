@@ -23,6 +23,7 @@ struct blocked_key {
     struct list places;     /* of blocked_place, oldest first */
     struct list ready_link; /* of those to be looked at */
     uint32_t tries;         /* under way */
+    uint32_t groups_count;  /* places of clients that wait in XREADGROUP */
     uint32_t database;
     uint64_t served_in; /* the call of blocked_hear that served its clients last */
     struct slice name;  /* in the same allocation */

@@ -115,6 +115,28 @@ UNIT_TEST(client_redis_version, client_kill_maxage_closes_connections_of_that_ag
     four_close();
 }
 
+UNIT_TEST(client_redis_version, info_counts_the_keys_whose_deletion_unblocks_a_client)
+{
+    (void)four_open(6);
+    struct lab_client second = {0};
+    lab_client_open(&second, &four.lab.nodes[0], NULL);
+    EXPECT(0, "XGROUP CREATE s g $ MKSTREAM", "+OK\r\n");
+    EXPECT(0, "XGROUP CREATE t g $ MKSTREAM", "+OK\r\n");
+    EXPECT(3, "XREAD BLOCK 0 STREAMS s $", "");
+    EXPECT_PART(0, "INFO clients", "blocking_keys:1\r\ntotal_blocking_keys_on_nokey:0\r\n");
+    (void)lab_client_ask(&second, "XREADGROUP GROUP g c BLOCK 0 STREAMS s s > >", 100);
+    EXPECT_PART(0, "INFO clients", "blocking_keys:1\r\ntotal_blocking_keys_on_nokey:1\r\n");
+    lab_client_deinit(&four.clients[3]);
+    lab_client_open(&four.clients[3], &four.lab.nodes[0], NULL);
+    EXPECT(3, "XREADGROUP GROUP g d BLOCK 0 STREAMS s t > >", "");
+    EXPECT_PART(0, "INFO clients", "total_blocking_keys_on_nokey:2\r\n");
+    EXPECT(1, "DEL t", ":1\r\n");
+    EXPECT_PART(0, "INFO clients", "total_blocking_keys_on_nokey:1\r\n");
+    lab_client_deinit(&second);
+    EXPECT_PART(0, "INFO clients", "total_blocking_keys_on_nokey:0\r\n");
+    four_close();
+}
+
 UNIT_TEST(client_redis_version, info_and_client_list_have_the_fields_of_7_4)
 {
     (void)four_open(6);
