@@ -253,6 +253,7 @@ static void stats_section(struct info *info)
          (u64)stats.expired_keys, (u64)info->figures.evicted_keys,
          (u64)info->executor->client_memory.evicted_clients);
     LINE("expired_subkeys:%llu\r\n", (u64)stats.expired_fields);
+    LINE("evicted_scripts:%llu\r\n", (u64)stats.evicted_scripts);
     LINE("client_query_buffer_limit_disconnections:%llu\r\n", (u64)facts->query_limit_closes);
     LINE("client_output_buffer_limit_disconnections:%llu\r\n", (u64)facts->output_limit_closes);
     LINE("expiry_paused_ms:%lld\r\n",

@@ -156,6 +156,7 @@ void script_store_note(struct keyspace *keyspace, const char digest[SCRIPT_DIGES
         struct slice gone = slice_of(oldest.text, KEY_BYTES);
         if (has_letter(keyspace, gone, AGING)) {
             (void)keyspace_delete(keyspace, KEYSPACE_LIBRARY, gone);
+            keyspace_count_evicted_script(keyspace);
         }
     }
     age_one(keyspace);

@@ -59,6 +59,7 @@ void keyspace_bury(struct keyspace *keyspace, struct keyspace *old)
     keyspace->stats.misses += old->stats.misses;
     keyspace->stats.expired_keys += old->stats.expired_keys;
     keyspace->stats.expired_fields += old->stats.expired_fields;
+    keyspace->stats.evicted_scripts += old->stats.evicted_scripts;
     keyspace->stats.mutations += old->stats.mutations;
     keyspace->retries.dropped += old->retries.dropped;
     keyspace_set_access(keyspace,
@@ -374,7 +375,13 @@ void keyspace_reset_stats(struct keyspace *keyspace)
     keyspace->stats.misses = 0;
     keyspace->stats.expired_keys = 0;
     keyspace->stats.expired_fields = 0;
+    keyspace->stats.evicted_scripts = 0;
     keyspace->garbage.containers_freed = 0;
+}
+
+void keyspace_count_evicted_script(struct keyspace *keyspace)
+{
+    keyspace->stats.evicted_scripts++;
 }
 
 void keyspace_set_access(struct keyspace *keyspace, const struct keyspace_access *access)

@@ -137,10 +137,12 @@ struct keyspace_stats {
     uint64_t mutations;      /* changes since the start (rdb_changes_since_last_save) */
     uint64_t containers_to_free; /* of many elements, removed and still in memory */
     uint64_t containers_freed;   /* after they had waited for it */
+    uint64_t evicted_scripts;    /* removed from the script cache to make room */
 };
 void keyspace_get_stats(const struct keyspace *keyspace, struct keyspace_stats *out);
-/* CONFIG RESETSTAT: hits, misses, expired and freed. */
+/* CONFIG RESETSTAT: hits, misses, expired, evicted and freed. */
 void keyspace_reset_stats(struct keyspace *keyspace);
+void keyspace_count_evicted_script(struct keyspace *keyspace);
 
 /* Bytes of keys, values and tables that only removing keys would give back: memory_bytes without
  * what is on its way out, what snapshots need for a while, and stored replies that have their own

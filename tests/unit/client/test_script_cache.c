@@ -1,5 +1,6 @@
 /* test_script_cache.c -- a script in use stays in the cache, and the cache stays bounded. */
 #include <stdio.h>
+#include <string.h>
 
 #include "client/executor_internal.h"
 #include "command/script_store.h"
@@ -52,6 +53,29 @@ UNIT_TEST(script_cache, keeps_a_script_that_is_used_in_any_way)
         send_new_scripts(500);
         expect(user, "SCRIPT EXISTS " HOT, "*1\r\n:0\r\n");
     }
+    close_three();
+}
+
+static void expect_evicted(uint32_t node, const char *line)
+{
+    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_ask(&clients[node], "INFO stats", 100), line));
+}
+
+UNIT_TEST(script_cache, counts_evicted_scripts_on_every_node)
+{
+    (void)budget_lab_open(0);
+    add_both();
+    expect(&clients[0], "SCRIPT LOAD return(5)", "$40\r\n" HOT "\r\n");
+    send_new_scripts(499); /* the loaded script leaves the list, but stays in the cache */
+    expect_evicted(0, "evicted_scripts:0\r\n");
+    send_new_scripts(3);
+    expect(&clients[0], "SCRIPT FLUSH", "+OK\r\n");
+    lab_run_for(&lab, 100);
+    for (uint32_t node = 0; node < 3; node++) {
+        expect_evicted(node, "evicted_scripts:3\r\n");
+    }
+    expect(&clients[1], "CONFIG RESETSTAT", "+OK\r\n");
+    expect_evicted(1, "evicted_scripts:0\r\n");
     close_three();
 }
 

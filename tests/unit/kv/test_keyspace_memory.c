@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "kv/keyspace_internal.h"
 #include "kv/keyspace_snapshot.h"
 #include "kv/value.h"
-#include "kv/keyspace_internal.h"
 #include "lib/unit.h"
 
 /* Keys of 16 bytes with values of size bytes; returns nothing. */
@@ -83,11 +83,13 @@ UNIT_TEST(keyspace_memory, counters_of_removals_survive_a_snapshot_install)
 {
     struct keyspace *old = keyspace_create(1);
     old->stats.expired_fields = 2;
+    keyspace_count_evicted_script(old);
     struct keyspace *keyspace = keyspace_create(2);
     keyspace_bury(keyspace, old);
     struct keyspace_stats stats;
     keyspace_get_stats(keyspace, &stats);
     CU_ASSERT_EQUAL(stats.expired_fields, 2);
+    CU_ASSERT_EQUAL(stats.evicted_scripts, 1);
     keyspace_destroy(keyspace);
 }
 
