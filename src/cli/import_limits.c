@@ -55,6 +55,7 @@ bool import_limits_read(redisContext *node, uint64_t bulk_max, struct import_lim
     out->memory_max = find_memory_max(info);
     out->level = ctl_info_number(info, "raft_level", LEVEL_LATEST);
     out->has_libraries = ctl_info_number(info, "number_of_libraries", 0) > 0;
+    out->is_foreign = reply != NULL && strstr(info, "raft_") == NULL;
     freeReplyObject(reply);
     out->write_max = (is_alone ? LIMIT_ENTRY_BYTES : several) - FRAME_BYTES;
     /* Half, because a sorted set costs more than its weight, and a batch may end in such a value.

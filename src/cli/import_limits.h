@@ -16,6 +16,7 @@ struct import_limits {
     uint64_t memory_max; /* of all data; 0: unknown */
     uint64_t level;      /* the cluster's feature level */
     bool has_libraries;
+    bool is_foreign; /* the server answers INFO, and is not a Quorum node */
 };
 
 /* Asks a node. An option that it does not report counts as unlimited. False: the connection broke.

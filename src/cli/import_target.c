@@ -89,9 +89,16 @@ redisReply *import_target_ask(struct import_target *target, int argc, const char
 static enum outcome try_limits(struct import_target *target, bool is_first, char *error)
 {
     (void)is_first;
-    (void)snprintf(error, CTL_ERROR_BYTES, "the connection broke");
-    return import_limits_read(target->context, target->bulk_max, &target->limits) ? OUTCOME_DONE
-                                                                                  : OUTCOME_AGAIN;
+    if (!import_limits_read(target->context, target->bulk_max, &target->limits)) {
+        (void)snprintf(error, CTL_ERROR_BYTES, "the connection broke");
+        return OUTCOME_AGAIN;
+    }
+    if (target->limits.is_foreign) {
+        (void)snprintf(error, CTL_ERROR_BYTES,
+                       "it is not a Quorum node; name a node of the cluster with -h and -p");
+        return OUTCOME_END;
+    }
+    return OUTCOME_DONE;
 }
 
 enum ctl_exit import_target_open(struct import_target *target)

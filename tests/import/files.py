@@ -172,6 +172,18 @@ def a_live_source_is_checked_too(rig: Rig) -> None:
         rig.refuses(f"import redis://127.0.0.1:{port} --cut-over", "databases 0 to 15")
 
 
+def a_redis_server_is_no_target(rig: Rig) -> None:
+    """The default port is also that of the server that is to be left."""
+    rig.write("dump", GOOD)
+    rig.write("log", aof("SET a 1"))
+    with redis_server(rig.directory) as (server, port):
+        call(server, "SET", "a", "newer")
+        for line in ("dump --force", "dump", "log --force"):
+            done = rig.cluster.control("import", *f"{rig.directory}/{line} -p {port}".split())
+            assert call(server, "GET", "a") == b"newer", line
+            assert done.returncode == 1 and "not a Quorum node" in done.stderr, done
+
+
 def force_replaces_libraries(rig: Rig) -> None:
     rig.write("input", rdb(library("new", PRICE % 2 + " return -- ends in a comment")))
     for has_keys in (True, False):
@@ -445,6 +457,7 @@ TESTS = [
     bad_input_removes_nothing,
     what_the_cluster_would_refuse_removes_nothing,
     a_live_source_is_checked_too,
+    a_redis_server_is_no_target,
     force_replaces_libraries,
     pipes_are_read,
     a_cut_tail_is_dropped,
