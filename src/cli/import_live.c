@@ -30,6 +30,40 @@ bool import_live_is_over(const struct import_live *live)
 
 /* ---- All data ---- */
 
+/* Libraries belong to no database, so they do not show that a chosen database is the right one. */
+static bool has_data(const struct import_target *target, struct slice file)
+{
+    struct import_rdb rdb;
+    struct import_rdb_item item;
+    bool is_found = false;
+    bool is_begun = import_rdb_begin(&rdb, file);
+    while (is_begun && !is_found && import_rdb_next(&rdb, &item) < IMPORT_RDB_END) {
+        is_found = item.kind == IMPORT_RDB_LIBRARY
+                       ? !target->has_only
+                       : item.key.bytes != NULL && item.kind != IMPORT_RDB_SCRIPT &&
+                             import_target_wants(target, item.database);
+    }
+    import_rdb_end(&rdb);
+    return is_found;
+}
+
+/* An empty source replaces the cluster's data only if it has the replication ID of the last full
+ * sync, because then its own clients have emptied it. */
+static enum ctl_exit check_not_empty(struct import_live *live, struct slice file)
+{
+    if (!live->must_empty || strcmp(live->loaded_history, live->source.history) == 0 ||
+        has_data(&live->target, file)) {
+        return CTL_OK;
+    }
+    import_report_say(live->source.report,
+                      "quorumctl: the source has no data to import; %s. The cluster keeps its "
+                      "data. To import an empty source, run FLUSHALL and FUNCTION FLUSH on the "
+                      "cluster first.",
+                      live->stream.parser == NULL ? "check its address and database"
+                                                  : "it may have restarted without its data");
+    return CTL_NO;
+}
+
 static enum ctl_exit load(struct import_live *live)
 {
     struct slice file;
@@ -42,6 +76,10 @@ static enum ctl_exit load(struct import_live *live)
     if (import_rdb_check(file, &database, error) == 0) {
         answer = import_source_complain(&live->source, error);
     }
+    if (answer == CTL_OK) {
+        answer = check_not_empty(live, file);
+    }
+    memcpy(live->loaded_history, live->source.history, sizeof(live->loaded_history));
     /* After the first load the cluster holds only what the import itself has put there. */
     if (answer == CTL_OK && live->must_empty && live->stream.parser == NULL) {
         answer = import_check(&live->target, &(struct import_content){.dump = file}, 1);

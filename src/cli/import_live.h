@@ -19,6 +19,8 @@ struct import_live {
     int64_t synced_ms;  /* when the last full sync began */
     bool verifies_all;  /* a cut-over compares every key */
     bool must_empty;    /* the cluster holds keys, which go when all data of the source is here */
+    /* The source's replication ID at the last full sync. */
+    char loaded_history[IMPORT_HISTORY_BYTES];
 };
 
 /* Follows the server until the user ends it, with Ctrl-C; or cuts over: as soon as it is asked to,

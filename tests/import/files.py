@@ -170,6 +170,11 @@ def a_live_source_is_checked_too(rig: Rig) -> None:
         call(source, "SELECT", "17")
         call(source, "SET", "far", "1")
         rig.refuses(f"import redis://127.0.0.1:{port} --cut-over", "databases 0 to 15")
+        call(source, "FUNCTION", "LOAD", "#!lua name=new\n" + PRICE % 2)
+        rig.refuses(f"import redis://127.0.0.1:{port}/5 --cut-over", "has no data to import")
+        call(source, "FLUSHALL")
+        call(source, "FUNCTION", "FLUSH")
+        rig.refuses(f"import redis://127.0.0.1:{port} --cut-over", "has no data to import")
 
 
 def a_redis_server_is_no_target(rig: Rig) -> None:

@@ -61,6 +61,23 @@ def offsets_of_another_history_prove_nothing(cluster: Cluster, source: int) -> N
         assert ask(run.node, "GET key") == b"new"
 
 
+def a_source_that_restarts_empty_removes_nothing(cluster: Cluster, source: int) -> None:
+    """A FLUSHALL on the source is followed. After a restart, the cluster has the only copy."""
+    ask(source, "SET flushed v")
+    with source_server() as restarted, Import(cluster, source) as run:
+        run.start().await_load()
+        with run.to_source.gate:
+            run.overrun_backlog()
+            ask(source, "FLUSHALL")
+        run.await_output("All data is in: 0 keys")
+        ask(source, "SET key v", "WAIT 1 20000")
+        run.to_source.server_port = restarted
+        run.to_source.cut()
+        run.press_enter()
+        run.expect(1, "may have restarted without its data")
+        assert ask(run.node, "KEYS *") == [b"key"]
+
+
 def verify_all_finds_every_difference(cluster: Cluster, source: int) -> None:
     tampering = {
         "list": ["LSET list -1 x"],
@@ -274,6 +291,7 @@ def redirects_are_followed(single: Cluster, source: int) -> None:
 TESTS = [
     an_outstanding_full_sync_is_done_first,
     offsets_of_another_history_prove_nothing,
+    a_source_that_restarts_empty_removes_nothing,
     verify_all_finds_every_difference,
     a_sample_notices_an_extra_key,
     a_source_without_pexpiretime_is_compared,
