@@ -258,6 +258,15 @@ static bool choose_extent(struct comparison *comparison)
     if (comparison->is_full) {
         return true;
     }
+    /* A later change can create an evicted key again, with a wrong value. */
+    const struct import_live *live = comparison->live;
+    uint64_t evicted = 0;
+    if (!import_eviction_count(live->target.node, &live->eviction, &evicted) || evicted > 0) {
+        import_report_say(report, "The cluster may have evicted keys (see maxmemory), so every "
+                                  "key is compared.");
+        comparison->is_full = true;
+        return true;
+    }
     if (!compare_counts(comparison, &are_equal)) {
         return false;
     }

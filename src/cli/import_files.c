@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "cli/import_eviction.h"
 #include "cli/import_load.h"
 #include "cli/import_parts.h"
 #include "cli/import_stream.h"
@@ -298,6 +299,23 @@ static enum ctl_exit check_all(const struct import_files *files, struct import_t
     return answer;
 }
 
+static enum ctl_exit check_eviction(struct import_target *target,
+                                    const struct import_eviction *before)
+{
+    uint64_t keys = 0;
+    if (!import_eviction_count(target->node, before, &keys)) {
+        import_report_say(target->report,
+                          "Warning: the node could not report whether keys were evicted during "
+                          "the import. Compare INFO keyspace with the source.");
+    } else if (keys > 0) {
+        import_report_say(target->report,
+                          "quorumctl: the cluster evicted %llu keys during the import, so data is "
+                          "missing; raise maxmemory, and import again",
+                          (unsigned long long)keys);
+    }
+    return keys > 0 ? CTL_NO : CTL_OK;
+}
+
 enum ctl_exit import_files_load(const struct import_files *files, struct import_target *target,
                                 bool replaces)
 {
@@ -309,7 +327,9 @@ enum ctl_exit import_files_load(const struct import_files *files, struct import_
         answer = import_target_empty(target);
     }
     if (answer == CTL_OK) {
+        struct import_eviction before = import_eviction_read(target->node);
         answer = load_all(files, target);
+        answer = answer == CTL_OK ? check_eviction(target, &before) : answer;
         import_report_print(target->report);
     }
     return answer;

@@ -276,6 +276,7 @@ enum ctl_exit import_live_run(struct import_live *live, bool cuts_over)
     if (!is_source_distinct(live) || (cuts_over && !import_cut_over_is_possible(live))) {
         return CTL_NO;
     }
+    live->eviction = import_eviction_read(live->target.node);
     enum ctl_exit answer = take_all(live);
     if (answer != CTL_OK) {
         return answer;

@@ -3,6 +3,7 @@
 #define QUORUM_CLI_IMPORT_LIVE_H
 
 #include "cli/import_address.h"
+#include "cli/import_eviction.h"
 #include "cli/import_source.h"
 #include "cli/import_stream.h"
 #include "cli/import_target.h"
@@ -21,6 +22,7 @@ struct import_live {
     bool must_empty;    /* the cluster holds keys, which go when all data of the source is here */
     /* The source's replication ID at the last full sync. */
     char loaded_history[IMPORT_HISTORY_BYTES];
+    struct import_eviction eviction; /* before the first full sync */
 };
 
 /* Follows the server until the user ends it, with Ctrl-C; or cuts over: as soon as it is asked to,

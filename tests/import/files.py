@@ -27,6 +27,7 @@ OPTIONS = {
     "command-max-growth": "1gb",
     "command-max-steps": "500000000",
     "maxmemory": "0",
+    "maxmemory-policy": "noeviction",
 }
 
 
@@ -187,6 +188,13 @@ def a_redis_server_is_no_target(rig: Rig) -> None:
             done = rig.cluster.control("import", *f"{rig.directory}/{line} -p {port}".split())
             assert call(server, "GET", "a") == b"newer", line
             assert done.returncode == 1 and "not a Quorum node" in done.stderr, done
+
+
+def eviction_fails_the_import(rig: Rig) -> None:
+    rig("CONFIG", "SET", "maxmemory", "2mb", "maxmemory-policy", "allkeys-lru")
+    rig.load(aof(*([b"SET", b"%d" % i, bytes(10000)] for i in range(500))), 1, "cluster evicted")
+    rig.empty()
+    rig.load(GOOD)  # earlier evictions do not count
 
 
 def force_replaces_libraries(rig: Rig) -> None:
@@ -463,6 +471,7 @@ TESTS = [
     what_the_cluster_would_refuse_removes_nothing,
     a_live_source_is_checked_too,
     a_redis_server_is_no_target,
+    eviction_fails_the_import,
     force_replaces_libraries,
     pipes_are_read,
     a_cut_tail_is_dropped,

@@ -120,6 +120,23 @@ def a_sample_notices_an_extra_key(cluster: Cluster, source: int) -> None:
         run.expect(1, "different numbers of keys", '"extra"')
 
 
+def eviction_leads_to_a_full_comparison(cluster: Cluster, source: int) -> None:
+    """A later change creates the evicted key again, so the numbers of keys are equal."""
+    ask(source, "SET counter 5 EX 100000")
+    ask(cluster.redis[0], "CONFIG SET maxmemory 64mb maxmemory-policy volatile-lru")
+    try:
+        with Import(cluster, source) as run:
+            run.start().await_load()
+            ask(run.node, "CONFIG SET maxmemory 1")
+            wait_until("the key is evicted", lambda: ask(run.node, "EXISTS counter") == 0)
+            ask(run.node, "CONFIG SET maxmemory 64mb")
+            ask(source, "INCR counter")
+            run.press_enter()
+            run.expect(1, "may have evicted keys", "Compared all 1 keys: 1 differ")
+    finally:
+        ask(cluster.redis[0], "CONFIG SET maxmemory 0 maxmemory-policy noeviction")
+
+
 def a_source_without_pexpiretime_is_compared(cluster: Cluster, _: int) -> None:
     with source_server("--rename-command", "PEXPIRETIME", "") as source, \
             Import(cluster, source) as run:
@@ -294,6 +311,7 @@ TESTS = [
     a_source_that_restarts_empty_removes_nothing,
     verify_all_finds_every_difference,
     a_sample_notices_an_extra_key,
+    eviction_leads_to_a_full_comparison,
     a_source_without_pexpiretime_is_compared,
     the_source_gets_only_bounded_commands,
     keys_may_expire_during_the_comparison,
