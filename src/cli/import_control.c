@@ -11,6 +11,7 @@
 enum {
     PATIENCE_MS = 60000,
     RETRY_MS = 100,
+    FIRST_BREAKS_MAX = 3, /* of connections to a source that has never answered */
     PAUSE_MS = 10000,
     PAUSE_RENEW_MS = 1000,
     PAUSE_LONG_MS = 3600000,
@@ -49,6 +50,7 @@ bool import_control_query(struct import_control *control, struct import_pipeline
 {
     char error[CTL_ERROR_BYTES] = "";
     bool was_reached = control->context != NULL || control->source->full_syncs > 0;
+    uint32_t breaks = 0;
     for (int64_t end_ms = import_now_ms() + PATIENCE_MS; import_now_ms() < end_ms;
          (void)poll(NULL, 0, RETRY_MS)) {
         if (control->context == NULL) {
@@ -60,6 +62,9 @@ bool import_control_query(struct import_control *control, struct import_pipeline
         }
         if (control->context != NULL && run(control, query, error)) {
             return true;
+        }
+        if (!was_reached && !import_error_is_temporary(error) && ++breaks == FIRST_BREAKS_MAX) {
+            break;
         }
     }
     return fail(control, error);

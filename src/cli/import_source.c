@@ -37,6 +37,8 @@ enum answer {
 
 enum ctl_exit import_source_complain(const struct import_source *source, const char *error)
 {
+    static const char tls_remedy[] = "if it uses TLS, its address begins with rediss://, and it "
+                                     "may need a client certificate (--cert and --key)";
     static const struct {
         const char *error;
         const char *remedy;
@@ -58,8 +60,12 @@ enum ctl_exit import_source_complain(const struct import_source *source, const c
         {"too many full syncs", "raise its repl-backlog-size and its client-output-buffer-limit "
                                 "for replicas, and check the link. If keys move between its "
                                 "databases, import all databases"},
+        {"MOVED", "it redirects its clients. Import from the leader of a Quorum cluster, or import "
+                  "the dump.rdb of each shard of a Redis Cluster"},
         {"no TLS with it", "--cacert names who vouches for it; redis:// is without TLS"},
-        {"Connection reset", "does it want TLS? Then its address begins with rediss://"},
+        {"Connection reset", tls_remedy},
+        {"Server closed", tls_remedy},
+        {"Broken pipe", tls_remedy},
         {"", "is it up, and is that its address?"},
     };
     size_t i = 0;

@@ -250,6 +250,14 @@ def a_busy_source_is_asked_again(cluster: Cluster, source: int) -> None:
         assert ask(run.node, "GET later") == b"yes" and info(source, "sync_full") == "1"
 
 
+def a_source_that_hangs_up_is_reported_at_once(cluster: Cluster, source: int) -> None:
+    """A TLS port does that to a client without TLS, or without a certificate."""
+    with Import(cluster, source) as run:
+        run.to_source.impostors = [[] for _ in range(10)]
+        run.start().expect(1, "rediss://")
+        assert run.to_source.impostors
+
+
 def full_syncs_are_limited(cluster: Cluster, source: int) -> None:
     with Import(cluster, source) as run:
         broken_transfer = [b"+OK", b"+OK", b"+FULLRESYNC history 1\r\n$100"]
@@ -320,6 +328,7 @@ TESTS = [
     a_lapsed_expiry_pause_fails_the_cut_over,
     sentinel_must_be_removed_first,
     a_busy_source_is_asked_again,
+    a_source_that_hangs_up_is_reported_at_once,
     full_syncs_are_limited,
     a_cluster_is_not_imported_into_itself,
     lost_replies_lead_to_a_full_comparison,
