@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "cli/import_eviction.h"
+#include "cli/import_interrupt.h"
 #include "cli/import_load.h"
 #include "cli/import_parts.h"
 #include "cli/import_stream.h"
@@ -243,7 +244,8 @@ static enum ctl_exit load_commands(const struct import_file *file, struct import
     import_stream_begin(&stream, 0);
     target->is_once = true;
     while (answer == CTL_OK && import_aof_next(&aof, &command)) {
-        answer = load_command(target, &stream, &aof, &command);
+        answer = import_interrupt_check(target->report);
+        answer = answer == CTL_OK ? load_command(target, &stream, &aof, &command) : answer;
         if (answer == CTL_OK && import_target_is_full(target)) {
             answer = import_target_flush(target);
             import_report_progress(target->report, "data", before + aof.at, total);
@@ -320,6 +322,7 @@ enum ctl_exit import_files_load(const struct import_files *files, struct import_
                                 bool replaces)
 {
     enum ctl_exit answer = replaces ? check_all(files, target) : CTL_OK;
+    import_interrupt_catch();
     if (answer == CTL_OK && files->has_commands) {
         answer = import_target_pause_expiry(target);
     }

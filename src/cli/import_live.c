@@ -2,7 +2,6 @@
 #include "cli/import_live.h"
 
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -12,20 +11,14 @@
 #include "cli/import_check.h"
 #include "cli/import_control.h"
 #include "cli/import_cut_over.h"
+#include "cli/import_interrupt.h"
 #include "cli/import_load.h"
 
 enum { TICK_MS = 500 };
 
-static volatile sig_atomic_t was_interrupted;
-
-static void on_interrupt(int number)
-{
-    was_interrupted = number;
-}
-
 bool import_live_is_over(const struct import_live *live)
 {
-    return was_interrupted != 0 || live->source.has_failed;
+    return import_is_interrupted() || live->source.has_failed;
 }
 
 /* ---- All data ---- */
@@ -84,7 +77,11 @@ static enum ctl_exit load(struct import_live *live)
     if (answer == CTL_OK && live->must_empty && live->stream.parser == NULL) {
         answer = import_check(&live->target, &(struct import_content){.dump = file}, 1);
     }
+    if (answer == CTL_OK) { /* A signal during a repeated full sync must not empty the cluster. */
+        answer = import_interrupt_check(live->source.report);
+    }
     if (answer == CTL_OK) {
+        import_interrupt_catch();
         answer = import_target_pause_expiry(&live->target);
     }
     if (answer == CTL_OK && live->must_empty) {
@@ -272,7 +269,6 @@ static bool is_source_distinct(struct import_live *live)
 
 enum ctl_exit import_live_run(struct import_live *live, bool cuts_over)
 {
-    struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
     if (!is_source_distinct(live) || (cuts_over && !import_cut_over_is_possible(live))) {
         return CTL_NO;
     }
@@ -281,8 +277,6 @@ enum ctl_exit import_live_run(struct import_live *live, bool cuts_over)
     if (answer != CTL_OK) {
         return answer;
     }
-    (void)sigaction(SIGINT, &action, NULL);
-    (void)sigaction(SIGTERM, &action, NULL);
     if (cuts_over || follow(live)) {
         return import_cut_over(live);
     }

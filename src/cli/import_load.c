@@ -4,6 +4,7 @@
 #include "base/crc64.h"
 #include "base/level.h"
 #include "base/rdb.h"
+#include "cli/import_interrupt.h"
 #include "cli/import_parts.h"
 
 const char import_no_such_database[] = "a cluster has the databases 0 to 15";
@@ -149,7 +150,8 @@ enum ctl_exit import_load(struct import_target *target, struct slice file,
         if (item.note != NULL) {
             print_note(target->report, item.note, &notes);
         }
-        answer = take_item(target, &item, picks);
+        answer = import_interrupt_check(target->report);
+        answer = answer == CTL_OK ? take_item(target, &item, picks) : answer;
         if (answer == CTL_OK && import_target_is_full(target)) {
             answer = import_target_flush(target);
         }

@@ -179,9 +179,10 @@ class Import:
         os.close(self._keyboard)
         os.close(self._terminal)
 
-    def start(self, *options: str, user: str = "", database: int | None = None) -> "Import":
+    def start(self, *options: str, user: str = "", database: int | None = None,
+              file: Path | None = None) -> "Import":
         path = "" if database is None else f"/{database}"
-        address = f"redis://{user}127.0.0.1:{self.to_source.port}{path}"
+        address = file or f"redis://{user}127.0.0.1:{self.to_source.port}{path}"
         with self._log.open("wb") as log:
             self.process = subprocess.Popen(
                 [self.cluster.build / "quorumctl", "import", address, "--force", "-h", "127.0.0.1",

@@ -201,6 +201,20 @@ def an_interrupted_cut_over_ends_the_pause(cluster: Cluster, source: int) -> Non
         assert_not_paused(run)
 
 
+def an_interrupted_load_lets_keys_expire_again(cluster: Cluster, source: int) -> None:
+    ask(source, "DEBUG POPULATE 30000")
+    with Import(cluster, source) as run:
+        run.to_cluster.when(b"ABSTTL", lambda: run.process.send_signal(signal.SIGINT))
+        run.start("--cut-over").expect(1, "only a part of the data")
+        assert info(run.node, "expiry_paused_ms") == "0" and ask(run.node, "DBSIZE") < 30000
+    path = cluster.path("interrupted.aof")
+    path.write_bytes(b"*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n" * 30000)
+    with Import(cluster, source) as run:
+        run.to_cluster.when(b"EXEC\r\n", lambda: run.process.send_signal(signal.SIGTERM))
+        run.start(file=path).expect(1, "only a part of the data")
+        assert info(run.node, "expiry_paused_ms") == "0" and ask(run.node, "KEYS *") == [b"n"]
+
+
 def a_lapsed_expiry_pause_fails_the_cut_over(cluster: Cluster, source: int) -> None:
     ask(source, "SET key v")
     with Import(cluster, source) as run:
@@ -325,6 +339,7 @@ TESTS = [
     keys_may_expire_during_the_comparison,
     a_write_during_the_cut_over_fails_it,
     an_interrupted_cut_over_ends_the_pause,
+    an_interrupted_load_lets_keys_expire_again,
     a_lapsed_expiry_pause_fails_the_cut_over,
     sentinel_must_be_removed_first,
     a_busy_source_is_asked_again,
