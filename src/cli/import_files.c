@@ -6,6 +6,8 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "cli/import_eviction.h"
+#include "cli/import_interrupt.h"
 #include "cli/import_load.h"
 #include "cli/import_parts.h"
 #include "cli/import_stream.h"
@@ -242,7 +244,8 @@ static enum ctl_exit load_commands(const struct import_file *file, struct import
     import_stream_begin(&stream, 0);
     target->is_once = true;
     while (answer == CTL_OK && import_aof_next(&aof, &command)) {
-        answer = load_command(target, &stream, &aof, &command);
+        answer = import_interrupt_check(target->report);
+        answer = answer == CTL_OK ? load_command(target, &stream, &aof, &command) : answer;
         if (answer == CTL_OK && import_target_is_full(target)) {
             answer = import_target_flush(target);
             import_report_progress(target->report, "data", before + aof.at, total);
@@ -298,10 +301,28 @@ static enum ctl_exit check_all(const struct import_files *files, struct import_t
     return answer;
 }
 
+static enum ctl_exit check_eviction(struct import_target *target,
+                                    const struct import_eviction *before)
+{
+    uint64_t keys = 0;
+    if (!import_eviction_count(target->node, before, &keys)) {
+        import_report_say(target->report,
+                          "Warning: the node could not report whether keys were evicted during "
+                          "the import. Compare INFO keyspace with the source.");
+    } else if (keys > 0) {
+        import_report_say(target->report,
+                          "quorumctl: the cluster evicted %llu keys during the import, so data is "
+                          "missing; raise maxmemory, and import again",
+                          (unsigned long long)keys);
+    }
+    return keys > 0 ? CTL_NO : CTL_OK;
+}
+
 enum ctl_exit import_files_load(const struct import_files *files, struct import_target *target,
                                 bool replaces)
 {
     enum ctl_exit answer = replaces ? check_all(files, target) : CTL_OK;
+    import_interrupt_catch();
     if (answer == CTL_OK && files->has_commands) {
         answer = import_target_pause_expiry(target);
     }
@@ -309,7 +330,9 @@ enum ctl_exit import_files_load(const struct import_files *files, struct import_
         answer = import_target_empty(target);
     }
     if (answer == CTL_OK) {
+        struct import_eviction before = import_eviction_read(target->node);
         answer = load_all(files, target);
+        answer = answer == CTL_OK ? check_eviction(target, &before) : answer;
         import_report_print(target->report);
     }
     return answer;

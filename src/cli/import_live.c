@@ -2,7 +2,6 @@
 #include "cli/import_live.h"
 
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -12,23 +11,51 @@
 #include "cli/import_check.h"
 #include "cli/import_control.h"
 #include "cli/import_cut_over.h"
+#include "cli/import_interrupt.h"
 #include "cli/import_load.h"
 
 enum { TICK_MS = 500 };
 
-static volatile sig_atomic_t was_interrupted;
-
-static void on_interrupt(int number)
-{
-    was_interrupted = number;
-}
-
 bool import_live_is_over(const struct import_live *live)
 {
-    return was_interrupted != 0 || live->source.has_failed;
+    return import_is_interrupted() || live->source.has_failed;
 }
 
 /* ---- All data ---- */
+
+/* Libraries belong to no database, so they do not show that a chosen database is the right one. */
+static bool has_data(const struct import_target *target, struct slice file)
+{
+    struct import_rdb rdb;
+    struct import_rdb_item item;
+    bool is_found = false;
+    bool is_begun = import_rdb_begin(&rdb, file);
+    while (is_begun && !is_found && import_rdb_next(&rdb, &item) < IMPORT_RDB_END) {
+        is_found = item.kind == IMPORT_RDB_LIBRARY
+                       ? !target->has_only
+                       : item.key.bytes != NULL && item.kind != IMPORT_RDB_SCRIPT &&
+                             import_target_wants(target, item.database);
+    }
+    import_rdb_end(&rdb);
+    return is_found;
+}
+
+/* An empty source replaces the cluster's data only if it has the replication ID of the last full
+ * sync, because then its own clients have emptied it. */
+static enum ctl_exit check_not_empty(struct import_live *live, struct slice file)
+{
+    if (!live->must_empty || strcmp(live->loaded_history, live->source.history) == 0 ||
+        has_data(&live->target, file)) {
+        return CTL_OK;
+    }
+    import_report_say(live->source.report,
+                      "quorumctl: the source has no data to import; %s. The cluster keeps its "
+                      "data. To import an empty source, run FLUSHALL and FUNCTION FLUSH on the "
+                      "cluster first.",
+                      live->stream.parser == NULL ? "check its address and database"
+                                                  : "it may have restarted without its data");
+    return CTL_NO;
+}
 
 static enum ctl_exit load(struct import_live *live)
 {
@@ -42,11 +69,19 @@ static enum ctl_exit load(struct import_live *live)
     if (import_rdb_check(file, &database, error) == 0) {
         answer = import_source_complain(&live->source, error);
     }
+    if (answer == CTL_OK) {
+        answer = check_not_empty(live, file);
+    }
+    memcpy(live->loaded_history, live->source.history, sizeof(live->loaded_history));
     /* After the first load the cluster holds only what the import itself has put there. */
     if (answer == CTL_OK && live->must_empty && live->stream.parser == NULL) {
         answer = import_check(&live->target, &(struct import_content){.dump = file}, 1);
     }
+    if (answer == CTL_OK) { /* A signal during a repeated full sync must not empty the cluster. */
+        answer = import_interrupt_check(live->source.report);
+    }
     if (answer == CTL_OK) {
+        import_interrupt_catch();
         answer = import_target_pause_expiry(&live->target);
     }
     if (answer == CTL_OK && live->must_empty) {
@@ -234,16 +269,14 @@ static bool is_source_distinct(struct import_live *live)
 
 enum ctl_exit import_live_run(struct import_live *live, bool cuts_over)
 {
-    struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
     if (!is_source_distinct(live) || (cuts_over && !import_cut_over_is_possible(live))) {
         return CTL_NO;
     }
+    live->eviction = import_eviction_read(live->target.node);
     enum ctl_exit answer = take_all(live);
     if (answer != CTL_OK) {
         return answer;
     }
-    (void)sigaction(SIGINT, &action, NULL);
-    (void)sigaction(SIGTERM, &action, NULL);
     if (cuts_over || follow(live)) {
         return import_cut_over(live);
     }

@@ -27,6 +27,7 @@ OPTIONS = {
     "command-max-growth": "1gb",
     "command-max-steps": "500000000",
     "maxmemory": "0",
+    "maxmemory-policy": "noeviction",
 }
 
 
@@ -170,6 +171,30 @@ def a_live_source_is_checked_too(rig: Rig) -> None:
         call(source, "SELECT", "17")
         call(source, "SET", "far", "1")
         rig.refuses(f"import redis://127.0.0.1:{port} --cut-over", "databases 0 to 15")
+        call(source, "FUNCTION", "LOAD", "#!lua name=new\n" + PRICE % 2)
+        rig.refuses(f"import redis://127.0.0.1:{port}/5 --cut-over", "has no data to import")
+        call(source, "FLUSHALL")
+        call(source, "FUNCTION", "FLUSH")
+        rig.refuses(f"import redis://127.0.0.1:{port} --cut-over", "has no data to import")
+
+
+def a_redis_server_is_no_target(rig: Rig) -> None:
+    """The default port is also that of the server that is to be left."""
+    rig.write("dump", GOOD)
+    rig.write("log", aof("SET a 1"))
+    with redis_server(rig.directory) as (server, port):
+        call(server, "SET", "a", "newer")
+        for line in ("dump --force", "dump", "log --force"):
+            done = rig.cluster.control("import", *f"{rig.directory}/{line} -p {port}".split())
+            assert call(server, "GET", "a") == b"newer", line
+            assert done.returncode == 1 and "not a Quorum node" in done.stderr, done
+
+
+def eviction_fails_the_import(rig: Rig) -> None:
+    rig("CONFIG", "SET", "maxmemory", "2mb", "maxmemory-policy", "allkeys-lru")
+    rig.load(aof(*([b"SET", b"%d" % i, bytes(10000)] for i in range(500))), 1, "cluster evicted")
+    rig.empty()
+    rig.load(GOOD)  # earlier evictions do not count
 
 
 def force_replaces_libraries(rig: Rig) -> None:
@@ -526,6 +551,8 @@ TESTS = [
     bad_input_removes_nothing,
     what_the_cluster_would_refuse_removes_nothing,
     a_live_source_is_checked_too,
+    a_redis_server_is_no_target,
+    eviction_fails_the_import,
     force_replaces_libraries,
     pipes_are_read,
     a_cut_tail_is_dropped,

@@ -62,6 +62,23 @@ def offsets_of_another_history_prove_nothing(cluster: Cluster, source: int) -> N
         assert ask(run.node, "GET key") == b"new"
 
 
+def a_source_that_restarts_empty_removes_nothing(cluster: Cluster, source: int) -> None:
+    """A FLUSHALL on the source is followed. After a restart, the cluster has the only copy."""
+    ask(source, "SET flushed v")
+    with source_server() as restarted, Import(cluster, source) as run:
+        run.start().await_load()
+        with run.to_source.gate:
+            run.overrun_backlog()
+            ask(source, "FLUSHALL")
+        run.await_output("All data is in: 0 keys")
+        ask(source, "SET key v", "WAIT 1 20000")
+        run.to_source.server_port = restarted
+        run.to_source.cut()
+        run.press_enter()
+        run.expect(1, "may have restarted without its data")
+        assert ask(run.node, "KEYS *") == [b"key"]
+
+
 def verify_all_finds_every_difference(cluster: Cluster, source: int) -> None:
     tampering = {
         "list": ["LSET list -1 x"],
@@ -102,6 +119,23 @@ def a_sample_notices_an_extra_key(cluster: Cluster, source: int) -> None:
         ask(run.node, "SET extra v")
         run.press_enter()
         run.expect(1, "different numbers of keys", '"extra"')
+
+
+def eviction_leads_to_a_full_comparison(cluster: Cluster, source: int) -> None:
+    """A later change creates the evicted key again, so the numbers of keys are equal."""
+    ask(source, "SET counter 5 EX 100000")
+    ask(cluster.redis[0], "CONFIG SET maxmemory 64mb maxmemory-policy volatile-lru")
+    try:
+        with Import(cluster, source) as run:
+            run.start().await_load()
+            ask(run.node, "CONFIG SET maxmemory 1")
+            wait_until("the key is evicted", lambda: ask(run.node, "EXISTS counter") == 0)
+            ask(run.node, "CONFIG SET maxmemory 64mb")
+            ask(source, "INCR counter")
+            run.press_enter()
+            run.expect(1, "may have evicted keys", "Compared all 1 keys: 1 differ")
+    finally:
+        ask(cluster.redis[0], "CONFIG SET maxmemory 0 maxmemory-policy noeviction")
 
 
 def a_source_without_pexpiretime_is_compared(cluster: Cluster, _: int) -> None:
@@ -168,6 +202,20 @@ def an_interrupted_cut_over_ends_the_pause(cluster: Cluster, source: int) -> Non
         assert_not_paused(run)
 
 
+def an_interrupted_load_lets_keys_expire_again(cluster: Cluster, source: int) -> None:
+    ask(source, "DEBUG POPULATE 30000")
+    with Import(cluster, source) as run:
+        run.to_cluster.when(b"ABSTTL", lambda: run.process.send_signal(signal.SIGINT))
+        run.start("--cut-over").expect(1, "only a part of the data")
+        assert info(run.node, "expiry_paused_ms") == "0" and ask(run.node, "DBSIZE") < 30000
+    path = cluster.path("interrupted.aof")
+    path.write_bytes(b"*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n" * 30000)
+    with Import(cluster, source) as run:
+        run.to_cluster.when(b"EXEC\r\n", lambda: run.process.send_signal(signal.SIGTERM))
+        run.start(file=path).expect(1, "only a part of the data")
+        assert info(run.node, "expiry_paused_ms") == "0" and ask(run.node, "KEYS *") == [b"n"]
+
+
 def a_lapsed_expiry_pause_fails_the_cut_over(cluster: Cluster, source: int) -> None:
     ask(source, "SET key v")
     with Import(cluster, source) as run:
@@ -215,6 +263,14 @@ def a_busy_source_is_asked_again(cluster: Cluster, source: int) -> None:
         run.press_enter()
         run.expect(0)
         assert ask(run.node, "GET later") == b"yes" and info(source, "sync_full") == "1"
+
+
+def a_source_that_hangs_up_is_reported_at_once(cluster: Cluster, source: int) -> None:
+    """A TLS port does that to a client without TLS, or without a certificate."""
+    with Import(cluster, source) as run:
+        run.to_source.impostors = [[] for _ in range(10)]
+        run.start().expect(1, "rediss://")
+        assert run.to_source.impostors
 
 
 def full_syncs_are_limited(cluster: Cluster, source: int) -> None:
@@ -275,16 +331,20 @@ def redirects_are_followed(single: Cluster, source: int) -> None:
 TESTS = [
     an_outstanding_full_sync_is_done_first,
     offsets_of_another_history_prove_nothing,
+    a_source_that_restarts_empty_removes_nothing,
     verify_all_finds_every_difference,
     a_sample_notices_an_extra_key,
+    eviction_leads_to_a_full_comparison,
     a_source_without_pexpiretime_is_compared,
     the_source_gets_only_bounded_commands,
     keys_may_expire_during_the_comparison,
     a_write_during_the_cut_over_fails_it,
     an_interrupted_cut_over_ends_the_pause,
+    an_interrupted_load_lets_keys_expire_again,
     a_lapsed_expiry_pause_fails_the_cut_over,
     sentinel_must_be_removed_first,
     a_busy_source_is_asked_again,
+    a_source_that_hangs_up_is_reported_at_once,
     full_syncs_are_limited,
     a_cluster_is_not_imported_into_itself,
     lost_replies_lead_to_a_full_comparison,
