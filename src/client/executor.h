@@ -69,6 +69,9 @@ uint32_t executor_clients_count(const struct executor *executor);
 /* Whether clients may give commands without a password, as the user "default". */
 bool executor_is_open(const struct executor *executor);
 
+/* Whether the users of this node's configuration are not in effect yet. */
+bool executor_awaits_users(const struct executor *executor);
+
 /* The largest value that clients may set (proto-max-bulk-len), for the HTTP side to check. */
 uint32_t executor_bulk_bytes_max(const struct executor *executor);
 

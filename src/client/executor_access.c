@@ -8,6 +8,11 @@ bool executor_is_open(const struct executor *executor)
     return acl_users_are_open(replica_users(executor->replica));
 }
 
+bool executor_awaits_users(const struct executor *executor)
+{
+    return replica_users(executor->replica)->are_awaited;
+}
+
 bool executor_knows_user(const struct executor *executor, struct slice name)
 {
     return acl_users_find(replica_users(executor->replica), name) != NULL;

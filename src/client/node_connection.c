@@ -95,6 +95,9 @@ static enum password_verdict authenticate(struct session *session, struct slice 
     case PASSWORD_NOT_CHECKED:
         reply_error(&session->reply, PASSWORD_REFUSAL);
         break;
+    case PASSWORD_NO_USERS:
+        reply_error(&session->reply, PASSWORD_NO_USERS_REFUSAL);
+        break;
     case PASSWORD_WAITS:
         break;
     }
@@ -111,7 +114,8 @@ enum execute_result node_auth(struct session *session, const struct slice *argum
     if (password_check_waits(session)) {
         return EXECUTE_STALLED;
     }
-    if (arguments_count == 2 && acl_users_ask_nothing(replica_users(session->executor->replica))) {
+    if (arguments_count == 2 && !executor_awaits_users(session->executor) &&
+        acl_users_ask_nothing(replica_users(session->executor->replica))) {
         password_check_cancel(session);
         reply_error(&session->reply,
                     "ERR AUTH <password> called without any password configured for the default "

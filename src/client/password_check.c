@@ -3,6 +3,7 @@
 
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "command/acl_users.h"
 #include "replica/quarantine.h"
 
 /* A command of a transaction cannot wait. It runs at its position in the log, where the users are
@@ -29,7 +30,8 @@ bool password_check_waits(struct session *session)
     struct executor *executor = session->executor;
     struct password_check *check = &session->password_check;
     uint64_t now_ms = executor_now_ms(executor);
-    if (!node_waits(session)) {
+    /* The first users that a node applies may have been changed since, so the check starts over. */
+    if (!node_waits(session) || (check->awaits_users && !executor_awaits_users(executor))) {
         *check = (struct password_check){.begun_ms = now_ms};
         if (is_in_transaction(session) || is_round_hopeless(executor)) {
             return false;
@@ -64,6 +66,27 @@ static bool may_delay(const struct session *session, uint64_t due_ms)
            (!is_new || session->executor->waiting_count <= PASSWORD_WAITING_MAX);
 }
 
+static bool lacks_user(const struct executor *executor, struct slice user)
+{
+    return executor_awaits_users(executor) &&
+           !(replica_users(executor->replica)->own_password.is_set &&
+             slice_equals(user, SLICE_LITERAL("default")));
+}
+
+static enum password_verdict await_users(struct session *session, uint64_t now_ms)
+{
+    struct password_check *check = &session->password_check;
+    uint64_t timeout_ms = replica_options(session->executor->replica)->request_timeout_ms;
+    if (is_in_transaction(session) || now_ms - check->begun_ms >= timeout_ms) {
+        node_wait_end(session);
+        return PASSWORD_NO_USERS;
+    }
+    check->awaits_users = true;
+    session->is_stalled = true;
+    (void)node_wait_begin(session, UINT64_MAX);
+    return PASSWORD_WAITS;
+}
+
 /* A delayed check reserves nothing, so a client that disconnects does not lengthen the queue.
  * Sessions are woken in the order in which they connected. */
 enum password_verdict password_check_decide(struct session *session, struct slice user,
@@ -71,6 +94,9 @@ enum password_verdict password_check_decide(struct session *session, struct slic
 {
     struct executor *executor = session->executor;
     uint64_t now_ms = executor_now_ms(executor);
+    if (lacks_user(executor, user)) {
+        return await_users(session, now_ms);
+    }
     struct guess guess = guesses_identify(&executor->guesses, session->address, user,
                                           executor_knows_user(executor, user), password);
     uint64_t due_ms = guesses_due_ms(&executor->guesses, guess, now_ms);

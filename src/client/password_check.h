@@ -4,6 +4,9 @@
  * that was acknowledged before it began. A node without a quorum uses the users that it has, so
  * that operators can still log in. Then the check waits if the address is guessing (guesses.h).
  *
+ * Until the users of the node's configuration are in effect, only requirepass can be checked. Other
+ * logins wait for those users, up to request-timeout.
+ *
  * A session that waits is stalled. When it is touched, the caller repeats the same calls.
  */
 #ifndef QUORUM_CLIENT_PASSWORD_CHECK_H
@@ -28,6 +31,7 @@ struct password_check {
     uint64_t round; /* 0: the wait for it is over */
     uint64_t begun_ms;
     uint64_t due_ms; /* of a delayed check */
+    bool awaits_users;
 };
 
 enum password_verdict {
@@ -35,11 +39,16 @@ enum password_verdict {
     PASSWORD_RIGHT,
     PASSWORD_WRONG,
     PASSWORD_NOT_CHECKED, /* the delay would exceed its limits; the error is PASSWORD_REFUSAL */
+    PASSWORD_NO_USERS,    /* the error is PASSWORD_NO_USERS_REFUSAL */
 };
 
 #define PASSWORD_REFUSAL                                                                           \
     "TRYAGAIN too many wrong passwords for this user came from your address, so this one was not " \
     "checked. Try again later"
+
+#define PASSWORD_NO_USERS_REFUSAL                                                                  \
+    "LOADING the users of this node's configuration are not in effect yet, so the password was "   \
+    "not checked. Start a majority of the nodes, or finish the upgrade, and try again"
 
 /* Begins or continues a check. Returns true while it waits. Otherwise the node's users are as
  * current as they can be, and password_check_decide or password_check_cancel must follow. */

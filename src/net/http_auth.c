@@ -62,9 +62,10 @@ static bool read_credentials(struct http_request *request, struct slice header, 
     bool has_password = credentials_of(header, "bearer", password) ||
                         (credentials_of(header, "basic", &credentials) &&
                          split_basic(credentials, decoded, &user, password));
+    const struct executor *executor = executor_of_request(request);
+    bool may_be_user = executor_knows_user(executor, user) || executor_awaits_users(executor);
     buf_clear(&request->user);
-    buf_append_slice(&request->user,
-                     executor_knows_user(executor_of_request(request), user) ? user : DEFAULT);
+    buf_append_slice(&request->user, may_be_user ? user : DEFAULT);
     return has_password;
 }
 
@@ -178,6 +179,9 @@ bool http_auth_check(struct http_request *request)
         break;
     case PASSWORD_NOT_CHECKED:
         http_reply_error(request, 429, PASSWORD_REFUSAL);
+        break;
+    case PASSWORD_NO_USERS:
+        http_reply_error(request, 503, PASSWORD_NO_USERS_REFUSAL);
         break;
     case PASSWORD_WAITS:
         break;

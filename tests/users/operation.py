@@ -5,6 +5,7 @@ import os
 import signal
 import socket
 import tempfile
+import threading
 import time
 from contextlib import closing
 from pathlib import Path
@@ -91,6 +92,34 @@ def a_reset_waits_for_a_quorum(build: Path) -> None:
             assert web.ask("/status")[0] == 200
         cluster.start(1)
         wait_for_log(cluster, 0, "user 'rescue' was reset on all nodes")
+
+
+def logins_wait_for_the_first_users(build: Path) -> None:
+    with tempfile.TemporaryDirectory() as directory:
+        file = Path(directory) / "users.acl"
+        file.write_text("user default off\nuser admin on >pw ~* +@all\n")
+        cluster = Cluster(build, 2, f"--aclfile={file}", "--request-timeout=100")
+        try:
+            cluster.start(0)
+            login = ("AUTH", "default", "any")
+            wait_until("it refuses", lambda: answers(cluster.redis[0], "-LOADING the users", *login))
+            for user in ("admin", "default", "stranger"):
+                with closing(Http(cluster.http[0], user, "any")) as web:
+                    assert web.ask("/cmd", ["CONFIG", "GET", "cluster-secret"])[0] == 503, user
+            cluster.stop(0)
+
+            cluster.options = (f"--aclfile={file}", "--request-timeout=60000")
+            cluster.start(0)
+            wait_until("it serves", lambda: answers(cluster.redis[0], "-NOAUTH", "PING"))
+            starter = threading.Timer(0.2, cluster.start, [1])
+            with closing(Http(cluster.http[0], "admin", "wrong")) as web:
+                starter.start()
+                status = web.ask("/put", {"key": "k", "value": "v"})[0]
+            starter.join()
+            assert status == 401
+            assert once(cluster.redis[0], "GET", "k", user="admin") == "$-1\r\n"
+        finally:
+            cluster.__exit__()
 
 
 def an_aclfile_of_redis_loads_and_changes_are_reported(build: Path) -> None:
@@ -204,6 +233,7 @@ def nodes_with_requirepass_do_not_warn_of_each_other(build: Path) -> None:
 TESTS = [
     a_file_resets_a_user_once,
     a_reset_waits_for_a_quorum,
+    logins_wait_for_the_first_users,
     an_aclfile_of_redis_loads_and_changes_are_reported,
     user_lines_load_and_changes_are_reported,
     http_logins_see_every_acknowledged_change,

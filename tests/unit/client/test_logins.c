@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "client/executor_internal.h"
+#include "command/acl_users.h"
 #include "unit/client/four_clients.h"
 
 #define OK "+OK\r\n"
@@ -143,5 +144,56 @@ UNIT_TEST(client_logins, a_stale_password_delays_nobody)
         CU_ASSERT_STRING_EQUAL(lab_client_ask(&four.clients[0], "AUTH ann stale", 20), WRONG);
     }
     EXPECT(3, "AUTH ann old", OK);
+    four_close();
+}
+
+#define FIRST_USERS SLICE_LITERAL("user default off\nuser ann on >pw ~* +@all\n")
+#define NO_USERS "-" PASSWORD_NO_USERS_REFUSAL "\r\n"
+
+/* The node of clients 0 and 3 has users in its configuration, but no quorum to commit them. */
+static struct lab_node *open_with_awaited_users(uint64_t seed)
+{
+    (void)four_open(seed);
+    struct lab_node *node = four.clients[0].node;
+    lab_pause(four.clients[1].node);
+    lab_pause(four.clients[2].node);
+    lab_run_for(&four.lab, 2000);
+    replica_propose_users(node->replica, FIRST_USERS);
+    return node;
+}
+
+static void resume_others(void)
+{
+    lab_resume(four.clients[1].node);
+    lab_resume(four.clients[2].node);
+}
+
+UNIT_TEST(client_logins, wait_for_the_first_users)
+{
+    static const char *const wrong[] = {"AUTH default any", "AUTH any", "HELLO 2 AUTH default any"};
+    for (uint32_t i = 0; i < 3; i++) {
+        (void)open_with_awaited_users(6 + i);
+        CU_ASSERT_STRING_EQUAL(lab_client_ask(&four.clients[0], wrong[i], 1000), "");
+        CU_ASSERT_STRING_EQUAL(lab_client_ask(&four.clients[3], "AUTH ann pw", 1000), "");
+        resume_others();
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(&four.clients[0], 3000), WRONG);
+        EXPECT_HEARD(3, OK);
+        four_close();
+    }
+}
+
+UNIT_TEST(client_logins, are_not_checked_without_the_first_users)
+{
+    struct lab_node *node = open_with_awaited_users(9);
+    uint64_t timeout_ms = replica_options(node->replica)->request_timeout_ms;
+    lab_client_say(&four.clients[3], "AUTH ann pw");
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(&four.clients[0], "AUTH default any", timeout_ms + 100),
+                           NO_USERS);
+    EXPECT_HEARD(3, NO_USERS);
+    CU_ASSERT_EQUAL(checked(&four.clients[0]), 0);
+    /* The node's own password needs no cluster. */
+    acl_users_set_own_password(replica_users(node->replica), SLICE_LITERAL("own"));
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(&four.clients[0], "AUTH any", 1000), WRONG);
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(&four.clients[0], "AUTH own", 1000), OK);
     four_close();
 }
