@@ -330,7 +330,8 @@ void export_refill(struct session *session)
 {
     struct export_client *client = session->export;
     const struct export *export = &session->executor->export;
-    if (session->is_killed || buf_size(&session->output) >= REFILL_BYTES) {
+    if (session->is_killed || buf_size(&session->output) >= REFILL_BYTES ||
+        !login_may_receive(session)) {
         return;
     }
     if (client->phase == EXPORT_DATA) {

@@ -29,8 +29,12 @@ void login_end(struct session *session)
 
 void login_as(struct session *session, struct slice name)
 {
+    bool is_cut_off = !login_may_receive(session);
     login_end(session);
     session->login.is_done = true;
+    /* As in Redis, a client keeps its subscriptions when it logs in as another user. */
+    session->login.receives_generation = users_of(session)->generation;
+    session->login.is_cut_off = is_cut_off;
     if (!slice_equals(name, DEFAULT)) {
         session->login.name = mem_copy_bytes(name.bytes, name.size);
         session->login.since = acl_users_find(users_of(session), name)->since;
@@ -106,6 +110,19 @@ static bool hears_what_it_may(struct session *session)
              may_run(user, COMMAND_SYNC)));
 }
 
+bool login_may_receive(struct session *session)
+{
+    struct session_login *login = &session->login;
+    uint64_t generation = users_of(session)->generation;
+    if (login->receives_generation != generation && !login->is_cut_off) {
+        login->receives_generation = generation;
+        login->is_cut_off =
+            session->kind != SESSION_SENTINEL &&
+            (login_user(session) == acl_users_nobody() || !hears_what_it_may(session));
+    }
+    return !login->is_cut_off;
+}
+
 /* In BLPOP, WAIT and the like: the answer may never come. That of ACL LOAD does. */
 static bool waits_for_others(const struct session *session)
 {
@@ -124,8 +141,7 @@ void login_turn(struct executor *executor)
     for (struct list *link = executor->sessions.next; link != &executor->sessions;
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
-        if (!session->is_open || session->kind == SESSION_SENTINEL ||
-            (login_user(session) != acl_users_nobody() && hears_what_it_may(session))) {
+        if (!session->is_open || login_may_receive(session)) {
             continue;
         }
         if (waits_for_others(session)) {

@@ -20,6 +20,8 @@ struct session_login {
     /* What was found by the name, until users change. */
     const struct acl_user *user;
     uint64_t generation;
+    uint64_t receives_generation; /* of the users when login_may_receive last checked */
+    bool is_cut_off;              /* it receives nothing more, and login_turn closes it */
 };
 
 /* How every client begins, and where RESET takes it back to. */
@@ -44,6 +46,10 @@ bool login_allows(struct session *session, const struct command *command,
 
 /* Whose rights bound it now. */
 const struct acl_user *login_user(struct session *session);
+
+/* Whether the client may still be sent messages, MONITOR lines or the replication stream. A turn
+ * may apply many commands after a change of users, so each delivery asks. False is final. */
+bool login_may_receive(struct session *session);
 
 /* Once a turn: when users have changed, closes the connections of those who are gone, and of those
  * who listen to channels that they may not hear any more. */

@@ -40,6 +40,9 @@ static void append_arguments(struct buf *line, const struct command *command,
 static void send_line(struct session *monitor, struct slice line)
 {
     struct fanout *fanout = &monitor->executor->fanout;
+    if (!login_may_receive(monitor)) {
+        return;
+    }
     if (fanout_is_used_up(fanout, FANOUT_MONITORS) || !fanout_has_memory(monitor, line.size)) {
         monitor_end(monitor);
         fanout_close(monitor);

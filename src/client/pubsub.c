@@ -365,6 +365,9 @@ static void hand_out(const struct pubsub_topic *topic, struct fanout *fanout, co
     for (struct list *link = all->next; link != all; link = link->next) {
         struct session *session = LIST_MEMBER(link, struct subscription, topic_link)->session;
         struct reply *reply = &session->reply;
+        if (!login_may_receive(session)) {
+            continue;
+        }
         if (fanout_is_used_up(fanout, FANOUT_MESSAGES) || reply->is_cut ||
             !fanout_has_memory(session, bytes)) {
             note_missed(session);

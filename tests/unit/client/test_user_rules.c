@@ -67,6 +67,35 @@ UNIT_TEST(client_user_rules, a_monitor_ends_with_its_permission)
     four_close();
 }
 
+/* The node applies the change and the message in one turn. */
+UNIT_TEST(client_user_rules, nothing_is_delivered_after_a_permission_is_lost)
+{
+    static const char *const cases[][3] = {
+        {"SUBSCRIBE news", "ACL SETUSER ann resetchannels", "PUBLISH news secret"},
+        {"PSUBSCRIBE *", "ACL DELUSER ann", "PUBLISH news secret"},
+        {"SSUBSCRIBE news", "ACL SETUSER ann resetchannels", "SPUBLISH news secret"},
+        {"MONITOR", "ACL SETUSER ann -monitor", "SET key secret"},
+    };
+    for (uint32_t i = 0; i < 8; i++) {
+        (void)four_open(i + 1);
+        EXPECT(0, "ACL SETUSER ann on nopass &* +@all", OK);
+        EXPECT(3, "AUTH ann x", OK);
+        CU_ASSERT(four_ask(3, cases[i % 4][0])[0] != '-');
+        lab_client_say(&four.clients[0], "PUBLISH news before");
+        lab_client_say(&four.clients[0], "SPUBLISH news before");
+        lab_client_say(&four.clients[0], cases[i % 4][1]);
+        lab_client_say(&four.clients[0], cases[i % 4][2]);
+        if (i >= 4) { /* the client has missed a message, so it is closed nevertheless */
+            lab_client_say(&four.clients[0], "ACL SETUSER ann on nopass &* +@all");
+        }
+        const char *heard = lab_client_hear(&four.clients[3], 100);
+        CU_ASSERT_PTR_NOT_NULL(strstr(heard, "before"));
+        CU_ASSERT_PTR_NULL(strstr(heard, "secret"));
+        CU_ASSERT_PTR_NULL(four.clients[3].session);
+        four_close();
+    }
+}
+
 UNIT_TEST(client_user_rules, migrate_uses_the_rules_after_its_read_round)
 {
     uint32_t leader = four_open(3)->number;
