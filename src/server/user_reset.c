@@ -3,6 +3,7 @@
 
 #include <limits.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #include "base/level.h"
 #include "base/logger.h"
@@ -88,6 +89,17 @@ static bool parse(struct user_reset *reset, struct slice text, const char *path,
     return user != NULL;
 }
 
+/* Opening a FIFO would block the event loop. False after having appended to error what is wrong. */
+static bool read_file(const char *path, struct buf *text, struct buf *error)
+{
+    struct stat status;
+    if (stat(path, &status) == 0 && !S_ISREG(status.st_mode)) {
+        buf_append_format(error, "%s is not a regular file", path);
+        return false;
+    }
+    return config_read_users_text(path, text, error);
+}
+
 /* The file is deleted first: a crash may lose a reset, but can never repeat one. */
 static void take_file(const struct job *job)
 {
@@ -96,8 +108,7 @@ static void take_file(const struct job *job)
     struct buf text = {0};
     struct buf error = {0};
     (void)snprintf(path, sizeof(path), "%s/" USER_RESET_FILE, directory);
-    if (!config_read_users_text(path, &text, &error) ||
-        !parse(job->reset, buf_slice(&text), path, &error)) {
+    if (!read_file(path, &text, &error) || !parse(job->reset, buf_slice(&text), path, &error)) {
         logger_log(LOGGER_ERROR, "no user is reset: %.*s. Correct the file, and send SIGHUP",
                    (int)buf_size(&error), (const char *)buf_slice(&error).bytes);
     } else if (data_dir_clear_mark(directory, USER_RESET_FILE) != RESULT_OK) {

@@ -71,6 +71,11 @@ def a_file_resets_a_user_once(build: Path) -> None:
             reload(cluster, 1)
             wait_for_log(cluster, 1, "no user is reset", count)
             assert file.exists()
+        file.unlink()
+        os.mkfifo(file)  # opening it would block the node
+        reload(cluster, 1)
+        wait_for_log(cluster, 1, "is not a regular file")
+        file.unlink()
         file.write_text("user default on nopass ~* &* +@all")
         reload(cluster, 1)
         wait_for_log(cluster, 1, "user 'default' was reset on all nodes")
