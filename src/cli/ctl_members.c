@@ -94,9 +94,13 @@ static void add_member(struct ctl_table *table, const redisReply *member)
 {
     char cells[FIELDS_COUNT][CELL_BYTES];
     const char *row[FIELDS_COUNT];
+    char https[CELL_BYTES];
+    char url[CTL_HTTP_TEXT_BYTES];
+    ctl_reply_text(member, "https", https, sizeof(https));
     for (int i = 0; i < FIELDS_COUNT; i++) {
         ctl_reply_text(member, fields[i], cells[i], CELL_BYTES);
-        row[i] = cell_text(fields[i], cells[i]);
+        row[i] = strcmp(fields[i], "http") == 0 ? ctl_text_http(cells[i], https, url)
+                                                : cell_text(fields[i], cells[i]);
     }
     ctl_table_add(table, row);
 }

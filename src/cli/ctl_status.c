@@ -46,31 +46,32 @@ static void add_node(struct ctl_table *table, const struct ctl_survey *survey,
     const struct ctl_member *member = &node->member;
     char text[6][NUMBER_BYTES];
     char version[VERSION_BYTES];
+    char url[CTL_HTTP_TEXT_BYTES];
+    const char *http = ctl_text_http(member->http, member->https, url);
     if (!node->is_reachable) {
         char answer[2 * CTL_ERROR_BYTES + 2];
         (void)snprintf(answer, sizeof(answer), "%s%s%s", node->error,
                        node->told[0] == '\0' ? "" : "; ", node->told);
-        ctl_table_add(table,
-                      (const char *const[COLUMNS_COUNT]){
-                          member->id,
-                          text_or_dash(node->role[0] == '\0' ? member->role : node->role), "-", "-",
-                          "-", "-", "-", "-", version_of(node, version), text_or_dash(member->raft),
-                          text_or_dash(member->http), text_or_dash(member->redis), answer});
+        ctl_table_add(
+            table, (const char *const[COLUMNS_COUNT]){
+                       member->id, text_or_dash(node->role[0] == '\0' ? member->role : node->role),
+                       "-", "-", "-", "-", "-", "-", version_of(node, version),
+                       text_or_dash(member->raft), http, text_or_dash(member->redis), answer});
         return;
     }
-    ctl_table_add(
-        table,
-        (const char *const[COLUMNS_COUNT]){
-            text_or_dash(member->id), text_or_dash(node->role), number_text(node->term, text[0]),
-            number_text(node->last_index, text[1]), number_text(node->commit_index, text[2]),
-            number_text(node->applied_index, text[3]),
-            number_text(ctl_survey_lag(survey, node), text[4]),
-            number_text(node->snapshot_index, text[5]), version_of(node, version),
-            text_or_dash(member->raft), text_or_dash(member->http), text_or_dash(member->redis),
-            ctl_quarantine_index(node) != 0    ? "quarantined"
-            : ctl_quarantine_lacks_state(node) ? "no state"
-            : node->is_disk_low                ? "ok, disk nearly full"
-                                               : "ok"});
+    ctl_table_add(table,
+                  (const char *const[COLUMNS_COUNT]){
+                      text_or_dash(member->id), text_or_dash(node->role),
+                      number_text(node->term, text[0]), number_text(node->last_index, text[1]),
+                      number_text(node->commit_index, text[2]),
+                      number_text(node->applied_index, text[3]),
+                      number_text(ctl_survey_lag(survey, node), text[4]),
+                      number_text(node->snapshot_index, text[5]), version_of(node, version),
+                      text_or_dash(member->raft), http, text_or_dash(member->redis),
+                      ctl_quarantine_index(node) != 0    ? "quarantined"
+                      : ctl_quarantine_lacks_state(node) ? "no state"
+                      : node->is_disk_low                ? "ok, disk nearly full"
+                                                         : "ok"});
 }
 
 /* What each says of the others' options. */
@@ -149,6 +150,7 @@ static json_t *json_node(const struct ctl_survey *survey, const struct ctl_node 
     json_t *out = json_pack("{s:s, s:s, s:s, s:s, s:s, s:b}", "id", member->id, "member",
                             member->role, "raft", member->raft, "http", member->http, "redis",
                             member->redis, "reachable", node->is_reachable);
+    (void)json_object_set_new(out, "https", json_string(member->https));
     if (!node->is_reachable) {
         (void)json_object_set_new(out, "error", json_string(node->error));
         (void)json_object_set_new(out, "told", json_string(node->told));

@@ -88,3 +88,12 @@ void ctl_text_flush(struct buf *out)
     }
     buf_clear(out);
 }
+
+const char *ctl_text_http(const char *http, const char *https, char out[CTL_HTTP_TEXT_BYTES])
+{
+    if (http[0] != '\0') {
+        return http;
+    }
+    (void)snprintf(out, CTL_HTTP_TEXT_BYTES, "https://%s", https);
+    return https[0] == '\0' ? "-" : out;
+}

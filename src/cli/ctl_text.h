@@ -5,6 +5,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/limits.h"
 #include "base/slice.h"
 
 /* Appends bytes in quotes, as quote_append. Those beyond the first shown_max are left out, and
@@ -30,5 +31,11 @@ void ctl_text_shell(struct buf *out, const char *text);
 
 /* Writes what is in out to standard output, and empties it. */
 void ctl_text_flush(struct buf *out);
+
+enum { CTL_HTTP_TEXT_BYTES = LIMIT_ADDRESS_BYTES + sizeof("https://") };
+
+/* A member's cell in the column HTTP: its plain address, else its HTTPS address with the scheme,
+ * else "-". The result may point to out. */
+const char *ctl_text_http(const char *http, const char *https, char out[CTL_HTTP_TEXT_BYTES]);
 
 #endif

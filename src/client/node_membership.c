@@ -319,7 +319,9 @@ static void reply_member(struct session *session, const struct raft_member *memb
     uint64_t match;
     bool is_reachable;
     bool is_known = find_progress(replica, member->id, &match, &is_reachable);
-    reply_map(reply, 9);
+    const struct peer_node_info *info = replica_peer_info(replica, member->id);
+    bool has_https = info != NULL && info->https_address[0] != '\0';
+    reply_map(reply, has_https ? 10 : 9);
     reply_bulk_string(reply, "id");
     reply_bulk_string(reply, replica_node_name(replica, member->id));
     reply_bulk_string(reply, "raft");
@@ -350,6 +352,10 @@ static void reply_member(struct session *session, const struct raft_member *memb
         reply_integer(reply, level);
     } else {
         reply_null(reply);
+    }
+    if (has_https) {
+        reply_bulk_string(reply, "https");
+        reply_bulk_string(reply, info->https_address);
     }
 }
 

@@ -138,6 +138,9 @@ echo '== quorumctl'
 check 'ping' ctl 3 ping --ready
 check 'status reaches all nodes' wait_until 30 all_ok 3
 check 'members' has "^n3 .*localhost:$(resp 3)" ctl 2 members
+for command in status members; do
+    check "$command shows the HTTPS address" has "^n3 .* https://localhost:$(https 3) " ctl 2 "$command"
+done
 check 'top' has '"n3"' ctl 2 top -n 1 --json
 check 'doctor reaches all ports' has '^ok .*reaches every address' ctl 2 doctor
 check 'and reads all options' has '^ok .*ports are guarded' ctl 2 doctor
