@@ -34,10 +34,6 @@ struct session *session_open(struct executor *executor, const struct session_opt
     session->kind = options->kind;
     session->references = 1;
     session->is_open = true;
-    login_begin(session);
-    if (options->user.size > 0) {
-        login_as(session, options->user);
-    }
     session->is_local_reader = options->is_local_reader;
     session->has_tls = options->has_tls;
     session->least_index = options->least_index;
@@ -58,6 +54,10 @@ struct session *session_open(struct executor *executor, const struct session_opt
     pubsub_session_init(&session->subscriptions, pubsub_of(session));
     list_init(&session->held_link);
     list_init(&session->monitor_link);
+    login_begin(session);
+    if (options->user.size > 0) {
+        login_as(session, options->user);
+    }
     client_memory_begin(session);
     list_push_back(&executor->sessions, &session->link);
     if (session->kind != SESSION_HTTP) {
