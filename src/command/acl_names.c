@@ -30,6 +30,7 @@ static const char *const names[] = {
     "json.objlen", "json.resp", "json.set", "json.strappend", "json.strlen", "json.toggle",
     "json.type", "lolwut", "memory|malloc-stats", "memory|purge", "module", "module|help",
     "module|list", "module|load", "module|loadex", "module|unload", "quorum|forget-sessions",
+    "quorum|renew-scripts",
     "quorum|retry", "quorum|skip", "replicaof", "restore-asking", "script|show", "sflush",
     "slaveof", "tdigest.add", "tdigest.byrank", "tdigest.byrevrank", "tdigest.cdf",
     "tdigest.create", "tdigest.info", "tdigest.max", "tdigest.merge", "tdigest.min",
