@@ -19,6 +19,7 @@ static struct {
     enum rdb_stream_state state; /* that taking returns */
     bool is_refused;
     bool has_mark, has_keys, has_functions;
+    bool has_one_byte; /* to give before it stalls */
     int open_count;
 } file;
 
@@ -41,6 +42,9 @@ static enum rdb_stream_state take_file(void *context, struct rdb_stream *stream,
     (void)bytes_max;
     if (file.state == RDB_STREAM_ENDED) {
         buf_append_format(out, FILE_TEXT);
+    } else if (file.has_one_byte) {
+        buf_append_byte(out, '$');
+        file.has_one_byte = false;
     }
     return file.state;
 }
@@ -210,6 +214,7 @@ UNIT_TEST(client_export_limits, a_client_is_closed_when_its_file_fails_or_stalls
     lab_run_for(&four.lab, 10000);
     SET_OPTION(NODE->replica, export_timeout_seconds, 2);
     file.state = RDB_STREAM_GOES_ON;
+    file.has_one_byte = true; /* the timeout begins with the data */
     (void)start(NULL, "SYNC");
     (void)received(1000);
     EXPECT_TEXT(info(), "...state=send_bulk...");
