@@ -155,7 +155,7 @@ EQUIVALENTS = {
 # Commands that ignore key patterns, as in Redis, or act on the whole node. "-@dangerous" denies them.
 DANGEROUS = """
 flushall flushdb swapdb keys sync psync monitor shutdown replicaof slaveof failover
-quorum|forget-sessions quorum|pause-expiry quorum|retry quorum|skip
+quorum|forget-sessions quorum|pause-expiry quorum|renew-scripts quorum|retry quorum|skip
 """.split()
 
 # Commands that ignore key patterns, as in Redis, and return names of keys but no values.
@@ -192,6 +192,7 @@ ROUTES = [
     ("/backup", None, ["-quorum|backup", "-sync -psync", "-acl"]),
     ("/status", None, ["-info"]),
     ("/metrics", None, ["-info"]),
+    ("/history", None, ["-info"]),
     ("/cluster/members", None, ["-quorum|members"]),
     ("/cluster/add", {"nodeId": "node-1", "raftAddr": "127.0.0.1:1"}, ["-sync -psync", "-cluster"]),
     ("/cluster/remove", {"nodeId": "nobody"}, ["-quorum|remove", "-cluster|forget"]),

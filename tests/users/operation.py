@@ -79,7 +79,9 @@ def a_file_resets_a_user_once(build: Path) -> None:
         file.write_text("user default on nopass ~* &* +@all")
         reload(cluster, 1)
         wait_for_log(cluster, 1, "user 'default' was reset on all nodes")
-        assert once(cluster.redis[2], "ACL", "USERS") == "*1\r\n$7\r\ndefault\r\n"
+        # Without a login, a follower may still use its older copy of the rules.
+        only_default = "*1\r\n$7\r\ndefault\r\n"
+        wait_until("it is reset", lambda: answers(cluster.redis[2], only_default, "ACL", "USERS"))
 
 
 def a_reset_waits_for_a_quorum(build: Path) -> None:

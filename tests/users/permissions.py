@@ -144,6 +144,9 @@ def by_http(node: Node, user: str, calls: list[Words]) -> list[str]:
 def script_entry(*words: str) -> Callable[[Node, str, list[Words]], list[str]]:
     def run(node: Node, user: str, calls: list[Words]) -> list[str]:
         reply = once(node.port, *words, "0", json.dumps(calls), user=user)
+        if "cannot both write and call" in reply and len(calls) > 1:  # no script may mix these
+            half = len(calls) // 2
+            return run(node, user, calls[:half]) + run(node, user, calls[half:])
         assert reply.startswith("$"), reply
         return json.loads(reply.split("\r\n")[1])
 
@@ -170,7 +173,7 @@ ENTRY_POINTS = {
 DENIED = re.compile(r"NOPERM|The user executing the script can't")
 # Refusals that an entry point gives to every user, before it looks at the rules.
 UNAVAILABLE = re.compile(
-    "not allowed from script|not allowed from read-only scripts|tells of one node alone"
+    "not allowed from script|not allowed from read-only scripts|cannot both write and call"
     "|a request has none of its own"
 )
 
