@@ -36,6 +36,8 @@ def _lines_of(process, deadline, silence_max=float("inf")):
     while True:
         left = min(deadline - time.monotonic(), silence_max)
         if left <= 0 or not select.select([descriptor], [], [], min(left, SECONDS_MAX))[0]:
+            if pending:  # the name of a unit test that does not end
+                yield pending.decode("utf-8", "replace")
             yield None
             return
         piece = os.read(descriptor, 65536)
