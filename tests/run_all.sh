@@ -155,6 +155,7 @@ make_beside compose release "$root/release/quorum" test-compose
 make_beside metrics release metrics-programs test-metrics
 make_beside kubernetes release "$root/release/quorum" test-kubernetes
 make_beside console release "$root/release/quorum" test-console
+make_beside proxies release "$root/release/quorum" test-proxies
 make_beside contract release "$root/release/quorum" test-contract
 make_beside upgrade release upgrade-programs test-upgrade
 make_beside quarantine release quarantine-programs test-quarantine
@@ -167,9 +168,16 @@ stage "redis suite (sample)" redis-tests/suite/quick.sh "$root/release" "$root/r
 beside reload tests/reload/run.sh "$root/release"
 beside careless tests/careless/run.py "$root/release"
 beside files tests/files/run.py "$root/release"
+beside "import of files" tests/import/files.py "$root/release"
+beside users tests/users/run.py "$root/release"
 beside "audit log" tests/audit/run.sh "$root/release"
 beside "export and import" tests/export/run.sh "$root/release"
+beside "live import" tests/import_live/run.py "$root/release"
+beside "live import (random)" tests/import_live/search.py "$root/release" 1 3
 beside "tls clients" tests/tls/run.sh "$root/release"
+beside "tls hardened" tests/tls/hardened.sh "$root/release"
+beside "tls beside plain" tests/tls/beside.sh "$root/release"
+beside "check-config" tests/tls/check_config.sh "$root/release"
 beside "tls links" tests/tls/links.sh "$root/release"
 beside "cluster secret" tests/tls/secret.sh "$root/release"
 together

@@ -2,7 +2,7 @@
 
 .PHONY: test unit integration-programs test-integration test-redis test-redis-suite test-programs \
         test-finding test-links test-moving side-by-side test-package test-console test-compose \
-        upgrade-programs test-upgrade test-contract \
+        upgrade-programs test-upgrade test-contract test-hardened \
         contract-list test-arm64 test-kubernetes metrics-programs test-metrics sim sim-storage mutants chaos fuzz \
         fuzz-targets fuzz-replay coverage bench bench-quick bench-growth bench-snapshots tidy check-format \
         mutants-sample lint format quarantine-programs test-quarantine test-careless
@@ -148,11 +148,21 @@ test-contract: $(BUILD)/quorum $(BUILD)/quorumctl    ## all that the released ve
 	tests/contract/contract.py check $(BUILD)
 test-console: $(BUILD)/quorum $(BUILD)/quorumctl    ## the console in a browser, with pictures of it: PICTURES=all
 	PICTURES=$(PICTURES) tests/console/console.py $(BUILD) build/console
+.PHONY: test-proxies
+test-proxies: $(BUILD)/quorum $(BUILD)/quorumctl    ## the HTTP API and the console behind nginx
+	tests/console/proxies.py $(BUILD) build/nginx
 test-moving: $(BUILD)/quorum $(BUILD)/quorumctl    ## replicas of Redis's; a Redis moves in and out again: KEYS=12000
 	tests/export/run.sh $(BUILD)
+.PHONY: test-import-live import-search
+test-import-live: $(BUILD)/quorum $(BUILD)/quorumctl    ## cut-over, verification, Sentinel, redirects
+	tests/import_live/run.py $(BUILD)
+import-search: $(BUILD)/quorum $(BUILD)/quorumctl    ## live imports under random commands and faults: SEED=1 RUNS=50
+	tests/import_live/search.py $(BUILD) $(or $(SEED),1) $(or $(RUNS),50)
 test-links: $(BUILD)/quorum              ## a running cluster's links get TLS, then a secret, node by node
 	tests/tls/links.sh $(BUILD)
 	tests/tls/secret.sh $(BUILD)
+test-hardened: $(BUILD)/quorum $(BUILD)/quorumctl    ## the manual on a cluster with TLS only and no default user
+	tests/tls/hardened.sh $(BUILD)
 test-kubernetes: $(BUILD)/quorum         ## conf/kubernetes: the manifests, and the pods as containers
 	tests/kubernetes/run.sh $(BUILD)
 contract-list:                           ## list again what a release offered: RELEASE=85071259

@@ -61,6 +61,22 @@ enum {
     LEVEL_WATCH_ABSENT = 4,
     /* DUMP of a stream does not count nodes whose entries are all trimmed. */
     LEVEL_STREAM_DUMP = 4,
+    /* Commands behave as in Redis 7.4; DELIFEQ, LOLWUT, MODULE and REPLICAOF exist. */
+    LEVEL_REDIS_7_4 = 4,
+    /* The leader reports the members' progress to a follower that has a client in WAIT. */
+    LEVEL_FOLLOWER_WAIT = 4,
+    /* Trimming with ACKED keeps the pending entries of a stream that XSETID has rewound. */
+    LEVEL_REWOUND_ACKED = 4,
+    /* Each script sees a later TIME than the script before it. */
+    LEVEL_SCRIPT_CLOCK = 4,
+    /* Using a script keeps it in the script cache. */
+    LEVEL_SCRIPT_RENEWAL = 4,
+    /* Scripts may call blocking commands, which then do not block. */
+    LEVEL_SCRIPT_BLOCKING = 4,
+    /* ACL checks the keys that a command really uses, and the Redis equivalents of QUORUM. */
+    LEVEL_EXACT_ACL = 4,
+    /* ACL rules may name commands and categories that version 0.2.0 does not know. */
+    LEVEL_ACL_NAMES = 4,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 4,

@@ -34,6 +34,7 @@ enum ctl_option {
     CTL_OPTION_LOG,
     CTL_OPTION_OF_KEY, /* --key, too */
     CTL_OPTION_CUT_OVER,
+    CTL_OPTION_VERIFY,
     CTL_OPTION_DATA,
     CTL_OPTION_CONF,
     CTL_OPTION_TLS,
@@ -76,6 +77,7 @@ struct ctl_options {
     const char *until;
     const char *log;
     const char *key;
+    const char *verify;
     const char *data;
     const char *conf;
     const char *arguments[CTL_ARGUMENTS_MAX]; /* what is no option */
@@ -101,8 +103,8 @@ struct ctl_command {
 };
 
 /*
- * Reads what follows the command's name; the host is localhost, the port QUORUM_REDIS of the
- * environment or 6379, the password that of the environment, unless they are given.
+ * Reads what follows the command's name. The host defaults to localhost; the port, the user and the
+ * password default to those of the environment (see ctl_node_help).
  *
  * An option's value follows it or, for long names, a "=". "--" ends the options. Returns false with
  * one line in error (CTL_ERROR_BYTES) when the line makes no sense for this command; with --help

@@ -2,14 +2,17 @@
 #include "client/executor_internal.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "client/answer_index.h"
 #include "client/client_pause.h"
+#include "client/level_wait.h"
 #include "client/monitor.h"
 #include "client/node_commands.h"
 #include "client/node_quarantine.h"
 #include "client/refusal.h"
 #include "client/reply_weight.h"
+#include "client/requirepass.h"
 #include "client/script_calls.h"
 #include "client/script_debug.h"
 #include "client/size_limit.h"
@@ -78,7 +81,9 @@ static const char *find_refusal_of_arguments(const struct session *session,
     reason = reason == NULL ? replicas_up_find_refusal(session->executor->replica, command, flags)
                             : reason;
     reason = reason == NULL ? script_debug_find_refusal(session, command) : reason;
-    return reason;
+    return reason == NULL ? requirepass_find_refusal(session->executor->replica, command, arguments,
+                                                     arguments_count)
+                          : reason;
 }
 
 /* The arguments as the log gets them. */
@@ -100,16 +105,21 @@ static bool needs_empty_queue(const struct command *command)
     return command->id == COMMAND_EXEC || command->id == COMMAND_WATCH;
 }
 
+/* Whether a command (NULL: an unknown one) may begin while earlier requests are unanswered. */
+static bool can_join_queue(const struct session *session, const struct command *command)
+{
+    bool is_data = command != NULL && command->class != COMMAND_CLASS_NODE;
+    return is_data && !needs_empty_queue(command) && !session->is_unsettled &&
+           !session_is_busy(session) && buf_size(&session->requests) < QUEUE_BYTES_MAX;
+}
+
 static enum execute_result take(struct executor *executor, struct session *session,
                                 const struct slice *arguments, uint32_t arguments_count)
 {
     buf_clear(&executor->scratch);
     struct reply nowhere = {.out = &executor->scratch, .protocol = session->reply.protocol};
     const struct command *command = command_resolve(arguments, arguments_count, &nowhere);
-    bool is_data = command != NULL && command->class != COMMAND_CLASS_NODE;
-    if (session->requests_count > 0 &&
-        (!is_data || needs_empty_queue(command) || session->is_unsettled ||
-         session_is_busy(session) || buf_size(&session->requests) >= QUEUE_BYTES_MAX)) {
+    if (session->requests_count > 0 && !can_join_queue(session, command)) {
         return stall(session);
     }
     if (command == NULL || !check_access(session, command)) {
@@ -138,7 +148,8 @@ static enum execute_result take(struct executor *executor, struct session *sessi
         return refuse_before_queue(session, command, moved);
     }
     uint32_t flags = transaction_flags(session, command, arguments);
-    if (client_pause_holds(session, command, flags)) {
+    if (client_pause_holds(session, command, flags) ||
+        level_wait_holds(session, command, arguments, arguments_count)) {
         return stall(session);
     }
     char level_refusal[COMMAND_LEVEL_REFUSAL_BYTES];
@@ -381,6 +392,15 @@ static enum execute_result execute_write(struct session *session, const struct c
     return EXECUTE_TAKEN;
 }
 
+uint32_t executor_conditions(const struct executor *executor, const struct command *command)
+{
+    const struct replica *replica = executor->replica;
+    /* Below that level every command runs as in Redis 7.0, and older nodes reject the bit. */
+    bool is_redis_7_0 = replica_options(replica)->redis_version < REDIS_VERSION_7_2 &&
+                        keyspace_level(replica_keyspace(replica)) >= LEVEL_REDIS_7_4;
+    return script_calls_conditions(replica, command) | (is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0);
+}
+
 void executor_send_write(struct session *session, const struct command *command,
                          const struct slice *arguments, uint32_t arguments_count)
 {
@@ -390,7 +410,7 @@ void executor_send_write(struct session *session, const struct command *command,
                             .is_silent = session_take_silence(session)};
     session_push_write(session);
     session_reference(session);
-    uint32_t database = session->database | script_calls_conditions(replica, command);
+    uint32_t database = session->database | executor_conditions(session->executor, command);
     const struct given_command given = {.database = database,
                                         .arguments_count = arguments_count,
                                         .arguments = arguments,
@@ -518,6 +538,9 @@ void executor_run_again(struct executor *executor, struct command_context *conte
         context->meter = &meter;
         command_run(context);
         context->meter = NULL;
+        if (context->needs_renewal) {
+            script_renewals_add(&executor->renewals, context);
+        }
         executor->long_reads.steps += meter.steps;
         if (meter.steps >= LARGE_READ_STEPS && context->client != NULL) {
             client_memory_note((struct session *)(uintptr_t)context->client);
@@ -554,7 +577,7 @@ void executor_wake_stalled(struct executor *executor)
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
         if (session->is_stalled && session->requests_count == 0 &&
-            (is_free || session->wait_until_ms != 0)) {
+            (is_free || session->wait_until_ms != 0) && !answer_index_is_pending(session)) {
             session->is_stalled = false;
             session_touch(session);
         }

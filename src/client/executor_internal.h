@@ -20,6 +20,7 @@
 #include "client/pubsub.h"
 #include "client/readers.h"
 #include "client/resting.h"
+#include "client/script_renewals.h"
 #include "client/sentinel.h"
 #include "client/session_internal.h"
 #include "client/slow_log.h"
@@ -62,11 +63,13 @@ struct executor {
     struct tracking tracking;
     struct change_feeds feeds;
     struct export export;
+    struct script_renewals renewals;
     struct slow_log slow_log;
     struct acl_log acl_log;
     struct audit audit;
     struct acl_words acl_words;
     struct guesses guesses;
+    uint64_t overdue_login_round; /* the last read round that a login stopped waiting for */
     uint64_t denials[ACL_NO_SORT_OPTION + 1]; /* commands refused to users, by reason */
     uint64_t users_seen;                      /* their generation, as of login_turn */
     struct latency latency;
@@ -74,6 +77,7 @@ struct executor {
     uint64_t ended_us;            /* when it ended, if the next may begin there: else 0 */
     uint64_t call_begin_us;       /* when the newest command of a script began */
     uint64_t call_end_steps;      /* of the script when its last call ended; 0: it made none */
+    int64_t time_us;              /* of the last reply to TIME */
     struct command_events events; /* of the command being applied */
     uint32_t notify_classes;      /* of keyspace events: those that are sent */
     bool has_stalled_idle;   /* one is stalled by a pause or a bound, not by its own requests */
@@ -133,6 +137,10 @@ void executor_count_run(struct executor *executor, const struct command_context 
  * its batch and in its entry has up to 1 MB each, if a leader of an earlier version cuts them, and
  * there are headers. */
 #define EXECUTOR_WRITE_BYTES_MAX (LIMIT_ENTRY_BYTES - 3 * 1024 * 1024)
+
+/* What is added to the database of a command that this node sends to the log now: the conditions
+ * under which every node runs it (BATCH_IS_FULL and others, wire/entry_payload.h). */
+uint32_t executor_conditions(const struct executor *executor, const struct command *command);
 
 /* Puts a write, which was checked, into the batch of this turn. */
 void executor_send_write(struct session *session, const struct command *command,

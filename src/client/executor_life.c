@@ -22,6 +22,7 @@ static void init(struct executor *executor, uint64_t seed)
     export_init(&executor->export);
     slow_log_init(&executor->slow_log);
     acl_log_init(&executor->acl_log);
+    executor->guesses.seed = hash_mix(seed, 7);
     prng_init(&executor->prng, seed);
 }
 
@@ -76,6 +77,7 @@ void executor_destroy(struct executor *executor)
     /* Sessions that end with their reads ask the replica whether that is to be written down. */
     long_reads_deinit(&executor->long_reads);
     readers_deinit(&executor->readers);
+    script_renewals_deinit(&executor->renewals);
     replica_destroy(executor->replica);
     deinit(executor);
     mem_free(executor);

@@ -87,9 +87,15 @@ static node_command *const handlers[COMMAND_ID_COUNT] = {
     [COMMAND_DEBUG] = node_debug,
     [COMMAND_INFO] = node_info,
     [COMMAND_LASTSAVE] = node_lastsave,
+    [COMMAND_LOLWUT] = node_lolwut,
     [COMMAND_MEMORY_DOCTOR] = node_memory_doctor,
+    [COMMAND_MEMORY_PURGE] = node_memory_purge,
     [COMMAND_MEMORY_STATS] = node_memory_stats,
     [COMMAND_MIGRATE] = node_migrate,
+    [COMMAND_MODULE_LIST] = node_module_list,
+    [COMMAND_MODULE_LOAD] = node_module_refuse,
+    [COMMAND_MODULE_LOADEX] = node_module_refuse,
+    [COMMAND_MODULE_UNLOAD] = node_module_refuse,
     [COMMAND_MONITOR] = node_monitor,
     [COMMAND_QUORUM_ADD] = node_quorum_add,
     [COMMAND_QUORUM_ADDRESSES] = node_quorum_addresses,
@@ -103,6 +109,8 @@ static node_command *const handlers[COMMAND_ID_COUNT] = {
     [COMMAND_QUORUM_TRANSFER] = node_quorum_transfer,
     [COMMAND_PSYNC] = node_psync,
     [COMMAND_REPLCONF] = node_replconf,
+    [COMMAND_REPLICAOF] = node_replicaof,
+    [COMMAND_SLAVEOF] = node_replicaof,
     [COMMAND_ROLE] = node_role,
     [COMMAND_SAVE] = node_save,
     [COMMAND_SHUTDOWN] = node_shutdown,
@@ -131,6 +139,7 @@ node_command *node_command_find(enum command_id id)
 
 enum execute_result node_wait_begin(struct session *session, uint64_t until_ms)
 {
+    session->awaits_index = false;
     if (!node_waits(session)) {
         session->wait_until_ms = until_ms;
         session->executor->waiting_count++;

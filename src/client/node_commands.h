@@ -2,6 +2,7 @@
 #ifndef QUORUM_CLIENT_NODE_COMMANDS_H
 #define QUORUM_CLIENT_NODE_COMMANDS_H
 
+#include "base/redis_version.h"
 #include "client/executor_internal.h"
 
 /* node_acl.c, acl_log.c */
@@ -13,6 +14,9 @@ node_command node_auth, node_hello, node_ping, node_quit, node_readonly, node_re
 
 /* What the node is to a client, in Redis's words. */
 const char *node_mode(const struct session *session);
+
+/* The version of Redis that the node reports: the option redis-version. */
+struct redis_version_text node_redis_version(const struct session *session);
 
 /* Any node takes writes, and clients that are not told "master" keep theirs from it. So all say it,
  * but where clients look for the leader, by Sentinel or as a cluster: those check that it is one,
@@ -70,6 +74,9 @@ node_command node_client_info, node_client_kill, node_client_list, node_client_u
 /* A line of CLIENT LIST, fields and order as in Redis 7.0. */
 void node_describe_client(const struct session *session, uint64_t now_ms, struct buf *out);
 
+/* Appends the fields of INFO that count subscribers, and watched and awaited keys. */
+void node_count_clients(const struct executor *executor, struct buf *out);
+
 /* The client that CLIENT ID gives this number, or NULL. */
 struct session *node_find_client(struct executor *executor, uint64_t id);
 
@@ -78,8 +85,16 @@ node_command node_config_get, node_config_help, node_config_resetstat, node_conf
     node_config_set;
 
 /* node_server.c */
-node_command node_bgrewriteaof, node_info, node_role, node_shutdown, node_time, node_wait,
-    node_waitaof;
+node_command node_bgrewriteaof, node_info, node_module_list, node_module_refuse, node_replicaof,
+    node_role, node_shutdown, node_time;
+
+/* node_lolwut.c */
+node_command node_lolwut;
+
+/* node_wait.c */
+node_command node_wait, node_waitaof;
+/* CLIENT UNBLOCK: ends a client's WAIT or WAITAOF. False: it is in neither. */
+bool node_wait_unblock(struct session *session, bool is_error);
 
 /* node_export.c */
 node_command node_psync, node_replconf, node_sync;
@@ -88,7 +103,7 @@ node_command node_psync, node_replconf, node_sync;
 node_command node_script_debug;
 
 /* node_memory.c */
-node_command node_memory_doctor, node_memory_stats;
+node_command node_memory_doctor, node_memory_purge, node_memory_stats;
 
 /* node_migrate.c */
 node_command node_migrate;

@@ -21,6 +21,7 @@
 #include "client/client_memory.h"
 #include "client/login.h"
 #include "client/numbering.h"
+#include "client/password_check.h"
 #include "client/pubsub.h"
 #include "client/session.h"
 #include "client/tracking.h"
@@ -73,13 +74,15 @@ struct session {
     bool is_evicted; /* killed for what clients take */
     bool is_stalled;
     struct session_login login;
+    struct password_check password_check;
     uint32_t wrong_passwords; /* that it has sent */
     bool is_local_reader;     /* READONLY */
     bool has_tls;
     bool awaits_debugger; /* its EVAL is the next to be answered: session_debug */
     bool is_no_evict;
     bool is_no_touch;
-    bool is_held_back; /* counted in held_back_count: client_pause.h */
+    bool is_wait_aborted; /* CLIENT UNBLOCK ... ERROR has ended its WAIT */
+    bool is_held_back;    /* counted in held_back_count: client_pause.h */
     enum session_reply_mode reply_mode;
     enum session_debug_mode debug_mode;
     struct reply reply; /* protocol, and output below */
@@ -102,9 +105,11 @@ struct session {
     uint64_t write_index;    /* entry of the newest write that was answered; 0: none */
     uint64_t answered_index; /* that the newest answer to a read or write shows; 0: none */
     uint64_t least_index;    /* that reads wait for: answer_index.h; 0: for none */
+    bool awaits_index;       /* its present wait is for least_index */
     uint64_t wait_until_ms; /* WAIT, QUORUM and the like: 0 when not waiting; UINT64_MAX for ever */
-    uint64_t awaited_index; /* SAVE waits for a snapshot of this index */
-    uint64_t awaited_round; /* QUORUM CHANGES waits for it */
+    uint64_t level_wait_until_ms; /* level_wait.h: end of the latest wait; 0: none */
+    uint64_t awaited_index;       /* SAVE waits for a snapshot of this index */
+    uint64_t awaited_round;       /* QUORUM CHANGES waits for it */
     uint64_t awaited_failures;    /* and failures that happened before it do not count */
     struct slot_walk *slot_walk;  /* of CLUSTER COUNTKEYSINSLOT and its kin; NULL: there is none */
     struct migration *migration;  /* MIGRATE's; NULL: there is none */

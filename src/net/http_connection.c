@@ -45,9 +45,11 @@ static struct http_connection *of(struct connection *socket)
 
 /* ---- Requests ---- */
 
-static bool has_whole_request(const struct http_connection *connection)
+/* Whether a request waits for the server, and not for more bytes from the client. */
+static bool has_waiting_request(const struct http_connection *connection)
 {
-    return connection->request != NULL && connection->request->is_whole;
+    const struct http_request *request = connection->request;
+    return request != NULL && (request->is_whole || request->is_logging_in);
 }
 
 bool http_connection_owes(const struct http_connection *connection)
@@ -58,7 +60,7 @@ bool http_connection_owes(const struct http_connection *connection)
 /* Whether what comes in has to wait. */
 static bool is_held(const struct http_connection *connection)
 {
-    return has_whole_request(connection) || connection->is_writing_value ||
+    return has_waiting_request(connection) || connection->is_writing_value ||
            buf_size(&connection->output) >= UNSENT_BYTES_MAX;
 }
 
@@ -96,11 +98,15 @@ static void take_step(struct http_connection *connection, const struct http_fron
     switch (step->kind) {
     case HTTP_FRONT_HEAD:
         connection->request = http_request_create(connection, taken);
-        http_route_begin(connection->request);
+        if (http_spare_admits(connection->request)) {
+            http_route_begin(connection->request);
+        }
         break;
     case HTTP_FRONT_CONTENT:
         if (connection->request != NULL && connection->request->body != NULL) {
             http_json_read(connection->request->body, taken);
+        } else if (connection->request != NULL && taken.size > 0) {
+            connection->request->has_ignored_body = true;
         }
         break;
     case HTTP_FRONT_CONTINUE:
@@ -169,23 +175,43 @@ static void refill(struct connection *socket)
 
 /* ---- What comes next ---- */
 
-/* From here on it holds no place. */
+static void give_up_slot(struct http_connection *connection)
+{
+    list_remove(&connection->link);
+    connection->server->connections_count -= connection->slot == HTTP_SLOT_HELD;
+    connection->server->leaving_count -= connection->slot == HTTP_SLOT_LEAVING;
+}
+
+static void take_slot(struct http_connection *connection, enum http_slot slot)
+{
+    struct http_server *server = connection->server;
+    connection->slot = slot;
+    list_push_back(slot == HTTP_SLOT_HELD      ? &server->connections
+                   : slot == HTTP_SLOT_LEAVING ? &server->leaving
+                                               : &server->spares,
+                   &connection->link);
+    server->connections_count += slot == HTTP_SLOT_HELD;
+    server->leaving_count += slot == HTTP_SLOT_LEAVING;
+}
+
+void http_connection_set_slot(struct http_connection *connection, enum http_slot slot)
+{
+    give_up_slot(connection);
+    take_slot(connection, slot);
+}
+
+/* From here on it does not count against http-max-connections. */
 static void leave(struct http_connection *connection)
 {
-    if (!connection->is_leaving) {
-        struct http_server *server = connection->server;
-        connection->is_leaving = true;
-        list_remove(&connection->link);
-        list_push_back(&server->leaving, &connection->link);
-        server->connections_count--;
-        server->leaving_count++;
+    if (connection->slot == HTTP_SLOT_HELD) {
+        http_connection_set_slot(connection, HTTP_SLOT_LEAVING);
     }
 }
 
 /* Closes, or waits for what is to come next. */
 static void settle(struct http_connection *connection)
 {
-    bool is_quiet = !http_connection_owes(connection) && !has_whole_request(connection);
+    bool is_quiet = !http_connection_owes(connection) && !has_waiting_request(connection);
     if (is_quiet && connection->socket.has_ended) {
         http_connection_close(connection);
         return;
@@ -199,7 +225,7 @@ static void settle(struct http_connection *connection)
     if (connection->socket.has_ended || connection->is_shut) {
         leave(connection);
     }
-    if (!http_front_is_amid(&connection->front)) {
+    if (!http_front_is_amid(&connection->front) || has_waiting_request(connection)) {
         http_pace_end(&connection->asking);
     } else if (!connection->asking.is_on) {
         http_pace_begin(&connection->asking, connection->server->loop->now_ms);
@@ -325,7 +351,7 @@ void http_connection_check(struct http_connection *connection)
         return;
     }
     http_pace_end(&connection->taking);
-    if (has_whole_request(connection)) {
+    if (has_waiting_request(connection)) {
         connection->waited_ms = connection->server->loop->now_ms;
         return;
     }
@@ -334,25 +360,8 @@ void http_connection_check(struct http_connection *connection)
 
 /* ---- Life ---- */
 
-/* Answers without waiting for a request. */
-static void turn_away(struct http_connection *connection)
-{
-    const struct http_server *server = connection->server;
-    char detail[128];
-    (void)snprintf(detail, sizeof(detail), "http-max-connections is %u: raise it, or close some",
-                   (unsigned)server->options.connections_max);
-    client_warn(&connection->server->warnings, server->loop->now_ms, connection->address,
-                "HTTP: refused, http-max-connections is reached");
-    leave(connection);
-    connection->is_closing = true;
-    connection->request = http_request_create(connection, slice_of(NULL, 0));
-    http_reply_header(connection->request, "Retry-After", "1");
-    http_reply_detail(connection->request, 503, "too many HTTP connections", detail);
-    http_front_end(&connection->front);
-}
-
 void http_connection_open(struct http_server *server, int descriptor, const struct tls_context *tls,
-                          const struct sockaddr *address)
+                          const struct sockaddr *address, enum http_slot slot)
 {
     struct http_connection *connection = mem_alloc_zeroed(1, sizeof(*connection));
     connection->server = server;
@@ -362,30 +371,22 @@ void http_connection_open(struct http_server *server, int descriptor, const stru
     connection_init(&connection->socket, server->loop, &HTTP_PROTOCOL, &connection->output,
                     &server->traffic);
     connection_open(&connection->socket, descriptor);
+    take_slot(connection, slot);
     if (tls != NULL) {
         connection_secure(&connection->socket, tls, slice_of(NULL, 0));
-    }
-    list_push_back(&server->connections, &connection->link);
-    if (server->connections_count++ >= server->options.connections_max) {
-        turn_away(connection);
     }
     http_connection_go_on(connection);
 }
 
 void http_connection_close(struct http_connection *connection)
 {
-    struct http_server *server = connection->server;
     if (connection->request != NULL) {
         http_request_destroy(connection->request);
     }
-    if (connection->is_leaving) {
-        server->leaving_count--;
-    } else {
-        server->connections_count--;
-    }
-    list_remove(&connection->link);
+    give_up_slot(connection);
     connection_close(&connection->socket);
     http_value_deinit(&connection->value);
+    buf_deinit(&connection->credentials);
     buf_deinit(&connection->tail);
     buf_deinit(&connection->output);
     mem_free(connection);

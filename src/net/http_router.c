@@ -24,6 +24,7 @@ static const struct http_route ROUTES[] = {
     {"/health", GET_ONLY, HTTP_PUBLIC, BY_ITSELF, HTTP_BODY_NONE, http_status_health},
     {"/version", GET_ONLY, HTTP_PUBLIC, BY_ITSELF, HTTP_BODY_NONE, http_status_version},
     {"/metrics", GET_ONLY, HTTP_GUARDED, COMMAND_INFO, HTTP_BODY_NONE, http_metrics},
+    {"/history", GET_ONLY, HTTP_GUARDED, COMMAND_INFO, HTTP_BODY_NONE, http_history},
     {"/livez", GET_ONLY, HTTP_PROBE, BY_ITSELF, HTTP_BODY_NONE, http_health_live},
     {"/readyz", GET_ONLY, HTTP_PROBE, BY_ITSELF, HTTP_BODY_NONE, http_health_ready},
     {"/cluster/members", GET_ONLY, HTTP_GUARDED, COMMAND_QUORUM_MEMBERS, HTTP_BODY_NONE,
@@ -63,22 +64,22 @@ static bool admits(struct http_request *request, enum http_access access)
            (access == HTTP_PUBLIC || http_auth_check(request));
 }
 
+static bool is_health_check(const struct http_route *route)
+{
+    return route != NULL &&
+           (route->handle == http_health_live || route->handle == http_health_ready ||
+            route->handle == http_status_health);
+}
+
 /* The order: may this client talk to us, is there such a thing, may it be done so. */
-void http_route_begin(struct http_request *request)
+static void check_head(struct http_request *request)
 {
     const struct http_route *route = find_route(request);
-    http_origins_tell(request);
-    if (http_origins_are_asked_for(request)) {
-        if (admits(request, HTTP_PUBLIC)) {
-            http_origins_answer(request);
-        }
-        return;
-    }
     if (!admits(request, route == NULL ? HTTP_GUARDED : route->access)) {
         return;
     }
     if (route == NULL) {
-        http_reply_error(request, 404, "not found");
+        http_reply_detail(request, 404, "not found", http_console_hint(request));
         return;
     }
     if ((route->methods & request->method) == 0) {
@@ -100,12 +101,39 @@ void http_route_begin(struct http_request *request)
     }
 }
 
+void http_route_begin(struct http_request *request)
+{
+    if (request->server->options.is_for_health && !is_health_check(find_route(request))) {
+        http_reply_error(request, 404, "this port serves only /livez, /readyz and /health");
+        return;
+    }
+    http_origins_tell(request);
+    if (!http_origins_are_asked_for(request)) {
+        check_head(request);
+    } else if (admits(request, HTTP_PUBLIC)) {
+        http_origins_answer(request);
+    }
+}
+
+void http_route_resume(struct http_request *request)
+{
+    const struct http_connection *connection = request->connection;
+    check_head(request);
+    if (connection->request != NULL && connection->request->is_whole) { /* not answered yet */
+        http_route_run(connection->request);
+    }
+}
+
 void http_route_run(struct http_request *request)
 {
+    if (request->is_logging_in) {
+        return;
+    }
     const char *detail = request->body == NULL ? NULL : http_json_end(request->body);
     if (detail != NULL) {
         http_reply_detail(request, 400, "invalid JSON", detail);
         return;
     }
+    http_ignored_note(request);
     request->route->handle(request);
 }

@@ -21,11 +21,13 @@ struct http_server_options {
     uint32_t bind_addresses_count;
     uint16_t ports[DOORS_COUNT]; /* 0: any free one, see http_server_port */
     bool is_running;             /* of a listener: as in struct listener_options */
-    uint32_t connections_max;    /* further ones are answered 503 and closed */
+    uint32_t connections_max;    /* further ones get 503, except for a health check */
     uint64_t body_bytes_max;     /* 413 beyond it */
     uint32_t header_bytes_max;   /* 431 beyond it */
     uint32_t timeout_seconds;    /* of a connection between requests; 0: never */
     uint32_t grace_ms;           /* for a head to come in, and before 1 KiB/s is asked; 0: 10 s */
+    bool is_plain_closed;        /* http_server_open listens nowhere */
+    bool is_for_health;          /* serves only the health checks */
     bool has_console;            /* at "/" */
     bool is_protected;           /* protected-mode with no password: loopback only, 403 else */
 };

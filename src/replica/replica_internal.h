@@ -2,10 +2,12 @@
 #ifndef QUORUM_REPLICA_REPLICA_INTERNAL_H
 #define QUORUM_REPLICA_REPLICA_INTERNAL_H
 
+#include "command/script_clock.h"
 #include "kv/change_log.h"
 #include "replica/announce.h"
 #include "replica/audience.h"
 #include "replica/batch.h"
+#include "replica/copies.h"
 #include "replica/disk_full.h"
 #include "replica/divergence.h"
 #include "replica/eviction.h"
@@ -64,6 +66,7 @@ struct replica {
     struct raft *raft;
     struct keyspace *keyspace;
     struct script_engine *scripts;
+    struct script_clock script_clock;
     struct acl_users *users;
     struct first_users first_users;
     struct audience audience;
@@ -108,6 +111,7 @@ struct replica {
     struct metering metering;
     struct fair_share share;
     struct quarantine quarantine;
+    struct copies copies;
     struct skips skips;
     struct skip_request skip_request;
     struct skip_survey skip_survey;

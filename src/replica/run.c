@@ -45,6 +45,7 @@ void run_begin(struct replica *replica, struct applied_command *command, struct 
     run->is_applied = true;
     run->bulk_bytes_max = LIMIT_BULK_BYTES;
     run->scripts = replica->scripts;
+    run->clock = &replica->script_clock;
     script_engine_set_level(run->scripts, keyspace_level(run->keyspace));
     run->users = replica->users;
     run->user = find_user(replica);
@@ -67,9 +68,9 @@ static bool has_client(const struct applied_command *command)
     return command->waiter != NULL && command->waiter->client != NULL;
 }
 
-/* A read-only script has asked for a fact of one node. The client's node answers it as a read at
- * this place in the log, with its own random numbers. Its steps count only against other such
- * scripts of the transaction, because no other node knows them. */
+/* A script has asked for a fact of one node, and has not written. The client's node answers it as a
+ * read at this index of the log, with its own random numbers. Its steps count only against other
+ * such scripts of the transaction, because no other node knows them. */
 static void run_again_locally(struct replica *replica, struct applied_command *command,
                               size_t reply_start)
 {
@@ -79,7 +80,12 @@ static void run_again_locally(struct replica *replica, struct applied_command *c
     }
     command_charge(run, RERUN_STEPS);
     run->may_differ = true;
-    if (!has_client(command) || replica->work.is_ending) {
+    if (replica->work.is_ending) {
+        return;
+    }
+    buf_truncate(run->reply->out, reply_start);
+    if (!has_client(command)) {
+        reply_null(run->reply); /* the error of the first run does not count as a failed call */
         return;
     }
     struct meter meter;
@@ -89,7 +95,7 @@ static void run_again_locally(struct replica *replica, struct applied_command *c
     read.meter = &meter;
     read.prng = &replica->prng;
     read.is_applied = false;
-    buf_truncate(run->reply->out, reply_start);
+    read.is_rerun = true;
     command_run(&read);
     replica->metering.rerun_steps = meter.steps;
     run->repeats_error = read.repeats_error;
@@ -100,8 +106,8 @@ static void run_handler(struct replica *replica, struct applied_command *command
     struct command_context *run = &command->run;
     size_t before = buf_size(run->reply->out);
     keyspace_set_cause(replica->keyspace, (uint16_t)run->command->id);
-    if (!acl_allows(run->user, command_as_named(run->command, run->arguments), run->arguments,
-                    run->arguments_count, &run->denial)) {
+    if (!acl_context_allows(run, command_as_named(run->command, run->arguments), run->arguments,
+                            run->arguments_count, &run->denial)) {
         refuse(command);
     } else if (command_runs_script(run->command)) {
         script_permit_count(replica, true);
@@ -175,6 +181,7 @@ void run_part(struct replica *replica, const struct applied_command *whole,
                                            .is_full = arguments->is_full,
                                            .lacks_replicas = arguments->lacks_replicas,
                                            .is_disk_low = arguments->is_disk_low,
+                                           .is_redis_7_0 = arguments->is_redis_7_0,
                                            .arguments = arguments->slices,
                                            .arguments_count = arguments->count,
                                            .reply = reply},
@@ -188,7 +195,7 @@ void run_part(struct replica *replica, const struct applied_command *whole,
     retries_begin_part(&replica->retries, reply);
     if (command == NULL) {
         buf_append_slice(reply->out, buf_slice(&errors));
-    } else if (exec_may_wait(command) || exec_is_control(command)) {
+    } else if (exec_may_wait(replica, command) || exec_is_control(command)) {
         reply_error(reply, "ERR Command not allowed inside a transaction"); /* a forged entry */
     } else if (command->class == COMMAND_CLASS_NODE) {
         replica->retries.may_differ = true; /* there is a reply on one node alone */

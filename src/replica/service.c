@@ -1,6 +1,7 @@
 /* service.c -- see service.h. */
 #include "replica/service.h"
 
+#include "base/redis_version.h"
 #include "replica/replica_internal.h"
 #include "script/script.h"
 
@@ -79,7 +80,7 @@ uint64_t replica_shown_index(const struct replica *replica)
     return begun > replica->applied_index ? begun : replica->applied_index;
 }
 
-void replica_prepare_read(const struct replica *replica, struct command_context *context)
+void replica_prepare_read(struct replica *replica, struct command_context *context)
 {
     const struct log_clock *clock = &replica->clock;
     int64_t now_ms = keyspace_clock(replica->keyspace);
@@ -91,7 +92,9 @@ void replica_prepare_read(const struct replica *replica, struct command_context 
     context->estimate_ms = estimate_ms > now_ms ? estimate_ms : now_ms;
     context->told_ms = told_ms > now_ms ? told_ms : now_ms;
     context->bulk_bytes_max = replica->options.bulk_bytes_max;
+    context->is_redis_7_0 = replica->options.redis_version < REDIS_VERSION_7_2;
     context->scripts = replica->scripts;
+    context->clock = &replica->script_clock;
     script_engine_set_level(context->scripts, keyspace_level(context->keyspace));
     context->users = replica->users;
 }

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/logger.h"
+#include "base/quote.h"
+#include "base/redis_version.h"
 #include "script/budget.h"
 #include "script/debugger.h"
 #include "script/digest.h"
@@ -194,13 +196,16 @@ static int redis_sha1hex(lua_State *lua)
 
 /* ---- The rest ---- */
 
-static void write_log_line(struct lua_redis *redis, enum logger_level level, const char *line)
+/* The prefix keeps a script from imitating a message of the server. */
+static void write_log_line(struct lua_redis *redis, enum logger_level level, struct slice text)
 {
     if (level < logger_level() || redis->log_lines > LOG_LINES_MAX) {
         return;
     }
     if (redis->log_lines++ < LOG_LINES_MAX) {
-        logger_log(level, "%s", line);
+        char line[LOGGER_LINE_BYTES];
+        (void)quote_line(text, line, sizeof(line)); /* the logger would stop at a NUL */
+        logger_log(level, "script: %s", line);
     } else {
         logger_log(LOGGER_WARNING,
                    "a script has written %d lines with redis.log: its further lines are omitted",
@@ -234,7 +239,7 @@ static int redis_log(lua_State *lua)
     }
     luaL_pushresult(&line);
     budget_meter(LOG_STEPS + lua_objlen(lua, -1) / CHECKED_BYTES_A_STEP);
-    write_log_line(redis_of(lua), (enum logger_level)(int)level, lua_tostring(lua, -1));
+    write_log_line(redis_of(lua), (enum logger_level)(int)level, argument_text(lua, -1));
     return 0;
 }
 
@@ -325,13 +330,14 @@ void lua_redis_open(lua_State *lua, struct lua_redis *redis, const struct reach 
         {"sha1hex", redis_sha1hex},
         {"status_reply", redis_status_reply},
     };
-    static const struct {
+    const uint32_t version = redis->is_redis_7_4 ? REDIS_VERSION_7_4 : REDIS_VERSION_7_0;
+    const struct {
         const char *name;
         int value;
     } numbers[] = {
         {"LOG_DEBUG", LOGGER_DEBUG},         {"LOG_NOTICE", LOGGER_NOTICE},
         {"LOG_VERBOSE", LOGGER_VERBOSE},     {"LOG_WARNING", LOGGER_WARNING},
-        {"REDIS_VERSION_NUM", 0x0007000f},   {"REPL_ALL", REPLICATE_ALL},
+        {"REDIS_VERSION_NUM", (int)version}, {"REPL_ALL", REPLICATE_ALL},
         {"REPL_AOF", REPLICATE_AOF},         {"REPL_NONE", REPLICATE_NONE},
         {"REPL_REPLICA", REPLICATE_REPLICA}, {"REPL_SLAVE", REPLICATE_REPLICA},
     };
@@ -350,7 +356,7 @@ void lua_redis_open(lua_State *lua, struct lua_redis *redis, const struct reach 
         }
     }
     if (reach_has_of_redis(reach, "REDIS_VERSION")) {
-        lua_pushliteral(lua, "7.0.15");
+        lua_pushstring(lua, version_format_redis(version).text);
         lua_setfield(lua, -2, "REDIS_VERSION");
     }
 }

@@ -132,7 +132,21 @@ void config_add_user(struct config *config, struct slice line);
 
 /* Reads lines "user NAME RULE..."; source: where they are from, for the error. Appends them without
  * passwords in the clear. False after having appended to error what is wrong. */
-bool config_read_users(struct slice text, const char *source, struct buf *lines, struct buf *error);
+bool config_read_users(const struct config *config, struct slice text, const char *source,
+                       struct buf *lines, struct buf *error);
+
+/* Appends the text of an ACL file. False after having appended to error what is wrong. */
+bool config_read_users_text(const char *path, struct buf *content, struct buf *error);
+
+/* Reads such lines into initialised users. False after having appended to error what is wrong. */
+struct acl_users;
+bool config_parse_users(struct slice text, const char *source, struct acl_users *users,
+                        struct buf *error);
+
+/* Adds a line of a configuration file, whose words may have been quoted. False: a name or a pattern
+ * contains a blank. */
+struct config_words;
+bool config_add_user_words(struct config *config, const struct config_words *words);
 
 /* ---- Addresses (config_address.c) ---- */
 
@@ -160,6 +174,9 @@ bool config_check_join(struct slice value, struct buf *reason);
 bool config_check_bind(struct slice value, struct buf *reason);
 bool config_check_origins(struct slice value, struct buf *reason);
 bool config_check_not_empty(struct slice value, struct buf *reason);
+
+/* A version of Redis, such as 7.2.4. */
+bool config_check_redis_version(struct slice value, struct buf *reason);
 
 /* Redis's save points: pairs of seconds, from 1, and changes, from 0. */
 bool config_check_save(struct slice value, struct buf *reason);
@@ -260,6 +277,9 @@ void config_derive_anew(struct config *config);
 
 /* Demands between options that each are well-formed. False with a reason. */
 bool config_check_together(const struct config *config, struct buf *reason);
+
+/* config_ports.c: whether no two ports are the same. False with a reason. */
+bool config_has_ports_apart(const struct config *config, struct buf *reason);
 
 /* config.c: whether no two of them write to one file. False with a reason. */
 bool config_has_files_apart(const struct config *config, struct buf *reason);

@@ -90,6 +90,8 @@ static void fill_network(struct server *server, struct host_facts *facts)
     resp_server_get_stats(server->resp, &clients);
     facts->connections_received = clients.connections_received;
     facts->connections_rejected = clients.connections_rejected;
+    facts->query_limit_closes = clients.query_limit_closes;
+    facts->output_limit_closes = clients.output_limit_closes;
     facts->net_input_bytes = clients.input_bytes;
     facts->net_output_bytes = clients.output_bytes;
     facts->net_has_io_uring = transport_has_io_uring(server->loop.transport);
@@ -271,6 +273,7 @@ void server_host_init(struct server *server)
                                          .rdb_begin = host_rdb_begin,
                                          .rdb_take = host_rdb_take,
                                          .rdb_end = host_rdb_end,
+                                         .purge_memory = server_memory_purge,
                                          .sleep = host_sleep,
                                          .read_state = host_read_state,
                                          .debug = host_debug,
@@ -284,6 +287,8 @@ void server_host_deinit(struct server *server)
     file_rewrite_destroy(server->rewrite);
     file_rewrite_destroy(server->users_rewrite);
     buf_deinit(&server->users_text);
+    ignored_users_deinit(&server->ignored_users);
+    user_reset_deinit(&server->user_reset);
     config_list_clear(&server->rewritten);
 }
 
@@ -324,6 +329,7 @@ struct resp_server_options server_sentinel_options(const struct config *config)
     options.ports[DOOR_PLAIN] = config->sentinel_port;
     options.ports[DOOR_TLS] = 0;
     options.is_tls_alone = config->redis == 0 && config->tls_port != 0;
+    options.detects_tls = config->redis != 0 && config->tls_port != 0;
     options.bulk_bytes_max = LIMIT_UNAUTHENTICATED_BULK_BYTES;
     options.query_buffer_bytes_max = QUERY_BYTES;
     options.output_bytes_hard = OUTPUT_BYTES;

@@ -14,10 +14,12 @@
 #include "replica/replica.h"
 #include "server/config_reload.h"
 #include "server/debug_children.h"
+#include "server/ignored_users.h"
 #include "server/oom_score.h"
 #include "server/server.h"
 #include "server/server_tls.h"
 #include "server/service_notify.h"
+#include "server/user_reset.h"
 #include "storage/audit_file.h"
 #include "storage/data_dir.h"
 #include "storage/disk_reserve.h"
@@ -61,6 +63,7 @@ struct server_founding {
 struct server_starting {
     struct loop loop;
     struct http_server *http; /* NULL: it is there */
+    struct http_server *health;
     uint64_t turned_ms;
     uint64_t told_ms;
 };
@@ -89,6 +92,7 @@ struct server {
     struct resp_server *sentinel; /* clients of the Sentinel port */
     struct server_tls tls;
     struct http_server *http;
+    struct http_server *health; /* NULL: there is no health-port */
     struct audit_file *audit;
     struct remote_calls *remote_calls; /* NULL: there was none yet */
     struct replica_host host;
@@ -98,6 +102,8 @@ struct server {
     struct config_list rewritten;       /* the lines that it puts in */
     struct file_rewrite *users_rewrite; /* ACL SAVE under way, or NULL */
     struct buf users_text;              /* what it writes */
+    struct ignored_users ignored_users;
+    struct user_reset user_reset;
     uint64_t cluster_changes; /* of the cluster's options, up to which this node goes by them */
     struct cluster_options cluster_options; /* as this node went by them last */
     struct peer_node_info self_info;
@@ -145,6 +151,8 @@ bool server_bootstrap(struct server *server, bool is_new);
 /* server_data.c: opens the reserve, state.db and raft.db, and reads what the node goes on from;
  * does about damage what the options say. False when it cannot be (logged). */
 bool server_data_open(struct server *server, struct server_data *data);
+/* False (logged) if an unfinished restore has left the data directory unusable. */
+bool server_data_is_usable(const struct config *config);
 void server_data_deinit(struct server_data *data);
 void server_data_close(struct server *server);
 
@@ -163,6 +171,8 @@ void server_state_close(struct server *server);
  * times a second. On a node with little memory, fit_options lowers the sizes of the Raft log. */
 void server_memory_begin(struct server *server);
 void server_memory_watch(struct server *server);
+/* The host's purge_memory (replica/host.h). */
+void server_memory_purge(void *context);
 void server_memory_fit_options(const struct server *server, struct replica_options *options);
 
 /* server_disk.c: room on the disk, looked at once a second, and its speed, some times a second; and
@@ -204,6 +214,9 @@ void server_join_turn(struct server *server);
 
 /* server.c; borrowed from config. */
 struct http_server_options server_http_options(const struct config *config);
+struct http_server_options server_health_options(const struct config *config);
+/* Opens the health-port, if there is one. False when that fails (logged). */
+bool server_open_health(struct loop *loop, const struct config *config, struct http_server **out);
 
 /* server_host.c: what the replica asks of the program. */
 void server_host_init(struct server *server);

@@ -149,7 +149,10 @@ MESSAGE_FRAME(FORWARD_REFUSED, 13, 24, 0, URGENT, LEVEL_FIRST,
  *     1280    8  memory.source (enum peer_memory_source)
  *     1288    8  memory.limit_bytes
  *     1296    8  memory.capacity_bytes
- *     1304    8  memory.available_bytes */
+ *     1304    8  memory.available_bytes
+ *     1312  264  https_address
+ *     1576    1  is_http_closed
+ *     1577    7  zero */
 MESSAGE_FRAME(NODE_INFO, 14, 944, 4096, URGENT, LEVEL_FIRST,
               struct peer_node_info, node_info, 0)
 
@@ -261,6 +264,17 @@ MESSAGE_FRAME(SKIP_REPORT, 28, 40, 0, URGENT, LEVEL_SKIP,
  *        8    8  skip_index, greater than index */
 MESSAGE_FRAME(SKIP_NOTICE, 29, 16, 0, URGENT, LEVEL_SKIP,
               struct peer_skip_notice, skip_notice, 0)
+
+/* To the leader: a client is in WAIT, so the sender wants PROGRESS frames for a while.
+ *        0    8  term */
+MESSAGE_FRAME(PROGRESS_WANTED, 30, 8, 0, URGENT, LEVEL_FOLLOWER_WAIT,
+              uint64_t, progress_wanted, 0)
+/* From the leader: how much of its log each member but the receiver has on disk.
+ *        0    8  term
+ *   and, for each of these members:
+ *        0    8  index */
+MESSAGE_FRAME(PROGRESS, 31, 8, LIMIT_MEMBERS * 8, URGENT, LEVEL_FOLLOWER_WAIT,
+              struct peer_progress, progress, 0)
 
 /* clang-format on */
 #undef MESSAGE_FRAME

@@ -19,6 +19,13 @@ enum peer_message_type {
 #include "wire/peer_frames.h"
 };
 
+/* How much of the leader's log each member has on disk, without the receiver's own progress. */
+struct peer_progress {
+    uint64_t term;
+    uint64_t count;
+    uint64_t indexes[LIMIT_MEMBERS];
+};
+
 /* The batch keeps its sequence through every resend. */
 struct peer_forward {
     struct batch_header header;
@@ -82,6 +89,8 @@ struct peer_node_info {
     char sentinel_address[LIMIT_ADDRESS_BYTES];
     bool is_save_behind; /* its log outgrows its saves: a leader is to take writes more slowly */
     struct peer_memory memory;
+    char https_address[LIMIT_ADDRESS_BYTES];
+    bool is_http_closed; /* it has no plain HTTP port, whatever address the Raft log records */
 };
 
 /* A snapshot is told from any other by all four together. */

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "command/acl_users.h"
 #include "command/command.h"
+#include "command/script_clock.h"
 
 enum { WORDS_MAX = 32 };
 
@@ -16,6 +17,7 @@ struct play {
     struct command_context context;
     struct keyspace *keyspace;
     struct prng prng;
+    struct script_clock clock;
     struct reply reply;
     struct buf reply_bytes;
     struct buf word_bytes;
@@ -125,6 +127,7 @@ static void open_keyspace(struct play *play, uint32_t level)
     play->keyspace = keyspace_create(1);
     keyspace_set_settings(play->keyspace, level, 0);
     play->context.keyspace = play->keyspace;
+    script_engine_set_level(play->context.scripts, level);
     if (play->watcher != NULL) {
         play->watcher->begin(play->watcher->context, play->keyspace);
     }
@@ -156,6 +159,8 @@ static void run_directive(struct play *play)
     } else if (slice_is_word(play->words[0], "level")) {
         close_keyspace(play);
         open_keyspace(play, (uint32_t)number);
+    } else if (slice_is_word(play->words[0], "redis-7.0")) {
+        play->context.is_redis_7_0 = number != 0;
     } else if (slice_is_word(play->words[0], "bulk-bytes-max")) {
         play->context.bulk_bytes_max = (uint32_t)number;
     } else if (slice_is_word(play->words[0], "remove-due")) {
@@ -203,6 +208,7 @@ void play_run_watched(struct slice text, struct buf *out, const struct play_watc
                                             .prng = &play.prng,
                                             .bulk_bytes_max = LIMIT_BULK_BYTES,
                                             .scripts = script_engine_create(),
+                                            .clock = &play.clock,
                                             .users = &users};
     open_keyspace(&play, LEVEL_LATEST);
     struct buf line = {0};

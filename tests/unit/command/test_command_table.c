@@ -47,7 +47,8 @@ UNIT_TEST(command_table, classes_agree_with_flags)
         /* A node's command deletes keys by entries of its own, once another server has them. */
         bool is_migrate = id == COMMAND_MIGRATE;
         bool writes = (command->flags & COMMAND_FLAG_WRITE) != 0 && !is_migrate;
-        bool reads = (command->flags & COMMAND_FLAG_READONLY) != 0;
+        /* Redis calls LOLWUT a read, although it reads no data. */
+        bool reads = (command->flags & COMMAND_FLAG_READONLY) != 0 && id != COMMAND_LOLWUT;
         /* EXEC goes through the log; what it writes is said by the commands in it. */
         bool is_exec = id == COMMAND_EXEC;
         /* PFCOUNT, too, which Redis calls a read, since it notes its result in the value. */
@@ -56,7 +57,8 @@ UNIT_TEST(command_table, classes_agree_with_flags)
         bool is_message = id == COMMAND_PUBLISH || id == COMMAND_SPUBLISH;
         /* As EXEC. Known scripts are state, and yet no keys. */
         bool is_script = id == COMMAND_EVAL || id == COMMAND_EVALSHA || id == COMMAND_FCALL ||
-                         id == COMMAND_SCRIPT_LOAD || id == COMMAND_SCRIPT_FLUSH;
+                         id == COMMAND_SCRIPT_LOAD || id == COMMAND_SCRIPT_FLUSH ||
+                         id == COMMAND_QUORUM_RENEW_SCRIPTS;
         /* Nor are the cluster's options, nor its users. */
         bool is_option = id == COMMAND_QUORUM_SET || id == COMMAND_QUORUM_USERS ||
                          id == COMMAND_QUORUM_PAUSE_EXPIRY || id == COMMAND_ACL_SETUSER ||
