@@ -18,6 +18,7 @@
 static struct {
     enum rdb_stream_state state; /* that taking returns */
     bool is_refused;
+    bool has_piece; /* to be taken once, although the file has not ended */
     bool has_mark, has_keys, has_functions;
     int open_count;
 } file;
@@ -39,7 +40,8 @@ static enum rdb_stream_state take_file(void *context, struct rdb_stream *stream,
     (void)context;
     (void)stream;
     (void)bytes_max;
-    if (file.state == RDB_STREAM_ENDED) {
+    if (file.state == RDB_STREAM_ENDED || file.has_piece) {
+        file.has_piece = false;
         buf_append_format(out, FILE_TEXT);
     }
     return file.state;
@@ -211,7 +213,9 @@ UNIT_TEST(client_export_limits, a_client_is_closed_when_its_file_fails_or_stalls
     SET_OPTION(NODE->replica, export_timeout_seconds, 2);
     file.state = RDB_STREAM_GOES_ON;
     (void)start(NULL, "SYNC");
-    (void)received(1000);
+    (void)received(3000); /* the timeout does not run while the file is prepared */
+    file.has_piece = true;
+    EXPECT_TEXT(received(1500), FILE_TEXT);
     EXPECT_TEXT(info(), "...state=send_bulk...");
     (void)received(1500);
     CU_ASSERT_PTR_NULL(follower.session);
