@@ -90,7 +90,9 @@ struct session {
     size_t output_hold_bytes; /* from so many on, replies of reads wait */
     bool has_held_replies;    /* some do */
     bool is_deferred;         /* its next read waits in long_reads.h */
-    struct buf requests;      /* reads */
+    bool awaits_index;        /* its present wait is for least_index, below */
+    bool has_pushed;     /* the command being executed wrote messages, which silence lets through */
+    struct buf requests; /* reads */
     uint64_t requests_pushed; /* bytes, ever */
     uint64_t weighed_to;      /* of them: reply_weight.h */
     uint64_t reply_weight;
@@ -105,7 +107,6 @@ struct session {
     uint64_t write_index;    /* entry of the newest write that was answered; 0: none */
     uint64_t answered_index; /* that the newest answer to a read or write shows; 0: none */
     uint64_t least_index;    /* that reads wait for: answer_index.h; 0: for none */
-    bool awaits_index;       /* its present wait is for least_index */
     uint64_t wait_until_ms; /* WAIT, QUORUM and the like: 0 when not waiting; UINT64_MAX for ever */
     uint64_t startup_wait_until_ms; /* startup_wait.h: end of the latest wait; 0: none */
     uint64_t awaited_index;         /* SAVE waits for a snapshot of this index */
@@ -126,8 +127,7 @@ struct session {
     struct numbering numbering;
     struct session_subscriptions subscriptions;
     struct session_tracking tracking;
-    struct change_feed *feed; /* QUORUM CHANGES; NULL: none */
-    bool has_pushed; /* the command being executed wrote messages, which silence lets through */
+    struct change_feed *feed;       /* QUORUM CHANGES; NULL: none */
     struct list held_link;          /* of those whose reads blocked_reads.c holds back */
     struct blocked_client *blocked; /* its last request may wait for elements: blocked.h */
     char *closing_error; /* a protocol error to be said behind the last reply; NULL: none */

@@ -132,6 +132,13 @@ static void restore_something(struct sim_operator *oper)
 static void check_wait(struct sim_operator *oper)
 {
     const struct lab_node *node = oper->client.node;
+    /* A node that has just started holds the command first. Each of the two waits is bounded. */
+    bool is_held = oper->client.session != NULL && startup_wait_is_on(oper->client.session);
+    if (oper->was_held && !is_held) {
+        oper->sent_ms = oper->sim->lab.now_ms;
+        oper->sent_paused_ms = node->paused_ms;
+    }
+    oper->was_held = is_held;
     uint64_t waited_ms = oper->sim->lab.now_ms - oper->sent_ms;
     waited_ms = lab_by_clock_of(node, waited_ms - (node->paused_ms - oper->sent_paused_ms));
     if (!node->is_paused && waited_ms > oper->sim->request_timeout_ms + ANSWER_SLACK_MS) {
