@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "client/startup_wait.h"
+
 enum {
     PAUSE_MS_MAX = 250,
     CALM_PAUSE_MS_MAX = 50,
@@ -75,6 +77,7 @@ static void say(struct sim_operator *oper)
     oper->is_waiting = true;
     oper->sent_ms = oper->sim->lab.now_ms;
     oper->sent_paused_ms = node->paused_ms;
+    oper->was_held = false;
     lab_client_say(&oper->client, oper->words);
 }
 

@@ -18,7 +18,6 @@
 static struct {
     enum rdb_stream_state state; /* that taking returns */
     bool is_refused;
-    bool has_piece; /* to be taken once, although the file has not ended */
     bool has_mark, has_keys, has_functions;
     bool has_part; /* the next call yields the beginning of the file */
     int open_count;
