@@ -6,8 +6,10 @@ Each has its trouble while it runs; provoke is called again and again, and keeps
 import asyncio
 import os
 import socket
+import subprocess
 import sys
 import threading
+from functools import cache
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "contract"))
@@ -54,10 +56,35 @@ class Incomplete(Watched):
     """The third node was never started."""
 
     name = "incomplete"
-    alerts = {"QuorumMemberDown", "QuorumNoFailureTolerated", "QuorumLevelHeldBack"}
+    alerts = {"QuorumMemberDown", "QuorumNoFailureTolerated"}
 
     def __init__(self, build: Path) -> None:
         super().__init__(build, 3, absent=1)
+
+
+@cache
+def released_server() -> Path | None:
+    """Builds version 0.2.0. None if this clone lacks the history."""
+    script = Path(__file__).resolve().parents[1] / "lib/released.sh"
+    result = subprocess.run([script, "85071259"], stdout=subprocess.PIPE, text=True)
+    if result.returncode == 3:
+        return None
+    result.check_returncode()
+    return Path(result.stdout.strip()) / "build/release/quorum"
+
+
+class HalfUpgraded(Watched):
+    """The second node runs version 0.2.0."""
+
+    name = "half-upgraded"
+    alerts = {"QuorumLevelHeldBack"}
+
+    def __init__(self, build: Path) -> None:
+        super().__init__(build, 2)
+
+    def command(self, node: int) -> list[str]:
+        program, *options = super().command(node)
+        return [str(released_server()) if node == 1 else program, *options]
 
 
 class Cut(Watched):

@@ -23,19 +23,22 @@ from clusters import (
     Cut,
     Distant,
     FullDisk,
+    HalfUpgraded,
     Healthy,
     Incomplete,
     Restless,
     SlowDisk,
     Watched,
     WrongClock,
+    released_server,
 )
 from nodes import PATIENCE_SECONDS
 from prometheus import Prometheus
 
 HERE = Path(__file__).resolve().parent
 CONF = HERE.parents[1] / "conf"
-KINDS = (Healthy, Incomplete, Cut, Restless, Distant, SlowDisk, WrongClock, FullDisk, Crowded)
+KINDS = (Healthy, Incomplete, HalfUpgraded, Cut, Restless, Distant, SlowDisk, WrongClock, FullDisk,
+         Crowded)
 
 
 class Checks:
@@ -59,11 +62,15 @@ class Checks:
 
 
 def choose_kinds(checks: Checks) -> list[type[Watched]]:
-    if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode == 0:
-        return list(KINDS)
-    print("  skipped: the full disk, for mounting a small one takes root")
-    checks.skipped += 1
-    return [kind for kind in KINDS if kind is not FullDisk]
+    skipped: dict[type[Watched], str] = {}
+    if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
+        skipped[FullDisk] = "the full disk, because mounting a small one needs root"
+    if released_server() is None:
+        skipped[HalfUpgraded] = "the half-upgraded cluster, because this clone lacks the history"
+    for reason in skipped.values():
+        print(f"  skipped: {reason}")
+    checks.skipped += len(skipped)
+    return [kind for kind in KINDS if kind not in skipped]
 
 
 def check_files(checks: Checks, promtool: Path) -> None:
