@@ -45,10 +45,19 @@ UNIT_TEST(wire_skip, frames_with_impossible_values_are_refused)
     struct peer_message report = {.type = PEER_MESSAGE_SKIP_REPORT};
     report.skip_report = (struct peer_skip_report){9, 9, 8, 9, 56, APPLY_QUARANTINED};
     CU_ASSERT_TRUE(is_accepted(PEER_FRAME_SKIP_REPORT, report));
+    report.skip_report.state = APPLY_NO_STATE;
+    CU_ASSERT_TRUE(is_accepted(PEER_FRAME_SKIP_REPORT, report));
+    report.skip_report.state++;
+    CU_ASSERT_FALSE(is_accepted(PEER_FRAME_SKIP_REPORT, report));
+    report.skip_report.state = APPLY_QUARANTINED;
     report.skip_report.offset = 0;
     CU_ASSERT_FALSE(is_accepted(PEER_FRAME_SKIP_REPORT, report));
     struct peer_message notice = {.type = PEER_MESSAGE_SKIP_NOTICE, .skip_notice = {9, 10}};
     CU_ASSERT_TRUE(is_accepted(PEER_FRAME_SKIP_NOTICE, notice));
     notice.skip_notice.skip_index = 9;
+    CU_ASSERT_FALSE(is_accepted(PEER_FRAME_SKIP_NOTICE, notice));
+    notice.skip_notice.index = 1;
+    CU_ASSERT_TRUE(is_accepted(PEER_FRAME_SKIP_NOTICE, notice));
+    notice.skip_notice.index = 0;
     CU_ASSERT_FALSE(is_accepted(PEER_FRAME_SKIP_NOTICE, notice));
 }
