@@ -54,7 +54,8 @@ void handle_setbit(struct command_context *context)
         return;
     }
     uint64_t at = offset >> 3;
-    if (!command_may_extend(context, string.text.size, at)) {
+    if ((at >= string.text.size && !command_may_lengthen(context, at + 1)) ||
+        !command_may_extend(context, string.text.size, at)) {
         return;
     }
     uint8_t byte = at < string.text.size ? string.text.bytes[at] : 0;

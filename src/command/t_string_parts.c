@@ -78,7 +78,9 @@ void handle_setrange(struct command_context *context)
         return;
     }
     /* Neither addend is negative as an int64, so the sum of the unsigned ones cannot wrap. */
-    if (!command_check_string_size(context, (uint64_t)offset + bytes.size) ||
+    uint64_t end = (uint64_t)offset + bytes.size;
+    if (!command_check_string_size(context, end) ||
+        (end > string.text.size && !command_may_lengthen(context, end)) ||
         !command_may_extend(context, string.text.size, (uint64_t)offset)) {
         return;
     }

@@ -94,10 +94,9 @@ UNIT_TEST(meter_commands, a_string_may_become_as_long_as_the_smallest_node_allow
         const char *line;
         const char *reply;
     } cases[] = {
-        {"APPEND d xy", ":100000\r\n"},
-        {"BITFIELD d SET u8 799992 1", "*1\r\n:0\r\n"},
-        {"BITOP NOT d s", ":100000\r\n"},
-        {"RESTORE d 0 PAYLOAD REPLACE", "+OK\r\n"},
+        {"APPEND d xy", ":100000\r\n"},   {"SETRANGE d 99998 xy", ":100000\r\n"},
+        {"SETBIT d 799999 1", ":0\r\n"},  {"BITFIELD d SET u8 799992 1", "*1\r\n:0\r\n"},
+        {"BITOP NOT d s", ":100000\r\n"}, {"RESTORE d 0 PAYLOAD REPLACE", "+OK\r\n"},
     };
     begin();
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
