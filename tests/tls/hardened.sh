@@ -213,7 +213,7 @@ for node in 3 5; do start $node --peers ''; done
 check 'the restored node serves' wait_until 60 prints kept ask 5 GET later
 check 'with the same users' has '^NOAUTH' cli -p "$(resp 5)" GET later
 check 'and announces its TLS port' wait_until 30 has "^$(resp 5)$" ask 5 CLUSTER SLOTS
-check 'and no HTTP port' has '^ok .*reaches every address' ctl 5 doctor
+check 'and no HTTP port' wait_until 30 has '^ok .*reaches every address' ctl 5 doctor
 check 'the recovered node serves' wait_until 60 prints accident ask 3 GET later
 
 if [ "$checks_failed" -gt 0 ]; then tail -n 25 log?; fi

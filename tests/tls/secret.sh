@@ -44,6 +44,11 @@ restart_third "$build/quorum" --cluster-secret "$old"
 check 'nor one with another' wait_until 20 grep '(node n3) has another cluster-secret' log1 log2
 check 'whose own log says so, too' wait_until 20 grep '(node n[12]) has another cluster-secret' log3
 check 'which serves nobody either' eval '! serves 3'
+# The fourth node's ports have been unused since the start, and a test beside this one may have taken them.
+chosen=("${free_ports[@]}")
+find_free_ports 3
+chosen[3]=${free_ports[0]} chosen[7]=${free_ports[1]} chosen[11]=${free_ports[2]}
+free_ports=("${chosen[@]}")
 start_alone 4 "$build/quorum" --join "localhost:${free_ports[0]}"
 check 'nor one that asks to join' wait_until 20 grep 'demands the cluster-secret, and this node has none' log4
 stop_node 4
