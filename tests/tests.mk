@@ -208,15 +208,17 @@ $(BUILD)/linear: $(call objects,$(wildcard tests/linear/*.c)) $(call archives,ba
 
 # ---- Benchmarks ----
 
-$(BUILD)/bench: $(call objects,$(filter-out tests/bench/bare_%,$(wildcard tests/bench/*.c)) $(HARNESS) \
-                tests/integration/membership.c tests/integration/writers.c)
-	$(call link,-lhiredis -lpthread)
+$(BUILD)/bench: $(call objects,$(filter-out tests/bench/bare_% %/delay_proxy.c,$(wildcard tests/bench/*.c)) \
+                $(HARNESS) tests/integration/membership.c tests/integration/writers.c)
+	$(call link,-lhiredis -lpthread -lm)
+$(BUILD)/delay-proxy: $(BUILD)/tests/bench/delay_proxy.o
+	$(call link,)
 $(BUILD)/bare-http: $(BUILD)/tests/bench/bare_http.o
 	$(call link,-levent_core -levent_extra)
 $(BUILD)/bare-majority: $(BUILD)/tests/bench/bare_majority.o
 	$(call link,)
-BENCHED := $(addprefix $(BUILD)/,quorum bench bare-http bare-majority)
-bench: $(BENCHED)    ## benchmark against Redis and etcd (35 minutes)
+BENCHED := $(addprefix $(BUILD)/,quorum bench bare-http bare-majority delay-proxy)
+bench: $(BENCHED)    ## benchmark against Redis and etcd (40 minutes)
 	@deps/install.sh build test bench
 	@tests/bench/run.py $(BUILD) build/bench
 bench-quick: $(BENCHED)    ## run only the main benchmarks (under 3 minutes)

@@ -15,11 +15,17 @@
 /* A number in the environment. */
 uint32_t bench_number(const char *name, uint32_t otherwise);
 
+/* Monotonic time. */
+uint64_t bench_now_us(void);
+
 /* Sets the keys 0 to keys_count - 1, through one connection; every reply must be +OK. */
 void bench_load(uint16_t port, uint32_t keys_count, uint32_t value_bytes);
 
 /* What a server at PORT, Quorum or Redis, takes for requests at a fixed rate (open_loop.h). */
 void bench_latency(void);
+
+/* Measures the latency of a request that arrives at random times: see arrivals.c. */
+void bench_arrivals(void);
 
 /* What becomes of a node at PORT that is offered twice what it can take. */
 void bench_overload(void);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "bench/bench.h"
 #include "lib/check.h"
@@ -13,6 +14,13 @@ uint32_t bench_number(const char *name, uint32_t otherwise)
 {
     const char *text = getenv(name);
     return text == NULL ? otherwise : (uint32_t)strtoul(text, NULL, 10);
+}
+
+uint64_t bench_now_us(void)
+{
+    struct timespec now;
+    (void)clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
 static void append_set(redisContext *client, uint32_t key, const char *value, uint32_t value_bytes)

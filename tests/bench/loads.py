@@ -4,6 +4,7 @@ import hashlib
 import os
 import re
 import subprocess
+from typing import Sequence
 
 KEYS = 100000
 VALUE_BYTES = 32
@@ -39,6 +40,11 @@ def run(arguments, seconds, environment=None):
     if done.returncode != 0 or "Error from server" in done.stderr:
         raise LoadError(f"{' '.join(arguments)}: {done.stdout}{done.stderr}")
     return done.stdout
+
+
+def encode(words: Sequence[str]) -> str:
+    """A command in RESP."""
+    return f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
 
 
 def is_row_of(name, test):

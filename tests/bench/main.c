@@ -2,6 +2,7 @@
  *
  *     bench load                     sets KEYS keys (1000000) of BYTES bytes (32) at PORT
  *     bench latency                  requests at RATE a second (5000) for SECONDS (10) at PORT
+ *     bench arrivals                 any REQUEST at random times at PORT; see arrivals.c
  *     bench overload                 the peak at PORT, and twice that; see overload.c
  *     bench failover QUORUM          kills the leader of three nodes KILLS times (100)
  *     bench snapshots QUORUM         what snapshots and membership changes cost; see snapshots.c
@@ -48,6 +49,10 @@ int main(int argc, char **argv)
         bench_latency();
         return 0;
     }
+    if (argc == 2 && strcmp(part, "arrivals") == 0) {
+        bench_arrivals();
+        return 0;
+    }
     if (argc == 2 && strcmp(part, "overload") == 0) {
         bench_overload();
         return 0;
@@ -58,6 +63,7 @@ int main(int argc, char **argv)
     if (argc == 3 && strcmp(part, "snapshots") == 0) {
         return run_with_nodes(argv[2], bench_snapshots) ? 0 : 1;
     }
-    fprintf(stderr, "usage: bench load|latency|overload, or bench failover|snapshots QUORUM\n");
+    fprintf(stderr,
+            "usage: bench load|latency|arrivals|overload, or bench failover|snapshots QUORUM\n");
     return 2;
 }

@@ -52,13 +52,6 @@ struct loop {
     char *value;
 };
 
-static uint64_t now_us(void)
-{
-    struct timespec now;
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
-
 /* ---- Sending ---- */
 
 /* Puts a request into a connection's output; false when it has no room for more. */
@@ -159,7 +152,7 @@ static void receive(struct loop *loop, struct connection *connection)
 {
     char bytes[65536];
     ssize_t count = recv(connection->socket, bytes, sizeof(bytes), 0);
-    uint64_t at_us = now_us();
+    uint64_t at_us = bench_now_us();
     if (count == 0 || (count < 0 && errno != EAGAIN)) {
         FAIL("a connection broke");
     }
@@ -179,7 +172,7 @@ static void turn(struct loop *loop)
 {
     const struct open_loop_options *options = loop->options;
     struct pollfd waited[CONNECTIONS_MAX];
-    put_due(loop, now_us());
+    put_due(loop, bench_now_us());
     for (uint32_t i = 0; i < options->connections_count; i++) {
         struct connection *connection = &loop->connections[i];
         flush(connection);
@@ -232,12 +225,12 @@ void open_loop_run(const struct open_loop_options *options, struct open_loop_res
     memset(loop.value, 'v', options->value_bytes);
     loop.value[options->value_bytes] = '\0';
     open_connections(&loop);
-    loop.begun_us = loop.answered_us = now_us();
+    loop.begun_us = loop.answered_us = bench_now_us();
     loop.random = loop.begun_us;
     loop.end_us = loop.begun_us + (uint64_t)options->seconds * 1000000;
-    while (now_us() < loop.end_us || loop.answered < loop.sent) {
+    while (bench_now_us() < loop.end_us || loop.answered < loop.sent) {
         turn(&loop);
-        if (loop.answered < loop.sent && now_us() > loop.answered_us + SILENCE_US_MAX) {
+        if (loop.answered < loop.sent && bench_now_us() > loop.answered_us + SILENCE_US_MAX) {
             FAIL("nothing is answered");
         }
     }

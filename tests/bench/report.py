@@ -2,6 +2,7 @@
 import csv
 import html
 import statistics
+from typing import NamedTuple
 
 COLUMNS = ("redis a", "redis b", "other", "bare", "quorum")
 HEADS = ("redis (a)", "redis (b)", "other", "bare", "quorum")
@@ -50,6 +51,15 @@ class Row:
         def holds(bar):
             return ratio <= bar if self.is_cost else ratio >= bar
         return "aim" if holds(self.aim) else "yes" if holds(self.at_least) else "NO"
+
+
+class Results(NamedTuple):
+    """What a phase adds to the report: rows of the main table, and a table of its own."""
+    rows: list[Row]
+    text: str
+
+    def __str__(self) -> str:
+        return "\n".join([*table(self.rows), "", self.text])
 
 
 def number(value, unit):

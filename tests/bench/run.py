@@ -19,10 +19,11 @@ import time
 from typing import NamedTuple
 
 import loads
+import network
 import servers
 import storage
 from profiles import Profiles
-from report import Row, write_csv, write_svg, write_text
+from report import Results, Row, write_csv, write_svg, write_text
 
 MILLION = 1000000
 BARE_BODY = '{"ok":true,"value":"%s"}' % ("v" * loads.VALUE_BYTES)
@@ -64,7 +65,7 @@ class Plan:
         self.phases = ["resp", "tls", "scripts", "http", "latency", "keys", "failover"]
         if not is_quick:
             self.phases += ["overload", "types", "growth", "nodes", "values", "storage", "start",
-                            "containers", "snapshots"]
+                            "containers", "snapshots", "network"]
 
 
 class Bench:
@@ -104,6 +105,10 @@ class Bench:
     def row(self, *arguments, **options):
         self.rows.append(Row(*arguments, **options))
         return self.rows[-1]
+
+    def add(self, results: Results) -> None:
+        self.rows += results.rows
+        self.texts.append(results.text)
 
     def write(self):
         facts = [f"Quorum bench, {time.strftime('%Y-%m-%d %H:%M')}, {os.cpu_count()} cores, "
@@ -414,6 +419,9 @@ class Bench:
     def phase_snapshots(self):
         self.texts.append(self.own.text("snapshots", 400, f"{self.build}/quorum", SECONDS=30,
                                         KEYS=MILLION, RATE=20000))
+
+    def phase_network(self) -> None:
+        self.add(network.run(self.build, f"{self.build}/quorum", self.directory))
 
     def run(self, phases):
         try:

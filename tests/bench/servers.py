@@ -11,11 +11,12 @@ import random
 import shutil
 import signal
 import socket
+import statistics
 import subprocess
 import threading
 import time
 import urllib.request
-from typing import NamedTuple
+from typing import NamedTuple, Optional, Sequence
 
 PATIENCE_S = 60
 STOP_S = 10
@@ -31,13 +32,16 @@ class ServerError(Exception):
 
 
 GIVEN_PORTS = set()
+PORTS = range(*map(int, os.environ.get("BENCH_PORTS", "10000-30000").split("-")))
 
 
 def free_port():
-    """A port on which nobody listens, below the kernel's range for outgoing connections; never the
-    same one twice."""
+    """A port on which nobody listens, below the kernel's range for outgoing connections. A port is
+    returned again only after half of the range has been used."""
     while True:
-        port = random.SystemRandom().randrange(10000, 30000)
+        if len(GIVEN_PORTS) > len(PORTS) // 2:
+            GIVEN_PORTS.clear()
+        port = random.SystemRandom().choice(PORTS)
         if port in GIVEN_PORTS:
             continue
         GIVEN_PORTS.add(port)
@@ -172,6 +176,19 @@ def redis_info(port):
     return dict(line.split(":", 1) for line in lines if ":" in line)
 
 
+def ping_ms(port: int, count: int) -> float:
+    """The median time of a PING. The first one, which waits for the connection, is left out."""
+    times_ms = []
+    with socket.create_connection(("127.0.0.1", port), PATIENCE_S) as client:
+        for _ in range(count + 1):
+            began = time.perf_counter()
+            client.sendall(b"PING\r\n")
+            if client.recv(16) != b"+PONG\r\n":
+                raise ServerError("PING is not answered with PONG")
+            times_ms.append((time.perf_counter() - began) * 1000)
+    return statistics.median(times_ms[1:])
+
+
 def post_json(port, path, body):
     request = urllib.request.Request(f"http://127.0.0.1:{port}{path}", json.dumps(body).encode(),
                                      {"Content-Type": "application/json"})
@@ -197,6 +214,27 @@ def wait_until(question, what, processes, patience_s=PATIENCE_S):
 
 
 # ---- The servers ----
+
+
+class Delay(NamedTuple):
+    """The latency of the links between nodes, made by delay_proxy.c."""
+    binary: str
+    round_trip_ms: float
+
+    def start(self, directory: str, targets: Sequence[int]) -> tuple[Process, list[int]]:
+        """Returns the proxy, and its port for each target."""
+        ports = [free_port() for _ in targets]
+        proxy = Process(f"{directory}/proxy", [self.binary, str(self.round_trip_ms),
+                                               *map("{}:{}".format, ports, targets)])
+        wait_listening(ports[-1], proxy)
+        return proxy, ports
+
+
+def wait_listening(port: int, process: Process) -> None:
+    def is_listening() -> bool:
+        with socket.create_connection(("127.0.0.1", port), PATIENCE_S):
+            return True
+    wait_until(is_listening, f"{process.arguments[0]} listens", [process])
 
 
 class Certificates:
@@ -250,18 +288,20 @@ class Redis:
 class Quorum:
     """A cluster of nodes."""
 
-    def __init__(self, directory, binary, nodes_count=3, certificates=None, options=()):
+    def __init__(self, directory, binary, nodes_count=3, certificates=None, options=(),
+                 delay: Optional[Delay] = None):
         """options: of each node, in the order of the nodes."""
         self.raft = [free_port() for _ in range(nodes_count)]
         self.http = [free_port() for _ in range(nodes_count)]
         self.redis = [free_port() for _ in range(nodes_count)]
         self.tls = [free_port() for _ in range(nodes_count)] if certificates is not None else []
-        peers = ",".join(f"node-{i + 1}=127.0.0.1:{port}" for i, port in enumerate(self.raft))
+        self.proxy, announced = delay.start(directory, self.raft) if delay else (None, self.raft)
+        peers = ",".join(f"node-{i + 1}=127.0.0.1:{port}" for i, port in enumerate(announced))
         self.data = [f"{directory}/node-{i + 1}/data" for i in range(nodes_count)]
         self.processes = [Process(f"{directory}/node-{i + 1}", [
             binary, f"--id=node-{i + 1}", f"--port={self.raft[i]}", f"--http={self.http[i]}",
             f"--redis={self.redis[i]}", f"--data={self.data[i]}",
-            f"--peers={peers}",
+            f"--peers={peers}", *([f"--announce-raft=127.0.0.1:{announced[i]}"] if delay else []),
             *(("--tls-port", str(self.tls[i]), *certificates.of_server) if self.tls else ()),
             *(options[i] if options else ())])
             for i in range(nodes_count)]
@@ -297,23 +337,27 @@ class Quorum:
                 return now
 
     def kill(self):
-        for process in self.processes:
+        for process in filter(None, [*self.processes, self.proxy]):
             process.kill()
 
 
 class Etcd:
     """Three etcd nodes."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, delay: Optional[Delay] = None):
         clients = [free_port() for _ in range(3)]
         peers = [free_port() for _ in range(3)]
-        cluster = ",".join(f"etcd-{i}=http://127.0.0.1:{port}" for i, port in enumerate(peers))
+        self.proxy, announced = delay.start(directory, peers) if delay else (None, peers)
+        cluster = ",".join(f"etcd-{i}=http://127.0.0.1:{port}" for i, port in enumerate(announced))
+        # As etcd's tuning guide advises; 100 ms is the default.
+        heartbeat_ms = max(100, int(delay.round_trip_ms) if delay else 0)
         self.processes = [Process(f"{directory}/etcd-{i}", [
             shutil.which("etcd"), "--name", f"etcd-{i}", "--data-dir", f"{directory}/etcd-{i}/data",
             "--listen-client-urls", f"http://127.0.0.1:{clients[i]}",
             "--advertise-client-urls", f"http://127.0.0.1:{clients[i]}",
             "--listen-peer-urls", f"http://127.0.0.1:{peers[i]}",
-            "--initial-advertise-peer-urls", f"http://127.0.0.1:{peers[i]}",
+            "--initial-advertise-peer-urls", f"http://127.0.0.1:{announced[i]}",
+            f"--heartbeat-interval={heartbeat_ms}", f"--election-timeout={10 * heartbeat_ms}",
             "--initial-cluster", cluster, "--logger", "zap", "--log-level", "error"])
             for i in range(3)]
         self.clients = clients
@@ -328,7 +372,7 @@ class Etcd:
         return wait_until(led, "etcd has a leader", self.processes)
 
     def kill(self):
-        for process in self.processes:
+        for process in filter(None, [*self.processes, self.proxy]):
             process.kill()
 
 
@@ -338,11 +382,7 @@ class Bare:
     def __init__(self, directory, binary, *arguments):
         self.port = free_port()
         self.process = Process(directory, [binary, str(self.port), *arguments])
-
-        def is_listening():
-            with socket.create_connection(("127.0.0.1", self.port), PATIENCE_S):
-                return True
-        wait_until(is_listening, f"{binary} listens", [self.process])
+        wait_listening(self.port, self.process)
 
     def kill(self):
         self.process.kill()
