@@ -80,6 +80,8 @@ enum {
     LEVEL_EXACT_ACL = 4,
     /* ACL rules may name commands and categories that version 0.2.0 does not know. */
     LEVEL_ACL_NAMES = 4,
+    /* Writes that are pipelined after a blocking command run only if that one does not block. */
+    LEVEL_FOLLOWING_WRITES = 4,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 4,

@@ -1,4 +1,4 @@
-/* answer.c -- the head of a session's queue is answered: reads when they may be, writes that fail.
+/* answer.c -- the head of a session's queue is answered: requests in their turn, writes that fail.
  *
  * DESIGN. The reply of a read is made when the client has room for it: from so many unsent bytes on
  * (session_set_output_bounds) the next read stays in the queue, and the network has it answered
@@ -11,24 +11,13 @@
  * and its client closed.
  */
 #include "base/assert.h"
-#include "base/mem.h"
 #include "client/executor_internal.h"
+#include "client/pipeline.h"
 #include "client/refusal.h"
 #include "client/scripting/script_debug.h"
 #include "client/transaction.h"
+#include "command/acl/acl_user.h"
 #include "replica/disk_full.h"
-
-const struct slice *executor_peek_arguments(struct session *session, const struct request *request)
-{
-    struct executor *executor = session->executor;
-    if (executor->arguments_capacity < request->arguments_count) {
-        executor->arguments_capacity = request->arguments_count + 64;
-        executor->arguments = mem_realloc(executor->arguments, executor->arguments_capacity *
-                                                                   sizeof(*executor->arguments));
-    }
-    session_peek_arguments(session, request, executor->arguments);
-    return executor->arguments;
-}
 
 /* False: its client waits on (XREAD). */
 static bool run_read(struct session *session, const struct request *request)
@@ -37,7 +26,7 @@ static bool run_read(struct session *session, const struct request *request)
     size_t before = buf_size(&session->output);
     struct command_context context = {.command = request->command,
                                       .database = request->database,
-                                      .arguments = executor_peek_arguments(session, request),
+                                      .arguments = session_arguments(session, request, 0),
                                       .arguments_count = request->arguments_count,
                                       .reply = &session->reply,
                                       .client = session};
@@ -45,6 +34,7 @@ static bool run_read(struct session *session, const struct request *request)
     if (tells_misses || session->tracking.is_on) {
         (void)notify_listen(executor);
     }
+    session->tracking.running_has_caching = request->has_caching;
     tracking_begin_command(executor, session, &context);
     session_begin_lookups(session, request->command);
     resting_begin(executor, session, true, NULL);
@@ -59,16 +49,16 @@ static bool run_read(struct session *session, const struct request *request)
     if (request->command->id == COMMAND_CLIENT_SESSION) {
         numbering_follow(session, context.arguments, context.arguments_count, before);
     }
-    if (request->command->id == COMMAND_WATCH &&
-        !transaction_watch(session, request->database, context.arguments,
-                           context.arguments_count)) {
+    if (request->notes_keys && !transaction_watch(session, request->database, context.arguments,
+                                                  context.arguments_count)) {
         buf_truncate(&session->output, before);
         reply_error(&session->reply, "ERR too many keys are watched");
     }
     if (request->is_silent || !session->is_open) {
         buf_truncate(&session->output, before);
     }
-    bool is_answered = !blocked_is_next(session) || !blocked_stays(session, context.miss, before);
+    bool is_answered = !request->may_block || !session->is_open ||
+                       !blocked_begin(session, &context, request->is_silent, before);
     if (tells_misses) {
         notify_hand_out(executor); /* behind the reply, or what is left of it */
     }
@@ -87,9 +77,37 @@ static void fail_read(struct session *session, const struct request *request)
     if (request->command->id == COMMAND_CLIENT_SESSION) {
         numbering_note_failure(session);
     }
-    if (blocked_is_next(session)) {
-        blocked_leave(session);
+}
+
+/* The user's permissions may have changed since the command was taken. */
+static void run_node(struct session *session, const struct request *request)
+{
+    const struct slice *arguments = session_arguments(session, request, 0);
+    char refusal[ACL_REFUSAL_BYTES];
+    if (login_allows_now(session, request->command, arguments, request->arguments_count, refusal)) {
+        bool is_done = executor_answer_node(session, request, arguments);
+        ASSERT(is_done);
+        return;
     }
+    if (!request->is_silent) {
+        reply_error(&session->reply, refusal);
+    }
+    executor_count_error(session->executor, slice_of_string(refusal));
+    session->executor->stats.commands[request->command->id].rejected_calls++;
+}
+
+/* False: its client waits on (XREAD). */
+static bool run(struct session *session, const struct request *request)
+{
+    if (request_is_read(request)) {
+        return run_read(session, request);
+    }
+    if (request_has_reply(request)) {
+        pipeline_give_reply(session, request);
+    } else {
+        run_node(session, request);
+    }
+    return true;
 }
 
 enum fate { FATE_WAIT, FATE_RUN, FATE_FAIL };
@@ -98,7 +116,7 @@ enum fate { FATE_WAIT, FATE_RUN, FATE_FAIL };
 static enum fate judge(struct session *session, const struct request *request, enum drain_mode mode)
 {
     enum replica_round_state round;
-    if (replica_is_paused(session->executor->replica)) {
+    if (!request_has_reply(request) && !resting_allows(session, request->command)) {
         return FATE_FAIL; /* what a script has begun cannot be read */
     }
     switch (request->kind) {
@@ -109,8 +127,13 @@ static enum fate judge(struct session *session, const struct request *request, e
         }
         return mode == DRAIN_GIVE_UP || round == REPLICA_ROUND_FAILED ? FATE_FAIL : FATE_WAIT;
     case REQUEST_READ_ATTACHED: /* at the head: the write before it was applied, or given up */
-        return mode == DRAIN_FAIL || mode == DRAIN_GIVE_UP ? FATE_FAIL : FATE_RUN;
+        return session->has_write_failed || mode == DRAIN_GIVE_UP ? FATE_FAIL : FATE_RUN;
+    case REQUEST_READ_PINNED:
+        return mode == DRAIN_ALL ? FATE_RUN : mode == DRAIN_GIVE_UP ? FATE_FAIL : FATE_WAIT;
     case REQUEST_READ_LOCAL:
+    case REQUEST_NODE:
+    case REQUEST_DONE:
+    case REQUEST_REPLY:
         return FATE_RUN;
     }
     return FATE_WAIT;
@@ -131,10 +154,36 @@ static bool has_to_wait(struct session *session, enum drain_mode mode, enum fate
     return true;
 }
 
+/* Whether a request that could run is put off. If it cannot be, its fate may be another one. */
+static bool is_put_off(struct session *session, const struct request *request, enum drain_mode mode,
+                       enum fate *fate)
+{
+    if (request_has_reply(request) || (request->kind == REQUEST_NODE && mode == DRAIN_GIVE_UP)) {
+        return false;
+    }
+    if (has_to_wait(session, mode, fate)) {
+        return true;
+    }
+    if (*fate != FATE_RUN) {
+        return false;
+    }
+    if (request->notes_keys && mode != DRAIN_READY) { /* an entry may be half applied */
+        ASSERT(mode != DRAIN_ALL);
+        session_resume_later(session);
+        return true;
+    }
+    if (script_debug_takes(session, request->command)) {
+        session->has_held_replies = true; /* the client has to have the others first */
+        session->awaits_debugger = true;
+        return true;
+    }
+    bool may_wait = mode == DRAIN_READY || mode == DRAIN_BEHIND_WRITE;
+    return may_wait && long_reads_defer(session, request->command);
+}
+
 void executor_drain(struct session *session, enum drain_mode mode)
 {
     struct request request;
-    uint32_t fetched = 0;
     const struct replica *replica = session->executor->replica;
     if (mode == DRAIN_READY && replica_is_paused(replica) && !replica_is_cut_off(replica)) {
         return; /* until the script that is at rest has ended */
@@ -142,25 +191,17 @@ void executor_drain(struct session *session, enum drain_mode mode)
     session->has_held_replies = false;
     while (!blocked_is_parked(session) && session_peek(session, &request)) {
         enum fate fate = judge(session, &request, mode);
-        if (fate == FATE_WAIT || has_to_wait(session, mode, &fate)) {
+        if (fate == FATE_WAIT || is_put_off(session, &request, mode, &fate)) {
             break;
         }
-        if (fate == FATE_RUN && script_debug_takes(session, request.command)) {
-            session->has_held_replies = true; /* the client has to have the others first */
-            session->awaits_debugger = true;
-            break;
+        if (session->prefetched_count == 0 && request_is_read(&request)) {
+            session->prefetched_count =
+                session_prefetch(session, replica_keyspace(session->executor->replica));
         }
-        bool may_wait = mode == DRAIN_READY || mode == DRAIN_BEHIND_WRITE;
-        if (fate == FATE_RUN && may_wait && long_reads_defer(session, request.command)) {
-            break;
-        }
-        if (fetched == 0) {
-            fetched = session_prefetch(session, replica_keyspace(session->executor->replica));
-        }
-        fetched--;
+        session->prefetched_count -= session->prefetched_count > 0;
         if (fate == FATE_FAIL) {
             fail_read(session, &request);
-        } else if (session->is_open && !session->reply.is_cut && !run_read(session, &request)) {
+        } else if (session->is_open && !session->reply.is_cut && !run(session, &request)) {
             break;
         } /* nobody listens to a closed session, or to one that is about to be */
         session_pop(session, &request);
@@ -177,9 +218,32 @@ void executor_fail_write(const struct waiter *waiter, const char *error)
     executor_count_error(session->executor, slice_of_string(error));
     session->executor->stats.commands[waiter->command_id].failed_calls++;
     session->executor->stats.failed_writes++;
-    if (blocked_is_next(session)) {
-        blocked_leave(session);
-    }
+    blocked_leave(session);
     session_pop_write(session);
+    session->has_write_failed = true;
     executor_answered(session);
+}
+
+void executor_resume(struct executor *executor)
+{
+    uint32_t count = 0;
+    for (struct list *link = executor->resumed.next; link != &executor->resumed;
+         link = link->next) {
+        count++;
+    }
+    executor->has_resumed = false;
+    struct list *link;
+    while (count-- > 0 && (link = list_pop_front(&executor->resumed)) != NULL) {
+        struct session *session = LIST_MEMBER(link, struct session, resumed_link);
+        bool is_suspended = session == executor->resting.client;
+        session_reference(session);
+        if (!is_suspended) {
+            executor_drain(session, DRAIN_READY);
+        }
+        if (session->is_open && (is_suspended || !followers_send(session)) &&
+            list_is_empty(&session->resumed_link)) {
+            list_push_back(&executor->resumed, &session->resumed_link);
+        }
+        session_release(session);
+    }
 }

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/answer_index.h"
 #include "client/executor_checks.h"
+#include "client/pipeline.h"
 #include "client/refusal.h"
 #include "client/reply_weight.h"
 #include "client/scripting/script_calls.h"
@@ -17,6 +18,7 @@
 #include "replica/eviction.h"
 #include "replica/memory_guard.h"
 #include "replica/patience.h"
+#include "wire/entry_payload.h"
 
 static enum execute_result execute_read(struct session *session, const struct command *command,
                                         const struct slice *arguments, uint32_t arguments_count);
@@ -40,76 +42,108 @@ static const struct slice *hide_passwords(struct executor *executor, const struc
     return acl_words_make(&executor->acl_words, arguments, arguments_count, gives_channels);
 }
 
-static enum execute_result take(struct executor *executor, struct session *session,
-                                const struct slice *arguments, uint32_t arguments_count)
+static enum execute_result take(struct offer *offer)
 {
-    char error_text[OFFER_ERROR_BYTES];
-    struct offer offer = {.session = session,
-                          .arguments = arguments,
-                          .arguments_count = arguments_count,
-                          .error_text = error_text};
-    if (!offer_may_enter(&offer)) {
-        return offer.result;
+    if (!offer_may_enter(offer)) {
+        return offer->result;
     }
-    const struct command *command = offer.command;
-    arguments = hide_passwords(executor, command, arguments, &arguments_count);
+    struct session *session = offer->session;
+    const struct command *command = offer->command;
+    uint32_t arguments_count = offer->arguments_count;
+    const struct slice *arguments =
+        hide_passwords(session->executor, command, offer->arguments, &arguments_count);
     if (transaction_takes(session, command)) {
-        transaction_queue(session, command, arguments, arguments_count);
+        return transaction_queue(session, command, arguments, arguments_count)
+                   ? EXECUTE_TAKEN
+                   : executor_stall(session);
+    }
+    if (command->id == COMMAND_EXEC && !transaction_begin_exec(session, arguments)) {
         return EXECUTE_TAKEN;
     }
-    if (command->id == COMMAND_EXEC && !transaction_begin_exec(session)) {
-        executor_show(session, command, session->database, arguments, arguments_count);
-        return EXECUTE_TAKEN;
-    }
-    if (!offer_may_run(&offer)) {
-        return offer.result;
+    if (!offer_may_run(offer)) {
+        return offer->result;
     }
     command = command_read_form(command, arguments, arguments_count);
     switch (script_debug_takes(session, command) ? COMMAND_CLASS_READ : command->class) {
     case COMMAND_CLASS_READ:
         return execute_read(session, command, arguments, arguments_count);
     case COMMAND_CLASS_WRITE:
-        return execute_write(session, command, offer.flags, arguments, arguments_count);
+        return execute_write(session, command, offer->flags, arguments, arguments_count);
     case COMMAND_CLASS_NODE:
         return execute_node(session, command, arguments, arguments_count);
     }
     return EXECUTE_TAKEN;
 }
 
+/* As in Redis, CLIENT CACHING lasts through a transaction and through other CLIENT commands. */
+static void end_caching(struct session *session, const struct command *command)
+{
+    bool is_client = command != NULL && command->container != NULL &&
+                     slice_is_word(slice_of_string(command->container), "client");
+    session->tracking.next_has_caching = is_client || session->transaction.is_open;
+}
+
 enum execute_result executor_execute(struct executor *executor, struct session *session,
                                      const struct slice *arguments, uint32_t arguments_count)
 {
     ASSERT(arguments_count > 0);
-    ASSERT(session->is_open);
+    ASSERT(session->is_open && session->executor == executor);
     if (session->kind == SESSION_SENTINEL) {
         return sentinel_execute(session, arguments, arguments_count);
     }
-    if (session->blocked != NULL) {
+    if (session->blocked != NULL || followers_are_held(&session->followers)) {
         return executor_stall(session);
     }
     bool is_counted =
         session->numbering.is_on && numbering_counts(session, arguments, arguments_count);
-    enum execute_result result = take(executor, session, arguments, arguments_count);
+    char error_text[OFFER_ERROR_BYTES];
+    struct offer offer = {.session = session,
+                          .arguments = arguments,
+                          .arguments_count = arguments_count,
+                          .error_text = error_text};
+    enum execute_result result = take(&offer);
     session->numbering.next += is_counted && result == EXECUTE_TAKEN;
+    if (session->tracking.next_has_caching && result == EXECUTE_TAKEN) {
+        end_caching(session, offer.command);
+    }
     return result;
 }
 
-/* Of a command that may have to wait; an HTTP request never does: it is answered as in a
- * transaction. Returns an error, or NULL. */
-static const char *begin_waiting(struct session *session, const struct command *command,
-                                 const struct slice *arguments, uint32_t arguments_count)
+/* An HTTP request never blocks: it is answered as in a transaction. */
+static bool may_block(const struct session *session, const struct command *command,
+                      const struct slice *arguments, uint32_t arguments_count)
 {
     struct command_wait wait;
-    if ((command->flags & COMMAND_FLAG_BLOCKING) == 0 || session->kind != SESSION_RESP ||
-        !command_wait_read(command, arguments, arguments_count, &wait)) {
-        return NULL;
+    return (command->flags & COMMAND_FLAG_BLOCKING) != 0 && session->kind == SESSION_RESP &&
+           command_wait_read(command, arguments, arguments_count, &wait);
+}
+
+static void send_to_log(struct session *session, const struct command *command,
+                        const struct slice *arguments, uint32_t arguments_count, bool is_blocking)
+{
+    struct replica *replica = session->executor->replica;
+    struct waiter waiter = {.client = session,
+                            .command_id = (uint16_t)command->id,
+                            .is_silent = session_take_silence(session),
+                            .has_caching = session->tracking.next_has_caching,
+                            .may_block = is_blocking};
+    uint32_t database = session->database | executor_conditions(session->executor, command);
+    if (is_blocking || session->followers.tries_count > 0) {
+        database |= followers_note_taken(session, is_blocking);
     }
-    if (!blocked_has_room(&session->executor->blocked, arguments, arguments_count)) {
-        return "ERR blocked clients on this node are waiting for too many keys. Try again when "
-               "some have been served, or use another node";
-    }
-    blocked_begin(session, command, arguments, arguments_count);
-    return NULL;
+    session_push_write(session);
+    session_reference(session);
+    const struct given_command given = {.database = database,
+                                        .arguments_count = arguments_count,
+                                        .arguments = arguments,
+                                        .user = login_given(session),
+                                        .number = numbering_given(session)};
+    session->write_batch = replica_write(replica, &waiter, &given);
+}
+
+static bool has_room_for_writes(const struct replica *replica)
+{
+    return replica_unanswered_bytes(replica) < memory_guard_pending_bytes_max(replica);
 }
 
 static enum execute_result execute_read(struct session *session, const struct command *command,
@@ -125,21 +159,35 @@ static enum execute_result execute_read(struct session *session, const struct co
         }
     }
     bool is_session = command->id == COMMAND_CLIENT_SESSION;
-    session->is_unsettled |=
-        is_session || command->id == COMMAND_WATCH || script_debug_takes(session, command);
     bool is_news =
         patience_note_read(replica, command, session->database, arguments, arguments_count);
     if (is_news && session->is_local_reader) {
         return executor_stall(session); /* it would run at once, before the others have heard */
     }
-    const char *reason = begin_waiting(session, command, arguments, arguments_count);
-    if (reason != NULL) {
-        return executor_refuse(session, command, reason);
+    bool is_blocking = may_block(session, command, arguments, arguments_count);
+    if (is_blocking && !blocked_has_room(&session->executor->blocked, arguments, arguments_count)) {
+        return executor_refuse(session, command, BLOCKED_NO_ROOM);
     }
+    if (is_blocking && followers_want_read(session, arguments, arguments_count) &&
+        has_room_for_writes(replica) &&
+        !reply_weight_holds(session, command, arguments, arguments_count)) {
+        send_to_log(session, command, arguments, arguments_count, true);
+        return EXECUTE_TAKEN;
+    }
+    session->is_unsettled |= is_session || script_debug_takes(session, command);
     struct request request = {.command = command,
                               .arguments_count = arguments_count,
                               .database = session->database,
-                              .is_silent = session_take_silence(session)};
+                              .is_silent = session_take_silence(session),
+                              .has_caching = session->tracking.next_has_caching,
+                              .may_block = is_blocking,
+                              .notes_keys = command->id == COMMAND_WATCH};
+    if (is_blocking) {
+        followers_note_read(session);
+    }
+    if (request.notes_keys) {
+        transaction_note_watch(session, arguments, arguments_count);
+    }
     if (session->is_local_reader && !is_session) {
         request.kind = REQUEST_READ_LOCAL;
     } else if (session->writes_count > 0 && !replica_has_sent(replica, session->write_batch)) {
@@ -148,7 +196,7 @@ static enum execute_result execute_read(struct session *session, const struct co
         request.kind = REQUEST_READ;
         request.round = readers_join(session);
     }
-    session_push_read(session, &request, arguments);
+    session_push(session, &request, arguments, slice_of(NULL, 0));
     if (request.kind == REQUEST_READ_LOCAL) {
         executor_drain(session, DRAIN_READY);
     }
@@ -165,7 +213,7 @@ static enum execute_result execute_write(struct session *session, const struct c
         const char *found =
             numbering_find_refusal(session, command, arguments, arguments_count, reason);
         if (found != NULL) {
-            return executor_refuse(session, command, found);
+            return executor_refuse_now(session, command, found);
         }
     }
     char refusal[DISK_REFUSAL_BYTES];
@@ -173,45 +221,35 @@ static enum execute_result execute_write(struct session *session, const struct c
         eviction_refuses(replica, command, flags, refusal)) {
         return executor_refuse(session, command, refusal);
     }
-    if (replica_unanswered_bytes(replica) >= memory_guard_pending_bytes_max(replica)) {
+    if (!has_room_for_writes(replica)) {
         return replica_is_stuck(replica)
                    ? executor_refuse(session, command, refusal_find_reason(replica))
                    : executor_stall(session);
     }
-    if (command->id == COMMAND_EXEC) {
-        transaction_send(session, command);
-        return EXECUTE_TAKEN;
+    bool is_blocking = may_block(session, command, arguments, arguments_count);
+    if (is_blocking && !blocked_has_room(&session->executor->blocked, arguments, arguments_count)) {
+        return executor_refuse(session, command, BLOCKED_NO_ROOM);
     }
-    if (reply_weight_holds(session, command, arguments, arguments_count)) {
+    if (is_blocking) {
+        blocked_let_go_first(session, command, arguments, arguments_count);
+    }
+    if (transaction_holds_write(session, command) || followers_hold_write(session) ||
+        reply_weight_holds(session, command, arguments, arguments_count)) {
         return executor_stall(session);
     }
-    const char *reason = begin_waiting(session, command, arguments, arguments_count);
-    if (reason != NULL) {
-        return executor_refuse(session, command, reason);
+    if (command->id == COMMAND_EXEC) {
+        transaction_send(session, command);
+    } else {
+        send_to_log(session, command, arguments, arguments_count, is_blocking);
+        session->changes_users |= pipeline_changes_users(command);
     }
-    if (session->blocked != NULL) {
-        blocked_let_go_first(session);
-    }
-    executor_send_write(session, command, arguments, arguments_count);
     return EXECUTE_TAKEN;
 }
 
 void executor_send_write(struct session *session, const struct command *command,
                          const struct slice *arguments, uint32_t arguments_count)
 {
-    struct replica *replica = session->executor->replica;
-    struct waiter waiter = {.client = session,
-                            .command_id = (uint16_t)command->id,
-                            .is_silent = session_take_silence(session)};
-    session_push_write(session);
-    session_reference(session);
-    uint32_t database = session->database | executor_conditions(session->executor, command);
-    const struct given_command given = {.database = database,
-                                        .arguments_count = arguments_count,
-                                        .arguments = arguments,
-                                        .user = login_given(session),
-                                        .number = numbering_given(session)};
-    session->write_batch = replica_write(replica, &waiter, &given);
+    send_to_log(session, command, arguments, arguments_count, false);
 }
 
 bool executor_run_node(struct session *session, const struct command *command,
@@ -228,44 +266,80 @@ bool executor_run_node(struct session *session, const struct command *command,
     }
     executor_count_command(executor, command, &session->output, before, begin_us);
     struct slice output = buf_slice(&session->output);
-    audit_note(session, &(struct audit_act){
-                            .command = command,
-                            .arguments = arguments,
-                            .arguments_count = arguments_count,
-                            .via = session->requests_count > 0 ? "exec" : NULL, /* which waits */
-                            .reply = slice_of(output.bytes + before, output.size - before),
-                            .events_before = events});
+    audit_note(session,
+               &(struct audit_act){.command = command,
+                                   .arguments = arguments,
+                                   .arguments_count = arguments_count,
+                                   .via = session->is_in_exec ? "exec" : NULL,
+                                   .reply = slice_of(output.bytes + before, output.size - before),
+                                   .events_before = events});
     return true;
+}
+
+bool executor_answer_node(struct session *session, const struct request *request,
+                          const struct slice *arguments)
+{
+    const struct command *command = request->command;
+    size_t before = buf_size(&session->output);
+    bool was_off = session->reply_mode == SESSION_REPLY_OFF;
+    bool is_queued = session->requests_count > 0;
+    session->has_pushed = false;
+    if (node_command_find(command->id) == NULL) {
+        struct command_context context = {.command = command,
+                                          .database = request->database,
+                                          .arguments = arguments,
+                                          .arguments_count = request->arguments_count,
+                                          .reply = &session->reply,
+                                          .client = session};
+        executor_run(session->executor, &context);
+    } else if (!executor_run_node(session, command, arguments, request->arguments_count)) {
+        return false;
+    }
+    executor_show(session, command, is_queued ? request->database : session->database, arguments,
+                  request->arguments_count);
+    bool is_back_on = was_off && session->reply_mode == SESSION_REPLY_ON;
+    if (request->is_silent && !is_back_on && !session->has_pushed) {
+        buf_truncate(&session->output, before);
+    }
+    session_touch(session);
+    return true;
+}
+
+static void queue_node(struct session *session, struct request *request,
+                       const struct slice *arguments)
+{
+    const struct command *command = request->command;
+    if (pipeline_rule(session, command, request->arguments_count) == PIPELINE_IN_TURN) {
+        session_push(session, request, arguments, slice_of(NULL, 0));
+        return;
+    }
+    size_t before = buf_size(&session->output);
+    enum execute_result result =
+        node_command_find(command->id)(session, arguments, request->arguments_count);
+    ASSERT(result == EXECUTE_TAKEN);
+    request->kind = REQUEST_DONE;
+    request->database = session->database;
+    pipeline_take_reply(session, request, arguments, before);
 }
 
 static enum execute_result execute_node(struct session *session, const struct command *command,
                                         const struct slice *arguments, uint32_t arguments_count)
 {
-    size_t before = buf_size(&session->output);
     if (command->id == COMMAND_CLIENT_REPLY && slice_is_word(arguments[2], "on")) {
         session->reply_mode = SESSION_REPLY_ON; /* the one reply that silence does not swallow */
     }
     enum session_reply_mode mode_before = session->reply_mode;
-    bool is_silent = session_take_silence(session);
-    session->has_pushed = false;
-    if (node_command_find(command->id) == NULL) {
-        struct command_context context = {.command = command,
-                                          .database = session->database,
-                                          .arguments = arguments,
-                                          .arguments_count = arguments_count,
-                                          .reply = &session->reply,
-                                          .client = session};
-        executor_run(session->executor, &context);
-    } else if (!executor_run_node(session, command, arguments, arguments_count)) {
+    struct request request = {.command = command,
+                              .arguments_count = arguments_count,
+                              .database = session->database,
+                              .kind = REQUEST_NODE,
+                              .is_silent = session_take_silence(session)};
+    if (session->requests_count > 0) {
+        queue_node(session, &request, arguments);
+    } else if (!executor_answer_node(session, &request, arguments)) {
         session->reply_mode = mode_before;
         return executor_stall(session);
     }
-    executor_show(session, command, session->database, arguments, arguments_count);
-    bool is_back_on = mode_before == SESSION_REPLY_OFF && session->reply_mode == SESSION_REPLY_ON;
-    if (is_silent && !is_back_on && !session->has_pushed) {
-        buf_truncate(&session->output, before);
-    }
-    session_touch(session);
     return EXECUTE_TAKEN;
 }
 
@@ -319,8 +393,7 @@ void executor_protocol_error(struct executor *executor, struct session *session,
 void executor_wake_stalled(struct executor *executor)
 {
     const struct replica *replica = executor->replica;
-    bool has_room = replica_unanswered_bytes(replica) < memory_guard_pending_bytes_max(replica) ||
-                    replica_is_stuck(replica);
+    bool has_room = has_room_for_writes(replica) || replica_is_stuck(replica);
     bool is_at_rest =
         replica_is_paused(replica) && !resting_is_busy(executor) && !replica_is_cut_off(replica);
     bool is_free = has_room && !is_at_rest && executor_now_ms(executor) >= executor->pause_until_ms;

@@ -1,7 +1,8 @@
 /* executor.h -- the one door: every command of every client enters here and nowhere else.
  *
  * The executor looks the command up, checks it, and sends it one of three ways: node commands are
- * answered at once; reads join the read round of this turn; writes join the batch of this turn.
+ * answered by this node; reads join the read round of this turn; writes join the batch of this
+ * turn.
  */
 #ifndef QUORUM_CLIENT_EXECUTOR_H
 #define QUORUM_CLIENT_EXECUTOR_H

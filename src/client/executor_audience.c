@@ -30,6 +30,8 @@ static void begin_command(void *context, struct applied_command *command)
         if (session->is_open && !command->waiter->is_silent) {
             command->run.reply = &session->reply;
         }
+        session->tracking.running_has_caching = command->waiter->has_caching;
+        executor->exec_database = command->run.database;
     }
     command->run.events = notify_listen(executor);
     command->reply_start = buf_size(command->run.reply->out);
@@ -57,13 +59,18 @@ static bool waits_on(struct executor *executor, const struct applied_command *co
     if ((run->command->flags & COMMAND_FLAG_BLOCKING) == 0) {
         return false;
     }
-    if (session != NULL && blocked_is_next(session)) {
+    if (session != NULL && session->is_open) {
         bool is_in_output = run->reply == &session->reply;
-        return blocked_stays(session, run->miss,
-                             is_in_output ? command->reply_start : buf_size(&session->output));
+        size_t before = is_in_output ? command->reply_start : buf_size(&session->output);
+        if (!command->waiter->may_block) {
+            return blocked_is_parked(session) && blocked_stays(session, run->miss, before);
+        }
+        bool blocks = blocked_begin(session, run, command->waiter->is_silent, before);
+        followers_note_tried(session, !blocks);
+        return blocks;
     }
-    bool is_for_nobody = command->waiter != NULL && (session == NULL || !session->is_open);
-    if (is_for_nobody && run->miss == COMMAND_MISS_NONE) {
+    if (command->waiter != NULL && run->miss == COMMAND_MISS_NONE &&
+        run->command->class == COMMAND_CLASS_WRITE) {
         blocked_give_back(executor, run);
     }
     return false;
@@ -73,8 +80,8 @@ static bool waits_on(struct executor *executor, const struct applied_command *co
 static void show_to_monitors(const struct session *session, const struct command_context *run)
 {
     bool is_exec = run->command->id == COMMAND_EXEC;
-    monitor_show(session, run->command, is_exec ? session->database : run->database, run->arguments,
-                 is_exec ? 1 : run->arguments_count);
+    monitor_show(session, run->command, is_exec ? session->executor->exec_database : run->database,
+                 run->arguments, is_exec ? 1 : run->arguments_count);
 }
 
 static void count(struct executor *executor, const struct applied_command *command)
@@ -186,11 +193,13 @@ static void run_node_command(void *context, struct applied_command *part)
         return;
     }
     if (node_command_find(run->command->id) == NULL) {
-        run->database = session->database;
+        run->database = executor->exec_database;
         executor_run(executor, run);
     } else {
+        session->is_in_exec = true;
         bool is_done =
             executor_run_node(session, run->command, run->arguments, run->arguments_count);
+        session->is_in_exec = false;
         ASSERT(is_done);
         if (run->reply != &session->reply) { /* it is unwanted, or part of a numbered write */
             if (!part->waiter->is_silent) {
@@ -201,7 +210,8 @@ static void run_node_command(void *context, struct applied_command *part)
             buf_truncate(&session->output, before);
         }
     }
-    executor_show(session, run->command, session->database, run->arguments, run->arguments_count);
+    executor_show(session, run->command, executor->exec_database, run->arguments,
+                  run->arguments_count);
 }
 
 static struct command_events *begin_changes(void *context)
@@ -220,6 +230,33 @@ static void end_changes(void *context)
     notify_hand_out(context);
 }
 
+static void give_up_one(struct executor *executor, const struct waiter *waiter,
+                        enum audience_outcome outcome, const char *error)
+{
+    struct session *session = waiter->client;
+    resting_note_given_up(executor, waiter);
+    if (outcome == AUDIENCE_NOT_DONE) {
+        numbering_note_not_done(&session->numbering);
+    }
+    if (waiter->may_block && session->is_open) {
+        followers_note_tried(session, false);
+    }
+    bool is_tried_again = outcome == AUDIENCE_NOT_DONE && blocked_try_dropped(session);
+    if (!is_tried_again) {
+        audit_note(session, &(struct audit_act){.command = command_by_id(waiter->command_id),
+                                                .reply = outcome == AUDIENCE_NOT_DONE
+                                                             ? SLICE_LITERAL("-CLUSTERDOWN")
+                                                             : SLICE_LITERAL("-UNKNOWN")});
+    }
+    if (!is_tried_again && outcome != AUDIENCE_LEAVES) {
+        /* Reads before it have waited at least as long. Attached ones after it lose their place. */
+        executor_drain(session, DRAIN_GIVE_UP);
+        executor_fail_write(waiter, error);
+        executor_drain(session, DRAIN_FAIL);
+    }
+    session_release(session);
+}
+
 static void give_up(void *context, const struct waiter *waiters, uint32_t waiters_count,
                     enum audience_outcome outcome)
 {
@@ -228,30 +265,28 @@ static void give_up(void *context, const struct waiter *waiters, uint32_t waiter
                         : outcome == AUDIENCE_REPLY_LOST ? ERROR_REPLY_LOST
                                                          : ERROR_UNKNOWN_OUTCOME;
     for (uint32_t i = 0; i < waiters_count; i++) {
-        struct session *session = waiters[i].client;
-        if (session == NULL) {
+        if (waiters[i].client == NULL) {
             continue;
         }
-        resting_note_given_up(executor, &waiters[i]);
-        if (outcome == AUDIENCE_NOT_DONE) {
-            numbering_note_not_done(&session->numbering);
+        if (waiters[i].command_id == COMMAND_XREAD && outcome != AUDIENCE_LEAVES) {
+            /* A read has no effect, whatever becomes of its entry. */
+            give_up_one(executor, &waiters[i], AUDIENCE_NOT_DONE,
+                        refusal_find_reason(executor->replica));
+        } else {
+            give_up_one(executor, &waiters[i], outcome, error);
         }
-        bool is_tried_again = outcome == AUDIENCE_NOT_DONE && blocked_try_dropped(session);
-        if (!is_tried_again) {
-            audit_note(session, &(struct audit_act){.command = command_by_id(waiters[i].command_id),
-                                                    .reply = outcome == AUDIENCE_NOT_DONE
-                                                                 ? SLICE_LITERAL("-CLUSTERDOWN")
-                                                                 : SLICE_LITERAL("-UNKNOWN")});
-        }
-        if (!is_tried_again && outcome != AUDIENCE_LEAVES) {
-            /* Reads before it have waited at least as long; behind it, attached ones lose their
-             * place. */
-            executor_drain(session, DRAIN_GIVE_UP);
-            executor_fail_write(&waiters[i], error);
-            executor_drain(session, DRAIN_FAIL);
-        }
-        session_release(session);
     }
+}
+
+static void pass_over(void *context, const struct waiter *waiter, struct slice command,
+                      uint32_t arguments_count)
+{
+    (void)context;
+    struct session *session = waiter->client;
+    if (session->is_open) {
+        followers_hold(session, waiter, command, arguments_count);
+    }
+    session_release(session);
 }
 
 static bool answer_reads(void *context)
@@ -265,7 +300,9 @@ static bool answer_reads(void *context)
 static bool follow_up(void *context)
 {
     login_turn(context);
-    return blocked_turn(context);
+    bool has_more = blocked_turn(context);
+    executor_resume(context);
+    return has_more;
 }
 
 static bool end_turn(void *context)
@@ -276,6 +313,9 @@ static bool end_turn(void *context)
         long_reads_give_up(executor);
         (void)blocked_turn(executor);    /* for those whose time is over */
         executor_wake_stalled(executor); /* to be told that a script is at work */
+        if (replica_is_cut_off(executor->replica)) {
+            executor_resume(executor); /* so that their requests fail in time */
+        }
         return true;
     }
     blocked_release_reads(executor);
@@ -293,7 +333,7 @@ static bool end_turn(void *context)
     }
     sentinel_turn(executor);
     fanout_end_turn(executor);
-    return has_more || executor->slot_walks_count > 0;
+    return has_more || executor->has_resumed || executor->slot_walks_count > 0;
 }
 
 static uint64_t earlier(uint64_t a_ms, uint64_t b_ms)
@@ -327,6 +367,7 @@ struct audience executor_audience(struct executor *executor)
                              .end_changes = end_changes,
                              .skip_entries = log_gap_notify,
                              .give_up = give_up,
+                             .pass_over = pass_over,
                              .pause = resting_pause,
                              .answer_reads = answer_reads,
                              .follow_up = follow_up,

@@ -6,6 +6,7 @@
 #include "client/client_pause.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/pipeline.h"
 #include "client/refusal.h"
 #include "client/scripting/script_debug.h"
 #include "client/size_limit.h"
@@ -13,9 +14,6 @@
 #include "client/stats/monitor.h"
 #include "replica/command_level.h"
 #include "replica/replicas_up.h"
-
-/* A client is held back while its queued reads take this many bytes. */
-enum { QUEUE_BYTES_MAX = 16 * 1024 * 1024 };
 
 _Static_assert((int)PUBSUB_REFUSAL_BYTES <= OFFER_ERROR_BYTES &&
                    (int)ACL_REFUSAL_BYTES <= OFFER_ERROR_BYTES &&
@@ -34,24 +32,31 @@ enum execute_result executor_stall(struct session *session)
     return EXECUTE_STALLED;
 }
 
+static void take_refusal(struct session *session, const struct command *command, size_t start)
+{
+    const struct request request = {
+        .command = command, .kind = REQUEST_REPLY, .is_silent = session_take_silence(session)};
+    session_wait_end(session); /* it may have been offered before */
+    pipeline_take_reply(session, &request, NULL, start);
+}
+
+enum execute_result executor_refuse_now(struct session *session, const struct command *command,
+                                        const char *error)
+{
+    size_t before = buf_size(&session->output);
+    if (command->id == COMMAND_EXEC) {
+        transaction_reset(session); /* it ends whatever it is answered */
+    }
+    reply_error(&session->reply, error);
+    take_refusal(session, command, before);
+    return EXECUTE_TAKEN;
+}
+
 enum execute_result executor_refuse(struct session *session, const struct command *command,
                                     const char *error)
 {
-    struct executor *executor = session->executor;
-    if (session->requests_count > 0) {
-        return executor_stall(session);
-    }
-    if (command->id == COMMAND_EXEC) {
-        transaction_reset(&session->transaction); /* it ends whatever it is answered */
-    }
-    session_wait_end(session); /* it may have been offered before */
-    if (!session_take_silence(session)) {
-        reply_error(&session->reply, error);
-    }
-    executor_count_error(executor, slice_of_string(error));
-    executor->stats.commands[command->id].rejected_calls++;
-    session_touch(session);
-    return EXECUTE_TAKEN;
+    return session->writes_count > 0 ? executor_stall(session)
+                                     : executor_refuse_now(session, command, error);
 }
 
 /* Refuses an unknown command, or a client that has not logged in. command_resolve runs again here,
@@ -59,10 +64,7 @@ enum execute_result executor_refuse(struct session *session, const struct comman
 static void refuse_at_entry(struct session *session, const struct slice *arguments,
                             uint32_t arguments_count)
 {
-    struct executor *executor = session->executor;
     size_t before = buf_size(&session->output);
-    bool is_silent = session_take_silence(session);
-    session_wait_end(session); /* it may have waited until the node knew the users */
     const struct command *command = command_resolve(arguments, arguments_count, &session->reply);
     if (command != NULL) {
         reply_error(&session->reply, "NOAUTH Authentication required.");
@@ -71,16 +73,10 @@ static void refuse_at_entry(struct session *session, const struct slice *argumen
                                                 .arguments_count = arguments_count,
                                                 .denied = "authentication required"});
     }
-    refusal_count(executor, arguments, arguments_count);
     if (slice_is_word(arguments[0], "exec")) {
         transaction_refuse_exec(session, before);
     }
-    struct slice text = buf_slice(&session->output);
-    executor_count_error(executor, slice_of(text.bytes + before + 1, text.size - before - 1));
-    if (is_silent) {
-        buf_truncate(&session->output, before);
-    }
-    session_touch(session);
+    take_refusal(session, command_lookup_words(arguments, arguments_count), before);
 }
 
 static bool hold(struct offer *offer)
@@ -89,14 +85,20 @@ static bool hold(struct offer *offer)
     return false;
 }
 
-static bool refuse(struct offer *offer, const char *error)
+/* For a reason that no unanswered write of the connection can remove. */
+static bool refuse_now(struct offer *offer, const char *error)
 {
     struct session *session = offer->session;
     if (!offer->has_entered) {
         session->transaction.is_aborted = session->transaction.is_open;
     }
-    offer->result = executor_refuse(session, offer->command, error);
+    offer->result = executor_refuse_now(session, offer->command, error);
     return false;
+}
+
+static bool refuse(struct offer *offer, const char *error)
+{
+    return offer->session->writes_count > 0 ? hold(offer) : refuse_now(offer, error);
 }
 
 /* Ends a check that has written the reply itself. */
@@ -113,26 +115,10 @@ static struct replica *replica_of(const struct offer *offer)
     return offer->session->executor->replica;
 }
 
-/* What EXEC answers by itself comes behind earlier replies. WATCH takes down a key's modification
- * index, which is that of an entry: it has to look between two entries, never between commands of
- * one, and what comes behind it must be in a later one. */
-static bool needs_empty_queue(const struct command *command)
-{
-    return command->id == COMMAND_EXEC || command->id == COMMAND_WATCH;
-}
-
-/* Whether a command (NULL: an unknown one) may begin while earlier requests are unanswered. */
-static bool can_join_queue(const struct session *session, const struct command *command)
-{
-    bool is_data = command != NULL && command->class != COMMAND_CLASS_NODE;
-    return is_data && !needs_empty_queue(command) && !session->is_unsettled &&
-           !session_is_busy(session) && buf_size(&session->requests) < QUEUE_BYTES_MAX;
-}
-
 static bool check_queue(struct offer *offer)
 {
-    return offer->session->requests_count == 0 || can_join_queue(offer->session, offer->command) ||
-           hold(offer);
+    return offer->session->requests_count == 0 ||
+           pipeline_admits(offer->session, offer->command, offer->arguments_count) || hold(offer);
 }
 
 static bool check_name_and_login(struct offer *offer)
@@ -150,13 +136,13 @@ static bool check_name_and_login(struct offer *offer)
 
 static bool check_monitor(struct offer *offer)
 {
-    return !monitor_refuses(offer->session, offer->command) || refuse(offer, MONITOR_REFUSAL);
+    return !monitor_refuses(offer->session, offer->command) || refuse_now(offer, MONITOR_REFUSAL);
 }
 
 static bool check_subscriber(struct offer *offer)
 {
     return !pubsub_refuses(offer->session, offer->command, offer->error_text) ||
-           refuse(offer, offer->error_text);
+           refuse_now(offer, offer->error_text);
 }
 
 /* While a long script is suspended, a command waits for a limited time and is then refused. */
@@ -187,7 +173,7 @@ static bool check_acl(struct offer *offer)
 {
     return login_allows(offer->session, offer->command, offer->arguments, offer->arguments_count,
                         offer->error_text) ||
-           refuse(offer, offer->error_text);
+           (offer->session->changes_users ? hold(offer) : refuse_now(offer, offer->error_text));
 }
 
 static bool check_redirect(struct offer *offer)
@@ -195,7 +181,7 @@ static bool check_redirect(struct offer *offer)
     bool is_moved = replica_options(replica_of(offer))->redirects &&
                     node_cluster_redirects(offer->session, offer->command, offer->arguments,
                                            offer->arguments_count, offer->error_text);
-    return !is_moved || refuse(offer, offer->error_text);
+    return !is_moved || refuse_now(offer, offer->error_text);
 }
 
 static bool check_pause(struct offer *offer)
@@ -245,7 +231,7 @@ static bool check_requirepass(struct offer *offer)
 static bool check_watch(struct offer *offer)
 {
     bool is_misplaced = offer->command->id == COMMAND_WATCH && offer->session->transaction.is_open;
-    return !is_misplaced || refuse(offer, "ERR WATCH inside MULTI is not allowed");
+    return !is_misplaced || refuse_now(offer, "ERR WATCH inside MULTI is not allowed");
 }
 
 static bool check_state(struct offer *offer)

@@ -1,8 +1,8 @@
 /* executor_checks.h -- private: the checks that every command passes before it is dispatched.
  *
  * A check is a function `static bool check_NAME(struct offer *offer)` in executor_checks.c. It
- * returns true to let the command through. Otherwise it returns refuse(offer, error) to reply with
- * an error, or hold(offer) to have the command offered again later. Both return false.
+ * returns true to let the command through. Otherwise it returns refuse or refuse_now to reply with
+ * an error, or hold to have the command offered again later. All three return false.
  *
  * To add a check, write that function and add one line to offer_may_enter or offer_may_run. The
  * first check that fails decides the reply, so the order matters. A check runs again each time a
@@ -39,8 +39,12 @@ bool offer_may_run(struct offer *offer);
 /* Leaves the session's command untaken. The network offers it again when the session is touched. */
 enum execute_result executor_stall(struct session *session);
 
-/* Answers a command with an error instead of running it. Stalls if earlier requests are still
- * unanswered, so that replies stay in order. */
+/* Answers a command with an error instead of running it, after the earlier replies. */
+enum execute_result executor_refuse_now(struct session *session, const struct command *command,
+                                        const char *error);
+
+/* Like executor_refuse_now, but stalls while writes of the connection are unanswered. They may
+ * remove the reason, for example by freeing memory. */
 enum execute_result executor_refuse(struct session *session, const struct command *command,
                                     const char *error);
 

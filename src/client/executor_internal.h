@@ -36,6 +36,9 @@ struct executor {
     struct replica *replica;
     struct list sessions;
     struct list touched;
+    struct list resumed;    /* session_resume_later */
+    bool has_resumed;       /* that was called since the list was last served */
+    uint32_t exec_database; /* of the next part of the EXEC that is being applied */
     uint32_t clients_count;
     uint64_t last_session_id;
     struct client_memory client_memory;
@@ -99,6 +102,14 @@ void executor_show(const struct session *session, const struct command *command,
 /* What is added to the database of a command that this node sends to the log now: the conditions
  * under which every node runs it (BATCH_IS_FULL and others, wire/entry_payload.h). */
 uint32_t executor_conditions(const struct executor *executor, const struct command *command);
+
+/* Runs, counts and shows a node command whose turn has come. Returns false if it waits and must be
+ * offered again. */
+bool executor_answer_node(struct session *session, const struct request *request,
+                          const struct slice *arguments);
+
+/* Continues the sessions of session_resume_later. Call it between two entries. */
+void executor_resume(struct executor *executor);
 
 /* Answers a write with an error; every read before it must be answered already. */
 void executor_fail_write(const struct waiter *waiter, const char *error);

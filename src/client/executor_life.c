@@ -11,6 +11,7 @@ static void init(struct executor *executor, uint64_t seed)
 {
     list_init(&executor->sessions);
     list_init(&executor->touched);
+    list_init(&executor->resumed);
     list_init(&executor->monitors);
     client_memory_init(&executor->client_memory);
     blocked_init(&executor->blocked, hash_mix(seed, 1));

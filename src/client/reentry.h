@@ -15,7 +15,6 @@
 #include "command/command.h"
 
 struct executor;
-struct request;
 struct session;
 
 /* Runs a command that does not change this node's state, and counts it. */
@@ -40,10 +39,7 @@ enum drain_mode {
     DRAIN_FAIL,         /* attached reads fail: the write before them was abandoned */
 };
 
-/* Answers the reads at the head of the session's queue that may be answered now. */
+/* Answers the requests at the head of the session's queue that may be answered now. */
 void executor_drain(struct session *session, enum drain_mode mode);
-
-/* The arguments of the read at the head of the session's queue. Valid until the next call. */
-const struct slice *executor_peek_arguments(struct session *session, const struct request *request);
 
 #endif

@@ -20,12 +20,3 @@ const char *refusal_find_reason(struct replica *replica)
                : "CLUSTERDOWN This node did not receive the leader's response or log entries for "
                  "this request within request-timeout; nothing was done: try again";
 }
-
-void refusal_count(struct executor *executor, const struct slice *arguments,
-                   uint32_t arguments_count)
-{
-    const struct command *command = command_lookup_words(arguments, arguments_count);
-    if (command != NULL) {
-        executor->stats.commands[command->id].rejected_calls++;
-    }
-}

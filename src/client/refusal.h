@@ -2,11 +2,7 @@
 #ifndef QUORUM_CLIENT_REFUSAL_H
 #define QUORUM_CLIENT_REFUSAL_H
 
-#include <stdint.h>
-
-struct executor;
 struct replica;
-struct slice;
 
 /* What provably was not done, and may be tried again; and what may have been done. */
 #define ERROR_NO_LEADER "CLUSTERDOWN No Raft leader"
@@ -23,10 +19,5 @@ struct slice;
 /* The text of an error reply. It says "No Raft leader" only where there is none: who looks for one
  * would look in the wrong place. */
 const char *refusal_find_reason(struct replica *replica);
-
-/* Counts words that were refused before they were begun as a rejected call of the command that they
- * name, if there is one. arguments_count is at least 1. */
-void refusal_count(struct executor *executor, const struct slice *arguments,
-                   uint32_t arguments_count);
 
 #endif

@@ -21,73 +21,26 @@ static uint64_t weigh_key(const struct session *session, uint32_t database, stru
     return is_for_all ? value.container->bytes : 0;
 }
 
-static struct slice next_argument(const uint8_t **at)
-{
-    uint32_t size;
-    memcpy(&size, *at, sizeof(size));
-    struct slice argument = slice_of(*at + sizeof(size), size);
-    *at += sizeof(size) + size;
-    return argument;
-}
-
-/* Whether a read asks for all elements: it says nothing behind its keys, or the whole range. rest
- * are the arguments behind the keys. */
-static bool asks_for_all(const struct command *command, uint32_t rest_count, const uint8_t *rest)
+/* Whether a read asks for all elements: it has no arguments after its keys, or the whole range. */
+static bool asks_for_all(const struct command *command, const struct slice *rest,
+                         uint32_t rest_count)
 {
     if ((command->flags & COMMAND_FLAG_FAST) != 0 || rest_count == 1) {
         return false;
     }
-    if (rest_count == 0) {
-        return true;
-    }
-    struct slice first = next_argument(&rest);
-    struct slice last = next_argument(&rest);
-    return (slice_is_word(first, "0") && slice_is_word(last, "-1")) ||
-           (slice_is_word(first, "-") && slice_is_word(last, "+"));
+    return rest_count == 0 || (slice_is_word(rest[0], "0") && slice_is_word(rest[1], "-1")) ||
+           (slice_is_word(rest[0], "-") && slice_is_word(rest[1], "+"));
 }
 
-/* One read of the queue, whose arguments begin at bytes. */
-static uint64_t weigh_read(const struct session *session, const struct request *request,
-                           const uint8_t *at)
+/* Estimates for node commands. */
+static uint64_t weigh_node(const struct command *command)
 {
-    const struct command *command = request->command;
-    if (command->first_key <= 0) {
-        return 0;
+    enum { REPORT_BYTES = 8 * 1024, TABLE_BYTES = 256 * 1024 };
+    if (command->id == COMMAND_COMMAND || command->id == COMMAND_COMMAND_DOCS ||
+        command->id == COMMAND_COMMAND_INFO) {
+        return TABLE_BYTES;
     }
-    uint32_t keys_end =
-        (uint32_t)(command->last_key < 0 ? (int64_t)request->arguments_count + command->last_key
-                                         : command->last_key) +
-        1;
-    const uint8_t *rest = at;
-    for (uint32_t i = 0; i < keys_end; i++) {
-        (void)next_argument(&rest);
-    }
-    bool is_for_all = asks_for_all(command, request->arguments_count - keys_end, rest);
-    uint64_t weight = 0;
-    for (uint32_t i = 0; i < keys_end; i++) {
-        struct slice argument = next_argument(&at);
-        if (i >= (uint32_t)command->first_key &&
-            (i - (uint32_t)command->first_key) % (uint32_t)command->key_step == 0) {
-            weight += weigh_key(session, request->database, argument, is_for_all);
-        }
-    }
-    return weight;
-}
-
-/* Those that have come since the last time. */
-static void weigh_new_reads(struct session *session)
-{
-    struct slice queue = buf_slice(&session->requests);
-    uint64_t popped = session->requests_pushed - queue.size;
-    size_t offset = session->weighed_to > popped ? (size_t)(session->weighed_to - popped) : 0;
-    while (offset < queue.size) {
-        struct request request;
-        memcpy(&request, queue.bytes + offset, sizeof(request));
-        offset += sizeof(request);
-        session->reply_weight += weigh_read(session, &request, queue.bytes + offset);
-        offset += request.bytes;
-    }
-    session->weighed_to = session->requests_pushed;
+    return (command->flags & COMMAND_FLAG_FAST) != 0 ? 0 : REPORT_BYTES;
 }
 
 /* Whether a write answers with the string that was there. */
@@ -106,12 +59,59 @@ static bool tells_old_string(const struct command *command, const struct slice *
     return false;
 }
 
+uint64_t reply_weight_of(const struct session *session, const struct command *command,
+                         uint32_t database, const struct slice *arguments, uint32_t arguments_count)
+{
+    if (command->class == COMMAND_CLASS_WRITE) {
+        return tells_old_string(command, arguments, arguments_count)
+                   ? weigh_key(session, database, arguments[1], false)
+                   : 0;
+    }
+    if (command->class == COMMAND_CLASS_NODE) {
+        return weigh_node(command);
+    }
+    if (command->first_key <= 0 || command->id == COMMAND_WATCH) {
+        return 0;
+    }
+    uint32_t keys_end =
+        (uint32_t)(command->last_key < 0 ? (int64_t)arguments_count + command->last_key
+                                         : command->last_key) +
+        1;
+    bool is_for_all = asks_for_all(command, arguments + keys_end, arguments_count - keys_end);
+    uint64_t weight = 0;
+    for (uint32_t i = (uint32_t)command->first_key; i < keys_end;
+         i += (uint32_t)command->key_step) {
+        weight += weigh_key(session, database, arguments[i], is_for_all);
+    }
+    return weight;
+}
+
+/* Those that have come since the last time. */
+static void weigh_new_reads(struct session *session)
+{
+    struct slice queue = buf_slice(&session->requests);
+    uint64_t popped = session->requests_pushed - queue.size;
+    size_t offset = session->weighed_to > popped ? (size_t)(session->weighed_to - popped) : 0;
+    while (offset < queue.size) {
+        struct request request;
+        memcpy(&request, queue.bytes + offset, sizeof(request));
+        if (!request_has_reply(&request)) {
+            session->reply_weight += reply_weight_of(session, request.command, request.database,
+                                                     session_arguments(session, &request, offset),
+                                                     request.arguments_count);
+        }
+        offset += sizeof(request) + request.bytes;
+    }
+    session->weighed_to = session->requests_pushed;
+}
+
 bool reply_weight_holds(struct session *session, const struct command *command,
                         const struct slice *arguments, uint32_t arguments_count)
 {
-    uint64_t own = tells_old_string(command, arguments, arguments_count)
-                       ? weigh_key(session, session->database, arguments[1], false)
-                       : 0;
+    uint64_t own =
+        command->id == COMMAND_EXEC
+            ? session->transaction.reply_weight
+            : reply_weight_of(session, command, session->database, arguments, arguments_count);
     if (session->requests_count == 0) {
         session->reply_weight = own;
         return false;

@@ -16,6 +16,11 @@
 struct command;
 struct session;
 
+/* The bytes that the reply of a command is known to have, judged by the present state. */
+uint64_t reply_weight_of(const struct session *session, const struct command *command,
+                         uint32_t database, const struct slice *arguments,
+                         uint32_t arguments_count);
+
 /* Whether a write has to wait until the session's requests are answered. If not, it is taken. */
 bool reply_weight_holds(struct session *session, const struct command *command,
                         const struct slice *arguments, uint32_t arguments_count);

@@ -126,6 +126,14 @@ void session_touch(struct session *session)
     }
 }
 
+void session_resume_later(struct session *session)
+{
+    if (session->is_open && list_is_empty(&session->resumed_link)) {
+        list_push_back(&session->executor->resumed, &session->resumed_link);
+    }
+    session->executor->has_resumed = true;
+}
+
 void session_kill(struct session *session)
 {
     session->is_killed = true;
@@ -135,7 +143,6 @@ void session_kill(struct session *session)
 
 bool session_take_silence(struct session *session)
 {
-    tracking_note_taken(session);
     if (session->reply_mode == SESSION_REPLY_SKIP) {
         session->reply_mode = SESSION_REPLY_ON;
         return true;
@@ -155,26 +162,28 @@ static void note_answered(struct session *session)
     ASSERT(session->requests_count > 0);
     session->requests_count--;
     session->is_unsettled = session->is_unsettled && session->requests_count > 0;
-    tracking_note_answered(session);
 }
 
 void session_pop_write(struct session *session)
 {
     ASSERT(session->writes_count > 0);
     session->writes_count--;
+    session->has_write_failed = false;
+    session->changes_users = session->changes_users && session->writes_count > 0;
     note_answered(session);
 }
 
-void session_push_read(struct session *session, const struct request *request,
-                       const struct slice *arguments)
+void session_push(struct session *session, const struct request *request,
+                  const struct slice *arguments, struct slice reply)
 {
-    size_t bytes = 0;
+    size_t bytes = reply.size;
     for (uint32_t i = 0; i < request->arguments_count; i++) {
         bytes += sizeof(uint32_t) + arguments[i].size;
     }
     ASSERT(bytes <= UINT32_MAX);
     struct request sized = *request;
     sized.bytes = (uint32_t)bytes;
+    sized.reply_bytes = (uint32_t)reply.size;
     sized.writes_before = session->writes_taken;
     uint8_t *at = buf_reserve(&session->requests, sizeof(sized) + bytes);
     memcpy(at, &sized, sizeof(sized));
@@ -187,6 +196,9 @@ void session_push_read(struct session *session, const struct request *request,
             memcpy(at, arguments[i].bytes, size);
         }
         at += size;
+    }
+    if (reply.size > 0) {
+        memcpy(at, reply.bytes, reply.size);
     }
     buf_commit(&session->requests, sizeof(sized) + bytes);
     session->requests_pushed += sizeof(sized) + bytes;
@@ -202,10 +214,17 @@ bool session_peek(const struct session *session, struct request *out)
     return out->writes_before <= session->writes_taken - session->writes_count;
 }
 
-void session_peek_arguments(const struct session *session, const struct request *request,
-                            struct slice *slices)
+const struct slice *session_arguments(const struct session *session, const struct request *request,
+                                      size_t offset)
 {
-    const uint8_t *at = buf_slice(&session->requests).bytes + sizeof(*request);
+    struct executor *executor = session->executor;
+    if (executor->arguments_capacity < request->arguments_count) {
+        executor->arguments_capacity = request->arguments_count + 64;
+        executor->arguments = mem_realloc(executor->arguments, executor->arguments_capacity *
+                                                                   sizeof(*executor->arguments));
+    }
+    struct slice *slices = executor->arguments;
+    const uint8_t *at = buf_slice(&session->requests).bytes + offset + sizeof(*request);
     for (uint32_t i = 0; i < request->arguments_count; i++) {
         uint32_t size;
         memcpy(&size, at, sizeof(size));
@@ -213,6 +232,7 @@ void session_peek_arguments(const struct session *session, const struct request 
         slices[i] = slice_of(at, size);
         at += size;
     }
+    return slices;
 }
 
 uint32_t session_prefetch(const struct session *session, const struct keyspace *keyspace)
@@ -225,7 +245,7 @@ uint32_t session_prefetch(const struct session *session, const struct keyspace *
         struct request request;
         memcpy(&request, at, sizeof(request));
         at += sizeof(request);
-        if (request.arguments_count > 1) {
+        if (request.arguments_count > 1 && request_is_read(&request)) {
             uint32_t name_size, key_size;
             memcpy(&name_size, at, sizeof(name_size));
             memcpy(&key_size, at + sizeof(name_size) + name_size, sizeof(key_size));
@@ -242,6 +262,11 @@ uint32_t session_prefetch(const struct session *session, const struct keyspace *
 void session_pop(struct session *session, const struct request *request)
 {
     note_answered(session);
+    session->transaction.queued_watches -= request->notes_keys;
+    if (request->may_block) {
+        session->followers.reads_count--;
+        session->followers.since_ms = executor_now_ms(session->executor);
+    }
     buf_consume(&session->requests, sizeof(*request) + request->bytes);
     if (buf_size(&session->requests) == 0 && session->requests.capacity > SESSION_KEEP_BYTES) {
         buf_deinit(&session->requests);

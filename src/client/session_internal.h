@@ -1,17 +1,15 @@
 /* session_internal.h -- private to the executor's family: the inside of a session.
  *
  * DESIGN. What was taken and not answered waits in one place: writes in their batches (batch.h),
- * reads in the session's queue, oldest first, each with the number of writes that came before it.
- * Replies leave in the order of the requests:
+ * all else in the session's queue, oldest first, each with the number of writes that came before
+ * it. Replies leave in the order of the requests:
  *   - a write is answered when its batch is applied here, after every read before it;
  *   - a read is answered when its round completed, or together with the write before it when that
  *     write had not left this node yet when the read came: the state right behind that write
  *     contains everything that was committed when the read began, because the write's entry was
  *     appended later than that. So a client that mixes reads and writes in a pipeline needs no
  *     round trip between them.
- * Node commands wait until the queue is empty (the session stalls), so they need no place in it.
- * Behind an EXEC with a node command in it everything waits: its SELECT goes for what comes next;
- * behind WATCH, too, and WATCH itself waits: see needs_empty_queue in executor_checks.c.
+ * Node commands and replies that are already known have their place in the queue too (pipeline.h).
  */
 #ifndef QUORUM_CLIENT_SESSION_INTERNAL_H
 #define QUORUM_CLIENT_SESSION_INTERNAL_H
@@ -19,6 +17,7 @@
 #include "base/limits.h"
 #include "base/list.h"
 #include "client/auth/login.h"
+#include "client/blocking/followers.h"
 #include "client/client_memory.h"
 #include "client/numbering.h"
 #include "client/pubsub/pubsub.h"
@@ -32,21 +31,40 @@ enum { SESSION_ADDRESS_BYTES = 80 };
 
 enum request_kind {
     REQUEST_READ,          /* waits for a round */
-    REQUEST_READ_ATTACHED, /* runs right behind the write before it */
+    REQUEST_READ_ATTACHED, /* runs right after the write before it */
+    REQUEST_READ_PINNED,   /* runs right before the write after it: WATCH (transaction.h) */
     REQUEST_READ_LOCAL,    /* runs when its turn comes, from whatever state there is */
+    REQUEST_NODE,          /* a node command that runs when its turn comes */
+    REQUEST_DONE,          /* has run already; it is counted and shown when its turn comes */
+    REQUEST_REPLY,         /* was not run: QUEUED, or the refusal of the command, if there is one */
 };
 
-/* A read in the queue, followed by arguments_count times {uint32 size, bytes}, bytes in all. */
+/* A request in the queue. It is followed by arguments_count times {uint32 size, bytes}, and then by
+ * its reply if that is known; bytes counts both. */
 struct request {
     const struct command *command;
     uint64_t round;
     uint64_t writes_before; /* of the session, ever */
     uint32_t bytes;
+    uint32_t reply_bytes;
     uint32_t arguments_count;
     uint32_t database;
     enum request_kind kind;
-    bool is_silent; /* CLIENT REPLY OFF or SKIP was in force */
+    bool is_silent;   /* CLIENT REPLY OFF or SKIP was in effect */
+    bool has_caching; /* CLIENT CACHING applies to it */
+    bool may_block;   /* XREAD BLOCK */
+    bool notes_keys;  /* a WATCH whose transaction has not ended yet */
 };
+
+static inline bool request_is_read(const struct request *request)
+{
+    return request->kind <= REQUEST_READ_LOCAL;
+}
+
+static inline bool request_has_reply(const struct request *request)
+{
+    return request->kind >= REQUEST_DONE;
+}
 
 /* CLIENT REPLY. */
 enum session_reply_mode { SESSION_REPLY_ON, SESSION_REPLY_OFF, SESSION_REPLY_SKIP };
@@ -88,18 +106,25 @@ struct session {
     bool has_held_replies;    /* some do */
     bool is_deferred;         /* its next read waits in long_reads.h */
     bool has_pushed;     /* the command being executed wrote messages, which silence lets through */
-    struct buf requests; /* reads */
+    struct buf requests; /* all but the writes */
     uint64_t requests_pushed; /* bytes, ever */
     uint64_t weighed_to;      /* of them: reply_weight.h */
     uint64_t reply_weight;
-    uint32_t requests_count; /* taken and not answered */
-    uint32_t writes_count;   /* of them */
-    uint64_t writes_taken;   /* ever */
-    uint64_t write_batch;    /* batch of the newest write */
-    uint64_t round_joined;   /* newest round this session is in */
-    bool is_unsettled; /* until all requests are answered, of which the last is WATCH, or EXEC of
-                        * commands that may change the session itself: what comes next waits */
-    uint32_t database;
+    uint32_t prefetched_count; /* of the first requests of the queue */
+    uint32_t requests_count;   /* taken and not answered */
+    uint32_t writes_count;     /* of them */
+    uint64_t writes_taken;     /* ever */
+    uint64_t write_batch;      /* batch of the newest write */
+    uint64_t round_joined;     /* newest round this session is in */
+    bool has_write_failed;     /* the newest write that was answered */
+    bool is_in_exec;           /* a node command runs as a part of an EXEC that is being applied */
+    bool is_unsettled;  /* the last request may change the session: the next waits for its reply */
+    bool changes_users; /* an unanswered write may change what the user is allowed to do */
+    uint32_t database;  /* of the next command that is taken */
+    uint64_t selected_after;  /* writes_taken at the last SELECT outside a transaction */
+    uint64_t selecting_write; /* writes_taken after the last EXEC that may change the database */
+    struct list resumed_link; /* of those that continue after the entries of this turn */
+    struct followers followers;
     uint64_t write_index;    /* entry of the newest write that was answered; 0: none */
     uint64_t answered_index; /* that the newest answer to a read or write shows; 0: none */
     uint64_t least_index;    /* that reads wait for: answer_index.h; 0: for none */
@@ -119,7 +144,7 @@ struct session {
     struct session_tracking tracking;
     struct change_feed *feed;       /* QUORUM CHANGES; NULL: none */
     struct list held_link;          /* of those whose reads blocked_reads.c holds back */
-    struct blocked_client *blocked; /* its last request may wait for elements: blocked.h */
+    struct blocked_client *blocked; /* its oldest request waits for elements: blocked.h */
     char *closing_error; /* a protocol error to be said behind the last reply; NULL: none */
     char *name;          /* CLIENT SETNAME; NULL: none */
     char *library_name;
@@ -133,22 +158,24 @@ struct session {
 void session_push_write(struct session *session);
 void session_pop_write(struct session *session);
 
-/* Queues a read behind the others. */
-void session_push_read(struct session *session, const struct request *request,
-                       const struct slice *arguments);
+/* Queues a request after the others. reply is empty unless request_has_reply. */
+void session_push(struct session *session, const struct request *request,
+                  const struct slice *arguments, struct slice reply);
 
-/* The read that is to be answered next, copied to out; false: a write comes first, or nothing. */
+/* The request that is to be answered next, copied to out; false: a write comes first, or nothing.
+ */
 bool session_peek(const struct session *session, struct request *out);
 
-/* The arguments of that read, decoded into slices of capacity request->arguments_count or more. */
-void session_peek_arguments(const struct session *session, const struct request *request,
-                            struct slice *slices);
+/* The arguments of the request at an offset of the queue. Valid until the next call for any
+ * session. */
+const struct slice *session_arguments(const struct session *session, const struct request *request,
+                                      size_t offset);
 
 /* Fetches the memory that the first reads of the queue will look at, by their first arguments;
  * returns how many requests it looked at. */
 uint32_t session_prefetch(const struct session *session, const struct keyspace *keyspace);
 
-/* That read was answered. */
+/* The request at the head of the queue was answered. */
 void session_pop(struct session *session, const struct request *request);
 
 void session_reference(struct session *session);
@@ -180,11 +207,13 @@ void session_end_lookups(const struct session *session);
 /* Puts the session on the list that executor_next_touched walks. */
 void session_touch(struct session *session);
 
+/* Has the queue answered again once the entries of this turn are applied. */
+void session_resume_later(struct session *session);
+
 /* Has the connection closed as soon as the network looks at it. */
 void session_kill(struct session *session);
 
-/* A command is taken: whether its reply is to be dropped. What was said for one command alone
- * (CLIENT REPLY SKIP, CLIENT CACHING) then ends. */
+/* A command is taken: whether its reply is to be dropped. CLIENT REPLY SKIP then ends. */
 bool session_take_silence(struct session *session);
 
 #endif

@@ -45,6 +45,8 @@ struct session *session_open(struct executor *executor, const struct session_opt
     list_init(&session->touched_link);
     pubsub_session_init(&session->subscriptions, pubsub_of(session));
     list_init(&session->held_link);
+    list_init(&session->resumed_link);
+    followers_init(&session->followers);
     list_init(&session->monitor_link);
     login_begin(session);
     if (options->user.size > 0) {
@@ -89,6 +91,8 @@ void session_close(struct session *session)
     list_remove(&session->link);
     list_remove(&session->touched_link);
     list_remove(&session->held_link);
+    list_remove(&session->resumed_link);
+    followers_deinit(&session->followers);
     buf_deinit(&session->output);
     session_release(session);
 }
@@ -102,9 +106,9 @@ void session_release(struct session *session)
     ASSERT(!session->is_open);
     ASSERT(list_is_empty(&session->monitor_link));
     ASSERT(!session->is_held_back);
+    transaction_reset(session);
     buf_deinit(&session->requests);
     buf_deinit(&session->output);
-    transaction_reset(&session->transaction);
     numbering_end(&session->numbering);
     login_end(session);
     mem_free(session->closing_error);

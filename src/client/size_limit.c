@@ -50,11 +50,9 @@ static inline const char *find_string_refusal(const struct session *session,
         return NULL;
     }
     struct replica *replica = session->executor->replica;
-    const struct transaction *transaction = &session->transaction;
     struct command_context context = {.keyspace = replica_keyspace(replica),
                                       .command = command,
-                                      .database = transaction->is_open ? transaction->database
-                                                                       : session->database,
+                                      .database = transaction_database(session),
                                       .arguments = arguments,
                                       .arguments_count = arguments_count,
                                       .bulk_bytes_max = (uint32_t)bytes_max};

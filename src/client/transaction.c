@@ -3,11 +3,13 @@
 
 #include <string.h>
 
-#include "base/assert.h"
+#include "base/level.h"
 #include "base/number.h"
 #include "client/absences.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/pipeline.h"
+#include "client/reply_weight.h"
 #include "client/scripting/script_calls.h"
 #include "client/session_internal.h"
 #include "client/stats/monitor.h"
@@ -21,19 +23,61 @@
 
 enum { WATCHES_BYTES_MAX = 1024 * 1024 };
 
-static void unwatch(struct transaction *transaction)
+/* The WATCH commands in the queue note no keys any more. */
+static void end_queued_watches(struct session *session, bool are_pinned)
 {
+    struct transaction *transaction = &session->transaction;
+    struct buf *queue = &session->requests;
+    uint64_t popped = session->requests_pushed - buf_size(queue);
+    size_t offset = transaction->queued_from > popped ? transaction->queued_from - popped : 0;
+    while (transaction->queued_watches > 0) {
+        uint8_t *at = queue->bytes + queue->head + offset;
+        struct request request;
+        memcpy(&request, at, sizeof(request));
+        if (request.notes_keys) {
+            request.notes_keys = false;
+            request.kind = are_pinned ? REQUEST_READ_PINNED : request.kind;
+            memcpy(at, &request, sizeof(request));
+            transaction->queued_watches--;
+        }
+        offset += sizeof(request) + request.bytes;
+    }
+}
+
+static void unwatch(struct session *session)
+{
+    struct transaction *transaction = &session->transaction;
+    end_queued_watches(session, false);
     absences_forget(transaction);
     buf_deinit(&transaction->watches);
     transaction->watches_count = 0;
     transaction->has_changed = false;
 }
 
-void transaction_reset(struct transaction *transaction)
+void transaction_reset(struct session *session)
 {
-    unwatch(transaction);
-    buf_deinit(&transaction->commands);
-    *transaction = (struct transaction){.is_open = false};
+    unwatch(session);
+    buf_deinit(&session->transaction.commands);
+    session->transaction = (struct transaction){.is_open = false};
+}
+
+uint32_t transaction_database(const struct session *session)
+{
+    return session->transaction.selects ? session->transaction.database : session->database;
+}
+
+void transaction_select(struct session *session, uint32_t database)
+{
+    if (!session->is_in_exec) {
+        session->database = database;
+        session->selected_after = session->writes_taken;
+        return;
+    }
+    session->executor->exec_database = database;
+    /* A SELECT that was pipelined after this EXEC has run already, and stays in effect. */
+    if (session->selected_after <= session->writes_taken - session->writes_count) {
+        session->database = database;
+    }
 }
 
 /* ---- Gathering ---- */
@@ -52,61 +96,83 @@ bool transaction_takes(const struct session *session, const struct command *comm
     return session->transaction.is_open && !exec_is_control(command);
 }
 
-static void abort_with(struct session *session, const char *error)
-{
-    session->transaction.is_aborted = true;
-    reply_error(&session->reply, error);
-    executor_count_error(session->executor, slice_of_string(error));
-}
-
 static void follow_select(struct transaction *transaction, struct slice argument)
 {
     int64_t database = 0;
     if (number_parse_int64(argument, &database) && database >= 0 && database < LIMIT_DATABASES) {
+        transaction->selects = true;
         transaction->database = (uint32_t)database;
     }
 }
 
-void transaction_queue(struct session *session, const struct command *command,
-                       const struct slice *arguments, uint32_t arguments_count)
+static bool is_unsettling(const struct session *session, const struct command *command,
+                          uint32_t arguments_count)
+{
+    enum pipeline_rule rule = pipeline_rule(session, command, arguments_count);
+    return pipeline_changes_users(command) || rule == PIPELINE_WAITS ||
+           (rule == PIPELINE_AHEAD && command->id != COMMAND_SELECT &&
+            command->id != COMMAND_UNWATCH);
+}
+
+/* Adds a command to the transaction. Returns an error if there is no room for it, or NULL. */
+static const char *gather(struct session *session, const struct command *command,
+                          const struct slice *arguments, uint32_t arguments_count,
+                          char refusal[DISK_REFUSAL_BYTES])
 {
     struct transaction *transaction = &session->transaction;
+    struct replica *replica = session->executor->replica;
+    uint32_t flags = transaction_flags(session, command, arguments);
+    /* Gathering takes memory, whatever the command is. */
+    if (disk_full_refuses(replica, flags, refusal) || eviction_is_full(replica, refusal)) {
+        return refusal;
+    }
+    uint32_t database = transaction_database(session);
+    size_t size = buf_size(&transaction->commands);
+    batch_put_command(&transaction->commands,
+                      database | executor_conditions(session->executor, command), arguments,
+                      arguments_count);
+    size_t bytes = buf_size(&transaction->commands) + buf_size(&transaction->watches) +
+                   (transaction->queued_watches > 0 ? transaction->queued_bytes : 0);
+    const char *too_large = bytes > EXECUTOR_WRITE_BYTES_MAX
+                                ? "ERR transaction is too large for one log entry"
+                                : memory_guard_find_size_refusal(replica, bytes);
+    if (too_large != NULL) {
+        buf_truncate(&transaction->commands, size);
+        return too_large;
+    }
+    transaction->commands_count++;
+    transaction->flags |= flags;
+    transaction->is_unsettling |= is_unsettling(session, command, arguments_count);
+    transaction->reply_weight +=
+        reply_weight_of(session, command, database, arguments, arguments_count);
+    return NULL;
+}
+
+bool transaction_queue(struct session *session, const struct command *command,
+                       const struct slice *arguments, uint32_t arguments_count)
+{
     char refusal[DISK_REFUSAL_BYTES];
-    size_t before = buf_size(&session->output);
-    if (exec_may_wait(session->executor->replica, command)) {
-        abort_with(session, "ERR Command not allowed inside a transaction");
-    } else if (disk_full_refuses(session->executor->replica,
-                                 transaction_flags(session, command, arguments), refusal)) {
-        abort_with(session, refusal);
-    } else if (eviction_is_full(session->executor->replica, refusal)) {
-        abort_with(session, refusal); /* gathering takes memory, whatever it is */
-    } else {
-        size_t size = buf_size(&transaction->commands);
-        batch_put_command(&transaction->commands,
-                          transaction->database | executor_conditions(session->executor, command),
-                          arguments, arguments_count);
-        size_t bytes = buf_size(&transaction->commands) + buf_size(&transaction->watches);
-        const char *too_large =
-            bytes > EXECUTOR_WRITE_BYTES_MAX
-                ? "ERR transaction is too large for one log entry"
-                : memory_guard_find_size_refusal(session->executor->replica, bytes);
-        if (too_large != NULL) {
-            buf_truncate(&transaction->commands, size);
-            abort_with(session, too_large);
-        } else {
-            transaction->commands_count++;
-            transaction->flags |= transaction_flags(session, command, arguments);
-            transaction->has_node_command |= command->class == COMMAND_CLASS_NODE;
-            reply_status(&session->reply, "QUEUED");
+    const char *error = "ERR Command not allowed inside a transaction";
+    if (!exec_may_wait(session->executor->replica, command)) {
+        error = gather(session, command, arguments, arguments_count, refusal);
+        if (error != NULL && session->writes_count > 0) {
+            return false;
         }
     }
+    size_t before = buf_size(&session->output);
+    if (error != NULL) {
+        session->transaction.is_aborted = true;
+        reply_error(&session->reply, error);
+    } else {
+        reply_status(&session->reply, "QUEUED");
+    }
     if (command->id == COMMAND_SELECT) {
-        follow_select(transaction, arguments[1]);
+        follow_select(&session->transaction, arguments[1]);
     }
-    if (session_take_silence(session)) {
-        buf_truncate(&session->output, before);
-    }
-    session_touch(session);
+    const struct request request = {.kind = REQUEST_REPLY,
+                                    .is_silent = session_take_silence(session)};
+    pipeline_take_reply(session, &request, NULL, before);
+    return true;
 }
 
 /* ---- Node commands ---- */
@@ -121,7 +187,6 @@ enum execute_result node_multi(struct session *session, const struct slice *argu
         return EXECUTE_TAKEN;
     }
     session->transaction.is_open = true;
-    session->transaction.database = session->database;
     reply_ok(&session->reply);
     return EXECUTE_TAKEN;
 }
@@ -135,7 +200,7 @@ enum execute_result node_discard(struct session *session, const struct slice *ar
         reply_error(&session->reply, "ERR DISCARD without MULTI");
         return EXECUTE_TAKEN;
     }
-    transaction_reset(&session->transaction);
+    transaction_reset(session);
     reply_ok(&session->reply);
     return EXECUTE_TAKEN;
 }
@@ -145,7 +210,9 @@ enum execute_result node_unwatch(struct session *session, const struct slice *ar
 {
     (void)arguments;
     (void)arguments_count;
-    unwatch(&session->transaction);
+    if (!session->is_in_exec) { /* else the watches are those of a later transaction */
+        unwatch(session);
+    }
     reply_ok(&session->reply);
     return EXECUTE_TAKEN;
 }
@@ -166,58 +233,94 @@ void transaction_refuse_exec(struct session *session, size_t start)
     reply_error_format(&session->reply, "EXECABORT Transaction discarded because of: %s",
                        (const char *)buf_slice(&cause).bytes);
     buf_deinit(&cause);
-    transaction_reset(&session->transaction);
+    transaction_reset(session);
 }
 
-bool transaction_begin_exec(struct session *session)
+bool transaction_begin_exec(struct session *session, const struct slice *arguments)
 {
     struct transaction *transaction = &session->transaction;
-    ASSERT(session->requests_count == 0);
     size_t before = buf_size(&session->output);
-    const char *error = NULL;
+    bool is_empty = transaction->commands_count == 0 && transaction->watches_count == 0 &&
+                    transaction->queued_watches == 0;
     if (!transaction->is_open) {
-        error = "ERR EXEC without MULTI";
+        reply_error(&session->reply, "ERR EXEC without MULTI");
     } else if (transaction->is_aborted) {
-        error = "EXECABORT Transaction discarded because of previous errors.";
-    } else if (transaction->has_changed && session->numbering.is_on) {
-        /* It may have been done before: the log says, with a watch that nothing fulfils. */
-        buf_append_byte(&transaction->watches, 0);
-        return true;
-    } else if (!transaction->has_changed &&
-               (transaction->commands_count > 0 || transaction->watches_count > 0)) {
-        return true;
-    }
-    if (error == NULL && transaction->has_changed) {
+        reply_error(&session->reply, "EXECABORT Transaction discarded because of previous errors.");
+    } else if (transaction->has_changed && !session->numbering.is_on) {
         reply_null_array(&session->reply);
-    } else if (error != NULL) {
-        reply_error(&session->reply, error);
-    } else {
+    } else if (is_empty) {
         reply_array(&session->reply, 0);
+    } else {
+        return true;
     }
-    executor_count_command(session->executor, command_by_id(COMMAND_EXEC), &session->output, before,
-                           executor_clock_us(session->executor));
     if (transaction->is_open) {
-        transaction_reset(transaction);
+        transaction_reset(session);
     }
-    if (session_take_silence(session)) {
-        buf_truncate(&session->output, before);
-    }
-    session_touch(session);
+    const struct request request = {.command = command_by_id(COMMAND_EXEC),
+                                    .arguments_count = 1,
+                                    .database = session->database,
+                                    .kind = REQUEST_DONE,
+                                    .is_silent = session_take_silence(session)};
+    pipeline_take_reply(session, &request, arguments, before);
     return false;
+}
+
+bool transaction_holds_write(const struct session *session, const struct command *command)
+{
+    const struct transaction *transaction = &session->transaction;
+    if (command->id != COMMAND_EXEC) {
+        return transaction->queued_watches > 0;
+    }
+    /* Below that level only this node notices a key that earlier requests create or see. */
+    return transaction->absences != NULL && session->requests_count > 0 &&
+           keyspace_level(replica_keyspace(session->executor->replica)) < LEVEL_WATCH_ABSENT;
 }
 
 void transaction_send(struct session *session, const struct command *exec)
 {
     struct transaction *transaction = &session->transaction;
-    if (transaction->absences != NULL) {
+    if (transaction->has_changed) {
+        /* A numbered write may have been done before. The log decides, with a damaged watch. */
+        buf_append_byte(&transaction->watches, 0);
+    } else if (transaction->absences != NULL) {
         watches_confirm_absent(&transaction->watches, replica_keyspace(session->executor->replica));
     }
     const struct slice arguments[EXEC_ARGUMENTS] = {slice_of_string(exec->name),
                                                     buf_slice(&transaction->watches),
                                                     buf_slice(&transaction->commands)};
-    session->is_unsettled = transaction->has_node_command;
+    end_queued_watches(session, true);
+    session->is_unsettled = transaction->is_unsettling;
+    if (transaction->selects &&
+        (transaction->database != session->database || pipeline_awaits_database(session))) {
+        session->selecting_write = session->writes_taken + 1;
+    }
     executor_send_write(session, exec, arguments, EXEC_ARGUMENTS);
-    transaction_reset(transaction);
+    transaction_reset(session);
+}
+
+/* ---- WATCH ---- */
+
+static size_t size_of_watches(const struct slice *arguments, uint32_t arguments_count)
+{
+    size_t bytes = 0;
+    for (uint32_t i = 1; i < arguments_count; i++) {
+        bytes += WATCH_BYTES_MAX + arguments[i].size;
+    }
+    return bytes;
+}
+
+void transaction_note_watch(struct session *session, const struct slice *arguments,
+                            uint32_t arguments_count)
+{
+    struct transaction *transaction = &session->transaction;
+    if (transaction->queued_watches++ == 0) {
+        transaction->queued_from = session->requests_pushed;
+        transaction->queued_bytes = 0;
+    }
+    transaction->queued_bytes += size_of_watches(arguments, arguments_count);
+    /* It may be refused, which pinning would hide. */
+    session->is_unsettled |=
+        buf_size(&transaction->watches) + transaction->queued_bytes > WATCHES_BYTES_MAX;
 }
 
 bool transaction_watch(struct session *session, uint32_t database, const struct slice *arguments,
@@ -225,11 +328,8 @@ bool transaction_watch(struct session *session, uint32_t database, const struct 
 {
     struct transaction *transaction = &session->transaction;
     struct keyspace *keyspace = replica_keyspace(session->executor->replica);
-    size_t bytes = buf_size(&transaction->watches);
-    for (uint32_t i = 1; i < arguments_count; i++) {
-        bytes += WATCH_BYTES_MAX + arguments[i].size;
-    }
-    if (bytes > WATCHES_BYTES_MAX) {
+    if (buf_size(&transaction->watches) + size_of_watches(arguments, arguments_count) >
+        WATCHES_BYTES_MAX) {
         return false;
     }
     for (uint32_t i = 1; i < arguments_count; i++) {

@@ -8,6 +8,11 @@
  * WATCH is a linearizable read that notes the modification index of each key, 0 if it is not there;
  * whether such a key has existed since is known to the session's node until EXEC is sent
  * (absences.h), and to the replicated state from then on (replica/watches.h).
+ *
+ * A modification index is that of an entry, so WATCH has to look between two entries, and a later
+ * write stalls until it has. But if EXEC is taken while WATCH is still in the queue, no index is
+ * needed: WATCH and the reads after it are pinned, and run directly before EXEC is applied. Nothing
+ * can change the keys in between.
  * Source: https://redis.io/docs/manual/transactions/
  */
 #ifndef QUORUM_CLIENT_TRANSACTION_H
@@ -25,21 +30,32 @@ struct session;
 
 /* Zeroed memory is none. */
 struct transaction {
-    bool is_open;          /* behind MULTI */
+    bool is_open;          /* after MULTI */
     bool is_aborted;       /* a command of it was refused: EXEC will be, too */
-    bool has_node_command; /* SELECT or another that changes the session itself */
-    uint32_t database;     /* of the next command, SELECTs among the gathered considered */
+    bool is_unsettling;    /* a command of it may change how later commands are dispatched */
+    bool selects;          /* it has a valid SELECT */
+    uint32_t database;     /* of the last such SELECT */
     uint32_t flags;        /* of the gathered commands, together */
+    uint64_t reply_weight; /* of the gathered commands: reply_weight.h */
     uint32_t commands_count;
     struct buf commands; /* as batch_put_command writes them */
     uint32_t watches_count;
     struct buf watches;       /* as watches_put writes them */
     struct absence *absences; /* those of them that are not there, as absences.h has them */
     bool has_changed;         /* one of these came to be */
+    uint32_t queued_watches;  /* WATCH commands in the session's queue with notes_keys */
+    uint64_t queued_from;     /* requests_pushed before the first of them */
+    size_t queued_bytes;      /* the most that they add to watches */
 };
 
 /* Ends the transaction and forgets the watches; frees the memory. */
-void transaction_reset(struct transaction *transaction);
+void transaction_reset(struct session *session);
+
+/* The database of the session's next command, in a transaction or outside. */
+uint32_t transaction_database(const struct session *session);
+
+/* Runs a valid SELECT, by itself or as a part of the EXEC that is being applied. */
+void transaction_select(struct session *session, uint32_t database);
 
 /* The flags of a command, which may be what a script says (script_demands.h), or, of EXEC, those of
  * all that it runs. */
@@ -49,19 +65,27 @@ uint32_t transaction_flags(const struct session *session, const struct command *
 /* Whether a command that was resolved is to be gathered instead of executed. */
 bool transaction_takes(const struct session *session, const struct command *command);
 
-/* Gathers a command and replies QUEUED, or with an error, which aborts the transaction. */
-void transaction_queue(struct session *session, const struct command *command,
+/* Gathers a command and replies QUEUED, or with an error, which aborts the transaction. False:
+ * the command has to stall, because unanswered writes may remove the cause of the error. */
+bool transaction_queue(struct session *session, const struct command *command,
                        const struct slice *arguments, uint32_t arguments_count);
 
 /* Discards the transaction for an EXEC that was refused, and says so in the error that stands in
  * the output from start to its end. */
 void transaction_refuse_exec(struct session *session, size_t start);
 
-/* Whether EXEC has something to send; else has replied. No request is waiting. */
-bool transaction_begin_exec(struct session *session);
+/* Whether EXEC has something to send; else has replied. */
+bool transaction_begin_exec(struct session *session, const struct slice *arguments);
+
+/* Whether a write, which may be EXEC, has to stall for the sake of watched keys. */
+bool transaction_holds_write(const struct session *session, const struct command *command);
 
 /* Hands the transaction to the batch of this turn, and ends it. */
 void transaction_send(struct session *session, const struct command *exec);
+
+/* WATCH is about to go into the session's queue. */
+void transaction_note_watch(struct session *session, const struct slice *arguments,
+                            uint32_t arguments_count);
 
 /* WATCH was read: notes the keys of its arguments. False: they would be more than an entry has room
  * for beside commands, and none was noted. */

@@ -8,6 +8,7 @@
 #include "base/level.h"
 #include "base/logger.h"
 #include "command/meter.h"
+#include "command/stream/stream_wait.h"
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "replica/exec.h"
 #include "replica/replica_internal.h"
@@ -25,16 +26,21 @@ static bool is_own(const struct replica *replica, const struct batch_header *hea
     return header->origin == replica->self && header->incarnation == replica->incarnation;
 }
 
-/* Returns its steps. waiter: NULL when the command is not from a client of this node. */
-static uint64_t apply_command(struct replica *replica, const struct batch_header *header,
-                              const struct command *command, const struct waiter *waiter,
-                              struct prng *prng)
+/* What every node learns from applying a command. */
+struct outcome {
+    uint64_t steps;
+    bool found_nothing; /* a blocking command */
+};
+
+/* waiter: NULL when the command is not from a client of this node. */
+static struct outcome apply_command(struct replica *replica, const struct command *command,
+                                    const struct waiter *waiter, struct prng *prng)
 {
     if (replica->work.is_ending) { /* the state is of no use any more */
         if (waiter != NULL) {
             replica->audience.give_up(replica->audience.context, waiter, 1, AUDIENCE_REPLY_LOST);
         }
-        return 0;
+        return (struct outcome){0};
     }
     struct meter meter;
     struct applied_command applied = {.run = {.command = command,
@@ -53,19 +59,62 @@ static uint64_t apply_command(struct replica *replica, const struct batch_header
     /* What a blocking command pops for a client that has left is put back from its reply. */
     run_discard_reply(replica, waiter != NULL && (command->flags & COMMAND_FLAG_BLOCKING) != 0);
     run_begin(replica, &applied, prng);
+    if (command->class == COMMAND_CLASS_READ) {
+        applied.run.is_applied = false;
+        replica_meter_read(replica, &meter);
+    }
     if (replica->arguments.is_numbered) {
         retries_run(replica, &applied, prng);
     } else {
         run_whole(replica, &applied, prng);
     }
-    if ((command->flags & COMMAND_FLAG_BLOCKING) != 0 && applied.run.miss == COMMAND_MISS_EMPTY) {
-        propose_note_waiting_node(replica, header->origin);
-    }
     run_end(replica, &applied);
     if (command->id == COMMAND_QUORUM_SET) {
         shared_options_changed(replica);
     }
-    return applied.run.meter == NULL ? 0 : meter.steps;
+    return (struct outcome){.steps = applied.run.meter == NULL ? 0 : meter.steps,
+                            .found_nothing = (command->flags & COMMAND_FLAG_BLOCKING) != 0 &&
+                                             applied.run.miss == COMMAND_MISS_EMPTY};
+}
+
+/* XREAD is in the log so that every node knows whether it blocks, or only to announce that its node
+ * has blocked clients (blocked_streams.c). Only the node that has the client builds a reply. */
+static struct outcome apply_xread(struct replica *replica, const struct command *command,
+                                  const struct waiter *waiter)
+{
+    const struct command_arguments *arguments = &replica->arguments;
+    bool found_nothing =
+        !arguments->may_block || (!replica->quarantine.is_skipping &&
+                                  !stream_wait_has_new(replica->keyspace, arguments->database,
+                                                       arguments->slices, arguments->count));
+    if (waiter != NULL && waiter->client != NULL) {
+        (void)apply_command(replica, command, waiter, &replica->prng);
+    }
+    return (struct outcome){.found_nothing = found_nothing};
+}
+
+/* Passes over the commands that follow one that blocks, and returns their number. waiters belong
+ * to the commands that the reader has left; NULL: the batch is another node's. */
+static uint32_t pass_over_followers(struct replica *replica, struct bytes_reader *reader,
+                                    struct waiter *waiters)
+{
+    if (replica->work.is_ending || keyspace_level(replica->keyspace) < LEVEL_FOLLOWING_WRITES) {
+        return 0;
+    }
+    uint32_t count = 0;
+    struct bytes_reader next = *reader;
+    while (bytes_left(&next) > 0 && batch_get_command(&next, &replica->arguments) == RESULT_OK &&
+           replica->arguments.follows) {
+        if (waiters != NULL && waiters[count].client != NULL) {
+            replica->audience.pass_over(replica->audience.context, &waiters[count],
+                                        slice_of(reader->at, (size_t)(next.at - reader->at)),
+                                        replica->arguments.count);
+            waiters[count].client = NULL;
+        }
+        *reader = next;
+        count++;
+    }
+    return count;
 }
 
 /* The batch of ours that is being applied, so that its clients can be answered; NULL: not ours. */
@@ -145,21 +194,28 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         struct waiter *waiter = own == NULL ? NULL : &own->waiters[i];
         /* A forged or later version's command changes nothing, on every node alike. */
         bool is_write = command != NULL && command->class == COMMAND_CLASS_WRITE;
-        ASSERT(is_write || waiter == NULL || waiter->client == NULL);
+        bool is_xread = command != NULL && command->id == COMMAND_XREAD;
+        ASSERT(is_write || is_xread || waiter == NULL || waiter->client == NULL);
         const void *client = waiter == NULL ? NULL : waiter->client;
-        uint64_t steps = 0;
-        if (is_write) {
+        struct outcome outcome = {0};
+        if (is_write || is_xread) {
             quarantine_begin_command(replica, start);
-            steps = apply_command(replica, header, command, waiter, prng);
+            outcome = is_write ? apply_command(replica, command, waiter, prng)
+                               : apply_xread(replica, command, waiter);
             quarantine_end_command(&replica->quarantine);
-        } else if (command != NULL && (command->flags & COMMAND_FLAG_BLOCKING) != 0) {
-            propose_note_waiting_node(replica, header->origin); /* see blocked_streams.c */
         }
         if (waiter != NULL) {
             waiter->client = NULL; /* it was answered, or given up while a script was at rest */
         }
-        metering_note_steps(replica, steps);
-        if (is_write && fair_share_charge(replica, header, steps)) {
+        if (outcome.found_nothing) {
+            propose_note_waiting_node(replica, header->origin);
+        }
+        /* Before the share is charged: the rest of a batch that is sent again would run them. */
+        if (outcome.found_nothing && replica->arguments.may_block) {
+            i += pass_over_followers(replica, &reader, waiter == NULL ? NULL : waiter + 1);
+        }
+        metering_note_steps(replica, outcome.steps);
+        if (is_write && fair_share_charge(replica, header, outcome.steps)) {
             if (own != NULL) {
                 fair_share_requeue(replica, i + 1, client);
             }

@@ -27,6 +27,15 @@ static void give_up(void *context, const struct waiter *waiters, uint32_t count,
     (void)outcome;
 }
 
+static void pass_over(void *context, const struct waiter *waiter, struct slice command,
+                      uint32_t arguments_count)
+{
+    (void)context;
+    (void)waiter;
+    (void)command;
+    (void)arguments_count;
+}
+
 static void hear_pause(void *context, bool is_begin)
 {
     (void)context;
@@ -53,6 +62,7 @@ const struct audience audience_of_none = {
     .end_changes = hear_nothing,
     .skip_entries = hear_nothing,
     .give_up = give_up,
+    .pass_over = pass_over,
     .pause = hear_pause,
     .answer_reads = take_turn,
     .follow_up = take_turn,

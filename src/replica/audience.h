@@ -6,6 +6,7 @@
  *     a command of the log runs      begin_command, end_command
  *     keys change without a command  begin_changes, end_changes
  *     commands get no answer         give_up
+ *     a command must be sent again   pass_over
  *     a snapshot replaces entries    begin_changes, end_changes, skip_entries
  *     a turn goes on                 answer_reads, then entries are applied, follow_up, then
  *                                    entries and messages are made, end_turn
@@ -27,7 +28,9 @@
 struct waiter {
     void *client; /* NULL: nobody, or nobody any more */
     uint16_t command_id;
-    bool is_silent; /* does not want the reply */
+    bool is_silent;   /* does not want the reply */
+    bool has_caching; /* CLIENT CACHING applies to the command */
+    bool may_block;   /* the first try of a command such as BLPOP */
 };
 
 /* A command that is given to the log. */
@@ -88,6 +91,11 @@ struct audience {
     /* Of the commands of one batch; some may have no client. */
     void (*give_up)(void *context, const struct waiter *waiters, uint32_t count,
                     enum audience_outcome outcome);
+
+    /* A command with BATCH_FOLLOWS was not run and never will be, because one before it blocks.
+     * The waiter has a client. command is as the batch has it, for replica_write_again. */
+    void (*pass_over)(void *context, const struct waiter *waiter, struct slice command,
+                      uint32_t arguments_count);
 
     /* In the middle of a command, between begin_command and end_command or in answer_reads: other
      * work is done until the next turn, which sees the state of no entry (replica/work.h). */

@@ -104,13 +104,14 @@ uint64_t batches_add(struct batches *batches, const struct waiter *waiter,
     return batch->generation;
 }
 
-void batches_add_encoded(struct batches *batches, const struct waiter *waiter, struct slice command,
-                         uint32_t arguments_count)
+uint64_t batches_add_encoded(struct batches *batches, const struct waiter *waiter,
+                             struct slice command, uint32_t arguments_count)
 {
     struct batch *batch = open_batch(batches);
     size_t size = buf_size(&batch->commands);
     buf_append_slice(&batch->commands, command);
     note_added(batches, waiter, size, arguments_count);
+    return batch->generation;
 }
 
 /* A command that a node gives by itself, whom no rules bind. */

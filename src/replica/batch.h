@@ -74,9 +74,9 @@ void batches_deinit(struct batches *batches);
 uint64_t batches_add(struct batches *batches, const struct waiter *waiter,
                      const struct given_command *given);
 
-/* Adds a command as batch_put_command wrote it. */
-void batches_add_encoded(struct batches *batches, const struct waiter *waiter, struct slice command,
-                         uint32_t arguments_count);
+/* Adds a command as batch_put_command wrote it. Returns as batches_add. */
+uint64_t batches_add_encoded(struct batches *batches, const struct waiter *waiter,
+                             struct slice command, uint32_t arguments_count);
 
 /* Adds a command that no client waits for, and that is not dropped however late it is. */
 void batches_add_owed(struct batches *batches, uint32_t database, const struct slice *arguments,

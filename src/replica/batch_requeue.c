@@ -79,7 +79,7 @@ static void move_commands(struct batches *batches, struct batch *batch, const vo
         if (batch->waiters[i].client == client) {
             batch->arguments_count -= arguments.count;
             batches->bytes -= command.size;
-            batches_add_encoded(batches, &batch->waiters[i], command, arguments.count);
+            (void)batches_add_encoded(batches, &batch->waiters[i], command, arguments.count);
         } else {
             buf_append_slice(&batch->commands, command);
             batch->waiters[batch->commands_count++] = batch->waiters[i];

@@ -1,6 +1,7 @@
 /* service.c -- see service.h. */
 #include "replica/service.h"
 
+#include "base/level.h"
 #include "base/redis_version.h"
 #include "replica/replica_internal.h"
 #include "script/script.h"
@@ -16,6 +17,20 @@ void replica_write_owed(struct replica *replica, uint32_t database, const struct
                         uint32_t arguments_count)
 {
     batches_add_owed(&replica->batches, database, arguments, arguments_count);
+}
+
+uint64_t replica_write_again(struct replica *replica, const struct waiter *waiter,
+                             struct slice command, uint32_t arguments_count)
+{
+    replica->has_new_requests = true;
+    return batches_add_encoded(&replica->batches, waiter, command, arguments_count);
+}
+
+bool replica_can_follow(const struct replica *replica, const void *client)
+{
+    const struct batch *open = replica->batches.open;
+    return open != NULL && open->waiters[open->commands_count - 1].client == client &&
+           keyspace_level(replica->keyspace) >= LEVEL_FOLLOWING_WRITES;
 }
 
 bool replica_has_sent(const struct replica *replica, uint64_t batch)

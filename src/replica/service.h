@@ -30,6 +30,14 @@ uint64_t replica_write(struct replica *replica, const struct waiter *waiter,
 void replica_write_owed(struct replica *replica, uint32_t database, const struct slice *arguments,
                         uint32_t arguments_count);
 
+/* Takes a command again that the audience got back through pass_over. Returns as replica_write. */
+uint64_t replica_write_again(struct replica *replica, const struct waiter *waiter,
+                             struct slice command, uint32_t arguments_count);
+
+/* Whether the next write comes directly after one of this client, in the same batch. Only then may
+ * it have BATCH_FOLLOWS. */
+bool replica_can_follow(const struct replica *replica, const void *client);
+
 /* Whether a batch was given to a leader, or this one has it in its log. */
 bool replica_has_sent(const struct replica *replica, uint64_t batch);
 

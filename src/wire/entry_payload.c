@@ -12,7 +12,7 @@
 
 enum { ARGUMENTS_CAPACITY_MIN = 8 };
 /* Beyond any database with what may be added to it. */
-enum { DATABASE_END = 2 * BATCH_IS_REDIS_7_0 };
+enum { DATABASE_END = 2 * BATCH_FOLLOWS };
 _Static_assert((LIMIT_DATABASES & (LIMIT_DATABASES - 1)) == 0, "each has a bit");
 
 /* Offsets of the entry header's fields. */
@@ -45,7 +45,7 @@ void batch_put_command_with(struct buf *commands, uint32_t database, const struc
     bool is_numbered = tail->number.bytes != NULL;
     bool names_user = tail->user.bytes != NULL;
     ASSERT(arguments_count > 0);
-    ASSERT((database & ~(uint32_t)BATCH_IS_REDIS_7_0) < BATCH_NAMES_USER);
+    ASSERT(database < DATABASE_END && (database & (BATCH_NAMES_USER | BATCH_IS_NUMBERED)) == 0);
     bytes_put_varint(commands, database | (names_user ? BATCH_NAMES_USER : 0) |
                                    (is_numbered ? BATCH_IS_NUMBERED : 0));
     bytes_put_varint(commands, (uint64_t)arguments_count + is_numbered + names_user);
@@ -72,6 +72,14 @@ void batch_put_command_of(struct buf *commands, uint32_t database, const struct 
 {
     batch_put_command_with(commands, database, arguments, arguments_count,
                            &(struct command_tail){.user = user});
+}
+
+void batch_put_command_again(struct buf *commands, struct slice command, bool follows)
+{
+    struct bytes_reader reader = bytes_reader_of(command);
+    uint64_t database = bytes_get_varint(&reader) & ~(uint64_t)BATCH_FOLLOWS;
+    bytes_put_varint(commands, database | (follows ? BATCH_FOLLOWS : 0));
+    buf_append_slice(commands, bytes_get_bytes(&reader, bytes_left(&reader)));
 }
 
 void batch_put_header(struct buf *out, const struct batch_header *header)
@@ -408,6 +416,8 @@ static __attribute__((noinline)) enum result get_any_command(struct bytes_reader
     arguments->lacks_replicas = (database & BATCH_LACKS_REPLICAS) != 0;
     arguments->is_disk_low = (database & BATCH_DISK_IS_LOW) != 0;
     arguments->is_redis_7_0 = (database & BATCH_IS_REDIS_7_0) != 0;
+    arguments->may_block = (database & BATCH_MAY_BLOCK) != 0;
+    arguments->follows = (database & BATCH_FOLLOWS) != 0;
     arguments->names_user = (database & BATCH_NAMES_USER) != 0;
     arguments->is_numbered = (database & BATCH_IS_NUMBERED) != 0;
     arguments->count = count - count_tail(database);

@@ -130,6 +130,13 @@ struct batch_header {
 /* Added to the database of any command: redis-version is below 7.2 on the node that took it, so
  * every node runs it as Redis 7.0 does. From LEVEL_REDIS_7_4 on. */
 #define BATCH_IS_REDIS_7_0 (32 * LIMIT_DATABASES)
+/* Added to the database of a command whose client blocks if the command finds nothing, such as
+ * BLPOP or XREAD BLOCK. From LEVEL_FOLLOWING_WRITES on. */
+#define BATCH_MAY_BLOCK (64 * LIMIT_DATABASES)
+/* Added to the database of a command that comes from the same connection as the command before it
+ * in the batch. No node runs it if that command blocks, or was passed over for this reason. From
+ * LEVEL_FOLLOWING_WRITES on. */
+#define BATCH_FOLLOWS (128 * LIMIT_DATABASES)
 
 /* What the client's node knows of a session, for the case that its record was dropped. Always
  * NUMBER_BEGINS before LEVEL_RETRY_BUDGET. */
@@ -166,6 +173,9 @@ void batch_put_command_of(struct buf *commands, uint32_t database, const struct 
 /* The same with all that there may be. */
 void batch_put_command_with(struct buf *commands, uint32_t database, const struct slice *arguments,
                             uint32_t arguments_count, const struct command_tail *tail);
+
+/* Appends a command that is encoded already, with or without BATCH_FOLLOWS. */
+void batch_put_command_again(struct buf *commands, struct slice command, bool follows);
 
 /* Appends a batch header; the commands follow. */
 void batch_put_header(struct buf *out, const struct batch_header *header);
@@ -218,6 +228,8 @@ struct command_arguments {
     bool lacks_replicas; /* BATCH_LACKS_REPLICAS was */
     bool is_disk_low;    /* BATCH_DISK_IS_LOW was */
     bool is_redis_7_0;   /* BATCH_IS_REDIS_7_0 was */
+    bool may_block;      /* BATCH_MAY_BLOCK was */
+    bool follows;        /* BATCH_FOLLOWS was */
     bool names_user;     /* BATCH_NAMES_USER was */
     struct slice user;   /* then; no argument */
     bool is_numbered;    /* BATCH_IS_NUMBERED was */

@@ -107,6 +107,9 @@ static enum result read_commands(struct ctl_entry_reader *reader, const struct b
         if (result == RESULT_OK && out != NULL) {
             buf_append_format(out, "\n        ");
             ctl_entry_put_command(out, &command, reader->shown_max);
+            if (command.follows) {
+                buf_append_format(out, " (not run if the command before it blocks or is not run)");
+            }
             if (ctl_entry_is_transaction(&command)) {
                 put_transaction(out, command.slices[2], reader->shown_max);
             }

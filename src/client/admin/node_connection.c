@@ -73,7 +73,7 @@ enum execute_result node_select(struct session *session, const struct slice *arg
     } else if (database < 0 || database >= LIMIT_DATABASES) {
         reply_error(&session->reply, "ERR DB index is out of range");
     } else {
-        session->database = (uint32_t)database;
+        transaction_select(session, (uint32_t)database);
         reply_ok(&session->reply);
     }
     return EXECUTE_TAKEN;
@@ -270,7 +270,7 @@ enum execute_result node_reset(struct session *session, const struct slice *argu
     session->least_index = 0;
     numbering_end(&session->numbering);
     session->reply_mode = SESSION_REPLY_ON;
-    transaction_reset(&session->transaction);
+    transaction_reset(session);
     tracking_stop(session);
     pubsub_leave(session);
     change_feed_end(session);

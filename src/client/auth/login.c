@@ -101,7 +101,7 @@ bool login_allows_now(struct session *session, const struct command *command,
         return true;
     }
     acl_describe_refusal(&denial, refusal);
-    if (session->requests_count == 0) { /* else it is offered again, to be answered behind them */
+    if (!session->changes_users) { /* else it is offered again once the change is applied */
         acl_log_denial(session, &denial,
                        session->transaction.is_open ? ACL_LOG_MULTI : ACL_LOG_TOPLEVEL);
         audit_note(session, &(struct audit_act){.command = command,

@@ -64,10 +64,11 @@ bool blocked_has_room(const struct blocked *blocked, const struct slice *argumen
     return blocked->bytes + size_of(arguments, arguments_count) <= LIMIT_BLOCKED_BYTES;
 }
 
-void blocked_begin(struct session *session, const struct command *command,
-                   const struct slice *arguments, uint32_t arguments_count)
+static struct blocked_client *create(struct session *session, const struct command_context *run,
+                                     bool is_silent)
 {
-    ASSERT(session->blocked == NULL);
+    const struct slice *arguments = run->arguments;
+    const uint32_t arguments_count = run->arguments_count;
     struct blocked *blocked = blocked_of(session);
     size_t text = 0;
     for (uint32_t i = 0; i < arguments_count; i++) {
@@ -85,15 +86,16 @@ void blocked_begin(struct session *session, const struct command *command,
         at += arguments[i].size;
     }
     client->session = session;
-    client->command = command;
+    client->command = run->command;
+    client->database = run->database;
     client->arguments = copies;
     client->arguments_count = arguments_count;
     client->bytes = size_of(arguments, arguments_count);
-    client->is_silent = session->reply_mode != SESSION_REPLY_ON;
-    client->since_ms = executor_now_ms(session->executor);
+    client->is_silent = is_silent;
+    client->since_ms = session->followers.since_ms;
     client->timer_position = BLOCKED_NO_TIMER;
     blocked->bytes += client->bytes;
-    session->blocked = client;
+    return client;
 }
 
 /* A key named twice has one place. */
@@ -114,7 +116,7 @@ static void park(struct blocked_client *client)
     client->state = BLOCKED_PARKED;
     client->places = mem_alloc_zeroed(wait->keys_count, sizeof(*client->places));
     for (uint32_t i = 0; i < wait->keys_count; i++) {
-        struct blocked_key *key = blocked_key_table_add(&blocked->keys, client->session->database,
+        struct blocked_key *key = blocked_key_table_add(&blocked->keys, client->database,
                                                         client->arguments[wait->keys_first + i]);
         if (!has_place(client, key)) {
             struct blocked_place *place = &client->places[client->places_count++];
@@ -138,6 +140,28 @@ static void park(struct blocked_client *client)
     }
     blocked->clients_count++;
     session_touch(client->session); /* the network treats it as one that nothing is owed */
+}
+
+bool blocked_begin(struct session *session, const struct command_context *run, bool is_silent,
+                   size_t before)
+{
+    ASSERT(session->blocked == NULL);
+    if (run->miss != COMMAND_MISS_EMPTY) {
+        return false;
+    }
+    buf_truncate(&session->output, before);
+    if (!blocked_has_room(blocked_of(session), run->arguments, run->arguments_count)) {
+        if (!is_silent) {
+            reply_error(&session->reply, BLOCKED_NO_ROOM);
+        }
+        executor_count_error(session->executor, SLICE_LITERAL(BLOCKED_NO_ROOM));
+        return false;
+    }
+    session->blocked = create(session, run, is_silent);
+    session->last_command = run->command; /* for CLIENT LIST: later ones may have been taken */
+    park(session->blocked);
+    client_memory_note(session);
+    return true;
 }
 
 /* The try under way is over. */
@@ -170,10 +194,14 @@ void blocked_leave(struct session *session)
         blocked_key_table_settle(&blocked->keys, client->places[i].key);
     }
     blocked_timers_remove(blocked, client);
-    blocked->clients_count -= client->state == BLOCKED_PARKED;
-    blocked->groups_count -= client->state == BLOCKED_PARKED && client->wait.group != 0;
+    blocked->clients_count--;
+    blocked->groups_count -= client->wait.group != 0;
     blocked->bytes -= client->bytes;
     session->blocked = NULL;
+    session->followers.since_ms = executor_now_ms(session->executor);
+    if (session->requests_count > 1) {
+        session_resume_later(session);
+    }
     mem_free(client->places);
     buf_deinit(&client->settled);
     mem_free(client);
@@ -181,26 +209,21 @@ void blocked_leave(struct session *session)
 
 /* ---- Answers ---- */
 
-bool blocked_is_next(const struct session *session)
-{
-    return session->blocked != NULL && session->requests_count == 1; /* none is taken behind it */
-}
-
 bool blocked_is_parked(const struct session *session)
 {
-    return session->blocked != NULL && session->blocked->state != BLOCKED_TRYING;
+    return session->blocked != NULL;
 }
 
 void blocked_finish(struct blocked_client *client)
 {
     struct session *session = client->session;
     struct request read;
+    blocked_leave(session);
     if (session_peek(session, &read)) {
         session_pop(session, &read);
     } else {
         session_pop_write(session);
     }
-    blocked_leave(session);
     executor_answered(session);
 }
 
@@ -246,12 +269,10 @@ static void go_on(struct blocked_client *client)
 bool blocked_stays(struct session *session, enum command_miss miss, size_t before)
 {
     struct blocked_client *client = session->blocked;
-    bool is_first = client->state == BLOCKED_TRYING;
-    /* Whoever waits already is not told that a key has become of another type. */
-    if (miss == COMMAND_MISS_NONE || (is_first && miss == COMMAND_MISS_WRONG_TYPE)) {
-        if (!is_first) { /* the try that is over named one key alone */
-            slow_log_note(session, client->command, client->arguments, client->arguments_count);
-        }
+    /* A client that waits already is not told that a key has become of another type. */
+    if (miss == COMMAND_MISS_NONE) {
+        /* The try that is over named one key alone. */
+        slow_log_note(session, client->command, client->arguments, client->arguments_count);
         blocked_leave(session);
         return false;
     }
@@ -261,11 +282,7 @@ bool blocked_stays(struct session *session, enum command_miss miss, size_t befor
             blocked_streams_judge(session->executor, client, client->tried);
         client->ending = ending == BLOCKED_STAYS ? client->ending : ending;
     }
-    if (is_first) {
-        park(client);
-    } else {
-        go_on(client);
-    }
+    go_on(client);
     return true;
 }
 
@@ -367,7 +384,7 @@ void blocked_try(struct executor *executor, struct blocked_client *client, struc
                             .command_id = (uint16_t)client->command->id,
                             .is_silent = client->is_silent};
     session_reference(session);
-    uint32_t database = session->database | executor_conditions(executor, client->command);
+    uint32_t database = client->database | executor_conditions(executor, client->command);
     const struct given_command given = {.database = database,
                                         .arguments_count = count,
                                         .arguments = arguments,
@@ -380,16 +397,17 @@ void blocked_try(struct executor *executor, struct blocked_client *client, struc
     executor->blocked.tries++;
 }
 
-void blocked_let_go_first(struct session *session)
+void blocked_let_go_first(struct session *session, const struct command *command,
+                          const struct slice *arguments, uint32_t arguments_count)
 {
-    const struct blocked_client *self = session->blocked;
     struct command_wait wait;
-    if (!command_wait_read(self->command, self->arguments, self->arguments_count, &wait)) {
+    if (blocked_of(session)->clients_count == 0 ||
+        !command_wait_read(command, arguments, arguments_count, &wait)) {
         return;
     }
     for (uint32_t i = 0; i < wait.keys_count; i++) {
         struct blocked_key *key = blocked_key_table_find(
-            &blocked_of(session)->keys, session->database, self->arguments[wait.keys_first + i]);
+            &blocked_of(session)->keys, session->database, arguments[wait.keys_first + i]);
         if (key == NULL || key->tries > 0 || list_is_empty(&key->places)) {
             continue;
         }

@@ -7,11 +7,13 @@
  * popped once, in the log's order; if another node's client was faster, it pops nothing, and the
  * client waits on in its place.
  *
- *     executor_execute: blocked_begin      apply: blocked_stays        blocked_turn
- *     -> TRYING --------------------------> PARKED <-----------------> TRYING_AGAIN
- *                 |                          |       blocked_stays         |
- *                 v popped, or an error      v time, UNBLOCK               v popped
- *               answered <-------------------+-----------------------------+
+ *                  blocked_begin               blocked_turn
+ *     first try -----------------> PARKED <-----------------> TRYING_AGAIN
+ *         |                          |       blocked_stays         |
+ *         v popped, or an error      v time, UNBLOCK               v popped
+ *      answered <--------------------+-----------------------------+
+ *
+ * The commands that a client has pipelined after the blocking one wait with it (followers.h).
  *
  * XREAD needs no entry: it is first run as any read is, and then answered from this node's own
  * state as soon as that has something new (blocked_streams.c).
@@ -19,7 +21,8 @@
  * Nobody is answered while a try of his is under way: it may pop. A client that goes while it is
  * parked leaves no trace; for one that goes while a try is under way, see blocked_give_back. A
  * change of leader is no event here: tries are sent again like all writes. The time to wait counts
- * on this node's clock from when the command was taken.
+ * on this node's clock from when the command was taken, or when the
+ * connection's blocking command before it was answered.
  */
 #ifndef QUORUM_CLIENT_BLOCKING_BLOCKED_H
 #define QUORUM_CLIENT_BLOCKING_BLOCKED_H
@@ -61,20 +64,26 @@ void blocked_deinit(struct blocked *blocked);
 bool blocked_has_room(const struct blocked *blocked, const struct slice *arguments,
                       uint32_t arguments_count);
 
-/* A session's blocking command is about to go into a batch, as its last request. */
-void blocked_begin(struct session *session, const struct command *command,
-                   const struct slice *arguments, uint32_t arguments_count);
+#define BLOCKED_NO_ROOM                                                                            \
+    "ERR blocked clients on this node are waiting for too many keys. Try again when some have "    \
+    "been served, or use another node"
+
+/* The first try of an open session's oldest request has run, and its reply is in the output from
+ * before on. True: it found nothing, so the reply is removed and the client is parked. */
+bool blocked_begin(struct session *session, const struct command_context *run, bool is_silent,
+                   size_t before);
 
 /* Before its first try goes into the batch: this node's client that has waited longest for one of
  * its keys tries first, for what was pushed there may only not be known here yet. One try, not one
  * for each who waits: where several elements are not known yet, the newcomer may overtake the
  * second in the queue. */
-void blocked_let_go_first(struct session *session);
+void blocked_let_go_first(struct session *session, const struct command *command,
+                          const struct slice *arguments, uint32_t arguments_count);
 
 /*
- * A try for a session was applied, and ended with miss. True: its reply was void and is gone from
- * the session's output, back to the size before it, for the client waits on, or was answered here
- * instead. False: the reply stands, and the client is not blocked any more.
+ * A try for a parked session was applied, and ended with miss. True: its reply was void and is gone
+ * from the session's output, back to the size before it, for the client waits on, or was answered
+ * here instead. False: the reply stands, and the client is not blocked any more.
  */
 bool blocked_stays(struct session *session, enum command_miss miss, size_t before);
 
@@ -85,9 +94,6 @@ bool blocked_try_dropped(struct session *session);
 /* The session is closed, or its command was answered with an error: forgets what it waited for. No
  * effect on one that is not blocked. */
 void blocked_leave(struct session *session);
-
-/* Whether the request at the head of the session's queue is the one that may have to wait. */
-bool blocked_is_next(const struct session *session);
 
 /* Whether the client waits for an element, not only for the first try. */
 bool blocked_is_parked(const struct session *session);

@@ -7,7 +7,7 @@
 #include "client/blocking/blocked.h"
 #include "command/command_wait.h"
 
-enum blocked_state { BLOCKED_TRYING, BLOCKED_PARKED, BLOCKED_TRYING_AGAIN };
+enum blocked_state { BLOCKED_PARKED, BLOCKED_TRYING_AGAIN };
 
 /* What a client is answered if the try under way pops nothing. */
 enum blocked_ending {
@@ -23,6 +23,7 @@ struct blocked_client {
     const struct command *command;
     const struct slice *arguments; /* in the same allocation */
     uint32_t arguments_count;
+    uint32_t database;
     size_t bytes;
     enum blocked_state state;
     enum blocked_ending ending;

@@ -85,8 +85,8 @@ void blocked_streams_park(struct blocked_client *client)
         return;
     }
     /* The copies of the arguments are the client's own. */
-    stream_wait_settle(replica_keyspace(executor->replica), client->session->database,
-                       &client->wait, (struct slice *)(client + 1), &client->settled);
+    stream_wait_settle(replica_keyspace(executor->replica), client->database, &client->wait,
+                       (struct slice *)(client + 1), &client->settled);
     announce(executor);
 }
 

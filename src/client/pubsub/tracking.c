@@ -141,10 +141,11 @@ void tracking_start(struct session *session, const struct session_tracking *want
     tracking->clients_count += own->is_on ? 0 : 1;
     tracking->broadcasts_count += wanted->is_broadcast && !own->is_broadcast ? 1 : 0;
     uint64_t number = tracking_number(session);
-    enum tracking_caching caching = own->caching;
+    const struct session_tracking before = *own;
     *own = *wanted;
     own->number = number;
-    own->caching = caching;
+    own->next_has_caching = before.next_has_caching;
+    own->running_has_caching = before.running_has_caching;
     own->is_on = true;
     for (uint32_t i = 0; i < prefixes_count; i++) {
         add_prefix(session, prefixes[i]);
@@ -199,7 +200,7 @@ long long tracking_redirect_shown(const struct session *session)
 static bool remembers_reads(const struct session *session)
 {
     const struct session_tracking *own = &session->tracking;
-    bool is_said = own->caching != TRACKING_UNSAID;
+    bool is_said = own->running_has_caching;
     return own->is_on && !own->is_broadcast && (!own->is_opt_in || is_said) &&
            (!own->is_opt_out || !is_said);
 }

@@ -39,9 +39,6 @@ struct session;
 /* Prefixes that one client may have: they are compared with each other. */
 enum { TRACKING_PREFIXES_MAX = 512 };
 
-/* CLIENT CACHING, which is said for the one command, or transaction, that follows. */
-enum tracking_caching { TRACKING_UNSAID, TRACKING_SAID, TRACKING_SAID_FOR_THIS };
-
 /* Of a session. Zeroed at first. */
 struct session_tracking {
     uint64_t number; /* by which keys know it; 0: none yet */
@@ -51,9 +48,11 @@ struct session_tracking {
     bool is_opt_out;
     bool is_no_loop;
     bool is_redirect_broken;
-    enum tracking_caching caching;
-    uint64_t redirect_id; /* of the client that is told instead, as CLIENT ID says; 0: none */
-    uint64_t redirect;    /* its number */
+    /* CLIENT CACHING applies to the one command, or transaction, that follows it. */
+    bool next_has_caching;    /* to the command that is taken next */
+    bool running_has_caching; /* to the command that runs now */
+    uint64_t redirect_id;     /* of the client that is told instead, as CLIENT ID says; 0: none */
+    uint64_t redirect;        /* its number */
 };
 
 /* Who has a number: its lower half is the position here, from 1 on. */
@@ -127,10 +126,6 @@ struct session *tracking_find(const struct tracking *tracking, uint64_t number);
 
 /* The client that is told instead, as CLIENT LIST shows it: 0 for itself, -1 when off. */
 long long tracking_redirect_shown(const struct session *session);
-
-/* CLIENT CACHING: the session's next command is taken, or one was answered. */
-void tracking_note_taken(struct session *session);
-void tracking_note_answered(struct session *session);
 
 /* ---- Keys ---- */
 

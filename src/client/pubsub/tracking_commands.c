@@ -209,7 +209,7 @@ enum execute_result node_client_caching(struct session *session, const struct sl
         reply_error(&session->reply, error);
         return EXECUTE_TAKEN;
     }
-    own->caching = TRACKING_SAID;
+    *(session->is_in_exec ? &own->running_has_caching : &own->next_has_caching) = true;
     reply_ok(&session->reply);
     return EXECUTE_TAKEN;
 }
@@ -223,9 +223,10 @@ enum execute_result node_client_getredir(struct session *session, const struct s
     return EXECUTE_TAKEN;
 }
 
-static void reply_flags(struct reply *reply, const struct session_tracking *own)
+static void reply_flags(struct reply *reply, const struct session *session)
 {
-    bool is_said = own->caching != TRACKING_UNSAID;
+    const struct session_tracking *own = &session->tracking;
+    bool is_said = session->is_in_exec ? own->running_has_caching : own->next_has_caching;
     const struct {
         bool is_set;
         const char *name;
@@ -261,7 +262,7 @@ enum execute_result node_client_trackinginfo(struct session *session, const stru
     get_prefixes(session, &prefixes);
     reply_map(reply, 3);
     reply_bulk_string(reply, "flags");
-    reply_flags(reply, &session->tracking);
+    reply_flags(reply, session);
     reply_bulk_string(reply, "redirect");
     reply_integer(reply, tracking_redirect_shown(session));
     reply_bulk_string(reply, "prefixes");

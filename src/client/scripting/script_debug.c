@@ -114,7 +114,7 @@ bool session_debug(struct session *session)
     }
     struct command_context eval = {.command = request.command,
                                    .database = request.database,
-                                   .arguments = executor_peek_arguments(session, &request),
+                                   .arguments = session_arguments(session, &request, 0),
                                    .arguments_count = request.arguments_count,
                                    .user = login_user(session),
                                    .client = session};

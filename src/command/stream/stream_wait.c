@@ -60,6 +60,49 @@ uint64_t stream_wait_count_new(struct keyspace *keyspace, uint32_t database, str
     return count;
 }
 
+/* Whether a stream has entries after the ID in an argument of XREAD. */
+static bool has_entries_after(struct command_context *context, uint32_t argument,
+                              const struct stream *stream)
+{
+    struct stream_id first = STREAM_ID_MIN;
+    bool wants_last = slice_equals(context->arguments[argument], SLICE_LITERAL("+"));
+    /* "$" is no ID, and has no entries after it. */
+    if (!wants_last &&
+        !(command_read_stream_id(context, argument, &first) && stream_id_step_up(&first))) {
+        return false;
+    }
+    struct stream_walk walk;
+    struct stream_entry entry;
+    stream_walk_begin(&walk, stream, first, STREAM_ID_MAX, true);
+    return stream_walk_next(&walk, &entry);
+}
+
+bool stream_wait_has_new(struct keyspace *keyspace, uint32_t database,
+                         const struct slice *arguments, uint32_t arguments_count)
+{
+    struct buf errors = {0};
+    struct reply nowhere = {.out = &errors, .protocol = REPLY_RESP2};
+    struct command_context context = {.keyspace = keyspace,
+                                      .command = command_by_id(COMMAND_XREAD),
+                                      .arguments = arguments,
+                                      .arguments_count = arguments_count,
+                                      .reply = &nowhere};
+    struct command_wait wait;
+    if (!command_wait_read(context.command, arguments, arguments_count, &wait)) {
+        return false;
+    }
+    bool has_new = false;
+    for (uint32_t i = 0; i < wait.keys_count && !has_new; i++) {
+        const struct stream *stream =
+            find_stream(keyspace, database, arguments[wait.keys_first + i]);
+        has_new = stream != NULL &&
+                  has_entries_after(&context, wait.keys_first + wait.keys_count + i, stream);
+        buf_clear(&errors);
+    }
+    buf_deinit(&errors);
+    return has_new;
+}
+
 void stream_wait_settle(struct keyspace *keyspace, uint32_t database,
                         const struct command_wait *wait, struct slice *arguments, struct buf *texts)
 {

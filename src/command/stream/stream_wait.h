@@ -26,6 +26,11 @@ uint64_t stream_wait_count_new(struct keyspace *keyspace, uint32_t database, str
 int64_t stream_wait_oldest_ms(struct keyspace *keyspace, uint32_t database, struct slice key,
                               struct slice group);
 
+/* Whether XREAD BLOCK with these arguments has entries to reply with. The answer is the same on
+ * every node. False also if the arguments are wrong. */
+bool stream_wait_has_new(struct keyspace *keyspace, uint32_t database,
+                         const struct slice *arguments, uint32_t arguments_count);
+
 /* XREAD: the ID "$" means the last one at this moment, so what stands for it is put in its place;
  * the texts go to texts, which is empty, and must live as long as the arguments. */
 void stream_wait_settle(struct keyspace *keyspace, uint32_t database,

@@ -106,9 +106,9 @@ UNIT_TEST(client_client_memory, has_what_a_session_gathers)
     (void)ask(&clients[0], "SUBSCRIBE a b c d e f g h");
     take(&clients[0], 0);
     CU_ASSERT_TRUE(info("mem_clients_normal") > after);
-    (void)ask(&clients[1], "BLPOP list 0");
-    after = info("mem_clients_normal");
     take(&clients[1], 0);
+    after = info("mem_clients_normal");
+    (void)ask(&clients[1], "BLPOP list 0");
     CU_ASSERT_TRUE(info("mem_clients_normal") > after);
     close_lab();
 }

@@ -326,26 +326,6 @@ UNIT_TEST(reply_rules, a_protocol_error_comes_after_earlier_replies)
     four_close();
 }
 
-UNIT_TEST(reply_rules, watch_and_blocking_commands_are_barriers_in_a_pipeline)
-{
-    static const struct {
-        const char *first;
-        const char *second;
-        bool waits;
-    } cases[] = {{"SET a 1", "WATCH a", true},
-                 {"WATCH a", "GET a", true},
-                 {"GET a", "GET b", false},
-                 {"BLPOP l 0.01", "GET a", true}};
-    node_states_open_alone();
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        lab_client_say(CLIENT(0), cases[i].first);
-        lab_client_say(CLIENT(0), cases[i].second);
-        CU_ASSERT_EQUAL(CLIENT(0)->is_stalled, cases[i].waits);
-        (void)lab_client_hear(CLIENT(0), 50);
-    }
-    four_close();
-}
-
 UNIT_TEST(reply_rules, node_commands_run_inside_a_transaction)
 {
     static const char *const cases[][2] = {
