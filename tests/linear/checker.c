@@ -96,6 +96,8 @@ struct event {
     struct event *end; /* of a begin: its end, NULL when there is none; of an end: NULL */
     /* Of a begin of unknown outcome: the last one before it of the same words, unknown as well. */
     struct event *twin;
+    /* Of an answered begin: the client's previous answered operation, if the two overlap. */
+    struct event *predecessor;
     bool is_begin, is_lifted;
     uint32_t operation;
     uint64_t time;
@@ -178,6 +180,30 @@ static void find_twin(const struct part *part, struct event *begin)
             return;
         }
     }
+}
+
+/* Links each answered operation to the one that its client had pipelined before it. */
+static void link_pipelines(struct part *part)
+{
+    /* For each client with operations in progress, the begin of the latest one. */
+    struct event **latest = mem_alloc_zeroed(part->count, sizeof(struct event *));
+    uint32_t count = 0;
+    for (struct event *event = part->front.next; event != NULL; event = event->next) {
+        const struct history_operation *source = part->operations[event->operation]->source;
+        uint32_t at = 0;
+        while (at < count &&
+               part->operations[latest[at]->operation]->source->client != source->client) {
+            at++;
+        }
+        if (event->end != NULL) {
+            event->predecessor = at < count ? latest[at] : NULL;
+            latest[at] = event;
+            count += at == count;
+        } else if (at < count && latest[at]->end == event) {
+            latest[at] = latest[--count];
+        }
+    }
+    mem_free(latest);
 }
 
 static void link_events(struct part *part)
@@ -267,7 +293,8 @@ static bool is_of_use(const struct part *part, const struct event *begin, const 
 /* Tries the operation as the next one; true when it was taken. */
 static bool try_next(struct part *part, struct event *begin)
 {
-    if (begin->twin != NULL && !begin->twin->is_lifted) {
+    if ((begin->twin != NULL && !begin->twin->is_lifted) ||
+        (begin->predecessor != NULL && !begin->predecessor->is_lifted)) {
         return false;
     }
     uint32_t *before = mem_alloc(state_bytes(part));
@@ -379,6 +406,7 @@ static enum checker_verdict check_part(struct part *part, uint64_t configuration
                                        struct checker_report *report)
 {
     link_events(part);
+    link_pipelines(part);
     part->state = mem_alloc_zeroed(part->keys_count, sizeof(*part->state));
     part->choices = mem_alloc_zeroed(part->count, sizeof(*part->choices));
     enum checker_verdict verdict = search(part, configurations_max);

@@ -5,6 +5,10 @@
  * history is linearizable if it is so for every object by itself, so keys are judged apart, but for
  * those that one command names together.
  *
+ * A client may pipeline its operations. Those that were answered must then take effect in program
+ * order: by their begins, and with equal begins by their order in the history. This is checked only
+ * among operations on keys that are judged together.
+ *
  * The search is Wing and Gong's, "Testing and verifying concurrent objects" (1993), with Lowe's
  * memory of configurations seen before, "Testing for linearizability" (2017). An operation whose
  * outcome is unknown may take effect at any time after its begin, or never.

@@ -50,8 +50,12 @@ static const struct {
      "1 0 1 SET x 1 => +OK\n2 2 ? SET x 2 NX\n1 3 4 DEL x => :1\n1 5 6 GET x => \"2\"\n"},
     {"two increments in one order", "1 0 10 INCR n => :2\n2 0 10 INCR n => :1\n"},
     {"a write that changes nothing now is needed later",
-     "1 15 22 SET b 1 => +OK\n1 0 10 SET a 2 => +OK\n1 8 13 MSET a 1 b 2 => +OK\n"
-     "1 17 29 INCR a => :2\n1 13 16 MSET a 1 b 2 => +OK\n1 15 24 INCR a => :2\n"},
+     "1 15 22 SET b 1 => +OK\n2 0 10 SET a 2 => +OK\n3 8 13 MSET a 1 b 2 => +OK\n"
+     "4 17 29 INCR a => :2\n5 13 16 MSET a 1 b 2 => +OK\n6 15 24 INCR a => :2\n"},
+    {"a pipeline with another client's write in the middle",
+     "1 0 9 INCR n => :1\n1 0 9 INCR n => :3\n2 0 9 INCR n => :2\n"},
+    {"a pipelined write of unknown outcome takes effect late",
+     "1 0 ? INCR n\n1 0 9 INCR n => :1\n1 10 11 GET n => \"2\"\n"},
     {"an array of several keys", "1 0 9 MSET a 1 b 2 => +OK\n2 3 8 MGET a b => [ \"1\" \"2\" ]\n"},
     {"all string commands",
      "1 0 1 SETNX k a => :1\n1 2 3 SETNX k b => :0\n1 4 5 APPEND k b => :2\n"
@@ -108,6 +112,9 @@ static const struct {
     const char *name;
     const char *text;
 } bad[] = {
+    {"pipelined writes out of order", "1 0 9 INCR n => :2\n1 0 9 INCR n => :1\n"},
+    {"a pipelined read misses an earlier write", "1 0 8 SET x 1 => +OK\n1 1 9 GET x => nil\n"},
+    {"a pipelined read sees a later write", "1 0 8 GET x => \"1\"\n1 1 9 SET x 1 => +OK\n"},
     {"a lost write", "1 0 10 SET x 1 => +OK\n2 11 15 GET x => nil\n"},
     {"a stale read", "1 0 1 SET x 1 => +OK\n1 2 3 SET x 2 => +OK\n2 4 5 GET x => \"1\"\n"},
     {"a value that nobody wrote", "1 0 10 GET x => \"7\"\n"},
@@ -253,6 +260,29 @@ struct brute {
     uint32_t count;
 };
 
+/* Whether an operation must follow one that is not in done because of program order. */
+static bool has_predecessor(const struct brute *brute, uint32_t done, uint32_t number)
+{
+    const struct model_operation *own = &brute->operations[number];
+    bool are_keys_joined = false;
+    for (uint32_t i = 0; i < brute->count; i++) {
+        for (uint32_t j = 1; j < brute->operations[i].keys_count; j++) {
+            are_keys_joined |= brute->operations[i].keys[j] != brute->operations[i].keys[0];
+        }
+    }
+    for (uint32_t i = 0; i < brute->count && own->source->reply_count > 0; i++) {
+        const struct history_operation *other = brute->operations[i].source;
+        bool is_earlier =
+            other->begin < own->source->begin || (other->begin == own->source->begin && i < number);
+        if ((done >> i & 1) == 0 && other->reply_count > 0 && is_earlier &&
+            other->client == own->source->client &&
+            (are_keys_joined || brute->operations[i].keys[0] == own->keys[0])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether the operations not in done, a set of bits, can follow in some order. */
 static bool can_follow(struct brute *brute, uint32_t done, const uint32_t *state)
 {
@@ -267,7 +297,7 @@ static bool can_follow(struct brute *brute, uint32_t done, const uint32_t *state
     }
     for (uint32_t i = 0; !is_complete && i < brute->count; i++) {
         const struct history_operation *source = brute->operations[i].source;
-        if ((done >> i & 1) != 0 || source->begin > first_end) {
+        if ((done >> i & 1) != 0 || source->begin > first_end || has_predecessor(brute, done, i)) {
             continue;
         }
         uint32_t next[KEYS];
@@ -406,6 +436,8 @@ static void compare_with_definition(void (*draw)(struct prng *, struct buf *), u
         struct buf text = {0};
         uint64_t count = least + prng_below(&prng, OPERATIONS + 1 - least);
         for (uint64_t i = 0; i < count; i++) {
+            /* Each line begins with the client 1; a digit before it makes three clients. */
+            buf_append_format(&text, "%u", 1 + (unsigned)prng_below(&prng, 3));
             draw(&prng, &text);
         }
         do_agree = agree(buf_slice(&text), verdicts);
