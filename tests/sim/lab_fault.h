@@ -1,4 +1,5 @@
-/* lab_fault.h -- the kinds of faults that the lab inflicts, counted where they take effect. */
+/* lab_fault.h -- the kinds of faults that the lab inflicts, counted where they take effect, and the
+ * paths that mixed pipelines must reach. */
 #ifndef QUORUM_TESTS_SIM_LAB_FAULT_H
 #define QUORUM_TESTS_SIM_LAB_FAULT_H
 
@@ -51,6 +52,13 @@
     X(LAB_MEMBERS_CHANGED, "membership changes asked for", 2000, 4500, 13)                         \
     X(LAB_NODE_UPGRADED, "nodes upgraded", 700, 1700, 111)                                         \
     X(LAB_NODE_DOWNGRADED, "nodes back at the version before", 400, 1100, 152)                     \
+    X(LAB_MIXED_EXEC, "transactions pipelined after a write", 7000, 14000, 91)                     \
+    X(LAB_MIXED_WATCH, "watches pipelined after a write", 7000, 13000, 92)                         \
+    X(LAB_MIXED_SELECT, "SELECTs pipelined after a write", 4500, 9000, 45)                         \
+    X(LAB_MIXED_POP, "blocking pops pipelined after a write", 4000, 8000, 56)                      \
+    X(LAB_MIXED_TIMEOUT, "pops that timed out inside a pipeline", 2900, 5800, 45)                  \
+    X(LAB_MIXED_SERVED, "pops served by a later push", 25, 65, 1.7)                                \
+    X(LAB_MIXED_CONFLICT, "transactions aborted by another client", 100, 300, 4.1)                 \
     X(LAB_CLIENT_LOST, "clients disconnected", 8000, 35000, 63)                                    \
     X(LAB_CLIENT_RETRIED, "requests sent again", 600, 1700, 15)
 

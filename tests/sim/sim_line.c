@@ -28,6 +28,8 @@ static void check_wait(struct sim_line *line, const struct sim_line_command *com
     waited_ms = lab_by_clock_of(node, waited_ms - (node->paused_ms - command->paused_ms));
     uint64_t limit_ms = line->sim->request_timeout_ms + ANSWER_SLACK_MS;
     limit_ms += command->may_block ? BLOCK_MS_MAX : 0;
+    /* A reply that a slow client reads late may also have to wait for a script. */
+    limit_ms += line->client.is_slow ? line->sim->request_timeout_ms : 0;
     if (waited_ms > limit_ms) {
         lab_fail(&line->sim->lab, "%s %u on node %u: a command has waited for %" PRIu64 " ms",
                  line->name, line->number, node->number + 1, waited_ms);
@@ -62,6 +64,11 @@ static void on_reply(struct lab_client *client, struct slice reply)
     memmove(&line->commands[0], &line->commands[1], line->commands_count * sizeof(command));
     if (command.is_taken) {
         check_wait(line, &command);
+    }
+    /* A command that follows a blocking command starts only when that command has ended. */
+    for (uint32_t i = 0; command.may_block && i < line->commands_count; i++) {
+        line->commands[i].taken_ms = line->sim->lab.now_ms;
+        line->commands[i].paused_ms = client->node->paused_ms;
     }
     line->sim->replies++;
     line->hooks->on_reply(line, command.tag, reply);
@@ -141,6 +148,9 @@ void sim_line_check_waits(struct sim_line *line)
     for (uint32_t i = 0; i < line->commands_count; i++) {
         if (line->commands[i].is_taken) {
             check_wait(line, &line->commands[i]);
+        }
+        if (line->commands[i].may_block || !line->commands[i].is_taken) {
+            break;
         }
     }
 }

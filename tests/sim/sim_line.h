@@ -6,7 +6,7 @@
 
 #include "sim/sim_client.h"
 
-enum { SIM_LINE_COMMANDS_MAX = 24 };
+enum { SIM_LINE_COMMANDS_MAX = 96 };
 
 struct sim_line;
 

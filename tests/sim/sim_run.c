@@ -22,6 +22,7 @@
 #include "sim/sim_clocks.h"
 #include "sim/sim_damage.h"
 #include "sim/sim_ledger.h"
+#include "sim/sim_mixed.h"
 #include "sim/sim_recorder.h"
 #include "sim/sim_retrier.h"
 #include "sim/sim_typed.h"
@@ -66,6 +67,9 @@ struct run {
     struct sim_tally tally;
     struct sim_ledger ledgers[SIM_LEDGERS_MAX];
     uint32_t ledgers_count;
+    struct sim_mixed_shared mixed_shared;
+    struct sim_mixed mixed[SIM_MIXED_MAX];
+    uint32_t mixed_count;
     uint64_t look_ms; /* when logs are compared, and a replay is checked */
     enum sim_clocks clocks;
     struct sim_cuts cuts;
@@ -163,6 +167,20 @@ static void draw_typed(struct run *run)
     }
 }
 
+/* In one run of three, clients with mixed pipelines replace most of those of sim_client.h. */
+static void draw_mixed(struct run *run, uint64_t seed)
+{
+    if (hash_mix(seed, 2) % 3 != 0 || run->clocks != SIM_CLOCKS_DRAWN) {
+        return;
+    }
+    run->sim.clients_count /= 3;
+    run->mixed_shared.record = &run->record;
+    run->mixed_count = 2 + (uint32_t)below(run, SIM_MIXED_MAX - 1);
+    for (uint32_t i = 0; i < run->mixed_count; i++) {
+        sim_mixed_init(&run->mixed[i], &run->mixed_shared, i);
+    }
+}
+
 static void draw(struct run *run, uint64_t seed)
 {
     struct sim *sim = &run->sim;
@@ -188,6 +206,7 @@ static void draw(struct run *run, uint64_t seed)
     uint64_t padding_bytes = below(run, 4) == 0 ? below(run, 4000000) : 0;
     draw_clients(run);
     draw_typed(run);
+    draw_mixed(run, seed);
     sim_retrier_init(&run->retrier, sim, seed);
     options.outdated = sim_upgrade_init(&run->upgrade, &run->chaos, seed, options.nodes_count);
     if (run->clocks != SIM_CLOCKS_DRAWN) {
@@ -253,6 +272,9 @@ static void act(struct run *run)
         }
     }
     act_typed(run);
+    for (uint32_t i = 0; i < run->mixed_count; i++) {
+        sim_mixed_act(&run->mixed[i]);
+    }
     sim_retrier_act(&run->retrier);
     sim_damage_tend(&run->chaos);
     look(run);
@@ -369,6 +391,12 @@ static void check_clients(struct run *run)
     for (uint32_t i = 0; i < run->ledgers_count && is_well(run); i++) {
         sim_ledger_check_end(&run->ledgers[i], node);
     }
+    for (uint32_t i = 0; i < run->mixed_count; i++) {
+        sim_line_check_end(&run->mixed[i].line);
+    }
+    if (run->mixed_count > 0) {
+        sim_mixed_check_end(&run->mixed_shared, node);
+    }
     sim_tally_check_end(&run->tally, node);
     sim_retrier_check_end(&run->retrier, node);
     for (uint32_t i = 0; i < run->record.recorders_count && is_well(run); i++) {
@@ -445,6 +473,9 @@ static void finish(struct run *run, struct sim_totals *totals)
     }
     for (uint32_t i = 0; i < run->ledgers_count; i++) {
         lab_client_deinit(&run->ledgers[i].line.client);
+    }
+    for (uint32_t i = 0; i < run->mixed_count; i++) {
+        sim_mixed_close(&run->mixed[i]);
     }
     lab_client_deinit(&run->retrier.line.client);
     lab_oracle_check_logs(lab);

@@ -10,6 +10,7 @@
 enum {
     HANG_UP_ONE_IN = 200,
     PIPELINE_MAX = 6,
+    UNANSWERED_MAX = 24,
     TRANSACTION_MAX = 6,
     /* What a transaction brings besides: WATCH, MULTI, EXEC. */
     TRANSACTION_FRAME = 3,
@@ -134,7 +135,7 @@ void sim_typed_act(struct sim_typed *typed)
         sim_line_hang_up(line);
         return;
     }
-    if (line->commands_count + TRANSACTION_MAX + TRANSACTION_FRAME + 2 > SIM_LINE_COMMANDS_MAX) {
+    if (line->commands_count + TRANSACTION_MAX + TRANSACTION_FRAME + 2 > UNANSWERED_MAX) {
         return;
     }
     if (typed->is_fresh) { /* these databases are emptied and exchanged, too */
