@@ -11,9 +11,9 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "chaos/clients_pipeline.h"
 #include "chaos/http_call.h"
 #include "lib/check.h"
 
@@ -28,6 +28,7 @@ enum {
     WORD_BYTES = 48,
     WORDS_MAX = 32, /* of a transaction */
     TRANSACTION_ONE_IN = 6,
+    PIPELINE_ONE_IN = 4, /* for clients with an even number */
     TRANSACTION_COMMANDS_MAX = 4,
 };
 
@@ -65,13 +66,6 @@ struct attempt {
 };
 
 enum outcome { OUTCOME_DONE, OUTCOME_REFUSED, OUTCOME_UNKNOWN };
-
-static uint64_t now_us(void)
-{
-    struct timespec now;
-    CHECK(clock_gettime(CLOCK_MONOTONIC, &now) == 0);
-    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
-}
 
 static uint32_t below(struct client *client, uint32_t bound)
 {
@@ -233,11 +227,8 @@ static struct history_reply convert(const redisReply *reply)
 /* What an error says of the command: anything but these is a fault of the server. */
 static enum outcome judge_error(const struct attempt *attempt, const char *error)
 {
-    static const char *const not_done[] = {"CLUSTERDOWN ", "DISKFULL ", "LOADING ", "EXECABORT "};
-    for (size_t i = 0; i < sizeof(not_done) / sizeof(not_done[0]); i++) {
-        if (begins(error, not_done[i])) {
-            return OUTCOME_REFUSED;
-        }
+    if (clients_is_refusal(error)) {
+        return OUTCOME_REFUSED;
     }
     if (!begins(error, "UNKNOWN ")) {
         FAIL("%s %s is answered '%s'", attempt->words[0], attempt->words[1], error);
@@ -339,7 +330,7 @@ static void append_words(struct client *client, const struct attempt *attempt, u
 static bool settle(struct client *client, struct attempt *attempt, uint32_t commands_count)
 {
     redisReply *reply = NULL;
-    attempt->begin = now_us();
+    attempt->begin = clients_now_us();
     for (uint32_t i = 0; i < commands_count; i++) {
         void *next = NULL;
         freeReplyObject(reply);
@@ -350,7 +341,7 @@ static bool settle(struct client *client, struct attempt *attempt, uint32_t comm
         }
         reply = next;
     }
-    attempt->end = now_us();
+    attempt->end = clients_now_us();
     enum outcome outcome = take_reply(attempt, reply);
     note(client, attempt, outcome);
     freeReplyObject(reply);
@@ -408,10 +399,26 @@ static bool act_in_transaction(struct client *client)
     return settle(client, &attempt, commands_count);
 }
 
-/* Returns whether the connection is still of use. */
+static bool act_in_pipeline(struct client *client)
+{
+    struct attempt attempt;
+    begin_attempt(client, &attempt);
+    return clients_pipeline_run(&(struct clients_pipeline){.connection = client->connection,
+                                                           .client = client->number,
+                                                           .number = ++client->values,
+                                                           .epoch = attempt.epoch,
+                                                           .random = &client->random,
+                                                           .history = &client->history,
+                                                           .counts = &client->counts});
+}
+
+/* Returns whether the connection is still usable. */
 static bool act_over_redis(struct client *client)
 {
     struct attempt attempt;
+    if (client->number % 2 == 0 && below(client, PIPELINE_ONE_IN) == 0) {
+        return act_in_pipeline(client);
+    }
     if (below(client, TRANSACTION_ONE_IN) == 0) {
         return act_in_transaction(client);
     }
@@ -458,10 +465,10 @@ static bool act_over_http(struct client *client)
     } else {
         (void)snprintf(path, sizeof(path), "/get?key=%s", attempt.words[1]);
     }
-    attempt.begin = now_us();
+    attempt.begin = clients_now_us();
     char *text = NULL;
     int status = chaos_http_call(client->http_port, path, request, ANSWER_MS, &text);
-    attempt.end = now_us();
+    attempt.end = clients_now_us();
     json_t *body = text == NULL ? NULL : json_loads(text, 0, NULL);
     enum outcome outcome = take_answer(&attempt, status, body);
     note(client, &attempt, outcome);
@@ -544,6 +551,7 @@ void clients_finish(struct clients *clients, struct history *history, struct cli
         counts->unknown += client->counts.unknown;
         counts->lost += client->counts.lost;
         counts->over_http += client->counts.over_http;
+        counts->pipelined += client->counts.pipelined;
     }
     free(clients->items);
     free(clients);

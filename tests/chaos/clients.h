@@ -21,6 +21,7 @@ struct clients_counts {
     uint64_t unknown;   /* writes whose outcome is not known */
     uint64_t lost;      /* reads that got no answer */
     uint64_t over_http; /* of those done */
+    uint64_t pipelined; /* of those done */
 };
 
 /* Starts so many threads. The cluster's nodes may come and go. */

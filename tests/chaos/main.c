@@ -123,6 +123,8 @@ static void run(const struct campaign *campaign)
     clients_finish(clients, &history, &counts);
     cluster_check_agreement(&cluster);
     show(&faults, &counts);
+    check_note("%llu operations were in mixed pipelines", (unsigned long long)counts.pipelined);
+    CHECK(counts.pipelined > 0);
     if (counts.done < campaign->seconds * OPERATIONS_MIN_A_SECOND) {
         FAIL("only %llu operations were done", (unsigned long long)counts.done);
     }
