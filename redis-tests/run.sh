@@ -53,8 +53,8 @@ start_node() { # 0, 1 or 2
     [ "$1" -ne 2 ] || tunables=glibc.cpu.hwcaps=-FMA,-AVX2,-FMA4
     [ "$1" -ne 2 ] || program=${THIRD_QUORUM:-$program}
     GLIBC_TUNABLES=$tunables "$program" "--id=$name" "--port=${raft[$1]}" "--http=${http[$1]}" "--redis=${redis[$1]}" \
-        "--data=$directory/$name" "--peers=$peers" >"$directory/$name.log" 2>&1 &
-    pids+=($!)
+        "--data=$directory/$name" "--peers=$peers" >>"$directory/$name.log" 2>&1 &
+    pids[$1]=$!
 }
 
 start_lone_node() {
@@ -84,6 +84,25 @@ side_by_side() { # port, seed, protocol
     # A second for 200 commands is five times what it takes on a busy machine.
     timeout -k 10 $((60 + count / 200)) "$python" redis-tests/side_by_side/side_by_side.py \
         --target-port "$1" --count "$count" --seed "$2" --protocol "$3"
+}
+
+pipelines() { # port, commands, further options...
+    timeout -k 10 $((60 + $2 / 50)) "$python" redis-tests/side_by_side/pipelines.py \
+        --target-port "$1" --count "$2" "${@:3}"
+}
+
+# Kills the leader during a pipeline on a follower, and starts it again.
+check_pipelines_with_kill() { # commands, seed
+    local i
+    wait_until 20 find_roles
+    for i in 0 1 2; do [ "${redis[i]}" != "$leader" ] || break; done
+    disown "${pids[i]}" # or the shell reports the signal
+    check 'the leader is killed' pipelines "$follower" "$1" --seed "$2" --kill "${pids[i]}"
+    kill -KILL "${pids[i]}" 2>/dev/null
+    start_node "$i"
+    check 'it returns as a follower' wait_until 20 prints follower raft_field "${redis[i]}" role
+    check 'it answers as Redis 7.0' wait_until 20 set_redis_version 7.0.15 "${redis[i]}"
+    wait_until 20 find_roles
 }
 
 # ---- What the nodes must agree on ----
@@ -158,12 +177,19 @@ check 'the nodes answer as Redis 7.0' set_redis_version 7.0.15 "${redis[@]}"
 echo "== Side by side with redis-server, $count commands each, SEED=$seed"
 check "leader, RESP2" side_by_side "$leader" "$seed" 2
 check "follower, RESP3" side_by_side "$follower" $((seed + 1)) 3
+echo '== Deep pipelines of mixed commands, side by side with redis-server'
+check 'leader' pipelines "$leader" $((count / 8)) --seed "$seed" --peer-port "$follower"
+check 'follower' pipelines "$follower" $((count / 8)) --seed $((seed + 1))
+check 'leadership is transferred' pipelines "$follower" $((count / 16)) --seed $((seed + 2)) \
+    --transfer "${redis[@]}"
+check_pipelines_with_kill $((count / 40)) $((seed + 3))
 if [ "$part" = side-by-side ]; then
     start_lone_node
     check 'a cluster of one leads itself' wait_until 20 prints leader raft_field "${lone[2]}" role
     check 'it answers as Redis 7.0' set_redis_version 7.0.15 "${lone[2]}"
     check "a cluster of one, RESP2" side_by_side "${lone[2]}" $((seed + 2)) 2
     check "a cluster of one, RESP3" side_by_side "${lone[2]}" $((seed + 3)) 3
+    check 'a cluster of one, pipelines' pipelines "${lone[2]}" "$count" --seed $((seed + 4))
     check 'state hash at the same applied index' same_hashes
     check 'states never came apart, one node being without FMA' never_apart
     checks_end

@@ -92,7 +92,7 @@ class Side:
     def ask(listener, command, confirmations):
         listener.ask([command])
         for _ in range(confirmations - 1):
-            listener._read()
+            listener.read()
 
     def listen(self):
         for i, listener in enumerate(self.listeners):

@@ -24,13 +24,14 @@ class Connection:
     def ask(self, commands):
         """Sends the commands in one go and returns a raw reply for each."""
         self.socket.sendall(b"".join(encode(command) for command in commands))
-        return [self._read() for _ in commands]
+        return [self.read() for _ in commands]
 
     def close(self):
         self.file.close()
         self.socket.close()
 
-    def _read(self):
+    def read(self):
+        """Returns the next raw reply or push."""
         line = self.file.readline()
         if not line.endswith(b"\r\n"):
             raise ConnectionError("the server closed the connection")
@@ -42,7 +43,7 @@ class Connection:
             return line + body
         if kind in b"*~>%" and rest != b"-1":
             count = int(rest) * (2 if kind == b"%" else 1)
-            return line + b"".join(self._read() for _ in range(count))
+            return line + b"".join(self.read() for _ in range(count))
         return line
 
 

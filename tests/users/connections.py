@@ -31,7 +31,7 @@ class Resp:
 
     def receive(self) -> str:
         """The next reply or message, without sending anything."""
-        return self.connection._read().decode("latin1")
+        return self.connection.read().decode("latin1")
 
     def close(self) -> None:
         self.connection.close()
