@@ -215,8 +215,8 @@ static struct history_reply convert(const redisReply *reply)
     case REDIS_REPLY_ARRAY:
         return (struct history_reply){.kind = HISTORY_ARRAY, .integer = (int64_t)reply->elements};
     case REDIS_REPLY_ERROR:
-        if (!is_refusal_of_values(reply->str)) {
-            FAIL("a command is answered '%s'", reply->str);
+        if (reply->str == NULL || !is_refusal_of_values(reply->str)) {
+            FAIL("a command is answered '%.*s'", (int)text.size, (const char *)text.bytes);
         }
         return (struct history_reply){.kind = HISTORY_ERROR, .text = SLICE_LITERAL("ERR")};
     default: /* numbers of a library, no enum */

@@ -12,7 +12,8 @@ enum { GROUPS_MAX = 12, GROUP_COMMANDS_MAX = 6, KEY_BYTES = 64 };
 
 /* A letter is a command: INCR, GET or WATCH of the counter, MULTI and EXEC as brackets, SELECT 0 or
  * 1, PING (e), and RPUSH or BLPOP of a list that only this group uses. */
-static const char *const GROUPS[] = {"i", "g", "ie", "(i)", "wg(i)", "iwg(i)", "1ig0", "pb", "ipbg"};
+static const char *const GROUPS[] = {"i",      "g",    "ie", "(i)", "wg(i)",
+                                     "iwg(i)", "1ig0", "pb", "ipbg"};
 
 /* The state of the connection after the replies that were read so far. */
 struct progress {

@@ -11,14 +11,14 @@ enum { HANG_UP_ONE_IN = 40, SLOW_ONE_IN = 4, BLOCK_MS_MAX = 40 };
  * leaves no transaction or watch open. A SELECT inside a transaction may or may not run, so such a
  * group uses only private keys and ends with another SELECT. */
 static const char *const PATTERNS[] = {
-    ".",         "...",     "ie",       "si",      "sg",      "izg",     "inm",      "ixg",
-    "pb",        "ppbib",   "pbpb",     "bpb",     "pbbig",   "(i)",     "(...)g",   "i()",
-    "i(gg)",     "(i(i)g",  "(ixi)g",   "(iy)g",   "(i.dg",   "i)",      "idg",      "(pbb)",
-    "(isi)igs",  "(sxi)igs", "(sidigs", "wi(si)igs", "iw(si)igs", "iwg(i)", "wi(i)g", "iw.(.)g",
-    "wiu(i)",    "wi(d(i)", "wi()(i)",  "wsi(g)",  "wi(x)(i)", "iwpb(i)", "wiw(i)",  "I",
-    "G",         "IG",      "GI",       "IeG",     "sIG",     "(II]",    "I(II]G",   "WG(II]",
-    "IWG(II]",   "WIG(II]", "WGI(II]",  "WGpb(II]", "P",      "PB",      "PBI",      "BIG",
-    "B", "BI", "WGb(II]", "WGB(II]", "IG", "I",       "bI",
+    ".",        "...",      "ie",      "si",        "sg",        "izg",     "inm",    "ixg",
+    "pb",       "ppbib",    "pbpb",    "bpb",       "pbbig",     "(i)",     "(...)g", "i()",
+    "i(gg)",    "(i(i)g",   "(ixi)g",  "(iy)g",     "(i.dg",     "i)",      "idg",    "(pbb)",
+    "(isi)igs", "(sxi)igs", "(sidigs", "wi(si)igs", "iw(si)igs", "iwg(i)",  "wi(i)g", "iw.(.)g",
+    "wiu(i)",   "wi(d(i)",  "wi()(i)", "wsi(g)",    "wi(x)(i)",  "iwpb(i)", "wiw(i)", "I",
+    "G",        "IG",       "GI",      "IeG",       "sIG",       "(II]",    "I(II]G", "WG(II]",
+    "IWG(II]",  "WIG(II]",  "WGI(II]", "WGpb(II]",  "P",         "PB",      "PBI",    "BIG",
+    "B",        "BI",       "WGb(II]", "WGB(II]",   "IG",        "I",       "bI",
 };
 static const char ANY_COMMAND[] = "iiiggplenmcz";
 
@@ -37,11 +37,11 @@ static void send_private(struct sim_mixed *mixed, const struct sim_mixed_command
 static void send_command(struct sim_mixed *mixed, const struct sim_mixed_command *command)
 {
     static const char *const fixed[] = {
-        [MIXED_UNWATCH] = "UNWATCH",      [MIXED_MULTI] = "MULTI",
-        [MIXED_EXEC] = "EXEC",            [MIXED_SHARED_EXEC] = "EXEC",
-        [MIXED_DISCARD] = "DISCARD",      [MIXED_BAD_SELECT] = "SELECT 99",
-        [MIXED_UNKNOWN] = "NOSUCH",       [MIXED_GETNAME] = "CLIENT GETNAME",
-        [MIXED_BAD_ARITY] = "INCR",       [MIXED_PUBLISH] = "PUBLISH mixed x"};
+        [MIXED_UNWATCH] = "UNWATCH", [MIXED_MULTI] = "MULTI",
+        [MIXED_EXEC] = "EXEC",       [MIXED_SHARED_EXEC] = "EXEC",
+        [MIXED_DISCARD] = "DISCARD", [MIXED_BAD_SELECT] = "SELECT 99",
+        [MIXED_UNKNOWN] = "NOSUCH",  [MIXED_GETNAME] = "CLIENT GETNAME",
+        [MIXED_BAD_ARITY] = "INCR",  [MIXED_PUBLISH] = "PUBLISH mixed x"};
     struct sim_line *line = &mixed->line;
     uint32_t tag = mixed->sent;
     enum sim_mixed_kind kind = command->kind;

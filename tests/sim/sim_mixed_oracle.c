@@ -194,8 +194,8 @@ static void follow_abandoned(struct sim_mixed *mixed, const struct sim_mixed_com
         return;
     }
     for (uint32_t i = 0; i < session->queued_count && !sim_line_begins(reply, "*-1"); i++) {
-        session->name = session->queued[i].kind == MIXED_SETNAME ? session->queued[i].number
-                                                                 : session->name;
+        session->name =
+            session->queued[i].kind == MIXED_SETNAME ? session->queued[i].number : session->name;
     }
     end_transaction(session);
 }
