@@ -15,9 +15,12 @@ groups:
             Check its log for the cause and restart it. If its machine is permanently lost, remove
             the member with quorumctl remove and add a new node.
       - alert: QuorumInsufficientMembers
+        # Learners do not count. A learner that is down is recognized by its last sample.
         expr: >-
-          sum without (instance) (up{job="quorum"} == bool 1)
-          < (count without (instance) (up{job="quorum"}) + 1) / 2
+          sum without (instance) (
+            up{job="quorum"} unless last_over_time(quorum_raft_is_learner[7d]) == 1)
+          < (count without (instance) (
+            up{job="quorum"} unless last_over_time(quorum_raft_is_learner[7d]) == 1) + 1) / 2
         for: 1m
         labels:
           severity: critical
@@ -60,6 +63,8 @@ groups:
       - alert: QuorumPeerSlow
         expr: >-
           histogram_quantile(0.99, rate(quorum_raft_peer_round_trip_time_seconds_bucket[5m])) > 0.15
+          unless quorum_raft_peer_is_learner == 1
+          unless ignoring (peer) quorum_raft_is_learner == 1
         for: 10m
         labels:
           severity: warning
@@ -83,7 +88,9 @@ groups:
             The writes were not confirmed within request-timeout. Check for a missing leader, slow
             disks or a slow network.
       - alert: QuorumCommitsSlow
-        expr: histogram_quantile(0.99, rate(quorum_commit_duration_seconds_bucket[5m])) > 0.25
+        expr: >-
+          histogram_quantile(0.99, rate(quorum_commit_duration_seconds_bucket[5m])) > 0.25
+          unless quorum_raft_is_learner == 1
         for: 10m
         labels:
           severity: warning

@@ -82,6 +82,8 @@ enum {
     LEVEL_ACL_NAMES = 4,
     /* Writes that are pipelined after a blocking command run only if that one does not block. */
     LEVEL_FOLLOWING_WRITES = 4,
+    /* A request to the leader may demote a voter to a learner. */
+    LEVEL_DEMOTE = 4,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 4,

@@ -28,6 +28,7 @@
 
 #include "base/buf.h"
 #include "base/percentiles.h"
+#include "base/placement.h"
 
 typedef char *option_STRING;
 typedef struct buf option_PASSWORD;
@@ -100,6 +101,15 @@ OPTION(server, peer_http, ADDRESSES, "peer-http", NULL, cluster, "LIST",
 OPTION(server, join, STRING, "join", "", cluster, "ADDRESS,...",
        "Raft addresses of members of a running cluster that this new node should join",
        .check = config_check_join)
+OPTION(replica, joins_as_learner, BOOLEAN, "learner", "no", cluster, "yes|no",
+       "with join: become a permanent non-voting member instead of a voter",
+       .flags = CONFIG_SWITCH)
+OPTION(server, leader_priority, INTEGER, "leader-priority", "100", cluster, "N",
+       "the healthy voter with the highest priority leads; 0: lead only if no other node can",
+       RANGE(0, PLACEMENT_PRIORITY_MAX), .flags = CONFIG_MUTABLE)
+OPTION(server, zone, STRING, "availability-zone", "", cluster, "NAME",
+       "zone or data center in which this node runs, for clients and operators",
+       .check = config_check_zone, .flags = CONFIG_MUTABLE)
 OPTION(server, cluster_secret, STRING, "cluster-secret", "", cluster, "SECRET",
        "shared secret with which nodes authenticate each other; give two during a rotation",
        .check = config_check_secret, .flags = CONFIG_MUTABLE | CONFIG_SECRET | CONFIG_SEVERAL)

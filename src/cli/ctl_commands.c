@@ -10,6 +10,7 @@ const struct ctl_command *const ctl_commands[] = {
     &ctl_command_members,
     &ctl_command_add,
     &ctl_command_promote,
+    &ctl_command_demote,
     &ctl_command_transfer,
     &ctl_command_remove,
     &ctl_command_skip,

@@ -19,6 +19,7 @@ extern const struct ctl_command ctl_command_members;  /* ctl_members.c */
 extern const struct ctl_command ctl_command_add;      /* ctl_members.c */
 extern const struct ctl_command ctl_command_remove;   /* ctl_members.c */
 extern const struct ctl_command ctl_command_promote;  /* ctl_members.c */
+extern const struct ctl_command ctl_command_demote;   /* ctl_members.c */
 extern const struct ctl_command ctl_command_transfer; /* ctl_members.c */
 extern const struct ctl_command ctl_command_skip;     /* ctl_members.c */
 extern const struct ctl_command ctl_command_backup;

@@ -86,6 +86,11 @@ int ctl_info_members(const char *info, struct ctl_member members[LIMIT_MEMBERS])
         part(line, "version", member->version, sizeof(member->version));
         part(line, "https", member->https, sizeof(member->https));
         member->tls_port = number(line, "tls_port");
+        part(line, "zone", member->placement.zone, sizeof(member->placement.zone));
+        part(line, "priority", key, sizeof(key));
+        member->placement.priority =
+            key[0] == '\0' ? PLACEMENT_PRIORITY_DEFAULT : (uint32_t)number(line, "priority");
+        member->placement.is_known = member->version[0] != '\0';
         member->match = number(line, "match");
     }
     return count;

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
+#include "base/placement.h"
 
 /* Copies the value of a "key:value" line of INFO, cut at out_bytes; "" and false when there is no
  * such line. */
@@ -31,6 +32,7 @@ struct ctl_member {
     char reachable[2];
     uint64_t match; /* the index up to which its log is known to match; with reachable */
     char version[LIMIT_NODE_NAME_BYTES]; /* as it told that node last */
+    struct placement placement;
 };
 
 /* Reads the members that INFO raft lists; returns how many. */

@@ -53,6 +53,11 @@ static size_t width_of(const struct ctl_table *table)
     return width;
 }
 
+void ctl_table_leave_out(struct ctl_table *table, int column)
+{
+    table->is_left_out[column] = true;
+}
+
 void ctl_table_fit(struct ctl_table *table, size_t width, const int *leaving, int leaving_count)
 {
     for (int i = 0; i < leaving_count && width_of(table) > width; i++) {

@@ -21,6 +21,9 @@ struct ctl_table *ctl_table_create(const struct ctl_column *columns, int columns
 /* Adds a row of columns_count cells, which are copied. */
 void ctl_table_add(struct ctl_table *table, const char *const *cells);
 
+/* Leaves out one column. */
+void ctl_table_leave_out(struct ctl_table *table, int column);
+
 /* Leaves out columns until a line is at most width bytes, if that can be: those of leaving in their
  * order, by their places among columns. */
 void ctl_table_fit(struct ctl_table *table, size_t width, const int *leaving, int leaving_count);

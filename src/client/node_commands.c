@@ -101,6 +101,7 @@ static node_command *const handlers[COMMAND_ID_COUNT] = {
     [COMMAND_QUORUM_ADDRESSES] = node_quorum_addresses,
     [COMMAND_QUORUM_BACKUP] = node_quorum_backup,
     [COMMAND_QUORUM_CHANGES] = node_quorum_changes,
+    [COMMAND_QUORUM_DEMOTE] = node_quorum_demote,
     [COMMAND_QUORUM_MEMBERS] = node_quorum_members,
     [COMMAND_QUORUM_PROMOTE] = node_quorum_promote,
     [COMMAND_QUORUM_REMOVE] = node_quorum_remove,

@@ -133,8 +133,8 @@ enum node_log_answer { NODE_LOG_WAITS, NODE_LOG_DONE, NODE_LOG_REFUSED };
 enum node_log_answer node_log_hear(struct session *session);
 
 /* node_membership.c */
-node_command node_quorum_add, node_quorum_addresses, node_quorum_members, node_quorum_promote,
-    node_quorum_remove, node_quorum_transfer;
+node_command node_quorum_add, node_quorum_addresses, node_quorum_demote, node_quorum_members,
+    node_quorum_promote, node_quorum_remove, node_quorum_transfer;
 
 /* node_quarantine.c */
 node_command node_quorum_retry, node_quorum_skip;

@@ -53,16 +53,26 @@ function describeLag(member, members, info) {
   return lag === 0 ? 'none' : `${number(lag)} entries`;
 }
 
+const DEFAULT_PRIORITY = 100;
+
+/** The zone and the priority of a member. A member that has never reported has no version. */
+function placementOf(member) {
+  return [member.availabilityZone ?? '–', String(member.leaderPriority ?? (member.version ? DEFAULT_PRIORITY : '–'))];
+}
+
 function nodes(members, info) {
+  const isPlaced = members.some((member) => 'availabilityZone' in member || 'leaderPriority' in member);
   const rows = members.map((member) => [
     member.id === info.raft_node_id ? `${member.id} (this node)` : linkTo(member),
     isHeard(member) ? 'up' : el('strong', {class: 'problem'}, 'not responding'),
     isHeard(member) ? roleOf(member, info) : '–',
+    ...isPlaced ? placementOf(member) : [],
     describeLag(member, members, info),
     diskOf(member, info),
     member.version ?? 'unknown',
   ]);
-  return table('Nodes', ['Node', 'State', 'Role', 'Lag', 'Disk', 'Version'], rows);
+  const placement = isPlaced ? ['Zone', 'Priority'] : [];
+  return table('Nodes', ['Node', 'State', 'Role', ...placement, 'Lag', 'Disk', 'Version'], rows);
 }
 
 /** What is left to say behind the verdict above all views. */
@@ -96,7 +106,7 @@ export function cluster(view) {
       // Only what has changed is written anew: a link keeps the focus, a reader its place.
       const now = JSON.stringify([judge(list, info), info.raft_leader_id, size(Number(info.disk_free_bytes)),
         list.map((member) => [member.id, consoleOf(member), isHeard(member), member.role, member.version,
-          lagOf(member, info)])]);
+          placementOf(member), lagOf(member, info)])]);
       if (now !== told) {
         advice.replaceChildren(...advise(list, info));
         members.replaceChildren(nodes(list, info));

@@ -13,8 +13,8 @@
  *     RAFT_JOINING. Until that is committed it already does not count;
  *   - records the disks of voters that have none recorded, which changes no majority;
  *   - makes a RAFT_JOINING member that has caught up a voter, on the disk that it answers from;
- *   - hands over and steps down when its own removal is committed, having led till then without
- *     counting itself (M5, thesis 4.2.2).
+ *   - hands over and steps down when its own removal or demotion is committed, having led till
+ *     then without counting itself (M5, thesis 4.2.2).
  */
 #include "raft/raft_internal.h"
 
@@ -174,6 +174,19 @@ static enum result promote(struct raft *raft, const struct raft_change *change,
     return RESULT_OK;
 }
 
+static enum result demote(const struct raft_change *change, struct raft_configuration *next,
+                          bool *is_changed)
+{
+    struct raft_member *member = find_member(next, change->member.id);
+    if (member == NULL) {
+        return RESULT_NOT_FOUND;
+    }
+    *is_changed = member->role != RAFT_LEARNER;
+    member->role = RAFT_LEARNER;
+    member->disk_id = 0;
+    return count_voters(next) == 0 ? RESULT_INVALID : RESULT_OK;
+}
+
 static void move(const char *asked, char *recorded, size_t size)
 {
     if (asked[0] != '\0') {
@@ -205,6 +218,8 @@ static enum result make_next(struct raft *raft, const struct raft_change *change
         return take_out(change, next, is_changed);
     case RAFT_CHANGE_PROMOTE:
         return promote(raft, change, next, is_changed);
+    case RAFT_CHANGE_DEMOTE:
+        return demote(change, next, is_changed);
     case RAFT_CHANGE_ADDRESSES:
         return readdress(change, next, is_changed);
     }
@@ -322,12 +337,12 @@ static bool promote_one(struct raft *raft)
  * committed". The best of those that stay campaigns at once: what was sent to it goes before. */
 static void leave(struct raft *raft)
 {
-    logger_log(
-        LOGGER_NOTICE,
-        "raft: the removal of this node is committed: transferring leadership of term %" PRIu64,
-        raft->hard_state.term);
+    logger_log(LOGGER_NOTICE,
+               "raft: the %s of this node is committed: transferring leadership of term %" PRIu64,
+               raft_is_member(raft, raft->id) ? "demotion" : "removal", raft->hard_state.term);
     raft_send_heartbeats(raft); /* The others may not have heard of the commit. */
-    struct raft_peer *heir = raft_transfer_find_heir(raft);
+    /* Nothing waits for the successor to catch up, so it should have all that is committed. */
+    struct raft_peer *heir = raft_transfer_find_heir(raft, raft->commit_index);
     if (heir != NULL) {
         raft_replicate_to(raft, heir);
         raft_send_timeout_now(raft, heir);

@@ -251,8 +251,8 @@ void raft_on_election_deadline(struct raft *raft)
     if (raft_has_promised(raft)) {
         return; /* Before a restart, when the shortest election timeout was longer. */
     }
-    if (!raft_may_campaign(raft)) {
-        /* It never campaigns (M8), but knows that nobody leads. */
+    if (!raft_may_campaign(raft) || raft_skips_campaign(raft)) {
+        /* It does not campaign (M8), but knows that nobody leads. */
         raft_become_follower(raft, raft->hard_state.term, RAFT_ID_NONE);
         return;
     }
@@ -310,7 +310,7 @@ void raft_handle_pre_vote(struct raft *raft, const struct raft_message *message)
     if (is_newer && !is_up_to_date(raft, &message->vote) && raft->role == RAFT_FOLLOWER) {
         /* The asker finds the leader gone and cannot take its place for want of entries, which the
          * leader may have held back for it (majority.c); this node has them. */
-        raft->election_deadline_ms = raft->now_ms;
+        raft_campaign_soon(raft);
     }
 }
 

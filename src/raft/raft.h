@@ -287,6 +287,7 @@ enum raft_change_kind {
     RAFT_CHANGE_REMOVE,
     RAFT_CHANGE_PROMOTE,   /* a learner becomes a voter; must have caught up */
     RAFT_CHANGE_ADDRESSES, /* name stays; empty addresses of member leave what is recorded */
+    RAFT_CHANGE_DEMOTE,    /* a member becomes RAFT_LEARNER; a leader then hands over */
 };
 
 /* One change of the membership (thesis 4.1: one server at a time). */
@@ -428,6 +429,11 @@ void raft_destroy(struct raft *raft);
  */
 MUST_CHECK enum result raft_step(struct raft *raft, uint64_t now_ms, const struct raft_event *event,
                                  struct raft_ready *ready);
+
+/* A reluctant node lets election timeouts pass before it campaigns, so that other voters win. */
+void raft_set_reluctant(struct raft *raft, bool is_reluctant);
+/* A leader that chooses its successor prefers the highest rank. Ranks start at 0 in each term. */
+void raft_rank_successor(struct raft *raft, uint64_t id, uint32_t rank);
 
 /* Sets the value that append and heartbeat messages carry as clock_ms. Opaque to raft. */
 void raft_set_clock(struct raft *raft, uint64_t clock_ms);

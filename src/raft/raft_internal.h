@@ -18,6 +18,7 @@
  *   read_index.c     linearizable reads (thesis 6.4)
  *   lease.c          the same without a question, by clocks (thesis 6.4.1)
  *   transfer.c       leadership transfer (thesis 3.10)
+ *   preference.c     which nodes should lead: late campaigns, ranks of successors
  *   remember.c       disks that went back to an earlier state
  *   invariants.c     everything that one node can check of itself
  *
@@ -157,6 +158,7 @@ struct raft_peer {
     uint64_t slow_until_ms;     /* it kept a read round or a commit waiting */
     uint64_t attended_until_ms; /* it has clients: entries go to it at once */
     uint64_t delayed_until_ms;  /* so long new entries may wait; RAFT_NEVER_MS: none do */
+    uint32_t rank;              /* raft_rank_successor */
     uint64_t announce_index;    /* tell of its commit at once; 0: nothing asked */
     uint64_t commit_told;       /* the highest commit index sent that it can act upon */
     uint64_t in_flight[LIMIT_APPENDS_IN_FLIGHT]; /* last index of each append, oldest first */
@@ -206,6 +208,14 @@ struct raft_lease {
         uint64_t began_ms;
     } marks[RAFT_LEASE_MARKS];
     uint32_t marks_next;
+};
+
+/* ---- preference.c ---- */
+
+struct raft_preference {
+    bool is_reluctant;
+    uint32_t skipped;    /* election timeouts since the last campaign, or since contact_ms */
+    uint64_t contact_ms; /* the leader_contact_ms that the count belongs to */
 };
 
 /* ---- The node ---- */
@@ -266,6 +276,7 @@ struct raft {
 
     struct raft_reads reads;
     struct raft_lease lease;
+    struct raft_preference preference;
 
     /* Of the peers, from when this node led; and of this node. */
     struct raft_memory_row memories[RAFT_PEERS_MAX];
@@ -485,10 +496,17 @@ bool raft_has_lease(const struct raft *raft);
 MUST_CHECK enum result raft_handle_transfer(struct raft *raft, uint64_t peer);
 void raft_transfer_continue(struct raft *raft, const struct raft_peer *peer);
 void raft_transfer_clear(struct raft *raft);
-/* The voter whose log is the furthest of those that were heard from lately; NULL: there is none. */
-struct raft_peer *raft_transfer_find_heir(struct raft *raft);
+/* Of the voters that were heard from lately, the one with the highest rank, and then with the
+ * longest log. A rank counts only if the log reaches ranked_from. NULL: there is no such voter. */
+struct raft_peer *raft_transfer_find_heir(struct raft *raft, uint64_t ranked_from);
 void raft_send_timeout_now(struct raft *raft, const struct raft_peer *peer);
 void raft_handle_timeout_now(struct raft *raft, const struct raft_message *message);
+
+/* preference.c */
+/* Counts an election timeout, and returns whether this node lets it pass. */
+bool raft_skips_campaign(struct raft *raft);
+/* This node has entries that a candidate lacks, so it campaigns even if it is reluctant. */
+void raft_campaign_soon(struct raft *raft);
 
 /* remember.c */
 /* The log was taken from the disk. */

@@ -13,14 +13,19 @@ void raft_transfer_clear(struct raft *raft)
     raft->transfer_deadline_ms = RAFT_NEVER_MS;
 }
 
-struct raft_peer *raft_transfer_find_heir(struct raft *raft)
+struct raft_peer *raft_transfer_find_heir(struct raft *raft, uint64_t ranked_from)
 {
     struct raft_peer *best = NULL;
+    uint32_t best_rank = 0;
     for (uint32_t i = 0; i < raft->peers_count; i++) {
         struct raft_peer *peer = &raft->peers[i];
-        if (raft_progress_counts(peer) && raft_progress_is_active(raft, peer) &&
-            (best == NULL || peer->match_index > best->match_index)) {
+        bool is_ranked = peer->state == RAFT_REPLICATE && peer->match_index >= ranked_from;
+        uint32_t rank = is_ranked ? peer->rank : 0;
+        bool is_better = best == NULL || rank > best_rank ||
+                         (rank == best_rank && peer->match_index > best->match_index);
+        if (raft_progress_counts(peer) && raft_progress_is_active(raft, peer) && is_better) {
             best = peer;
+            best_rank = rank;
         }
     }
     return best;
@@ -35,7 +40,7 @@ enum result raft_handle_transfer(struct raft *raft, uint64_t id)
         return RESULT_OK; /* There already. */
     }
     struct raft_peer *peer =
-        id == RAFT_ID_NONE ? raft_transfer_find_heir(raft) : raft_progress_find(raft, id);
+        id == RAFT_ID_NONE ? raft_transfer_find_heir(raft, 0) : raft_progress_find(raft, id);
     if (peer == NULL || !raft_progress_counts(peer)) {
         return RESULT_NOT_FOUND;
     }

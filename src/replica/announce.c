@@ -31,6 +31,32 @@ void announce_to_all(struct replica *replica)
     replica->announce_at_ms = replica->now_ms + ANNOUNCE_AGAIN_MS;
 }
 
+void announce_received(struct replica *replica, uint64_t id, const struct peer_node_info *info)
+{
+    replica->priority.has_news = true;
+    for (uint32_t i = 0; i < replica->peers_count; i++) {
+        if (replica->peers[i].id == id) {
+            replica->peers[i].info = *info;
+            replica->peers[i].told_ms = replica->now_ms;
+            return;
+        }
+    }
+    uint32_t at = replica->peers_count;
+    if (at == LIMIT_MEMBERS) { /* with more nodes than members, some are no members any more */
+        for (at = 0; at + 1 < LIMIT_MEMBERS; at++) {
+            if (raft_configuration_find(replica_configuration(replica), replica->peers[at].id) ==
+                NULL) {
+                break;
+            }
+        }
+    } else {
+        replica->peers_count++;
+    }
+    replica->peers[at].id = id;
+    replica->peers[at].info = *info;
+    replica->peers[at].told_ms = replica->now_ms;
+}
+
 void replica_set_client_addresses(struct replica *replica, const struct peer_node_info *info)
 {
     struct peer_node_info *self = &replica->self_info;
@@ -41,23 +67,13 @@ void replica_set_client_addresses(struct replica *replica, const struct peer_nod
     announce_to_all(replica);
 }
 
-/* While there is no leader all nodes wait alike, and none is better than this one. Right after a
- * leader's death nodes that have not noticed it call it unreachable: so only what was wrong at the
- * last look, too, is told. */
+/* Only a problem that lasts for two reviews is reported, because a node calls a leader that has
+ * just died unreachable until its election timeout expires. */
 void replica_review_service(struct replica *replica)
 {
-    struct health_facts facts;
-    struct health health;
-    replica_get_health_facts(replica, &facts);
-    if (!facts.has_leader || facts.is_leader_overdue) {
-        facts.has_leader = true;
-        facts.is_leader_overdue = false;
-        facts.reaches_leader = true;
-    }
-    health_judge_ready(&facts, &health);
     bool was_good = replica->is_ready;
-    replica->is_ready = health_is_good(&health);
-    bool is_out = !replica->is_ready && (!was_good || facts.is_stopping);
+    replica->is_ready = replica_is_ready_itself(replica);
+    bool is_out = !replica->is_ready && (!was_good || replica->health.is_stopping);
     if (is_out != replica->self_info.is_out_of_service) {
         replica->self_info.is_out_of_service = is_out;
         announce_to_all(replica);

@@ -8,10 +8,14 @@
 
 #include <stdint.h>
 
+struct peer_node_info;
 struct replica;
 
 void announce_to(struct replica *replica, uint64_t peer);
 void announce_to_all(struct replica *replica);
+
+/* Keeps what a peer has reported about itself. */
+void announce_received(struct replica *replica, uint64_t id, const struct peer_node_info *info);
 
 /* Once a turn. */
 void announce_turn(struct replica *replica);

@@ -63,13 +63,15 @@ void replica_set_disk_state(struct replica *replica, enum replica_disk_state sta
     announce_to_all(replica);
 }
 
-/* The voter with room whose log is the furthest of those that follow well, or RAFT_ID_NONE. */
+/* The voter with free space that has the highest rank, and then the longest log; or RAFT_ID_NONE.
+ */
 static uint64_t find_heir(const struct replica *replica)
 {
     struct raft_progress progress[LIMIT_MEMBERS];
     uint32_t count = replica_get_progress(replica, progress, LIMIT_MEMBERS);
     uint64_t heir = RAFT_ID_NONE;
     uint64_t match_index = 0;
+    uint32_t best_rank = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct raft_progress *row = &progress[i];
         const struct raft_member *member =
@@ -77,7 +79,9 @@ static uint64_t find_heir(const struct replica *replica)
         const struct peer_node_info *info = replica_peer_info(replica, row->id);
         bool is_fit = member != NULL && member->role == RAFT_VOTER && row->recently_active &&
                       row->state == RAFT_REPLICATE && (info == NULL || !info->is_disk_low);
-        if (is_fit && row->match_index > match_index) {
+        uint32_t rank = leader_priority_rank(replica, row->id);
+        if (is_fit && (rank > best_rank || (rank == best_rank && row->match_index > match_index))) {
+            best_rank = rank;
             heir = row->id;
             match_index = row->match_index;
         }

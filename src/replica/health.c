@@ -188,6 +188,20 @@ void replica_describe_health(const struct replica *replica, char out[HEALTH_TEXT
     health_describe(&health, out, HEALTH_TEXT_BYTES);
 }
 
+bool replica_is_ready_itself(const struct replica *replica)
+{
+    struct health_facts facts;
+    struct health health;
+    replica_get_health_facts(replica, &facts);
+    if (!facts.has_leader || facts.is_leader_overdue) {
+        facts.has_leader = true;
+        facts.is_leader_overdue = false;
+        facts.reaches_leader = true;
+    }
+    health_judge_ready(&facts, &health);
+    return health_is_good(&health);
+}
+
 void replica_note_disk(struct replica *replica, uint64_t waited_ms, bool is_full)
 {
     replica->health.disk_waited_ms = waited_ms;

@@ -74,6 +74,9 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
 /* Says why a node is not ready, as health_describe does; "": it is. */
 void replica_describe_health(const struct replica *replica, char out[HEALTH_TEXT_BYTES]);
 
+/* Whether a node is ready, or lacks only a leader, as all other nodes then do. */
+bool replica_is_ready_itself(const struct replica *replica);
+
 /* Told by whoever watches the disk: how long the oldest of what is not on disk yet has waited, and
  * whether that is for want of room. */
 void replica_note_disk(struct replica *replica, uint64_t waited_ms, bool is_full);

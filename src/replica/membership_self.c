@@ -45,8 +45,8 @@ void replica_forget_founders(struct replica *replica)
 static void fill_self(const struct replica *replica, struct raft_member *member)
 {
     const struct peer_node_info *info = &replica->self_info;
-    *member = (struct raft_member){
-        .id = replica->self, .disk_id = replica->disk_id, .role = RAFT_JOINING};
+    enum raft_member_role role = replica->options.joins_as_learner ? RAFT_LEARNER : RAFT_JOINING;
+    *member = (struct raft_member){.id = replica->self, .disk_id = replica->disk_id, .role = role};
     (void)snprintf(member->name, sizeof(member->name), "%s", info->name);
     (void)snprintf(member->raft_address, sizeof(member->raft_address), "%s", info->raft_address);
     (void)snprintf(member->http_address, sizeof(member->http_address), "%s", info->http_address);
@@ -210,6 +210,8 @@ static bool is_fulfilled(const struct replica *replica, const struct raft_change
         return member == NULL;
     case RAFT_CHANGE_PROMOTE:
         return member != NULL && member->role == RAFT_VOTER;
+    case RAFT_CHANGE_DEMOTE:
+        return member != NULL && member->role == RAFT_LEARNER;
     case RAFT_CHANGE_ADDRESSES:
         return false; /* the answer says it */
     }

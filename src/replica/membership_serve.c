@@ -25,7 +25,12 @@ static enum result step_change(struct replica *replica, const struct peer_change
     if (change->kind == PEER_CHANGE_MEMBERS) {
         event = (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &change->change};
     }
-    return replica_step(replica, &event);
+    enum result result = replica_step(replica, &event);
+    if (result == RESULT_OK && change->kind == PEER_CHANGE_TRANSFER &&
+        replica->status.transfer_to != RAFT_ID_NONE) {
+        leader_priority_note_manual(replica);
+    }
+    return result;
 }
 
 enum result membership_accept(struct replica *replica, uint64_t asker,

@@ -100,31 +100,6 @@ void replica_begin_turn(struct replica *replica, uint64_t now_ms, int64_t wall_m
     }
 }
 
-static void note_peer(struct replica *replica, uint64_t id, const struct peer_node_info *info)
-{
-    for (uint32_t i = 0; i < replica->peers_count; i++) {
-        if (replica->peers[i].id == id) {
-            replica->peers[i].info = *info;
-            replica->peers[i].told_ms = replica->now_ms;
-            return;
-        }
-    }
-    uint32_t at = replica->peers_count;
-    if (at == LIMIT_MEMBERS) { /* with more nodes than members, some are no members any more */
-        for (at = 0; at + 1 < LIMIT_MEMBERS; at++) {
-            if (raft_configuration_find(replica_configuration(replica), replica->peers[at].id) ==
-                NULL) {
-                break;
-            }
-        }
-    } else {
-        replica->peers_count++;
-    }
-    replica->peers[at].id = id;
-    replica->peers[at].info = *info;
-    replica->peers[at].told_ms = replica->now_ms;
-}
-
 /* A leader says what is committed with what it appends, also to a node that lacks entries. */
 static void note_committed(struct replica *replica, const struct raft_message *message)
 {
@@ -153,7 +128,7 @@ enum result replica_on_message(struct replica *replica, const struct peer_messag
         forward_refused(replica, message->from, &message->forward_refused);
         break;
     case PEER_MESSAGE_NODE_INFO:
-        note_peer(replica, message->from, &message->node_info);
+        announce_received(replica, message->from, &message->node_info);
         wall_clocks_compare(replica);
         break;
     case PEER_MESSAGE_SNAPSHOT_WANTED:
@@ -358,6 +333,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     skip_request_turn(replica);
     skip_survey_turn(replica);
     membership_turn(replica);
+    leader_priority_turn(replica);
     announce_turn(replica);
     shared_options_turn(replica);
     first_users_turn(replica);
@@ -465,6 +441,7 @@ static void init_parts(struct replica *replica, const struct replica_start *star
     replica->incarnation = start->incarnation;
     membership_init(&replica->membership, start->incarnation);
     replica->self_info = start->self;
+    replica->self_info.candidacy.start_id = start->incarnation;
     memcpy(replica->new_cluster_id, start->new_cluster_id, RAFT_CLUSTER_ID_BYTES);
     batches_init(&replica->batches);
     forward_applied(replica);

@@ -220,6 +220,9 @@ const struct raft_configuration *replica_configuration(const struct replica *rep
 uint32_t replica_members_by_name(const struct replica *replica,
                                  const struct raft_member *out[LIMIT_MEMBERS]);
 
+/* A member's role in the configuration in effect; 0 if the node is not a member. */
+enum raft_member_role replica_member_role(const struct replica *replica, uint64_t id);
+
 /* Name and addresses of a node, "" when not known. */
 const char *replica_node_name(const struct replica *replica, uint64_t id);
 const char *replica_node_http_address(const struct replica *replica, uint64_t id);

@@ -13,6 +13,7 @@
 #include "replica/eviction.h"
 #include "replica/fair_share.h"
 #include "replica/first_users.h"
+#include "replica/leader_priority.h"
 #include "replica/log_clock.h"
 #include "replica/membership.h"
 #include "replica/metering.h"
@@ -142,6 +143,7 @@ struct replica {
     uint64_t waiting_nodes[LIMIT_MEMBERS];
     uint32_t waiting_nodes_count;
     struct membership membership;
+    struct leader_priority priority;
     struct divergence divergence;
     struct settings settings;
     struct shared_options shared;

@@ -30,6 +30,12 @@ uint32_t replica_members_by_name(const struct replica *replica,
     return configuration->members_count;
 }
 
+enum raft_member_role replica_member_role(const struct replica *replica, uint64_t id)
+{
+    const struct raft_member *member = raft_configuration_find(replica_configuration(replica), id);
+    return member == NULL ? 0 : member->role;
+}
+
 const struct peer_node_info *replica_peer_info(const struct replica *replica, uint64_t peer)
 {
     if (peer == replica->self) {

@@ -35,6 +35,7 @@ static bool is_follower_behind(const struct replica *replica)
     for (uint32_t i = 0; i < count; i++) {
         const struct peer_node_info *info = replica_peer_info(replica, rows[i].id);
         if (info != NULL && info->is_save_behind && rows[i].recently_active &&
+            replica_member_role(replica, rows[i].id) != RAFT_LEARNER &&
             rows[i].match_index + IN_STEP_ENTRIES >= replica->commit_index) {
             return true;
         }

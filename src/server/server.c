@@ -47,6 +47,7 @@ static void init_identity(struct server *server)
     (void)snprintf(info->name, sizeof(info->name), "%s", config->id);
     (void)snprintf(info->raft_address, sizeof(info->raft_address), "%s", config->announce_raft);
     config_announce_client_addresses(config, info);
+    info->placement = config_placement(config);
     info->has_password = buf_size(&config->requirepass) > 0;
     (void)snprintf(info->version, sizeof(info->version), "%s", version_text());
     replica_tell_memory_options(&config->replica.memory, info);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/logger.h"
+#include "replica/leader_priority.h"
 #include "replica/replica.h"
 #include "server/config/config_cluster.h"
 #include "server/config/config_reload.h"
@@ -67,7 +68,10 @@ void server_apply_options(struct server *server)
     replica_tell_memory_options(&replica.memory, &server->self_info);
     tell_address(server);
     server->self_info.has_password = buf_size(&config->requirepass) > 0;
+    server->self_info.placement = config_placement(config);
     peer_net_set_self(server->peers, &server->self_info);
+    /* After the new greeting, which lacks what only the replica knows. */
+    replica_set_placement(server->loop.replica, &server->self_info.placement);
     server_apply_secret(server);
     disk_reserve_set_free_bytes_min(server->reserve, config->disk_free_bytes_min);
     (void)oom_score_follow(&server->oom_score, config);

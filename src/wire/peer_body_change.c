@@ -41,6 +41,7 @@ static bool is_well_formed(const struct raft_change *change)
         return is_added_role;
     case RAFT_CHANGE_REMOVE:
     case RAFT_CHANGE_PROMOTE:
+    case RAFT_CHANGE_DEMOTE:
     case RAFT_CHANGE_ADDRESSES:
         return true;
     }

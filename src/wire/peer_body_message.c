@@ -58,6 +58,12 @@ void peer_body_put_node_info(struct buf *out, const struct peer_node_info *info)
         bytes_put_u64(out, info->memory.available_bytes);
         peer_body_put_text(out, info->https_address, sizeof(info->https_address));
         peer_body_put_flag(out, info->is_http_closed);
+        peer_body_put_flag(out, info->placement.is_known);
+        bytes_put_u64(out, info->placement.priority);
+        peer_body_put_text(out, info->placement.zone, sizeof(info->placement.zone));
+        peer_body_put_flag(out, info->candidacy.can_lead);
+        bytes_put_u64(out, info->candidacy.start_id);
+        bytes_put_u64(out, info->candidacy.manual_term);
     }
 }
 
@@ -70,6 +76,18 @@ static void get_memory(struct bytes_reader *reader, struct peer_memory *out)
     out->limit_bytes = bytes_get_u64(reader);
     out->capacity_bytes = bytes_get_u64(reader);
     out->available_bytes = bytes_get_u64(reader);
+}
+
+/* A later version may allow more. Its zone is then dropped, because zones are printed unescaped. */
+static void get_placement(struct bytes_reader *reader, struct placement *out)
+{
+    out->is_known = peer_body_get_flag(reader);
+    uint64_t priority = bytes_get_u64(reader);
+    out->priority = priority < PLACEMENT_PRIORITY_MAX ? (uint32_t)priority : PLACEMENT_PRIORITY_MAX;
+    peer_body_get_text(reader, out->zone, sizeof(out->zone));
+    if (reader->bad || !placement_is_zone(slice_of_string(out->zone))) {
+        out->zone[0] = '\0';
+    }
 }
 
 /* The end of a node info, which may be longer than this version knows. */
@@ -101,6 +119,12 @@ static void get_more_info(struct bytes_reader *reader, struct peer_node_info *ou
         peer_body_get_text(reader, out->https_address, sizeof(out->https_address));
         out->is_http_closed = peer_body_get_flag(reader);
     }
+    if (bytes_left(reader) > 0) {
+        get_placement(reader, &out->placement);
+        out->candidacy.can_lead = peer_body_get_flag(reader);
+        out->candidacy.start_id = bytes_get_u64(reader);
+        out->candidacy.manual_term = bytes_get_u64(reader);
+    }
     (void)bytes_get_bytes(reader, bytes_left(reader));
 }
 
@@ -127,6 +151,8 @@ bool peer_body_get_node_info(struct bytes_reader *reader, struct peer_node_info 
     out->memory = (struct peer_memory){0};
     out->https_address[0] = '\0';
     out->is_http_closed = false;
+    out->placement = (struct placement){0};
+    out->candidacy = (struct peer_candidacy){0};
     if (bytes_left(reader) > 0) {
         get_more_info(reader, out);
     }

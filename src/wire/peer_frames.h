@@ -152,7 +152,15 @@ MESSAGE_FRAME(FORWARD_REFUSED, 13, 24, 0, URGENT, LEVEL_FIRST,
  *     1304    8  memory.available_bytes
  *     1312  264  https_address
  *     1576    1  is_http_closed
- *     1577    7  zero */
+ *     1577    7  zero
+ *     1584    1  placement.is_known
+ *     1585    7  zero
+ *     1592    8  placement.priority
+ *     1600   64  placement.zone
+ *     1664    1  candidacy.can_lead
+ *     1665    7  zero
+ *     1672    8  candidacy.start_id
+ *     1680    8  candidacy.manual_term */
 MESSAGE_FRAME(NODE_INFO, 14, 944, 4096, URGENT, LEVEL_FIRST,
               struct peer_node_info, node_info, 0)
 
@@ -195,7 +203,7 @@ MESSAGE_FRAME(SNAPSHOT_PIECE, 19, 48, PEER_SNAPSHOT_PIECE_BYTES, BULK, LEVEL_FIR
  * and id is zero.
  *        0    8  number
  *        8    1  kind (enum peer_change_kind)
- *        9    1  kind of the change (enum raft_change_kind)
+ *        9    1  kind of the change (enum raft_change_kind); a demotion only from LEVEL_DEMOTE on
  *       10    1  role (enum raft_member_role), or 0; joining or learner when adding
  *       11    1  force
  *       12    4  zero

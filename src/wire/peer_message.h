@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
+#include "base/placement.h"
 #include "base/result.h"
 #include "base/slice.h"
 #include "raft/raft.h"
@@ -66,6 +67,13 @@ struct peer_memory {
     uint64_t available_bytes; /* the largest data that fits now; 0: not measured */
 };
 
+/* What replica/leader_priority.h needs to know about a node. All 0 in a greeting. */
+struct peer_candidacy {
+    bool can_lead;        /* it is a ready voter that is connected to a majority */
+    uint64_t start_id;    /* differs after each restart */
+    uint64_t manual_term; /* the term of a leader to which it hands over for an operator */
+};
+
 /* NUL-terminated; empty when not known. */
 struct peer_node_info {
     char name[LIMIT_NODE_NAME_BYTES];
@@ -91,6 +99,8 @@ struct peer_node_info {
     struct peer_memory memory;
     char https_address[LIMIT_ADDRESS_BYTES];
     bool is_http_closed; /* it has no plain HTTP port, whatever address the Raft log records */
+    struct placement placement;
+    struct peer_candidacy candidacy;
 };
 
 /* A snapshot is told from any other by all four together. */

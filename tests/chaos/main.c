@@ -89,6 +89,19 @@ static void show(const struct faults *faults, const struct clients_counts *count
     printf("\n");
 }
 
+/* Every third run has leader priorities, which a released program does not know. */
+static void give_priorities(struct cluster *cluster, uint64_t seed)
+{
+    uint64_t state = seed;
+    for (uint32_t i = 0; seed % 3 == 0 && i < cluster->nodes_count; i++) {
+        struct cluster_node *node = &cluster->nodes[i];
+        if (node->binary == NULL) {
+            (void)snprintf(node->option, sizeof(node->option), "--leader-priority=%u",
+                           100 * check_random(&state, 4));
+        }
+    }
+}
+
 static void run(const struct campaign *campaign)
 {
     struct cluster cluster;
@@ -106,6 +119,7 @@ static void run(const struct campaign *campaign)
     for (uint32_t i = 0; i < cluster.nodes_count; i += 2) {
         cluster.nodes[i].binary = campaign->released;
     }
+    give_priorities(&cluster, campaign->seed);
     struct wires *wires = put_wires_between(&cluster);
     faults_init(&faults, &cluster, wires, campaign->seed, campaign->can_mount);
     cluster_start(&cluster);

@@ -113,6 +113,7 @@ static const struct test tests[] = {
     {"M2 M10 M12 refused changes, on every node", test_refused_changes, 60, true},
     {"M8 M9 QUORUM: transfer, learners, addresses", test_quorum_command, 90, false},
     {"M4 M9 grow 1-3-5-3 under load, then replace all", test_grow_shrink_replace, 180, false},
+    {"zones, leader priorities and a permanent learner", test_zones, 60, false},
     {"M5 a leader removes itself", test_leader_removes_itself, 60, false},
     {"M6 M7 a removed node keeps quiet and says so", test_removed_node, 90, false},
     {"M4 O1 a leader that a returning node never heard of", test_unknown_leader, 90, false},

@@ -215,4 +215,7 @@ void test_full_disk(struct cluster *cluster);
 void test_start_on_full_disk(struct cluster *cluster);
 void test_slow_disk(struct cluster *cluster);
 
+/* zones.c */
+void test_zones(struct cluster *cluster);
+
 #endif

@@ -131,7 +131,7 @@ static void become_node(const struct cluster *cluster, const struct cluster_node
 {
     char texts[7][CLUSTER_PATH_BYTES + 64];
     const char *binary = node->binary == NULL ? cluster->binary : node->binary;
-    const char *arguments[9 + CLUSTER_OPTIONS_MAX] = {binary};
+    const char *arguments[10 + CLUSTER_OPTIONS_MAX] = {binary};
     (void)snprintf(texts[0], sizeof(texts[0]), "--id=%s", node->name);
     (void)snprintf(texts[1], sizeof(texts[1]), "--data=%s", node->data);
     (void)snprintf(texts[2], sizeof(texts[2]), "--port=%u", node->raft_port);
@@ -148,12 +148,13 @@ static void become_node(const struct cluster *cluster, const struct cluster_node
     for (uint32_t i = 0; cluster->options[i] != NULL; i++) {
         arguments[count++] = cluster->options[i];
     }
+    arguments[count] = node->option[0] == '\0' ? NULL : node->option;
     int log = open(node->log, O_WRONLY | O_CREAT | O_APPEND, 0600);
     bool is_tied = prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent;
     if (log < 0 || !is_tied || dup2(log, STDOUT_FILENO) < 0 || dup2(log, STDERR_FILENO) < 0) {
         _exit(127);
     }
-    char *pointers[9 + CLUSTER_OPTIONS_MAX];
+    char *pointers[10 + CLUSTER_OPTIONS_MAX];
     memcpy(pointers, arguments, sizeof(pointers));
     (void)execv(binary, pointers);
     _exit(127);

@@ -28,6 +28,7 @@ struct cluster_node {
     uint16_t raft_port, http_port, redis_port;
     char join[64];      /* the value of --join, in the place of --peers; "": as all others */
     char announce[64];  /* the value of --announce-raft; "": none */
+    char option[32];    /* a further argument for this node alone; "": none */
     const char *binary; /* of another version; NULL: the cluster's */
     pid_t pid;          /* 0: not running */
     bool is_paused;

@@ -47,6 +47,22 @@ tests:
                 Restart the other nodes. If a majority is permanently lost, use quorumctl recover to
                 create a new cluster from a surviving node.
 
+  - name: learners that are down or far away raise no alert about the voters
+    interval: 15s
+    input_series:
+      - {series: 'up{job="quorum",instance="a"}', values: '1x100'}
+      - {series: 'up{job="quorum",instance="b"}', values: '1x3 0x100'}
+      - {series: 'quorum_raft_is_learner{job="quorum",instance="a"}', values: '0x100'}
+      - {series: 'quorum_raft_is_learner{job="quorum",instance="b"}', values: '1x3'}
+      - {series: 'quorum_raft_peer_is_learner{instance="a",peer="b"}', values: '1x100'}
+      - series: 'quorum_raft_peer_round_trip_time_seconds_bucket{instance="a",peer="b",le="0.5"}'
+        values: '0+1x100'
+      - series: 'quorum_raft_peer_round_trip_time_seconds_bucket{instance="a",peer="b",le="+Inf"}'
+        values: '0+1x100'
+    alert_rule_test:
+      - {eval_time: 20m, alertname: QuorumInsufficientMembers}
+      - {eval_time: 20m, alertname: QuorumPeerSlow}
+
   - name: without maxmemory there is no limit to come near to, and a cache may be full
     interval: 15s
     input_series:

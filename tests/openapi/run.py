@@ -165,6 +165,10 @@ def change_members(node):
     node.ask(409, "/cluster/add", {"nodeId": "new", "raftAddr": second})
     node.ask(200, "/cluster/members")
     node.ask(200, "/status")
+    node.ask(409, "/cluster/promote", {"nodeId": "new"})
+    node.ask(200, "/cluster/promote", {"nodeId": "node-1"})
+    node.ask(200, "/cluster/demote", {"nodeId": "new"})
+    node.ask(409, "/cluster/demote", {"nodeId": "node-1"})
     node.ask(200, "/cluster/remove", {"nodeId": "new"})
     node.ask(404, "/cluster/remove", {"nodeId": "new"})
 

@@ -90,6 +90,7 @@ struct lab_options {
     uint32_t withhold_ms;          /* as in struct raft_start */
     uint32_t script_part_steps;    /* as in struct replica_options */
     struct replica_snapshot_options snapshot;
+    struct placement placements[LAB_NODES_MAX]; /* by node; read at each start */
 };
 
 struct lab {

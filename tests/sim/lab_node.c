@@ -144,6 +144,7 @@ static struct replica *create_replica(struct lab_node *node, uint64_t incarnatio
     (void)snprintf(start.self.name, sizeof(start.self.name), "node-%u", node->number + 1);
     (void)snprintf(start.self.raft_address, sizeof(start.self.raft_address), "10.0.0.%u:9000",
                    node->number + 1);
+    start.self.placement = lab->options.placements[node->number];
     struct executor *executor = NULL;
     enum result result =
         executor_create(&start, lab_node_ms(node), lab_host_wall_ms(node), &executor);

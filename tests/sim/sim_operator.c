@@ -25,8 +25,15 @@ static bool begins_with(struct slice text, const char *begin)
 static void on_reply(struct lab_client *client, struct slice reply)
 {
     static const char *const refusals[] = {
-        "-MEMBEREXISTS ", "-CHANGING ", "-NOMEMBER ",      "-LASTVOTER ",
-        "-NOTCAUGHTUP ",  "-NOQUORUM ", "-TOOMANYMEMBERS", "-CLUSTERDOWN ",
+        "-MEMBEREXISTS ",
+        "-CHANGING ",
+        "-NOMEMBER ",
+        "-LASTVOTER ",
+        "-NOTCAUGHTUP ",
+        "-NOQUORUM ",
+        "-TOOMANYMEMBERS",
+        "-CLUSTERDOWN ",
+        "-ERR 'quorum|demote' is not supported by all nodes yet",
     };
     struct sim_operator *oper = client->context;
     oper->is_waiting = false;
@@ -109,6 +116,8 @@ static void change_something(struct sim_operator *oper)
         say_of(oper, "TRANSFER", number);
     } else if (member->role != RAFT_VOTER && number < SIM_VOTERS_MAX && dice < 7) {
         say_of(oper, "PROMOTE", number);
+    } else if (dice == 9) {
+        say_of(oper, "DEMOTE", number);
     } else {
         say_of(oper, "REMOVE", number);
     }

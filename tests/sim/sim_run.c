@@ -23,6 +23,7 @@
 #include "sim/sim_damage.h"
 #include "sim/sim_ledger.h"
 #include "sim/sim_mixed.h"
+#include "sim/sim_priorities.h"
 #include "sim/sim_recorder.h"
 #include "sim/sim_retrier.h"
 #include "sim/sim_typed.h"
@@ -211,6 +212,8 @@ static void draw(struct run *run, uint64_t seed)
     options.outdated = sim_upgrade_init(&run->upgrade, &run->chaos, seed, options.nodes_count);
     if (run->clocks != SIM_CLOCKS_DRAWN) {
         sim_cuts_options(run->clocks, &options, &run->record);
+    } else {
+        sim_priorities_draw(seed, &options);
     }
     lab_open(&sim->lab, &options);
     sim_upgrade_begin(&run->upgrade);
@@ -427,6 +430,7 @@ static void run_calm(struct run *run)
         }
     }
     if (is_judged(run)) {
+        sim_priorities_check_end(&sim->lab);
         settle(sim);
     }
     if (is_judged(run)) {

@@ -147,6 +147,7 @@ EQUIVALENTS = {
     "QUORUM BACKUP END": ["-sync -psync", "-acl"],
     "QUORUM ADD node-1 nowhere": ["-sync -psync", "-acl", "-cluster", "-cluster|meet"],
     "QUORUM ADDRESSES nobody RAFT nowhere": ["-sync -psync", "-acl", "-cluster|meet"],
+    "QUORUM DEMOTE nobody": ["-cluster|forget"],
     "QUORUM PROMOTE nobody": ["-cluster|meet"],
     "QUORUM REMOVE nobody": ["-cluster|forget"],
     "QUORUM TRANSFER nobody": ["-failover", "-cluster|failover"],
@@ -196,6 +197,8 @@ ROUTES = [
     ("/cluster/members", None, ["-quorum|members"]),
     ("/cluster/add", {"nodeId": "node-1", "raftAddr": "127.0.0.1:1"}, ["-sync -psync", "-cluster"]),
     ("/cluster/remove", {"nodeId": "nobody"}, ["-quorum|remove", "-cluster|forget"]),
+    ("/cluster/demote", {"nodeId": "nobody"}, ["-quorum|demote", "-cluster|forget"]),
+    ("/cluster/promote", {"nodeId": "nobody"}, ["-quorum|promote", "-cluster|meet"]),
 ]
 
 # Routes that need no password. They tell nothing about keys or users.

@@ -1,4 +1,4 @@
-/* ctl_members.c -- quorumctl members, add, promote, remove, transfer and skip.
+/* ctl_members.c -- quorumctl members, add, promote, demote, remove, transfer and skip.
  *
  * Thin: each sends one QUORUM command, which any node takes and hands to the leader, and shows the
  * answer. What is refused, and why, is the leader's to say.
@@ -146,24 +146,30 @@ static enum ctl_exit run_add(const struct ctl_options *options)
                       : "added; it becomes a voter when it has caught up");
 }
 
-static enum ctl_exit run_remove(const struct ctl_options *options)
+static enum ctl_exit change_member(const struct ctl_options *options, const char *subcommand,
+                                   const char *done)
 {
     struct request request = {.count = 0};
     add_word(&request, "QUORUM");
-    add_word(&request, "REMOVE");
+    add_word(&request, subcommand);
     add_word(&request, options->arguments[0]);
     add_flag(&request, options, CTL_OPTION_FORCE, "FORCE");
-    return change(options, &request, "removed");
+    return change(options, &request, done);
+}
+
+static enum ctl_exit run_remove(const struct ctl_options *options)
+{
+    return change_member(options, "REMOVE", "removed");
 }
 
 static enum ctl_exit run_promote(const struct ctl_options *options)
 {
-    struct request request = {.count = 0};
-    add_word(&request, "QUORUM");
-    add_word(&request, "PROMOTE");
-    add_word(&request, options->arguments[0]);
-    add_flag(&request, options, CTL_OPTION_FORCE, "FORCE");
-    return change(options, &request, "promoted to voter");
+    return change_member(options, "PROMOTE", "promoted to voter");
+}
+
+static enum ctl_exit run_demote(const struct ctl_options *options)
+{
+    return change_member(options, "DEMOTE", "demoted to learner");
 }
 
 static enum ctl_exit run_transfer(const struct ctl_options *options)
@@ -266,12 +272,26 @@ const struct ctl_command ctl_command_promote = {
     .run = run_promote,
 };
 
+const struct ctl_command ctl_command_demote = {
+    .name = "demote",
+    .summary = "demote a voter to learner",
+    .usage = "NAME [--force] [-h HOST] [-p PORT] [-a PASSWORD]",
+    .help = "Makes the member NAME a learner. It keeps its data and its clients, but does not\n"
+            "vote or lead until you promote it. See docs/zones.md.\n" FORCE_HELP,
+    .exits = exits,
+    .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_FORCE),
+    .arguments_min = 1,
+    .arguments_max = 1,
+    .run = run_demote,
+};
+
 const struct ctl_command ctl_command_transfer = {
     .name = "transfer",
     .summary = "transfer leadership to another node",
     .usage = "[NAME] [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Transfers leadership to the voter NAME. Without NAME, the leader chooses the\n"
-            "best candidate. See docs/operations.md.\n",
+            "best candidate. If another voter has a higher leader-priority, leadership moves\n"
+            "there after one minute. See docs/operations.md and docs/zones.md.\n",
     .exits = exits,
     .options = CTL_OPTIONS_NODE,
     .arguments_max = 1,

@@ -10,12 +10,13 @@
 #include "cli/ctl_table.h"
 #include "cli/ctl_text.h"
 
-enum { NUMBER_BYTES = 24, COLUMNS_COUNT = 13, VERSION_BYTES = LIMIT_NODE_NAME_BYTES + 2 };
+enum { NUMBER_BYTES = 24, COLUMNS_COUNT = 15, VERSION_BYTES = LIMIT_NODE_NAME_BYTES + 2 };
+enum { ZONE_COLUMN = 2, PRIORITY_COLUMN = 3 };
 
 static const struct ctl_column columns[COLUMNS_COUNT] = {
-    {"NODE", false},   {"ROLE", false},  {"TERM", true},     {"LAST", true},     {"COMMIT", true},
-    {"APPLIED", true}, {"LAG", true},    {"SNAPSHOT", true}, {"VERSION", false}, {"RAFT", false},
-    {"HTTP", false},   {"REDIS", false}, {"ANSWER", false},
+    {"NODE", false},    {"ROLE", false},  {"ZONE", false},   {"PRIORITY", true}, {"TERM", true},
+    {"LAST", true},     {"COMMIT", true}, {"APPLIED", true}, {"LAG", true},      {"SNAPSHOT", true},
+    {"VERSION", false}, {"RAFT", false},  {"HTTP", false},   {"REDIS", false},   {"ANSWER", false},
 };
 
 static const char *number_text(uint64_t number, char out[NUMBER_BYTES])
@@ -40,11 +41,18 @@ static const char *version_of(const struct ctl_node *node, char out[VERSION_BYTE
     return text_or_dash(out);
 }
 
+static uint64_t priority_of(const struct ctl_member *member)
+{
+    return member->placement.is_known ? member->placement.priority : CTL_UNKNOWN;
+}
+
 static void add_node(struct ctl_table *table, const struct ctl_survey *survey,
                      const struct ctl_node *node)
 {
     const struct ctl_member *member = &node->member;
-    char text[6][NUMBER_BYTES];
+    char text[7][NUMBER_BYTES];
+    const char *zone = text_or_dash(member->placement.zone);
+    const char *priority = number_text(priority_of(member), text[6]);
     char version[VERSION_BYTES];
     char url[CTL_HTTP_TEXT_BYTES];
     const char *http = ctl_text_http(member->http, member->https, url);
@@ -55,13 +63,13 @@ static void add_node(struct ctl_table *table, const struct ctl_survey *survey,
         ctl_table_add(
             table, (const char *const[COLUMNS_COUNT]){
                        member->id, text_or_dash(node->role[0] == '\0' ? member->role : node->role),
-                       "-", "-", "-", "-", "-", "-", version_of(node, version),
+                       zone, priority, "-", "-", "-", "-", "-", "-", version_of(node, version),
                        text_or_dash(member->raft), http, text_or_dash(member->redis), answer});
         return;
     }
     ctl_table_add(table,
                   (const char *const[COLUMNS_COUNT]){
-                      text_or_dash(member->id), text_or_dash(node->role),
+                      text_or_dash(member->id), text_or_dash(node->role), zone, priority,
                       number_text(node->term, text[0]), number_text(node->last_index, text[1]),
                       number_text(node->commit_index, text[2]),
                       number_text(node->applied_index, text[3]),
@@ -115,6 +123,10 @@ static void print_table(const struct ctl_survey *survey)
     for (int i = 0; i < survey->nodes_count; i++) {
         add_node(table, survey, &survey->nodes[i]);
     }
+    if (!ctl_survey_has_placement(survey)) {
+        ctl_table_leave_out(table, ZONE_COLUMN);
+        ctl_table_leave_out(table, PRIORITY_COLUMN);
+    }
     ctl_table_write(table, &out);
     ctl_table_destroy(table);
     if (survey->leader < 0) {
@@ -151,6 +163,8 @@ static json_t *json_node(const struct ctl_survey *survey, const struct ctl_node 
                             member->role, "raft", member->raft, "http", member->http, "redis",
                             member->redis, "reachable", node->is_reachable);
     (void)json_object_set_new(out, "https", json_string(member->https));
+    (void)json_object_set_new(out, "availability_zone", json_string(member->placement.zone));
+    (void)json_object_set_new(out, "leader_priority", json_number(priority_of(member)));
     if (!node->is_reachable) {
         (void)json_object_set_new(out, "error", json_string(node->error));
         (void)json_object_set_new(out, "told", json_string(node->told));
@@ -227,6 +241,8 @@ const struct ctl_command ctl_command_status = {
             "  ROLE      leader, follower or candidate; learner or joining (cannot vote);\n"
             "            none (not a member); voter (not responding, so its current role is\n"
             "            unknown)\n"
+            "  ZONE      availability-zone; shown if any node has a zone or a priority\n"
+            "  PRIORITY  leader-priority; shown together with ZONE\n"
             "  LAST      last index in the node's Raft log\n"
             "  COMMIT    highest index that the node knows to be committed\n"
             "  APPLIED   highest index that the node has applied to its data\n"

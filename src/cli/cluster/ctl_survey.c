@@ -33,6 +33,11 @@ void ctl_survey_read_node(const char *info, struct ctl_node *node)
     node->level = ctl_info_number(info, "raft_level", CTL_UNKNOWN);
     (void)ctl_info_value(info, "raft_level_waits_for", node->level_waits_for,
                          sizeof(node->level_waits_for));
+    struct placement *placement = &node->member.placement;
+    placement->is_known = true;
+    placement->priority =
+        (uint32_t)ctl_info_number(info, "raft_leader_priority", PLACEMENT_PRIORITY_DEFAULT);
+    (void)ctl_info_value(info, "availability_zone", placement->zone, sizeof(placement->zone));
     node->is_disk_low = ctl_info_disk_is_low(info);
     node->term = ctl_info_number(info, "raft_term", CTL_UNKNOWN);
     node->last_index = ctl_info_number(info, "raft_last_index", CTL_UNKNOWN);
@@ -127,6 +132,18 @@ bool ctl_survey_is_well(const struct ctl_survey *survey)
 {
     return survey->leader >= 0 &&
            (survey->is_leader_told || 2 * survey->followers_of_it > survey->voters);
+}
+
+bool ctl_survey_has_placement(const struct ctl_survey *survey)
+{
+    for (int i = 0; i < survey->nodes_count; i++) {
+        const struct placement *placement = &survey->nodes[i].member.placement;
+        if (placement->zone[0] != '\0' ||
+            placement_priority(placement) != PLACEMENT_PRIORITY_DEFAULT) {
+            return true;
+        }
+    }
+    return false;
 }
 
 uint64_t ctl_survey_lag(const struct ctl_survey *survey, const struct ctl_node *node)

@@ -58,7 +58,7 @@ struct ctl_survey {
     bool is_leader_told;
 };
 
-/* Fills node from a node's INFO server, raft and persistence; member stays. */
+/* Fills node from a node's INFO server, raft and persistence; of member, only the placement. */
 void ctl_survey_read_node(const char *info, struct ctl_node *node);
 
 /* Finds leader, voters and followers_of_it, from nodes. */
@@ -73,6 +73,9 @@ void ctl_survey_hear_leader(struct ctl_survey *survey, const char *info);
 
 /* Whether there is a leader that a majority of the voters follows. */
 bool ctl_survey_is_well(const struct ctl_survey *survey);
+
+/* Whether any node has a zone, or a priority other than the default. */
+bool ctl_survey_has_placement(const struct ctl_survey *survey);
 
 /* Entries known to be committed that the node has not applied; CTL_UNKNOWN when it is not. */
 uint64_t ctl_survey_lag(const struct ctl_survey *survey, const struct ctl_node *node);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "cli/ctl_text.h"
+#include "cli/doctor/doctor_zones.h"
 
 enum {
     CLOCKS_APART_MS = 2000, /* as the alert QuorumClockOff has it */
@@ -208,6 +209,7 @@ void doctor_judge_cluster(const struct ctl_survey *survey, struct ctl_findings *
 {
     judge_versions(survey, out);
     judge_links(survey, out);
+    doctor_judge_zones(survey, out);
     judge_flushes(survey, out);
     judge_room(survey, out);
     judge_memory_limits(survey, out);

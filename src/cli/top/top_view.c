@@ -21,6 +21,8 @@ enum {
 enum {
     NODE,
     ROLE,
+    ZONE,
+    PRIORITY,
     TERM,
     LAG,
     COMMANDS,
@@ -35,15 +37,16 @@ enum {
 };
 
 static const struct ctl_column columns[COLUMNS_COUNT] = {
-    [NODE] = {"NODE", false},      [ROLE] = {"ROLE", false},      [TERM] = {"TERM", true},
-    [LAG] = {"LAG", true},         [COMMANDS] = {"CMDS/S", true}, [WRITES] = {"WRITES/S", true},
-    [CLIENTS] = {"CLIENTS", true}, [MEMORY] = {"MEMORY", true},   [FLUSH] = {"FLUSH", true},
-    [FREE] = {"DISK FREE", true},  [LOG] = {"LOG", true},         [SNAPSHOT] = {"SNAPSHOT", true},
+    [NODE] = {"NODE", false},        [ROLE] = {"ROLE", false},        [ZONE] = {"ZONE", false},
+    [PRIORITY] = {"PRIORITY", true}, [TERM] = {"TERM", true},         [LAG] = {"LAG", true},
+    [COMMANDS] = {"CMDS/S", true},   [WRITES] = {"WRITES/S", true},   [CLIENTS] = {"CLIENTS", true},
+    [MEMORY] = {"MEMORY", true},     [FLUSH] = {"FLUSH", true},       [FREE] = {"DISK FREE", true},
+    [LOG] = {"LOG", true},           [SNAPSHOT] = {"SNAPSHOT", true},
 };
 
 /* In a narrow window, the first goes first. */
-static const int leaving[] = {TERM, SNAPSHOT, LOG,   CLIENTS, MEMORY,
-                              FREE, WRITES,   FLUSH, LAG,     COMMANDS};
+static const int leaving[] = {TERM,   PRIORITY, SNAPSHOT, LOG,   ZONE, CLIENTS,
+                              MEMORY, FREE,     WRITES,   FLUSH, LAG,  COMMANDS};
 
 /* ---- Cells ---- */
 
@@ -103,6 +106,9 @@ static void add_node(const struct top_look *look, int at, struct ctl_table *tabl
     }
     cells[NODE] = node->member.id;
     cells[ROLE] = node->is_reachable ? node->role : "no answer";
+    const struct placement *placement = &node->member.placement;
+    cells[ZONE] = placement->zone[0] == '\0' ? "-" : placement->zone;
+    put_number(texts[PRIORITY], placement->is_known ? placement->priority : CTL_UNKNOWN);
     if (node->is_reachable) {
         put_number(texts[TERM], node->term);
         put_number(texts[LAG], ctl_survey_lag(&look->survey, node));
@@ -186,6 +192,10 @@ void top_view_write(const struct top_look *look, size_t width, struct buf *out)
     write_headline(look, width, out);
     for (int i = 0; i < look->survey.nodes_count; i++) {
         add_node(look, i, table);
+    }
+    if (!ctl_survey_has_placement(&look->survey)) {
+        ctl_table_leave_out(table, ZONE);
+        ctl_table_leave_out(table, PRIORITY);
     }
     if (width > 0) {
         ctl_table_fit(table, width, leaving, sizeof(leaving) / sizeof(leaving[0]));

@@ -10,6 +10,7 @@
 #include "client/node_commands.h"
 #include "client/stats/monitor.h"
 #include "command/acl/acl_users.h"
+#include "replica/leader_priority.h"
 
 #define WRONG_PASSWORD "WRONGPASS invalid username-password pair or user is disabled."
 
@@ -172,7 +173,9 @@ static void reply_hello(struct session *session)
 {
     struct reply *reply = &session->reply;
     bool has_role = session->kind != SESSION_SENTINEL;
-    reply_map(reply, has_role ? 7 : 6);
+    const struct replica *replica = session->executor->replica;
+    const char *zone = replica_placement(replica, replica_raft_status(replica)->id)->zone;
+    reply_map(reply, 6u + has_role + (zone[0] != '\0'));
     reply_bulk_string(reply, "server");
     reply_bulk_string(reply, "redis");
     reply_bulk_string(reply, "version");
@@ -189,6 +192,10 @@ static void reply_hello(struct session *session)
     }
     reply_bulk_string(reply, "modules");
     reply_array(reply, 0);
+    if (zone[0] != '\0') {
+        reply_bulk_string(reply, "availability_zone");
+        reply_bulk_string(reply, zone);
+    }
 }
 
 /* Finds the name, and the user with its password; false when an error was replied. */

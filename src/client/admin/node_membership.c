@@ -1,5 +1,5 @@
-/* node_membership.c -- QUORUM ADD, REMOVE, PROMOTE, ADDRESSES, TRANSFER, MEMBERS: operators change
- * the cluster on any node and hear what became of it.
+/* node_membership.c -- QUORUM ADD, REMOVE, PROMOTE, DEMOTE, ADDRESSES, TRANSFER and MEMBERS, with
+ * which operators change the cluster through any node.
  */
 #include <stdio.h>
 
@@ -7,6 +7,7 @@
 #include "base/number.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "replica/leader_priority.h"
 #include "replica/member_version.h"
 #include "replica/membership.h"
 
@@ -15,7 +16,7 @@
 static void reply_invalid(struct session *session, const struct peer_change *change,
                           const char *name)
 {
-    if (change->change.kind == RAFT_CHANGE_REMOVE) {
+    if (change->change.kind == RAFT_CHANGE_REMOVE || change->change.kind == RAFT_CHANGE_DEMOTE) {
         reply_error_format(&session->reply,
                            "LASTVOTER %s is the last voter, and without one nothing can be "
                            "decided: add or promote another member first",
@@ -268,6 +269,12 @@ enum execute_result node_quorum_promote(struct session *session, const struct sl
     return run_on_member(session, RAFT_CHANGE_PROMOTE, arguments, arguments_count);
 }
 
+enum execute_result node_quorum_demote(struct session *session, const struct slice *arguments,
+                                       uint32_t arguments_count)
+{
+    return run_on_member(session, RAFT_CHANGE_DEMOTE, arguments, arguments_count);
+}
+
 enum execute_result node_quorum_addresses(struct session *session, const struct slice *arguments,
                                           uint32_t arguments_count)
 {
@@ -319,7 +326,10 @@ static void reply_member(struct session *session, const struct raft_member *memb
     bool is_known = find_progress(replica, member->id, &match, &is_reachable);
     const struct peer_node_info *info = replica_peer_info(replica, member->id);
     bool has_https = info != NULL && info->https_address[0] != '\0';
-    reply_map(reply, has_https ? 10 : 9);
+    const struct placement *placement = replica_placement(replica, member->id);
+    bool has_zone = placement->zone[0] != '\0';
+    bool has_priority = placement_priority(placement) != PLACEMENT_PRIORITY_DEFAULT;
+    reply_map(reply, 9u + has_https + has_zone + has_priority);
     reply_bulk_string(reply, "id");
     reply_bulk_string(reply, replica_node_name(replica, member->id));
     reply_bulk_string(reply, "raft");
@@ -354,6 +364,14 @@ static void reply_member(struct session *session, const struct raft_member *memb
     if (has_https) {
         reply_bulk_string(reply, "https");
         reply_bulk_string(reply, info->https_address);
+    }
+    if (has_zone) {
+        reply_bulk_string(reply, "availability-zone");
+        reply_bulk_string(reply, placement->zone);
+    }
+    if (has_priority) {
+        reply_bulk_string(reply, "leader-priority");
+        reply_integer(reply, placement->priority);
     }
 }
 

@@ -6,7 +6,7 @@
  * so nobody need be redirected (MOVED), nor be refused keys of several slots; cluster-redirect has
  * followers send clients to the leader all the same, which saves writes a hop.
  *
- * While nobody leads, each node calls itself the master: it takes requests, and they are done as
+ * While nobody leads, each voter calls itself the master: it takes requests, and they are done as
  * soon as there is a leader. Replies as in Redis 7.0.
  */
 #include <stdio.h>
@@ -16,6 +16,7 @@
 #include "client/node_commands.h"
 #include "client/refusal.h"
 #include "command/command_keys.h"
+#include "replica/leader_priority.h"
 
 struct view {
     struct session *session;
@@ -23,11 +24,29 @@ struct view {
     const struct roster_node *master; /* NULL: this node is no member */
 };
 
+/* The master while no leader is known: this node, or a voter if this node is a learner. */
+static const struct roster_node *find_stand_in(const struct roster *roster)
+{
+    const struct roster_node *self = roster_self(roster);
+    const struct roster_node *voter = NULL;
+    if (self == NULL || self->member->role != RAFT_LEARNER) {
+        return self;
+    }
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const struct roster_node *node = &roster->nodes[i];
+        if (node->member->role == RAFT_VOTER && node->redis.port != 0 &&
+            (voter == NULL || (node->serves && !voter->serves))) {
+            voter = node;
+        }
+    }
+    return voter != NULL ? voter : self; /* only this node accepts Redis clients */
+}
+
 static void look(struct session *session, struct view *out)
 {
     out->session = session;
     roster_look(session->executor->replica, session->has_tls, &out->roster);
-    out->master = out->roster.leader != NULL ? out->roster.leader : roster_self(&out->roster);
+    out->master = out->roster.leader != NULL ? out->roster.leader : find_stand_in(&out->roster);
 }
 
 /* ---- The nodes, in the three forms that clients ask for ---- */
@@ -69,7 +88,8 @@ static void reply_slots(const struct view *view)
 static void reply_shards_node(const struct view *view, const struct roster_node *node)
 {
     struct reply *reply = &view->session->reply;
-    reply_map(reply, 7);
+    const char *zone = replica_placement(view->session->executor->replica, node->member->id)->zone;
+    reply_map(reply, zone[0] == '\0' ? 7 : 8);
     reply_bulk_string(reply, "id");
     reply_bulk_string(reply, node->id);
     reply_bulk_string(reply, view->session->has_tls ? "tls-port" : "port");
@@ -84,6 +104,10 @@ static void reply_shards_node(const struct view *view, const struct roster_node 
     reply_integer(reply, (int64_t)node->match_index);
     reply_bulk_string(reply, "health");
     reply_bulk_string(reply, node == view->master || node->serves ? "online" : "fail");
+    if (zone[0] != '\0') {
+        reply_bulk_string(reply, "availability-zone");
+        reply_bulk_string(reply, zone);
+    }
 }
 
 static void reply_shards(const struct view *view)

@@ -89,6 +89,15 @@ static uint32_t count_replicas(const struct roster *roster)
     return count;
 }
 
+static uint32_t count_voters(const struct roster *roster)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        count += roster->nodes[i].member->role == RAFT_VOTER;
+    }
+    return count;
+}
+
 void sentinel_tell_master(struct session *session, const struct roster *roster)
 {
     const struct executor *executor = session->executor;
@@ -98,7 +107,7 @@ void sentinel_tell_master(struct session *session, const struct roster *roster)
     put_number(&fields, "config-epoch", roster->term);
     put_number(&fields, "num-slaves", count_replicas(roster));
     put_number(&fields, "num-other-sentinels", count_sentinels(roster));
-    put_number(&fields, "quorum", roster->count / 2 + 1);
+    put_number(&fields, "quorum", count_voters(roster) / 2 + 1);
     put_number(&fields, "failover-timeout", replica_options(executor->replica)->request_timeout_ms);
     put_number(&fields, "parallel-syncs", count_replicas(roster));
     end(&fields);
@@ -126,7 +135,8 @@ static void tell_replica(struct session *session, const struct roster *roster,
     put(&fields, "master-link-status", node->serves && leader != NULL ? "ok" : "err");
     put(&fields, "master-host", leader == NULL ? "?" : leader->redis.host);
     put_number(&fields, "master-port", leader == NULL ? 0 : leader->redis.port);
-    put_number(&fields, "slave-priority", 100);
+    /* In Redis, 0 marks a replica that is never promoted. */
+    put_number(&fields, "slave-priority", node->member->role == RAFT_LEARNER ? 0 : 100);
     put_number(&fields, "slave-repl-offset", node->match_index);
     put_number(&fields, "replica-announced", 1);
     end(&fields);

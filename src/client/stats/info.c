@@ -17,6 +17,7 @@
 #include "kv/keyspace/keyspace_retries.h"
 #include "replica/figures.h"
 #include "replica/health.h"
+#include "replica/leader_priority.h"
 #include "replica/member_version.h"
 #include "replica/memory_guard.h"
 #include "replica/replicas_up.h"
@@ -72,6 +73,7 @@ static void server(struct info *info)
          (u64)facts->uptime_ms / 86400000);
     LINE("hz:10\r\nexecutable:%s\r\nconfig_file:%s\r\n", facts->executable, facts->config_file);
     LINE("quorum_commit:%s\r\n", version_commit());
+    LINE("availability_zone:%s\r\n", replica_placement(info->replica, info->figures.self)->zone);
 }
 
 static void clients(struct info *info)
@@ -324,8 +326,8 @@ static void link_to_leader(struct info *info)
     }
     LINE("slave_read_repl_offset:%llu\r\nslave_repl_offset:%llu\r\n",
          (u64)info->figures.raft.last_index, (u64)info->figures.applied_index);
-    LINE("slave_priority:100\r\nslave_read_only:0\r\nreplica_announced:1\r\n"
-         "connected_slaves:0\r\n");
+    LINE("slave_priority:%d\r\nslave_read_only:0\r\nreplica_announced:1\r\nconnected_slaves:0\r\n",
+         replica_member_role(replica, info->figures.self) == RAFT_LEARNER ? 0 : 100);
 }
 
 static void replication(struct info *info)
@@ -442,6 +444,13 @@ static void raft_nodes(struct info *info)
         if (told != NULL && told->https_address[0] != '\0') {
             LINE(",https=%s", told->https_address);
         }
+        const struct placement *placement = replica_placement(replica, member->id);
+        if (placement->zone[0] != '\0') {
+            LINE(",zone=%s", placement->zone);
+        }
+        if (placement_priority(placement) != PLACEMENT_PRIORITY_DEFAULT) {
+            LINE(",priority=%u", placement->priority);
+        }
         LINE(",version=%s\r\n", member_version_text(replica, member->id));
     }
 }
@@ -491,6 +500,8 @@ static void raft(struct info *info)
     LINE("raft_member_role:%s\r\nraft_configuration_index:%llu\r\nraft_disk_state:%s\r\n",
          self == NULL ? "none" : raft_member_role_text(self->role),
          (u64)status.raft.configuration_index, info->figures.is_disk_low ? "low" : "ok");
+    LINE("raft_leader_priority:%u\r\n",
+         placement_priority(replica_placement(info->replica, status.raft.id)));
     LINE("raft_level:%u\r\nraft_level_waits_for:%s\r\n",
          keyspace_level(replica_keyspace(info->replica)), member_version_awaited(info->replica));
     LINE("raft_clock_epoch_ms:%lld\r\nraft_clock_error_ms:%lld\r\n",

@@ -45,6 +45,13 @@ static void write_links(struct metrics *metrics)
         metrics_label_peer(metrics, rows[i].id);
         metric_text_value(text, rows[i].link.is_connected, METRIC_WHOLE);
     }
+    metric_text_begin(text, METRIC_GAUGE, "quorum_raft_peer_is_learner",
+                      "1 if the peer is a permanent learner.");
+    for (uint32_t i = 0; i < count; i++) {
+        metrics_label_peer(metrics, rows[i].id);
+        metric_text_value(text, replica_member_role(metrics->replica, rows[i].id) == RAFT_LEARNER,
+                          METRIC_WHOLE);
+    }
     metric_text_begin(text, METRIC_COUNTER, "quorum_raft_peer_sent_bytes_total",
                       "Bytes sent to the peer.");
     for (uint32_t i = 0; i < count; i++) {

@@ -1,6 +1,7 @@
 /* metrics_raft.c -- metrics of the cluster and its log, as this node sees them. */
 #include "base/level.h"
 #include "client/stats/metrics_internal.h"
+#include "replica/leader_priority.h"
 #include "replica/quarantine.h"
 #include "replica/wall_clocks.h"
 
@@ -32,6 +33,21 @@ static void write_members(struct metrics *metrics)
         text, "quorum_raft_failure_tolerance",
         "Further voters that can fail without loss of the majority. Only the leader reports it.",
         up - (voters / 2 + 1), METRIC_WHOLE);
+}
+
+static void write_placement(struct metrics *metrics)
+{
+    const struct placement *placement = replica_placement(metrics->replica, metrics->figures.self);
+    struct metric_text *text = &metrics->text;
+    metric_text_gauge(text, "quorum_raft_is_learner", "1 if this node is a permanent learner.",
+                      replica_member_role(metrics->replica, metrics->figures.self) == RAFT_LEARNER,
+                      METRIC_WHOLE);
+    metric_text_gauge(text, "quorum_raft_leader_priority", "The option leader-priority.",
+                      placement_priority(placement), METRIC_WHOLE);
+    metric_text_begin(text, METRIC_GAUGE, "quorum_zone_info",
+                      "Always 1. The label is the option availability-zone.");
+    metric_text_label(text, "availability_zone", placement->zone);
+    metric_text_value(text, 1, METRIC_WHOLE);
 }
 
 static void write_log(struct metrics *metrics)
@@ -92,6 +108,7 @@ void metrics_write_raft(struct metrics *metrics)
                         "Leader changes that this node has seen.", metrics->figures.leader_changes,
                         METRIC_WHOLE);
     write_members(metrics);
+    write_placement(metrics);
     write_log(metrics);
     write_proposals(metrics);
     metric_text_gauge(text, "quorum_raft_level", "Feature level of the cluster.",

@@ -176,6 +176,12 @@ SUBCOMMAND(QUORUM_CHANGES, "quorum", "changes", NODE, NO_HANDLER, -2, 0, 0, 0,
         .syntax = "[start=FROM place|AFTER place] [MATCH pattern:pattern] [DB index:integer] "
                   "[VALUES]",
         .summary = "Streams every change to a key, from now or from a position in the Raft log.")
+SUBCOMMAND(QUORUM_DEMOTE, "quorum", "demote", NODE, NO_HANDLER, -3, 0, 0, 0,
+        ADMIN | NOSCRIPT | ANYTIME,
+        .level = LEVEL_DEMOTE, .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
+        .tips = "nondeterministic_output",
+        .syntax = "id [FORCE]",
+        .summary = "Demotes a voter to a learner.")
 SUBCOMMAND(QUORUM_FORGET_SESSIONS, "quorum", "forget-sessions", WRITE,
            handle_quorum_forget_sessions, 2, 0, 0, 0, ADMIN | NOSCRIPT | STALE,
         .level = LEVEL_RETRY_BUDGET, .since = "7.0.15", .group = "cluster",

@@ -28,6 +28,8 @@ static const struct inputs {
     {http_health_ready, "", "", "", "verbose exclude"},
     {http_members_add, "nodeId raftAddr httpAddr redisAddr learner force", "", "redirect", ""},
     {http_members_remove, "nodeId force", "", "redirect", ""},
+    {http_members_promote, "nodeId force", "", "redirect", ""},
+    {http_members_demote, "nodeId force", "", "redirect", ""},
 };
 
 static const struct inputs *find_inputs(const struct http_route *route)

@@ -427,6 +427,8 @@ void http_metrics(struct http_request *request);
 void http_members_list(struct http_request *request);
 void http_members_add(struct http_request *request);
 void http_members_remove(struct http_request *request);
+void http_members_promote(struct http_request *request);
+void http_members_demote(struct http_request *request);
 
 /* What a member is called in answers: its name, else what the peer says, else address, else id in
  * digits (into spare, of LIMIT_NODE_NAME_BYTES). */
@@ -435,5 +437,8 @@ const char *http_member_name(const struct http_server *server, const struct raft
 /* Writes the version that a member last reported, or null. name is as in base/jsonw.h. */
 void http_member_put_version(const struct http_server *server, struct jsonw *json, const char *name,
                              uint64_t member);
+/* Writes a member's zone and leader priority, unless they have their defaults. */
+void http_member_put_placement(const struct http_server *server, struct jsonw *json,
+                               uint64_t member);
 
 #endif

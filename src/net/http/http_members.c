@@ -1,4 +1,4 @@
-/* http_members.c -- /cluster/members, and /cluster/add and /cluster/remove as commands. */
+/* http_members.c -- /cluster/members, and the routes that change the membership. */
 #include "base/assert.h"
 #include "net/http/http_internal.h"
 #include "replica/member_version.h"
@@ -73,6 +73,7 @@ static void put_details(const struct http_server *server, struct jsonw *json,
     } else {
         jsonw_null(json, "level");
     }
+    http_member_put_placement(server, json, member->id);
     jsonw_end_object(json);
 }
 
@@ -180,7 +181,7 @@ void http_members_add(struct http_request *request)
     http_command_execute(request);
 }
 
-void http_members_remove(struct http_request *request)
+static void change_member(struct http_request *request, struct slice subcommand)
 {
     struct slice node_id;
     bool is_forced;
@@ -193,9 +194,24 @@ void http_members_remove(struct http_request *request)
         http_reply_error(request, 400, "nodeId required");
         return;
     }
-    begin_command(request, SLICE_LITERAL("REMOVE"), node_id);
+    begin_command(request, subcommand, node_id);
     if (is_forced) {
         add_word(request, SLICE_LITERAL("FORCE"));
     }
     http_command_execute(request);
+}
+
+void http_members_remove(struct http_request *request)
+{
+    change_member(request, SLICE_LITERAL("REMOVE"));
+}
+
+void http_members_promote(struct http_request *request)
+{
+    change_member(request, SLICE_LITERAL("PROMOTE"));
+}
+
+void http_members_demote(struct http_request *request)
+{
+    change_member(request, SLICE_LITERAL("DEMOTE"));
 }

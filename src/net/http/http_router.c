@@ -32,6 +32,9 @@ static const struct http_route ROUTES[] = {
      http_members_list},
     {"/cluster/add", POST_ONLY, HTTP_GUARDED, BY_ITSELF, HTTP_BODY_OBJECT, http_members_add},
     {"/cluster/remove", POST_ONLY, HTTP_GUARDED, BY_ITSELF, HTTP_BODY_OBJECT, http_members_remove},
+    {"/cluster/promote", POST_ONLY, HTTP_GUARDED, BY_ITSELF, HTTP_BODY_OBJECT,
+     http_members_promote},
+    {"/cluster/demote", POST_ONLY, HTTP_GUARDED, BY_ITSELF, HTTP_BODY_OBJECT, http_members_demote},
     {"*", HTTP_OPTIONS, "OPTIONS", "use OPTIONS", HTTP_PUBLIC, BY_ITSELF, HTTP_BODY_NONE,
      answer_options},
 };

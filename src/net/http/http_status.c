@@ -4,6 +4,7 @@
 
 #include "base/version.h"
 #include "net/http/http_internal.h"
+#include "replica/leader_priority.h"
 #include "replica/member_version.h"
 #include "replica/quarantine.h"
 
@@ -156,6 +157,18 @@ void http_member_put_version(const struct http_server *server, struct jsonw *jso
     }
 }
 
+void http_member_put_placement(const struct http_server *server, struct jsonw *json,
+                               uint64_t member)
+{
+    const struct placement *placement = replica_placement(server->loop->replica, member);
+    if (placement->zone[0] != '\0') {
+        jsonw_text(json, "availabilityZone", placement->zone);
+    }
+    if (placement_priority(placement) != PLACEMENT_PRIORITY_DEFAULT) {
+        jsonw_uint(json, "leaderPriority", placement->priority);
+    }
+}
+
 void http_status_version(struct http_request *request)
 {
     struct replica_status status;
@@ -201,6 +214,7 @@ void http_status_status(struct http_request *request)
     jsonw_uint(&json, "level", status.level);
     jsonw_text(&json, "levelWaitsFor", member_version_awaited(replica));
     put_versions(server, &json);
+    http_member_put_placement(server, &json, status.raft.id);
     http_reply_end(request, &json, 200);
 }
 

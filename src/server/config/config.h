@@ -161,6 +161,9 @@ struct peer_node_info;
 /* Sets the fields of out that say where clients reach this node. */
 void config_announce_client_addresses(const struct config *config, struct peer_node_info *out);
 
+/* This node's zone and leader priority. */
+struct placement config_placement(const struct config *config);
+
 /* Frees all that config holds. */
 void config_deinit(struct config *config);
 

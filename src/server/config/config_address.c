@@ -53,6 +53,18 @@ bool config_check_name(struct slice value, struct buf *reason)
     return true;
 }
 
+bool config_check_zone(struct slice value, struct buf *reason)
+{
+    if (!placement_is_zone(value)) {
+        buf_append_format(reason,
+                          "a zone name has at most %d characters; use only letters, digits, '-', "
+                          "'_', '.' and '/'",
+                          PLACEMENT_ZONE_BYTES - 1);
+        return false;
+    }
+    return true;
+}
+
 /* The shape of host: what getaddrinfo could take. */
 static bool check_host(struct slice text, struct slice host, bool is_bracketed, struct buf *reason)
 {

@@ -528,6 +528,13 @@ struct replica_options config_replica_options(const struct config *config)
     return options;
 }
 
+struct placement config_placement(const struct config *config)
+{
+    struct placement placement = {.is_known = true, .priority = config->leader_priority};
+    (void)snprintf(placement.zone, sizeof(placement.zone), "%s", config->zone);
+    return placement;
+}
+
 /* What is wrong about joining, as far as it shows in the options. */
 static bool check_join(const struct config *config, struct buf *reason)
 {
@@ -570,6 +577,11 @@ bool config_resolve(struct config *config, struct buf *warnings, struct buf *rea
     if (is_joining(config) && config_is_set(config, "peers")) {
         buf_append_format(reason, "join and peers cannot both be set; use peers to bootstrap a new "
                                   "cluster, or join to add this node to a running one");
+        return false;
+    }
+    if (config->replica.joins_as_learner && !is_joining(config)) {
+        buf_append_format(reason, "learner needs join, because the nodes that bootstrap a cluster "
+                                  "are voters; use quorumctl demote to make a voter a learner");
         return false;
     }
     if (config_is_set(config, "port") && config->port == 0 && config_is_set(config, "redis")) {

@@ -43,6 +43,7 @@ enum config_flag {
     CONFIG_SEVERAL = 16, /* a STRING that may be several words of a line */
     CONFIG_IDLE = 32,    /* nothing depends on it */
     CONFIG_CLUSTER = 64, /* the cluster's: command/admin/cluster_options.h */
+    CONFIG_SWITCH = 128, /* on the command line, the flag alone means yes */
 };
 
 struct config_directive {
@@ -167,6 +168,7 @@ bool config_take_address(struct slice *list, struct slice *out);
  * connects to, or empty; an address to bind to; the origins of web pages; a value that may not be
  * empty. */
 bool config_check_name(struct slice value, struct buf *reason);
+bool config_check_zone(struct slice value, struct buf *reason);
 bool config_check_announced(struct slice value, struct buf *reason);
 /* The same, or "". */
 bool config_check_announced_if_any(struct slice value, struct buf *reason);

@@ -276,6 +276,10 @@ static bool take_value(struct flags *flags, const struct config_directive *direc
             break;
         }
     }
+    if (count == 0 && (directive->flags & CONFIG_SWITCH) != 0) {
+        buf_append_slice(value, SLICE_LITERAL("yes"));
+        return true;
+    }
     return count > 0;
 }
 

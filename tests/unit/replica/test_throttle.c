@@ -1,4 +1,6 @@
 /* test_throttle.c -- writes are taken more slowly while a save does not keep up, and only then. */
+#include <stdio.h>
+
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "unit/replica/snapshot_lab.h"
@@ -87,5 +89,19 @@ UNIT_TEST(replica_throttle, lets_nothing_wait_long_however_much_has_gathered)
     lab_run_for(&lab, 2000);
     CU_ASSERT_EQUAL(client.replies_count, 64);
     CU_ASSERT(delayed_ms(node) > 0);
+    snapshot_lab_close_with(&lab, &client);
+}
+
+UNIT_TEST(replica_throttle, does_not_hold_them_for_a_learner)
+{
+    struct lab_node *leader = snapshot_lab_open_with(&lab, &client, 3, 2);
+    struct lab_node *learner = lab_follower(&lab);
+    char words[32];
+    (void)snprintf(words, sizeof(words), "QUORUM DEMOTE node-%u", learner->number + 1);
+    lab_client_say(&client, words);
+    CU_ASSERT_EQUAL(lab_client_hear(&client, 100)[0], ':');
+    fill_log(learner);
+    CU_ASSERT(learner->replica->self_info.is_save_behind);
+    CU_ASSERT_EQUAL(delayed_ms(leader), 0);
     snapshot_lab_close_with(&lab, &client);
 }

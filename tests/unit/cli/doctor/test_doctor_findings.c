@@ -67,6 +67,35 @@ UNIT_TEST(doctor_findings, nodes_are_compared_only_with_those_that_answer)
     EXPECT_NO_TEXT(judged(), "...level...");
 }
 
+#define ZONE(name) "availability_zone:" name "\n"
+
+/* Judges the survey, in which the first voters nodes vote and the others are learners. */
+static const char *judged_with_voters(int voters)
+{
+    for (int i = 0; i < survey.nodes_count; i++) {
+        struct ctl_member *member = &survey.nodes[i].member;
+        (void)snprintf(member->role, sizeof(member->role), "%s", i < voters ? "voter" : "learner");
+    }
+    ctl_survey_judge(&survey);
+    return judged();
+}
+
+UNIT_TEST(doctor_findings, the_loss_of_a_zone_must_leave_a_majority)
+{
+    RECORD(ZONE("x"), ZONE("y"), ZONE("z"), ZONE("x"), ZONE(""));
+    EXPECT_TEXT(judged_with_voters(3), "...ok: the loss of any one zone...");
+    RECORD(ZONE("x"), ZONE("y"), ZONE("z"), ZONE("x"));
+    EXPECT_TEXT(judged_with_voters(4), "...warning: zone x holds 2 of 4 voters...three or more...");
+    RECORD(ZONE("x"), ZONE("y"), ZONE("y"));
+    EXPECT_TEXT(judged_with_voters(3), "...warning: zone y holds 2 of 3 voters...");
+    RECORD(ZONE("x"), ZONE("y"), ZONE(""));
+    EXPECT_TEXT(judged_with_voters(3), "...warning: c has no availability zone...");
+    RECORD(ZONE("x"), ZONE("y"), NULL);
+    EXPECT_NO_TEXT(judged_with_voters(3), "...zone...");
+    RECORD(ZONE(""), ZONE(""), ZONE(""), ZONE("x"));
+    EXPECT_NO_TEXT(judged_with_voters(3), "...zone...");
+}
+
 UNIT_TEST(doctor_findings, a_summary_names_the_worst_node_and_is_left_out_after_a_warning)
 {
     RECORD("tls_certificate_days_left:90\n", "tls_certificate_days_left:40\n",
