@@ -42,7 +42,8 @@ void raft_campaign_soon(struct raft *raft)
     uint64_t at_ms = raft->now_ms + (may_yield ? raft->timers.heartbeat_ms : 0);
     follow_contact(raft);
     raft->preference.skipped = TIMEOUTS_SKIPPED;
-    if (at_ms < raft->election_deadline_ms) {
+    /* Repeated requests must not postpone the campaign. */
+    if (!may_yield || at_ms < raft->election_deadline_ms) {
         raft->election_deadline_ms = at_ms;
     }
 }

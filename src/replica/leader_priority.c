@@ -56,7 +56,8 @@ static void review_self(struct replica *replica)
     struct peer_candidacy *own = &replica->self_info.candidacy;
     bool can_lead =
         replica->status.is_voter && replica_is_ready_itself(replica) && reaches_majority(replica);
-    if (can_lead != own->can_lead) {
+    /* Peers read can_lead only together with a placement. */
+    if (can_lead != own->can_lead && replica->self_info.placement.is_known) {
         own->can_lead = can_lead;
         announce_to_all(replica);
     }

@@ -60,6 +60,12 @@ static void restart(struct lab_node *node)
     lab_crash(node);
     lab_run_for(&lab, 1000);
     lab_start(node);
+    for (uint32_t i = 0; i < 3; i++) {
+        if (i != node->number) {
+            lab_begin_turn(&lab.nodes[i]);
+            replica_on_peer_connected(lab.nodes[i].replica, lab_id(node->number), LEVEL_LATEST);
+        }
+    }
 }
 
 static const char *ask_about(const char *subcommand, const struct lab_node *node)
@@ -118,7 +124,7 @@ UNIT_TEST(leader_priority, a_node_that_is_not_ready_does_not_get_it)
 UNIT_TEST(leader_priority, a_node_that_lags_does_not_get_it)
 {
     open_with(5, 100, 200, 100);
-    second->disk.delay_ms_min = second->disk.delay_ms_max = 2000;
+    second->disk.delay_ms_max = 4000;
     for (int i = 0; i < LONG_MS / 100; i++) {
         expect(&clients[first->number], "SET k v", "+OK\r\n");
         lab_run_for(&lab, 100);

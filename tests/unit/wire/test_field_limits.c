@@ -15,8 +15,14 @@ static struct bytes_reader reader_of(const struct buf *bytes, size_t size)
 
 UNIT_TEST(wire_field_limits, a_node_info_may_end_wherever_an_earlier_version_ends_it)
 {
-    static const size_t parts[] = {
-        24, 24, 8, 8 + LIMIT_ADDRESS_BYTES, 8, 32, LIMIT_ADDRESS_BYTES + 8};
+    static const size_t parts[] = {24,
+                                   24,
+                                   8,
+                                   8 + LIMIT_ADDRESS_BYTES,
+                                   8,
+                                   32,
+                                   LIMIT_ADDRESS_BYTES + 8,
+                                   40 + PLACEMENT_ZONE_BYTES};
     struct buf body = {0};
     peer_body_put_node_info(&body, &(struct peer_node_info){.told_more = true, .tls_port = 7});
     size_t size = PEER_BODY_NODE_INFO_BYTES;
@@ -31,6 +37,22 @@ UNIT_TEST(wire_field_limits, a_node_info_may_end_wherever_an_earlier_version_end
     }
     CU_ASSERT_EQUAL(size, buf_size(&body));
     buf_deinit(&body);
+}
+
+UNIT_TEST(wire_field_limits, a_zone_that_would_need_escaping_is_dropped)
+{
+    struct peer_node_info sent = {.told_more = true, .placement = {true, 5000, "eu/1-a_b.c"}};
+    for (int i = 0; i < 2; i++) {
+        struct buf body = {0};
+        struct peer_node_info info;
+        peer_body_put_node_info(&body, &sent);
+        struct bytes_reader reader = reader_of(&body, buf_size(&body));
+        CU_ASSERT_TRUE(peer_body_get_node_info(&reader, &info));
+        CU_ASSERT_STRING_EQUAL(info.placement.zone, i == 0 ? "eu/1-a_b.c" : "");
+        CU_ASSERT_EQUAL(info.placement.priority, PLACEMENT_PRIORITY_MAX);
+        sent.placement.zone[2] = ',';
+        buf_deinit(&body);
+    }
 }
 
 UNIT_TEST(wire_field_limits, a_body_that_lacks_its_last_field_is_refused)
