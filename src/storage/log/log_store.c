@@ -186,6 +186,7 @@ enum result log_store_open(const struct log_store_options *options, struct log_r
     store->stats.base_index = store->db.state.base_index;
     raft_db_make_failures_fatal(&store->db);
     log_kept_open(store, filled.keep_days);
+    log_spares_open(store);
     result = start_worker(store);
     if (result != RESULT_OK) {
         log_kept_close(store);

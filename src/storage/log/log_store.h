@@ -121,7 +121,7 @@ void log_store_reset(struct log_store *store, uint64_t index, uint64_t term);
  * What becomes of files that the log no longer begins in (kept_log.h), to be told about once a
  * second: from here on they are kept for so many days; 0: none is, and those that are kept stay.
  * If room is short, the oldest kept ones go at once. Returns whether there were any to go. Done in
- * the thread.
+ * the thread. These calls also pace the removal of spare WALs (log_store_spares.c).
  */
 bool log_store_keep(struct log_store *store, uint32_t days, bool is_room_short);
 

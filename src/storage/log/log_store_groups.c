@@ -241,7 +241,7 @@ static bool make_room(struct log_store *store)
     if (sqlite_file_wal_bytes(&store->db.file) > 0 && checkpoint(store) == RESULT_OK) {
         return true;
     }
-    if (log_kept_give_up(store)) {
+    if (log_spares_give_up(store) || log_kept_give_up(store)) {
         return true;
     }
     if (store->reserve != NULL && disk_reserve_release(store->reserve)) {
@@ -323,9 +323,9 @@ static bool keep_up(struct log_store *store)
 {
     checkpoint_if_due(store);
     log_kept_tend(store);
-    bool goes_on = false;
+    bool goes_on = log_spares_tend(store);
     if (next_is_due(store)) {
-        goes_on = prepare_next(store) == RESULT_OK;
+        goes_on = prepare_next(store) == RESULT_OK || goes_on;
     }
     if (raft_db_has_old_file(&store->db)) {
         enum result result = raft_db_remove_old_file(&store->db);

@@ -26,6 +26,18 @@ struct unit {
     struct raft_entry entries[];
 };
 
+/* How many calls of log_store_keep, one a second, make up the recent past. */
+enum { SPARES_WINDOW = 16 };
+
+/* Under the worker's mutex. */
+struct log_spares {
+    uint32_t number;                 /* of the file being written */
+    uint32_t count;                  /* of spare WALs */
+    uint32_t extra;                  /* the next raft_db.extra_spares */
+    uint32_t numbers[SPARES_WINDOW]; /* a ring of earlier values of number */
+    uint32_t oldest;                 /* position in that ring */
+};
+
 struct log_store {
     struct raft_db db;      /* the store thread's while it runs, as are the next five */
     uint64_t compact_index; /* the log may begin behind it */
@@ -54,6 +66,7 @@ struct log_store {
         uint64_t looked_at_us;  /* for those that are too old */
         bool is_due, is_urgent; /* the thread is to look; to remove some whatever their age */
     } keeping;                  /* under the worker's mutex, too */
+    struct log_spares spares;
     struct log_store_stats stats;
 };
 
@@ -74,6 +87,18 @@ void log_kept_close(struct log_store *store);
  * any, for the room they take. */
 void log_kept_tend(struct log_store *store);
 bool log_kept_give_up(struct log_store *store);
+
+/* ---- Spare WALs: log_store_spares.c ---- */
+
+/* In the loop thread: starts the count; adapts the number of spare WALs, once a second. */
+void log_spares_open(struct log_store *store);
+void log_spares_tick(struct log_store *store, bool is_room_short);
+
+/* In the store's thread: removes one needless spare WAL; returns whether it did. */
+bool log_spares_tend(struct log_store *store);
+
+/* In the store's thread, on a full disk: removes all extra ones; returns whether there were any. */
+bool log_spares_give_up(struct log_store *store);
 
 /* ---- Group commit: log_store_groups.c ---- */
 

@@ -80,6 +80,7 @@ void log_kept_close(struct log_store *store)
 
 bool log_store_keep(struct log_store *store, uint32_t days, bool is_room_short)
 {
+    log_spares_tick(store, is_room_short);
     uint64_t now_us = log_store_now_us();
     worker_lock(store->worker);
     bool has_any = store->keeping.count > 0;

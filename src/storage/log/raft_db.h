@@ -63,6 +63,9 @@ enum {
 
 enum { RAFT_DB_UNRECORDED_MAX = 64 };
 
+/* Spare WALs that are always kept: as many files as a snapshot of the default interval frees. */
+enum { RAFT_DB_SPARE_WALS = 6 };
+
 /* Full files that are open at a time, besides raft.db. */
 enum { RAFT_DB_FULL_OPEN_MAX = 8 };
 
@@ -123,6 +126,7 @@ struct raft_db {
     uint64_t full_uses;
     struct raft_db_next *next;         /* NULL: none is being prepared */
     struct raft_db_numbers spare_wals; /* of files that are gone */
+    uint32_t extra_spares;             /* allowed beyond RAFT_DB_SPARE_WALS */
     struct kept_log *kept;             /* takes the files that go; NULL: none does */
     /* The file that is written. */
     struct sqlite_file file;
@@ -319,6 +323,9 @@ void raft_db_go_on(struct raft_db *db);
  * WAL is kept for a later file, unless there are enough. RESULT_FULL: nothing has changed. */
 bool raft_db_has_old_file(const struct raft_db *db);
 MUST_CHECK enum result raft_db_remove_old_file(struct raft_db *db);
+
+/* Removes one spare WAL if there are more than allowed; returns whether it did. */
+bool raft_db_remove_extra_spare(struct raft_db *db);
 
 /* Ends the statements of the file that is written. */
 void raft_db_finalize(struct raft_db *db);

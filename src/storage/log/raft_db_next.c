@@ -5,9 +5,10 @@
  * a file says that the log goes on: until then the next one counts for nothing.
  *
  * A WAL that grows costs twice the flush, for the file system writes down its new length each time.
- * So those of files that are gone are used again: their header is overwritten first, which makes
- * their frames mean nothing to SQLite. Where there is none, zeros are written, as far as the caller
- * finds them worth it.
+ * So the WALs of deleted files are reused at their full length. The header is zeroed and flushed
+ * before the WAL gets its new name. SQLite then writes a header with 64 new random bits of salt,
+ * and accepts only frames that have this salt and continue the header's checksum, so the old frames
+ * never count. Without a spare WAL, zeros are written as far as the caller finds them worthwhile.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -30,7 +31,8 @@ enum {
     WAL_HEADER_BYTES = 32,
     FILL_BYTES = 512 * 1024, /* of zeros, in one step */
     PAGE_BYTES = 4096,
-    SPARE_WALS_MAX = 6, /* as many files as go behind one save of the usual size */
+    /* In wal_bytes_max: twice a full file. Only a huge transaction makes a longer WAL. */
+    REUSED_WAL_FACTOR = 8,
 };
 
 enum stage { STAGE_TABLES, STAGE_WAL, STAGE_CONNECT, STAGE_READY };
@@ -200,6 +202,17 @@ static enum result lengthen_wal(const struct raft_db *db, struct raft_db_next *n
     return write_zeros(path, (off_t)bytes, left < FILL_BYTES ? (size_t)left : FILL_BYTES);
 }
 
+/* SQLite truncates a WAL to this length at its first commit, so a reused one must fit in it. */
+static uint64_t wal_limit(const struct raft_db *db, const struct raft_db_next *next)
+{
+    char path[PATH_MAX];
+    raft_db_wal_path(db->directory, next->db.number, path);
+    uint64_t bytes = file_bytes(path);
+    uint64_t bytes_max = (uint64_t)next->wal_bytes_max * REUSED_WAL_FACTOR;
+    bytes = bytes < bytes_max ? bytes : bytes_max;
+    return bytes > next->wal_bytes_max ? bytes : next->wal_bytes_max;
+}
+
 /* The first transaction makes the WAL that of this file. */
 static enum result connect_next(struct raft_db *db, struct raft_db_next *next)
 {
@@ -211,7 +224,7 @@ static enum result connect_next(struct raft_db *db, struct raft_db_next *next)
     new->file.failures_are_fatal = true;
     enum result result = sqlite_file_connect(&new->file);
     if (result == RESULT_OK) {
-        result = sqlite_file_configure_new(&new->file, next->wal_bytes_max);
+        result = sqlite_file_configure_new(&new->file, wal_limit(db, next));
     }
     if (result == RESULT_OK) {
         result =
@@ -346,11 +359,23 @@ static void keep_wal(struct raft_db *db, uint32_t number)
 {
     char path[PATH_MAX];
     raft_db_wal_path(db->directory, number, path);
-    if (db->spare_wals.count < SPARE_WALS_MAX && !has_other_name(path)) {
+    if (db->spare_wals.count < RAFT_DB_SPARE_WALS + db->extra_spares && !has_other_name(path)) {
         raft_db_numbers_add(&db->spare_wals, number);
     } else {
         remove_file(path);
     }
+}
+
+bool raft_db_remove_extra_spare(struct raft_db *db)
+{
+    char path[PATH_MAX];
+    struct raft_db_numbers *spare = &db->spare_wals;
+    if (spare->count <= RAFT_DB_SPARE_WALS + db->extra_spares) {
+        return false;
+    }
+    raft_db_wal_path(db->directory, spare->numbers[--spare->count], path);
+    remove_file(path);
+    return true;
 }
 
 static void keep_file(struct raft_db *db, uint32_t number)

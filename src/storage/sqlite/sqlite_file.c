@@ -413,7 +413,7 @@ enum result sqlite_file_configure(struct sqlite_file *file, uint32_t wal_bytes_m
     return result == RESULT_OK ? sqlite_file_configure_new(file, wal_bytes_max) : result;
 }
 
-enum result sqlite_file_configure_new(struct sqlite_file *file, uint32_t wal_bytes_max)
+enum result sqlite_file_configure_new(struct sqlite_file *file, uint64_t wal_bytes_max)
 {
     file->is_writer = true;
     enum result result = RESULT_OK;
@@ -421,8 +421,8 @@ enum result sqlite_file_configure_new(struct sqlite_file *file, uint32_t wal_byt
         result = sqlite_file_set_pragma(file, &pragmas[i]);
     }
     /* One large transaction may outgrow the limit; the file shrinks at the next restart of it. */
-    char limit[16];
-    (void)snprintf(limit, sizeof(limit), "%u", wal_bytes_max);
+    char limit[PRAGMA_VALUE_BYTES];
+    (void)snprintf(limit, sizeof(limit), "%llu", (unsigned long long)wal_bytes_max);
     struct sqlite_file_pragma size_limit = {"journal_size_limit", limit, limit};
     if (result == RESULT_OK) {
         result = sqlite_file_set_pragma(file, &size_limit);

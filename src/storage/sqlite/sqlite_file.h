@@ -56,7 +56,7 @@ MUST_CHECK enum result sqlite_file_set_pragma(struct sqlite_file *file,
 MUST_CHECK enum result sqlite_file_configure(struct sqlite_file *file, uint32_t wal_bytes_max);
 
 /* The same for a file whose WAL holds nothing yet, and need not be written again first. */
-MUST_CHECK enum result sqlite_file_configure_new(struct sqlite_file *file, uint32_t wal_bytes_max);
+MUST_CHECK enum result sqlite_file_configure_new(struct sqlite_file *file, uint64_t wal_bytes_max);
 
 /* Gives an open file to another struct; from is as zeroed afterwards. */
 void sqlite_file_move(struct sqlite_file *to, struct sqlite_file *from);

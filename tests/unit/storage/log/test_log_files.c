@@ -2,11 +2,13 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "lib/unit.h"
 #include "storage/file/file_copy.h"
+#include "storage/log/log_store_internal.h"
 #include "storage/offline/offline.h"
 #include "storage/sqlite/sqlite_file.h"
 #include "unit/storage/fixture.h"
@@ -247,6 +249,106 @@ UNIT_TEST(log_files, a_wal_that_is_being_copied_is_not_reused)
     CU_ASSERT_EQUAL(memcmp(before, after, sizeof(before)), 0);
     (void)close(reader);
     fixture_deinit(&fixture);
+}
+
+/* Opens the WAL of the third file after it has been reused for a later one. */
+static int reuse_a_wal(struct fixture *fixture, off_t *bytes_before)
+{
+    struct stat before;
+    struct stat status = {0};
+    char name[32];
+    CU_ASSERT_EQUAL_FATAL(stat(fixture_path(fixture, "raft.db.3-wal"), &before), 0);
+    *bytes_before = before.st_size;
+    log_store_compact(fixture->store, ENTRIES / 2);
+    CU_ASSERT(goes_away(fixture, "raft.db.3"));
+    while (exists(fixture, "raft.db.3-wal") && fixture->last_index < 3 * ENTRIES) {
+        write_from(fixture, fixture->last_index + 1, fixture->last_index + 1);
+    }
+    write_from(fixture, fixture->last_index + 1, fixture->last_index + 4);
+    for (int number = 4; number < ENTRIES && status.st_ino != before.st_ino; number++) {
+        (void)snprintf(name, sizeof(name), "raft.db.%d-wal", number);
+        (void)stat(fixture_path(fixture, name), &status);
+    }
+    CU_ASSERT_EQUAL_FATAL(status.st_ino, before.st_ino);
+    return open(fixture_path(fixture, name), O_RDONLY);
+}
+
+UNIT_TEST(log_files, a_reused_wal_keeps_its_length)
+{
+    struct fixture fixture;
+    off_t bytes = 0;
+    open_filled(&fixture);
+    int wal = reuse_a_wal(&fixture, &bytes);
+    CU_ASSERT(bytes > WAL_BYTES);
+    CU_ASSERT(lseek(wal, 0, SEEK_END) >= bytes);
+    (void)close(wal);
+    fixture_deinit(&fixture);
+}
+
+static int count_spare_wals(const struct fixture *fixture)
+{
+    int count = 0;
+    for (int number = 1; number < ENTRIES; number++) {
+        char name[32];
+        (void)snprintf(name, sizeof(name), "raft.db.%d", number);
+        bool has_file = exists(fixture, name);
+        (void)snprintf(name, sizeof(name), "raft.db.%d-wal", number);
+        count += !has_file && exists(fixture, name);
+    }
+    return count;
+}
+
+UNIT_TEST(log_files, extra_spare_wals_go_when_the_load_ends_or_space_is_short)
+{
+    struct timespec pause = {.tv_nsec = POLL_MICROSECONDS * 1000};
+    for (int is_short = 0; is_short <= 1; is_short++) {
+        struct fixture fixture;
+        open_filled(&fixture);
+        write_from(&fixture, ENTRIES + 1, 2 * ENTRIES);
+        (void)log_store_keep(fixture.store, 0, false);
+        log_store_compact(fixture.store, 2 * ENTRIES - 1);
+        CU_ASSERT(goes_away(&fixture, "raft.db.12"));
+        CU_ASSERT(count_spare_wals(&fixture) >= 11);
+        for (int second = 0; second < (is_short ? 1 : 2 * SPARES_WINDOW); second++) {
+            (void)log_store_keep(fixture.store, 0, is_short);
+        }
+        for (int i = 0; i < POLLS_MAX && count_spare_wals(&fixture) > RAFT_DB_SPARE_WALS; i++) {
+            (void)nanosleep(&pause, NULL);
+        }
+        CU_ASSERT(count_spare_wals(&fixture) <= RAFT_DB_SPARE_WALS);
+        fixture_deinit(&fixture);
+    }
+}
+
+static uint64_t last_index_before_kill;
+
+static void reuse_wals_and_die(struct fixture *fixture)
+{
+    if (fixture_open(fixture) != RESULT_OK) {
+        _exit(1);
+    }
+    write_from(fixture, 1, ENTRIES / 2);
+    log_store_compact(fixture->store, ENTRIES / 2 - 1);
+    (void)goes_away(fixture, "raft.db.3");
+    write_from(fixture, ENTRIES / 2 + 1, last_index_before_kill);
+    _exit(0);
+}
+
+/* The kills fall at the start, in the middle and at the end of a reused WAL. */
+UNIT_TEST(log_files, old_frames_in_a_reused_wal_are_ignored_after_a_kill)
+{
+    for (uint64_t more = 20; more < 32; more += 2) {
+        struct fixture fixture;
+        char messages[1024];
+        fixture_init(&fixture);
+        fixture.options.wal_bytes_max = WAL_BYTES;
+        last_index_before_kill = ENTRIES / 2 + more;
+        CU_ASSERT_EQUAL(fixture_in_child(&fixture, reuse_wals_and_die, messages, sizeof(messages)),
+                        0);
+        CU_ASSERT_EQUAL_FATAL(fixture_open(&fixture), RESULT_OK);
+        CU_ASSERT(holds(&fixture, ENTRIES / 2 - 1, last_index_before_kill));
+        fixture_deinit(&fixture);
+    }
 }
 
 /* A full file still has the rows that a truncation has cut off. */
