@@ -413,8 +413,12 @@ OPTION(server, wal_max_bytes, BYTES, "wal-max-bytes", "4mb", raft, "BYTES",
        RANGE(64 * KB, 1 * GB))
 
 OPTION(snapshot, log_bytes, BYTES, "snapshot-log-bytes", "64mb", snapshots, "BYTES",
-       "take a snapshot when the Raft log has grown by this size",
+       "take a snapshot when the Raft log has grown by this size; see also snapshot-log-percentage",
        RANGE(64 * KB, 1024 * GB), .flags = CONFIG_MUTABLE)
+OPTION(snapshot, log_percentage, INTEGER, "snapshot-log-percentage", NULL, snapshots, "PERCENT",
+       "under heavy load, let the Raft log grow to this percentage of the data size before a "
+       "snapshot (default: 800, or 0 if snapshot-log-bytes is set)",
+       RANGE(0, 10000), .flags = CONFIG_MUTABLE)
 OPTION(snapshot, log_entries, LONG, "snapshot-entries", "100000", snapshots, "N",
        "take a snapshot when the Raft log has grown by this many entries",
        RANGE(1, UINT32_MAX), .flags = CONFIG_MUTABLE)

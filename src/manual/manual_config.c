@@ -143,9 +143,12 @@ static void read_line(struct reading *reading, struct slice line, struct slice r
     struct slice text =
         is_comment && line.size > 2 ? slice_of(line.bytes + 2, line.size - 2) : line;
     const struct config_directive *directive = option_of(text);
-    /* An option whose default depends on others stands in the last line of its comment. */
-    bool is_open = directive != NULL && directive->default_text == NULL &&
-                   (rest.size == 0 || rest.bytes[0] == '\n');
+    /* An option is the last line of its comment if its default depends on other options, or if
+     * setting it changes another option's default. */
+    bool is_open =
+        directive != NULL &&
+        (directive->default_text == NULL || strcmp(directive->name, "snapshot-log-bytes") == 0) &&
+        (rest.size == 0 || rest.bytes[0] == '\n');
     if (line.size == 0) {
         end_block(reading);
     } else if (line.size > 2 && is_comment && line.bytes[1] == '#') {

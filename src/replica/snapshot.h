@@ -12,6 +12,7 @@
 #include "kv/keyspace/keyspace_snapshot.h"
 #include "replica/replica.h"
 #include "replica/replicated_state.h"
+#include "replica/snapshot_schedule.h"
 
 /* ---- Restoring: restore.c ---- */
 
@@ -45,6 +46,7 @@ struct trail {
 
 struct snapshot_save {
     enum save_phase phase;
+    struct snapshot_schedule schedule;
     bool is_wanted;                 /* somebody asked for one */
     struct replica_state_meta meta; /* of the one under way */
     struct buf replica_state;       /* its bytes */
@@ -65,6 +67,7 @@ struct snapshot_save {
     int64_t took_ms; /* -1: none was made since the start */
     uint64_t saved_mutations;
     uint64_t saved_log_bytes;
+    uint64_t saved_ms; /* when it began, or was loaded */
 
     struct histogram durations_ms;
     uint64_t saves;    /* since the start */
@@ -90,6 +93,9 @@ void snapshot_save_start_from(struct replica *replica, uint64_t index, uint64_t 
 
 /* Counts entries that the log holds and the state has, at the start of the node. */
 void snapshot_save_count_log(struct replica *replica);
+
+/* Reports what the node can spare for a longer snapshot interval; call it about once a second. */
+void snapshot_save_set_resources(struct replica *replica, struct schedule_resources resources);
 
 /* An entry was applied. */
 void snapshot_save_note_applied(struct replica *replica, const struct raft_entry *entry);

@@ -101,7 +101,12 @@ void replica_on_log_read(struct replica *replica, const struct raft_entry *entri
     }
 }
 
-void snapshot_save_note_applied(struct replica *replica, const struct raft_entry *entry)
+static struct schedule_point point_at(const struct replica *replica, uint64_t index)
+{
+    return (struct schedule_point){index, replica->save.log_bytes, replica->now_ms};
+}
+
+static void count_entry(struct replica *replica, const struct raft_entry *entry)
 {
     struct snapshot_save *save = &replica->save;
     save->log_bytes += entry_bytes(entry);
@@ -109,6 +114,12 @@ void snapshot_save_note_applied(struct replica *replica, const struct raft_entry
     trail_add(replica, &save->held, entry, held_bytes_max(replica));
     trail_add(replica, &save->recent, entry, replica->options.snapshot.memory_bytes);
     drop_payloads(replica);
+}
+
+void snapshot_save_note_applied(struct replica *replica, const struct raft_entry *entry)
+{
+    count_entry(replica, entry);
+    schedule_note_applied(&replica->save.schedule, point_at(replica, entry->index), entry->term);
 }
 
 void snapshot_save_count_log(struct replica *replica)
@@ -120,8 +131,9 @@ void snapshot_save_count_log(struct replica *replica)
     save->recent = save->trailing;
     save->dropped_index = first_index - 1;
     for (uint64_t index = first_index; index <= replica->applied_index; index++) {
-        snapshot_save_note_applied(replica, raft_entry_at(replica->raft, index));
+        count_entry(replica, raft_entry_at(replica->raft, index));
     }
+    save->schedule.has_anchor = false; /* a restart continues this node's own intervals */
     save->saved_log_bytes = save->log_bytes;
 }
 
@@ -176,30 +188,34 @@ static bool compact_some(struct replica *replica)
 
 /* ---- Begin ---- */
 
-/* What is left of a limit for this node: up to three eighths less than all, by its place among the
- * members, so that the nodes of a cluster do not all come to the end of a snapshot at once. */
-static uint64_t own_share(const struct replica *replica, uint64_t limit)
+void snapshot_save_set_resources(struct replica *replica, struct schedule_resources resources)
 {
-    const struct raft_configuration *configuration = &replica->applied_configuration;
-    uint64_t place = 0;
-    for (uint32_t i = 0; i < configuration->members_count; i++) {
-        place += configuration->members[i].id < replica->self;
-    }
-    return limit - limit / 8 * (place % 4);
+    replica->save.schedule.resources = resources;
 }
 
-static bool save_is_due(const struct replica *replica)
+static bool is_scheduled(struct replica *replica)
+{
+    struct snapshot_save *save = &replica->save;
+    const struct raft_configuration *configuration = &replica->applied_configuration;
+    struct schedule_view view = {.options = &replica->options.snapshot,
+                                 .saved = {save->index, save->saved_log_bytes, save->saved_ms},
+                                 .now = point_at(replica, replica->applied_index),
+                                 .members_count = configuration->members_count};
+    for (uint32_t i = 0; i < configuration->members_count; i++) {
+        view.position += configuration->members[i].id < replica->self;
+    }
+    return schedule_take_due(&save->schedule, &view);
+}
+
+static bool save_is_due(struct replica *replica)
 {
     const struct snapshot_save *save = &replica->save;
-    const struct replica_snapshot_options *options = &replica->options.snapshot;
     if (save->phase != SAVE_IDLE || replica->applied_index <= save->index ||
         snapshot_receive_holds_apply(replica) || replica->now_ms < save->retry_at_ms ||
         !keyspace_snapshot_may_begin(replica->keyspace) || skips_are_ahead(replica)) {
         return false;
     }
-    return save->is_wanted ||
-           save->log_bytes - save->saved_log_bytes >= own_share(replica, options->log_bytes) ||
-           replica->applied_index - save->index >= own_share(replica, options->log_entries);
+    return save->is_wanted || is_scheduled(replica);
 }
 
 /* What somebody asked for is not delayed. */
@@ -222,8 +238,9 @@ static bool is_ahead_of_pace(const struct replica *replica)
     const struct snapshot_save *save = &replica->save;
     const struct replica_snapshot_options *options = &replica->options.snapshot;
     uint64_t elapsed_ms = replica->now_ms - save->begun_ms;
+    uint64_t interval_bytes = schedule_running_bytes(&save->schedule, options);
     bool grows_fast =
-        save->log_bytes - save->begun_log_bytes >= options->log_bytes / PACE_DIVISOR ||
+        save->log_bytes - save->begun_log_bytes >= interval_bytes / PACE_DIVISOR ||
         replica->applied_index - save->meta.index >= options->log_entries / PACE_DIVISOR;
     return elapsed_ms < save->pace_ms && !grows_fast && save->steps < save->steps_expected &&
            save->steps * save->pace_ms > elapsed_ms * save->steps_expected;
@@ -253,6 +270,10 @@ static void begin(struct replica *replica)
     save->begun_mutations = stats.mutations;
     save->begun_log_bytes = save->log_bytes;
     set_pace(replica);
+    schedule_note_begun(&save->schedule);
+    if (save->is_wanted) { /* an operator may have asked every member */
+        schedule_anchor(&save->schedule, point_at(replica, replica->applied_index));
+    }
     save->begun_ms = replica->now_ms;
     save->is_wanted = false;
     save->phase = SAVE_ENCODING;
@@ -322,6 +343,8 @@ bool snapshot_save_turn(struct replica *replica)
     if (snapshot_receive_holds_apply(replica)) {
         return has_more; /* state.db is being replaced: what was begun there is gone */
     }
+    schedule_resize(&save->schedule, &replica->options.snapshot,
+                    keyspace_lasting_bytes(replica->keyspace));
     if (save_is_due(replica)) {
         begin(replica);
     }
@@ -387,6 +410,7 @@ void replica_on_state_saved(struct replica *replica, uint64_t index)
     save->saves++;
     save->saved_mutations = save->begun_mutations;
     save->saved_log_bytes = save->begun_log_bytes;
+    save->saved_ms = save->begun_ms;
     save->took_ms = (int64_t)(replica->now_ms - save->begun_ms);
     histogram_add(&save->durations_ms, replica->now_ms - save->begun_ms);
     note_saved(replica, index, save->meta.term);
@@ -444,6 +468,9 @@ void snapshot_save_start_from(struct replica *replica, uint64_t index, uint64_t 
     keyspace_get_stats(replica->keyspace, &stats);
     save->saved_mutations = stats.mutations;
     save->saved_log_bytes = save->log_bytes;
+    save->saved_ms = replica->now_ms;
+    save->schedule.term = term;
+    schedule_anchor(&save->schedule, point_at(replica, index));
     save->trailing = (struct trail){index, 0};
     save->held = save->trailing;
     save->recent = save->trailing;
@@ -457,6 +484,8 @@ void snapshot_save_init(struct replica *replica)
 {
     struct snapshot_save *save = &replica->save;
     save->took_ms = -1;
+    save->saved_ms = replica->now_ms;
+    save->schedule.interval_bytes = replica->options.snapshot.log_bytes;
     save->retry_wait_ms = RETRY_MS;
     save->saved_wall_ms = replica->wall_ms;
 }

@@ -5,18 +5,18 @@
 #include "replica/replica_internal.h"
 
 enum {
-    /* Of snapshot-log-bytes. A save begins at 4 quarters at the latest, and hurries from 6 on. */
+    /* Of the snapshot interval. A save begins at 4 quarters at the latest, and hurries from 6. */
     OVERLONG_QUARTERS = 7,
-    RATE_QUARTERS = 1, /* a second */
+    RATE_QUARTERS = 1, /* of snapshot-log-bytes, a second */
     QUEUES_A_SECOND = 2,
     DELAY_US_MAX = 100 * 1000,
     IN_STEP_ENTRIES = 256,
 };
 
-static uint64_t quarters_bytes(const struct replica *replica, uint64_t quarters)
+static uint64_t quarters_bytes(const struct replica *replica, uint64_t whole, uint64_t quarters)
 {
     const struct replica_snapshot_options *options = &replica->options.snapshot;
-    uint64_t bytes = options->log_bytes / 4 * quarters;
+    uint64_t bytes = whole / 4 * quarters;
     return bytes > options->throttle_bytes ? bytes : options->throttle_bytes;
 }
 
@@ -24,8 +24,10 @@ static uint64_t quarters_bytes(const struct replica *replica, uint64_t quarters)
 static bool is_save_behind(const struct replica *replica)
 {
     const struct snapshot_save *save = &replica->save;
+    uint64_t interval_bytes = schedule_running_bytes(&save->schedule, &replica->options.snapshot);
     return save->phase != SAVE_IDLE && !save->has_failed &&
-           save->log_bytes - save->saved_log_bytes > quarters_bytes(replica, OVERLONG_QUARTERS);
+           save->log_bytes - save->saved_log_bytes >
+               quarters_bytes(replica, interval_bytes, OVERLONG_QUARTERS);
 }
 
 static bool is_follower_behind(const struct replica *replica)
@@ -65,7 +67,7 @@ void throttle_note_cut(struct replica *replica, uint64_t bytes)
     if (!throttle->is_on) {
         return;
     }
-    uint64_t rate = quarters_bytes(replica, RATE_QUARTERS);
+    uint64_t rate = quarters_bytes(replica, replica->options.snapshot.log_bytes, RATE_QUARTERS);
     uint64_t needed = (replica->batches.bytes + replica->inbox.bytes) * QUEUES_A_SECOND;
     uint64_t delay_us = bytes * 1000000 / (needed > rate ? needed : rate);
     delay_us = delay_us < DELAY_US_MAX ? delay_us : DELAY_US_MAX;

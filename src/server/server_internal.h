@@ -174,6 +174,8 @@ void server_memory_watch(struct server *server);
 /* The host's purge_memory (replica/host.h). */
 void server_memory_purge(void *context);
 void server_memory_fit_options(const struct server *server, struct replica_options *options);
+/* Reports to the replica how much memory and disk space a longer snapshot interval may use. */
+void server_memory_fit_interval(struct server *server);
 
 /* server_disk.c: room on the disk, looked at once a second, and its speed, some times a second; and
  * what follows from them. */

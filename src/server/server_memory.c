@@ -4,6 +4,7 @@
 #include "base/logger.h"
 #include "base/queue_memory.h"
 #include "base/slab.h"
+#include "replica/snapshot.h"
 #include "server/memory_limit.h"
 #include "server/server_internal.h"
 #include "server/server_options.h"
@@ -67,6 +68,16 @@ void server_memory_fit_options(const struct server *server, struct replica_optio
     if (usable_bytes != 0 && snapshot->memory_bytes > usable_bytes / LOG_MEMORY_DIVISOR) {
         snapshot->memory_bytes = usable_bytes / LOG_MEMORY_DIVISOR;
     }
+}
+
+void server_memory_fit_interval(struct server *server)
+{
+    const struct disk_space *space = &server->disk_space;
+    uint64_t floor_bytes = server->config->disk_free_bytes_min;
+    struct schedule_resources resources = {
+        .memory_bytes = server->memory.usable_bytes / LOG_DIVISOR,
+        .disk_free_bytes = space->free_bytes > floor_bytes ? space->free_bytes - floor_bytes : 0};
+    snapshot_save_set_resources(server->loop.replica, resources);
 }
 
 static void release_queue_spares(void)

@@ -180,6 +180,7 @@ void lab_start(struct lab_node *node)
     uint64_t commit_index = prng_below(&lab->prng, 2) == 0 ? 0 : node->disk.commit_index;
     node->disk.incarnation += draw_incarnation_step(node);
     node->replica = create_replica(node, node->disk.incarnation, commit_index);
+    snapshot_save_set_resources(node->replica, (struct schedule_resources){UINT32_MAX, UINT32_MAX});
     if (node->disk.was_wiped && node->disk.known.members_count == 0) {
         replica_on_cluster_found(node->replica);
     }

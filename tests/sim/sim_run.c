@@ -102,6 +102,7 @@ static void draw_snapshots(struct run *run, struct lab_options *options)
     options->snapshot.log_bytes = 1000 + below(run, 1000000);
     options->snapshot.trailing_bytes = 1 + below(run, below(run, 2) == 0 ? 500 : 20000);
     options->snapshot.memory_bytes = 1 + options->snapshot.trailing_bytes / 3;
+    options->snapshot.log_percentage = (uint32_t)(options->snapshot.log_entries % 3) * 400;
     options->snapshot.step_items = 1 + (uint32_t)below(run, below(run, 3) == 0 ? 6 : 300);
     if (options->snapshot.step_items <= 2) { /* so slow that writes are held back for them */
         options->snapshot.log_bytes = 1000 + options->snapshot.log_bytes % 3000;

@@ -21,7 +21,6 @@ static void write_space(struct metrics *metrics)
 static void write_log(struct metrics *metrics)
 {
     const struct host_facts *facts = &metrics->facts;
-    const struct replica *replica = metrics->replica;
     const struct snapshot_save *save = metrics->figures.snapshot_save;
     struct metric_text *text = &metrics->text;
     metric_text_begin(text, METRIC_HISTOGRAM, "quorum_disk_wal_fsync_duration_seconds",
@@ -41,8 +40,8 @@ static void write_log(struct metrics *metrics)
                       "Bytes of Raft log since the last snapshot.",
                       (int64_t)(save->log_bytes - save->saved_log_bytes), METRIC_WHOLE);
     metric_text_gauge(text, "quorum_log_unsaved_max_bytes",
-                      "Bytes of Raft log that trigger the next snapshot (snapshot-log-bytes).",
-                      (int64_t)replica_options(replica)->snapshot.log_bytes, METRIC_WHOLE);
+                      "Bytes of Raft log that trigger the next snapshot at the latest.",
+                      (int64_t)save->schedule.interval_bytes, METRIC_WHOLE);
 }
 
 static void write_snapshots(struct metrics *metrics)

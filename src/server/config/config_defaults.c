@@ -408,8 +408,19 @@ static void resolve_announced(struct config *config)
     copy_text(self->redis_address, LIMIT_ADDRESS_BYTES, slice_of_string(config->announce_redis));
 }
 
+/* An explicit snapshot-log-bytes is an upper bound, unless the operator also asks for growth. */
+static void resolve_snapshot_growth(struct config *config)
+{
+    enum { LOG_PERCENTAGE_DEFAULT = 800 };
+    if (!config_is_set(config, "snapshot-log-percentage")) {
+        config->replica.snapshot.log_percentage =
+            config_is_set(config, "snapshot-log-bytes") ? 0 : LOG_PERCENTAGE_DEFAULT;
+    }
+}
+
 void config_derive_anew(struct config *config)
 {
+    resolve_snapshot_growth(config);
     if (!config_is_set(config, "announce-https")) {
         config->announce_https[0] = '\0';
         announce_https(config);
@@ -571,6 +582,7 @@ static bool check_users(const struct config *config, struct buf *reason)
 
 bool config_resolve(struct config *config, struct buf *warnings, struct buf *reason)
 {
+    resolve_snapshot_growth(config);
     if (!check_users(config, reason)) {
         return false;
     }

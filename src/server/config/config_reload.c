@@ -134,6 +134,11 @@ static bool has_new_value(const struct config_reload *reload, const struct confi
 {
     bool is_said = fresh->origins[i].source != CONFIG_FROM_DEFAULT ||
                    reload->read.origins[i].source != CONFIG_FROM_DEFAULT;
+    /* Setting this option, even to its default, changes the default of snapshot-log-percentage. */
+    if (config_table[i].offset == offsetof(struct config, replica.snapshot.log_bytes) &&
+        is_from_file(fresh, i) != is_from_file(&reload->read, i)) {
+        return true;
+    }
     return is_said && !config_value_is_same(&config_table[i], fresh, &reload->read);
 }
 
@@ -191,6 +196,12 @@ static bool tell_changes(struct config_reload *reload, const struct config *conf
     uint32_t waiting = 0;
     for (uint32_t i = 0; i < config_table_count; i++) {
         if (!has_new_value(reload, fresh, i)) {
+            if (config_table[i].offset ==
+                    offsetof(struct config, replica.snapshot.log_percentage) &&
+                !config_value_is_same(&config_table[i], config, next)) {
+                log_change(config, next, i, "");
+                changes++;
+            }
             continue;
         }
         if ((config_table[i].flags & CONFIG_MUTABLE) == 0) {

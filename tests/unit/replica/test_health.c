@@ -200,7 +200,7 @@ UNIT_TEST(health, a_node_is_not_ready_in_any_phase_of_a_snapshot_fetch)
     struct lab_node *leader = snapshot_lab_open_with(&lab, &clients[0], 3, 3);
     leader->state.padding_bytes = 2000000;
     struct lab_node *late = snapshot_lab_leave_behind(&lab, &clients[0]);
-    late->state.delay_ms_max = 20;
+    late->state.delay_ms_max = 100; /* a phase that takes 0 ms would not be seen */
     lab_network_heal(&lab.network);
     bool was_in[RECEIVE_INSTALLING + 1] = {false};
     for (int i = 0; i < 60000 && late->state.installs == 0; i++) {

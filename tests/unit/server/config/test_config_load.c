@@ -394,7 +394,10 @@ UNIT_TEST(config_load, the_manual_has_every_option_and_says_the_defaults)
         char open[80];
         (void)snprintf(set, sizeof(set), "\n%s ", config_table[i].name);
         (void)snprintf(open, sizeof(open), "\n# %s ", config_table[i].name);
-        const char *wanted = config_table[i].default_text == NULL ? open : set;
+        /* Setting snapshot-log-bytes would change the default of snapshot-log-percentage. */
+        bool is_open = config_table[i].default_text == NULL ||
+                       strcmp(config_table[i].name, "snapshot-log-bytes") == 0;
+        const char *wanted = is_open ? open : set;
         if (strstr(content, wanted) == NULL) {
             printf("conf/quorum.conf lacks %s\n", config_table[i].name);
             CU_FAIL("the manual lacks an option");

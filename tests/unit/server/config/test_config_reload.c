@@ -174,6 +174,20 @@ UNIT_TEST(config_reload, gives_what_is_gone_its_default_but_never_takes_the_pass
     finish(&node);
 }
 
+UNIT_TEST(config_reload, an_explicit_snapshot_interval_does_not_grow)
+{
+    struct node node;
+    begin(&node, "tcp-keepalive 9\nsnapshot-log-bytes 64mb\n");
+    CU_ASSERT_EQUAL(node.config.replica.snapshot.log_percentage, 0);
+    CU_ASSERT(reload(&node, "tcp-keepalive 9\n"));
+    CU_ASSERT_EQUAL(node.config.replica.snapshot.log_percentage, 800);
+    CU_ASSERT_FALSE(run(&node));
+    CU_ASSERT(reload(&node, "tcp-keepalive 9\nsnapshot-log-bytes 64mb\n"));
+    CU_ASSERT_EQUAL(node.config.replica.snapshot.log_percentage, 0);
+    expect_said(&node, "snapshot-log-percentage 0 (default), was 800");
+    finish(&node);
+}
+
 UNIT_TEST(config_reload, never_takes_the_secret_of_the_cluster_away)
 {
     struct node node;

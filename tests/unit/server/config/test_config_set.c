@@ -81,7 +81,12 @@ UNIT_TEST(config_set, changes_values)
     expect_set(&config, SET("client-output-buffer-limit", "normal 2mb 1mb 3"), "");
     CU_ASSERT_EQUAL(config.output_limits[CONFIG_NORMAL].hard_bytes, 2u << 20);
     CU_ASSERT_EQUAL(config.output_limits[CONFIG_PUBSUB].hard_bytes, 32u << 20);
+    CU_ASSERT_EQUAL(config.replica.snapshot.log_percentage, 800);
+    expect_set(&config, SET("snapshot-log-bytes", "67108864"), "");
+    CU_ASSERT_EQUAL(config.replica.snapshot.log_percentage, 0);
+    expect_set(&config, SET("snapshot-log-percentage", "100"), "");
     expect_set(&config, SET("snapshot-log-bytes", "1mb", "snapshot-entries", "9"), "");
+    CU_ASSERT_EQUAL(config.replica.snapshot.log_percentage, 100);
     CU_ASSERT_EQUAL(config.replica.snapshot.log_bytes, 1u << 20);
     expect_set(&config, SET("disk-free-min", "0", "slow-disk-ms", "50"), "");
     CU_ASSERT_EQUAL(config.slow_disk_ms, 50);
