@@ -214,7 +214,6 @@ static void want_peer(struct peer_net *net, const struct peer_net_peer *peer)
     struct peer_link *link = peer_net_find(net, peer->id);
     if (link != NULL) {
         peer_link_stay(link);
-        link->is_callback = false;
     }
     if (link != NULL && strcmp(link->address, peer->address) != 0) {
         peer_link_set_address(link, peer->address);
@@ -227,6 +226,8 @@ static void want_peer(struct peer_net *net, const struct peer_net_peer *peer)
         link = peer_link_create(net, peer->id, peer->address);
     }
     link->is_wanted = true;
+    /* A link that was dialled to join may have been a callback, too, until it got its ID. */
+    link->is_callback = link->is_callback && peer->id == RAFT_ID_NONE;
 }
 
 void peer_net_review(struct peer_net *net)
