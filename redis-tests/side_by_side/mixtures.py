@@ -55,6 +55,15 @@ GROUPS = [
     "WATCH k0; {SET k0 N|DEL k0}; MULTI; SELECT {0|1}; some; EXEC; write",
     "WATCH k0; MULTI; CLIENT SETNAME nameN; write; EXEC; CLIENT GETNAME",
     "WATCH k0; WAIT_FOR_PEER; MULTI; some; EXEC",
+    "write; WAIT_FOR_PEER; WATCH k0; GET k0; MULTI; some; EXEC",
+    "write; MULTI; write; {HELLO 2|HELLO 3|UNWATCH|CLIENT GETNAME}; read; EXEC; read; write",
+    "WATCH K; MULTI; SELECT {0|1}; some; EXEC; MULTI; some; SELECT {0|1}; EXEC; connection; write",
+    "XGROUP CREATE x0 group $ MKSTREAM; XADD X N-1 f N; XREADGROUP GROUP group c BLOCK 2 STREAMS X >"
+    "; XREADGROUP GROUP group c BLOCK 2 STREAMS X >; XADD X N-1 f N",
+    "write; XREAD BLOCK 2 STREAMS X $; XADD X N-1 f N; read",
+    "ACL SETUSER mixed reset on nopass ~* &* +@all -incr; AUTH mixed x; INCR K; some; "
+    "ACL SETUSER mixed +incr -ping; INCR K; PING; ACL WHOAMI; AUTH default x; ACL DELUSER mixed",
+    "RPUSH l0 N; {BLPOP l0 T|WATCH k0|blocking}; SET large {N|N|N|LARGE}; MULTI; STRLEN large; EXEC",
     "RPUSH l0 N; BLPOP l0 0; write", "RPUSH l0 N N; BLPOP l0 0; BRPOP l0 0; read",
     "ZADD z0 N N; BZPOPMIN z0 0; some", "DEL l0; RPUSH l0 N; BLMOVE l0 l1 LEFT LEFT 0; BLPOP l1 0",
     "DEL l0; BLPOP l0 T; RPUSH l0 N; connection; LLEN l0",
@@ -115,6 +124,8 @@ class Mixer:
         return commands
 
     def _word(self, word: str) -> str:
+        if word == "LARGE":  # so that a pipeline does not fit into one batch
+            return "x" * self.random.randrange(1500000)
         if word in ("N", "N-1", "nameN"):
             self.number += 1
             return word.replace("N", str(self.number))

@@ -106,7 +106,7 @@ def report(pair: Pair, groups: list[list[Command]], difference: Difference) -> N
         return
     commands = flatten(shrink(pair, groups, TAIL))
     print("A shorter pipeline that shows a difference, from empty databases:")
-    print("\n".join(show(command) for command in commands))
+    print("\n".join(show(command)[:200] for command in commands))
     show_difference(pair.run(commands + TAIL) or difference)
 
 
