@@ -102,9 +102,10 @@ class Mixer:
     def pipeline(self, size: int) -> list[list[Command]]:
         """Returns at most this many groups."""
         groups = [self._expand(self.random.choice(GROUPS)) for _ in range(size)]
-        # With tracking, two differences are intended: SWAPDB invalidates all keys, and a client
-        # that turns tracking off and on again is not notified of the keys that it read before.
-        excluded = self.random.choice([rb"TRACKING on", rb"TRACKING off|RESET|SWAPDB"])
+        # With tracking, Quorum differs from Redis in three ways. SWAPDB invalidates all keys. A
+        # client that turns tracking off and on again is not notified of the keys that it read
+        # before. The invalidation for a client's own XADD comes before the reply, not after it.
+        excluded = self.random.choice([rb"TRACKING on", rb"TRACKING off|RESET|SWAPDB|XADD"])
         return [group for group in groups
                 if not any(re.search(excluded, b" ".join(command)) for command in group)]
 
