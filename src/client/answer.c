@@ -85,7 +85,10 @@ static void run_node(struct session *session, const struct request *request)
     const struct slice *arguments = session_arguments(session, request, 0);
     char refusal[ACL_REFUSAL_BYTES];
     if (login_allows_now(session, request->command, arguments, request->arguments_count, refusal)) {
+        const struct command *last_taken = session->last_command;
+        session->last_command = request->command; /* CLIENT INFO shows it */
         bool is_done = executor_answer_node(session, request, arguments);
+        session->last_command = last_taken;
         ASSERT(is_done);
         return;
     }
@@ -116,7 +119,7 @@ enum fate { FATE_WAIT, FATE_RUN, FATE_FAIL };
 static enum fate judge(struct session *session, const struct request *request, enum drain_mode mode)
 {
     enum replica_round_state round;
-    if (!request_has_reply(request) && !resting_allows(session, request->command)) {
+    if (request_is_read(request) && replica_is_paused(session->executor->replica)) {
         return FATE_FAIL; /* what a script has begun cannot be read */
     }
     switch (request->kind) {

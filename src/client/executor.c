@@ -310,6 +310,7 @@ static void queue_node(struct session *session, struct request *request,
 {
     const struct command *command = request->command;
     if (pipeline_rule(session, command, request->arguments_count) == PIPELINE_IN_TURN) {
+        session->is_inspected |= pipeline_inspects_session(command);
         session_push(session, request, arguments, slice_of(NULL, 0));
         return;
     }

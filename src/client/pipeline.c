@@ -25,6 +25,8 @@ static const enum pipeline_rule node_rules[COMMAND_ID_COUNT] = {
     [COMMAND_CLIENT_GETREDIR] = PIPELINE_IN_TURN,
     [COMMAND_CLIENT_HELP] = PIPELINE_IN_TURN,
     [COMMAND_CLIENT_ID] = PIPELINE_IN_TURN,
+    [COMMAND_CLIENT_INFO] = PIPELINE_IN_TURN,
+    [COMMAND_CLIENT_LIST] = PIPELINE_IN_TURN,
     [COMMAND_CLIENT_NO_EVICT] = PIPELINE_IN_TURN,
     [COMMAND_CLIENT_NO_TOUCH] = PIPELINE_IN_TURN,
     [COMMAND_CLIENT_SETINFO] = PIPELINE_IN_TURN,
@@ -52,9 +54,7 @@ static const enum pipeline_rule node_rules[COMMAND_ID_COUNT] = {
     [COMMAND_LATENCY_HISTORY] = PIPELINE_IN_TURN,
     [COMMAND_LATENCY_LATEST] = PIPELINE_IN_TURN,
     [COMMAND_LATENCY_RESET] = PIPELINE_IN_TURN,
-    [COMMAND_LOLWUT] = PIPELINE_IN_TURN,
     [COMMAND_MEMORY_DOCTOR] = PIPELINE_IN_TURN,
-    [COMMAND_MEMORY_PURGE] = PIPELINE_IN_TURN,
     [COMMAND_MEMORY_STATS] = PIPELINE_IN_TURN,
     [COMMAND_MODULE_LIST] = PIPELINE_IN_TURN,
     [COMMAND_PING] = PIPELINE_IN_TURN,
@@ -121,9 +121,19 @@ bool pipeline_admits(const struct session *session, const struct command *comman
     if (is_data) { /* its permissions are checked again when it runs */
         return true;
     }
-    return !session->changes_users &&
-           (command == NULL || transaction_takes(session, command) ||
-            pipeline_rule(session, command, arguments_count) != PIPELINE_WAITS);
+    if (session->changes_users) {
+        return false;
+    }
+    if (command == NULL || transaction_takes(session, command)) {
+        return true;
+    }
+    enum pipeline_rule rule = pipeline_rule(session, command, arguments_count);
+    return rule == PIPELINE_IN_TURN || (rule == PIPELINE_AHEAD && !session->is_inspected);
+}
+
+bool pipeline_inspects_session(const struct command *command)
+{
+    return command->id == COMMAND_CLIENT_INFO || command->id == COMMAND_CLIENT_LIST;
 }
 
 bool pipeline_changes_users(const struct command *command)

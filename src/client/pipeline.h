@@ -33,6 +33,9 @@ bool pipeline_admits(const struct session *session, const struct command *comman
 /* Whether the selected database depends on the outcome of an unanswered EXEC. */
 bool pipeline_awaits_database(const struct session *session);
 
+/* Whether a command reports what PIPELINE_AHEAD commands set. Those then wait for its reply. */
+bool pipeline_inspects_session(const struct command *command);
+
 /* Whether a write may change the permissions of its own client. */
 bool pipeline_changes_users(const struct command *command);
 

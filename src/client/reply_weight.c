@@ -1,6 +1,8 @@
 /* reply_weight.c -- see reply_weight.h. */
 #include "client/reply_weight.h"
 
+#include <string.h>
+
 #include "client/executor_internal.h"
 #include "kv/container.h"
 #include "kv/keyspace/keyspace_peek.h"
@@ -32,15 +34,28 @@ static bool asks_for_all(const struct command *command, const struct slice *rest
            (slice_is_word(rest[0], "-") && slice_is_word(rest[1], "+"));
 }
 
-/* Estimates for node commands. */
-static uint64_t weigh_node(const struct command *command)
+/* Estimates for node commands. That of a report such as INFO is high, because it also limits how
+ * many of them are made in one turn. */
+static uint64_t weigh_node(const struct session *session, const struct command *command,
+                           uint32_t arguments_count)
 {
-    enum { REPORT_BYTES = 8 * 1024, TABLE_BYTES = 256 * 1024 };
-    if (command->id == COMMAND_COMMAND || command->id == COMMAND_COMMAND_DOCS ||
-        command->id == COMMAND_COMMAND_INFO) {
-        return TABLE_BYTES;
+    enum { LINE_BYTES = 512, REPORT_BYTES = 64 * 1024, TABLE_BYTES = 512 * 1024 };
+    enum command_id id = command->id;
+    if (id == COMMAND_CLIENT_LIST) {
+        return (uint64_t)LINE_BYTES * session->executor->clients_count;
     }
-    return (command->flags & COMMAND_FLAG_FAST) != 0 ? 0 : REPORT_BYTES;
+    if (id == COMMAND_COMMAND || id == COMMAND_COMMAND_DOCS || id == COMMAND_COMMAND_INFO) {
+        return arguments_count <= 2 ? TABLE_BYTES : (uint64_t)LINE_BYTES * 8 * arguments_count;
+    }
+    if (id == COMMAND_ACL_WHOAMI || id == COMMAND_CLUSTER_KEYSLOT || id == COMMAND_COMMAND_COUNT ||
+        id == COMMAND_COMMAND_GETKEYS || id == COMMAND_PUBSUB_NUMSUB) {
+        return LINE_BYTES;
+    }
+    if ((command->flags & COMMAND_FLAG_FAST) != 0) {
+        return 0;
+    }
+    bool is_client = command->container != NULL && strcmp(command->container, "client") == 0;
+    return is_client ? LINE_BYTES : REPORT_BYTES;
 }
 
 /* Whether a write answers with the string that was there. */
@@ -68,7 +83,7 @@ uint64_t reply_weight_of(const struct session *session, const struct command *co
                    : 0;
     }
     if (command->class == COMMAND_CLASS_NODE) {
-        return weigh_node(command);
+        return weigh_node(session, command, arguments_count);
     }
     if (command->first_key <= 0 || command->id == COMMAND_WATCH) {
         return 0;

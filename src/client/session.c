@@ -161,7 +161,10 @@ static void note_answered(struct session *session)
 {
     ASSERT(session->requests_count > 0);
     session->requests_count--;
-    session->is_unsettled = session->is_unsettled && session->requests_count > 0;
+    if (session->requests_count == 0) {
+        session->is_unsettled = false;
+        session->is_inspected = false;
+    }
 }
 
 void session_pop_write(struct session *session)

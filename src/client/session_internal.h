@@ -119,6 +119,7 @@ struct session {
     bool has_write_failed;     /* the newest write that was answered */
     bool is_in_exec;           /* a node command runs as a part of an EXEC that is being applied */
     bool is_unsettled;  /* the last request may change the session: the next waits for its reply */
+    bool is_inspected;  /* by CLIENT INFO or LIST, since the queue was last empty */
     bool changes_users; /* an unanswered write may change what the user is allowed to do */
     uint32_t database;  /* of the next command that is taken */
     uint64_t selected_after;  /* writes_taken at the last SELECT outside a transaction */

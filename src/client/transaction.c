@@ -109,7 +109,8 @@ static bool is_unsettling(const struct session *session, const struct command *c
                           uint32_t arguments_count)
 {
     enum pipeline_rule rule = pipeline_rule(session, command, arguments_count);
-    return pipeline_changes_users(command) || rule == PIPELINE_WAITS ||
+    return pipeline_changes_users(command) || pipeline_inspects_session(command) ||
+           rule == PIPELINE_WAITS ||
            (rule == PIPELINE_AHEAD && command->id != COMMAND_SELECT &&
             command->id != COMMAND_UNWATCH);
 }

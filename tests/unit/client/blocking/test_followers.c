@@ -1,0 +1,136 @@
+/* test_followers.c -- commands that are pipelined after a blocking command. */
+#include "client/executor_internal.h"
+#include "replica/replica_internal.h"
+#include "unit/client/pipelines.h"
+
+#define NIL "$-1\r\n"
+#define POPPED(element) "*2\r\n$1\r\nl\r\n$1\r\n" element "\r\n"
+
+UNIT_TEST(client_followers, wait_while_the_command_blocks_and_then_run_once)
+{
+    node_states_open_following();
+    pipelines_send(0, "INCR n; BLPOP l 0; GET g; INCR n; SELECT 1; MULTI; INCR n; EXEC; PING", 1);
+    CU_ASSERT_FALSE(CLIENT(0)->is_stalled);
+    node_states_say(3, "INCR other"); /* directly after them in the batch */
+    EXPECT_HEARD(0, ":1\r\n");
+    EXPECT_HEARD(3, ":1\r\n");
+    EXPECT(1, "GET n", "$1\r\n1\r\n");
+    EXPECT_REPLY(3, "CLIENT LIST", "... flags=b ... cmd=blpop ...");
+    EXPECT(1, "SET g 7", OK);
+    EXPECT(1, "RPUSH l a", ":1\r\n");
+    EXPECT_HEARD(0, POPPED("a") "$1\r\n7\r\n:2\r\n" OK OK "+QUEUED\r\n*1\r\n:1\r\n+PONG\r\n");
+    EXPECT(2, "GET n", "$1\r\n2\r\n");
+    four_close();
+}
+
+UNIT_TEST(client_followers, run_after_a_timeout_and_each_timeout_counts_from_its_turn)
+{
+    node_states_open_leading();
+    pipelines_send(0, "BLPOP l 0.2; INCR n", 2);
+    EXPECT_LATER(0, 150, "");
+    EXPECT_LATER(0, 200, "*-1\r\n:1\r\n");
+    EXPECT_LATER(0, 200, "*-1\r\n:2\r\n");
+    four_close();
+}
+
+UNIT_TEST(client_followers, of_xread_wait_too)
+{
+    node_states_open_following();
+    EXPECT_PIPELINE("XADD s 1-1 f v; XREAD BLOCK 0 STREAMS s 1-1; INCR n", "$3\r\n1-1\r\n");
+    EXPECT(1, "GET n", NIL);
+    EXPECT(1, "XADD s 2-1 f v", "$3\r\n2-1\r\n");
+    EXPECT_LATER(0, 100, "*1\r\n...2-1...:1\r\n");
+    /* Without a write before it, XREAD is an ordinary read. */
+    EXPECT_PIPELINE("XREAD BLOCK 0 STREAMS s $; GET n; INCR n", "");
+    EXPECT(1, "INCR n", ":2\r\n");
+    EXPECT(1, "XADD s 3-1 f v", "$3\r\n3-1\r\n");
+    EXPECT_LATER(0, 100, "*1\r\n...3-1...$1\r\n2\r\n:3\r\n");
+    /* An error does not block. */
+    EXPECT_PIPELINE("INCR n; XREAD BLOCK 0 STREAMS n 0; INCR n", ":4\r\n-WRONGTYPE ...\r\n:5\r\n");
+    four_close();
+}
+
+UNIT_TEST(client_followers, never_run_if_the_blocked_client_leaves)
+{
+    node_states_open_following();
+    EXPECT_PIPELINE("BLPOP l 0; INCR n", "");
+    lab_client_close(CLIENT(0));
+    pipelines_send(3, "BLPOP l 0; INCR n", 1);
+    lab_client_close(CLIENT(3));
+    lab_run_for(&four.lab, 100);
+    EXPECT(1, "RPUSH l a", ":1\r\n");
+    EXPECT(1, "EXISTS l", ":1\r\n");
+    EXPECT(1, "GET n", NIL);
+    four_close();
+}
+
+UNIT_TEST(client_followers, stall_if_another_client_is_between_them_in_the_batch)
+{
+    node_states_open_leading();
+    node_states_say(0, "BLPOP l 0");
+    node_states_say(3, "SET a 1");
+    EXPECT_PIPELINE("INCR n", "");
+    EXPECT(1, "GET n", NIL);
+    EXPECT(1, "RPUSH l a", ":1\r\n");
+    EXPECT_HEARD(0, POPPED("a") ":1\r\n");
+    four_close();
+}
+
+UNIT_TEST(client_followers, run_once_across_a_leader_change)
+{
+    node_states_open_following();
+    pipelines_send(0, "RPUSH l a; BLPOP l 0; INCR n; BLPOP l 0; INCR n", 1);
+    lab_run_for(&four.lab, 1);
+    lab_crash(&four.lab.nodes[1]);
+    EXPECT_LATER(0, 2000, ":1\r\n" POPPED("a") ":1\r\n");
+    EXPECT(2, "RPUSH l b", ":1\r\n");
+    EXPECT_HEARD(0, POPPED("b") ":2\r\n");
+    four_close();
+}
+
+UNIT_TEST(client_followers, fail_in_time_on_a_node_that_is_cut_off)
+{
+    node_states_open_following();
+    EXPECT_PIPELINE("BLPOP l 3; INCR n; GET n; BLPOP l 0; INCR n; PING", "");
+    lab_isolate(HOME);
+    EXPECT_LATER(0, 30000,
+                 "*-1\r\n-CLUSTERDOWN ...\r\n-CLUSTERDOWN ...\r\n-CLUSTERDOWN ...\r\n"
+                 "-CLUSTERDOWN ...\r\n+PONG\r\n");
+    EXPECT(1, "GET n", NIL);
+    four_close();
+}
+
+UNIT_TEST(client_followers, are_not_sent_again_in_full_for_each_command_that_blocks)
+{
+    enum { POPS = 30 };
+    node_states_open_leading();
+    uint64_t before = HOME->replica->arguments_applied;
+    pipelines_send(0, "BLPOP l 0.01", POPS);
+    lab_run_for(&four.lab, 5);
+    uint64_t most_bytes = 0;
+    for (uint32_t i = 0; i < 1000; i++) {
+        lab_run_for(&four.lab, 1);
+        uint64_t bytes = i < 10 ? 0 : replica_unanswered_bytes(HOME->replica);
+        most_bytes = bytes > most_bytes ? bytes : most_bytes;
+    }
+    CU_ASSERT_EQUAL(node_states_count(lab_client_hear(CLIENT(0), 10), "*-1\r\n"), POPS);
+    CU_ASSERT_EQUAL(HOME->replica->arguments_applied - before, 3 * POPS);
+    CU_ASSERT_TRUE(most_bytes > 0 && most_bytes < 2 * sizeof("BLPOP l 0.01"));
+    four_close();
+}
+
+UNIT_TEST(client_followers, stall_while_a_member_does_not_know_the_feature_level)
+{
+    lab_open(&four.lab, &(struct lab_options){.nodes_count = 3, .seed = 1, .outdated = 4});
+    CU_ASSERT_PTR_NOT_NULL_FATAL(lab_run_to_leader(&four.lab, 3000));
+    lab_run_for(&four.lab, 100);
+    memset(four.clients, 0, sizeof(four.clients));
+    lab_client_open(CLIENT(0), HOME, NULL);
+    pipelines_send(0, "SET a 1; PING; BLPOP l 0.2; GET a", 1);
+    CU_ASSERT_FALSE(CLIENT(0)->is_stalled);
+    node_states_say(0, "INCR n");
+    CU_ASSERT_TRUE(CLIENT(0)->is_stalled);
+    EXPECT_LATER(0, 100, OK "+PONG\r\n");
+    EXPECT_LATER(0, 300, "*-1\r\n$1\r\n1\r\n:1\r\n");
+    four_close();
+}
