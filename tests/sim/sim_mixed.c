@@ -5,7 +5,7 @@
 #include "base/level.h"
 #include "replica/replica_internal.h"
 
-enum { HANG_UP_ONE_IN = 40, SLOW_ONE_IN = 4, BLOCK_MS_MAX = 40 };
+enum { HANG_UP_ONE_IN = 40, SLOW_ONE_IN = 4, BLOCK_MS_MAX = 40, TICK_MS = 150 };
 
 /* Groups of commands, in the letters of enum sim_mixed_kind; a dot is one of ANY_COMMAND. A group
  * leaves no transaction or watch open. A SELECT inside a transaction may or may not run, so such a
@@ -20,6 +20,9 @@ static const char *const PATTERNS[] = {
     "IWG(II]",  "WIG(II]",  "WGI(II]", "WGpb(II]",  "P",         "PB",      "PBI",    "BIG",
     "B",        "BI",       "WGb(II]", "WGB(II]",   "IG",        "I",       "bI",
 };
+/* Groups that an idle client sends alone. A WATCH that follows no write has its own read round, and
+ * another client's write can then come between that round and EXEC. */
+static const char *const RACES[] = {"WG(II]", "WG(II]", "WG(II]", "I", "P", "BI"};
 static const char ANY_COMMAND[] = "iiiggplenmcz";
 
 static uint64_t below(struct sim_mixed *mixed, uint64_t bound)
@@ -147,7 +150,7 @@ void sim_mixed_init(struct sim_mixed *mixed, struct sim_mixed_shared *shared, ui
                                     .number = number,
                                     .hooks = &hooks,
                                     .context = mixed};
-    mixed->pace_ms = 100 + below(mixed, 400);
+    mixed->pace_ms = 200 + below(mixed, 800);
 }
 
 void sim_mixed_act(struct sim_mixed *mixed)
@@ -158,11 +161,19 @@ void sim_mixed_act(struct sim_mixed *mixed)
     if (line->sim->is_calm || line->sim->lab.now_ms < mixed->next_ms) {
         return;
     }
-    /* Clients are often due in the same step, so that their pipelines interleave. */
-    mixed->next_ms = (line->sim->lab.now_ms + below(mixed, mixed->pace_ms)) / 100 * 100 + 100;
+    /* All clients are due in the same step, so that their commands interleave. */
+    uint64_t now_ms = line->sim->lab.now_ms;
+    mixed->next_ms = (now_ms / TICK_MS + 1) * TICK_MS;
     if (!connect(mixed)) {
         return;
     }
+    if (now_ms < mixed->deep_ms) {
+        if (line->commands_count == 0) {
+            send_group(mixed, RACES[below(mixed, sizeof(RACES) / sizeof(RACES[0]))]);
+        }
+        return;
+    }
+    mixed->deep_ms = now_ms + below(mixed, mixed->pace_ms);
     uint64_t depth = 1 + below(mixed, SIM_LINE_COMMANDS_MAX - SIM_MIXED_GROUP_MAX);
     while (line->commands_count < depth) {
         send_group(mixed, PATTERNS[below(mixed, sizeof(PATTERNS) / sizeof(PATTERNS[0]))]);

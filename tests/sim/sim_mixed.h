@@ -97,7 +97,8 @@ struct sim_mixed_session {
 struct sim_mixed {
     struct sim_line line;
     struct sim_mixed_shared *shared;
-    uint64_t pace_ms;
+    uint64_t pace_ms; /* the longest time between deep pipelines */
+    uint64_t deep_ms; /* when the next one is due */
     uint64_t next_ms;
     uint32_t sent;          /* commands so far; the tag of the next one */
     uint32_t answered;      /* or lost */
