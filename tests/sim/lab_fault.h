@@ -58,7 +58,7 @@
     X(LAB_MIXED_POP, "blocking pops pipelined after a write", 4000, 8000, 56)                      \
     X(LAB_MIXED_TIMEOUT, "pops that timed out inside a pipeline", 2900, 5800, 45)                  \
     X(LAB_MIXED_SERVED, "pops served by a later push", 25, 65, 1.7)                                \
-    X(LAB_MIXED_CONFLICT, "transactions aborted by another client", 100, 300, 4.1)                 \
+    X(LAB_MIXED_CONFLICT, "transactions aborted by another client", 70, 200, 4.1)                  \
     X(LAB_CLIENT_LOST, "clients disconnected", 8000, 35000, 63)                                    \
     X(LAB_CLIENT_RETRIED, "requests sent again", 600, 1700, 15)
 
