@@ -68,6 +68,8 @@ enum {
     LEVEL_REDIS_7_4 = 4,
     /* The leader reports the members' progress to a follower that has a client in WAIT. */
     LEVEL_FOLLOWER_WAIT = 4,
+    /* The leader reports its persisted index, so that a follower can conclude a commit. */
+    LEVEL_FOLLOWER_COMMIT = 4,
     /* Trimming with ACKED keeps the pending entries of a stream that XSETID has rewound. */
     LEVEL_REWOUND_ACKED = 4,
     /* Each script sees a later TIME than the script before it. */

@@ -11,11 +11,11 @@ static void refuse(const struct session *session, char refusal[ANSWER_INDEX_REFU
     const struct replica *replica = session->executor->replica;
     const struct raft_status *status = replica_raft_status(replica);
     unsigned long long least = session->least_index;
-    if (status->leader != RAFT_ID_NONE && status->commit_index < least) {
+    if (status->leader != RAFT_ID_NONE && status->last_index < least) {
         (void)snprintf(refusal, ANSWER_INDEX_REFUSAL_BYTES,
                        "ERR the Raft log has no entry %llu, it ends at %llu. An index is valid "
                        "only in the cluster that returned it",
-                       least, (unsigned long long)status->commit_index);
+                       least, (unsigned long long)status->last_index);
     } else {
         (void)snprintf(refusal, ANSWER_INDEX_REFUSAL_BYTES,
                        "TRYAGAIN this node has applied the Raft log up to index %llu, not yet "

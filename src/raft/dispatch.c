@@ -37,6 +37,7 @@ static void answer_old_term(struct raft *raft, const struct raft_message *messag
     case RAFT_MESSAGE_HEARTBEAT_REPLY:
     case RAFT_MESSAGE_READ_REPLY:
     case RAFT_MESSAGE_TIMEOUT_NOW:
+    case RAFT_MESSAGE_DURABLE:
         return;
     }
     raft_send_when_durable(raft, &reply, raft_hard_state_wait_id(raft));
@@ -59,6 +60,7 @@ static bool may_raise_term(const struct raft *raft, const struct raft_message *m
     case RAFT_MESSAGE_READ:
     case RAFT_MESSAGE_READ_REPLY:
     case RAFT_MESSAGE_TIMEOUT_NOW:
+    case RAFT_MESSAGE_DURABLE:
         /* These come from nodes this one talks to; a node that was removed has no say (M6). */
         return raft_is_member(raft, message->from);
     }
@@ -100,6 +102,9 @@ static enum result handle_current_term(struct raft *raft, const struct raft_mess
         break;
     case RAFT_MESSAGE_TIMEOUT_NOW:
         raft_handle_timeout_now(raft, message);
+        break;
+    case RAFT_MESSAGE_DURABLE:
+        raft_handle_durable(raft, message);
         break;
     }
     return RESULT_OK;

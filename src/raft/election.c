@@ -61,6 +61,7 @@ void raft_end_extension(struct raft *raft)
 static void forget_leader(struct raft *raft)
 {
     raft->acked_index = 0;
+    raft->leader_durable_index = 0;
     raft->append_sequence = 0;
     raft->append_reply_owed = false;
     raft->leader_patience_ms = 0;

@@ -103,6 +103,7 @@ static void check_peer(const struct raft *raft, const struct raft_peer *peer)
     ASSERT(peer->read_round <= raft->reads.round);
     ASSERT(peer->round_asked <= raft->reads.round);
     ASSERT(peer->commit_told <= raft->commit_index);
+    ASSERT(peer->reported_index <= raft->persistence.persisted_index);
     ASSERT(peer->in_flight_count <= LIMIT_APPENDS_IN_FLIGHT);
     ASSERT(peer->in_flight_count == 0 || peer->state == RAFT_REPLICATE);
     ASSERT(peer->probe_last_index == 0 || peer->state == RAFT_PROBE);
@@ -141,7 +142,7 @@ static void check_leader(const struct raft *raft)
         const struct raft_pending_read *read = &raft->reads.pending[raft->reads.pending_head + i];
         ASSERT(read->round >= round);
         ASSERT(read->round <= raft->reads.round);
-        ASSERT(read->index <= raft->commit_index);
+        ASSERT(read->index <= raft_reported_index(raft));
         ASSERT((read->round != 0) == raft_own_term_is_committed(raft));
         round = read->round;
     }
@@ -154,6 +155,7 @@ static void check_follower(const struct raft *raft)
     ASSERT(raft->transfer_to == RAFT_ID_NONE);
     ASSERT(raft->verified_index <= raft_log_last_index(&raft->log));
     ASSERT(raft->leader != RAFT_ID_NONE || !raft->append_reply_owed);
+    ASSERT(raft->leader != RAFT_ID_NONE || raft->leader_durable_index == 0);
     ASSERT(raft->leader != RAFT_ID_NONE || raft->reads.pending_count == 0);
     for (uint32_t i = 0; i < raft->reads.pending_count; i++) {
         ASSERT(raft->reads.pending[raft->reads.pending_head + i].from == raft->id);

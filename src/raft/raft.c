@@ -250,7 +250,10 @@ enum result raft_step(struct raft *raft, uint64_t now_ms, const struct raft_even
         raft_change_continue(raft);
     }
     if (raft->role == RAFT_LEADER) {
+        raft_reads_confirm(raft); /* Reads may have waited for a commit. */
         raft_send_announcements(raft);
+    } else {
+        raft_conclude_commit(raft);
     }
     memset(ready, 0, sizeof(*ready));
     raft_persist_collect(raft, &ready->persist);
@@ -369,6 +372,7 @@ void raft_get_status(const struct raft *raft, struct raft_status *out)
         .last_index = raft_log_last_index(&raft->log),
         .persisted_index = raft->persistence.persisted_index,
         .commit_index = raft->commit_index,
+        .concluded_count = raft->concluded_count,
         .configuration_index = raft->membership.latest_index,
         .own_term_committed = raft_own_term_is_committed(raft),
         .is_leader_settled =

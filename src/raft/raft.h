@@ -155,6 +155,7 @@ enum raft_message_type {
     RAFT_MESSAGE_READ,       /* a follower asks the leader for a read index (thesis 6.4) */
     RAFT_MESSAGE_READ_REPLY, /* the answer */
     RAFT_MESSAGE_TIMEOUT_NOW,
+    RAFT_MESSAGE_DURABLE, /* the leader reports its persisted index: follower_commit.c */
 };
 
 struct raft_vote { /* PRE_VOTE and VOTE */
@@ -197,12 +198,14 @@ struct raft_heartbeat {
     uint64_t clock_ms;
     uint32_t patience_ms; /* how much longer than usual the next one may take: raft_ask_patience */
     bool wants_promise;   /* the answer is to name one: lease.c */
+    bool wants_persisted; /* the answer is to carry persisted_index */
 };
 
 struct raft_heartbeat_reply {
     uint64_t read_round; /* echoed */
     uint64_t disk_id;    /* the follower's */
     uint32_t promise_ms; /* so long it neither votes nor stands; 0: it was not asked */
+    uint64_t persisted_index; /* the follower's; 0: it was not asked */
 };
 
 struct raft_read {
@@ -219,6 +222,11 @@ struct raft_read_reply {
     uint64_t commit_index; /* as in a heartbeat */
 };
 
+struct raft_durable {
+    uint64_t index;   /* the leader's log is on disk up to here */
+    uint64_t disk_id; /* the receiver's disk, which is a majority together with the leader's */
+};
+
 struct raft_message {
     enum raft_message_type type;
     uint64_t from;
@@ -233,6 +241,7 @@ struct raft_message {
         struct raft_heartbeat_reply heartbeat_reply;
         struct raft_read read;
         struct raft_read_reply read_reply;
+        struct raft_durable durable;
     };
 };
 
@@ -475,6 +484,9 @@ void raft_end_extension(struct raft *raft);
  * read before the read, or the message, came in. Off at first. */
 void raft_use_leases(struct raft *raft, bool are_used);
 
+/* Whether a leader sends RAFT_MESSAGE_DURABLE, which every member must know. Off at first. */
+void raft_use_follower_commits(struct raft *raft, bool are_used);
+
 /* So long, by its own clock, this node answers reads by itself; in the past: it asks the others. */
 uint64_t raft_lease_until_ms(const struct raft *raft);
 
@@ -519,6 +531,7 @@ struct raft_status {
     uint64_t last_index;
     uint64_t persisted_index; /* durable here */
     uint64_t commit_index;
+    uint64_t concluded_count; /* entries committed as a follower, without the leader's word */
     uint64_t configuration_index; /* of the configuration in force */
     bool own_term_committed;      /* leader: an entry of this term is committed */
     bool is_leader_settled;       /* and on any node: the leader is known to have got so far */

@@ -15,6 +15,7 @@
  *   progress.c       the leader's view of each follower: probe, replicate, snapshot
  *   majority.c       the voters that a leader relies on; the others get new entries later
  *   commit.c         the quorum index and the rule of 5.4.2
+ *   follower_commit.c  a follower that is a majority with its leader commits by itself
  *   read_index.c     linearizable reads (thesis 6.4)
  *   lease.c          the same without a question, by clocks (thesis 6.4.1)
  *   transfer.c       leadership transfer (thesis 3.10)
@@ -161,6 +162,8 @@ struct raft_peer {
     uint32_t rank;              /* raft_rank_successor */
     uint64_t announce_index;    /* tell of its commit at once; 0: nothing asked */
     uint64_t commit_told;       /* the highest commit index sent that it can act upon */
+    uint64_t reported_index; /* of the newest RAFT_MESSAGE_DURABLE sent to it */
+    uint64_t round_persisted_index; /* from its answer to read_round; 0: it was not asked */
     uint64_t in_flight[LIMIT_APPENDS_IN_FLIGHT]; /* last index of each append, oldest first */
     uint32_t in_flight_head;
     uint32_t in_flight_count;
@@ -180,7 +183,7 @@ struct raft_pending_read {
     uint64_t context;
     uint64_t from; /* the asker; the own id for a local read */
     uint64_t round;
-    uint64_t index;
+    uint64_t index; /* leader: raft_reported_index when the round began */
     uint64_t since_ms; /* the asking; leader: that of the round */
 };
 
@@ -255,6 +258,8 @@ struct raft {
     uint64_t acked_index;     /* the highest match_index told to it */
     uint64_t append_sequence; /* the newest one handled of its appends */
     bool append_reply_owed;
+    uint64_t leader_durable_index; /* the highest that this term's leader has reported */
+    uint64_t concluded_count;
     uint64_t promised_until_ms; /* whatever becomes of the leader it was given to */
 
     /* Leaders. */
@@ -271,6 +276,7 @@ struct raft {
     uint64_t uncommitted_bytes;
     uint64_t commit_moved_ms; /* or when something to be committed came, after all was */
     uint64_t slow_until_ms;   /* its own disk kept a commit waiting */
+    bool uses_follower_commits;
     uint64_t transfer_to;
     uint64_t transfer_deadline_ms;
 
@@ -463,6 +469,19 @@ void raft_commit_verified(struct raft *raft, uint64_t index);
 /* Leader: commits what a majority has, if it may; true when the commit index moved. */
 bool raft_advance_commit(struct raft *raft);
 bool raft_own_term_is_committed(const struct raft *raft);
+
+/* follower_commit.c */
+/* Leader: reports the persisted index to a peer that waits for a commit and may conclude it. */
+void raft_report_durable(struct raft *raft, struct raft_peer *peer);
+/* Leader: the highest index that any node can regard as committed in this term. */
+uint64_t raft_reported_index(const struct raft *raft);
+/* Whether the peer may have concluded a commit that this leader does not know yet. */
+bool raft_has_open_report(const struct raft *raft, const struct raft_peer *peer);
+/* Whether the answers to a read round show that no follower was ahead of the commit index. */
+bool raft_reports_were_unused(const struct raft *raft, uint64_t round);
+void raft_handle_durable(struct raft *raft, const struct raft_message *message);
+/* Follower, once a step: commits the entries that both the leader and this node have on disk. */
+void raft_conclude_commit(struct raft *raft);
 
 /* read_index.c */
 void raft_reads_deinit(struct raft *raft);

@@ -16,6 +16,11 @@
  * true of the time it was sent at; for reads that came in here since it proves nothing, and does
  * not count.
  *
+ * Followers may have concluded commits that the leader does not know yet (follower_commit.c). A
+ * round therefore also waits until those entries are committed here, or were provably not used. The
+ * answer to a follower's question does not wait: it names the reported index, and the follower
+ * concludes that commit too.
+ *
  * A leader with a lease (lease.c) asks nobody, neither for its own reads nor for a follower's.
  *
  * A round asks only as many voters as make a majority with the leader (majority.c), those that
@@ -91,6 +96,9 @@ static void answer(struct raft *raft, const struct raft_pending_read *read, bool
             raft->commit_index < peer->match_index ? raft->commit_index : peer->match_index;
         reply.read_reply.commit_index = told;
         peer->commit_told = told > peer->commit_told ? told : peer->commit_told;
+        if (index > told) {
+            raft_announce_commit(raft, peer->id, index);
+        }
     }
     raft_send(raft, &reply);
 }
@@ -158,7 +166,7 @@ static void start_round(struct raft *raft)
     while (at > 0 && reads->pending[reads->pending_head + at - 1].round == 0) {
         at--;
         reads->pending[reads->pending_head + at].round = reads->round;
-        reads->pending[reads->pending_head + at].index = raft->commit_index;
+        reads->pending[reads->pending_head + at].index = raft_reported_index(raft);
         reads->pending[reads->pending_head + at].since_ms = raft->now_ms;
     }
     ask_majority(raft);
@@ -174,10 +182,17 @@ static bool is_proof(struct raft *raft, const struct raft_message *question)
            raft_answers_needed(raft) <= 1 && raft_own_term_is_committed(raft);
 }
 
+/* Whether a reported entry has waited so long that it may never be committed. */
+static bool is_report_stuck(const struct raft *raft)
+{
+    return raft_reported_index(raft) > raft->commit_index &&
+           raft->now_ms - raft->commit_moved_ms >= raft->timers.election_ms_max;
+}
+
 static void add_on_leader(struct raft *raft, uint64_t from, uint64_t context)
 {
     struct raft_pending_read read = {.context = context, .from = from, .index = raft->commit_index};
-    if (raft_has_lease(raft)) {
+    if (raft_has_lease(raft) && raft_reported_index(raft) == raft->commit_index) {
         answer(raft, &read, true);
         return;
     }
@@ -216,8 +231,8 @@ void raft_handle_read(struct raft *raft, const struct raft_message *message)
     struct raft_pending_read read = {.context = message->read.context, .from = message->from};
     if (raft->role != RAFT_LEADER) {
         answer(raft, &read, false);
-    } else if (is_proof(raft, message)) {
-        read.index = raft->commit_index;
+    } else if (is_proof(raft, message) && !is_report_stuck(raft)) {
+        read.index = raft_reported_index(raft);
         answer(raft, &read, true);
     } else {
         add_on_leader(raft, message->from, message->read.context);
@@ -261,6 +276,9 @@ void raft_reads_confirm(struct raft *raft)
     struct raft_reads *reads = &raft->reads;
     uint64_t rounds[LIMIT_MEMBERS];
     ASSERT(raft->role == RAFT_LEADER);
+    if (reads->pending_count == 0) {
+        return;
+    }
     uint32_t count = raft_quorum_begin(raft, reads->round, rounds);
     for (uint32_t i = 0; i < raft->peers_count; i++) {
         if (raft->peers[i].is_voter) {
@@ -269,9 +287,15 @@ void raft_reads_confirm(struct raft *raft)
     }
     uint64_t confirmed = raft_quorum_value(rounds, count);
     while (reads->pending_count > 0) {
-        const struct raft_pending_read *read = &reads->pending[reads->pending_head];
+        struct raft_pending_read *read = &reads->pending[reads->pending_head];
         if (read->round == 0 || read->round > confirmed) {
             return;
+        }
+        if (read->index > raft->commit_index) {
+            if (!raft_reports_were_unused(raft, read->round)) {
+                return;
+            }
+            read->index = raft->commit_index;
         }
         answer(raft, read, true);
         pop_pending(reads);

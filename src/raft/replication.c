@@ -114,6 +114,7 @@ void raft_send_heartbeat(struct raft *raft, struct raft_peer *peer)
     message.heartbeat.clock_ms = raft->clock_ms;
     message.heartbeat.patience_ms = raft_patience_ms(raft);
     message.heartbeat.wants_promise = raft->lease.is_used;
+    message.heartbeat.wants_persisted = raft_has_open_report(raft, peer);
     raft_send(raft, &message);
     peer->round_asked = raft->reads.round;
     peer->commit_told = told > peer->commit_told ? told : peer->commit_told;
@@ -140,9 +141,12 @@ void raft_send_announcements(struct raft *raft)
         }
         raft_replicate_delayed(raft, peer);
         if (peer->announce_index > raft->commit_index) {
+            raft_report_durable(raft, peer);
             continue;
         }
-        if (peer->commit_told < peer->announce_index) {
+        bool has_concluded = peer->reported_index >= peer->announce_index &&
+                             peer->match_index >= peer->announce_index;
+        if (peer->commit_told < peer->announce_index && !has_concluded) {
             if (peer->match_index >= peer->announce_index) {
                 raft_send_heartbeat(raft, peer);
             } else if (peer->state == RAFT_REPLICATE && peer->next_index > peer->announce_index) {
@@ -374,6 +378,9 @@ void raft_handle_heartbeat(struct raft *raft, const struct raft_message *message
     reply.heartbeat_reply.read_round = message->heartbeat.read_round;
     reply.heartbeat_reply.disk_id = raft->disk_id;
     reply.heartbeat_reply.promise_ms = message->heartbeat.wants_promise ? raft_promise(raft) : 0;
+    if (message->heartbeat.wants_persisted) {
+        reply.heartbeat_reply.persisted_index = raft->persistence.persisted_index;
+    }
     raft_send_when_durable(raft, &reply, raft_hard_state_wait_id(raft));
 }
 
@@ -531,6 +538,7 @@ void raft_handle_heartbeat_reply(struct raft *raft, const struct raft_message *m
         if (round > peer->read_round && round <= raft->reads.round) {
             raft_lease_promised(raft, peer, &message->heartbeat_reply);
             peer->read_round = round;
+            peer->round_persisted_index = message->heartbeat_reply.persisted_index;
             raft_reads_confirm(raft);
         }
     }

@@ -1,9 +1,12 @@
 /* pace.h -- private: when a leader cuts the next entry.
  *
- * DESIGN. An entry costs two flushes and half a dozen wake-ups, whatever is in it. While one is on
- * its way, commands gather for the next. That is cut a turn after the commit, behind the answers:
- * so what the first who were answered ask next goes into it, too. A commit that is not prompt, as
- * in a cluster of distant nodes, is not waited for.
+ * DESIGN. An entry costs two flushes and half a dozen wake-ups, whatever is in it. While the leader
+ * writes one entry, commands gather for the next. They never wait for a network: that would add
+ * half a round trip to every write.
+ *
+ * If the followers are so near that a commit takes hardly longer than the leader's own fsync, the
+ * commands also wait for the commit, unless it is late. The next entry is then cut one turn after
+ * the commit, so that it includes the next commands of the first clients that were answered.
  *
  * Throughput is lower if the entry is cut earlier, and also if the leader waits for the clients
  * that it has answered to send their next commands.
@@ -14,6 +17,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "replica/recent_min.h"
+
 struct replica;
 
 /* All zero at first. */
@@ -21,6 +26,10 @@ struct pace {
     uint64_t index;       /* of the entry whose commit is measured; 0: none */
     uint64_t proposed_us; /* when it was proposed */
     uint64_t commit_us;   /* what the last one that was measured took */
+    bool is_persisted; /* the measured entry is on the leader's disk */
+    bool is_committed;
+    struct recent_min disk; /* from the proposal to the leader's fsync */
+    struct recent_min commit; /* from the proposal to the commit */
     bool is_held;         /* what has gathered waits for it */
     bool is_answering;    /* it does so for the next turn: the last commit is being answered */
 };
@@ -29,6 +38,9 @@ struct pace {
  * for the next turn, which is to come at once if is_answering. Once a turn, when the entry before
  * is durable here. */
 bool pace_holds(struct replica *replica);
+
+/* Raft was stepped: measures the fsync and the commit. */
+void pace_note_step(struct replica *replica);
 
 /* An entry was cut, and is the log's last one. */
 void pace_note_cut(struct replica *replica);

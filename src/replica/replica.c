@@ -54,6 +54,7 @@ enum result replica_step(struct replica *replica, const struct raft_event *event
     replica->is_corrupt = replica->is_corrupt || result == RESULT_CORRUPT;
     raft_get_status(replica->raft, &replica->status);
     replica->commit_index = ready.commit_index;
+    pace_note_step(replica);
     skips_note_step(replica, &ready);
     outbox_take_raft(&replica->outbox, &ready);
     patience_note_entries(replica, &ready.persist);
@@ -89,6 +90,8 @@ void replica_begin_turn(struct replica *replica, uint64_t now_ms, int64_t wall_m
     replica->rounds.now_us = replica->batches.now_us;
     raft_use_leases(replica->raft, replica->options.reads == REPLICA_READS_LEASE &&
                                        keyspace_level(replica->keyspace) >= LEVEL_LEASES);
+    raft_use_follower_commits(replica->raft,
+                              keyspace_level(replica->keyspace) >= LEVEL_FOLLOWER_COMMIT);
     outbox_clear(&replica->outbox);
     orders_clear(&replica->orders);
     snapshot_receive_begin_turn(&replica->receive);
@@ -224,9 +227,9 @@ void replica_transfer_leadership(struct replica *replica)
 
 static void ask_reads(struct replica *replica)
 {
-    struct read_round *round = read_rounds_ask(&replica->rounds, replica->now_ms);
-    if (round != NULL) {
-        struct raft_event event = {.type = RAFT_EVENT_READ, .read_context = round->context};
+    uint64_t context = read_rounds_ask(&replica->rounds, replica->now_ms);
+    if (context != 0) {
+        struct raft_event event = {.type = RAFT_EVENT_READ, .read_context = context};
         (void)replica_step(replica, &event);
     }
 }

@@ -175,7 +175,9 @@ static void put_heartbeat(struct buf *out, const struct raft_heartbeat *heartbea
     bytes_put_u64(out, heartbeat->read_round);
     bytes_put_u64(out, heartbeat->clock_ms);
     bytes_put_u32(out, heartbeat->patience_ms);
-    bytes_put_u32(out, heartbeat->wants_promise ? 1 : 0);
+    bytes_put_u8(out, heartbeat->wants_promise ? 1 : 0);
+    bytes_put_u8(out, heartbeat->wants_persisted ? 1 : 0);
+    peer_body_put_zeros(out, 2);
 }
 
 static void get_heartbeat(struct bytes_reader *reader, struct raft_heartbeat *out)
@@ -184,8 +186,11 @@ static void get_heartbeat(struct bytes_reader *reader, struct raft_heartbeat *ou
     out->read_round = bytes_get_u64(reader);
     out->clock_ms = bytes_get_u64(reader);
     out->patience_ms = bytes_get_u32(reader);
-    uint32_t wants_promise = bytes_get_u32(reader);
-    reader->bad = reader->bad || wants_promise > 1;
+    uint8_t wants_promise = bytes_get_u8(reader);
+    uint8_t wants_persisted = bytes_get_u8(reader);
+    peer_body_get_zeros(reader, 2);
+    reader->bad = reader->bad || wants_promise > 1 || wants_persisted > 1;
+    out->wants_persisted = wants_persisted == 1;
     out->wants_promise = wants_promise == 1;
 }
 
@@ -193,8 +198,11 @@ static void put_heartbeat_reply(struct buf *out, const struct raft_heartbeat_rep
 {
     bytes_put_u64(out, reply->read_round);
     bytes_put_u64(out, reply->disk_id);
-    if (reply->promise_ms != 0) {
+    if (reply->promise_ms != 0 || reply->persisted_index != 0) {
         bytes_put_u64(out, reply->promise_ms);
+    }
+    if (reply->persisted_index != 0) {
+        bytes_put_u64(out, reply->persisted_index);
     }
 }
 
@@ -204,7 +212,10 @@ static void get_heartbeat_reply(struct bytes_reader *reader, struct raft_heartbe
     out->disk_id = bytes_get_u64(reader);
     bool is_promised = bytes_left(reader) > 0;
     uint64_t promise_ms = is_promised ? bytes_get_u64(reader) : 0;
-    reader->bad = reader->bad || promise_ms > UINT32_MAX || (is_promised && promise_ms == 0);
+    bool has_index = bytes_left(reader) > 0;
+    out->persisted_index = has_index ? bytes_get_u64(reader) : 0;
+    bool ends_in_zero = has_index ? out->persisted_index == 0 : is_promised && promise_ms == 0;
+    reader->bad = reader->bad || promise_ms > UINT32_MAX || ends_in_zero;
     out->promise_ms = (uint32_t)promise_ms;
 }
 
@@ -234,6 +245,18 @@ static void get_read_reply(struct bytes_reader *reader, struct raft_read_reply *
     out->index = bytes_get_u64(reader);
     out->commit_index = bytes_get_u64(reader);
     out->confirmed = peer_body_get_flag(reader);
+}
+
+static void put_durable(struct buf *out, const struct raft_durable *durable)
+{
+    bytes_put_u64(out, durable->index);
+    bytes_put_u64(out, durable->disk_id);
+}
+
+static void get_durable(struct bytes_reader *reader, struct raft_durable *out)
+{
+    out->index = bytes_get_u64(reader);
+    out->disk_id = bytes_get_u64(reader);
 }
 
 void peer_body_put_raft(struct buf *out, const struct raft_message *message)

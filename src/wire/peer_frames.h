@@ -85,14 +85,17 @@ RAFT_FRAME(APPEND_REPLY, 6, 64, 0, URGENT, LEVEL_FIRST, append_reply)
  *       16    8  read_round
  *       24    8  clock_ms
  *       32    4  patience_ms
- *       36    4  wants_promise, 0 or 1; 1 only when the cluster's level is LEVEL_LEASES */
+ *       36    1  wants_promise; 1 only from LEVEL_LEASES on
+ *       37    1  wants_persisted; 1 only from LEVEL_FOLLOWER_COMMIT on
+ *       38    2  zero */
 RAFT_FRAME(HEARTBEAT, 7, 40, 0, URGENT, LEVEL_FIRST, heartbeat)
 /*        0    8  term
  *        8    8  read_round
  *       16    8  disk_id
- *   and, if the heartbeat wants it:
- *       24    8  promise_ms */
-RAFT_FRAME(HEARTBEAT_REPLY, 8, 24, 8, URGENT, LEVEL_FIRST, heartbeat_reply)
+ *   and, if the heartbeat wants either of them:
+ *       24    8  promise_ms; 0 only before a persisted_index
+ *       32    8  persisted_index, not 0; absent unless it is wanted */
+RAFT_FRAME(HEARTBEAT_REPLY, 8, 24, 16, URGENT, LEVEL_FIRST, heartbeat_reply)
 
 /*        0    8  term
  *        8    8  context
@@ -283,6 +286,12 @@ MESSAGE_FRAME(PROGRESS_WANTED, 30, 8, 0, URGENT, LEVEL_FOLLOWER_WAIT,
  *        0    8  index */
 MESSAGE_FRAME(PROGRESS, 31, 8, LIMIT_MEMBERS * 8, URGENT, LEVEL_FOLLOWER_WAIT,
               struct peer_progress, progress, 0)
+
+/* From the leader to a follower that may conclude a commit (raft/follower_commit.c).
+ *        0    8  term
+ *        8    8  index
+ *       16    8  disk_id */
+RAFT_FRAME(DURABLE, 32, 24, 0, URGENT, LEVEL_FOLLOWER_COMMIT, durable)
 
 /* clang-format on */
 #undef MESSAGE_FRAME

@@ -66,6 +66,7 @@ void lab_oracle_started(struct lab_node *node)
     seen->commit_index = status.commit_index;
     seen->applied_index = node->replica->applied_index;
     seen->led_term = 0;
+    seen->concluded_count = 0;
     seen->configuration = *raft_configuration_latest(node->replica->raft);
 }
 
@@ -157,8 +158,35 @@ static bool is_on_majority(const struct lab *lab, const struct raft_configuratio
     return holders > voters / 2;
 }
 
-/* The first to know of a commit is a leader: a majority of the voters then has it durably, by the
- * configuration in force now, or by the one that was in force when the turn began. */
+/* The configuration that a committed entry was appended under; false: it does not decode. */
+static bool find_configuration(const struct lab_node *node, uint64_t index,
+                               struct raft_configuration *out)
+{
+    *out = node->replica->applied_configuration;
+    for (uint64_t first = status_of(node).first_index; index >= first; index--) {
+        const struct raft_entry *entry = raft_entry_at(node->replica->raft, index);
+        if (entry->type == RAFT_ENTRY_CONFIGURATION) {
+            return raft_configuration_decode(blob_slice(entry->payload), out) == RESULT_OK;
+        }
+    }
+    return true;
+}
+
+/* A follower is the first to know of a commit (raft/follower_commit.c). The entry must be
+ * durable on a majority of the configuration that the entry was appended under. */
+static void check_concluded(struct lab_node *node, uint64_t index, uint64_t term)
+{
+    struct raft_configuration configuration;
+    node->lab->faults.counts[LAB_FOLLOWER_COMMITTED]++;
+    if (!find_configuration(node, index, &configuration) ||
+        !is_on_majority(node->lab, &configuration, index, term)) {
+        lab_fail(node->lab, "follower %u concludes entry %" PRIu64 ", which no majority has on disk",
+                 node->number + 1, index);
+    }
+}
+
+/* A leader is the first to know of a commit: a majority of the voters then has it durably, by the
+ * current configuration, or by the one from the beginning of the turn. */
 static void check_durable(struct lab_node *node, uint64_t index, uint64_t term)
 {
     const struct lab *lab = node->lab;
@@ -202,10 +230,15 @@ static void check_commit(struct lab_node *node, const struct raft_status *status
     }
     seen->commit_index = status->commit_index;
     if (oracle->committed_count > before) {
-        check_durable(node, oracle->committed_count,
-                      oracle->committed[oracle->committed_count].term);
+        uint64_t term = oracle->committed[oracle->committed_count].term;
+        if (status->concluded_count > seen->concluded_count && seen->led_term < term) {
+            check_concluded(node, oracle->committed_count, term);
+        } else {
+            check_durable(node, oracle->committed_count, term);
+        }
         check_complete(lab, before + 1);
     }
+    seen->concluded_count = status->concluded_count;
 }
 
 /* ---- Promises ---- */
@@ -233,8 +266,9 @@ static void check_promise(struct lab_node *node, const struct raft_message *mess
     if (is_vote && lab_lacks_what_it_knows_of(node)) {
         lab_fail(node->lab, "node %u votes without what it knows to have lost", node->number + 1);
     }
-    if (message->type == RAFT_MESSAGE_APPEND_REPLY && !message->append_reply.rejected) {
-        uint64_t index = message->append_reply.match_index;
+    bool is_report = message->type == RAFT_MESSAGE_DURABLE;
+    if (is_report || (message->type == RAFT_MESSAGE_APPEND_REPLY && !message->append_reply.rejected)) {
+        uint64_t index = is_report ? message->durable.index : message->append_reply.match_index;
         const struct lab_disk *disk = &node->disk;
         if (index > disk->base_index + disk->entries_count &&
             index > node->state.saved.meta.index) {

@@ -30,6 +30,7 @@ struct lab_seen {
     uint64_t durable_term;
     uint64_t term;
     uint64_t commit_index;
+    uint64_t concluded_count;
     uint64_t applied_index;
     uint64_t led_term; /* the last one it led */
     uint64_t led_last_index;

@@ -1,6 +1,8 @@
 /* sim_damage.c -- damage in the randomized simulation that no checksum shows. */
 #include "sim/sim_damage.h"
 
+#include "replica/service.h"
+
 enum {
     STIR_MS_MAX = 600,
     BACK_UP_MS_MAX = 400,
@@ -75,7 +77,10 @@ static void put_back(struct sim_chaos *chaos, struct lab_node *node)
     bool has_leader = status.raft.leader != RAFT_ID_NONE && status.raft.role != RAFT_LEADER &&
                       lab_leader(&sim->lab) != NULL &&
                       lab_id(lab_leader(&sim->lab)->number) == status.raft.leader;
-    if (node->backup.configuration_index != status.raft.configuration_index ||
+    /* Nobody remembers a commit that the node concluded and whose acknowledgement is on its way. */
+    bool is_ahead =
+        has_leader && status.raft.commit_index > replica_raft_status(lab_leader(&sim->lab)->replica)->commit_index;
+    if (node->backup.configuration_index != status.raft.configuration_index || is_ahead ||
         (!is_covered_now && !has_leader)) {
         return;
     }

@@ -493,6 +493,7 @@ static void raft(struct info *info)
     LINE("raft_persisted_index:%llu\r\nraft_first_index:%llu\r\nraft_leader_changes:%llu\r\n",
          (u64)status.raft.persisted_index, (u64)status.raft.first_index,
          (u64)status.leader_changes);
+    LINE("raft_follower_commits:%llu\r\n", (u64)status.raft.concluded_count);
     LINE("raft_clock_ms:%lld\r\nraft_state_hash:%016llx\r\nraft_unanswered_bytes:%llu\r\n",
          (long long)status.clock_ms, (u64)status.state_hash, (u64)status.unanswered_bytes);
     const struct raft_member *self =

@@ -167,6 +167,7 @@ void cluster_start(struct cluster *cluster, uint64_t id)
     enum result result = raft_create(&start, cluster->now_ms, &node->raft);
     ASSERT(result == RESULT_OK);
     raft_use_leases(node->raft, cluster->uses_leases);
+    raft_use_follower_commits(node->raft, cluster->uses_follower_commits);
     node->deadline_ms = cluster->now_ms;
     node->commit_index = node->disk.state_index;
     node->reads_count = 0;

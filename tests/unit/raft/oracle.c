@@ -83,6 +83,11 @@ static void check_commit(struct oracle *oracle, const struct cluster *cluster,
     if (oracle->committed_count > before) {
         check_complete(oracle, cluster, before + 1);
     }
+    if (oracle->committed_count > before && cluster_status(cluster, node->id).leader != node->id &&
+        cluster_status(cluster, node->id).leader != RAFT_ID_NONE) {
+        oracle->concluded[node->id] = commit_index;
+        oracle->conclusions_count++;
+    }
 }
 
 /* All clocks here run alike. */
@@ -170,6 +175,11 @@ static void check_promise(struct oracle *oracle, const struct cluster_node *node
         }
         break;
     }
+    case RAFT_MESSAGE_DURABLE:
+        if (disk_entry(disk, message->durable.index) == NULL) {
+            fail(oracle, "node %" PRIu64 " reports an entry before it is durable", node->id);
+        }
+        break;
     case RAFT_MESSAGE_APPEND:
     case RAFT_MESSAGE_HEARTBEAT:
     case RAFT_MESSAGE_HEARTBEAT_REPLY:

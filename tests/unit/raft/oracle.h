@@ -32,6 +32,8 @@ struct oracle {
     uint64_t terms[CLUSTER_NODES_MAX + 1];             /* must not fall, not even by a crash */
     struct oracle_read reads[1024];
     uint32_t reads_count;
+    uint64_t concluded[CLUSTER_NODES_MAX + 1]; /* the last index that a follower committed first */
+    uint64_t conclusions_count;
     uint64_t reads_confirmed;
 };
 

@@ -72,6 +72,9 @@ void play_trace_message(const struct raft_message *message, struct buf *out)
                           message->read_reply.confirmed ? "confirmed" : "not confirmed",
                           message->read_reply.index);
         break;
+    case RAFT_MESSAGE_DURABLE:
+        buf_append_format(out, "durable up to %" PRIu64, message->durable.index);
+        break;
     case RAFT_MESSAGE_TIMEOUT_NOW:
         buf_append_format(out, "campaign now");
         break;

@@ -271,7 +271,8 @@ static void wipe(struct simulation *simulation, uint64_t id)
 }
 
 /* A node that is down comes back with its disk as it was some time ago, if the others can do
- * without its vote, and one of them has led in the last term that the disk has seen. */
+ * without its vote, and one of them has led in the last term that the disk has seen. That
+ * leader must have received the acknowledgement of every commit that the node concluded. */
 static void restore_image(struct simulation *simulation, uint64_t id)
 {
     struct cluster *cluster = &simulation->cluster;
@@ -285,7 +286,8 @@ static void restore_image(struct simulation *simulation, uint64_t id)
             continue;
         }
         struct raft_memory memory = raft_get_memory(cluster->nodes[other].raft, id);
-        if (memory.disk_id == node->disk_id && memory.term == node->disk.hard_state.term) {
+        if (memory.disk_id == node->disk_id && memory.term == node->disk.hard_state.term &&
+ memory.index >= simulation->oracle.concluded[id]) {
             simulation->restored = id;
             simulation->witness = other;
             simulation->memory = memory;
@@ -520,7 +522,8 @@ static void start_nodes(struct simulation *simulation, uint64_t seed)
     }
     cluster->withhold_ms = prng_below(&simulation->prng, 2) == 0 ? 0 : 400;
     cluster->timers.replication_delay_ms = (uint32_t)prng_below(&simulation->prng, 2) * 20;
-    cluster->uses_leases = prng_below(&simulation->prng, 3) != 0;
+    cluster->uses_leases = prng_below(&simulation->prng, 2) != 0;
+    cluster->uses_follower_commits = true;
     cluster->promised_ms = PROMISE_MS;
     oracle_init(&simulation->oracle, cluster);
     for (uint64_t id = 1; id <= cluster->nodes_count; id++) {
@@ -533,6 +536,7 @@ static void start_nodes(struct simulation *simulation, uint64_t seed)
 struct work {
     uint64_t entries;
     uint64_t reads;
+    uint64_t conclusions;
     uint64_t changes;
     uint64_t wiped;
     uint64_t installed;
@@ -557,6 +561,7 @@ static bool run_seed(uint64_t seed, struct work *work)
     }
     work->entries += simulation.oracle.committed_count;
     work->reads += simulation.oracle.reads_confirmed;
+    work->conclusions += simulation.oracle.conclusions_count;
     work->changes += simulation.changes;
     work->wiped += simulation.wiped;
     work->installed += simulation.installed;
@@ -591,6 +596,7 @@ UNIT_TEST(raft_simulation, random_faults_keep_it_safe_and_their_end_makes_it_liv
     /* It must have been work, not silence. */
     CU_ASSERT(work.entries > count * 10);
     CU_ASSERT(work.reads > count * 5);
+    CU_ASSERT(count < 100 || work.conclusions > count);
     CU_ASSERT(count < 100 || work.changes > count);
     CU_ASSERT(count < 100 || work.installed > count);
     CU_ASSERT(count < 100 || work.wiped > count / 5);

@@ -1,8 +1,8 @@
-/* test_pace.c -- what has gathered waits for a commit that is prompt, and for nothing else. */
+/* test_pace.c -- what has gathered waits only for a prompt commit of near followers. */
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 
-enum { COMMIT_US = 1000 };
+enum { COMMIT_US = 1000, NEAR_US = 100 };
 
 static uint64_t clock_us;
 
@@ -48,10 +48,25 @@ static bool cuts(struct fixture *fixture)
     return is_cut;
 }
 
-static void commit(struct fixture *fixture, uint64_t after_us)
+static void persist(struct fixture *fixture, uint64_t after_us)
+{
+    clock_us += after_us;
+    fixture->replica.status.persisted_index = fixture->replica.status.last_index;
+    pace_note_step(&fixture->replica);
+}
+
+static void acknowledge(struct fixture *fixture, uint64_t after_us)
 {
     clock_us += after_us;
     fixture->replica.commit_index = fixture->replica.status.last_index;
+    pace_note_step(&fixture->replica);
+}
+
+/* The disks take nearly all of the time. */
+static void commit(struct fixture *fixture, uint64_t after_us)
+{
+    persist(fixture, after_us - NEAR_US);
+    acknowledge(fixture, NEAR_US);
 }
 
 /* The turn that sees the commit answers it; the one after that, which is to come at once, cuts. */
@@ -107,6 +122,26 @@ UNIT_TEST(replica_pace, a_commit_that_takes_long_is_not_waited_for)
     check_cuts_behind_the_answers(&fixture);
     CU_ASSERT_TRUE(cuts(&fixture));
     commit(&fixture, COMMIT_US);
+    check_cuts_behind_the_answers(&fixture);
+    CU_ASSERT_FALSE(cuts(&fixture));
+}
+
+UNIT_TEST(replica_pace, commands_do_not_wait_for_a_network)
+{
+    struct fixture fixture;
+    init(&fixture);
+    CU_ASSERT_TRUE(cuts(&fixture));
+    persist(&fixture, 200);
+    acknowledge(&fixture, 1000);
+    for (int i = 0; i < 10; i++) {
+        CU_ASSERT_TRUE(cuts(&fixture));
+        persist(&fixture, 200);
+        CU_ASSERT_TRUE(cuts(&fixture));
+        acknowledge(&fixture, 1000);
+    }
+    /* One quick commit shows that the others were late for another reason than the network. */
+    CU_ASSERT_TRUE(cuts(&fixture));
+    commit(&fixture, 300);
     check_cuts_behind_the_answers(&fixture);
     CU_ASSERT_FALSE(cuts(&fixture));
 }

@@ -80,6 +80,31 @@ UNIT_TEST(peer_frame, append_reply_and_heartbeats_round_trip)
     buf_deinit(&frame);
 }
 
+UNIT_TEST(peer_frame, persisted_indexes_round_trip)
+{
+    struct peer_frame_scratch scratch = {0};
+    struct buf frame = {0};
+    struct peer_message out;
+    struct peer_message report = sample_raft_message(RAFT_MESSAGE_DURABLE);
+    report.raft.durable = (struct raft_durable){.index = 5, .disk_id = 6};
+    sample_round_trip(&report, &scratch, &out, &frame);
+    CU_ASSERT(out.raft.durable.index == 5 && out.raft.durable.disk_id == 6);
+    struct peer_message beat = sample_raft_message(RAFT_MESSAGE_HEARTBEAT);
+    beat.raft.heartbeat = (struct raft_heartbeat){.wants_persisted = true};
+    sample_round_trip(&beat, &scratch, &out, &frame);
+    CU_ASSERT(out.raft.heartbeat.wants_persisted && !out.raft.heartbeat.wants_promise);
+    for (uint32_t promise_ms = 0; promise_ms <= 1; promise_ms++) {
+        struct peer_message answer = sample_raft_message(RAFT_MESSAGE_HEARTBEAT_REPLY);
+        answer.raft.heartbeat_reply =
+            (struct raft_heartbeat_reply){.promise_ms = promise_ms, .persisted_index = 7};
+        sample_round_trip(&answer, &scratch, &out, &frame);
+        CU_ASSERT_EQUAL(out.raft.heartbeat_reply.promise_ms, promise_ms);
+        CU_ASSERT_EQUAL(out.raft.heartbeat_reply.persisted_index, 7);
+    }
+    peer_frame_scratch_deinit(&scratch);
+    buf_deinit(&frame);
+}
+
 UNIT_TEST(peer_frame, reads_and_timeout_now_round_trip)
 {
     struct peer_frame_scratch scratch = {0};
