@@ -202,9 +202,9 @@ struct raft_heartbeat {
 };
 
 struct raft_heartbeat_reply {
-    uint64_t read_round; /* echoed */
-    uint64_t disk_id;    /* the follower's */
-    uint32_t promise_ms; /* so long it neither votes nor stands; 0: it was not asked */
+    uint64_t read_round;      /* echoed */
+    uint64_t disk_id;         /* the follower's */
+    uint32_t promise_ms;      /* so long it neither votes nor stands; 0: it was not asked */
     uint64_t persisted_index; /* the follower's; 0: it was not asked */
 };
 
@@ -531,7 +531,7 @@ struct raft_status {
     uint64_t last_index;
     uint64_t persisted_index; /* durable here */
     uint64_t commit_index;
-    uint64_t concluded_count; /* entries committed as a follower, without the leader's word */
+    uint64_t concluded_count;     /* entries committed as a follower, without the leader's word */
     uint64_t configuration_index; /* of the configuration in force */
     bool own_term_committed;      /* leader: an entry of this term is committed */
     bool is_leader_settled;       /* and on any node: the leader is known to have got so far */

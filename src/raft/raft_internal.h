@@ -162,7 +162,7 @@ struct raft_peer {
     uint32_t rank;              /* raft_rank_successor */
     uint64_t announce_index;    /* tell of its commit at once; 0: nothing asked */
     uint64_t commit_told;       /* the highest commit index sent that it can act upon */
-    uint64_t reported_index; /* of the newest RAFT_MESSAGE_DURABLE sent to it */
+    uint64_t reported_index;    /* of the newest RAFT_MESSAGE_DURABLE sent to it */
     uint64_t round_persisted_index; /* from its answer to read_round; 0: it was not asked */
     uint64_t in_flight[LIMIT_APPENDS_IN_FLIGHT]; /* last index of each append, oldest first */
     uint32_t in_flight_head;
@@ -183,7 +183,7 @@ struct raft_pending_read {
     uint64_t context;
     uint64_t from; /* the asker; the own id for a local read */
     uint64_t round;
-    uint64_t index; /* leader: raft_reported_index when the round began */
+    uint64_t index;    /* leader: raft_reported_index when the round began */
     uint64_t since_ms; /* the asking; leader: that of the round */
 };
 

@@ -53,7 +53,8 @@ bool pace_holds(struct replica *replica)
         return pace->is_answering;
     }
     bool is_prompt = pace->commit_us <= PROMPT_MS * 1000 && commit_us <= PROMPT_MS * 1000;
-    pace->is_held = is_prompt && is_majority_near(pace) && replica->resend_at_ms == 0 && has_gathered(replica);
+    pace->is_held =
+        is_prompt && is_majority_near(pace) && replica->resend_at_ms == 0 && has_gathered(replica);
     return pace->is_held;
 }
 

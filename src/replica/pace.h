@@ -26,12 +26,12 @@ struct pace {
     uint64_t index;       /* of the entry whose commit is measured; 0: none */
     uint64_t proposed_us; /* when it was proposed */
     uint64_t commit_us;   /* what the last one that was measured took */
-    bool is_persisted; /* the measured entry is on the leader's disk */
+    bool is_persisted;    /* the measured entry is on the leader's disk */
     bool is_committed;
-    struct recent_min disk; /* from the proposal to the leader's fsync */
+    struct recent_min disk;   /* from the proposal to the leader's fsync */
     struct recent_min commit; /* from the proposal to the commit */
-    bool is_held;         /* what has gathered waits for it */
-    bool is_answering;    /* it does so for the next turn: the last commit is being answered */
+    bool is_held;             /* what has gathered waits for it */
+    bool is_answering;        /* it does so for the next turn: the last commit is being answered */
 };
 
 /* Whether what has gathered, if anything, waits for a commit, until pace_deadline_ms at most, or

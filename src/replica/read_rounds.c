@@ -9,7 +9,8 @@ enum {
      * trips, and asking twice is harmless. */
     ROUND_LOST_MS = 250,
     /* With this many rounds in flight, the next ones keep a distance of a fraction of the round
-     * trip. A burst would otherwise use up the limit, and later reads would wait for its answers. */
+     * trip. A burst would otherwise use up the limit, and later reads would wait for its answers.
+     */
     BURST_ROUNDS = 8,
     ROUNDS_PER_TRIP = 32,
 };

@@ -37,10 +37,10 @@ struct read_rounds {
     uint64_t now_us; /* of this turn, set by the owner */
     uint64_t next_id;
     uint64_t next_context;
-    uint64_t completed;       /* rounds up to here may be served */
-    uint64_t failed;          /* rounds up to here that did not complete were given up */
-    struct read_round *open;  /* NULL when nobody waits */
-    struct list asked; /* in order, waiting for raft's answer */
+    uint64_t completed;      /* rounds up to here may be served */
+    uint64_t failed;         /* rounds up to here that did not complete were given up */
+    struct read_round *open; /* NULL when nobody waits */
+    struct list asked;       /* in order, waiting for raft's answer */
     uint32_t asked_count;
     uint64_t asked_ms; /* of the newest question */
     uint64_t asked_us;

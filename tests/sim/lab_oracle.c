@@ -180,7 +180,8 @@ static void check_concluded(struct lab_node *node, uint64_t index, uint64_t term
     node->lab->faults.counts[LAB_FOLLOWER_COMMITTED]++;
     if (!find_configuration(node, index, &configuration) ||
         !is_on_majority(node->lab, &configuration, index, term)) {
-        lab_fail(node->lab, "follower %u concludes entry %" PRIu64 ", which no majority has on disk",
+        lab_fail(node->lab,
+                 "follower %u concludes entry %" PRIu64 ", which no majority has on disk",
                  node->number + 1, index);
     }
 }
@@ -267,7 +268,8 @@ static void check_promise(struct lab_node *node, const struct raft_message *mess
         lab_fail(node->lab, "node %u votes without what it knows to have lost", node->number + 1);
     }
     bool is_report = message->type == RAFT_MESSAGE_DURABLE;
-    if (is_report || (message->type == RAFT_MESSAGE_APPEND_REPLY && !message->append_reply.rejected)) {
+    if (is_report ||
+        (message->type == RAFT_MESSAGE_APPEND_REPLY && !message->append_reply.rejected)) {
         uint64_t index = is_report ? message->durable.index : message->append_reply.match_index;
         const struct lab_disk *disk = &node->disk;
         if (index > disk->base_index + disk->entries_count &&

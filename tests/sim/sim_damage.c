@@ -79,7 +79,8 @@ static void put_back(struct sim_chaos *chaos, struct lab_node *node)
                       lab_id(lab_leader(&sim->lab)->number) == status.raft.leader;
     /* Nobody remembers a commit that the node concluded and whose acknowledgement is on its way. */
     bool is_ahead =
-        has_leader && status.raft.commit_index > replica_raft_status(lab_leader(&sim->lab)->replica)->commit_index;
+        has_leader && status.raft.commit_index >
+                          replica_raft_status(lab_leader(&sim->lab)->replica)->commit_index;
     if (node->backup.configuration_index != status.raft.configuration_index || is_ahead ||
         (!is_covered_now && !has_leader)) {
         return;

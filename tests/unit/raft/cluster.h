@@ -70,7 +70,7 @@ struct cluster {
     uint32_t withhold_ms;                             /* of nodes started from now on, as is */
     uint32_t promised_ms;                             /* how long they may have promised silence */
     bool uses_leases;                                 /* the same */
-    bool uses_follower_commits; /* on nodes started from now on */
+    bool uses_follower_commits;                       /* on nodes started from now on */
     struct cluster_node nodes[CLUSTER_NODES_MAX + 1]; /* by id, from 1 */
     uint32_t nodes_count;
     struct cluster_mail *mails; /* in flight, oldest first */

@@ -160,7 +160,8 @@ UNIT_TEST(raft_follower_commit, not_while_a_membership_change_is_uncommitted)
         uint32_t voters_count;
         enum raft_change_kind kind;
         uint64_t member;
-    } cases[] = {{4, RAFT_CHANGE_REMOVE, 4}, {2, RAFT_CHANGE_PROMOTE, 3}, {2, RAFT_CHANGE_REMOVE, 1}};
+    } cases[] = {
+        {4, RAFT_CHANGE_REMOVE, 4}, {2, RAFT_CHANGE_PROMOTE, 3}, {2, RAFT_CHANGE_REMOVE, 1}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         start(cases[i].voters_count, 1);
         CU_ASSERT_EQUAL(cluster_change(&cluster, 1, cases[i].kind, cases[i].member, false),
@@ -200,7 +201,7 @@ UNIT_TEST(raft_follower_commit, not_for_an_entry_of_an_older_term)
     cluster.nodes[2].persists_by_hand = false;
     cluster_start(&cluster, 2);
     cluster_start(&cluster, 3);
-    cluster_elect(&cluster, 3);
+    cluster_run(&cluster, 2000);
     CU_ASSERT_EQUAL(raft_entry_at(cluster.nodes[2].raft, 2)->term, 3);
     finish();
 }
@@ -210,6 +211,7 @@ UNIT_TEST(raft_follower_commit, not_on_a_replaced_disk)
     start(3, 0);
     cluster_crash(&cluster, 2);
     cluster.nodes[2].disk_id++;
+    oracle_node_crashed(&oracle, &cluster, 2);
     cluster_start(&cluster, 2);
     uint64_t index = write_for(2);
     CU_ASSERT_PTR_NOT_NULL(cluster_find_mail(&cluster, RAFT_MESSAGE_DURABLE, 1, 2));

@@ -95,7 +95,8 @@ UNIT_TEST(raft_leases, begin_when_the_heartbeat_left)
     /* An answer that is repeated says nothing new. */
     struct raft_message reply = {.type = RAFT_MESSAGE_HEARTBEAT_REPLY, .from = 2, .to = 1};
     reply.term = cluster_status(&cluster, 1).term;
-    reply.heartbeat_reply = (struct raft_heartbeat_reply){1, cluster.nodes[2].disk_id, PROMISE_MS, 0};
+    reply.heartbeat_reply =
+        (struct raft_heartbeat_reply){1, cluster.nodes[2].disk_id, PROMISE_MS, 0};
     (void)cluster_receive(&cluster, &reply);
     CU_ASSERT_EQUAL(raft_lease_until_ms(cluster.nodes[1].raft), sent_ms + LEASE_MS);
     cluster_deinit(&cluster);

@@ -287,7 +287,7 @@ static void restore_image(struct simulation *simulation, uint64_t id)
         }
         struct raft_memory memory = raft_get_memory(cluster->nodes[other].raft, id);
         if (memory.disk_id == node->disk_id && memory.term == node->disk.hard_state.term &&
- memory.index >= simulation->oracle.concluded[id]) {
+            memory.index >= simulation->oracle.concluded[id]) {
             simulation->restored = id;
             simulation->witness = other;
             simulation->memory = memory;
@@ -570,16 +570,12 @@ static bool run_seed(uint64_t seed, struct work *work)
     return stuck == NULL;
 }
 
-static uint64_t number_from(const char *name, uint64_t otherwise)
-{
-    const char *text = getenv(name);
-    return text == NULL ? otherwise : strtoull(text, NULL, 10);
-}
-
 UNIT_TEST(raft_simulation, random_faults_keep_it_safe_and_their_end_makes_it_live)
 {
-    uint64_t first = number_from("RAFT_SEED", 1);
-    uint64_t count = getenv("RAFT_SEED") != NULL ? 1 : number_from("RAFT_SEEDS", SEEDS_DEFAULT);
+    const char *one = getenv("RAFT_SEED");
+    const char *many = one != NULL ? "1" : getenv("RAFT_SEEDS");
+    uint64_t first = one == NULL ? 1 : strtoull(one, NULL, 10);
+    uint64_t count = many == NULL ? SEEDS_DEFAULT : strtoull(many, NULL, 10);
     struct work work = {0};
     uint64_t failed = 0;
     for (uint64_t seed = first; seed < first + count; seed++) {

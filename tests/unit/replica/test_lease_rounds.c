@@ -23,7 +23,7 @@ static uint64_t next_heartbeat_round(void)
 static uint64_t lease_after_promise(uint64_t round, uint32_t promise_ms)
 {
     lone_receive_raft(2, (struct raft_message){.type = RAFT_MESSAGE_HEARTBEAT_REPLY,
-                                               .heartbeat_reply = {round, 2, promise_ms}});
+                                               .heartbeat_reply = {round, 2, promise_ms, 0}});
     return raft_lease_until_ms(lone->raft);
 }
 

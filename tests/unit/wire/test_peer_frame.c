@@ -57,7 +57,7 @@ UNIT_TEST(peer_frame, append_reply_and_heartbeats_round_trip)
         CU_ASSERT_EQUAL(out.raft.append_reply.conflict_index, 5);
     }
     struct peer_message heartbeat = sample_raft_message(RAFT_MESSAGE_HEARTBEAT);
-    heartbeat.raft.heartbeat = (struct raft_heartbeat){6, 7, 8, 9, true};
+    heartbeat.raft.heartbeat = (struct raft_heartbeat){6, 7, 8, 9, true, false};
     sample_round_trip(&heartbeat, &scratch, &out, &frame);
     CU_ASSERT_EQUAL(out.raft.heartbeat.commit_index, 6);
     CU_ASSERT_EQUAL(out.raft.heartbeat.read_round, 7);
