@@ -22,7 +22,7 @@ void read_rounds_init(struct read_rounds *rounds, uint64_t seed)
     list_init(&rounds->confirmed);
 }
 
-static struct read_round *round_of(const struct list *link)
+static struct read_round *round_of(struct list *link)
 {
     return LIST_MEMBER(link, struct read_round, link);
 }
