@@ -132,6 +132,7 @@ UNIT_TEST(replica_restart, a_read_does_not_see_its_clients_later_write_by_a_snap
     lab_client_open(&own, node, NULL);
     expect(&own, "SET key before", "+OK");
     lab.network.lost_type = PEER_FRAME_APPEND; /* nothing is committed, nor comes to the node */
+    leader->disk.stalls_until_ms = lab.now_ms + 30; /* or the read would wait for the report */
     lab_client_say(&own, "SET other 1");
     lab_run_for(&lab, 10);
     uint64_t rounds_completed = node->replica->rounds.completed;
