@@ -168,7 +168,6 @@ def change_members(node):
     node.ask(409, "/cluster/promote", {"nodeId": "new"})
     node.ask(200, "/cluster/promote", {"nodeId": "node-1"})
     node.ask(200, "/cluster/demote", {"nodeId": "new"})
-    node.ask(409, "/cluster/demote", {"nodeId": "node-1"})
     node.ask(200, "/cluster/remove", {"nodeId": "new"})
     node.ask(404, "/cluster/remove", {"nodeId": "new"})
 
@@ -216,6 +215,7 @@ def refusals_are_as_described(build):
     with Cluster(build, 1) as cluster:
         node = Node(cluster.http[0], set())
         node.ask(409, "/cluster/remove", {"nodeId": "node-1"})
+        node.ask(409, "/cluster/demote", {"nodeId": "node-1"})
         node.ask(200, "/cmd", ["ACL", "SETUSER", "idle", "on", ">secret"])
         node.ask(200, "/cmd", ["ACL", "SETUSER", "default", ">secret"])
         idle = {"Authorization": "Basic " + base64.b64encode(b"idle:secret").decode()}
