@@ -46,6 +46,7 @@ static bool is_refusal_of_values(struct slice reply)
         "-ERR The ID specified in X", /* XADD, XSETID */
         "-ERR The XGROUP subcommand requires the key to exist",
         "-WRONGPASS ", /* there is no such user, now */
+        "-LOADING this node has not loaded the cluster's users yet", /* AUTH; docs/users.md */
         "-NOPERM ",
     };
     for (size_t i = 0; i < sizeof(begins) / sizeof(begins[0]); i++) {
