@@ -13,6 +13,7 @@ void batches_init(struct batches *batches)
     *batches = (struct batches){.next_sequence = 1, .window = LIMIT_BATCHES_IN_FLIGHT};
     list_init(&batches->sent);
     list_init(&batches->queued);
+    list_init(&batches->spares);
 }
 
 static void batch_free(struct batch *batch)
@@ -37,9 +38,15 @@ void batches_deinit(struct batches *batches)
     free_list(&batches->sent);
     free_list(&batches->queued);
     batch_free(batches->open);
-    batch_free(batches->spare);
+    free_list(&batches->spares);
     batches->open = NULL;
-    batches->spare = NULL;
+    batches->spare_bytes = 0;
+}
+
+static size_t memory_of(const struct batch *batch)
+{
+    return sizeof(*batch) + batch->commands.capacity +
+           batch->waiters_capacity * sizeof(*batch->waiters);
 }
 
 static struct batch *open_batch(struct batches *batches)
@@ -47,11 +54,14 @@ static struct batch *open_batch(struct batches *batches)
     if (batches->open != NULL) {
         return batches->open;
     }
-    struct batch *batch = batches->spare;
-    batches->spare = NULL;
-    if (batch == NULL) {
+    struct batch *batch;
+    if (list_is_empty(&batches->spares)) {
         batch = mem_alloc_zeroed(1, sizeof(*batch));
         list_init(&batch->link);
+    } else {
+        batch = LIST_MEMBER(batches->spares.previous, struct batch, link); /* likely in the cache */
+        list_remove(&batch->link);
+        batches->spare_bytes -= memory_of(batch);
     }
     batch->generation = ++batches->generations;
     batch->opened_ms = batches->now_ms;
@@ -262,7 +272,7 @@ void batches_remove(struct batches *batches, struct batch *batch)
     if (batches->open == batch) {
         batches->open = NULL;
     }
-    if (batches->spare != NULL || batch->commands.capacity > BATCH_KEEP_BYTES) {
+    if (batches->spare_bytes + memory_of(batch) > BATCH_KEEP_BYTES) {
         batch_free(batch);
         return;
     }
@@ -274,7 +284,8 @@ void batches_remove(struct batches *batches, struct batch *batch)
     batch->is_owed = false;
     batch->is_watched = false;
     batch->is_applied = false;
-    batches->spare = batch;
+    batches->spare_bytes += memory_of(batch);
+    list_push_back(&batches->spares, &batch->link);
 }
 
 void batches_renumber(struct batches *batches)

@@ -56,7 +56,8 @@ struct batches {
     uint32_t postponed_count;
     struct list queued;
     struct batch *open;          /* NULL when nothing gathered */
-    struct batch *spare;         /* kept for the next one */
+    struct list spares;          /* emptied batches, kept because fresh memory costs page faults */
+    size_t spare_bytes;          /* the memory that they hold */
     struct histogram applied_us; /* from their opening to their application */
     struct {
         uint64_t generation;
