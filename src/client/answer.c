@@ -227,6 +227,27 @@ void executor_fail_write(const struct waiter *waiter, const char *error)
     executor_answered(session);
 }
 
+/* Returns false if the session has to be resumed again, because a script is suspended. */
+static bool resume_queue(struct session *session)
+{
+    struct executor *executor = session->executor;
+    if (session == executor->resting.client) {
+        return false;
+    }
+    if (!replica_is_paused(executor->replica) || replica_is_cut_off(executor->replica)) {
+        executor_drain(session, DRAIN_READY);
+        return true;
+    }
+    uint64_t since_ms = session->transaction.queued_watches > 0 ? session->transaction.queued_ms
+                                                                : session->followers.since_ms;
+    if (executor_now_ms(executor) <
+        since_ms + replica_options(executor->replica)->request_timeout_ms) {
+        return false;
+    }
+    executor_drain(session, DRAIN_GIVE_UP);
+    return true;
+}
+
 void executor_resume(struct executor *executor)
 {
     uint32_t count = 0;
@@ -238,13 +259,9 @@ void executor_resume(struct executor *executor)
     struct list *link;
     while (count-- > 0 && (link = list_pop_front(&executor->resumed)) != NULL) {
         struct session *session = LIST_MEMBER(link, struct session, resumed_link);
-        bool is_suspended = session == executor->resting.client;
         session_reference(session);
-        if (!is_suspended) {
-            executor_drain(session, DRAIN_READY);
-        }
-        if (session->is_open && (is_suspended || !followers_send(session)) &&
-            list_is_empty(&session->resumed_link)) {
+        bool is_done = resume_queue(session) && followers_send(session);
+        if (!is_done && session->is_open && list_is_empty(&session->resumed_link)) {
             list_push_back(&executor->resumed, &session->resumed_link);
         }
         session_release(session);

@@ -313,9 +313,7 @@ static bool end_turn(void *context)
         long_reads_give_up(executor);
         (void)blocked_turn(executor);    /* for those whose time is over */
         executor_wake_stalled(executor); /* to be told that a script is at work */
-        if (replica_is_cut_off(executor->replica)) {
-            executor_resume(executor); /* so that their requests fail in time */
-        }
+        executor_resume(executor);       /* so that their requests fail in time */
         return true;
     }
     blocked_release_reads(executor);

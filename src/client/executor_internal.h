@@ -108,7 +108,8 @@ uint32_t executor_conditions(const struct executor *executor, const struct comma
 bool executor_answer_node(struct session *session, const struct request *request,
                           const struct slice *arguments);
 
-/* Continues the sessions of session_resume_later. Call it between two entries. */
+/* Continues the sessions of session_resume_later. Call it between two entries, or while a script is
+ * suspended. */
 void executor_resume(struct executor *executor);
 
 /* Answers a write with an error; every read before it must be answered already. */

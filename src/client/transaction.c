@@ -21,7 +21,11 @@
 #include "replica/watches.h"
 #include "wire/entry_payload.h"
 
-enum { WATCHES_BYTES_MAX = 1024 * 1024 };
+enum {
+    WATCHES_BYTES_MAX = 1024 * 1024,
+    /* A pinned WATCH times out with its EXEC, so an older one is not pinned. */
+    PINNED_AGE_MS_MAX = 10,
+};
 
 /* The WATCH commands in the queue note no keys any more. */
 static void end_queued_watches(struct session *session, bool are_pinned)
@@ -272,6 +276,10 @@ bool transaction_holds_write(const struct session *session, const struct command
     if (command->id != COMMAND_EXEC) {
         return transaction->queued_watches > 0;
     }
+    if (transaction->queued_watches > 0 &&
+        executor_now_ms(session->executor) > transaction->queued_ms + PINNED_AGE_MS_MAX) {
+        return true;
+    }
     /* Below that level only this node notices a key that earlier requests create or see. */
     return transaction->absences != NULL && session->requests_count > 0 &&
            keyspace_level(replica_keyspace(session->executor->replica)) < LEVEL_WATCH_ABSENT;
@@ -316,6 +324,7 @@ void transaction_note_watch(struct session *session, const struct slice *argumen
     struct transaction *transaction = &session->transaction;
     if (transaction->queued_watches++ == 0) {
         transaction->queued_from = session->requests_pushed;
+        transaction->queued_ms = executor_now_ms(session->executor);
         transaction->queued_bytes = 0;
     }
     transaction->queued_bytes += size_of_watches(arguments, arguments_count);

@@ -45,6 +45,7 @@ struct transaction {
     bool has_changed;         /* one of these came to be */
     uint32_t queued_watches;  /* WATCH commands in the session's queue with notes_keys */
     uint64_t queued_from;     /* requests_pushed before the first of them */
+    uint64_t queued_ms;       /* when the first of them was taken */
     size_t queued_bytes;      /* the most that they add to watches */
 };
 
