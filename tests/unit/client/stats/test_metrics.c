@@ -89,6 +89,8 @@ UNIT_TEST(client_metrics, reads_and_writes_are_timed_where_their_client_is)
     struct lab_client *client = &clients[(leader->number + 1) % 3];
     static const char writes[] = "quorum_commit_duration_seconds_count";
     static const char reads[] = "quorum_read_index_duration_seconds_count";
+    lab.network.delay_ms_min = 1;
+    lab.network.delay_ms_max = 1;
     double writes_before = sample(client->node, writes);
     double reads_before = sample(client->node, reads);
     expect(client, "SET key v", "+OK\r\n");
