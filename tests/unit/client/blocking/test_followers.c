@@ -12,8 +12,10 @@ UNIT_TEST(client_followers, wait_while_the_command_blocks_and_then_run_once)
     pipelines_send(0, "INCR n; BLPOP l 0; GET g; INCR n; SELECT 1; MULTI; INCR n; EXEC; PING", 1);
     CU_ASSERT_FALSE(CLIENT(0)->is_stalled);
     node_states_say(3, "INCR other"); /* directly after them in the batch */
+    uint64_t batches = pipelines_batches();
     EXPECT_HEARD(0, ":1\r\n");
     EXPECT_HEARD(3, ":1\r\n");
+    CU_ASSERT_EQUAL(pipelines_batches(), batches); /* nothing was sent again */
     EXPECT(1, "GET n", "$1\r\n1\r\n");
     EXPECT_REPLY(3, "CLIENT LIST", "... flags=b ... cmd=blpop ...");
     EXPECT(1, "SET g 7", OK);
