@@ -22,7 +22,6 @@ enum {
     LOCAL_REDIS = 6379,
     LOCAL_NODES_MAX = 99, /* with those that join */
     PORT_TEXT_BYTES = 8,
-    CLIENTS_BYTES_LEAST = 128 * 1024,
 };
 
 static const char *const local_names[LOCAL_NODES] = {"node-1", "node-2", "node-3"};
@@ -511,32 +510,6 @@ bool config_check_together(const struct config *config, struct buf *reason)
         return false;
     }
     return true;
-}
-
-/* What maxmemory-clients comes to. A tiny one is raised, as in Redis 7.0, so that somebody is left
- * who can set it right. */
-static uint64_t clients_bytes_max(const struct config *config)
-{
-    const struct config_share *share = &config->maxmemory_clients;
-    uint64_t bytes = share->bytes;
-    if (share->percent > 0) {
-        bytes = (uint64_t)((double)config->replica.memory.bytes_max * share->percent / 100);
-    }
-    bool is_limit = bytes > 0 || (share->percent > 0 && config->replica.memory.bytes_max > 0);
-    return is_limit && bytes < CLIENTS_BYTES_LEAST ? CLIENTS_BYTES_LEAST : bytes;
-}
-
-struct replica_options config_replica_options(const struct config *config)
-{
-    struct replica_options options = config->replica;
-    options.password = buf_slice(&config->requirepass);
-    options.bulk_bytes_max = (uint32_t)config->proto_max_bulk_bytes;
-    bool is_version =
-        version_parse_redis(slice_of_string(config->redis_version), &options.redis_version);
-    ASSERT(is_version); /* config_check_redis_version has accepted it */
-    options.clients_bytes_max = clients_bytes_max(config);
-    options.audit_events = config->audit_log[0] == '\0' ? 0 : options.audit_events;
-    return options;
 }
 
 struct placement config_placement(const struct config *config)

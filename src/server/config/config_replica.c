@@ -1,0 +1,32 @@
+/* config_replica.c -- derives the options of the replica from those of the node. */
+#include "base/assert.h"
+#include "base/redis_version.h"
+#include "server/config/config_internal.h"
+
+enum { CLIENTS_BYTES_LEAST = 128 * 1024 };
+
+/* What maxmemory-clients comes to. A tiny one is raised, as in Redis 7.0, so that somebody is left
+ * who can set it right. */
+static uint64_t clients_bytes_max(const struct config *config)
+{
+    const struct config_share *share = &config->maxmemory_clients;
+    uint64_t bytes = share->bytes;
+    if (share->percent > 0) {
+        bytes = (uint64_t)((double)config->replica.memory.bytes_max * share->percent / 100);
+    }
+    bool is_limit = bytes > 0 || (share->percent > 0 && config->replica.memory.bytes_max > 0);
+    return is_limit && bytes < CLIENTS_BYTES_LEAST ? CLIENTS_BYTES_LEAST : bytes;
+}
+
+struct replica_options config_replica_options(const struct config *config)
+{
+    struct replica_options options = config->replica;
+    options.password = buf_slice(&config->requirepass);
+    options.bulk_bytes_max = (uint32_t)config->proto_max_bulk_bytes;
+    bool is_version =
+        version_parse_redis(slice_of_string(config->redis_version), &options.redis_version);
+    ASSERT(is_version); /* config_check_redis_version has accepted it */
+    options.clients_bytes_max = clients_bytes_max(config);
+    options.audit_events = config->audit_log[0] == '\0' ? 0 : options.audit_events;
+    return options;
+}
