@@ -3,8 +3,9 @@
  *     delay-proxy ROUND_TRIP_MS LISTEN_PORT:TARGET_PORT...
  *
  * Bytes leave half a round trip after they arrived, in both directions. ROUND_TRIP_MS may have a
- * fraction. The first bytes of a connection wait one more round trip, for TCP's handshake. A
- * direction holds at most WINDOW_BYTES, like a TCP window. When it is full, the proxy stops reading.
+ * fraction. The first bytes of a connection wait one more round trip, for TCP's handshake, and the
+ * caller must send first. A direction holds at most WINDOW_BYTES, like a TCP window. When it is
+ * full, the proxy stops reading.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -50,7 +51,8 @@ struct flow {
 
 struct connection {
     struct flow flows[2];
-    uint64_t established_us;
+    uint64_t established_us; /* when the caller's connect would have returned */
+    uint16_t target_port;    /* 0: the target is connected */
 };
 
 struct proxy {
@@ -85,17 +87,29 @@ static void accept_connection(struct proxy *proxy, uint32_t route)
 {
     int caller = accept(proxy->listeners[route], NULL, NULL);
     int target = socket(AF_INET, SOCK_STREAM, 0);
-    struct sockaddr_in address = loopback(proxy->targets[route]);
-    if (proxy->connections_count == CONNECTIONS_MAX || !set_up(caller) ||
-        connect(target, (const struct sockaddr *)&address, sizeof(address)) != 0 ||
-        !set_up(target)) {
+    if (proxy->connections_count == CONNECTIONS_MAX || !set_up(caller)) {
         (void)close(caller);
         (void)close(target);
         return;
     }
     proxy->connections[proxy->connections_count++] = (struct connection){
         .flows = {{.from = caller, .to = target}, {.from = target, .to = caller}},
+        .target_port = proxy->targets[route],
         .established_us = now_us() + 2 * proxy->one_way_us};
+}
+
+/* Connects to the target when the first bytes are due, which is when it would accept on a real
+ * network. Returns false if the target refuses. */
+static bool connect_when_due(struct connection *connection)
+{
+    const struct flow *flow = &connection->flows[0];
+    struct sockaddr_in address = loopback(connection->target_port);
+    if (flow->first == NULL || flow->first->due_us > now_us()) {
+        return true;
+    }
+    connection->target_port = 0;
+    return connect(flow->to, (const struct sockaddr *)&address, sizeof(address)) == 0 &&
+           set_up(flow->to);
 }
 
 static void drop_first(struct flow *flow)
@@ -178,7 +192,9 @@ static void wait_for_work(const struct proxy *proxy, struct pollfd *polls)
         const struct flow *flow = &proxy->connections[i / 2].flows[i % 2];
         const struct flow *reverse = &proxy->connections[i / 2].flows[1 - i % 2];
         int events = (wants_input(flow) ? POLLIN : 0) | (reverse->is_blocked ? POLLOUT : 0);
-        polls[count++] = (struct pollfd){events == 0 ? -1 : flow->from, (short)events, 0};
+        bool is_open = i % 2 == 0 || proxy->connections[i / 2].target_port == 0;
+        polls[count++] =
+            (struct pollfd){events == 0 || !is_open ? -1 : flow->from, (short)events, 0};
         if (flow->first != NULL && !flow->is_blocked && flow->first->due_us < due_us) {
             due_us = flow->first->due_us;
         }
@@ -206,7 +222,10 @@ static void turn(struct proxy *proxy)
     }
     for (uint32_t i = proxy->connections_count; i-- > 0;) {
         struct connection *connection = &proxy->connections[i];
-        if (!deliver(&connection->flows[0]) || !deliver(&connection->flows[1])) {
+        bool is_alive = connection->target_port != 0
+                            ? connect_when_due(connection)
+                            : deliver(&connection->flows[0]) && deliver(&connection->flows[1]);
+        if (!is_alive) {
             close_connection(proxy, connection);
         }
     }

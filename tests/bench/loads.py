@@ -86,6 +86,10 @@ class RedisBenchmark:
         return rate
 
     def run_once(self, port, work, requests):
+        return self.run_with_latency(port, work, requests)[0]
+
+    def run_with_latency(self, port: int, work: tuple, requests: int) -> tuple[float, float]:
+        """Requests a second, and the p99 latency in milliseconds."""
         test, connections, pipeline, value_bytes, keys = work
         output = run(["redis-benchmark", "-p", str(port), "-c", str(connections), "-P", str(pipeline),
                       "-d", str(value_bytes), "-n", str(requests), "--csv", *self.options,
@@ -94,7 +98,7 @@ class RedisBenchmark:
         rows = [row for row in csv.reader(output.splitlines()) if row and is_row_of(row[0], test)]
         if len(rows) != 1 or float(rows[0][1]) <= 0:
             raise LoadError(f"redis-benchmark says: {output}")
-        return float(rows[0][1])
+        return float(rows[0][1]), float(rows[0][6])
 
 
 def fill(port, words, count):

@@ -21,6 +21,8 @@ import servers
 from report import Results, Row, layout
 
 ROUND_TRIPS_MS = (1, 20, 150)
+DISTANT_MS = (300, 600)  # 600 is 300 ms each way
+DISTANT_LOAD_S = 8
 KEYS = 1000
 IDLE_RATE = 100
 KEY = "############"  # arrivals.c puts a number here; twelve digits are also valid base64
@@ -78,6 +80,11 @@ TARGETS = {Case("SET"): (1.1, 1.05), Case("SET", "follower"): (1.25, 1.25),
            Case("GET"): (1.15, 1.15), Case("GET", "follower"): (1.15, 1.15)}
 # The bar and the aim at 1 ms, as multiples of the latency at IDLE_RATE.
 LOADED_TARGETS = {Case("SET", rate=3000): (1.3, 1.15), Case("GET", rate=3000): (1.2, 1.2)}
+
+
+def ports_of(cluster: servers.Quorum) -> dict[str, int]:
+    return {"leader": cluster.redis[cluster.leader()],
+            "follower": cluster.redis[cluster.follower()]}
 
 
 class Network:
@@ -138,8 +145,7 @@ class Network:
 
     def measure_quorum(self, binary: str, cases: Sequence[Case]) -> dict[Case, list[Latency]]:
         with self.quorum(binary) as cluster:
-            return self.measure_all("quorum", {"leader": cluster.redis[cluster.leader()],
-                                               "follower": cluster.redis[cluster.follower()]}, cases)
+            return self.measure_all("quorum", ports_of(cluster), cases)
 
     def measure_etcd(self, cases: Sequence[Case]) -> dict[Case, list[Latency]]:
         cluster = servers.Etcd(f"{self.directory}/etcd", self.delay)
@@ -185,8 +191,23 @@ def rows_of(round_trip_ms: float, real_ms: float,
             yield row
 
 
+def elections_row(network: Network, binary: str) -> Row:
+    """Starts a cluster with default options, and counts its elections under reads and writes."""
+    row = Row(f"elections under load, default options, RTT {network.delay.round_trip_ms:g} ms",
+              "terms", None, 0, 0, is_cost=True)
+    with network.quorum(binary) as cluster:
+        def term() -> int:
+            return max(int(servers.redis_info(port)["raft_term"]) for port in cluster.redis)
+
+        before = term()
+        network.measure("quorum", ports_of(cluster), Case("GET", "follower", 300, 1000),
+                        DISTANT_LOAD_S)
+        row.add("quorum", term() - before)
+    return row
+
+
 class Selection(NamedTuple):
-    round_trips_ms: Sequence[float] = ROUND_TRIPS_MS
+    round_trips_ms: Sequence[float] = (*ROUND_TRIPS_MS, *DISTANT_MS)
     only: str = ""
     has_etcd: bool = True
 
@@ -197,6 +218,9 @@ def run(build: str, binary: str, directory: str, selection: Selection = Selectio
               "etcd p50 ms", "p99 ms", "p50 RTT", "p99 RTT"]]
     for round_trip_ms in selection.round_trips_ms:
         network = Network(build, directory, round_trip_ms)
+        if round_trip_ms in DISTANT_MS:
+            rows.append(elections_row(network, binary))
+            continue
         cases = cases_at(round_trip_ms, selection.only)
         real_ms = network.real_round_trip_ms()
         found = {"quorum": network.measure_quorum(binary, cases)}
@@ -212,11 +236,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description="Latency with delayed peer links")
     parser.add_argument("build")
     parser.add_argument("--quorum", help="the binary to measure (default: BUILD/quorum)")
-    parser.add_argument("--rtt", help="round trips in ms, comma-separated")
+    parser.add_argument("--rtt", default=",".join(map(str, Selection().round_trips_ms)),
+                        help="round trips in ms; at 300 and 600, only elections are counted")
     parser.add_argument("--only", default="", help="a regular expression for the names of rows")
     parser.add_argument("--etcd", action="store_true", help="measure etcd too")
     options = parser.parse_args()
-    round_trips_ms = [float(ms) for ms in options.rtt.split(",")] if options.rtt else ROUND_TRIPS_MS
+    round_trips_ms = [float(ms) for ms in options.rtt.split(",")]
     with tempfile.TemporaryDirectory(dir=".") as directory:
         print(run(options.build, options.quorum or f"{options.build}/quorum", directory,
                   Selection(round_trips_ms, options.only, options.etcd)))

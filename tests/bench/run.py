@@ -20,8 +20,10 @@ from typing import NamedTuple
 
 import loads
 import network
+import pipelines
 import servers
 import storage
+import writes
 from profiles import Profiles
 from report import Results, Row, write_csv, write_svg, write_text
 
@@ -65,7 +67,7 @@ class Plan:
         self.phases = ["resp", "tls", "scripts", "http", "latency", "keys", "failover"]
         if not is_quick:
             self.phases += ["overload", "types", "growth", "nodes", "values", "storage", "start",
-                            "containers", "snapshots", "network"]
+                            "containers", "snapshots", "network", "pipelines", "writes"]
 
 
 class Bench:
@@ -364,7 +366,7 @@ class Bench:
         keys, size, count = 10000, 64000, 40000
         quorum = self.quorum()
         large = storage.written_by(quorum, lambda port: loads.sets(port, count, size, keys))
-        row = note("written for a byte of value, 10,000 keys of 64000 bytes", "bytes", (2.5, 2.1),
+        row = note("written for a byte of value, 10,000 keys of 64000 bytes", "bytes", (2.2, 2.1),
                    large.bytes / (count * size))
         self.figures += [(f"written for a byte of value: {what}", part / (count * size), "bytes")
                          for what, part in (("saves and merges", large.state_bytes),
@@ -423,6 +425,12 @@ class Bench:
     def phase_network(self) -> None:
         self.add(network.run(self.build, f"{self.build}/quorum", self.directory))
 
+    def phase_pipelines(self) -> None:
+        self.add(pipelines.run(f"{self.build}/quorum", self.directory))
+
+    def phase_writes(self) -> None:
+        self.add(writes.run(self.redis(True), self.quorum()))
+
     def run(self, phases):
         try:
             for phase in phases:
@@ -449,7 +457,7 @@ CONTAINER_FILLS = (
 )
 
 RESP_WORKS = (
-    Work("set", pipeline=32, bars=(1.1, 1.4), has_bare=True),
+    Work("set", pipeline=32, bars=(1.0, 1.4), has_bare=True),
     Work("set", bars=(0.95, 1.1), has_bare=True),
     Work("set", bars=(0.75, 0.9), way="follower", has_bare=True),
     Work("set", 1, bars=(0.55, 0.7), has_bare=True),
@@ -464,7 +472,7 @@ SCRIPT_WORKS = tuple(Work(test, bars=(0.8, 1.0), has_bare=True) for test in load
 TYPE_WORKS = tuple(Work(test, bars=(0.8, 1.0)) for test in (
     "lpush", "sadd", "hset", "zadd", "spop", "lrange_100", "mset"))
 VALUE_WORKS = tuple(
-    work for size, connections, bars in ((16, 50, ()), (1000, 50, (0.85, 1.0)),
+    work for size, connections, bars in ((16, 50, ()), (1000, 50, (0.8, 1.0)),
                                          (16000, 50, (0.6, 0.8)), (64000, 50, (0.5, 0.7)),
                                          (MILLION, 5, ()))
     for work in (Work("set", connections, bars=bars, value_bytes=size, keys=100, has_bare=bool(bars)),

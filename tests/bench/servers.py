@@ -213,6 +213,12 @@ def wait_until(question, what, processes, patience_s=PATIENCE_S):
         time.sleep(POLL_S)
 
 
+def load_script(port: int, text: str, processes: Sequence[Process]) -> None:
+    """A new cluster refuses scripts until it has raised its feature level."""
+    wait_until(lambda: redis_call(port, "SCRIPT", "LOAD", text)[0] != "-",
+               "the server takes scripts", processes)
+
+
 # ---- The servers ----
 
 
