@@ -392,10 +392,12 @@ OPTION(limits, stream_entries_max, LONG, "stream-node-max-entries", "100", encod
        RANGE(0, INT64_MAX), .flags = CONFIG_MUTABLE | CONFIG_CLUSTER)
 
 OPTION(server, election_timeout_ms_min, MILLISECONDS, "election-timeout-min", "150", raft, "MS",
-       "shortest time that a follower waits for the leader before it starts an election",
+       "shortest time that a follower waits for the leader before it starts an election; grows to "
+       "4 round trips unless this option or election-timeout-max is set",
        RANGE(10, 600000))
 OPTION(server, election_timeout_ms_max, MILLISECONDS, "election-timeout-max", "300", raft, "MS",
-       "longest time that a follower waits for the leader before it starts an election",
+       "longest time that a follower waits for the leader before it starts an election; grows to "
+       "8 round trips unless this option or election-timeout-min is set",
        RANGE(11, 600000))
 OPTION(server, heartbeat_interval_ms, MILLISECONDS, "heartbeat-interval", "50", raft, "MS",
        "interval between the leader's heartbeats",

@@ -137,18 +137,26 @@ static bool is_range(struct slice line)
 }
 
 /* rest: the lines after it. */
+/* Whether a line is an option with its default. It is a comment if setting the option has an
+ * effect even then, as with the election timeouts. */
+static bool is_with_default(struct slice text, const struct config_directive *directive)
+{
+    size_t value_at = strlen(directive->name) + 1;
+    return text.size > value_at &&
+           slice_equals(slice_of(text.bytes + value_at, text.size - value_at),
+                        slice_of_string(directive->default_text));
+}
+
 static void read_line(struct reading *reading, struct slice line, struct slice rest)
 {
     bool is_comment = line.size > 0 && line.bytes[0] == '#';
     struct slice text =
         is_comment && line.size > 2 ? slice_of(line.bytes + 2, line.size - 2) : line;
     const struct config_directive *directive = option_of(text);
-    /* An option is the last line of its comment if its default depends on other options, or if
-     * setting it changes another option's default. */
-    bool is_open =
-        directive != NULL &&
-        (directive->default_text == NULL || strcmp(directive->name, "snapshot-log-bytes") == 0) &&
-        (rest.size == 0 || rest.bytes[0] == '\n');
+    /* An option whose default depends on others stands in the last line of its comment. */
+    bool is_last = rest.size == 0 || rest.bytes[0] == '\n';
+    bool is_open = directive != NULL &&
+                   (directive->default_text == NULL ? is_last : is_with_default(text, directive));
     if (line.size == 0) {
         end_block(reading);
     } else if (line.size > 2 && is_comment && line.bytes[1] == '#') {

@@ -25,9 +25,10 @@
 
 void raft_draw_election_deadline(struct raft *raft)
 {
-    uint32_t spread = raft->timers.election_ms_max - raft->timers.election_ms_min;
+    struct raft_timers timers = raft_get_timers(raft);
+    uint32_t spread = timers.election_ms_max - timers.election_ms_min;
     raft->election_deadline_ms =
-        raft->now_ms + raft->timers.election_ms_min + prng_below(&raft->prng, (uint64_t)spread + 1);
+        raft->now_ms + timers.election_ms_min + prng_below(&raft->prng, (uint64_t)spread + 1);
 }
 
 void raft_await_leader(struct raft *raft)
@@ -39,10 +40,9 @@ void raft_await_leader(struct raft *raft)
         longer_ms > raft->leader_patience_ms ? longer_ms : raft->leader_patience_ms;
 }
 
-/* Takes back what raft_await_leader has added to the election timeout. */
-static void limit_election_deadline(struct raft *raft)
+void raft_limit_election_deadline(struct raft *raft)
 {
-    if (raft->election_deadline_ms > raft->now_ms + raft->timers.election_ms_max) {
+    if (raft->election_deadline_ms > raft->now_ms + raft_get_timers(raft).election_ms_max) {
         raft_draw_election_deadline(raft);
     }
 }
@@ -52,7 +52,7 @@ void raft_end_extension(struct raft *raft)
     if (raft->role != RAFT_LEADER) {
         raft->leader_patience_ms = 0;
         raft->stood_still_ms = 0;
-        limit_election_deadline(raft);
+        raft_limit_election_deadline(raft);
     }
 }
 
@@ -88,12 +88,15 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader)
     raft->role = RAFT_FOLLOWER;
     raft->leader = leader;
     raft->votes = 0;
+    if (leader != RAFT_ID_NONE || was_leader) {
+        raft->election_partner = RAFT_ID_NONE;
+    }
     if (was_leader) {
         raft->peers_count = 0;
         raft_transfer_clear(raft);
         raft_draw_election_deadline(raft);
     } else if (leader == RAFT_ID_NONE) {
-        limit_election_deadline(raft);
+        raft_limit_election_deadline(raft);
     }
 }
 
@@ -105,8 +108,9 @@ bool raft_has_live_leader(const struct raft *raft)
     if (raft_has_promised(raft)) {
         return true; /* Whoever leads by now: the one it was promised to may not know. */
     }
-    bool is_lately_heard = raft->now_ms - raft->leader_contact_ms <
-                           (uint64_t)raft->timers.election_ms_min + raft->leader_patience_ms;
+    bool is_lately_heard =
+        raft->now_ms - raft->leader_contact_ms <
+        (uint64_t)raft_get_timers(raft).election_ms_min + raft->leader_patience_ms;
     bool is_excused = raft->now_ms < raft_standstill_until_ms(raft, raft->leader_contact_ms);
     return raft->leader != RAFT_ID_NONE && (is_lately_heard || is_excused);
 }
@@ -232,6 +236,7 @@ void raft_campaign(struct raft *raft, bool leadership_transfer)
 
 static void pre_campaign(struct raft *raft)
 {
+    raft->election_partner = RAFT_ID_NONE;
     raft_become_follower(raft, raft->hard_state.term, RAFT_ID_NONE);
     raft->role = RAFT_PRE_CANDIDATE;
     if (record_vote(raft, raft->id, raft->disk_id)) {
@@ -323,6 +328,7 @@ void raft_handle_pre_vote_reply(struct raft *raft, const struct raft_message *me
     if (message->vote_reply.granted) {
         if (message->term == raft->hard_state.term + 1 &&
             record_vote(raft, message->from, message->vote_reply.disk_id)) {
+            raft->election_partner = message->from;
             raft_campaign(raft, false);
         }
     } else if (message->term > raft->hard_state.term && raft_is_member(raft, message->from)) {
@@ -348,6 +354,7 @@ void raft_handle_vote(struct raft *raft, const struct raft_message *message)
         raft_become_follower(raft, raft->hard_state.term, RAFT_ID_NONE);
     }
     raft->hard_state.vote = message->from;
+    raft->election_partner = message->from;
     raft_draw_election_deadline(raft);
     /* The logs were compared by this node's in memory: all of it must be on disk, too, before the
      * promise leaves (C11). */

@@ -1,8 +1,9 @@
 /* lease.c -- reads that a leader answers by itself (thesis 6.4.1), and the word that voters keep.
  *
- * A heartbeat may ask for a promise. A voter that answers it keeps quiet for its own shortest
- * election timeout, by its own clock, from the moment it handled the heartbeat: it neither votes
- * nor stands. What its answer names is for how long. Once a majority has promised, nobody can be
+ * A heartbeat may ask for a promise. A voter that answers it neither votes nor campaigns for
+ * its configured election_ms_min, by its own clock, from the moment it handled the heartbeat. Its
+ * answer names that time, which does not follow the round trip (timeouts.c).
+ * Once a majority has promised, nobody can be
  * elected before the first of that majority is free again, and a leader that knows when that is at
  * the earliest need not ask anybody whether it still leads.
  *

@@ -141,7 +141,8 @@ void raft_progress_expire_leaving(struct raft *raft)
             continue;
         }
         if (peer->leaving_until_ms == RAFT_NEVER_MS) {
-            peer->leaving_until_ms = raft->now_ms + 2 * (uint64_t)raft->timers.election_ms_max;
+            peer->leaving_until_ms =
+                raft->now_ms + 2 * (uint64_t)raft_timeout_ms_with(raft, peer->id);
         } else if (raft->now_ms >= peer->leaving_until_ms) {
             remove_at(raft, i - 1);
         }
@@ -276,7 +277,7 @@ void raft_progress_contact(const struct raft *raft, struct raft_peer *peer, uint
 
 bool raft_progress_is_active(const struct raft *raft, const struct raft_peer *peer)
 {
-    return raft->now_ms - peer->disk_contact_ms < raft->timers.election_ms_max;
+    return raft->now_ms - peer->disk_contact_ms < raft_timeout_ms_with(raft, peer->id);
 }
 
 /* Whether a member's log lacks little. */

@@ -84,7 +84,7 @@ static uint64_t quorum_deadline_ms(const struct raft *raft)
         return RAFT_NEVER_MS;
     }
     bool is_patient = contact_ms < raft->patience_until_ms;
-    uint64_t silent_ms = raft->timers.election_ms_max;
+    uint64_t silent_ms = raft_get_timers(raft).election_ms_max;
     uint64_t asked_ms = contact_ms + silent_ms + (is_patient ? raft->patience_ms : 0);
     uint64_t excused_ms = raft_standstill_until_ms(raft, contact_ms) + silent_ms;
     return asked_ms > excused_ms ? asked_ms : excused_ms;
@@ -319,7 +319,7 @@ bool raft_is_leader_overdue(const struct raft *raft, uint64_t now_ms)
     uint64_t contact_ms =
         raft->role == RAFT_LEADER ? raft_progress_quorum_contact_ms(raft) : raft->leader_contact_ms;
     return raft->leader != RAFT_ID_NONE && now_ms > contact_ms &&
-           now_ms - contact_ms > raft->timers.election_ms_max;
+           now_ms - contact_ms > raft_get_timers(raft).election_ms_max;
 }
 
 void raft_announce_commit(struct raft *raft, uint64_t peer_id, uint64_t index)
@@ -401,7 +401,8 @@ uint32_t raft_get_progress(const struct raft *raft, struct raft_progress *out, u
             .match_index = peer->match_index,
             .next_index = peer->next_index,
             .last_contact_ms = peer->last_contact_ms,
-            .recently_active = raft->now_ms - peer->last_contact_ms < raft->timers.election_ms_max,
+            .recently_active =
+                raft->now_ms - peer->last_contact_ms < raft_timeout_ms_with(raft, peer->id),
         };
     }
     return count;

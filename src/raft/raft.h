@@ -191,6 +191,7 @@ struct raft_append_reply {
 };
 
 enum { RAFT_PATIENCE_MS_MAX = 10000, RAFT_STANDSTILL_MS_MAX = 60000 };
+enum { RAFT_ROUND_TRIP_MS_MAX = 1000 }; /* longer round trips do not extend timeouts further */
 
 struct raft_heartbeat {
     uint64_t commit_index; /* at most what the follower is known to match */
@@ -382,6 +383,7 @@ struct raft_timers {
     /* How long new entries may wait for a voter that no commit and no client waits for, so that it
      * gets many at once; 0: not at all. */
     uint32_t replication_delay_ms;
+    bool follows_round_trips; /* the election timeouts grow with raft_set_round_trip */
 };
 
 /* What a node starts from: recovered from disk, or the bootstrap of a new cluster. */
@@ -443,6 +445,12 @@ MUST_CHECK enum result raft_step(struct raft *raft, uint64_t now_ms, const struc
 void raft_set_reluctant(struct raft *raft, bool is_reluctant);
 /* A leader that chooses its successor prefers the highest rank. Ranks start at 0 in each term. */
 void raft_rank_successor(struct raft *raft, uint64_t id, uint32_t rank);
+
+/* Reports the round trip to a peer (timeouts.c). The next step returns the new deadline. */
+void raft_set_round_trip(struct raft *raft, uint64_t peer, uint32_t ms);
+
+/* The timers, with the election timeouts that this node uses now. */
+struct raft_timers raft_get_timers(const struct raft *raft);
 
 /* Sets the value that append and heartbeat messages carry as clock_ms. Opaque to raft. */
 void raft_set_clock(struct raft *raft, uint64_t clock_ms);

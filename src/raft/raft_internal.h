@@ -11,6 +11,7 @@
  *   change.c         membership changes, asked for and the leader's own (thesis 4)
  *   snapshot.c       compaction, and a snapshot in place of the log (section 7)
  *   election.c       pre-vote, votes, roles, the election timer (5.2, thesis 9.6)
+ *   timeouts.c       election timeouts that follow the round trips
  *   replication.c    AppendEntries and heartbeats, both ends (5.3)
  *   progress.c       the leader's view of each follower: probe, replicate, snapshot
  *   majority.c       the voters that a leader relies on; the others get new entries later
@@ -226,7 +227,13 @@ struct raft_preference {
 struct raft {
     uint64_t id;
     uint64_t disk_id;
-    struct raft_timers timers;
+    struct raft_timers timers; /* as configured; raft_get_timers has the effective ones */
+    /* The members whose round trips extend timeouts, and one node that may not be a member yet. */
+    struct raft_distance {
+        uint64_t id;
+        uint32_t round_trip_ms;
+    } distant[LIMIT_MEMBERS + 1];
+    uint32_t distant_count;
     struct prng prng;
     uint64_t now_ms;
     uint64_t clock_ms;
@@ -244,6 +251,8 @@ struct raft {
     enum raft_role role;
     uint64_t leader;
     uint64_t election_deadline_ms;
+    /* The candidate that this node voted for, or the voter that completed its pre-vote. */
+    uint64_t election_partner;
 
     /* Candidates: bit i is the vote of member i of the configuration. */
     uint32_t votes;
@@ -371,6 +380,8 @@ MUST_CHECK enum result raft_handle_snapshot_installed(struct raft *raft,
 void raft_draw_election_deadline(struct raft *raft);
 /* The same for a follower that may wait longer, for a leader that is busy. */
 void raft_await_leader(struct raft *raft);
+/* Draws the deadline again if it is further away than the current election timeout. */
+void raft_limit_election_deadline(struct raft *raft);
 void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader);
 void raft_campaign(struct raft *raft, bool leadership_transfer);
 void raft_on_election_deadline(struct raft *raft);
@@ -385,6 +396,10 @@ void raft_handle_pre_vote(struct raft *raft, const struct raft_message *message)
 void raft_handle_pre_vote_reply(struct raft *raft, const struct raft_message *message);
 void raft_handle_vote(struct raft *raft, const struct raft_message *message);
 void raft_handle_vote_reply(struct raft *raft, const struct raft_message *message);
+
+/* timeouts.c */
+/* The longest election timeout for the round trip to one peer. */
+uint32_t raft_timeout_ms_with(const struct raft *raft, uint64_t peer);
 
 /* majority.c */
 /* How many voters make a majority together with this node. */

@@ -186,7 +186,7 @@ static bool is_proof(struct raft *raft, const struct raft_message *question)
 static bool is_report_stuck(const struct raft *raft)
 {
     return raft_reported_index(raft) > raft->commit_index &&
-           raft->now_ms - raft->commit_moved_ms >= raft->timers.election_ms_max;
+           raft->now_ms - raft->commit_moved_ms >= raft_get_timers(raft).election_ms_max;
 }
 
 static void add_on_leader(struct raft *raft, uint64_t from, uint64_t context)
@@ -327,7 +327,8 @@ uint64_t raft_reads_deadline_ms(const struct raft *raft)
     if (raft->role == RAFT_LEADER) {
         return patience_deadline_ms(raft);
     }
-    return raft->reads.pending[raft->reads.pending_head].since_ms + raft->timers.election_ms_max;
+    return raft->reads.pending[raft->reads.pending_head].since_ms +
+           raft_timeout_ms_with(raft, raft->leader);
 }
 
 void raft_reads_on_deadline(struct raft *raft)

@@ -48,7 +48,7 @@ enum result raft_handle_transfer(struct raft *raft, uint64_t id)
         return RESULT_BUSY;
     }
     raft->transfer_to = peer->id;
-    raft->transfer_deadline_ms = raft->now_ms + raft->timers.election_ms_max;
+    raft->transfer_deadline_ms = raft->now_ms + raft_timeout_ms_with(raft, peer->id);
     raft_replicate_to(raft, peer);
     raft_transfer_continue(raft, peer);
     return RESULT_OK;

@@ -17,6 +17,7 @@ void announce_to(struct replica *replica, uint64_t peer)
     message.node_info.told_more = true;
     message.node_info.has_password = replica->options.password.size > 0;
     message.node_info.wall_ms = replica->wall_ms;
+    round_trips_stamp(replica, peer, &message.node_info.echo);
     outbox_add_message(&replica->outbox, &message);
 }
 

@@ -29,7 +29,7 @@ static uint64_t silent_at_ms(const struct replica *replica)
     large_ms = large_ms < RESEND_LARGE_MS_MAX ? large_ms : RESEND_LARGE_MS_MAX;
     uint64_t single_ms = first == NULL ? 0 : buf_size(&first->commands) / RESEND_SINGLE_BYTES_A_MS;
     large_ms = large_ms > single_ms ? large_ms : single_ms;
-    return replica->sent_at_ms + RESEND_SILENT_MS + large_ms;
+    return replica->sent_at_ms + RESEND_SILENT_MS + round_trips_allowance_ms(replica) + large_ms;
 }
 
 void forward_resend_at(struct replica *replica, uint64_t at_ms)

@@ -78,8 +78,7 @@ struct host_peer {
     bool is_connected;
     struct host_link to, from;
     uint64_t sent_bytes;
-    uint64_t frames_dropped;        /* for want of a connection, or of room in its queue */
-    struct histogram round_trip_us; /* there and back, program to program */
+    uint64_t frames_dropped; /* for want of a connection, or of room in its queue */
 };
 
 struct cluster_options_change;

@@ -111,8 +111,9 @@ static void take_answer(const struct replica *replica, struct change_request *re
     if (result == RESULT_BUSY && request->busy_since_ms == 0) {
         request->busy_since_ms = replica->now_ms;
     }
+    uint64_t busy_ms_max = BUSY_MS_MAX + round_trips_allowance_ms(replica);
     bool is_busy_for_long =
-        result == RESULT_BUSY && replica->now_ms >= request->busy_since_ms + BUSY_MS_MAX;
+        result == RESULT_BUSY && replica->now_ms >= request->busy_since_ms + busy_ms_max;
     if (result == RESULT_NOT_LEADER || (result == RESULT_BUSY && !is_busy_for_long)) {
         wait_again(replica, request);
     } else {
@@ -137,7 +138,7 @@ static void ask(struct replica *replica, struct change_request *request)
 {
     request->stage = CHANGE_ASKED;
     request->asked = replica->status.leader;
-    request->ask_at_ms = replica->now_ms + UNANSWERED_MS_MAX;
+    request->ask_at_ms = replica->now_ms + UNANSWERED_MS_MAX + round_trips_allowance_ms(replica);
     request->change.number = ++replica->membership.last_number;
     if (request->asked == replica->self) {
         enum result result = membership_accept(replica, replica->self, &request->change);
@@ -166,7 +167,8 @@ static void watch_transfer(struct replica *replica, struct change_request *reque
     }
     bool is_given_up = request->asked == replica->self && leader == replica->self &&
                        replica->status.transfer_to == RAFT_ID_NONE;
-    bool is_over = is_given_up || replica->now_ms >= request->moving_since_ms + MOVING_MS_MAX;
+    uint64_t moving_ms_max = MOVING_MS_MAX + 2 * (uint64_t)round_trips_allowance_ms(replica);
+    bool is_over = is_given_up || replica->now_ms >= request->moving_since_ms + moving_ms_max;
     if (request->stage == CHANGE_MOVING && is_over) {
         wait_again(replica, request);
     } else if (request->stage == CHANGE_ASKED && leader != RAFT_ID_NONE &&

@@ -114,7 +114,8 @@ void membership_move(struct replica *replica)
         if (membership_take(replica, membership->move_ticket, &result, &index)) {
             membership->move_ticket = 0;
             end_move(replica, result);
-        } else if (replica->now_ms >= membership->move_at_ms + MOVE_PATIENCE_MS) {
+        } else if (replica->now_ms >=
+                   membership->move_at_ms + MOVE_PATIENCE_MS + round_trips_allowance_ms(replica)) {
             membership_abandon(replica, membership->move_ticket);
             membership->move_ticket = 0;
         }

@@ -132,6 +132,7 @@ enum result replica_on_message(struct replica *replica, const struct peer_messag
         break;
     case PEER_MESSAGE_NODE_INFO:
         announce_received(replica, message->from, &message->node_info);
+        round_trips_receive(replica, message->from, &message->node_info.echo);
         wall_clocks_compare(replica);
         break;
     case PEER_MESSAGE_SNAPSHOT_WANTED:
@@ -201,6 +202,7 @@ void replica_on_peer_connected(struct replica *replica, uint64_t peer, uint32_t 
     if (peer == replica->status.leader) {
         forward_resend_at(replica, replica->now_ms);
     }
+    round_trips_link_changed(replica, peer);
     announce_to(replica, peer); /* what its greeting said may be out of date */
     snapshot_receive_link_changed(replica, peer);
 }

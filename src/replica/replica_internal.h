@@ -26,6 +26,7 @@
 #include "replica/replica.h"
 #include "replica/replicas_up.h"
 #include "replica/retries.h"
+#include "replica/round_trips.h"
 #include "replica/script_permit.h"
 #include "replica/sequences.h"
 #include "replica/service.h"
@@ -117,6 +118,7 @@ struct replica {
     struct skip_request skip_request;
     struct skip_survey skip_survey;
     struct patience patience;
+    struct round_trips round_trips;
     struct log_clock clock;
     int64_t proposed_stamp_ms; /* of the newest entry this leader proposed */
     bool keeps_due;            /* its entries leave due keys in memory (DEBUG SET-ACTIVE-EXPIRE) */

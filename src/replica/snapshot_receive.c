@@ -278,7 +278,8 @@ static void ask_pieces(struct replica *replica)
         struct receive_slot *slot = slot_at(receive, offset);
         /* While pieces come, the others are on their way, however slowly. */
         uint64_t last_ms = slot->asked_ms > receive->heard_ms ? slot->asked_ms : receive->heard_ms;
-        bool is_asked = slot->asked_ms != 0 && replica->now_ms < last_ms + ASK_AGAIN_MS;
+        uint64_t again_ms = last_ms + ASK_AGAIN_MS + round_trips_allowance_ms(replica);
+        bool is_asked = slot->asked_ms != 0 && replica->now_ms < again_ms;
         if (slot->bytes != NULL || is_asked) {
             continue;
         }

@@ -7,6 +7,7 @@
 enum {
     /* What is older says little: its node may have been set since, or be gone. */
     TOLD_MS_MAX = 30 * 1000,
+    ONE_WAY_MS_MAX = RAFT_ROUND_TRIP_MS_MAX / 2,
     FAR_MS = 2000,
     FAR_AGAIN_MS = 600 * 1000,
 };
@@ -36,7 +37,9 @@ static uint32_t collect(const struct replica *replica, int64_t times[LIMIT_MEMBE
         const struct peer_node_info *info = &replica->peers[i].info;
         uint64_t age_ms = replica->now_ms - replica->peers[i].told_ms;
         if (info->told_more && age_ms <= TOLD_MS_MAX && is_voter(replica, replica->peers[i].id)) {
-            put_sorted(times, count++, info->wall_ms + (int64_t)age_ms);
+            uint64_t one_way_ms = round_trips_estimate_us(replica, replica->peers[i].id) / 2000;
+            one_way_ms = one_way_ms < ONE_WAY_MS_MAX ? one_way_ms : ONE_WAY_MS_MAX;
+            put_sorted(times, count++, info->wall_ms + (int64_t)(age_ms + one_way_ms));
         }
     }
     return count;

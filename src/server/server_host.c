@@ -161,7 +161,6 @@ static void host_get_peer(void *context, uint64_t peer, struct host_peer *out)
         out->is_connected = peer_net_is_connected(server->peers, peer);
         out->sent_bytes = stats->sent_bytes;
         out->frames_dropped = stats->frames_dropped;
-        out->round_trip_us = stats->round_trip_us;
     }
 }
 

@@ -92,11 +92,18 @@ void lab_network_deinit(struct lab_network *network)
     *network = (struct lab_network){0};
 }
 
+void lab_network_set_distance(struct lab_network *network, uint32_t a, uint32_t b, uint64_t ms)
+{
+    network->distance_ms[a][b] = ms;
+    network->distance_ms[b][a] = ms;
+}
+
 static uint64_t draw_due_ms(struct lab_network *network, uint32_t from, uint32_t to,
                             uint64_t now_ms, struct prng *prng)
 {
     uint64_t spread_ms = network->delay_ms_max - network->delay_ms_min;
     uint64_t due_ms = now_ms + network->delay_ms_min + prng_below(prng, spread_ms + 1);
+    due_ms += network->distance_ms[from][to];
     uint64_t *last_ms = &network->last_due_ms[from][to];
     if (due_ms < network->clogged_until_ms[from][to]) {
         due_ms = network->clogged_until_ms[from][to];

@@ -44,6 +44,7 @@ struct lab_network {
     uint64_t truncate_per_mille; /* the end is missing */
     uint64_t delay_ms_min;
     uint64_t delay_ms_max;
+    uint64_t distance_ms[LAB_NODES_MAX][LAB_NODES_MAX]; /* added to the delay of one link */
     enum peer_frame_type lost_type; /* frames of this type are lost; 0: none are */
     bool reorders;                  /* else packets of a link stay in order, as over TCP */
 };
@@ -52,6 +53,9 @@ void lab_network_deinit(struct lab_network *network);
 
 void lab_network_send(struct lab_network *network, uint32_t from, uint32_t to,
                       const struct peer_message *message, uint64_t now_ms, struct prng *prng);
+
+/* Adds a fixed delay to both directions between two nodes. */
+void lab_network_set_distance(struct lab_network *network, uint32_t a, uint32_t b, uint64_t ms);
 
 /* When the next packet for a node comes, or UINT64_MAX. */
 uint64_t lab_network_due_ms(const struct lab_network *network, uint32_t to);

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "command/command.h"
+#include "replica/service.h"
 
 enum {
     ANSWER_SLACK_MS = 50,
@@ -169,8 +170,10 @@ bool sim_line_take_error(struct sim_line *line, struct slice reply)
         line->sim->unknowns++;
         return true;
     }
-    if (!sim_line_begins(reply, "-CLUSTERDOWN ") && !sim_line_begins(reply, "-DISKFULL ") &&
-        !sim_line_begins(reply, "-EXECABORT ")) {
+    bool is_early_login = sim_line_begins(reply, "-LOADING this node has not loaded") &&
+                          !replica_knows_users(line->client.node->replica);
+    if (!is_early_login && !sim_line_begins(reply, "-CLUSTERDOWN ") &&
+        !sim_line_begins(reply, "-DISKFULL ") && !sim_line_begins(reply, "-EXECABORT ")) {
         lab_fail(&line->sim->lab, "%s %u: a command is answered %.*s", line->name, line->number,
                  (int)reply.size, (const char *)reply.bytes);
     }

@@ -5,7 +5,8 @@
  * oracle checks the whole cluster (lab_oracle.h). Three runs of four then have a second part: all
  * faults end, and within bounded time everything must be answered, all nodes agree, what was
  * acknowledged be there, and the cluster come to rest. The others end in the middle of it all. The
- * checker judges what was recorded in either case.
+ * checker judges what was recorded in either case. A few runs have a slow network instead of chaos
+ * (sim_distances.h).
  *
  * Covers C1-C4, C6, C7, C13, C16, C20-C25, C28, C31, K1-K3, P7, P8, P10.
  */
@@ -21,6 +22,7 @@
 #include "replica/replica_internal.h"
 #include "sim/sim_clocks.h"
 #include "sim/sim_damage.h"
+#include "sim/sim_distances.h"
 #include "sim/sim_ledger.h"
 #include "sim/sim_mixed.h"
 #include "sim/sim_priorities.h"
@@ -74,6 +76,7 @@ struct run {
     uint64_t look_ms; /* when logs are compared, and a replay is checked */
     enum sim_clocks clocks;
     struct sim_cuts cuts;
+    struct sim_distances distances;
 };
 
 static uint64_t below(struct run *run, uint64_t bound)
@@ -195,6 +198,8 @@ static void draw(struct run *run, uint64_t seed)
         options.timers.election_ms_max =
             options.timers.election_ms_min * 2 + (uint32_t)below(run, 100);
         options.timers.heartbeat_ms = options.timers.election_ms_min / 3;
+    } else {
+        options.timers.follows_round_trips = true;
     }
     options.timers.replication_delay_ms = below(run, 3) == 0 ? 0 : (uint32_t)below(run, 30);
     /* As the server does. */
@@ -214,7 +219,10 @@ static void draw(struct run *run, uint64_t seed)
     if (run->clocks != SIM_CLOCKS_DRAWN) {
         sim_cuts_options(run->clocks, &options, &run->record);
     } else {
-        sim_priorities_draw(seed, &options);
+        sim_distances_draw(&run->distances, &options);
+        if (!run->distances.is_drawn) { /* Priorities would move the leadership. */
+            sim_priorities_draw(seed, &options);
+        }
     }
     lab_open(&sim->lab, &options);
     sim_upgrade_begin(&run->upgrade);
@@ -296,6 +304,17 @@ static void run_chaos(struct run *run)
             sim_chaos_act(&run->chaos);
             sim_upgrade_act(&run->upgrade);
         }
+        act(run);
+    }
+}
+
+static void run_distant(struct run *run)
+{
+    struct lab *lab = &run->sim.lab;
+    run->chaos.oper.is_idle = true;
+    sim_distances_begin(&run->distances, lab);
+    while (is_well(run) && sim_distances_act(&run->distances, lab)) {
+        lab_run_for(lab, 1 + below(run, CALM_STEP_MS));
         act(run);
     }
 }
@@ -531,8 +550,12 @@ uint64_t sim_run(uint64_t seed, enum sim_clocks clocks, struct sim_totals *total
     run = (struct run){.clocks = clocks};
     draw(&run, seed);
     bool ends_calm = below(&run, 4) > 0 && clocks == SIM_CLOCKS_DRAWN;
-    run_chaos(&run);
-    if (is_judged(&run) && ends_calm) {
+    if (run.distances.is_drawn) {
+        run_distant(&run);
+    } else {
+        run_chaos(&run);
+    }
+    if (is_judged(&run) && ends_calm && !run.distances.is_drawn) {
         run_calm(&run);
     }
     finish(&run, totals);

@@ -4,6 +4,7 @@
 #include "client/executor_internal.h"
 #include "command/acl/acl_users.h"
 #include "replica/quarantine.h"
+#include "replica/round_trips.h"
 
 /* A command of a transaction cannot wait. It runs at its position in the log, where the users are
  * current. */
@@ -24,6 +25,15 @@ static bool is_round_hopeless(const struct executor *executor)
            replica_round_state(replica, executor->overdue_login_round) != REPLICA_ROUND_DONE;
 }
 
+/* Distant nodes need longer for a read round, but that extends no wait beyond request-timeout. */
+static uint64_t round_ms_max(const struct replica *replica)
+{
+    uint64_t ms = PASSWORD_ROUND_MS_MAX + round_trips_allowance_ms(replica);
+    uint64_t timeout_ms = replica_get_options(replica).request_timeout_ms;
+    ms = ms < timeout_ms ? ms : timeout_ms;
+    return ms > PASSWORD_ROUND_MS_MAX ? ms : PASSWORD_ROUND_MS_MAX;
+}
+
 bool password_check_waits(struct session *session)
 {
     struct executor *executor = session->executor;
@@ -40,7 +50,7 @@ bool password_check_waits(struct session *session)
     }
     if (replica_round_state(executor->replica, check->round) != REPLICA_ROUND_WAITS) {
         check->round = 0;
-    } else if (now_ms - check->begun_ms >= PASSWORD_ROUND_MS_MAX) {
+    } else if (now_ms - check->begun_ms >= round_ms_max(executor->replica)) {
         executor->overdue_login_round = check->round;
         check->round = 0;
     }

@@ -21,6 +21,7 @@
 #include "replica/member_version.h"
 #include "replica/memory_guard.h"
 #include "replica/replicas_up.h"
+#include "replica/round_trips.h"
 #include "replica/snapshot.h"
 #include "replica/wall_clocks.h"
 
@@ -451,6 +452,10 @@ static void raft_nodes(struct info *info)
         if (placement_priority(placement) != PLACEMENT_PRIORITY_DEFAULT) {
             LINE(",priority=%u", placement->priority);
         }
+        uint64_t round_trip_us = round_trips_estimate_us(replica, member->id);
+        if (round_trip_us != 0) {
+            LINE(",round_trip_us=%llu", (u64)round_trip_us);
+        }
         LINE(",version=%s\r\n", member_version_text(replica, member->id));
     }
 }
@@ -513,6 +518,9 @@ static void raft(struct info *info)
     const struct host_facts *facts = info->facts;
     LINE("raft_links:%u\r\nraft_links_without_tls:%u\r\nraft_links_without_secret:%u\r\n",
          facts->links_count, facts->links_without_tls, facts->links_without_secret);
+    struct raft_timers timers = round_trips_timers(info->replica);
+    LINE("raft_election_timeout_min_ms:%u\r\nraft_election_timeout_max_ms:%u\r\n",
+         timers.election_ms_min, timers.election_ms_max);
     raft_nodes(info);
     struct difference_lines lines = {info, 0};
     replica_visit_differences(info->replica, write_difference, &lines);

@@ -1,6 +1,7 @@
 /* metrics_peers.c -- metrics of the links to the other members, and of a leader's followers. */
 #include "base/number.h"
 #include "client/stats/metrics_internal.h"
+#include "replica/round_trips.h"
 
 struct peer_row {
     uint64_t id;
@@ -68,7 +69,15 @@ static void write_links(struct metrics *metrics)
                       "Round-trip time to the peer process, measured every few seconds.");
     for (uint32_t i = 0; i < count; i++) {
         metrics_label_peer(metrics, rows[i].id);
-        metric_text_histogram(text, &rows[i].link.round_trip_us, METRIC_MICRO);
+        metric_text_histogram(text, round_trips_histogram(metrics->replica, rows[i].id),
+                              METRIC_MICRO);
+    }
+    metric_text_begin(text, METRIC_GAUGE, "quorum_raft_peer_round_trip_estimate_seconds",
+                      "Round-trip time to the peer that timeouts follow; 0 if not measured yet.");
+    for (uint32_t i = 0; i < count; i++) {
+        metrics_label_peer(metrics, rows[i].id);
+        metric_text_value(text, (int64_t)round_trips_estimate_us(metrics->replica, rows[i].id),
+                          METRIC_MICRO);
     }
 }
 
@@ -121,10 +130,23 @@ static void write_followers(struct metrics *metrics)
     }
 }
 
+static void write_timeouts(struct metrics *metrics)
+{
+    struct metric_text *text = &metrics->text;
+    struct raft_timers timers = round_trips_timers(metrics->replica);
+    metric_text_begin(text, METRIC_GAUGE, "quorum_raft_election_timeout_min_seconds",
+                      "Shortest election timeout that this node uses now.");
+    metric_text_value(text, timers.election_ms_min, METRIC_MILLI);
+    metric_text_begin(text, METRIC_GAUGE, "quorum_raft_election_timeout_max_seconds",
+                      "Longest election timeout that this node uses now.");
+    metric_text_value(text, timers.election_ms_max, METRIC_MILLI);
+}
+
 void metrics_write_peers(struct metrics *metrics)
 {
     if (replica_configuration(metrics->replica)->members_count > 1) {
         write_links(metrics);
+        write_timeouts(metrics);
         write_followers(metrics);
     }
 }

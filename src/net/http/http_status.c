@@ -7,6 +7,7 @@
 #include "replica/leader_priority.h"
 #include "replica/member_version.h"
 #include "replica/quarantine.h"
+#include "replica/round_trips.h"
 
 const char *http_member_name(const struct http_server *server, const struct raft_member *member,
                              char *spare)
@@ -105,6 +106,27 @@ static void put_versions(const struct http_server *server, struct jsonw *json)
         http_member_put_version(server, json, NULL, members[i]->id);
     }
     jsonw_end_object(json);
+}
+
+/* The measured round trip to each other member, and the timeouts that follow from them. */
+static void put_timeouts(const struct http_server *server, struct jsonw *json)
+{
+    const struct replica *replica = server->loop->replica;
+    const struct raft_member *members[LIMIT_MEMBERS];
+    uint32_t members_count = replica_members_by_name(replica, members);
+    char spare[LIMIT_NODE_NAME_BYTES];
+    jsonw_begin_object(json, "roundTripsUs");
+    for (uint32_t i = 0; i < members_count; i++) {
+        uint64_t round_trip_us = round_trips_estimate_us(replica, members[i]->id);
+        if (round_trip_us != 0) {
+            jsonw_name(json, slice_of_string(http_member_name(server, members[i], spare)));
+            jsonw_uint(json, NULL, round_trip_us);
+        }
+    }
+    jsonw_end_object(json);
+    struct raft_timers timers = round_trips_timers(replica);
+    jsonw_uint(json, "electionTimeoutMinMs", timers.election_ms_min);
+    jsonw_uint(json, "electionTimeoutMaxMs", timers.election_ms_max);
 }
 
 struct difference_list {
@@ -215,6 +237,7 @@ void http_status_status(struct http_request *request)
     jsonw_text(&json, "levelWaitsFor", member_version_awaited(replica));
     put_versions(server, &json);
     http_member_put_placement(server, &json, status.raft.id);
+    put_timeouts(server, &json);
     http_reply_end(request, &json, 200);
 }
 

@@ -96,10 +96,6 @@ static void deliver(struct peer_conn *conn, const struct peer_message *message)
          * there who may hear it. */
         conn->owes_info = true;
         conn->info = message->node_info;
-        struct peer_link *link = peer_net_find_answered(net, conn->hello.from);
-        if (link != NULL) {
-            peer_echo_take(link, &message->node_info.echo);
-        }
         peer_join_call_back(net, &conn->hello, &conn->info);
         peer_conn_pay_info(conn);
     } else if (net->receiver->is_there(net)) {

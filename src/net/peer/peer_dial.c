@@ -265,7 +265,8 @@ static void connect_next(struct peer_link *link, const char *reason)
             continue;
         }
         link->state = PEER_LINK_CONNECTING;
-        set_timer(link, PEER_CONNECT_MS);
+        /* The TLS handshake is part of this step, and takes up to two more round trips. */
+        set_timer(link, peer_tls_is_for(link) ? 3 * PEER_CONNECT_MS : PEER_CONNECT_MS);
         if (peer_tls_is_for(link)) {
             connection_secure(&link->socket, link->net->tls.dial, slice_of(NULL, 0));
         }

@@ -3,7 +3,6 @@
  *   peer_net.c      the set of links, the public functions, what is owed to the replica
  *   peer_dial.c     a link's way up: wait, resolve, connect, hello; and down again
  *   peer_link.c     a link's queues: encode, order, cut, write out
- *   peer_echo.c     how long it takes to the other node and back
  *   peer_accept.c   the other direction: accept, hello, frames in
  *   peer_hello.c    making and judging hellos
  *   peer_refusal.c  saying once why somebody is refused
@@ -224,8 +223,6 @@ struct peer_link {
     struct blob *payload_sent; /* that socket.rest lies in; or NULL */
 
     struct peer_link_stats stats;
-    struct peer_echo heard; /* the last that came from the node, and when */
-    uint64_t heard_us;
 };
 
 struct peer_conn {
@@ -292,14 +289,6 @@ void peer_link_secure(struct peer_link *link);
 
 /* Forgets everything queued. */
 void peer_link_clear(struct peer_link *link);
-
-/* ---- peer_echo.c ---- */
-
-/* Puts the times into what is about to be sent. */
-void peer_echo_stamp(const struct peer_link *link, struct peer_echo *echo);
-
-/* These came from the node of the link. */
-void peer_echo_take(struct peer_link *link, const struct peer_echo *echo);
 
 /* ---- peer_accept.c ---- */
 

@@ -179,7 +179,6 @@ void peer_link_send(struct peer_link *link, const struct peer_message *message)
         struct peer_message stamped = *message;
         stamped.node_info.told_more =
             message->node_info.told_more && link->answered_level != LEVEL_FIRST;
-        peer_echo_stamp(link, &stamped.node_info.echo);
         peer_frame_encode(&stamped, queue);
     } else {
         peer_frame_encode(message, queue);
@@ -210,5 +209,4 @@ void peer_link_clear(struct peer_link *link)
     }
     link->bulk_offset = 0;
     link->bulk_stream++;
-    link->heard = (struct peer_echo){0};
 }

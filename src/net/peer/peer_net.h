@@ -48,7 +48,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/histogram.h"
 #include "base/result.h"
 #include "net/loop.h"
 #include "tls/tls_context.h"
@@ -183,7 +182,6 @@ struct host_link;
 struct peer_link_stats {
     uint64_t sent_bytes;
     uint64_t frames_dropped;
-    struct histogram round_trip_us;
 };
 /* NULL: there is no link to the peer. Borrowed until the next turn. */
 const struct peer_link_stats *peer_net_link_stats(const struct peer_net *net, uint64_t peer);

@@ -221,4 +221,7 @@ void config_describe_sources(const struct config *config, void (*on_line)(const 
 /* Appends a configuration file that says the same as config, secrets included. */
 void config_print(const struct config *config, struct buf *out);
 
+/* Whether election timeouts grow with the round trip, which they do unless one of them is set. */
+bool config_follows_round_trips(const struct config *config);
+
 #endif

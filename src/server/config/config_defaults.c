@@ -33,6 +33,12 @@ bool config_is_set(const struct config *config, const char *name)
     return config->origins[config_table_index(directive)].source != CONFIG_FROM_DEFAULT;
 }
 
+bool config_follows_round_trips(const struct config *config)
+{
+    return !config_is_set(config, "election-timeout-min") &&
+           !config_is_set(config, "election-timeout-max");
+}
+
 static struct config_address parsed_slice(struct slice item)
 {
     struct config_address address;

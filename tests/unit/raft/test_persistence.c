@@ -190,9 +190,10 @@ UNIT_TEST(raft_persistence, start_refuses_a_damaged_log)
 UNIT_TEST(raft_persistence, start_refuses_timers_that_contradict_each_other)
 {
     struct raft_hard_state hard_state = {0, 0};
-    CU_ASSERT_EQUAL(create(hard_state, NULL, 0, (struct raft_timers){100, 200, 20, 0}), RESULT_OK);
-    CU_ASSERT_EQUAL(create(hard_state, NULL, 0, (struct raft_timers){100, 99, 20, 0}),
+    CU_ASSERT_EQUAL(create(hard_state, NULL, 0, (struct raft_timers){100, 200, 20, 0, false}),
+                    RESULT_OK);
+    CU_ASSERT_EQUAL(create(hard_state, NULL, 0, (struct raft_timers){100, 99, 20, 0, false}),
                     RESULT_INVALID);
-    CU_ASSERT_EQUAL(create(hard_state, NULL, 0, (struct raft_timers){100, 200, 100, 0}),
+    CU_ASSERT_EQUAL(create(hard_state, NULL, 0, (struct raft_timers){100, 200, 100, 0, false}),
                     RESULT_INVALID);
 }

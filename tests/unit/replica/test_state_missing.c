@@ -116,6 +116,7 @@ UNIT_TEST(replica_state_missing, a_new_leader_offers_no_snapshot_that_is_too_old
     SET_OPTION(leader->replica, snapshot, seldom);
     CU_ASSERT_TRUE(unit_begins(snapshot_lab_ask(leader, "SAVE", 300), "+OK"));
     snapshot_lab_write(&client, 1, 200);
+    lab_run_for(&lab, 50); /* Both have the whole log, so either can be elected. */
     lab_crash(old);
     lab_crash(follower);
     lab_crash(leader);
@@ -125,8 +126,10 @@ UNIT_TEST(replica_state_missing, a_new_leader_offers_no_snapshot_that_is_too_old
     follower->is_state_missing = true;
     snapshot_lab_start(leader);
     SET_OPTION(leader->replica, snapshot, seldom);
-    lab_run_for(&lab, 200); /* so that it stands for election first */
+    lab_run_for(&lab, 200);
+    lab.options.timers.election_ms_max = 600000; /* The follower does not campaign first. */
     snapshot_lab_start(follower);
+    lab.options.timers.election_ms_max = 0;
     while (snapshot_lab_status(leader).raft.role != RAFT_LEADER && lab.now_ms < 60000) {
         lab_run_for(&lab, 1);
     }

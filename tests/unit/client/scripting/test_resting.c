@@ -296,6 +296,7 @@ UNIT_TEST(resting, reads_end_on_a_node_that_is_cut_off)
     for (uint32_t i = 0; i < 3; i++) {
         lab.nodes[i].replica->options.script_part_steps = 5000;
     }
+    lab.network.lost_type = PEER_FRAME_HEARTBEAT_REPLY; /* The script begins before any read. */
     lab_client_say(&client, "GET k");
     eval("EVAL", "while true do end");
     lab_client_say(&other, "GET k");

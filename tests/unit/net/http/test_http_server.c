@@ -140,7 +140,9 @@ UNIT_TEST(http_server, status_and_members_have_the_contracts_fields)
     CU_ASSERT_PTR_NOT_NULL(strstr(status, ",\"state\":\"Leader\",\"peers\":[],"));
     CU_ASSERT_PTR_NOT_NULL(strstr(status, ",\"version\":\"" QUORUM_VERSION "\""));
     CU_ASSERT_PTR_NOT_NULL(
-        strstr(status, ",\"levelWaitsFor\":\"\",\"versions\":{\"node-1\":\"9.9.9+abc\"}}\n"));
+        strstr(status, ",\"levelWaitsFor\":\"\",\"versions\":{\"node-1\":\"9.9.9+abc\"},"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(status, ",\"roundTripsUs\":{},\"electionTimeoutMinMs\":2,"
+                                          "\"electionTimeoutMaxMs\":4"));
     const char *members = http_lab_ask(&node, GET("/cluster/members"), NULL);
     CU_ASSERT_PTR_NOT_NULL(
         strstr(members, "\r\n\r\n{\"members\":[\"node-1\"],\"details\":[{\"id\":"));

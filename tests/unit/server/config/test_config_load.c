@@ -394,15 +394,34 @@ UNIT_TEST(config_load, the_manual_has_every_option_and_says_the_defaults)
         char open[80];
         (void)snprintf(set, sizeof(set), "\n%s ", config_table[i].name);
         (void)snprintf(open, sizeof(open), "\n# %s ", config_table[i].name);
-        /* Setting snapshot-log-bytes would change the default of snapshot-log-percentage. */
+        /* Setting snapshot-log-bytes would change the default of snapshot-log-percentage.
+         * Setting an election timeout would stop it from following the round trip. */
         bool is_open = config_table[i].default_text == NULL ||
-                       strcmp(config_table[i].name, "snapshot-log-bytes") == 0;
+                       strcmp(config_table[i].name, "snapshot-log-bytes") == 0 ||
+                       strstr(config_table[i].name, "election-timeout-") != NULL;
         const char *wanted = is_open ? open : set;
         if (strstr(content, wanted) == NULL) {
             printf("conf/quorum.conf lacks %s\n", config_table[i].name);
             CU_FAIL("the manual lacks an option");
         }
     }
+}
+
+static bool follows_round_trips(const char *file, const char *flags)
+{
+    struct start start;
+    load(&start, file, flags, no_environment);
+    bool follows = config_follows_round_trips(&start.config);
+    end(&start);
+    return follows;
+}
+
+UNIT_TEST(config_load, election_timeouts_follow_the_round_trip_unless_one_is_set)
+{
+    CU_ASSERT(follows_round_trips(NULL, "--heartbeat-interval 20"));
+    CU_ASSERT(follows_round_trips(NULL, "conf/quorum.conf"));
+    CU_ASSERT(!follows_round_trips("election-timeout-min 150\n", ""));
+    CU_ASSERT(!follows_round_trips(NULL, "--election-timeout-max 900"));
 }
 
 UNIT_TEST(config_load, what_print_config_prints_reads_back_the_same)

@@ -1,0 +1,79 @@
+/* sim_distances.c -- runs on a slow but healthy network: see sim_distances.h. */
+#include "sim/sim_distances.h"
+
+#include <inttypes.h>
+
+#include "base/hash.h"
+
+enum {
+    ONE_RUN_OF = 25,
+    REGIONS = 3,
+    ONE_WAY_MS_MAX = 440,
+    JITTER_MS_MAX = 10,
+    /* Split votes are possible, so this allows for several election timeouts of up to 7 s. */
+    ELECTION_MS_MAX = 40000,
+    KEPT_MS = 8000,
+};
+
+void sim_distances_draw(struct sim_distances *distances, struct lab_options *options)
+{
+    *distances = (struct sim_distances){.is_drawn = hash_mix(options->seed, 43) % ONE_RUN_OF == 0};
+    if (distances->is_drawn) {
+        options->nodes_count = options->nodes_count < 4 ? 3 : 5;
+        options->members_count = 0;
+        options->outdated = 0;
+        options->timers =
+            (struct raft_timers){.replication_delay_ms = options->timers.replication_delay_ms,
+                                 .follows_round_trips = true};
+    }
+}
+
+void sim_distances_begin(struct sim_distances *distances, struct lab *lab)
+{
+    uint64_t regions[LAB_NODES_MAX];
+    uint64_t to_backbone_ms[REGIONS];
+    for (uint32_t i = 0; i < REGIONS; i++) {
+        to_backbone_ms[i] = prng_below(&lab->prng, ONE_WAY_MS_MAX / 2 + 1);
+    }
+    for (uint32_t i = 0; i < lab->nodes_count; i++) {
+        regions[i] = prng_below(&lab->prng, REGIONS);
+        for (uint32_t j = 0; j < i; j++) {
+            uint64_t ms = to_backbone_ms[regions[i]] + to_backbone_ms[regions[j]];
+            lab_network_set_distance(&lab->network, i, j, regions[i] == regions[j] ? 0 : ms);
+        }
+    }
+    lab->network.delay_ms_max = prng_below(&lab->prng, JITTER_MS_MAX + 1);
+    distances->since_ms = lab->now_ms;
+}
+
+bool sim_distances_act(struct sim_distances *distances, struct lab *lab)
+{
+    struct lab_node *leader = lab_leader(lab);
+    struct replica_status status = {0};
+    if (leader != NULL) {
+        replica_get_status(leader->replica, &status);
+    }
+    if (distances->term == 0) {
+        if (status.raft.own_term_committed) {
+            distances->term = status.raft.term;
+            distances->since_ms = lab->now_ms;
+        } else if (lab->now_ms > distances->since_ms + ELECTION_MS_MAX) {
+            lab_fail(lab, "no leader is elected on a slow network");
+        }
+        return true;
+    }
+    if (status.raft.term != distances->term) {
+        lab_fail(lab, "the leader of term %" PRIu64 " is lost on a slow network", distances->term);
+        return false;
+    }
+    if (lab->now_ms < distances->since_ms + KEPT_MS) {
+        return true;
+    }
+    if (distances->has_crashed_leader) {
+        return false;
+    }
+    lab_crash(leader);
+    *distances = (struct sim_distances){
+        .is_drawn = true, .has_crashed_leader = true, .since_ms = lab->now_ms};
+    return true;
+}
