@@ -49,7 +49,7 @@
     X(LAB_TRANSFER_RESUMED, "snapshots fetched on from where it broke off", 3, 9, 1.3)             \
     X(LAB_TRANSFER_TAKEN_UP, "of them by a node that was restarted", 1, 4, 1.3)                    \
     X(LAB_LEADER_TRANSFERRED, "hand-overs asked for", 300, 540, 3)                                 \
-    X(LAB_FOLLOWER_COMMITTED, "commits that a follower knew first", 6000, 14000, 100)              \
+    X(LAB_FOLLOWER_COMMITTED, "commits that a follower knew first", 7000, 15000, 226)              \
     X(LAB_MEMBERS_CHANGED, "membership changes asked for", 2000, 4500, 13)                         \
     X(LAB_NODE_UPGRADED, "nodes upgraded", 700, 1700, 111)                                         \
     X(LAB_NODE_DOWNGRADED, "nodes back at the version before", 400, 1100, 152)                     \
