@@ -91,9 +91,9 @@ class RedisBenchmark:
     def run_with_latency(self, port: int, work: tuple, requests: int) -> tuple[float, float]:
         """Requests a second, and the p99 latency in milliseconds."""
         test, connections, pipeline, value_bytes, keys = work
-        output = run(["redis-benchmark", "-p", str(port), "-c", str(connections), "-P", str(pipeline),
-                      "-d", str(value_bytes), "-n", str(requests), "--csv", *self.options,
-                      *words_of(test, keys)],
+        output = run(["redis-benchmark", "-p", str(port), "-c", str(connections),
+                      "-P", str(pipeline), "-d", str(value_bytes), "-n", str(requests), "--csv",
+                      *self.options, *words_of(test, keys)],
                      self.seconds)
         rows = [row for row in csv.reader(output.splitlines()) if row and is_row_of(row[0], test)]
         if len(rows) != 1 or float(rows[0][1]) <= 0:

@@ -4,7 +4,8 @@
     tests/bench/pipelines.py QUORUM [REGEX]
 
 Client libraries that share a connection among threads send such mixtures. The rows are groups a
-second, beside the durable redis-server. REGEX selects groups. Data is kept in the current directory.
+second, beside the durable redis-server. REGEX selects groups.
+Data is kept in the current directory while it runs.
 """
 import contextlib
 import hashlib
