@@ -20,6 +20,11 @@ enum {
     /* One large command takes as much memory again on all nodes, so it gets the time that it took
      * at worst, with four times the work that the processors could do. */
     RESEND_SINGLE_BYTES_A_MS = 16 * 1024,
+    /* With BURST_BATCHES in flight, further ones are spread over the round trip to the leader. The
+     * window would otherwise run out early in each round trip, and later writes would wait. A batch
+     * is in flight for up to two round trips. */
+    BURST_BATCHES = 8,
+    BATCHES_PER_TRIP = LIMIT_BATCHES_IN_FLIGHT * 3 / 8,
 };
 
 static uint64_t silent_at_ms(const struct replica *replica)
@@ -110,6 +115,20 @@ static void send_again(struct replica *replica)
     }
 }
 
+/* How much longer the open batch gathers commands. Full batches never wait. */
+static uint64_t gathering_us(const struct replica *replica)
+{
+    const struct batches *batches = &replica->batches;
+    if (batches->sent_count < BURST_BATCHES || batches->open == NULL ||
+        !list_is_empty(&batches->queued)) {
+        return 0;
+    }
+    uint64_t trip_us = round_trips_estimate_us(replica, replica->status.leader);
+    uint64_t until_us = replica->forwarded_us + trip_us / BATCHES_PER_TRIP;
+    return trip_us >= NEAR_ROUND_TRIP_US && until_us > batches->now_us ? until_us - batches->now_us
+                                                                       : 0;
+}
+
 void forward_batches(struct replica *replica)
 {
     uint64_t leader = replica->status.leader;
@@ -117,12 +136,13 @@ void forward_batches(struct replica *replica)
         return;
     }
     send_again(replica);
-    while (replica->batches.sent_count < replica->batches.window) {
+    while (replica->batches.sent_count < replica->batches.window && gathering_us(replica) == 0) {
         struct batch *batch = batches_first_unsent(&replica->batches);
         if (batch == NULL) {
             return;
         }
         batches_mark_sent(&replica->batches, batch);
+        replica->forwarded_us = replica->batches.now_us;
         send_batch(replica, batch);
     }
 }
@@ -132,6 +152,10 @@ uint64_t forward_deadline_ms(const struct replica *replica)
     bool has_leader = replica->status.leader != RAFT_ID_NONE;
     if (!has_leader || batches_first_sent(&replica->batches) == NULL) {
         return UINT64_MAX;
+    }
+    uint64_t wait_us = gathering_us(replica);
+    if (wait_us > 0) {
+        return replica->now_ms + (wait_us + 999) / 1000;
     }
     if (replica->resend_at_ms != 0) {
         /* Overdue means that a leader waits for the entry before; its completion wakes us. */

@@ -7,6 +7,9 @@
  */
 enum { PROMPT_MS = 2 };
 
+/* With BURST_ENTRIES uncommitted, further cuts are spread over the time of a commit. */
+enum { BURST_ENTRIES = 8, CUTS_PER_COMMIT = LIMIT_APPENDS_IN_FLIGHT * 3 / 4 };
+
 static bool has_gathered(const struct replica *replica)
 {
     const struct batches *batches = &replica->batches;
@@ -38,7 +41,16 @@ static bool is_majority_near(const struct pace *pace)
     return pace->commit.min_us < pace->disk.min_us + NEAR_ROUND_TRIP_US;
 }
 
-bool pace_holds(struct replica *replica)
+/* The earliest time for the next cut on a distant majority's account; 0: any time. */
+static uint64_t next_cut_us(const struct replica *replica)
+{
+    const struct pace *pace = &replica->pace;
+    bool is_spread = !is_majority_near(pace) && !pace->has_backlog && has_gathered(replica) &&
+                     replica->status.last_index >= replica->commit_index + BURST_ENTRIES;
+    return is_spread ? pace->cut_us + pace->commit.min_us / CUTS_PER_COMMIT : 0;
+}
+
+static bool waits_for_commit(struct replica *replica)
 {
     struct pace *pace = &replica->pace;
     pace->is_held = false;
@@ -58,22 +70,39 @@ bool pace_holds(struct replica *replica)
     return pace->is_held;
 }
 
+bool pace_holds(struct replica *replica)
+{
+    struct pace *pace = &replica->pace;
+    pace->spread_until_ms = 0;
+    if (waits_for_commit(replica)) {
+        return true;
+    }
+    uint64_t cut_us = next_cut_us(replica);
+    uint64_t now_us = cut_us == 0 ? 0 : replica_monotonic_us(replica);
+    if (now_us < cut_us) {
+        pace->spread_until_ms = replica->now_ms + (cut_us - now_us + 999) / 1000;
+    }
+    return now_us < cut_us;
+}
+
 void pace_note_cut(struct replica *replica)
 {
     struct pace *pace = &replica->pace;
+    pace->cut_us = replica_monotonic_us(replica);
+    pace->has_backlog = has_gathered(replica);
     if (pace->index == 0) {
         pace->index = replica->status.last_index;
         pace->is_persisted = false;
         pace->is_committed = false;
-        pace->proposed_us = replica_monotonic_us(replica);
+        pace->proposed_us = pace->cut_us;
     }
 }
 
 uint64_t pace_deadline_ms(const struct replica *replica)
 {
     const struct pace *pace = &replica->pace;
-    uint64_t deadline_ms = pace->proposed_us / 1000 + PROMPT_MS + 1;
-    bool is_waiting =
-        pace->is_held && replica->status.role == RAFT_LEADER && deadline_ms > replica->now_ms;
+    uint64_t deadline_ms =
+        pace->is_held ? pace->proposed_us / 1000 + PROMPT_MS + 1 : pace->spread_until_ms;
+    bool is_waiting = replica->status.role == RAFT_LEADER && deadline_ms > replica->now_ms;
     return is_waiting ? deadline_ms : UINT64_MAX;
 }

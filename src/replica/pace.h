@@ -8,6 +8,9 @@
  * commands also wait for the commit, unless it is late. The next entry is then cut one turn after
  * the commit, so that it includes the next commands of the first clients that were answered.
  *
+ * If the followers are distant, entries keep a small fraction of a commit's time between them. The
+ * appends in flight would otherwise run out early in each round trip, and later writes would wait.
+ *
  * Throughput is lower if the entry is cut earlier, and also if the leader waits for the clients
  * that it has answered to send their next commands.
  */
@@ -32,11 +35,13 @@ struct pace {
     struct recent_min commit; /* from the proposal to the commit */
     bool is_held;             /* what has gathered waits for it */
     bool is_answering;        /* it does so for the next turn: the last commit is being answered */
+    uint64_t cut_us;          /* when the last entry was cut */
+    bool has_backlog;         /* that cut left commands behind, which do not wait */
+    uint64_t spread_until_ms; /* when the next cut is allowed; 0: it does not wait for that */
 };
 
-/* Whether what has gathered, if anything, waits for a commit, until pace_deadline_ms at most, or
- * for the next turn, which is to come at once if is_answering. Once a turn, when the entry before
- * is durable here. */
+/* Whether the gathered commands wait: until pace_deadline_ms at most, or for the next turn, which
+ * must come at once if is_answering. Call it once a turn, when the last entry is durable here. */
 bool pace_holds(struct replica *replica);
 
 /* Raft was stepped: measures the fsync and the commit. */
@@ -45,7 +50,7 @@ void pace_note_step(struct replica *replica);
 /* An entry was cut, and is the log's last one. */
 void pace_note_cut(struct replica *replica);
 
-/* When a commit that is waited for is not prompt any more; UINT64_MAX: none is. */
+/* When the gathered commands stop waiting; UINT64_MAX: they do not wait. */
 uint64_t pace_deadline_ms(const struct replica *replica);
 
 #endif

@@ -130,6 +130,7 @@ struct replica {
     uint64_t resend_at_ms;    /* refused or lost: send them all again then; 0: no need */
     uint64_t resend_from;     /* a leader has those before it in the log again already */
     uint64_t sent_at_ms;      /* of the newest sending */
+    uint64_t forwarded_us;    /* when the newest batch was first sent to the leader */
     uint64_t refused_wait_ms; /* from a refusal to the next sending */
     struct read_rounds rounds;
     bool has_new_requests;
