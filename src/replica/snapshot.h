@@ -129,8 +129,9 @@ const struct snapshot_save *snapshot_save_state(const struct replica *replica);
 /* For so long both ends keep a transfer that broke off. */
 #define SNAPSHOT_PATIENCE_MS (10 * 60 * 1000u)
 
-/* Pieces that a receiver has asked for and not written yet. */
-enum { RECEIVE_WINDOW = 8 };
+/* Pieces that a receiver has asked for and not written yet. The window grows by RECEIVE_WINDOW for
+ * each RECEIVE_WINDOW_MS of the round trip to the source, which allows about 100 MB a second. */
+enum { RECEIVE_WINDOW = 8, RECEIVE_WINDOW_MAX = 64, RECEIVE_WINDOW_MS = 10 };
 
 enum copy_phase { COPY_NONE, COPY_MAKING, COPY_READY };
 
@@ -157,7 +158,7 @@ struct snapshot_read {
 
 /* As many as all members ask for at once, and one for the backup: nobody has to wait for another.
  */
-enum { SNAPSHOT_READS_MAX = LIMIT_MEMBERS * RECEIVE_WINDOW };
+enum { SNAPSHOT_READS_MAX = LIMIT_MEMBERS * RECEIVE_WINDOW_MAX };
 
 enum backup_read {
     BACKUP_READ_NONE,
@@ -269,13 +270,13 @@ struct snapshot_receive {
     struct peer_snapshot snapshot;
     uint64_t written;       /* bytes, without gaps; a whole number of pieces until the end */
     uint64_t backlog_bytes; /* told this turn: pieces given to be written and not written */
-    struct receive_slot slots[RECEIVE_WINDOW]; /* by number of piece */
-    bool is_broken_off;                        /* no piece has come since */
-    uint64_t heard_ms;                         /* when a piece came last */
-    uint64_t wanted_ms;                        /* when it was last said that the state is gone */
-    uint64_t wanted_index;                     /* snapshot_receive_want; 0: none */
-    struct replica_restore *restore;           /* while loading and installing */
-    bool is_unsound;                           /* a row does not fit: what comes is passed over */
+    struct receive_slot slots[RECEIVE_WINDOW_MAX]; /* by number of piece */
+    bool is_broken_off;                            /* no piece has come since */
+    uint64_t heard_ms;                             /* when a piece came last */
+    uint64_t wanted_ms;              /* when it was last said that the state is gone */
+    uint64_t wanted_index;           /* snapshot_receive_want; 0: none */
+    struct replica_restore *restore; /* while loading and installing */
+    bool is_unsound;                 /* a row does not fit: what comes is passed over */
     bool is_loaded; /* all rows are there: to be installed as soon as no script is at work */
     enum result load_result; /* then */
     uint64_t turn_bytes;     /* of rows taken in this turn */

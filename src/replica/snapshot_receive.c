@@ -8,7 +8,7 @@
  *    +---------------+---------------------+--------------------+-------------------+-------------+
  *        given up: the snapshot is gone, does not verify, does not load, or is not needed any more
  *
- * FETCHING keeps RECEIVE_WINDOW pieces asked for, and writes them in order. What has come survives
+ * FETCHING keeps a window of pieces asked for, and writes them in order. What has come survives
  * a broken link, a restart of either end, and a new leader, as long as somebody offers the same
  * file: the receiver asks for what it lacks. A node that was restarted begins in FETCHING if it has
  * a part of a snapshot, and nobody to ask until it is offered that. The rows are loaded into a
@@ -43,7 +43,7 @@ bool snapshot_receive_holds_apply(const struct replica *replica)
 
 static void forget_pieces(struct snapshot_receive *receive)
 {
-    for (uint32_t i = 0; i < RECEIVE_WINDOW; i++) {
+    for (uint32_t i = 0; i < RECEIVE_WINDOW_MAX; i++) {
         blob_release(receive->slots[i].bytes);
         receive->slots[i] = (struct receive_slot){0};
     }
@@ -91,7 +91,14 @@ static bool is_of_use(const struct replica *replica, uint64_t index)
 
 static struct receive_slot *slot_at(struct snapshot_receive *receive, uint64_t offset)
 {
-    return &receive->slots[offset / PEER_SNAPSHOT_PIECE_BYTES % RECEIVE_WINDOW];
+    return &receive->slots[offset / PEER_SNAPSHOT_PIECE_BYTES % RECEIVE_WINDOW_MAX];
+}
+
+static uint64_t window(const struct replica *replica)
+{
+    uint64_t trip_ms = round_trips_estimate_us(replica, replica->receive.source) / 1000;
+    uint64_t pieces = (1 + trip_ms / RECEIVE_WINDOW_MS) * RECEIVE_WINDOW;
+    return pieces < RECEIVE_WINDOW_MAX ? pieces : RECEIVE_WINDOW_MAX;
 }
 
 static uint32_t piece_bytes(const struct peer_snapshot *snapshot, uint64_t offset)
@@ -109,7 +116,7 @@ static bool is_same(const struct peer_snapshot *a, const struct peer_snapshot *b
 static void ask_anew(struct snapshot_receive *receive)
 {
     receive->is_broken_off = true;
-    for (uint32_t i = 0; i < RECEIVE_WINDOW; i++) {
+    for (uint32_t i = 0; i < RECEIVE_WINDOW_MAX; i++) {
         receive->slots[i].asked_ms = 0;
     }
 }
@@ -243,7 +250,7 @@ void snapshot_receive_piece(struct replica *replica, uint64_t from,
     bool is_awaited =
         piece->offset % PEER_SNAPSHOT_PIECE_BYTES == 0 && piece->offset >= receive->written &&
         piece->offset < receive->snapshot.bytes &&
-        piece->offset - receive->written < (uint64_t)RECEIVE_WINDOW * PEER_SNAPSHOT_PIECE_BYTES &&
+        piece->offset - receive->written < window(replica) * PEER_SNAPSHOT_PIECE_BYTES &&
         piece->bytes.size == piece_bytes(&receive->snapshot, piece->offset);
     struct receive_slot *slot = slot_at(receive, piece->offset);
     if (!is_awaited || slot->bytes != NULL) {
@@ -270,7 +277,8 @@ static void ask_pieces(struct replica *replica)
         receive->heard_ms = replica->now_ms; /* It is this node that is slow, not the source. */
         return;
     }
-    for (uint64_t i = 0; i < RECEIVE_WINDOW; i++) {
+    uint64_t pieces = window(replica);
+    for (uint64_t i = 0; i < pieces; i++) {
         uint64_t offset = receive->written + i * PEER_SNAPSHOT_PIECE_BYTES;
         if (offset >= receive->snapshot.bytes) {
             return;

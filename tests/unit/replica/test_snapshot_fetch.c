@@ -175,3 +175,18 @@ UNIT_TEST(replica_snapshot_fetch, a_part_that_ends_within_a_piece_is_kept_only_i
         lone_close();
     }
 }
+
+UNIT_TEST(replica_snapshot_fetch, more_pieces_are_requested_from_a_distant_source)
+{
+    static const uint32_t cases[][2] = {
+        {9, RECEIVE_WINDOW}, {20, 3 * RECEIVE_WINDOW}, {600, RECEIVE_WINDOW_MAX}};
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        lone_open(3);
+        lone_follow(2);
+        lone->round_trips.rows[0] =
+            (struct round_trip){.peer = 2, .samples_us = {cases[i][0] * 1000}, .samples_count = 1};
+        CU_ASSERT_TRUE(takes(2, (struct peer_snapshot){INDEX, 1, 1000 * PIECE, 7}));
+        CU_ASSERT_EQUAL(sent_after(0, PEER_MESSAGE_SNAPSHOT_ASK), cases[i][1]);
+        lone_close();
+    }
+}
