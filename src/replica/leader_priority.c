@@ -171,12 +171,12 @@ static void note_new_leader(struct replica *replica)
     for (uint32_t i = 0; i < LIMIT_MEMBERS; i++) {
         state->members[i].is_fit = false;
         state->members[i].is_lagging = false;
+        state->members[i].expected_index = 0;
     }
     state->target = RAFT_ID_NONE;
     state->leader = status->leader;
     state->term = status->term;
     state->manual_until_ms = is_manual ? replica->now_ms + LEADER_PRIORITY_MANUAL_MS : 0;
-    state->reviewed_commit_index = 0;
 }
 
 /* ---- The leader's choice ---- */
@@ -206,8 +206,11 @@ static void judge_followers(struct replica *replica, bool is_review)
             continue;
         }
         struct priority_member *row = &state->members[at];
-        if (is_review) {
-            row->is_lagging = rows[i].match_index < state->reviewed_commit_index;
+        if (is_review && replica->now_ms >= row->expected_at_ms) {
+            row->is_lagging = rows[i].match_index < row->expected_index;
+            row->expected_index = replica->commit_index;
+            row->expected_at_ms = replica->now_ms + LEADER_PRIORITY_REVIEW_MS +
+                                  round_trips_estimate_us(replica, row->id) / 1000;
         }
         bool is_fit = replica_member_role(replica, row->id) == RAFT_VOTER &&
                       rows[i].recently_active && rows[i].state != RAFT_SNAPSHOT &&
@@ -215,9 +218,6 @@ static void judge_followers(struct replica *replica, bool is_review)
         row->fit_since_ms = row->is_fit ? row->fit_since_ms : replica->now_ms;
         row->is_fit = is_fit;
         raft_rank_successor(replica->raft, row->id, leader_priority_rank(replica, row->id));
-    }
-    if (is_review) {
-        state->reviewed_commit_index = replica->commit_index;
     }
 }
 

@@ -22,7 +22,7 @@
 struct replica;
 
 enum {
-    /* A fit voter has everything that was committed one review earlier. */
+    /* A fit voter has everything that was committed one review and one round trip earlier. */
     LEADER_PRIORITY_REVIEW_MS = 500,
     LEADER_PRIORITY_FIT_MS = 5000,
     LEADER_PRIORITY_FIT_MS_FROM_ZERO = 1000, /* if the leader has priority 0 */
@@ -39,6 +39,8 @@ struct priority_member {
     uint32_t failures; /* transfers to it that failed, and losses of its leadership */
     uint64_t forget_at_ms;
     /* Only a leader keeps these. */
+    uint64_t expected_index; /* it is lagging unless it has this entry at expected_at_ms */
+    uint64_t expected_at_ms;
     bool is_lagging;
     bool is_fit;
     uint64_t fit_since_ms;
@@ -49,7 +51,6 @@ struct leader_priority {
     struct priority_member members[LIMIT_MEMBERS];
     bool has_news; /* a report has arrived since the last look */
     uint64_t review_at_ms;
-    uint64_t reviewed_commit_index;
     uint64_t leader; /* the last known one, and its term */
     uint64_t term;
     uint64_t manual_until_ms;

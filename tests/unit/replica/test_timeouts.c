@@ -185,3 +185,22 @@ UNIT_TEST(replica_timeouts, an_echo_for_an_earlier_process_is_no_sample)
     CU_ASSERT_EQUAL(round_trips_estimate_us(replica, 77), 1000000);
     close_spread();
 }
+
+UNIT_TEST(replica_timeouts, a_distant_voter_of_high_priority_gets_leadership_under_writes)
+{
+    open_spread(1, 3, 2, true);
+    lab_run_for(&lab, 10000);
+    struct lab_node *distant = &lab.nodes[2];
+    struct lab_client client;
+    CU_ASSERT_FATAL(lab_leader(&lab) != NULL && lab_leader(&lab) != distant);
+    lab_client_open(&client, lab_leader(&lab), &(struct lab_client_hooks){0});
+    lab_begin_turn(distant);
+    replica_set_placement(distant->replica, &(struct placement){.is_known = true, .priority = 200});
+    for (uint32_t ms = 0; ms < 15000 && lab_leader(&lab) != distant; ms += 20) {
+        lab_client_say(&client, "INCR key");
+        lab_run_for(&lab, 20);
+    }
+    expect_kept(distant, 5000);
+    lab_client_deinit(&client);
+    close_spread();
+}
