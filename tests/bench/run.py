@@ -360,7 +360,7 @@ class Bench:
         small = storage.written_by(quorum, lambda port: loads.sets(port, count, size, keys))
         note("written for a byte of log, 5,000,000 keys", "bytes", (4, 3),
              small.bytes / (count * (size + storage.SET_LOG_BYTES)))
-        note("files of the log, of snapshot-log-bytes, 64 bytes", "times", (3, 2), small.log_share)
+        note("files of the log, in snapshot intervals, 64 bytes", "times", (3, 2), small.log_share)
         quorum.kill()
 
         keys, size, count = 10000, 64000, 40000
@@ -371,7 +371,7 @@ class Bench:
         self.figures += [(f"written for a byte of value: {what}", part / (count * size), "bytes")
                          for what, part in (("saves and merges", large.state_bytes),
                                             ("the log", large.bytes - large.state_bytes))]
-        note("files of the log, of snapshot-log-bytes, 64000 bytes", "times", (3, 2),
+        note("files of the log, in snapshot intervals, 64000 bytes", "times", (3, 2),
              large.log_share)
         quorum.kill()
         place = self.place("bare")

@@ -2,12 +2,13 @@
 import contextlib
 import glob
 import os
+import re
+import urllib.request
 from typing import Callable, NamedTuple
 
 import loads
 import servers
 
-SNAPSHOT_LOG_BYTES = 64 * 1024 * 1024  # the option's default
 # What the log has of a SET beside its value: the command's name, a key of 16 bytes, and lengths.
 SET_LOG_BYTES = 24
 
@@ -16,7 +17,7 @@ class Written(NamedTuple):
     """Of a node."""
     bytes: float
     state_bytes: float  # of those, in saves and merges
-    log_share: float  # the most that the files of a log took, in snapshot-log-bytes
+    log_share: float  # the most that the files of a log took, in snapshot intervals
 
 
 def log_bytes(directory: str) -> int:
@@ -26,6 +27,16 @@ def log_bytes(directory: str) -> int:
         with contextlib.suppress(FileNotFoundError):
             total += os.path.getsize(path)
     return total
+
+
+def interval_bytes(http_port: int) -> int:
+    """A node's current snapshot interval."""
+    direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with direct.open(f"http://127.0.0.1:{http_port}/metrics", None, servers.PATIENCE_S) as reply:
+        found = re.search(r"^quorum_log_unsaved_max_bytes\S* (\d+)", reply.read().decode(), re.M)
+    if not found:
+        raise servers.ServerError("/metrics has no quorum_log_unsaved_max_bytes")
+    return int(found[1])
 
 
 def save(quorum: servers.Quorum) -> servers.Usage:
@@ -47,10 +58,11 @@ def written_by(quorum: servers.Quorum, load: Callable[[int], None]) -> Written:
     state_before = of_state()
     with servers.Peak(lambda: max(map(log_bytes, quorum.data))) as log:
         load(quorum.redis[quorum.leader()])
+    interval = max(map(interval_bytes, quorum.http))
     written = save(quorum).written - before.written
     nodes = len(quorum.redis)
     return Written(written / nodes, (of_state() - state_before) / nodes,
-                   log.peak_bytes / SNAPSHOT_LOG_BYTES)
+                   log.peak_bytes / interval)
 
 
 def save_seconds(quorum: servers.Quorum, count: int, value_bytes: int, keys: int) -> float:
