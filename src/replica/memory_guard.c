@@ -189,10 +189,7 @@ void memory_guard_turn(struct replica *replica)
     const struct raft_configuration *configuration = replica_configuration(replica);
     guard->is_known = false;
     for (uint32_t i = 0; i < configuration->members_count; i++) {
-        const struct raft_member *member = &configuration->members[i];
-        if (member->role != RAFT_LEARNER || member->id == replica->self) {
-            count_member(replica, member->id, guard);
-        }
+        count_member(replica, configuration->members[i].id, guard);
     }
     guard->data_bytes = guard->is_known ? data_bytes(replica, guard->safe_bytes) : 0;
     guard->is_full = guard->is_known && guard->data_bytes >= guard->safe_bytes;

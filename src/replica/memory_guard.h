@@ -7,7 +7,7 @@
  *
  * A member that is down still counts, because it has to hold the data when it returns. A removed
  * member does not count, nor does a member that has reported no limit since this node started.
- * A learner must not stop the voters' writes, so it counts only for its own clients.
+ * A learner counts like a voter, because it has to apply the same writes.
  */
 #ifndef QUORUM_REPLICA_MEMORY_GUARD_H
 #define QUORUM_REPLICA_MEMORY_GUARD_H

@@ -182,13 +182,13 @@ UNIT_TEST(memory_guard, stays_on_while_a_flushed_database_is_held)
     close_three();
 }
 
-UNIT_TEST(memory_guard, a_small_learner_refuses_only_its_own_clients)
+UNIT_TEST(memory_guard, a_small_learner_limits_the_cluster_too)
 {
     struct lab_node *small = open_with_small_member(41);
     char words[32];
     (void)snprintf(words, sizeof(words), "QUORUM DEMOTE node-%u", small->number + 1);
     CU_ASSERT_EQUAL(ask(leaders_client(), words)[0], ':');
-    CU_ASSERT_EQUAL(fill(), KEYS_MAX);
+    CU_ASSERT(fill() < KEYS_MAX);
     lab_run_for(&lab, 100);
     CU_ASSERT(is_refused(&clients[small->number]));
     close_three();
