@@ -24,6 +24,7 @@ enum wait_kind {
     WAIT_LOG_WRITE,   /* CONFIG SET of a cluster-wide option, ACL LOAD */
     WAIT_FILE,        /* CONFIG REWRITE, ACL SAVE, QUORUM BACKUP READ */
     WAIT_SNAPSHOT,    /* SAVE, DEBUG RELOAD, QUORUM BACKUP BEGIN */
+    WAIT_CATCH_UP,    /* the writes that other nodes have acknowledged: catch_up.h */
     WAIT_SCRIPT_KILL, /* SCRIPT KILL, FUNCTION KILL */
     WAIT_SKIP,        /* QUORUM SKIP */
     WAIT_CHANGES,     /* QUORUM CHANGES from a position that this node has not applied */
@@ -66,7 +67,7 @@ struct session_wait {
         struct snapshot_wait snapshot;  /* WAIT_SNAPSHOT */
         uint64_t script_run;            /* WAIT_SCRIPT_KILL: a value of resting.runs */
         uint64_t skip_request;          /* WAIT_SKIP */
-        uint64_t round;                 /* WAIT_CHANGES */
+        uint64_t round;                 /* WAIT_CHANGES, WAIT_CATCH_UP */
         uint64_t ticket;                /* WAIT_MEMBERSHIP; 0: the outcome has been collected */
         struct slot_walk slot_walk;     /* WAIT_SLOT_WALK */
         struct migration *migration;    /* WAIT_MIGRATION; owned */

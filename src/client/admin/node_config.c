@@ -1,6 +1,7 @@
 /* node_config.c -- CONFIG: the options of this node and of the cluster, and its counters. */
 #include <string.h>
 
+#include "client/catch_up.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "command/admin/cluster_options.h"
@@ -10,6 +11,12 @@
 enum execute_result node_config_get(struct session *session, const struct slice *arguments,
                                     uint32_t arguments_count)
 {
+    /* Patterns do not wait, because monitoring tools use them on nodes that lag. */
+    for (uint32_t i = 2; i < arguments_count; i++) {
+        if (cluster_options_level_of_name(arguments[i]) != 0 && catch_up_holds(session)) {
+            return EXECUTE_STALLED;
+        }
+    }
     const struct replica_host *host = node_host(session);
     host->config_get(host->context, arguments + 2, arguments_count - 2, &session->reply);
     return EXECUTE_TAKEN;

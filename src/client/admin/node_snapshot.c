@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/number.h"
+#include "client/catch_up.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/refusal.h"
@@ -35,6 +36,9 @@ enum execute_result node_bgsave(struct session *session, const struct slice *arg
     if (arguments_count > 2 || (arguments_count == 2 && !slice_is_word(arguments[1], "schedule"))) {
         return fail(session, "ERR syntax error");
     }
+    if (catch_up_holds(session)) {
+        return EXECUTE_STALLED;
+    }
     if (replica_is_state_missing(replica)) {
         return fail(session, ERROR_STATE_MISSING);
     }
@@ -55,6 +59,9 @@ enum execute_result node_save(struct session *session, const struct slice *argum
     (void)arguments_count;
     struct replica *replica = session->executor->replica;
     const struct snapshot_save *save = snapshot_save_state(replica);
+    if (catch_up_holds(session)) {
+        return EXECUTE_STALLED;
+    }
     if (replica_is_state_missing(replica)) {
         return fail(session, ERROR_STATE_MISSING);
     }
@@ -179,6 +186,9 @@ static enum execute_result backup_begin(struct session *session)
     struct replica *replica = session->executor->replica;
     struct backup *backup = snapshot_send_backup(replica);
     bool is_own = backup->client == session->id;
+    if (catch_up_holds(session)) {
+        return EXECUTE_STALLED;
+    }
     if (backup->client != 0 && !is_own && is_open(session->executor, backup->client)) {
         return fail(session, "ERR another client is taking a backup of this node");
     }

@@ -7,6 +7,7 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "client/catch_up.h"
 #include "client/client_memory.h"
 #include "client/node_commands.h"
 #include "client/refusal.h"
@@ -155,6 +156,9 @@ enum execute_result node_sync(struct session *session, const struct slice *argum
 {
     (void)arguments;
     (void)arguments_count;
+    if (!export_is_client(session) && catch_up_holds(session)) {
+        return EXECUTE_STALLED;
+    }
     const char *obstacle = find_obstacle(session);
     if (obstacle != NULL) {
         reply_error(&session->reply, obstacle);
@@ -181,6 +185,9 @@ enum execute_result node_psync(struct session *session, const struct slice *argu
                                uint32_t arguments_count)
 {
     (void)arguments_count;
+    if (!export_is_client(session) && catch_up_holds(session)) {
+        return EXECUTE_STALLED;
+    }
     struct export *export = &session->executor->export;
     const char *obstacle = find_obstacle(session);
     uint64_t offset = 0;

@@ -129,6 +129,8 @@ UNIT_TEST(shared_options, are_in_snapshots)
     expect(&clients[0], "CONFIG SET hash-max-listpack-entries 2 maxmemory 123456789", "+OK\r\n");
     for (uint32_t i = 0; i < 3; i++) {
         expect(&clients[i], "SAVE", "+OK\r\n");
+    }
+    for (uint32_t i = 0; i < 3; i++) {
         lab_client_deinit(&clients[i]);
         lab_crash(&lab.nodes[i]);
     }

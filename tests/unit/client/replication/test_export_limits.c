@@ -447,6 +447,7 @@ UNIT_TEST(client_export_limits, timers_end_in_their_last_millisecond)
     file.state = RDB_STREAM_GOES_ON;
     lab_client_open(&follower, NODE, NULL);
     follower.is_raw = true;
+    follower.session->is_local_reader = true; /* so that SYNC begins without a read round */
     lab_client_say(&follower, "SYNC");
     lab_run_for(&four.lab, 0);
     CU_ASSERT_EQUAL(tick(999), 0);
