@@ -74,6 +74,8 @@ static void fail_read(struct session *session, const struct request *request)
         reply_error(&session->reply, is_held ? text : refusal_find_reason(replica));
     }
     executor_count_error(session->executor, SLICE_LITERAL("CLUSTERDOWN "));
+    session->transaction.has_changed |=
+        request->notes_keys; /* EXEC must not run without the watch */
     if (request->command->id == COMMAND_CLIENT_SESSION) {
         numbering_note_failure(session);
     }

@@ -123,11 +123,20 @@ static void send_to_log(struct session *session, const struct command *command,
 {
     struct replica *replica = session->executor->replica;
     struct waiter waiter = {.client = session,
+                            .sender = session->id,
                             .command_id = (uint16_t)command->id,
                             .is_silent = session_take_silence(session),
                             .has_caching = session->tracking.next_has_caching,
-                            .may_block = is_blocking};
+                            .may_block = is_blocking,
+                            .selects = session->selecting_write > session->writes_taken,
+                            .selected_database = (uint8_t)session->transaction.database};
     uint32_t database = session->database | executor_conditions(session->executor, command);
+    if (session->followers.tries_count > 0) {
+        waiter.flags = transaction_flags(session, command, arguments);
+    }
+    if (is_blocking) {
+        followers_look_ahead(session, command, arguments, arguments_count);
+    }
     if (is_blocking || session->followers.tries_count > 0) {
         database |= followers_note_taken(session, is_blocking);
     }
@@ -183,6 +192,7 @@ static enum execute_result execute_read(struct session *session, const struct co
                               .may_block = is_blocking,
                               .notes_keys = command->id == COMMAND_WATCH};
     if (is_blocking) {
+        followers_look_ahead(session, command, arguments, arguments_count);
         followers_note_read(session);
     }
     if (request.notes_keys) {
@@ -311,6 +321,8 @@ static void queue_node(struct session *session, struct request *request,
     const struct command *command = request->command;
     if (pipeline_rule(session, command, request->arguments_count) == PIPELINE_IN_TURN) {
         session->is_inspected |= pipeline_inspects_session(command);
+        session->is_renamed |=
+            command->id == COMMAND_CLIENT_SETNAME || command->id == COMMAND_CLIENT_SETINFO;
         session_push(session, request, arguments, slice_of(NULL, 0));
         return;
     }

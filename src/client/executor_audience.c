@@ -52,7 +52,7 @@ static void begin_command(void *context, struct applied_command *command)
 }
 
 /* Whether the client of a blocking command waits on, or was answered that its time is over. */
-static bool waits_on(struct executor *executor, const struct applied_command *command)
+static bool waits_on(const struct applied_command *command)
 {
     const struct command_context *run = &command->run;
     struct session *session = session_of(command);
@@ -68,10 +68,6 @@ static bool waits_on(struct executor *executor, const struct applied_command *co
         bool blocks = blocked_begin(session, run, command->waiter->is_silent, before);
         followers_note_tried(session, !blocks);
         return blocks;
-    }
-    if (command->waiter != NULL && run->miss == COMMAND_MISS_NONE &&
-        run->command->class == COMMAND_CLASS_WRITE) {
-        blocked_give_back(executor, run);
     }
     return false;
 }
@@ -148,7 +144,8 @@ static void end_command(void *context, struct applied_command *command)
         executor->ended_us = 0; /* telling others takes time that is not the next command's */
     }
     blocked_hear(executor);
-    bool is_answered = !waits_on(executor, command);
+    blocked_note_applied(&executor->blocked, command);
+    bool is_answered = !waits_on(command);
     if (is_answered && session != NULL && !is_again) {
         slow_log_note(session, run->command, run->arguments, run->arguments_count);
     }
@@ -160,6 +157,7 @@ static void end_command(void *context, struct applied_command *command)
         session->write_index = command->index;
         session->answered_index = command->done_index;
         numbering_note_applied(&session->numbering, command->new_number);
+        transaction_note_applied(session, command);
         session_pop_write(session);
         executor_drain(session, DRAIN_BEHIND_WRITE);
     }
@@ -238,6 +236,9 @@ static void give_up_one(struct executor *executor, const struct waiter *waiter,
     if (outcome == AUDIENCE_NOT_DONE) {
         numbering_note_not_done(&session->numbering);
     }
+    if (waiter->selects && outcome != AUDIENCE_NOT_DONE) {
+        transaction_lose_database(session);
+    }
     if (waiter->may_block && session->is_open) {
         followers_note_tried(session, false);
     }
@@ -289,6 +290,21 @@ static void pass_over(void *context, const struct waiter *waiter, struct slice c
     session_release(session);
 }
 
+static void refuse(void *context, const struct waiter *waiter, struct slice error)
+{
+    struct executor *executor = context;
+    struct session *session = waiter->client;
+    executor_drain(session, DRAIN_ALL);
+    if (session->is_open && !waiter->is_silent) {
+        reply_error_format(&session->reply, "%.*s", (int)error.size, (const char *)error.bytes);
+    }
+    executor_count_error(executor, error);
+    executor->stats.commands[waiter->command_id].rejected_calls++;
+    session_pop_write(session);
+    executor_drain(session, DRAIN_BEHIND_WRITE);
+    session_release(session);
+}
+
 static bool answer_reads(void *context)
 {
     struct executor *executor = context;
@@ -300,6 +316,7 @@ static bool answer_reads(void *context)
 static bool follow_up(void *context)
 {
     login_turn(context);
+    blocked_give_back(context);
     bool has_more = blocked_turn(context);
     executor_resume(context);
     return has_more;
@@ -366,6 +383,7 @@ struct audience executor_audience(struct executor *executor)
                              .skip_entries = log_gap_notify,
                              .give_up = give_up,
                              .pass_over = pass_over,
+                             .refuse = refuse,
                              .pause = resting_pause,
                              .answer_reads = answer_reads,
                              .follow_up = follow_up,

@@ -55,8 +55,11 @@ enum execute_result executor_refuse_now(struct session *session, const struct co
 enum execute_result executor_refuse(struct session *session, const struct command *command,
                                     const char *error)
 {
-    return session->writes_count > 0 ? executor_stall(session)
-                                     : executor_refuse_now(session, command, error);
+    if (session->writes_count > 0 || followers_may_wait(&session->followers)) {
+        return executor_stall(session);
+    }
+    transaction_note_failure(session, command);
+    return executor_refuse_now(session, command, error);
 }
 
 /* Refuses an unknown command, or a client that has not logged in. command_resolve runs again here,
@@ -89,6 +92,9 @@ static bool hold(struct offer *offer)
 static bool refuse_now(struct offer *offer, const char *error)
 {
     struct session *session = offer->session;
+    if (followers_may_wait(&session->followers)) { /* the reason may pass before its turn */
+        return hold(offer);
+    }
     if (!offer->has_entered) {
         session->transaction.is_aborted = session->transaction.is_open;
     }
@@ -98,7 +104,12 @@ static bool refuse_now(struct offer *offer, const char *error)
 
 static bool refuse(struct offer *offer, const char *error)
 {
-    return offer->session->writes_count > 0 ? hold(offer) : refuse_now(offer, error);
+    struct session *session = offer->session;
+    if (session->writes_count > 0 || followers_may_wait(&session->followers)) {
+        return hold(offer);
+    }
+    transaction_note_failure(session, offer->command);
+    return refuse_now(offer, error);
 }
 
 /* Ends a check that has written the reply itself. */
@@ -173,7 +184,8 @@ static bool check_acl(struct offer *offer)
 {
     return login_allows(offer->session, offer->command, offer->arguments, offer->arguments_count,
                         offer->error_text) ||
-           (offer->session->changes_users ? hold(offer) : refuse_now(offer, offer->error_text));
+           (login_defers_denial(offer->session) ? hold(offer)
+                                                : refuse_now(offer, offer->error_text));
 }
 
 static bool check_redirect(struct offer *offer)
@@ -182,6 +194,12 @@ static bool check_redirect(struct offer *offer)
                     node_cluster_redirects(offer->session, offer->command, offer->arguments,
                                            offer->arguments_count, offer->error_text);
     return !is_moved || refuse_now(offer, offer->error_text);
+}
+
+static bool check_database(struct offer *offer)
+{
+    const char *error = transaction_find_database_refusal(offer->session, offer->command);
+    return error == NULL || refuse(offer, error);
 }
 
 static bool check_pause(struct offer *offer)
@@ -273,7 +291,8 @@ bool offer_may_enter(struct offer *offer)
                       check_subscriber(offer) && /* RESP2 subscriber */
                       check_busy(offer) &&       /* BUSY */
                       check_acl(offer) &&        /* NOPERM */
-                      check_redirect(offer);     /* MOVED */
+                      check_redirect(offer) &&   /* MOVED */
+                      check_database(offer);     /* EXEC with SELECT got UNKNOWN */
     if (!is_allowed) {
         return false;
     }

@@ -57,6 +57,7 @@ void log_gap_notify(void *context)
          link = link->next) {
         absences_note_gap(&LIST_MEMBER(link, struct session, link)->transaction);
     }
+    blocked_forget_pops(&executor->blocked);
     log_gap_close_listeners(executor,
                             "this node skipped Raft log entries by installing a snapshot");
 }

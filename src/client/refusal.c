@@ -15,8 +15,8 @@ const char *refusal_find_reason(struct replica *replica)
                "request-timeout; nothing was done: try again";
     }
     return status.raft.leader == status.raft.id
-               ? "CLUSTERDOWN This node is the leader, but larger requests kept it busy for longer "
-                 "than request-timeout; nothing was done: try again"
+               ? "CLUSTERDOWN This node is the leader, but could not reach a majority or was busy "
+                 "for longer than request-timeout; nothing was done: try again"
                : "CLUSTERDOWN This node did not receive the leader's response or log entries for "
                  "this request within request-timeout; nothing was done: try again";
 }

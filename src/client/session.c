@@ -164,6 +164,7 @@ static void note_answered(struct session *session)
     if (session->requests_count == 0) {
         session->is_unsettled = false;
         session->is_inspected = false;
+        session->is_renamed = false;
     }
 }
 

@@ -118,10 +118,12 @@ struct session {
     uint64_t round_joined;     /* newest round this session is in */
     bool has_write_failed;     /* the newest write that was answered */
     bool is_in_exec;           /* a node command runs as a part of an EXEC that is being applied */
-    bool is_unsettled;  /* the last request may change the session: the next waits for its reply */
-    bool is_inspected;  /* by CLIENT INFO or LIST, since the queue was last empty */
-    bool changes_users; /* an unanswered write may change what the user is allowed to do */
-    uint32_t database;  /* of the next command that is taken */
+    bool is_unsettled;   /* the last request may change the session: the next waits for its reply */
+    bool is_inspected;   /* by CLIENT INFO or LIST, since the queue was last empty */
+    bool changes_users;  /* an unanswered write may change what the user is allowed to do */
+    bool is_renamed;     /* by CLIENT SETNAME or SETINFO, since the queue was last empty */
+    bool lacks_database; /* transaction_lose_database */
+    uint32_t database;   /* of the next command that is taken */
     uint64_t selected_after;  /* writes_taken at the last SELECT outside a transaction */
     uint64_t selecting_write; /* writes_taken after the last EXEC that may change the database */
     struct list resumed_link; /* of those that continue after the entries of this turn */

@@ -70,18 +70,61 @@ uint32_t transaction_database(const struct session *session)
     return session->transaction.selects ? session->transaction.database : session->database;
 }
 
+/* A SELECT that was pipelined after the oldest write has run already, and stays in effect. */
+static bool has_later_select(const struct session *session)
+{
+    return session->selected_after > session->writes_taken - session->writes_count;
+}
+
+static void select_for_exec(struct session *session, uint32_t database)
+{
+    if (!has_later_select(session)) {
+        session->database = database;
+        session->lacks_database = false;
+    }
+}
+
 void transaction_select(struct session *session, uint32_t database)
 {
     if (!session->is_in_exec) {
         session->database = database;
+        session->lacks_database = false;
         session->selected_after = session->writes_taken;
         return;
     }
     session->executor->exec_database = database;
-    /* A SELECT that was pipelined after this EXEC has run already, and stays in effect. */
-    if (session->selected_after <= session->writes_taken - session->writes_count) {
-        session->database = database;
+    select_for_exec(session, database);
+}
+
+void transaction_lose_database(struct session *session)
+{
+    session->lacks_database |= !has_later_select(session);
+}
+
+void transaction_note_applied(struct session *session, const struct applied_command *command)
+{
+    if (!command->waiter->selects) {
+        return;
     }
+    /* The reply of an EXEC that did not run its commands is short, and so is always stored. */
+    if (command->earlier_run == EARLIER_RUN_DONE) {
+        select_for_exec(session, command->waiter->selected_database);
+    } else if (command->earlier_run == EARLIER_RUN_FORGOTTEN) {
+        transaction_lose_database(session);
+    }
+}
+
+const char *transaction_find_database_refusal(const struct session *session,
+                                              const struct command *command)
+{
+    if (!session->lacks_database || session->transaction.selects || command->id == COMMAND_EXEC ||
+        command->id == COMMAND_CLIENT_SESSION ||
+        (command->class == COMMAND_CLASS_NODE && command->id != COMMAND_MIGRATE)) {
+        return NULL;
+    }
+    return "ERR the database of this connection is unknown, because a transaction with SELECT may "
+           "or "
+           "may not have run: send SELECT";
 }
 
 /* ---- Gathering ---- */
@@ -299,8 +342,8 @@ void transaction_send(struct session *session, const struct command *exec)
                                                     buf_slice(&transaction->commands)};
     end_queued_watches(session, true);
     session->is_unsettled = transaction->is_unsettling;
-    if (transaction->selects &&
-        (transaction->database != session->database || pipeline_awaits_database(session))) {
+    if (transaction->selects && (transaction->database != session->database ||
+                                 session->lacks_database || pipeline_awaits_database(session))) {
         session->selecting_write = session->writes_taken + 1;
     }
     executor_send_write(session, exec, arguments, EXEC_ARGUMENTS);
@@ -333,6 +376,12 @@ void transaction_note_watch(struct session *session, const struct slice *argumen
         buf_size(&transaction->watches) + transaction->queued_bytes > WATCHES_BYTES_MAX;
 }
 
+void transaction_note_failure(struct session *session, const struct command *command)
+{
+    session->transaction.has_changed |=
+        command->id == COMMAND_WATCH && !session->transaction.is_open;
+}
+
 bool transaction_watch(struct session *session, uint32_t database, const struct slice *arguments,
                        uint32_t arguments_count)
 {
@@ -340,6 +389,7 @@ bool transaction_watch(struct session *session, uint32_t database, const struct 
     struct keyspace *keyspace = replica_keyspace(session->executor->replica);
     if (buf_size(&transaction->watches) + size_of_watches(arguments, arguments_count) >
         WATCHES_BYTES_MAX) {
+        transaction->has_changed = true; /* EXEC must not run without the watch */
         return false;
     }
     for (uint32_t i = 1; i < arguments_count; i++) {

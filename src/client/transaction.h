@@ -26,6 +26,7 @@
 #include "command/command.h"
 
 struct absence;
+struct applied_command;
 struct session;
 
 /* Zeroed memory is none. */
@@ -42,7 +43,7 @@ struct transaction {
     uint32_t watches_count;
     struct buf watches;       /* as watches_put writes them */
     struct absence *absences; /* those of them that are not there, as absences.h has them */
-    bool has_changed;         /* one of these came to be */
+    bool has_changed;         /* one of these was created, or a WATCH failed */
     uint32_t queued_watches;  /* WATCH commands in the session's queue with notes_keys */
     uint64_t queued_from;     /* requests_pushed before the first of them */
     uint64_t queued_ms;       /* when the first of them was taken */
@@ -57,6 +58,18 @@ uint32_t transaction_database(const struct session *session);
 
 /* Runs a valid SELECT, by itself or as a part of the EXEC that is being applied. */
 void transaction_select(struct session *session, uint32_t database);
+
+/* It is unknown whether the session's oldest write, an EXEC with SELECT, has run. Reads and writes
+ * are refused until the client selects a database. */
+void transaction_lose_database(struct session *session);
+
+/* The session's oldest write is answered from the log. If it is a resent EXEC with SELECT, the
+ * database follows from its earlier run. */
+void transaction_note_applied(struct session *session, const struct applied_command *command);
+
+/* The error for a command that needs the database while that is unknown, or NULL. */
+const char *transaction_find_database_refusal(const struct session *session,
+                                              const struct command *command);
 
 /* The flags of a command, which may be what a script says (script_demands.h), or, of EXEC, those of
  * all that it runs. */
@@ -87,6 +100,10 @@ void transaction_send(struct session *session, const struct command *exec);
 /* WATCH is about to go into the session's queue. */
 void transaction_note_watch(struct session *session, const struct slice *arguments,
                             uint32_t arguments_count);
+
+/* A command is refused because of the state of the node. If it is WATCH, the next EXEC replies
+ * nil, so that it cannot run without the watch. */
+void transaction_note_failure(struct session *session, const struct command *command);
 
 /* WATCH was read: notes the keys of its arguments. False: they would be more than an entry has room
  * for beside commands, and none was noted. */

@@ -195,7 +195,6 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         /* A forged or later version's command changes nothing, on every node alike. */
         bool is_write = command != NULL && command->class == COMMAND_CLASS_WRITE;
         bool is_xread = command != NULL && command->id == COMMAND_XREAD;
-        ASSERT(is_write || is_xread || waiter == NULL || waiter->client == NULL);
         const void *client = waiter == NULL ? NULL : waiter->client;
         struct outcome outcome = {0};
         if (is_write || is_xread) {
@@ -203,6 +202,10 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
             outcome = is_write ? apply_command(replica, command, waiter, prng)
                                : apply_xread(replica, command, waiter);
             quarantine_end_command(&replica->quarantine);
+        } else if (client != NULL) { /* replica_write_refusal */
+            ASSERT(command != NULL && command->id == COMMAND_ECHO);
+            replica->audience.refuse(replica->audience.context, waiter,
+                                     replica->arguments.slices[1]);
         }
         if (waiter != NULL) {
             waiter->client = NULL; /* it was answered, or given up while a script was at rest */

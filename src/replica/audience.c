@@ -27,6 +27,13 @@ static void give_up(void *context, const struct waiter *waiters, uint32_t count,
     (void)outcome;
 }
 
+static void refuse(void *context, const struct waiter *waiter, struct slice error)
+{
+    (void)context;
+    (void)waiter;
+    (void)error;
+}
+
 static void pass_over(void *context, const struct waiter *waiter, struct slice command,
                       uint32_t arguments_count)
 {
@@ -63,6 +70,7 @@ const struct audience audience_of_none = {
     .skip_entries = hear_nothing,
     .give_up = give_up,
     .pass_over = pass_over,
+    .refuse = refuse,
     .pause = hear_pause,
     .answer_reads = take_turn,
     .follow_up = take_turn,

@@ -7,6 +7,7 @@
  *     keys change without a command  begin_changes, end_changes
  *     commands get no answer         give_up
  *     a command must be sent again   pass_over
+ *     a refusal has its turn         refuse
  *     a snapshot replaces entries    begin_changes, end_changes, skip_entries
  *     a turn goes on                 answer_reads, then entries are applied, follow_up, then
  *                                    entries and messages are made, end_turn
@@ -24,13 +25,17 @@
 #include "command/command.h"
 
 /* Who waits for a command that was given to the replica. It gives this back with the command's
- * outcome, once, and looks at nothing in it but whether there is a client. */
+ * outcome, once, and looks only at client and sender. */
 struct waiter {
-    void *client; /* NULL: nobody, or nobody any more */
+    void *client;    /* NULL: nobody, or nobody any more */
+    uint64_t sender; /* the client's ID, which stays when the client is gone; 0: the node itself */
+    uint32_t flags;  /* of the command, if it may be passed over */
     uint16_t command_id;
     bool is_silent;   /* does not want the reply */
     bool has_caching; /* CLIENT CACHING applies to the command */
     bool may_block;   /* the first try of a command such as BLPOP */
+    bool selects;     /* an EXEC that may change its connection's database */
+    uint8_t selected_database;
 };
 
 /* A command that is given to the log. */
@@ -42,6 +47,13 @@ struct given_command {
     struct slice number; /* as command_number_put writes it; without bytes: it has none */
 };
 
+/* What is known about the earlier run of a numbered write that was sent again. */
+enum earlier_run {
+    EARLIER_RUN_OTHER,     /* there was none, or its stored reply is given */
+    EARLIER_RUN_DONE,      /* answered with DONE */
+    EARLIER_RUN_FORGOTTEN, /* answered with FORGOTTEN */
+};
+
 /* A command of the log, from begin_command to end_command. */
 struct applied_command {
     /* Its reply goes where begin_command says, and its events as well; else nowhere. */
@@ -50,6 +62,7 @@ struct applied_command {
     uint64_t index;              /* of its entry */
     uint64_t done_index; /* the same, or of the earlier one that did it, if it was sent again */
     uint64_t new_number; /* of a numbered write that ran for the first time; else 0 */
+    enum earlier_run earlier_run;
     bool is_part; /* of a transaction, whose EXEC has begun and not ended: that one is answered */
     /* The audience's own. */
     uint64_t begun_us;
@@ -96,6 +109,9 @@ struct audience {
      * The waiter has a client. command is as the batch has it, for replica_write_again. */
     void (*pass_over)(void *context, const struct waiter *waiter, struct slice command,
                       uint32_t arguments_count);
+
+    /* The place of a replica_write_refusal is reached. The waiter has a client. */
+    void (*refuse)(void *context, const struct waiter *waiter, struct slice error);
 
     /* In the middle of a command, between begin_command and end_command or in answer_reads: other
      * work is done until the next turn, which sees the state of no entry (replica/work.h). */

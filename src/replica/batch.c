@@ -245,6 +245,32 @@ uint64_t batches_count_commands(const struct batches *batches)
            (batches->open == NULL ? 0 : batches->open->commands_count);
 }
 
+static bool has_sender(const struct batch *batch, uint64_t sender)
+{
+    for (uint32_t i = 0; i < batch->commands_count; i++) {
+        if (batch->waiters[i].sender == sender) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool list_has_sender(const struct list *list, uint64_t sender)
+{
+    for (struct list *link = list->next; link != list; link = link->next) {
+        if (has_sender(LIST_MEMBER(link, struct batch, link), sender)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool batches_have_sender(const struct batches *batches, uint64_t sender)
+{
+    return list_has_sender(&batches->sent, sender) || list_has_sender(&batches->queued, sender) ||
+           (batches->open != NULL && has_sender(batches->open, sender));
+}
+
 static void note_outcome(struct batches *batches, const struct batch *batch)
 {
     uint32_t at = batches->outcomes_next;

@@ -118,6 +118,9 @@ void batches_note_applied(struct batches *batches, struct batch *batch);
 /* How many commands are held. */
 uint64_t batches_count_commands(const struct batches *batches);
 
+/* Whether one of them is from this sender. */
+bool batches_have_sender(const struct batches *batches, uint64_t sender);
+
 /* Takes a batch off its list and frees it; nobody may wait for it any more. */
 void batches_remove(struct batches *batches, struct batch *batch);
 

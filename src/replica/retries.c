@@ -123,6 +123,7 @@ static void answer_again(struct applied_command *command, uint64_t request,
     }
     command->done_index = answer->index;
     if (answer->protocol == 0) {
+        command->earlier_run = EARLIER_RUN_DONE;
         reply_error_format(reply,
                            "DONE write %llu was done when it was sent before. Its reply was not "
                            "kept",
@@ -228,6 +229,7 @@ void retries_run(struct replica *replica, struct applied_command *command, struc
         answer_again(command, request, &answer);
         return;
     case RETRY_IS_BEHIND:
+        command->earlier_run = EARLIER_RUN_FORGOTTEN;
         reply_error_format(
             command->run.reply,
             "FORGOTTEN write %llu is too far behind the newest ones, or its record was "
@@ -236,6 +238,7 @@ void retries_run(struct replica *replica, struct applied_command *command, struc
         return;
     case RETRY_HAS_NO_RECORD:
         if (number.history == NUMBER_RESUMES) {
+            command->earlier_run = EARLIER_RUN_FORGOTTEN;
             reply_error_format(command->run.reply,
                                "FORGOTTEN write %llu was not run now, but may have been done "
                                "before: the record of its session was dropped. Check your data, "

@@ -26,6 +26,19 @@ uint64_t replica_write_again(struct replica *replica, const struct waiter *waite
     return batches_add_encoded(&replica->batches, waiter, command, arguments_count);
 }
 
+uint64_t replica_write_refusal(struct replica *replica, const struct waiter *waiter,
+                               const char *error)
+{
+    const struct slice arguments[] = {SLICE_LITERAL("ECHO"), slice_of_string(error)};
+    return replica_write(replica, waiter,
+                         &(struct given_command){.arguments_count = 2, .arguments = arguments});
+}
+
+bool replica_holds_write_of(const struct replica *replica, uint64_t sender)
+{
+    return batches_have_sender(&replica->batches, sender);
+}
+
 bool replica_can_follow(const struct replica *replica, const void *client)
 {
     const struct batch *open = replica->batches.open;

@@ -34,6 +34,15 @@ void replica_write_owed(struct replica *replica, uint32_t database, const struct
 uint64_t replica_write_again(struct replica *replica, const struct waiter *waiter,
                              struct slice command, uint32_t arguments_count);
 
+/* Keeps the place of a write that is refused after all, so that the reads around it run as if it
+ * were applied. The log gets an ECHO, which no node runs, and the audience gets the error back
+ * through refuse. Returns as replica_write. */
+uint64_t replica_write_refusal(struct replica *replica, const struct waiter *waiter,
+                               const char *error);
+
+/* Whether a write of this sender is in a batch, and so may still be applied. */
+bool replica_holds_write_of(const struct replica *replica, uint64_t sender);
+
 /* Whether the next write comes directly after one of this client, in the same batch. Only then may
  * it have BATCH_FOLLOWS. */
 bool replica_can_follow(const struct replica *replica, const void *client);

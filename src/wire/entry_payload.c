@@ -74,11 +74,12 @@ void batch_put_command_of(struct buf *commands, uint32_t database, const struct 
                            &(struct command_tail){.user = user});
 }
 
-void batch_put_command_again(struct buf *commands, struct slice command, bool follows)
+void batch_put_command_again(struct buf *commands, struct slice command, uint32_t flags)
 {
+    const uint64_t replaced = BATCH_FOLLOWS | BATCH_IS_FULL | BATCH_LACKS_REPLICAS |
+                              BATCH_DISK_IS_LOW | BATCH_IS_REDIS_7_0;
     struct bytes_reader reader = bytes_reader_of(command);
-    uint64_t database = bytes_get_varint(&reader) & ~(uint64_t)BATCH_FOLLOWS;
-    bytes_put_varint(commands, database | (follows ? BATCH_FOLLOWS : 0));
+    bytes_put_varint(commands, (bytes_get_varint(&reader) & ~replaced) | flags);
     buf_append_slice(commands, bytes_get_bytes(&reader, bytes_left(&reader)));
 }
 

@@ -174,8 +174,9 @@ void batch_put_command_of(struct buf *commands, uint32_t database, const struct 
 void batch_put_command_with(struct buf *commands, uint32_t database, const struct slice *arguments,
                             uint32_t arguments_count, const struct command_tail *tail);
 
-/* Appends a command that is encoded already, with or without BATCH_FOLLOWS. */
-void batch_put_command_again(struct buf *commands, struct slice command, bool follows);
+/* Appends a command that is encoded already, with other flags. They replace BATCH_FOLLOWS and those
+ * that report the state of its node. */
+void batch_put_command_again(struct buf *commands, struct slice command, uint32_t flags);
 
 /* Appends a batch header; the commands follow. */
 void batch_put_header(struct buf *out, const struct batch_header *header);

@@ -271,7 +271,7 @@ enum execute_result node_reset(struct session *session, const struct slice *argu
     (void)arguments;
     (void)arguments_count;
     session->reply.protocol = REPLY_RESP2;
-    session->database = 0;
+    transaction_select(session, 0);
     session->is_local_reader = false;
     session->is_no_touch = false;
     session->least_index = 0;

@@ -84,31 +84,46 @@ struct slice login_given(const struct session *session)
     return session->login.name == NULL ? slice_of(NULL, 0) : login_name(session);
 }
 
+bool login_defers_denial(const struct session *session)
+{
+    return session->changes_users || session->is_renamed || followers_may_wait(&session->followers);
+}
+
+static bool is_allowed(struct session *session, const struct command *command,
+                       const struct slice *arguments, uint32_t arguments_count,
+                       struct acl_denial *denial)
+{
+    return acl_allows(login_user(session), command, arguments, arguments_count, denial) ||
+           denial->reason == ACL_NO_SORT_OPTION; /* that is refused when it runs */
+}
+
 bool login_allows(struct session *session, const struct command *command,
                   const struct slice *arguments, uint32_t arguments_count, char *refusal)
 {
     /* A command in progress, such as ACL LOAD, was authorized when it began. */
-    return (session_waits(session) && !startup_wait_is_on(session)) ||
-           login_allows_now(session, command, arguments, arguments_count, refusal);
+    if (session_waits(session) && !startup_wait_is_on(session)) {
+        return true;
+    }
+    struct acl_denial denial;
+    return login_defers_denial(session)
+               ? is_allowed(session, command, arguments, arguments_count, &denial)
+               : login_allows_now(session, command, arguments, arguments_count, refusal);
 }
 
 bool login_allows_now(struct session *session, const struct command *command,
                       const struct slice *arguments, uint32_t arguments_count, char *refusal)
 {
     struct acl_denial denial;
-    if (acl_allows(login_user(session), command, arguments, arguments_count, &denial) ||
-        denial.reason == ACL_NO_SORT_OPTION) { /* that is refused when it runs */
+    if (is_allowed(session, command, arguments, arguments_count, &denial)) {
         return true;
     }
     acl_describe_refusal(&denial, refusal);
-    if (!session->changes_users) { /* else it is offered again once the change is applied */
-        acl_log_denial(session, &denial,
-                       session->transaction.is_open ? ACL_LOG_MULTI : ACL_LOG_TOPLEVEL);
-        audit_note(session, &(struct audit_act){.command = command,
-                                                .arguments = arguments,
-                                                .arguments_count = arguments_count,
-                                                .denied = refusal});
-    }
+    acl_log_denial(session, &denial,
+                   session->transaction.is_open ? ACL_LOG_MULTI : ACL_LOG_TOPLEVEL);
+    audit_note(session, &(struct audit_act){.command = command,
+                                            .arguments = arguments,
+                                            .arguments_count = arguments_count,
+                                            .denied = refusal});
     return false;
 }
 

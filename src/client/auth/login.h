@@ -41,6 +41,10 @@ struct slice login_name(const struct session *session);
 /* The same for the log: without bytes for "default". */
 struct slice login_given(const struct session *session);
 
+/* Whether a denial, or its record in ACL LOG, depends on unanswered requests. login_allows then
+ * writes neither a refusal nor a record, and a denied command has to stall. */
+bool login_defers_denial(const struct session *session);
+
 /* Whether its user may give a command; false after having noted that he may not, and described it
  * (acl_describe_refusal). */
 bool login_allows(struct session *session, const struct command *command,

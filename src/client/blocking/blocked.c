@@ -22,12 +22,14 @@ void blocked_init(struct blocked *blocked, uint64_t hash_seed)
 {
     list_init(&blocked->ready);
     list_init(&blocked->held);
+    list_init(&blocked->lost_pops);
     blocked->keys.hash_seed = hash_seed;
 }
 
 void blocked_deinit(struct blocked *blocked)
 {
     ASSERT(blocked->bytes == 0);
+    blocked_forget_pops(blocked);
     blocked_key_table_deinit(&blocked->keys);
     mem_free((void *)blocked->timers);
 }
@@ -381,6 +383,7 @@ void blocked_try(struct executor *executor, struct blocked_client *client, struc
     uint32_t count = command_wait_narrow(client->command, client->arguments,
                                          client->arguments_count, key->name, arguments);
     struct waiter waiter = {.client = session,
+                            .sender = session->id,
                             .command_id = (uint16_t)client->command->id,
                             .is_silent = client->is_silent};
     session_reference(session);

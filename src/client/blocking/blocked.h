@@ -34,6 +34,7 @@
 #include "client/blocking/blocked_key_table.h"
 #include "command/command_events.h"
 
+struct applied_command;
 struct executor;
 struct session;
 struct blocked_client;
@@ -49,6 +50,7 @@ struct blocked {
     uint64_t stir_index;    /* the entry that set them off */
     uint64_t stir_ms;       /* and when it was applied */
     struct list held;       /* sessions whose reads wait for their end */
+    struct list lost_pops;  /* oldest first: blocked_return.c */
     uint32_t clients_count; /* parked ones, those with a try under way included */
     uint64_t bytes;         /* of the arguments held */
     uint32_t groups_count;  /* clients that wait in XREADGROUP, among clients_count */
@@ -105,16 +107,24 @@ bool blocked_unblock(struct session *session, bool is_error);
 /* Takes what handlers told of keys with new elements (notify.h). */
 void blocked_hear(struct executor *executor);
 
-/* What a command popped goes back, right behind it: its client, of this node, is gone or was told
- * that the outcome is unknown. It replied what the client would have got, in RESP2. See
- * blocked_return.c. */
-void blocked_give_back(struct executor *executor, const struct command_context *command);
-
 /* Answers those whose time is over and proposes tries, a bounded number; true while there are more
  * to be proposed at once. */
 bool blocked_turn(struct executor *executor);
 /* When it is to be called for the next one, or UINT64_MAX. */
 uint64_t blocked_due_ms(const struct executor *executor);
+
+/* ---- Pops whose reply reaches no client: blocked_return.c ---- */
+
+/* A whole command was applied. If it popped for a client of this node that is gone or got UNKNOWN,
+ * the pop is kept to be undone. Any other write leaves the kept pops of its connection done. */
+void blocked_note_applied(struct blocked *blocked, const struct applied_command *command);
+
+/* Undoes the kept pops whose connections have no more writes in a batch. Call it between entries.
+ */
+void blocked_give_back(struct executor *executor);
+
+/* Leaves all kept pops done, because later writes may have been applied unseen. */
+void blocked_forget_pops(struct blocked *blocked);
 
 /* ---- Reads behind tries: blocked_reads.c ---- */
 

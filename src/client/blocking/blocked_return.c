@@ -1,15 +1,28 @@
-/* blocked_return.c -- what was popped for a client that is gone goes back to where it was.
+/* blocked_return.c -- puts back what was popped for a client that gets no reply.
  *
- * A node knows that its client is gone before or after an entry is applied, the other nodes do not:
- * so it cannot change what the entry does, and follows it up with another one instead. Between the
- * two, others see the key without the element, as if it had been popped and pushed again; a key
- * that ran empty comes back without its expiry. Only if this node dies between the two is the
- * element gone, as in Redis when the server dies.
+ * Only the client's node knows that the client is gone, so it cannot change what the entry does. It
+ * proposes another entry instead. Between the two, others see the key without the element, and a
+ * key that ran empty comes back without its expiry. If this node dies between the two, the element
+ * is lost, as in Redis when the server dies.
+ *
+ * The result must be that of some prefix of the connection's commands. So a pop is kept here while
+ * a batch holds further writes of its connection, and it stays done if one of them takes effect.
+ * The others are undone newest first, which restores the order of a list.
  */
+#include "base/assert.h"
 #include "base/mem.h"
 #include "client/executor_internal.h"
 #include "command/command_wait.h"
 #include "wire/reply_reader.h"
+
+/* A pop that may be undone. */
+struct lost_pop {
+    struct list link;
+    uint64_t sender;
+    uint32_t database;
+    enum command_undo undo;
+    struct buf reply;
+};
 
 /* The bulk strings of a reply: the key, then what was popped. */
 struct popped {
@@ -67,26 +80,95 @@ static void return_members(struct executor *executor, uint32_t database,
     }
 }
 
-void blocked_give_back(struct executor *executor, const struct command_context *command)
+static void forget(struct lost_pop *pop)
+{
+    list_remove(&pop->link);
+    buf_deinit(&pop->reply);
+    mem_free(pop);
+}
+
+/* Returns false if the command has popped nothing that can be put back. */
+static bool keep(struct blocked *blocked, uint64_t sender, const struct command_context *run)
 {
     struct popped popped = {.count = 0};
-    read_popped(buf_slice(command->reply->out), &popped);
+    read_popped(buf_slice(run->reply->out), &popped);
+    mem_free(popped.slices);
     if (popped.count < 2) { /* an error, or what BLMOVE moved */
-        mem_free(popped.slices);
+        return false;
+    }
+    enum command_undo undo = command_wait_undo(run->command, run->arguments, run->arguments_count);
+    if (undo == COMMAND_UNDO_NOTHING) {
+        return false;
+    }
+    struct lost_pop *pop = mem_alloc(sizeof(*pop));
+    *pop = (struct lost_pop){.sender = sender, .database = run->database, .undo = undo};
+    list_init(&pop->link);
+    buf_append_slice(&pop->reply, buf_slice(run->reply->out));
+    list_push_back(&blocked->lost_pops, &pop->link);
+    return true;
+}
+
+void blocked_note_applied(struct blocked *blocked, const struct applied_command *command)
+{
+    const struct command_context *run = &command->run;
+    if (command->waiter == NULL || run->command->class != COMMAND_CLASS_WRITE) {
         return;
     }
-    switch (command_wait_undo(command->command, command->arguments, command->arguments_count)) {
-    case COMMAND_UNDO_NOTHING:
-        break;
-    case COMMAND_UNDO_HEAD:
-        return_elements(executor, command->database, &popped, true);
-        break;
-    case COMMAND_UNDO_TAIL:
-        return_elements(executor, command->database, &popped, false);
-        break;
-    case COMMAND_UNDO_MEMBERS:
-        return_members(executor, command->database, &popped);
-        break;
+    const struct session *session = command->waiter->client;
+    uint64_t sender = command->waiter->sender;
+    /* XREADGROUP creates its consumer even if it finds nothing. */
+    if ((run->command->flags & COMMAND_FLAG_BLOCKING) != 0 &&
+        run->command->id != COMMAND_XREADGROUP) {
+        bool is_heard = session != NULL && session->is_open;
+        if (run->miss != COMMAND_MISS_NONE || (!is_heard && keep(blocked, sender, run))) {
+            return;
+        }
+    }
+    for (struct list *link = blocked->lost_pops.next; link != &blocked->lost_pops;) {
+        struct lost_pop *pop = LIST_MEMBER(link, struct lost_pop, link);
+        link = link->next;
+        if (pop->sender == sender) {
+            forget(pop);
+        }
+    }
+}
+
+static void put_back(struct executor *executor, const struct lost_pop *pop)
+{
+    struct popped popped = {.count = 0};
+    read_popped(buf_slice(&pop->reply), &popped);
+    ASSERT(popped.count >= 2);
+    if (pop->undo == COMMAND_UNDO_MEMBERS) {
+        return_members(executor, pop->database, &popped);
+    } else {
+        return_elements(executor, pop->database, &popped, pop->undo == COMMAND_UNDO_HEAD);
     }
     mem_free(popped.slices);
+}
+
+void blocked_give_back(struct executor *executor)
+{
+    struct list *pops = &executor->blocked.lost_pops;
+    uint64_t sender = 0;
+    bool has_writes = false;
+    for (struct list *link = pops->previous; link != pops;) {
+        struct lost_pop *pop = LIST_MEMBER(link, struct lost_pop, link);
+        link = link->previous;
+        if (pop->sender != sender) {
+            sender = pop->sender;
+            has_writes = replica_holds_write_of(executor->replica, sender);
+        }
+        if (!has_writes) {
+            put_back(executor, pop);
+            forget(pop);
+        }
+    }
+}
+
+void blocked_forget_pops(struct blocked *blocked)
+{
+    struct list *link;
+    while ((link = list_pop_front(&blocked->lost_pops)) != NULL) {
+        forget(LIST_MEMBER(link, struct lost_pop, link));
+    }
 }

@@ -3,9 +3,15 @@
 
 #include <string.h>
 
+#include "base/assert.h"
 #include "base/level.h"
 #include "client/executor_internal.h"
+#include "command/command_wait.h"
+#include "command/stream/stream_wait.h"
+#include "replica/disk_full.h"
+#include "replica/eviction.h"
 #include "replica/memory_guard.h"
+#include "replica/replicas_up.h"
 #include "wire/entry_payload.h"
 
 enum { WINDOW_MAX = LIMIT_ENTRY_ARGUMENTS };
@@ -57,10 +63,37 @@ bool followers_want_read(const struct session *session, const struct slice *argu
            !followers_hold_write(session);
 }
 
+static bool has_data(const struct session *session, const struct command *command,
+                     const struct slice *arguments, uint32_t arguments_count)
+{
+    struct keyspace *keyspace = replica_keyspace(session->executor->replica);
+    if (command->id == COMMAND_XREAD) {
+        return stream_wait_has_new(keyspace, session->database, arguments, arguments_count);
+    }
+    struct command_wait wait;
+    bool is_good = command_wait_read(command, arguments, arguments_count, &wait);
+    ASSERT(is_good);
+    for (uint32_t i = 0; i < wait.keys_count; i++) {
+        if (keyspace_lookup_read(keyspace, session->database, arguments[wait.keys_first + i],
+                                 KEYSPACE_UNTOUCHED) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void followers_look_ahead(struct session *session, const struct command *command,
+                          const struct slice *arguments, uint32_t arguments_count)
+{
+    if (session->writes_count == 0) { /* else an earlier write may bring the data */
+        session->is_unsettled |= !has_data(session, command, arguments, arguments_count);
+    }
+}
+
 static void begin_timeout(struct session *session)
 {
     struct followers *followers = &session->followers;
-    if (followers->tries_count == 0 && followers->reads_count == 0) {
+    if (!followers_may_wait(followers)) {
         followers->since_ms = executor_now_ms(session->executor);
     }
 }
@@ -100,6 +133,7 @@ void followers_hold(struct session *session, const struct waiter *waiter, struct
     buf_append(&followers->passed_over, &kept, sizeof(kept));
     buf_append_slice(&followers->passed_over, command);
     followers->tries_count -= waiter->may_block;
+    followers->kept_count++;
     followers->window = 1;
     client_memory_note(session);
     session_resume_later(session);
@@ -113,22 +147,59 @@ static bool takes_writes(const struct executor *executor)
             replica_is_stuck(replica));
 }
 
-static void send_first(struct session *session)
+static const char *find_refusal(struct replica *replica, const struct waiter *waiter,
+                                char text[DISK_REFUSAL_BYTES])
+{
+    const struct command *command = command_by_id(waiter->command_id);
+    const char *error = replicas_up_find_refusal(replica, command, waiter->flags);
+    if (error != NULL) {
+        return error;
+    }
+    return disk_full_refuses(replica, waiter->flags, text) ||
+                   eviction_refuses(replica, command, waiter->flags, text)
+               ? text
+               : NULL;
+}
+
+static void send_again(struct session *session, const struct kept *kept, const uint8_t *bytes)
+{
+    struct executor *executor = session->executor;
+    struct followers *followers = &session->followers;
+    struct buf *command = &executor->scratch;
+    uint32_t flags = executor_conditions(executor, command_by_id(kept->waiter.command_id));
+    buf_clear(command);
+    batch_put_command_again(command, slice_of(bytes, kept->bytes),
+                            flags | (followers->tries_count > 0 ? BATCH_FOLLOWS : 0));
+    followers->tries_count += kept->waiter.may_block;
+    session->write_batch = replica_write_again(executor->replica, &kept->waiter, buf_slice(command),
+                                               kept->arguments_count);
+    buf_clear_and_shrink(command, LIMIT_ENTRY_BYTES_SOFT);
+}
+
+/* Returns false if the write would be refused, but earlier ones may still remove the cause. */
+static bool send_first(struct session *session, uint32_t *refusals_count)
 {
     struct followers *followers = &session->followers;
-    struct buf *command = &session->executor->scratch;
+    struct replica *replica = session->executor->replica;
     const uint8_t *at = buf_slice(&followers->held).bytes;
     struct kept kept;
     memcpy(&kept, at, sizeof(kept));
-    buf_clear(command);
-    batch_put_command_again(command, slice_of(at + sizeof(kept), kept.bytes),
-                            followers->tries_count > 0);
-    buf_consume(&followers->held, sizeof(kept) + kept.bytes);
-    followers->tries_count += kept.waiter.may_block;
+    char text[DISK_REFUSAL_BYTES];
+    const char *error = find_refusal(replica, &kept.waiter, text);
+    if (error == NULL) {
+        send_again(session, &kept, at + sizeof(kept));
+    } else if (session->writes_count > followers->kept_count + *refusals_count) {
+        return false;
+    } else {
+        kept.waiter.may_block = false;
+        kept.waiter.selects = false;
+        session->write_batch = replica_write_refusal(replica, &kept.waiter, error);
+        (*refusals_count)++;
+    }
     session_reference(session);
-    session->write_batch = replica_write_again(session->executor->replica, &kept.waiter,
-                                               buf_slice(command), kept.arguments_count);
-    buf_clear_and_shrink(command, LIMIT_ENTRY_BYTES_SOFT);
+    buf_consume(&followers->held, sizeof(kept) + kept.bytes);
+    followers->kept_count--;
+    return true;
 }
 
 bool followers_send(struct session *session)
@@ -146,8 +217,11 @@ bool followers_send(struct session *session)
         followers->held = followers->passed_over;
         followers->passed_over = (struct buf){0};
     }
+    uint32_t refusals_count = 0; /* they are unanswered too, but remove no cause */
     while (buf_size(&followers->held) > 0 && may_send(session)) {
-        send_first(session);
+        if (!send_first(session, &refusals_count)) {
+            return false;
+        }
     }
     if (buf_size(&followers->held) == 0) {
         buf_deinit(&followers->held);

@@ -6,6 +6,10 @@
  * keeps them, and sends them again once the command is answered. A write that cannot go into the
  * same batch, or one below LEVEL_FOLLOWING_WRITES, stalls instead.
  *
+ * A command is checked when it is taken, which may be long before its turn. So nothing is taken
+ * after a command that will probably block, no command is refused while an earlier one may block,
+ * and a write that is sent again is checked again.
+ *
  * XREAD BLOCK is a read, and other nodes would not know whether it blocks. When it comes after
  * unanswered writes, it therefore goes through the log too.
  *
@@ -22,6 +26,7 @@
 #include "base/buf.h"
 #include "base/slice.h"
 
+struct command;
 struct session;
 struct waiter;
 
@@ -29,6 +34,7 @@ struct waiter;
 struct followers {
     uint32_t tries_count;   /* first tries of blocking commands that are in a batch */
     uint32_t reads_count;   /* XREAD BLOCK in the session's queue */
+    uint32_t kept_count;    /* writes in the two buffers */
     uint32_t window;        /* no write follows this many tries */
     uint64_t since_ms;      /* from when the timeout of the oldest blocking command counts */
     struct buf passed_over; /* writes that came back since the last sending */
@@ -43,6 +49,16 @@ static inline bool followers_are_held(const struct followers *followers)
 {
     return buf_size(&followers->passed_over) > 0 || buf_size(&followers->held) > 0;
 }
+
+/* Whether the next command comes after one that may still block. */
+static inline bool followers_may_wait(const struct followers *followers)
+{
+    return followers->tries_count > 0 || followers->reads_count > 0;
+}
+
+/* A blocking command is about to be taken. If it will probably block, later commands stall. */
+void followers_look_ahead(struct session *session, const struct command *command,
+                          const struct slice *arguments, uint32_t arguments_count);
 
 /* Whether the session's next write has to stall for an earlier blocking command. */
 bool followers_hold_write(const struct session *session);
@@ -65,8 +81,8 @@ void followers_note_tried(struct session *session, bool is_served);
 void followers_hold(struct session *session, const struct waiter *waiter, struct slice command,
                     uint32_t arguments_count);
 
-/* Sends kept writes again, as far as no blocking command is before them. False: the node takes no
- * writes now, so call again later. */
+/* Sends kept writes again, as far as no blocking command is before them. False: the next one cannot
+ * be sent or refused now, so call again later. */
 bool followers_send(struct session *session);
 
 #endif

@@ -15,7 +15,7 @@
  *   HOLD_OUTPUT      the client does not read its replies; ends when it has read enough
  * The replies of reads that were taken before wait for the same (replica/answer.c).
  * While there is a hold, input begins with a whole command that waits; so input is bounded by one
- * read behind one command, and a client cannot make us buffer by sending on.
+ * read after one command. Only a client that waits is read further (resp_input_update).
  *
  * Nothing here is closed while its own callback still needs it: every function that may close says
  * so by answering whether the connection lives.
@@ -43,7 +43,8 @@ enum {
 bool resp_conn_is_settled(const struct resp_conn *conn)
 {
     if (session_is_blocked(conn->session)) {
-        return resp_conn_unsent_bytes(conn) == 0;
+        return (conn->socket.has_ended || conn->common->is_draining) &&
+               resp_conn_unsent_bytes(conn) == 0;
     }
     return session_unanswered(conn->session) == 0 && resp_conn_unsent_bytes(conn) == 0 &&
            (conn->hold == HOLD_NONE || conn->is_finished);

@@ -13,9 +13,8 @@ enum {
     RESP_READ_BYTES_MIN = 16 * 1024,
     RESP_READ_BYTES_MAX = 1024 * 1024,
     RESP_LARGE_BYTES = 1024 * 1024, /* of a command: the length it gives is believed */
-    /* What a client that waits for an element, or in WAIT, may send ahead; the end of its
-     * connection is not noticed behind more. */
-    RESP_BLOCKED_INPUT_BYTES_MAX = 1024 * 1024,
+    /* What a client in WAIT or CLIENT PAUSE may send ahead; a disconnect after more is not seen. */
+    RESP_PUT_OFF_INPUT_BYTES_MAX = 1024 * 1024,
 };
 
 static uint64_t min_u64(uint64_t a, uint64_t b)
@@ -160,11 +159,13 @@ size_t resp_input_take(struct connection *connection, struct slice bytes)
 
 void resp_input_update(struct resp_conn *conn)
 {
-    /* One that waits for what may never come is read on, up to a bound, to learn when it goes. */
-    bool is_watched = (session_is_blocked(conn->session) || session_is_put_off(conn->session)) &&
-                      buf_size(&conn->socket.input) < RESP_BLOCKED_INPUT_BYTES_MAX;
-    connection_want_input(&conn->socket, (conn->hold == HOLD_NONE || is_watched) &&
-                                             !conn->is_finished && !conn->common->is_draining);
+    /* A disconnect shows only after all the input before it. A blocked client that has left must
+     * not get an element, so it is read until survives_limits closes it, as in Redis. */
+    bool is_watched = session_is_put_off(conn->session) &&
+                      buf_size(&conn->socket.input) < RESP_PUT_OFF_INPUT_BYTES_MAX;
+    bool is_wanted = session_is_blocked(conn->session) ||
+                     ((conn->hold == HOLD_NONE || is_watched) && !conn->is_finished);
+    connection_want_input(&conn->socket, is_wanted && !conn->common->is_draining);
 }
 
 /* Behind the begin of a command: what it certainly lacks, but never more than doubles what the

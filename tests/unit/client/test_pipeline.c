@@ -5,6 +5,7 @@
 
 #include "client/executor_internal.h"
 #include "client/pipeline.h"
+#include "lib/set_option.h"
 #include "unit/client/pipelines.h"
 
 #define QUEUED "+QUEUED\r\n"
@@ -291,5 +292,28 @@ UNIT_TEST(client_pipeline, a_watch_belongs_to_one_transaction)
     EXPECT_PIPELINE("MULTI; UNWATCH; EXEC; WATCH a", OK QUEUED "*1\r\n" OK OK);
     EXPECT(1, "SET a 3", OK);
     EXPECT_PIPELINE("SET b 1; WATCH b; MULTI; INCR a; EXEC", OK OK OK QUEUED "*-1\r\n");
+    four_close();
+}
+
+UNIT_TEST(client_pipeline, a_denial_is_logged_with_the_name_that_was_set_before_it)
+{
+    node_states_open_following();
+    SET_OPTION(HOME->replica, acl_log_entries_max, 128);
+    EXPECT(1, "ACL SETUSER default -incr", OK);
+    EXPECT_PIPELINE("SET a 1; CLIENT SETNAME early; INCR n", OK OK "-NOPERM ...");
+    EXPECT_REPLY(3, "ACL LOG", "*1\r\n...count\r\n:1\r\n... name=early ...");
+    four_close();
+}
+
+UNIT_TEST(client_pipeline, exec_does_not_run_after_a_watch_that_failed)
+{
+    node_states_open_following();
+    lab_isolate(HOME);
+    node_states_say(0, "WATCH a");
+    EXPECT_LATER(0, 12000, "-CLUSTERDOWN ...");
+    lab_network_heal(&four.lab.network);
+    lab_run_for(&four.lab, 3000);
+    EXPECT_PIPELINE("MULTI; INCR a; EXEC", OK QUEUED "*-1\r\n");
+    EXPECT_PIPELINE("WATCH a; MULTI; INCR a; EXEC", OK OK QUEUED "*1\r\n:1\r\n");
     four_close();
 }

@@ -1,5 +1,6 @@
 /* test_followers.c -- commands that are pipelined after a blocking command. */
 #include "client/executor_internal.h"
+#include "lib/set_option.h"
 #include "replica/replica_internal.h"
 #include "unit/client/pipelines.h"
 
@@ -28,8 +29,9 @@ UNIT_TEST(client_followers, wait_while_the_command_blocks_and_then_run_once)
 UNIT_TEST(client_followers, run_after_a_timeout_and_each_timeout_counts_from_its_turn)
 {
     node_states_open_leading();
+    node_states_say(0, "DEL l");
     pipelines_send(0, "BLPOP l 0.2; INCR n", 2);
-    EXPECT_LATER(0, 150, "");
+    EXPECT_LATER(0, 150, ":0\r\n");
     EXPECT_LATER(0, 200, "*-1\r\n:1\r\n");
     EXPECT_LATER(0, 200, "*-1\r\n:2\r\n");
     four_close();
@@ -55,9 +57,9 @@ UNIT_TEST(client_followers, of_xread_wait_too)
 UNIT_TEST(client_followers, never_run_if_the_blocked_client_leaves)
 {
     node_states_open_following();
-    EXPECT_PIPELINE("BLPOP l 0; INCR n", "");
+    EXPECT_PIPELINE("DEL l; BLPOP l 0; INCR n", ":0\r\n");
     lab_client_close(CLIENT(0));
-    pipelines_send(3, "BLPOP l 0; INCR n", 1);
+    pipelines_send(3, "DEL l; BLPOP l 0; INCR n", 1);
     lab_client_close(CLIENT(3));
     lab_run_for(&four.lab, 100);
     EXPECT(1, "RPUSH l a", ":1\r\n");
@@ -69,9 +71,9 @@ UNIT_TEST(client_followers, never_run_if_the_blocked_client_leaves)
 UNIT_TEST(client_followers, stall_if_another_client_is_between_them_in_the_batch)
 {
     node_states_open_leading();
-    node_states_say(0, "BLPOP l 0");
+    pipelines_send(0, "DEL l; BLPOP l 0", 1);
     node_states_say(3, "SET a 1");
-    EXPECT_PIPELINE("INCR n", "");
+    EXPECT_PIPELINE("INCR n", ":0\r\n");
     EXPECT(1, "GET n", NIL);
     EXPECT(1, "RPUSH l a", ":1\r\n");
     EXPECT_HEARD(0, POPPED("a") ":1\r\n");
@@ -93,7 +95,7 @@ UNIT_TEST(client_followers, run_once_across_a_leader_change)
 UNIT_TEST(client_followers, fail_in_time_on_a_node_that_is_cut_off)
 {
     node_states_open_following();
-    EXPECT_PIPELINE("BLPOP l 3; INCR n; GET n; BLPOP l 0; INCR n; PING", "");
+    EXPECT_PIPELINE("DEL l; BLPOP l 3; INCR n; GET n; BLPOP l 0; INCR n; PING", ":0\r\n");
     lab_isolate(HOME);
     EXPECT_LATER(0, 30000,
                  "*-1\r\n-CLUSTERDOWN ...\r\n-CLUSTERDOWN ...\r\n-CLUSTERDOWN ...\r\n"
@@ -107,6 +109,7 @@ UNIT_TEST(client_followers, are_not_sent_again_in_full_for_each_command_that_blo
     enum { POPS = 30 };
     node_states_open_leading();
     uint64_t before = HOME->replica->arguments_applied;
+    node_states_say(0, "DEL l");
     pipelines_send(0, "BLPOP l 0.01", POPS);
     lab_run_for(&four.lab, 5);
     uint64_t most_bytes = 0;
@@ -116,7 +119,7 @@ UNIT_TEST(client_followers, are_not_sent_again_in_full_for_each_command_that_blo
         most_bytes = bytes > most_bytes ? bytes : most_bytes;
     }
     CU_ASSERT_EQUAL(node_states_count(lab_client_hear(CLIENT(0), 10), "*-1\r\n"), POPS);
-    CU_ASSERT_EQUAL(HOME->replica->arguments_applied - before, 3 * POPS);
+    CU_ASSERT_EQUAL(HOME->replica->arguments_applied - before, 2 + 3 * POPS);
     CU_ASSERT_TRUE(most_bytes > 0 && most_bytes < 2 * sizeof("BLPOP l 0.01"));
     four_close();
 }
@@ -134,5 +137,66 @@ UNIT_TEST(client_followers, stall_while_a_member_does_not_know_the_feature_level
     CU_ASSERT_TRUE(CLIENT(0)->is_stalled);
     EXPECT_LATER(0, 100, OK "+PONG\r\n");
     EXPECT_LATER(0, 300, "*-1\r\n$1\r\n1\r\n:1\r\n");
+    four_close();
+}
+
+UNIT_TEST(client_followers, are_not_taken_after_a_command_that_will_probably_block)
+{
+    node_states_open_following();
+    EXPECT_PIPELINE("BLPOP l 0; SELECT 3; MULTI", "");
+    EXPECT_REPLY(3, "CLIENT LIST", "... flags=b db=0 ... multi=-1 ... cmd=blpop ...");
+    EXPECT(1, "ACL SETUSER default -multi", OK);
+    EXPECT(1, "RPUSH l a b c", ":3\r\n");
+    EXPECT_LATER(0, 100, POPPED("a") OK "-NOPERM ...");
+    EXPECT(0, "SELECT 0", OK);
+    uint64_t batches = pipelines_batches();
+    EXPECT_PIPELINE("BLPOP none l 0; INCR n; BLPOP l 0", POPPED("b") ":1\r\n" POPPED("c"));
+    CU_ASSERT_EQUAL(pipelines_batches(), batches + 1);
+    four_close();
+}
+
+UNIT_TEST(client_followers, are_not_refused_before_their_turn)
+{
+    node_states_open_following();
+    SET_OPTION(HOME->replica, acl_log_entries_max, 128);
+    EXPECT(1, "ACL SETUSER default -incr", OK);
+    EXPECT_PIPELINE("DEL l; BLPOP l 0; INCR n", ":0\r\n");
+    EXPECT(1, "ACL SETUSER default +incr", OK);
+    EXPECT(1, "RPUSH l a", ":1\r\n");
+    EXPECT_HEARD(0, POPPED("a") ":1\r\n");
+    EXPECT(3, "ACL LOG", "*0\r\n");
+    four_close();
+}
+
+static void block_before_writes(void)
+{
+    node_states_open_following();
+    EXPECT_PIPELINE("SET a 1; BLPOP l 1; INCR n; GET n; DEL n; MULTI; INCR n; EXEC; "
+                    "EVAL return(redis.call('incr','n')) 0; BLMOVE l m LEFT LEFT 0; PING",
+                    OK);
+}
+
+UNIT_TEST(client_followers, are_refused_if_the_memory_has_filled_up_meanwhile)
+{
+    block_before_writes();
+    EXPECT(3, "CONFIG SET maxmemory 1", OK);
+    EXPECT_LATER(0, 1500,
+                 "*-1\r\n-OOM ...\r\n" NIL ":0\r\n" OK "+QUEUED\r\n-EXECABORT ...OOM ...\r\n"
+                 "-...OOM ...\r\n-OOM ...\r\n+PONG\r\n");
+    EXPECT(1, "GET n", NIL);
+    four_close();
+}
+
+UNIT_TEST(client_followers, are_refused_if_too_few_members_are_up_meanwhile)
+{
+    block_before_writes();
+    SET_OPTION(HOME->replica, min_replicas, 3);
+    SET_OPTION(HOME->replica, min_replicas_lag_seconds, 1);
+    EXPECT_LATER(
+        0, 1500,
+        "*-1\r\n-NOREPLICAS ...\r\n" NIL "-NOREPLICAS ...\r\n" OK
+        "+QUEUED\r\n-EXECABORT ...NOREPLICAS ...\r\n-...NOREPLICAS ...\r\n-NOREPLICAS ...\r\n"
+        "+PONG\r\n");
+    EXPECT(1, "GET n", NIL);
     four_close();
 }

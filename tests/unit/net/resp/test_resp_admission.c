@@ -188,6 +188,56 @@ UNIT_TEST(resp_admission, the_end_of_a_blocked_client_is_noticed_although_it_has
     resp_lab_end(&lab);
 }
 
+UNIT_TEST(resp_admission, the_end_of_a_blocked_client_is_noticed_after_megabytes_of_commands)
+{
+    resp_lab_begin(&lab, &resp_lab_plain, NULL);
+    int client = connect_at(DOOR_PLAIN);
+    expect_reply(client, "SET a 1\r\n", "+OK\r\n");
+    struct buf commands = {0};
+    buf_append_slice(&commands, SLICE_LITERAL("BLPOP list 0\r\n"));
+    while (buf_size(&commands) < 3 * 1024 * 1024) {
+        buf_append_format(&commands, "SET a %01000d\r\n", 1);
+    }
+    resp_lab_say_bytes(&lab, client, buf_slice(&commands));
+    buf_deinit(&commands);
+    (void)close(client);
+    for (int i = 0; i < RESP_LAB_TURNS_MAX && clients_count() > 0; i++) {
+        resp_lab_run_turn(&lab);
+    }
+    CU_ASSERT_EQUAL(clients_count(), 0);
+    resp_lab_end(&lab);
+}
+
+UNIT_TEST(resp_admission, a_blocked_client_gets_its_replies_before_a_protocol_error_or_quit)
+{
+    static const char *const ends[][2] = {
+        {"BLPOP l 0\r\nSET \"x\r\n", "*2\r\n$1\r\nl\r\n$1\r\na\r\n"
+                                     "-ERR Protocol error: unbalanced quotes in request\r\n"},
+        {"BLPOP l 0\r\nINCR b\r\nQUIT\r\n", "*2\r\n$1\r\nl\r\n$1\r\na\r\n:1\r\n+OK\r\n"},
+    };
+    resp_lab_begin(&lab, &resp_lab_plain, NULL);
+    int pusher = connect_at(DOOR_PLAIN);
+    for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+        int client = connect_at(DOOR_PLAIN);
+        expect_reply(client, "SET a 1\r\n", "+OK\r\n");
+        resp_lab_say(&lab, client, ends[i][0]);
+        run_turns();
+        expect_reply(pusher, "RPUSH l a\r\n", ":1\r\n");
+        resp_lab_check_hears_last(&lab, client, ends[i][1]);
+        (void)close(client);
+    }
+    int leaver = connect_at(DOOR_PLAIN);
+    resp_lab_say(&lab, leaver, ends[0][0]);
+    run_turns();
+    (void)close(leaver);
+    for (int i = 0; i < RESP_LAB_TURNS_MAX && clients_count() > 1; i++) {
+        resp_lab_run_turn(&lab);
+    }
+    CU_ASSERT_EQUAL(clients_count(), 1);
+    (void)close(pusher);
+    resp_lab_end(&lab);
+}
+
 UNIT_TEST(resp_admission, only_a_feed_limits_the_unsent_bytes_of_its_socket)
 {
     resp_lab_begin(&lab, &resp_lab_plain, NULL);
