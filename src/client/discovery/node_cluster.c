@@ -49,6 +49,14 @@ static void look(struct session *session, struct view *out)
     out->master = out->roster.leader != NULL ? out->roster.leader : find_stand_in(&out->roster);
 }
 
+/* A voter that stands in for the leader is online as long as it responds. */
+static bool is_online(const struct view *view, const struct roster_node *node)
+{
+    const struct replica *replica = view->session->executor->replica;
+    return node->serves ||
+           (node == view->master && (node->is_self || replica_is_heard(replica, node->member->id)));
+}
+
 /* ---- The nodes, in the three forms that clients ask for ---- */
 
 static void reply_slots_node(struct reply *reply, const struct roster_node *node)
@@ -103,7 +111,7 @@ static void reply_shards_node(const struct view *view, const struct roster_node 
     reply_bulk_string(reply, "replication-offset");
     reply_integer(reply, (int64_t)node->match_index);
     reply_bulk_string(reply, "health");
-    reply_bulk_string(reply, node == view->master || node->serves ? "online" : "fail");
+    reply_bulk_string(reply, is_online(view, node) ? "online" : "fail");
     if (zone[0] != '\0') {
         reply_bulk_string(reply, "availability-zone");
         reply_bulk_string(reply, zone);
@@ -130,7 +138,7 @@ static void reply_shards(const struct view *view)
 static void write_node(const struct view *view, const struct roster_node *node, struct buf *out)
 {
     bool is_master = node == view->master;
-    bool is_up = is_master || node->serves;
+    bool is_up = is_online(view, node);
     struct address raft;
     (void)address_split(node->member->raft_address, &raft);
     buf_append_format(out, "%s %s:%u@%u %s%s%s %s 0 0 %llu %s", node->id, node->redis.host,

@@ -6,6 +6,7 @@
 
 #include "base/hash_slot.h"
 #include "client/executor.h"
+#include "lib/unit_text.h"
 #include "replica/replica.h"
 #include "unit/client/four_clients.h"
 
@@ -173,4 +174,26 @@ UNIT_TEST(client_cluster_mode, slots_are_those_of_redis)
     CU_ASSERT_EQUAL(hash_slot(SLICE_LITERAL("")), 0);
     CU_ASSERT_NOT_EQUAL(hash_slot(SLICE_LITERAL("{}foo")), hash_slot(SLICE_LITERAL("")));
     CU_ASSERT_NOT_EQUAL(hash_slot(SLICE_LITERAL("{foo")), 12182);
+}
+
+UNIT_TEST(client_cluster_mode, a_learner_is_not_the_master_even_without_a_leader)
+{
+    static const char SECOND_IS_MASTER[] = "*1\r\n...:16383\r\n*4\r\n$8\r\n10.0.0.2\r\n...";
+    (void)four_open(2);
+    set_options(false);
+    lab_run_for(&four.lab, 1000);
+    EXPECT_TEXT(four_ask(0, "QUORUM DEMOTE node-3"), ":...");
+    lab_run_for(&four.lab, 1000);
+    EXPECT_TEXT(four_ask(2, "CLUSTER NODES"), "...myself,slave...");
+    lab_crash(&four.lab.nodes[0]);
+    lab_run_for(&four.lab, 5000);
+    EXPECT_TEXT(four_ask(1, "CLUSTER NODES"), "...myself,master...");
+    EXPECT_TEXT(four_ask(2, "CLUSTER NODES"), "...myself,slave...");
+    EXPECT_TEXT(four_ask(2, "CLUSTER SLOTS"), SECOND_IS_MASTER);
+    EXPECT_TEXT(four_ask(2, "ROLE"), "...slave...");
+    EXPECT_NO_TEXT(four_ask(2, "CLUSTER NODES"), "... master,fail ...");
+    lab_crash(&four.lab.nodes[1]);
+    lab_run_for(&four.lab, 15000);
+    EXPECT_TEXT(four_ask(2, "CLUSTER NODES"), "... master,fail ...disconnected 0-16383...");
+    four_close();
 }

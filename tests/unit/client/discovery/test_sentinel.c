@@ -338,3 +338,28 @@ UNIT_TEST(client_sentinel, a_tls_client_is_given_the_tls_port)
     EXPECT_TEXT(lab_client_ask(&clients[0], ASK, 10), "...6379\r\n");
     close_sentinels(clients);
 }
+
+UNIT_TEST(client_sentinel, a_learner_is_a_replica_that_does_not_count_in_the_quorum)
+{
+    struct lab_client clients[3];
+    (void)open_sentinels(1, clients);
+    lab_run_for(&four.lab, 1000);
+    EXPECT_REPLY(0, "QUORUM DEMOTE node-3", ":...");
+    lab_run_for(&four.lab, 1000);
+    EXPECT_TEXT(lab_client_ask(&clients[2], "SENTINEL CKQUORUM mymaster", 10), "+OK 2 usable...");
+    const char *replicas = lab_client_ask(&clients[2], "SENTINEL REPLICAS mymaster", 10);
+    EXPECT_TEXT(replicas,
+                "...slave-priority\r\n$3\r\n100\r\n...10.0.0.3...priority\r\n$1\r\n0\r\n...");
+
+    EXPECT_REPLY(0, "QUORUM DEMOTE node-2", ":...");
+    lab_run_for(&four.lab, 1000);
+    EXPECT_TEXT(lab_client_ask(&clients[2], "SENTINEL MASTER mymaster", 10),
+                "...$6\r\nquorum\r\n$1\r\n1\r\n...");
+    CU_ASSERT_STRING_EQUAL(lab_client_ask(&clients[2], ASK, 10), address_of(HOME));
+
+    lab_crash(HOME);
+    lab_run_for(&four.lab, 5000);
+    EXPECT_TEXT(lab_client_ask(&clients[2], "SENTINEL CKQUORUM mymaster", 10), "-NOQUORUM 0 ...");
+    EXPECT_NO_TEXT(lab_client_ask(&clients[2], ASK, 1000), "...10.0.0...");
+    close_sentinels(clients);
+}
