@@ -92,6 +92,7 @@ int ctl_info_members(const char *info, struct ctl_member members[LIMIT_MEMBERS])
             key[0] == '\0' ? PLACEMENT_PRIORITY_DEFAULT : (uint32_t)number(line, "priority");
         member->placement.is_known = member->version[0] != '\0';
         member->match = number(line, "match");
+        member->round_trip_us = number(line, "round_trip_us");
     }
     return count;
 }

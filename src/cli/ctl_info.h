@@ -33,6 +33,7 @@ struct ctl_member {
     uint64_t match; /* the index up to which its log is known to match; with reachable */
     char version[LIMIT_NODE_NAME_BYTES]; /* as it told that node last */
     struct placement placement;
+    uint64_t round_trip_us; /* from the node that lists it; 0: not measured */
 };
 
 /* Reads the members that INFO raft lists; returns how many. */

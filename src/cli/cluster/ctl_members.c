@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/number.h"
+#include "cli/cluster/ctl_survey.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_reply.h"
 #include "cli/ctl_table.h"
@@ -40,16 +41,24 @@ static void add_flag(struct request *request, const struct ctl_options *options,
     }
 }
 
-/* Sends a request; NULL when it is refused or not answered, which is said. */
-static redisReply *ask(const struct ctl_target *target, struct request *request)
+/* Sends a request. Returns NULL, with the cause in error, if it is refused or not answered. */
+static redisReply *call(const struct ctl_target *target, struct request *request,
+                        char error[CTL_ERROR_BYTES])
 {
-    char error[CTL_ERROR_BYTES];
-    redisContext *context = ctl_connect(target, error, sizeof(error));
+    redisContext *context = ctl_connect(target, error, CTL_ERROR_BYTES);
     redisReply *reply = NULL;
     if (context != NULL) {
         reply = ctl_call(context, ANSWER_SECONDS, request->count, request->words, error);
         redisFree(context);
     }
+    return reply;
+}
+
+/* Sends a request. Prints the cause and returns NULL if it is refused or not answered. */
+static redisReply *ask(const struct ctl_target *target, struct request *request)
+{
+    char error[CTL_ERROR_BYTES];
+    redisReply *reply = call(target, request, error);
     if (reply == NULL) {
         (void)ctl_complain(target, error);
     }
@@ -105,12 +114,28 @@ static void add_member(struct ctl_table *table, const redisReply *member)
     ctl_table_add(table, row);
 }
 
+/* Only the leader knows the members' progress. If it does not respond, the target's list is used.
+ */
+static redisReply *ask_members(const struct ctl_target *target)
+{
+    struct request request = {.words = {"QUORUM", "MEMBERS"}, .count = 2};
+    struct ctl_target leader;
+    char error[CTL_ERROR_BYTES];
+    redisReply *own = ask(target, &request);
+    if (own == NULL || !ctl_survey_find_leader(target, &leader)) {
+        return own;
+    }
+    redisReply *reply = call(&leader, &request, error);
+    if (reply == NULL) {
+        return own;
+    }
+    freeReplyObject(own);
+    return reply;
+}
+
 static enum ctl_exit run_members(const struct ctl_options *options)
 {
-    struct request request = {.count = 0};
-    add_word(&request, "QUORUM");
-    add_word(&request, "MEMBERS");
-    redisReply *reply = ask(&options->target, &request);
+    redisReply *reply = ask_members(&options->target);
     if (reply == NULL) {
         return CTL_NO;
     }
@@ -212,7 +237,9 @@ const struct ctl_command ctl_command_members = {
     .name = "members",
     .summary = "list the members of the cluster, as the leader sees them",
     .usage = "[-h HOST] [-p PORT] [-a PASSWORD]",
-    .help = "Lists every member of the cluster with its addresses. See docs/operations.md.\n\n"
+    .help = "Lists every member of the cluster with its addresses. If the leader cannot be\n"
+            "reached, it prints the selected node's list, which lacks MATCH and REACHABLE for\n"
+            "the other members. See docs/operations.md.\n\n"
             "  ROLE       voter, learner, or joining (a learner that becomes a voter when it\n"
             "             has caught up)\n"
             "  MATCH      index up to which the member's log is known to match the leader's\n"

@@ -383,6 +383,31 @@ bool ctl_survey_take(const struct ctl_target *targets, int targets_count, struct
     return answered >= 0;
 }
 
+bool ctl_survey_find_leader(const struct ctl_target *asked, struct ctl_target *out)
+{
+    char error[CTL_ERROR_BYTES];
+    char leader[LIMIT_NODE_NAME_BYTES];
+    redisReply *info = ask(asked, error);
+    if (info == NULL) {
+        return false;
+    }
+    struct ctl_survey survey = {.leader = -1};
+    read_members(info->str, asked, &survey);
+    (void)ctl_info_value(info->str, "raft_leader_id", leader, sizeof(leader));
+    freeReplyObject(info);
+    bool is_found = false;
+    for (int i = 0; i < survey.nodes_count; i++) {
+        struct ctl_node *node = &survey.nodes[i];
+        if (!node->is_reachable && strcmp(node->member.id, leader) == 0 &&
+            ask_member(&survey, node, asked)) {
+            *out = node->at;
+            is_found = true;
+        }
+    }
+    ctl_survey_release(&survey);
+    return is_found;
+}
+
 void ctl_survey_release(struct ctl_survey *survey)
 {
     for (int i = 0; i < survey->nodes_count; i++) {

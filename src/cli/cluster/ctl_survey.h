@@ -95,6 +95,10 @@ bool ctl_survey_take(const struct ctl_target *targets, int targets_count, struct
 int ctl_survey_take_quietly(const struct ctl_target *targets, int targets_count,
                             struct ctl_survey *out, char (*errors)[CTL_ERROR_BYTES]);
 
+/* Finds where the leader responds, by asking the node at asked. Returns false if that node leads
+ * itself or knows no leader, or if either node does not respond. */
+bool ctl_survey_find_leader(const struct ctl_target *asked, struct ctl_target *out);
+
 /* Frees what a survey that was taken holds, also one that nobody answered. */
 void ctl_survey_release(struct ctl_survey *survey);
 

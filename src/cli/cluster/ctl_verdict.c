@@ -7,6 +7,33 @@
 
 enum { REASON_BYTES = 512 };
 
+/* The name of a learner that responds, or NULL. */
+static const char *find_learner(const struct ctl_survey *survey)
+{
+    for (int i = 0; i < survey->nodes_count; i++) {
+        const struct ctl_node *node = &survey->nodes[i];
+        if (node->is_reachable && strcmp(node->member.role, "learner") == 0) {
+            return node->member.id;
+        }
+    }
+    return NULL;
+}
+
+static void suggest_more_voters(const struct ctl_survey *survey, struct ctl_findings *out)
+{
+    const char *learner = find_learner(survey);
+    if (learner != NULL) {
+        ctl_findings_remedy(out,
+                            "three voters tolerate one failure: promote learners (quorumctl "
+                            "promote %s) or add nodes (quorum --join)",
+                            learner);
+    } else if (survey->voters == 1) {
+        ctl_findings_remedy(out, "add two nodes to tolerate one failure (quorum --join)");
+    } else {
+        ctl_findings_remedy(out, "add a third voter to tolerate one failure (quorum --join)");
+    }
+}
+
 static void judge_tolerance(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     int majority = survey->voters / 2 + 1;
@@ -17,13 +44,72 @@ static void judge_tolerance(const struct ctl_survey *survey, struct ctl_findings
         ctl_findings_add(out, CTL_WELL, "tolerates %d failures", spare);
     } else if (survey->voters == 1) {
         ctl_findings_add(out, CTL_HINT, "tolerates no failure: there is one voter");
-        ctl_findings_remedy(out, "add two nodes to tolerate one failure (quorum --join)");
+        suggest_more_voters(survey, out);
     } else {
         ctl_findings_add(out, CTL_WARNING, "one more node failure will stop the cluster");
-        ctl_findings_remedy(out,
-                            survey->voters == 2
-                                ? "add a third voter to tolerate one failure (quorum --join)"
-                                : "bring the failed nodes back, or remove them and add new ones");
+        if (survey->voters == 2) {
+            suggest_more_voters(survey, out);
+        } else {
+            ctl_findings_remedy(out,
+                                "bring the failed nodes back, or remove them and add new ones");
+        }
+    }
+}
+
+static bool is_responding_voter(const struct ctl_survey *survey, const char *id)
+{
+    for (int i = 0; i < survey->nodes_count; i++) {
+        const struct ctl_node *node = &survey->nodes[i];
+        if (strcmp(node->member.id, id) == 0) {
+            return node->is_reachable && strcmp(node->member.role, "voter") == 0;
+        }
+    }
+    return false;
+}
+
+/* The round trip from a voter to the nearest majority that responds; 0 if it is not known. */
+static uint64_t majority_round_trip_ms(const struct ctl_survey *survey, const struct ctl_node *node)
+{
+    struct ctl_member members[LIMIT_MEMBERS];
+    uint64_t trips_us[LIMIT_MEMBERS]; /* in ascending order */
+    int members_count = ctl_info_members(node->info, members);
+    int count = 0;
+    for (int i = 0; i < members_count; i++) {
+        if (members[i].round_trip_us != 0 && is_responding_voter(survey, members[i].id)) {
+            int at = count++;
+            for (; at > 0 && trips_us[at - 1] > members[i].round_trip_us; at--) {
+                trips_us[at] = trips_us[at - 1];
+            }
+            trips_us[at] = members[i].round_trip_us;
+        }
+    }
+    int needed = survey->voters / 2;
+    return needed == 0 || count < needed ? 0 : trips_us[needed - 1] / 1000;
+}
+
+/* Followers are skipped, because their default timeout follows only the round trip to the leader.
+ */
+static void judge_election_timeouts(const struct ctl_survey *survey, struct ctl_findings *out)
+{
+    for (int i = 0; i < survey->nodes_count; i++) {
+        const struct ctl_node *node = &survey->nodes[i];
+        if (!is_responding_voter(survey, node->member.id) ||
+            (node->leader[0] != '\0' && i != survey->leader)) {
+            continue;
+        }
+        uint64_t timeout_ms =
+            ctl_info_number(node->info, "raft_election_timeout_min_ms", CTL_UNKNOWN);
+        uint64_t trip_ms = majority_round_trip_ms(survey, node);
+        if (trip_ms >= timeout_ms) {
+            ctl_findings_add(out, ctl_survey_is_well(survey) ? CTL_WARNING : CTL_PROBLEM,
+                             "the election timeout of %s is %llu ms, but its round trip to a "
+                             "majority takes %llu ms",
+                             node->member.id, (unsigned long long)timeout_ms,
+                             (unsigned long long)trip_ms);
+            ctl_findings_remedy(out, "remove election-timeout-min and election-timeout-max from "
+                                     "every node's configuration, and restart the nodes");
+            return;
+        }
     }
 }
 
@@ -158,6 +244,7 @@ void ctl_verdict(const struct ctl_survey *survey, struct ctl_findings *out)
     bool is_well = ctl_survey_is_well(survey);
     bool is_memory_judged = false;
     ctl_quarantine_judge_state(survey, out);
+    judge_election_timeouts(survey, out);
     judge_leader(survey, out);
     for (int i = 0; i < survey->nodes_count; i++) {
         const struct ctl_node *node = &survey->nodes[i];

@@ -47,3 +47,24 @@ UNIT_TEST(ctl_members, a_server_of_another_protocol_fails_the_login)
     ask((struct command_line){"members -a secret", CTL_NO, "", "...Protocol error..."});
     canned_close(&node);
 }
+
+#define MEMBER_B(match) "*1\r\n*4\r\n$2\r\nid\r\n$1\r\nb\r\n$5\r\nmatch\r\n" match "\r\n"
+
+UNIT_TEST(ctl_members, shows_the_view_of_the_leader_if_it_responds)
+{
+    static struct canned_node leader;
+    for (int is_up = 0; is_up < 2; is_up++) {
+        canned_open(&node, true);
+        canned_open(&leader, is_up);
+        (void)snprintf(node.info, sizeof(node.info),
+                       "raft_node_id:c\r\nraft_leader_id:a\r\nnode0:id=a,redis=127.0.0.1:%d\r\n",
+                       leader.port);
+        (void)snprintf(leader.info, sizeof(leader.info), "raft_node_id:a\r\nraft_role:leader\r\n");
+        node.replies[0] = (struct canned_reply){"QUORUM MEMBERS", MEMBER_B("$-1")};
+        leader.replies[0] = (struct canned_reply){"QUORUM MEMBERS", MEMBER_B(":77")};
+        ask((struct command_line){"members", CTL_OK,
+                                  is_up ? "NODE...\nb ... 77 ..." : "NODE...\nb ...", ""});
+        canned_close(&leader);
+        canned_close(&node);
+    }
+}

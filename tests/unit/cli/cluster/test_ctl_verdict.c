@@ -2,6 +2,7 @@
 #include "cli/cluster/ctl_verdict.h"
 
 #include "lib/unit.h"
+#include "lib/unit_text.h"
 #include "unit/cli/recorded.h"
 
 #define LEADS "raft_role:leader\r\nraft_leader_id:a\r\nraft_term:3\r\nraft_is_ready:yes\r\n"
@@ -93,5 +94,44 @@ UNIT_TEST(ctl_verdict, names_the_way_out_when_no_voter_has_a_state)
     CU_ASSERT_PTR_NOT_NULL(strstr(text(0), "no responding voter has usable data"));
     CU_ASSERT_PTR_NOT_NULL(strstr(findings.items[0].remedy, "quorumctl recover"));
     CU_ASSERT_EQUAL(JUDGE(3, LEADS, FOLLOWS "raft_has_state:no\r\n", NULL), CTL_WARNING);
+    ctl_findings_clear(&findings);
+}
+
+UNIT_TEST(ctl_verdict, suggests_promoting_a_learner_that_responds)
+{
+    static struct ctl_survey survey;
+    for (int voters = 1; voters <= 2; voters++) {
+        recorded_survey((const char *const[]){LEADS, FOLLOWS, NULL, FOLLOWS}, 4, &survey);
+        for (int i = voters; i < 4; i++) {
+            strcpy(survey.nodes[i].member.role, "learner");
+        }
+        ctl_survey_judge(&survey);
+        ctl_verdict(&survey, &findings);
+        EXPECT_TEXT(findings.items[0].remedy,
+                    voters == 1 ? "...quorumctl promote b..." : "...quorumctl promote d...");
+        ctl_survey_release(&survey);
+        ctl_findings_clear(&findings);
+    }
+}
+
+#define TRIPS(timeout_ms, b_us, c_us)                                                              \
+    "raft_election_timeout_min_ms:" #timeout_ms "\r\nnode0:id=a\r\n"                               \
+    "node1:id=b,round_trip_us=" #b_us "\r\nnode2:id=c,round_trip_us=" #c_us "\r\n"
+#define LOST "raft_role:follower\r\n"
+
+UNIT_TEST(ctl_verdict, names_election_timeouts_that_are_shorter_than_the_round_trip)
+{
+    CU_ASSERT_EQUAL(JUDGE(3, LOST TRIPS(150, 400000, 500000), LOST, LOST), CTL_PROBLEM);
+    EXPECT_TEXT(text(0), "the election timeout of a is 150 ms, but...400 ms");
+    EXPECT_TEXT(findings.items[0].remedy, "remove election-timeout-min...");
+    CU_ASSERT_EQUAL(JUDGE(3, LEADS TRIPS(150, 200000, 200000), FOLLOWS, FOLLOWS), CTL_WARNING);
+    /* The timeout is long enough, or a majority is near. */
+    CU_ASSERT_EQUAL(JUDGE(3, LEADS TRIPS(1600, 400000, 400000), FOLLOWS, FOLLOWS), CTL_WELL);
+    CU_ASSERT_EQUAL(JUDGE(3, LEADS TRIPS(150, 400000, 1000), FOLLOWS, FOLLOWS), CTL_WELL);
+    /* A follower's timeout follows the round trip to its leader only. */
+    CU_ASSERT_EQUAL(JUDGE(3, LEADS, FOLLOWS TRIPS(150, 400000, 400000), FOLLOWS), CTL_WELL);
+    /* No timeout helps while a majority is down. */
+    (void)JUDGE(3, LOST TRIPS(150, 400000, 400000), NULL, NULL);
+    EXPECT_TEXT(text(0), "no leader...");
     ctl_findings_clear(&findings);
 }
