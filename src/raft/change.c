@@ -123,7 +123,8 @@ static enum result add(const struct raft_change *change, struct raft_configurati
     }
     const struct raft_member *recorded = raft_configuration_find(next, member.id);
     if (recorded != NULL) {
-        return differ(&member, recorded) ? RESULT_EXISTS : RESULT_OK;
+        bool is_same = !differ(&member, recorded) && raft_roles_agree(member.role, recorded->role);
+        return is_same ? RESULT_OK : RESULT_EXISTS;
     }
     if (is_taken(next, &member)) {
         return RESULT_EXISTS;

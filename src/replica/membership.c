@@ -108,6 +108,13 @@ static void take_answer(const struct replica *replica, struct change_request *re
         request->moving_since_ms = replica->now_ms;
         return;
     }
+    if (result == RESULT_NOT_FOUND && request->change.kind == PEER_CHANGE_TRANSFER &&
+        replica_member_role(replica, request->change.change.member.id) == RAFT_VOTER) {
+        /* The leader has not yet verified the voter's disk, as after a restart. */
+        request->moving_since_ms = replica->now_ms;
+        wait_again(replica, request);
+        return;
+    }
     if (result == RESULT_BUSY && request->busy_since_ms == 0) {
         request->busy_since_ms = replica->now_ms;
     }
@@ -219,6 +226,7 @@ void membership_turn(struct replica *replica)
     }
     membership_join(replica);
     membership_move(replica);
+    membership_check_role(replica);
 }
 
 uint64_t membership_deadline_ms(const struct replica *replica)

@@ -73,6 +73,7 @@ struct membership {
     /* replica_join. */
     uint64_t join_via; /* RAFT_ID_NONE: nothing is asked for */
     uint64_t join_at_ms;
+    bool is_role_reported; /* membership_check_role has logged its warning */
     /* replica_move. */
     struct raft_member moved; /* id RAFT_ID_NONE: nothing is asked for */
     uint64_t move_ticket;     /* of the request under way, or 0 */
@@ -135,6 +136,9 @@ void membership_passed_over(struct replica *replica);
  * requests of ours that it fulfils. */
 void membership_configuration_applied(struct replica *replica,
                                       const struct raft_configuration *before, uint64_t index);
+
+/* Warns once if this node is a voter although the option learner is set. */
+void membership_check_role(struct replica *replica);
 
 /* Asks to be added while replica_join is in force. */
 void membership_join(struct replica *replica);

@@ -174,8 +174,8 @@ static void report_removed(const struct replica *replica, const struct raft_memb
     if (member->id == replica->self) {
         logger_log(LOGGER_WARNING,
                    "this node was removed from the cluster at entry %llu; it can be stopped now, "
-                   "or added again with QUORUM ADD",
-                   (unsigned long long)index);
+                   "or added again with QUORUM ADD%s",
+                   (unsigned long long)index, member->role == RAFT_LEARNER ? " ... LEARNER" : "");
     } else {
         logger_log(LOGGER_NOTICE, "%s was removed from the cluster at entry %llu", member->name,
                    (unsigned long long)index);
@@ -200,13 +200,35 @@ static void report(const struct replica *replica, const struct raft_configuratio
     }
 }
 
+void membership_check_role(struct replica *replica)
+{
+    if (!replica->options.joins_as_learner) {
+        return;
+    }
+    const struct raft_member *self =
+        raft_configuration_find(replica_configuration(replica), replica->self);
+    if (self == NULL || self->role == RAFT_LEARNER) {
+        replica->membership.is_role_reported = false;
+    } else if (!replica->membership.is_role_reported && replica->status.is_voter &&
+               replica->status.leader != RAFT_ID_NONE &&
+               replica->applied_index >= replica->status.configuration_index) {
+        replica->membership.is_role_reported = true;
+        logger_log(LOGGER_WARNING,
+                   "the option learner is set, but this node is a voter, because the option "
+                   "applies only when a node adds itself; run quorumctl demote %s, or remove the "
+                   "option",
+                   self->name);
+    }
+}
+
 static bool is_fulfilled(const struct replica *replica, const struct raft_change *change)
 {
     const struct raft_member *member =
         raft_configuration_find(&replica->applied_configuration, change->member.id);
     switch (change->kind) {
     case RAFT_CHANGE_ADD:
-        return member != NULL && strcmp(member->raft_address, change->member.raft_address) == 0;
+        return member != NULL && strcmp(member->raft_address, change->member.raft_address) == 0 &&
+               raft_roles_agree(member->role, change->member.role);
     case RAFT_CHANGE_REMOVE:
         return member == NULL;
     case RAFT_CHANGE_PROMOTE:

@@ -1,6 +1,7 @@
 /* round_trips.c -- the round-trip time to each other node: see round_trips.h. */
 #include "replica/round_trips.h"
 
+#include "base/logger.h"
 #include "replica/announce.h"
 #include "replica/replica_internal.h"
 
@@ -106,6 +107,25 @@ static void update_allowance(struct replica *replica)
         farthest_ms < LOCAL_MS ? 0 : (uint32_t)farthest_ms * ALLOWANCE_ROUND_TRIPS;
 }
 
+/* A vote that arrives after the candidate's timeout is useless. */
+static void warn_of_fixed_timeout(struct replica *replica, const struct round_trip *row)
+{
+    struct raft_timers timers = round_trips_timers(replica);
+    uint64_t ms = estimate_us(row) / 1000;
+    if (replica->round_trips.has_warned || timers.follows_round_trips ||
+        row->samples_count < ROUND_TRIP_SAMPLES || ms < timers.election_ms_min ||
+        !replica->status.is_voter || replica_member_role(replica, row->peer) != RAFT_VOTER) {
+        return;
+    }
+    replica->round_trips.has_warned = true;
+    logger_log(LOGGER_WARNING,
+               "the election timeout is fixed at %u ms, but the round trip to %s takes %llu ms, so "
+               "elections may fail; remove election-timeout-min and election-timeout-max from the "
+               "configuration, and restart this node",
+               timers.election_ms_min, replica_node_name(replica, row->peer),
+               (unsigned long long)ms);
+}
+
 static void probe_if_unsure(struct replica *replica, struct round_trip *row)
 {
     bool is_unsure = row->samples_count < ROUND_TRIP_SAMPLES ||
@@ -138,6 +158,7 @@ void round_trips_receive(struct replica *replica, uint64_t peer, const struct pe
             replica->raft_deadline_ms = replica->now_ms;
         }
         update_allowance(replica);
+        warn_of_fixed_timeout(replica, row);
     }
     probe_if_unsure(replica, row);
 }

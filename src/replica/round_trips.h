@@ -33,6 +33,7 @@ struct round_trips {
     struct round_trip rows[LIMIT_MEMBERS];
     uint64_t first_stamp_us; /* an echo of an earlier time is meant for an earlier process */
     uint32_t allowance_ms;
+    bool has_warned; /* that the fixed election timeout is too short */
 };
 
 /* Fills the echo of a NODE_INFO that is about to be sent. */

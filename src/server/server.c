@@ -123,7 +123,9 @@ static struct raft_start raft_start_of(const struct server *server, const struct
 static bool create_replica(struct server *server, struct server_data *data)
 {
     const struct config *config = server->config;
-    server_founding_choose(server, data);
+    if (!server_founding_choose(server, data)) {
+        return false;
+    }
     struct replica_start start = {
         .raft = raft_start_of(server, data),
         .incarnation = data->log.incarnation,

@@ -82,23 +82,31 @@ static struct survey take_survey(const struct server *server)
 
 /* ---- Before the replica is created ---- */
 
-void server_founding_choose(struct server *server, struct server_data *data)
+bool server_founding_choose(struct server *server, struct server_data *data)
 {
     struct log_recovery *log = &data->log;
     struct server_founding *founding = &server->founding;
     bool is_blank = log->base_index == 0 && log->entries_count == 0 && data->state.index == 0 &&
                     !raft_configuration_is_named(&log->bootstrap);
     if (!is_blank) {
-        return;
+        return true;
     }
     founding->is_marked = data_dir_has_mark(server->config->data, DATA_DIR_JOINS);
     founding->is_settled = founding->is_marked || server->config->join[0] != '\0';
+    if (!founding->is_settled && server->config->replica.joins_as_learner &&
+        server->config->members_count == 1) {
+        logger_log(LOGGER_ERROR,
+                   "learner needs join on a node without data, which would otherwise bootstrap a "
+                   "cluster of its own; set join to the Raft address of a member");
+        return false;
+    }
     if (founding->is_settled) {
         log->bootstrap = (struct raft_configuration){.members_count = 0};
     } else if (server->bootstrap.members_count == server->config->members_count) {
         log->bootstrap = server->bootstrap; /* A list that was put right since counts. */
     }
     founding->is_open = log->bootstrap.members_count > 1 || founding->is_marked;
+    return true;
 }
 
 void server_founding_begin(struct server *server)

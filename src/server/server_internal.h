@@ -182,9 +182,10 @@ void server_memory_fit_interval(struct server *server);
 void server_disk_watch_room(struct server *server);
 void server_disk_watch_speed(struct server *server);
 
-/* server_founding.c: whether a blank node founds the cluster that its options name, or joins one
- * that some of it belong to: with whom before the replica is created, then from its birth on. */
-void server_founding_choose(struct server *server, struct server_data *data);
+/* server_founding.c: whether a node without data bootstraps a cluster with its peers, or joins
+ * theirs. server_founding_choose runs before the replica is created. It logs the reason and returns
+ * false if the options allow neither. */
+bool server_founding_choose(struct server *server, struct server_data *data);
 void server_founding_begin(struct server *server);
 void server_founding_turn(struct server *server);
 

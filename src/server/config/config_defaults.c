@@ -570,11 +570,6 @@ bool config_resolve(struct config *config, struct buf *warnings, struct buf *rea
                                   "cluster, or join to add this node to a running one");
         return false;
     }
-    if (config->replica.joins_as_learner && !is_joining(config)) {
-        buf_append_format(reason, "learner needs join, because the nodes that bootstrap a cluster "
-                                  "are voters; use quorumctl demote to make a voter a learner");
-        return false;
-    }
     if (config_is_set(config, "port") && config->port == 0 && config_is_set(config, "redis")) {
         buf_append_format(reason, "port is 0, but the Raft port must be 1 to 65535; to disable the "
                                   "port for Redis clients, set redis 0");

@@ -154,3 +154,24 @@ UNIT_TEST(replica_membership_requests, a_learner_is_promoted_when_it_lacks_at_mo
         lone_close();
     }
 }
+
+UNIT_TEST(replica_membership_requests, a_transfer_waits_for_a_voter_that_the_leader_cannot_use_yet)
+{
+    for (uint64_t target = 3; target <= 4; target++) {
+        lone_open_with(&(struct lone_setup){.members = 4, .learners = 1 << 4});
+        lone_follow(2);
+        struct peer_change change = {.kind = PEER_CHANGE_TRANSFER, .change.member.id = target};
+        uint64_t ticket = membership_request(lone, &change);
+        membership_turn(lone);
+        struct peer_change_reply reply = {.number = lone->membership.last_number,
+                                          .result = RESULT_NOT_FOUND};
+        membership_answered(lone, 2, &reply);
+        lone_pass(lone->options.request_timeout_ms);
+        membership_turn(lone);
+        enum result result = RESULT_OK;
+        uint64_t index;
+        CU_ASSERT(membership_take(lone, ticket, &result, &index));
+        CU_ASSERT_EQUAL(result, target == 3 ? RESULT_CONFLICT : RESULT_NOT_FOUND);
+        lone_close();
+    }
+}

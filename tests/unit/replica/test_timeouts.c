@@ -1,5 +1,6 @@
 /* test_timeouts.c -- the measured round trips, and the timeouts that follow them. */
 #include "lib/unit.h"
+#include "lib/unit_log.h"
 #include "replica/replica_internal.h"
 #include "unit/replica/three_nodes.h"
 
@@ -203,4 +204,15 @@ UNIT_TEST(replica_timeouts, a_distant_voter_of_high_priority_gets_leadership_und
     expect_kept(distant, 5000);
     lab_client_deinit(&client);
     close_spread();
+}
+
+UNIT_TEST(replica_timeouts, each_node_warns_once_if_fixed_timeouts_prevent_an_election)
+{
+    for (int follows = 0; follows < 2; follows++) {
+        unit_log_keep(LOGGER_WARNING);
+        open_spread(1, 3, 1, follows);
+        lab_run_for(&lab, 20000);
+        CU_ASSERT_EQUAL(unit_log_count_kept("remove election-timeout-min"), follows ? 0 : 3);
+        close_spread();
+    }
 }

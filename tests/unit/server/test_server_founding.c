@@ -230,3 +230,32 @@ UNIT_TEST(server_founding, join_skips_the_node_itself_among_several_addresses)
     EXPECT_NO_TEXT(scene_log(), "...<error> joining...");
     nodes_end();
 }
+
+UNIT_TEST(server_founding, the_option_learner_does_not_stop_a_member_from_starting)
+{
+    scene_begin();
+    struct node *node = node_start_alone("");
+    node_stop(node);
+    node_start(node, "learner yes");
+    TURN_UNTIL(scene_has_logged("the option learner is set, but"));
+    nodes_end();
+}
+
+UNIT_TEST(server_founding, a_learner_without_data_needs_other_nodes)
+{
+    scene_begin();
+    struct config config = {.data = (char[]){"/nonexistent"},
+                            .join = (char[]){""},
+                            .members_count = 1,
+                            .replica = {.joins_as_learner = true}};
+    struct server server = {.config = &config};
+    struct server_data data = {.state = {.index = 0}};
+    CU_ASSERT_FALSE(server_founding_choose(&server, &data));
+    EXPECT_TEXT(scene_log(), "<error> learner needs join...");
+    config.members_count = 3;
+    CU_ASSERT(server_founding_choose(&server, &data));
+    config.members_count = 1;
+    config.join = (char[]){"127.0.0.1:1"};
+    CU_ASSERT(server_founding_choose(&server, &data));
+    scene_end();
+}
