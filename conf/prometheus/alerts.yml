@@ -59,7 +59,8 @@ groups:
           summary: 'The leader has changed {{ $value | humanize }} times in 15 minutes.'
           description: >-
             Check for CPU starvation, slow disks (QuorumFsyncSlow) and packet loss. If the nodes are
-            far apart, raise election-timeout-min and election-timeout-max.
+            far apart, remove election-timeout-min and election-timeout-max from their
+            configuration, so that the timeouts follow the round trip.
       - alert: QuorumPeerSlow
         expr: >-
           histogram_quantile(0.99, rate(quorum_raft_peer_round_trip_time_seconds_bucket[5m])) > 0.15
