@@ -165,7 +165,8 @@ static void on_reply(struct sim_line *line, uint32_t tag, struct slice reply)
     struct sim_ledger *ledger = line->context;
     bool ends = tag == TAG_ENTRY || tag == TAG_AUDIT || tag == TAG_SET;
     bool had_watch = ledger->has_watch;
-    ledger->has_watch = had_watch && !ends;
+    /* A WATCH that fails guards the next EXEC too, which then replies nil. */
+    ledger->has_watch = tag == TAG_WATCH || (had_watch && !ends);
     struct reply_element element = {0};
     struct slice rest = reply;
     if (reply.bytes[0] == '-') {
@@ -182,9 +183,7 @@ static void on_reply(struct sim_line *line, uint32_t tag, struct slice reply)
     }
     switch ((enum tag)tag) {
     case TAG_PART:
-        break;
     case TAG_WATCH:
-        ledger->has_watch = true;
         break;
     case TAG_WATCHED:
         on_watched(ledger, reply);

@@ -87,7 +87,8 @@ struct sim_mixed_session {
     bool is_aborted;
     bool watches[SIM_MIXED_DATABASES]; /* the private counter */
     bool watches_shared;
-    bool is_dirty;        /* the connection itself has changed a watched key */
+    bool is_dirty;        /* the connection itself has changed a watched key, or WATCH failed */
+    bool lacks_database;  /* an EXEC with SELECT got UNKNOWN */
     bool has_read_shared; /* since WATCH */
     uint64_t shared_value;
     uint32_t queued_count;

@@ -118,6 +118,7 @@ static void run(struct sim_mixed *mixed, const struct sim_mixed_command *command
                           kind == MIXED_PING ? command->number : session->name);
     } else {
         session->database = kind == MIXED_SELECT ? command->database : session->database;
+        session->lacks_database &= kind != MIXED_SELECT;
         session->name = kind == MIXED_SETNAME ? command->number : session->name;
         session->watches[session->database] |= kind == MIXED_WATCH;
         session->watches_shared |= kind == MIXED_SHARED_WATCH;
@@ -428,12 +429,18 @@ static bool take_failure(struct sim_mixed *mixed, const struct sim_mixed_command
     bool is_failure = sim_line_begins(reply, "-UNKNOWN ") ||
                       sim_line_begins(reply, "-CLUSTERDOWN ") ||
                       sim_line_begins(reply, "-DISKFULL ") ||
-                      sim_line_begins(reply, "-EXECABORT Transaction discarded because of: ");
+                      sim_line_begins(reply, "-EXECABORT Transaction discarded because of: ") ||
+                      (session->lacks_database &&
+                       sim_line_begins(reply, "-ERR the database of this connection "));
     if (!is_failure || !(is_exec || is_one_of(command, "ilgpbwcIGWPB"))) {
         return false;
     }
-    if (sim_line_take_error(&mixed->line, reply)) {
+    session->is_dirty |= is_one_of(command, "wW");
+    if (!sim_line_begins(reply, "-ERR ") && sim_line_take_error(&mixed->line, reply)) {
         settle_unknown(mixed, command);
+        for (uint32_t i = 0; is_exec && i < session->queued_count; i++) {
+            session->lacks_database |= session->queued[i].kind == MIXED_SELECT;
+        }
     } else {
         settle_refused(mixed, command);
     }

@@ -143,7 +143,8 @@ UNIT_TEST(client_pipeline, every_other_node_command_is_answered_between_two_writ
             continue;
         }
         char words[256];
-        char *bar = strchr(strcpy(words, command->name), '|');
+        (void)snprintf(words, sizeof(words), "%s", command->name);
+        char *bar = strchr(words, '|');
         if (bar != NULL) {
             *bar = ' ';
         }
