@@ -123,8 +123,7 @@ static enum result add(const struct raft_change *change, struct raft_configurati
     }
     const struct raft_member *recorded = raft_configuration_find(next, member.id);
     if (recorded != NULL) {
-        bool is_same = !differ(&member, recorded) && raft_roles_agree(member.role, recorded->role);
-        return is_same ? RESULT_OK : RESULT_EXISTS;
+        return differ(&member, recorded) ? RESULT_EXISTS : RESULT_OK;
     }
     if (is_taken(next, &member)) {
         return RESULT_EXISTS;

@@ -127,11 +127,6 @@ const struct raft_member *raft_configuration_find(const struct raft_configuratio
     return NULL;
 }
 
-bool raft_roles_agree(enum raft_member_role a, enum raft_member_role b)
-{
-    return (a == RAFT_LEARNER) == (b == RAFT_LEARNER);
-}
-
 const char *raft_member_role_text(enum raft_member_role role)
 {
     switch (role) {

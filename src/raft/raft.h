@@ -91,9 +91,6 @@ bool raft_configuration_is_named(const struct raft_configuration *configuration)
 const struct raft_member *raft_configuration_find(const struct raft_configuration *configuration,
                                                   uint64_t id);
 
-/* Whether both roles are RAFT_LEARNER or neither is. A joining member is a future voter. */
-bool raft_roles_agree(enum raft_member_role a, enum raft_member_role b);
-
 /* The role in one word, for people and programs: "voter", "learner", "joining". */
 const char *raft_member_role_text(enum raft_member_role role);
 
@@ -295,7 +292,7 @@ struct raft_remembered {
 
 enum raft_change_kind {
     /* Adds a member with its addresses, as RAFT_JOINING or RAFT_LEARNER. A member that is there
-     * already with the same addresses and an agreeing role: nothing to do, RESULT_OK. */
+     * already with the same addresses: nothing to do, RESULT_OK. */
     RAFT_CHANGE_ADD = 1,
     RAFT_CHANGE_REMOVE,
     RAFT_CHANGE_PROMOTE,   /* a learner becomes a voter; must have caught up */

@@ -227,8 +227,7 @@ static bool is_fulfilled(const struct replica *replica, const struct raft_change
         raft_configuration_find(&replica->applied_configuration, change->member.id);
     switch (change->kind) {
     case RAFT_CHANGE_ADD:
-        return member != NULL && strcmp(member->raft_address, change->member.raft_address) == 0 &&
-               raft_roles_agree(member->role, change->member.role);
+        return member != NULL && strcmp(member->raft_address, change->member.raft_address) == 0;
     case RAFT_CHANGE_REMOVE:
         return member == NULL;
     case RAFT_CHANGE_PROMOTE:

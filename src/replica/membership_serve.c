@@ -109,20 +109,6 @@ static void report_join(struct replica *replica, const struct peer_change *chang
     }
 }
 
-/* The joiner sees in its log that it was accepted, and asks until it does. A node that is already a
- * member keeps its recorded role, whichever role its options ask for. */
-static void accept_join(struct replica *replica, uint64_t from, const struct peer_change *change)
-{
-    struct peer_change join = *change;
-    struct raft_member *joiner = &join.change.member;
-    const struct raft_member *recorded =
-        raft_configuration_find(replica_configuration(replica), joiner->id);
-    if (recorded != NULL) {
-        joiner->role = recorded->role == RAFT_LEARNER ? RAFT_LEARNER : RAFT_JOINING;
-    }
-    report_join(replica, &join, membership_accept(replica, from, &join));
-}
-
 void membership_receive(struct replica *replica, uint64_t from, const struct peer_change *change)
 {
     bool is_leader = replica->status.role == RAFT_LEADER;
@@ -131,7 +117,8 @@ void membership_receive(struct replica *replica, uint64_t from, const struct pee
         if (!is_leader) {
             relay_join(replica, from, change);
         } else if (is_member || change->change.member.id == from) {
-            accept_join(replica, from, change);
+            /* The joiner sees in its log that it was accepted, and asks until it does. */
+            report_join(replica, change, membership_accept(replica, from, change));
         }
         return;
     }

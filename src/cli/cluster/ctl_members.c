@@ -154,6 +154,30 @@ static enum ctl_exit run_members(const struct ctl_options *options)
 
 /* ---- The changes ---- */
 
+/* Adding a member again succeeds, but does not change its role. Returns the text for a member whose
+ * role is not the requested one, or NULL. */
+static const char *find_kept_role(const struct ctl_options *options)
+{
+    struct request request = {.words = {"QUORUM", "MEMBERS"}, .count = 2};
+    char error[CTL_ERROR_BYTES];
+    redisReply *reply = call(&options->target, &request, error);
+    const char *text = NULL;
+    for (size_t i = 0; reply != NULL && i < reply->elements; i++) {
+        char name[CELL_BYTES];
+        char role[CELL_BYTES];
+        ctl_reply_text(reply->element[i], "id", name, sizeof(name));
+        ctl_reply_text(reply->element[i], "role", role, sizeof(role));
+        bool is_learner = strcmp(role, "learner") == 0;
+        if (strcmp(name, options->arguments[0]) == 0 &&
+            is_learner != ctl_options_has(options, CTL_OPTION_LEARNER)) {
+            text = is_learner ? "already a learner; quorumctl promote makes it a voter"
+                              : "already a voter; quorumctl demote makes it a learner";
+        }
+    }
+    freeReplyObject(reply);
+    return text;
+}
+
 static enum ctl_exit run_add(const struct ctl_options *options)
 {
     struct request request = {.count = 0};
@@ -165,10 +189,11 @@ static enum ctl_exit run_add(const struct ctl_options *options)
     add_pair(&request, "REDIS", options->redis);
     add_flag(&request, options, CTL_OPTION_LEARNER, "LEARNER");
     add_flag(&request, options, CTL_OPTION_FORCE, "FORCE");
-    return change(options, &request,
-                  ctl_options_has(options, CTL_OPTION_LEARNER)
-                      ? "added as a learner"
-                      : "added; it becomes a voter when it has caught up");
+    const char *kept = find_kept_role(options);
+    const char *added = ctl_options_has(options, CTL_OPTION_LEARNER)
+                            ? "added as a learner"
+                            : "added; it becomes a voter when it has caught up";
+    return change(options, &request, kept != NULL ? kept : added);
 }
 
 static enum ctl_exit change_member(const struct ctl_options *options, const char *subcommand,

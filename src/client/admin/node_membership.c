@@ -60,38 +60,17 @@ static void reply_conflict(struct session *session, const struct peer_change *ch
     }
 }
 
-static void reply_exists(struct session *session, const struct raft_change *change)
-{
-    const char *name = change->member.name;
-    const struct raft_member *recorded = raft_configuration_find(
-        replica_configuration(session->executor->replica), change->member.id);
-    if (change->kind != RAFT_CHANGE_ADD || recorded == NULL ||
-        raft_roles_agree(recorded->role, change->member.role)) {
-        reply_error_format(&session->reply,
-                           "MEMBEREXISTS %s is already a member with different addresses, or "
-                           "another member uses one of these addresses. Check QUORUM MEMBERS, then "
-                           "use QUORUM ADDRESSES, or QUORUM REMOVE first",
-                           name);
-    } else if (recorded->role == RAFT_LEARNER) {
-        reply_error_format(&session->reply,
-                           "MEMBEREXISTS %s is already a learner. To make it a voter, use "
-                           "QUORUM PROMOTE",
-                           name);
-    } else {
-        reply_error_format(&session->reply,
-                           "MEMBEREXISTS %s is already a voter, or is joining as one. To make it a "
-                           "learner, use QUORUM DEMOTE",
-                           name);
-    }
-}
-
 static void reply_failure(struct session *session, const struct peer_change *change,
                           enum result result)
 {
     const char *name = change->change.member.name;
     struct reply *reply = &session->reply;
     if (result == RESULT_EXISTS) {
-        reply_exists(session, &change->change);
+        reply_error_format(reply,
+                           "MEMBEREXISTS %s is already a member with different addresses, or "
+                           "another member uses one of these addresses. Check QUORUM MEMBERS, then "
+                           "use QUORUM ADDRESSES, or QUORUM REMOVE first",
+                           name);
     } else if (result == RESULT_BUSY) {
         reply_error(reply,
                     "CHANGING another membership change is in progress and not committed yet. "

@@ -19,20 +19,14 @@ static void open_settled(void)
     lab_run_for(&lab, 1000);
 }
 
-UNIT_TEST(replica_learner_role, add_refuses_a_member_that_has_the_other_role)
+UNIT_TEST(replica_learner_role, adding_a_member_again_succeeds_and_keeps_its_role)
 {
     open_settled();
-    for (uint32_t i = 0; i < 3; i++) {
-        EXPECT_TEXT(ask(&clients[i], ADD_3), ":...");
-        EXPECT_TEXT(ask(&clients[i], ADD_3 " LEARNER"),
-                    "-MEMBEREXISTS node-3 is already a voter...QUORUM DEMOTE...");
-    }
+    run(ADD_3 " LEARNER");
+    CU_ASSERT_EQUAL(replica_member_role(lab.nodes[0].replica, lab_id(2)), RAFT_VOTER);
     run("QUORUM DEMOTE node-3");
-    for (uint32_t i = 0; i < 3; i++) {
-        EXPECT_TEXT(ask(&clients[i], ADD_3 " LEARNER"), ":...");
-        EXPECT_TEXT(ask(&clients[i], ADD_3),
-                    "-MEMBEREXISTS node-3 is already a learner...QUORUM PROMOTE...");
-    }
+    run(ADD_3);
+    CU_ASSERT_EQUAL(replica_member_role(lab.nodes[0].replica, lab_id(2)), RAFT_LEARNER);
     close_three();
 }
 

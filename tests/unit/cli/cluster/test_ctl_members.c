@@ -68,3 +68,17 @@ UNIT_TEST(ctl_members, shows_the_view_of_the_leader_if_it_responds)
         canned_close(&node);
     }
 }
+
+UNIT_TEST(ctl_members, add_reports_the_role_that_an_existing_member_keeps)
+{
+    canned_open(&node, true);
+    node.replies[0] = (struct canned_reply){
+        "QUORUM MEMBERS", "*2\r\n*4\r\n$2\r\nid\r\n$1\r\na\r\n$4\r\nrole\r\n$5\r\nvoter\r\n"
+                          "*4\r\n$2\r\nid\r\n$1\r\nb\r\n$4\r\nrole\r\n$7\r\nlearner\r\n"};
+    node.replies[1] = (struct canned_reply){"QUORUM ADD", ":9\r\n"};
+    ask((struct command_line){"add a h:1 --learner", CTL_OK, "already a voter;...demote...", ""});
+    ask((struct command_line){"add b h:1", CTL_OK, "already a learner;...promote...", ""});
+    ask((struct command_line){"add b h:1 --learner", CTL_OK, "added as a learner...", ""});
+    ask((struct command_line){"add c h:1", CTL_OK, "added; it becomes a voter...", ""});
+    canned_close(&node);
+}
