@@ -121,8 +121,9 @@ void batches_postpone(struct batches *batches, const void *client, uint64_t own_
             mark_postponed(batches, batch, opened_ms);
         } else if (count_commands_of(batch, client) > 0) {
             move_commands(batches, batch, client);
-            mark_postponed(batches, batches->open, opened_ms);
-            batches_close_open(batches);
+            batches_close_open(batches); /* The last moved command may have closed it already. */
+            mark_postponed(batches, LIST_MEMBER(batches->queued.previous, struct batch, link),
+                           opened_ms);
         }
         batch = next;
     }
