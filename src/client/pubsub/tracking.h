@@ -51,7 +51,7 @@ struct session_tracking {
     /* CLIENT CACHING applies to the one command, or transaction, that follows it. */
     bool next_has_caching;    /* to the command that is taken next */
     bool running_has_caching; /* to the command that runs now */
-    uint64_t redirect_id;     /* of the client that is told instead, as CLIENT ID says; 0: none */
+    uint64_t redirect_id;     /* ID of the client that receives the invalidations; 0: none */
     uint64_t redirect;        /* its number */
 };
 
@@ -124,7 +124,7 @@ uint64_t tracking_number(struct session *session);
 /* NULL: it has left. */
 struct session *tracking_find(const struct tracking *tracking, uint64_t number);
 
-/* The client that is told instead, as CLIENT LIST shows it: 0 for itself, -1 when off. */
+/* The redirect target as CLIENT LIST shows it: 0 without one, -1 if tracking is off. */
 long long tracking_redirect_shown(const struct session *session);
 
 /* ---- Keys ---- */
