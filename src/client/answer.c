@@ -262,7 +262,9 @@ void executor_resume(struct executor *executor)
     while (count-- > 0 && (link = list_pop_front(&executor->resumed)) != NULL) {
         struct session *session = LIST_MEMBER(link, struct session, resumed_link);
         session_reference(session);
-        bool is_done = resume_queue(session) && followers_send(session);
+        bool is_done = resume_queue(session);
+        /* Also while a script is suspended: a write's timeout runs only once it is in a batch. */
+        is_done = followers_send(session) && is_done;
         if (!is_done && session->is_open && list_is_empty(&session->resumed_link)) {
             list_push_back(&executor->resumed, &session->resumed_link);
         }

@@ -1,4 +1,5 @@
 /* test_batch_requeue.c -- batches that are postponed, taken back, or applied in part. */
+#include "base/limits.h"
 #include "lib/unit_text.h"
 #include "replica/batch_requeue.h"
 #include "wire/entry_payload.h"
@@ -88,6 +89,24 @@ UNIT_TEST(replica_batch_requeue, a_postponed_client_goes_last_and_keeps_its_orde
         batches_postpone(&batches, &owners[0], cases[i].own_ms);
         EXPECT_TEXT(drain(&batches), cases[i].after);
     }
+}
+
+UNIT_TEST(replica_batch_requeue, a_moved_command_may_fill_its_new_batch)
+{
+    static const uint8_t value[LIMIT_ENTRY_BYTES_SOFT];
+    const struct slice large = slice_of(value, sizeof(value));
+    struct batches batches;
+    fill(&batches, "b1");
+    (void)batches_add(&batches, &(struct waiter){.client = &owners[0]},
+                      &(struct given_command){.arguments_count = 1, .arguments = &large});
+    batches_postpone(&batches, &owners[0], 0);
+    struct batch *moved = batches_next_unsent(&batches, batches_first_unsent(&batches));
+    CU_ASSERT_PTR_NOT_NULL_FATAL(moved);
+    CU_ASSERT_TRUE(moved->is_postponed);
+    CU_ASSERT_PTR_EQUAL(moved->waiters[0].client, &owners[0]);
+    moved->waiters[0].client = NULL;
+    batches_remove(&batches, moved);
+    EXPECT_TEXT(drain(&batches), "b1");
 }
 
 UNIT_TEST(replica_batch_requeue, waits_add_up_and_no_client_moves_nothing)

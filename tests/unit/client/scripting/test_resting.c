@@ -1,6 +1,7 @@
 /* test_resting.c -- scripts that take longer than a turn: what happens between their slices. */
 #include <string.h>
 
+#include "client/session_internal.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "sim/lab_client.h"
@@ -120,6 +121,23 @@ UNIT_TEST(resting, a_request_is_given_up_in_time_behind_many_scripts)
     const char *reply = lab_client_hear(&other, TIMEOUT_MS + SOME_SCRIPTS_MS);
     CU_ASSERT_NSTRING_EQUAL(reply, "-UNKNOWN ", strlen("-UNKNOWN "));
     CU_ASSERT(behind->replica->applied_index < SCRIPTS);
+    close_three();
+}
+
+/* Otherwise its timeout would begin only after the script. */
+UNIT_TEST(resting, a_write_after_a_blocking_command_is_sent_again_meanwhile)
+{
+    struct lab_node *node = open_three();
+    lab_client_say(&other, "DEL l");
+    lab_client_say(&other, "BLPOP l 0.05");
+    lab_client_say(&other, "INCR n");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, 30), ":0\r\n");
+    eval("EVAL", "for i = 1, 400 do redis.call('INCR', 'k') end");
+    lab_run_for(&lab, 100);
+    CU_ASSERT_TRUE(replica_is_paused(node->replica));
+    CU_ASSERT_TRUE(replica_holds_write_of(node->replica, other.session->id));
+    lab_run_for(&lab, 2000);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, 1), "*-1\r\n:1\r\n");
     close_three();
 }
 
