@@ -28,16 +28,39 @@ void bytes_put_u64(struct buf *buf, uint64_t value)
     buf_commit(buf, 8);
 }
 
-void bytes_put_varint(struct buf *buf, uint64_t value)
+/* Returns its size. */
+static size_t set_varint(uint8_t *at, uint64_t value)
 {
-    uint8_t *at = buf_reserve(buf, VARINT_BYTES_MAX);
     size_t size = 0;
     while (value >= 0x80) {
         at[size++] = (uint8_t)(value | 0x80);
         value >>= 7;
     }
     at[size++] = (uint8_t)value;
-    buf_commit(buf, size);
+    return size;
+}
+
+void bytes_put_varint(struct buf *buf, uint64_t value)
+{
+    buf_commit(buf, set_varint(buf_reserve(buf, VARINT_BYTES_MAX), value));
+}
+
+void bytes_put_slices(struct buf *buf, const struct slice *slices, size_t count)
+{
+    size_t size_max = count * VARINT_BYTES_MAX;
+    for (size_t i = 0; i < count; i++) {
+        size_max += slices[i].size;
+    }
+    uint8_t *const begin = buf_reserve(buf, size_max);
+    uint8_t *at = begin;
+    for (size_t i = 0; i < count; i++) {
+        at += set_varint(at, slices[i].size);
+        if (slices[i].size > 0) {
+            memcpy(at, slices[i].bytes, slices[i].size);
+        }
+        at += slices[i].size;
+    }
+    buf_commit(buf, (size_t)(at - begin));
 }
 
 void bytes_put_slice(struct buf *buf, struct slice slice)
@@ -59,15 +82,6 @@ void bytes_set_u64(uint8_t *at, uint64_t value)
 {
     bytes_set_u32(at, (uint32_t)value);
     bytes_set_u32(at + 4, (uint32_t)(value >> 32));
-}
-
-uint32_t bytes_read_u32(const uint8_t *at)
-{
-    uint32_t value = 0;
-    for (int i = 0; i < 4; i++) {
-        value |= (uint32_t)at[i] << (8 * i);
-    }
-    return value;
 }
 
 void bytes_set_u64_big_endian(uint8_t *at, uint64_t value)

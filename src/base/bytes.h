@@ -22,12 +22,19 @@ void bytes_put_varint(struct buf *buf, uint64_t value);
 /* Appends a varint length and the bytes. */
 void bytes_put_slice(struct buf *buf, struct slice slice);
 
+/* The same for several slices, with one reservation. */
+void bytes_put_slices(struct buf *buf, const struct slice *slices, size_t count);
+
 /* Writes a number at a place of at least 4 or 8 bytes. */
 void bytes_set_u32(uint8_t *at, uint32_t value);
 void bytes_set_u64(uint8_t *at, uint64_t value);
-uint32_t bytes_read_u32(const uint8_t *at);
 
-/* Written out, it becomes one load. */
+/* Written out, each becomes one load. */
+static inline uint32_t bytes_read_u32(const uint8_t *at)
+{
+    return (uint32_t)at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
+}
+
 static inline uint64_t bytes_read_u64(const uint8_t *at)
 {
     return (uint64_t)at[0] | (uint64_t)at[1] << 8 | (uint64_t)at[2] << 16 | (uint64_t)at[3] << 24 |

@@ -1,7 +1,6 @@
 /* mem.c -- allocation that cannot fail. */
 #include "base/mem.h"
 
-#include <malloc.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -119,10 +118,4 @@ void mem_populate(void *memory, size_t size)
 void mem_unmap(void *memory, size_t size)
 {
     (void)munmap(memory, size);
-}
-
-size_t mem_usable_size(const void *memory)
-{
-    /* glibc and jemalloc both only read; the cast is for their old prototype. */
-    return malloc_usable_size((void *)(uintptr_t)memory);
 }

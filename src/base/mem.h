@@ -52,7 +52,12 @@ static inline void mem_prefetch(const void *memory)
     __asm__ volatile("");
 }
 
-/* The size the allocator really set aside for memory, in bytes; 0 for NULL. */
-size_t mem_usable_size(const void *memory);
+/* The bytes that mem_alloc takes for a size, with glibc's header and rounding; 0 for none. It is
+ * calculated, because what the allocator reports depends on earlier allocations. */
+static inline size_t mem_heap_bytes(size_t size)
+{
+    enum { HEADER_BYTES = 8, UNIT_BYTES = 16 };
+    return size == 0 ? 0 : (size + HEADER_BYTES + UNIT_BYTES - 1) / UNIT_BYTES * UNIT_BYTES;
+}
 
 #endif

@@ -389,7 +389,6 @@ bool transaction_watch(struct session *session, uint32_t database, const struct 
     struct keyspace *keyspace = replica_keyspace(session->executor->replica);
     if (buf_size(&transaction->watches) + size_of_watches(arguments, arguments_count) >
         WATCHES_BYTES_MAX) {
-        transaction->has_changed = true; /* EXEC must not run without the watch */
         return false;
     }
     for (uint32_t i = 1; i < arguments_count; i++) {

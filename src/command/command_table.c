@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/bytes.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 
@@ -67,20 +68,24 @@ static struct index_slot index_slots[INDEX_SLOTS];
 static uint32_t subcommands_count[COMMAND_ID_COUNT];
 static uint32_t commands_count;
 
-/* Byte by byte: a word that memcpy has just written in parts takes longer to be read. */
-static inline uint64_t fold_word(const uint8_t *bytes, size_t size, size_t from)
-{
-    uint64_t word = 0;
-    for (size_t i = from; i < size && i < from + sizeof(word); i++) {
-        word |= (uint64_t)bytes[i] << (8 * (i - from));
-    }
-    return word | 0x2020202020202020u;
-}
-
+/* The loads overlap, so that they cover a name of any size without a loop. */
 static inline struct folded_name fold(const uint8_t *bytes, size_t size)
 {
-    return (struct folded_name){
-        {fold_word(bytes, size, 0), fold_word(bytes, size, 8), fold_word(bytes, size, 16)}};
+    struct folded_name name = {{0}};
+    if (size >= sizeof(uint64_t)) {
+        name.words[0] = bytes_read_u64(bytes);
+        name.words[1] = bytes_read_u64(bytes + size - sizeof(uint64_t));
+        name.words[2] = bytes_read_u64(bytes + (size - sizeof(uint64_t)) / 2);
+    } else if (size >= sizeof(uint32_t)) {
+        name.words[0] =
+            bytes_read_u32(bytes) | (uint64_t)bytes_read_u32(bytes + size - sizeof(uint32_t)) << 32;
+    } else {
+        name.words[0] = bytes[0] | (uint64_t)bytes[size / 2] << 8 | (uint64_t)bytes[size - 1] << 16;
+    }
+    for (size_t i = 0; i < NAME_WORDS; i++) {
+        name.words[i] |= 0x2020202020202020u;
+    }
+    return name;
 }
 
 static uint32_t slot_of(const struct folded_name *name)

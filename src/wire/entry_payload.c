@@ -49,9 +49,7 @@ void batch_put_command_with(struct buf *commands, uint32_t database, const struc
     bytes_put_varint(commands, database | (names_user ? BATCH_NAMES_USER : 0) |
                                    (is_numbered ? BATCH_IS_NUMBERED : 0));
     bytes_put_varint(commands, (uint64_t)arguments_count + is_numbered + names_user);
-    for (uint32_t i = 0; i < arguments_count; i++) {
-        bytes_put_slice(commands, arguments[i]);
-    }
+    bytes_put_slices(commands, arguments, arguments_count);
     if (is_numbered) {
         bytes_put_slice(commands, tail->number);
     }

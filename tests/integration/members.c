@@ -328,6 +328,8 @@ void test_kills_in_changes(struct cluster *cluster)
     cluster_start(cluster);
     uint32_t fourth = cluster_add_node(cluster, 0);
     struct writers *writers = writers_start(cluster);
+    /* Nodes reconnect once after bootstrap, and a change that is lost then ends as UNKNOWN. */
+    writers_wait_rounds(writers, 3);
     for (uint32_t i = 0; i < kills; i++) {
         uint32_t node = check_random(&random, 4);
         member_add(cluster, i % 3, fourth);

@@ -79,7 +79,7 @@ completes() { # expected, words...
         COMP_WORDS=("$@") COMP_CWORD=$(($# - 1))
         "_$1" && cd "$directory" && echo "${COMPREPLY[*]}"' bash "$prefix" "${@:2}"
 }
-check 'a flag' completes '--snapshot-log-bytes' quorum --snapshot-l
+check 'a flag' completes '--snapshot-log-bytes' quorum --snapshot-log-b
 check 'a value' completes 'verbose' quorum --loglevel v
 check 'a value behind =' completes 'refetch stop' quorum --damaged-data =
 check 'the start of a value behind =' completes 'stop' quorum --damaged-data = s

@@ -282,6 +282,9 @@ void audit_note(const struct session *session, const struct audit_act *act)
 void audit_note_run(const struct session *session, const struct command_context *run,
                     size_t reply_start, const char *via, uint64_t index)
 {
+    if (audit_events(session->executor) == 0) {
+        return;
+    }
     char denial[ACL_REFUSAL_BYTES];
     struct slice replies = buf_slice(run->reply->out);
     struct audit_act act = {.command = run->command,

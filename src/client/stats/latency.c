@@ -22,7 +22,7 @@ static const char *const event_names[] = {
 static bool is_long(const struct executor *executor, uint64_t us)
 {
     uint64_t threshold_ms = replica_options(executor->replica)->latency_threshold_ms;
-    return replica_has_started(executor->replica) && threshold_ms > 0 && us / 1000 >= threshold_ms;
+    return threshold_ms > 0 && us / 1000 >= threshold_ms && replica_has_started(executor->replica);
 }
 
 static void add_sample(struct executor *executor, enum latency_event event, uint64_t us)
@@ -61,9 +61,11 @@ void latency_note_command(struct executor *executor, const struct command *comma
         bucket++;
     }
     executor->stats.histograms[command->id].buckets[bucket]++;
-    bool is_fast = (command->flags & COMMAND_FLAG_FAST) != 0;
-    executor->latency.commands_us += is_long(executor, us) ? us : 0;
-    add_sample(executor, is_fast ? LATENCY_FAST_COMMAND : LATENCY_COMMAND, us);
+    if (is_long(executor, us)) {
+        bool is_fast = (command->flags & COMMAND_FLAG_FAST) != 0;
+        executor->latency.commands_us += us;
+        add_sample(executor, is_fast ? LATENCY_FAST_COMMAND : LATENCY_COMMAND, us);
+    }
 }
 
 void latency_note_turn(struct executor *executor, uint64_t us, uint64_t writing_us)

@@ -17,9 +17,12 @@ static bool read_flags(struct keyspace *keyspace, const struct command *command,
         !script_store_find(keyspace, subject, &text)) {
         return false;
     }
+    if (!script_run_has_flags(text)) {
+        return false;
+    }
     struct buf errors = {0};
     struct reply nowhere = {.out = &errors, .protocol = REPLY_RESP2};
-    bool is_read = script_run_has_flags(text) && script_read_flags(text, flags, &nowhere);
+    bool is_read = script_read_flags(text, flags, &nowhere);
     buf_deinit(&errors);
     return is_read;
 }

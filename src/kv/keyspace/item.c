@@ -206,8 +206,9 @@ uint8_t *item_bytes(struct item *item)
 size_t item_memory(const struct item *item)
 {
     const struct container *container = item_container(item);
-    return cell_size(item_size(item)) +
-           (container != NULL ? container->bytes : mem_usable_size(item_box(item)));
+    const struct item_box *box = item_box(item);
+    return cell_size(item_size(item)) + (container != NULL ? container->bytes : 0) +
+           (box != NULL ? mem_heap_bytes(sizeof(*box) + box->capacity) : 0);
 }
 
 /* The pointer that is the item's word. */

@@ -72,13 +72,19 @@ struct stream_part *stream_find_named(const struct stream *stream, uint64_t numb
     return part != NULL && part->number == number ? part : NULL;
 }
 
+static size_t named_bytes(enum stream_part_kind kind, size_t name_size)
+{
+    return mem_heap_bytes(name_size + (kind == STREAM_PART_GROUP ? sizeof(struct stream_group)
+                                                                 : sizeof(struct stream_consumer)));
+}
+
 static void add_named(struct stream *stream, enum stream_part_kind kind, struct stream_part *part,
-                      uint64_t number)
+                      uint64_t number, size_t name_size)
 {
     stream_part_add(stream, kind, part, number);
     pointer_list_insert(&stream->named, place_of_number(stream, part->number), part,
                         &stream->container.bytes);
-    stream->container.bytes += mem_usable_size(part);
+    stream->container.bytes += named_bytes(kind, name_size);
     stream->container.count++;
 }
 
@@ -88,7 +94,7 @@ static void drop_named(struct stream *stream, struct stream_part *part, uint32_t
     stream->container.text_bytes -= name_size;
     pointer_list_remove(&stream->named, place_of_number(stream, part->number));
     stream_part_remove(stream, part);
-    stream->container.bytes -= mem_usable_size(part);
+    stream->container.bytes -= named_bytes(stream_part_kind(part->number), name_size);
     stream->container.count--;
     mem_free(part);
 }
@@ -124,7 +130,7 @@ struct stream_group *stream_add_group(struct stream *stream, struct slice name, 
     memcpy(group->name, name.bytes, name.size);
     pointer_list_insert(&stream->groups, place.position, group, &stream->container.bytes);
     stream->container.text_bytes += name.size;
-    add_named(stream, STREAM_PART_GROUP, &group->part, number);
+    add_named(stream, STREAM_PART_GROUP, &group->part, number, name.size);
     return group;
 }
 
@@ -325,7 +331,7 @@ struct stream_consumer *stream_add_consumer(struct stream_group *group, struct s
     memcpy(consumer->name, name.bytes, name.size);
     pointer_list_insert(&group->consumers, place.position, consumer, &stream->container.bytes);
     stream->container.text_bytes += name.size;
-    add_named(stream, STREAM_PART_CONSUMER, &consumer->part, number);
+    add_named(stream, STREAM_PART_CONSUMER, &consumer->part, number, name.size);
     return consumer;
 }
 

@@ -98,6 +98,11 @@ static void touch(const struct id_table *table, struct id_chunk *chunk)
     }
 }
 
+static size_t records_bytes(const struct id_table *table, const struct id_chunk *chunk)
+{
+    return mem_heap_bytes((size_t)chunk->capacity * table->record_bytes);
+}
+
 static void reserve(const struct id_table *table, struct id_chunk *chunk, uint32_t count)
 {
     if (count <= chunk->capacity) {
@@ -105,10 +110,10 @@ static void reserve(const struct id_table *table, struct id_chunk *chunk, uint32
     }
     uint32_t capacity = chunk->capacity < CAPACITY_MIN ? CAPACITY_MIN : chunk->capacity * 2;
     capacity = capacity < count ? count : capacity;
-    table->stream->container.bytes -= mem_usable_size(chunk->records);
+    table->stream->container.bytes -= records_bytes(table, chunk);
     chunk->records = mem_realloc(chunk->records, (size_t)capacity * table->record_bytes);
     chunk->capacity = capacity;
-    table->stream->container.bytes += mem_usable_size(chunk->records);
+    table->stream->container.bytes += records_bytes(table, chunk);
 }
 
 /* Puts a chunk of records, one at least, at a place in the table; number as for stream_part_add. */
@@ -116,7 +121,7 @@ static struct id_chunk *add_chunk(struct id_table *table, uint32_t place, const 
                                   uint32_t count, uint64_t number)
 {
     struct id_chunk *chunk = mem_alloc_zeroed(1, sizeof(*chunk));
-    table->stream->container.bytes += mem_usable_size(chunk);
+    table->stream->container.bytes += mem_heap_bytes(sizeof(*chunk));
     chunk->group = table->group;
     chunk->oldest_ms = INT64_MIN;
     reserve(table, chunk, count);
@@ -137,7 +142,7 @@ static void drop_chunk(struct id_table *table, uint32_t place)
     if (table->has_parts) {
         stream_part_remove(table->stream, &chunk->part);
     }
-    table->stream->container.bytes -= mem_usable_size(chunk) + mem_usable_size(chunk->records);
+    table->stream->container.bytes -= mem_heap_bytes(sizeof(*chunk)) + records_bytes(table, chunk);
     mem_free(chunk->records);
     mem_free(chunk);
 }

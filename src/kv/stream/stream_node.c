@@ -45,7 +45,7 @@ void stream_node_free(struct stream_node *node)
 
 uint64_t stream_node_memory(const struct stream_node *node)
 {
-    return mem_usable_size(node) + mem_usable_size(node->bytes.bytes);
+    return mem_heap_bytes(sizeof(*node)) + mem_heap_bytes(node->bytes.capacity);
 }
 
 static uint32_t at_most(uint64_t limit, uint32_t most)
