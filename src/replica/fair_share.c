@@ -72,7 +72,9 @@ void fair_share_requeue(struct replica *replica, uint32_t done_count, const void
     uint64_t sequence = batch->sequence + SEQUENCE_JUMP;
     batches_drop_done(&replica->batches, batch, done_count);
     take_back(replica, sequence);
-    batches_postpone(&replica->batches, client, fair_share_own_ms(replica->share.steps));
+    uint64_t own_ms = fair_share_own_ms(replica->share.steps);
+    batches_postpone(&replica->batches, client, own_ms);
+    replica->share.extended_ms += own_ms;
     replica->share.requeued_index = replica->applied_index + 1;
 }
 

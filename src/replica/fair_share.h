@@ -24,6 +24,7 @@ struct fair_share {
     uint64_t origin;
     uint64_t steps;          /* of that origin's consecutive batches; 0 when an entry begins */
     uint64_t requeued_index; /* the last entry at which this node's own sequence jumped */
+    uint64_t extended_ms;    /* the sum of fair_share_own_ms that postponed clients were given */
 };
 
 /* The time by which a client's own work extends its timeouts: several times what these steps

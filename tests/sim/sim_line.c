@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "command/command.h"
+#include "replica/replica_internal.h"
 #include "replica/service.h"
 
 enum {
@@ -31,6 +32,8 @@ static void check_wait(struct sim_line *line, const struct sim_line_command *com
     limit_ms += command->may_block ? BLOCK_MS_MAX : 0;
     /* A reply that a slow client reads late may also have to wait for a script. */
     limit_ms += line->client.is_slow ? line->sim->request_timeout_ms : 0;
+    /* docs/limits.md: the work of the client's own earlier commands does not count. */
+    limit_ms += command->is_postponed ? node->replica->share.extended_ms - command->extended_ms : 0;
     if (waited_ms > limit_ms) {
         lab_fail(&line->sim->lab, "%s %u on node %u: a command has waited for %" PRIu64 " ms",
                  line->name, line->number, node->number + 1, waited_ms);
@@ -46,6 +49,7 @@ static void on_taken(struct lab_client *client)
             command->is_taken = true;
             command->taken_ms = line->sim->lab.now_ms;
             command->paused_ms = client->node->paused_ms;
+            command->extended_ms = client->node->replica->share.extended_ms;
             return;
         }
     }
@@ -141,11 +145,36 @@ void sim_line_hang_up(struct sim_line *line)
     }
 }
 
+static bool has_postponed(const struct list *batches, const struct session *session)
+{
+    for (struct list *link = batches->next; link != batches; link = link->next) {
+        const struct batch *batch = LIST_MEMBER(link, struct batch, link);
+        for (uint32_t i = 0; batch->is_postponed && i < batch->commands_count; i++) {
+            if (batch->waiters[i].client == session) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void note_postponed(struct sim_line *line)
+{
+    const struct batches *batches = &line->client.node->replica->batches;
+    if (batches->postponed_count > 0 && (has_postponed(&batches->sent, line->client.session) ||
+                                         has_postponed(&batches->queued, line->client.session))) {
+        for (uint32_t i = 0; i < line->commands_count; i++) {
+            line->commands[i].is_postponed |= line->commands[i].is_taken;
+        }
+    }
+}
+
 void sim_line_check_waits(struct sim_line *line)
 {
     if (line->client.session == NULL || line->client.node->is_paused) {
         return;
     }
+    note_postponed(line);
     for (uint32_t i = 0; i < line->commands_count; i++) {
         if (line->commands[i].is_taken) {
             check_wait(line, &line->commands[i]);
