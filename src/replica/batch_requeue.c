@@ -128,3 +128,14 @@ void batches_postpone(struct batches *batches, const void *client, uint64_t own_
         batch = next;
     }
 }
+
+void batches_backdate(struct batches *batches, uint64_t generation, uint64_t opened_ms)
+{
+    batches_close_open(batches);
+    for (struct batch *batch = batches_first_unsent(batches); batch != NULL;
+         batch = batches_next_unsent(batches, batch)) {
+        if (batch->generation > generation) {
+            mark_postponed(batches, batch, opened_ms);
+        }
+    }
+}

@@ -16,4 +16,7 @@ void batches_take_back(struct batches *batches, uint64_t next_sequence);
  * nothing. */
 void batches_postpone(struct batches *batches, const void *client, uint64_t own_ms);
 
+/* Closes the open batch. The timeout of the batches after a generation counts from opened_ms. */
+void batches_backdate(struct batches *batches, uint64_t generation, uint64_t opened_ms);
+
 #endif

@@ -3,6 +3,7 @@
 
 #include "base/level.h"
 #include "base/redis_version.h"
+#include "replica/batch_requeue.h"
 #include "replica/replica_internal.h"
 #include "script/script.h"
 
@@ -32,6 +33,17 @@ uint64_t replica_write_refusal(struct replica *replica, const struct waiter *wai
     const struct slice arguments[] = {SLICE_LITERAL("ECHO"), slice_of_string(error)};
     return replica_write(replica, waiter,
                          &(struct given_command){.arguments_count = 2, .arguments = arguments});
+}
+
+uint64_t replica_begin_late_writes(struct replica *replica)
+{
+    batches_close_open(&replica->batches);
+    return replica->batches.generations;
+}
+
+void replica_end_late_writes(struct replica *replica, uint64_t mark, uint64_t since_ms)
+{
+    batches_backdate(&replica->batches, mark, since_ms);
 }
 
 bool replica_holds_write_of(const struct replica *replica, uint64_t sender)

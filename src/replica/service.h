@@ -40,6 +40,11 @@ uint64_t replica_write_again(struct replica *replica, const struct waiter *waite
 uint64_t replica_write_refusal(struct replica *replica, const struct waiter *waiter,
                                const char *error);
 
+/* The writes between these two calls get batches of their own, whose timeout counts from since_ms.
+ * The first returns the mark for the second. */
+uint64_t replica_begin_late_writes(struct replica *replica);
+void replica_end_late_writes(struct replica *replica, uint64_t mark, uint64_t since_ms);
+
 /* Whether a write of this sender is in a batch, and so may still be applied. */
 bool replica_holds_write_of(const struct replica *replica, uint64_t sender);
 

@@ -202,6 +202,31 @@ static bool send_first(struct session *session, uint32_t *refusals_count)
     return true;
 }
 
+static bool send_held(struct session *session)
+{
+    uint32_t refusals_count = 0; /* they are unanswered too, but remove no cause */
+    while (buf_size(&session->followers.held) > 0 && may_send(session)) {
+        if (!send_first(session, &refusals_count)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Writes that had to wait for earlier ones have used a part of their timeout. */
+static bool send_in_time(struct session *session)
+{
+    struct replica *replica = session->executor->replica;
+    uint64_t since_ms = session->followers.since_ms;
+    if (since_ms >= executor_now_ms(session->executor)) {
+        return send_held(session);
+    }
+    uint64_t mark = replica_begin_late_writes(replica);
+    bool is_sent = send_held(session);
+    replica_end_late_writes(replica, mark, since_ms);
+    return is_sent;
+}
+
 bool followers_send(struct session *session)
 {
     struct followers *followers = &session->followers;
@@ -209,7 +234,12 @@ bool followers_send(struct session *session)
         return true;
     }
     if (!takes_writes(session->executor)) {
+        followers->is_stalled = true;
         return false;
+    }
+    if (followers->is_stalled) { /* as for any stalled command, the timeout begins afterwards */
+        followers->is_stalled = false;
+        followers->since_ms = executor_now_ms(session->executor);
     }
     if (buf_size(&followers->passed_over) > 0) {
         buf_append_slice(&followers->passed_over, buf_slice(&followers->held));
@@ -217,11 +247,8 @@ bool followers_send(struct session *session)
         followers->held = followers->passed_over;
         followers->passed_over = (struct buf){0};
     }
-    uint32_t refusals_count = 0; /* they are unanswered too, but remove no cause */
-    while (buf_size(&followers->held) > 0 && may_send(session)) {
-        if (!send_first(session, &refusals_count)) {
-            return false;
-        }
+    if (!send_in_time(session)) {
+        return false;
     }
     if (buf_size(&followers->held) == 0) {
         buf_deinit(&followers->held);

@@ -36,6 +36,7 @@ struct followers {
     uint32_t reads_count;   /* XREAD BLOCK in the session's queue */
     uint32_t kept_count;    /* writes in the two buffers */
     uint32_t window;        /* no write follows this many tries */
+    bool is_stalled;        /* kept writes wait for the end of a pause, or for room */
     uint64_t since_ms;      /* from when the timeout of the oldest blocking command counts */
     struct buf passed_over; /* writes that came back since the last sending */
     struct buf held;        /* later writes that came back before, and were not sent again yet */

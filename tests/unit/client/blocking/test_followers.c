@@ -200,3 +200,16 @@ UNIT_TEST(client_followers, are_refused_if_too_few_members_are_up_meanwhile)
     EXPECT(1, "GET n", NIL);
     four_close();
 }
+
+/* A write that would be refused waits for the DEL before it, which could free memory. */
+UNIT_TEST(client_followers, that_wait_for_an_earlier_write_get_no_second_timeout)
+{
+    node_states_open_following();
+    SET_OPTION(HOME->replica, request_timeout_ms, 1000);
+    EXPECT_PIPELINE("DEL l; BLPOP l 1; DEL n; INCR n; DEL n; INCR n; PING", ":0\r\n");
+    EXPECT(3, "SET a 1", OK);
+    EXPECT(3, "CONFIG SET maxmemory 1", OK);
+    lab_isolate(HOME);
+    EXPECT_LATER(0, 2200, "*-1\r\n-...\r\n-...\r\n-...\r\n-...\r\n+PONG\r\n");
+    four_close();
+}
