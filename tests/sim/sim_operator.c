@@ -12,6 +12,12 @@ enum {
     ANSWER_SLACK_MS = 250,
 };
 
+/* With the pause that is under way. */
+static uint64_t paused_ms_of(const struct lab_node *node)
+{
+    return node->paused_ms + (node->is_paused ? node->lab->now_ms - node->paused_since_ms : 0);
+}
+
 static uint64_t below(struct sim_operator *oper, uint64_t bound)
 {
     return prng_below(&oper->sim->prng, bound);
@@ -83,7 +89,7 @@ static void say(struct sim_operator *oper)
     const struct lab_node *node = oper->client.node;
     oper->is_waiting = true;
     oper->sent_ms = oper->sim->lab.now_ms;
-    oper->sent_paused_ms = node->paused_ms;
+    oper->sent_paused_ms = paused_ms_of(node);
     oper->was_held = false;
     lab_client_say(&oper->client, oper->words);
 }
@@ -148,11 +154,11 @@ static void check_wait(struct sim_operator *oper)
     bool is_held = oper->client.session != NULL && startup_wait_is_on(oper->client.session);
     if (oper->was_held && !is_held) {
         oper->sent_ms = oper->sim->lab.now_ms;
-        oper->sent_paused_ms = node->paused_ms;
+        oper->sent_paused_ms = paused_ms_of(node);
     }
     oper->was_held = is_held;
     uint64_t waited_ms = oper->sim->lab.now_ms - oper->sent_ms;
-    waited_ms = lab_by_clock_of(node, waited_ms - (node->paused_ms - oper->sent_paused_ms));
+    waited_ms = lab_by_clock_of(node, waited_ms - (paused_ms_of(node) - oper->sent_paused_ms));
     if (!node->is_paused && waited_ms > oper->sim->request_timeout_ms + ANSWER_SLACK_MS) {
         lab_fail(&oper->sim->lab, "%s on node %u has waited for %" PRIu64 " ms", oper->words,
                  node->number + 1, waited_ms);
