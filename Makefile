@@ -26,6 +26,10 @@ ifneq ($(and $(filter release,$(MODE)),$(findstring gcc version,$(shell $(CC) -v
 FLAGS_whole    := -flto -ffat-lto-objects
 LINK_FLAGS     := -fno-lto
 $(BUILD)/quorum: private LINK_FLAGS := -flto=auto -Wno-error
+# gcc clears a struct of 100 bytes with a string instruction, which is slower to start than memset.
+ifneq ($(findstring x86_64,$(shell $(CC) -dumpmachine)),)
+FLAGS_whole    += -mmemset-strategy=libcall:-1:noalign -mmemcpy-strategy=libcall:-1:noalign
+endif
 endif
 
 FLAGS_release  := -O2 $(FLAGS_whole)

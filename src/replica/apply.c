@@ -33,8 +33,9 @@ struct outcome {
 };
 
 /* waiter: NULL when the command is not from a client of this node. */
-static struct outcome apply_command(struct replica *replica, const struct command *command,
-                                    const struct waiter *waiter, struct prng *prng)
+static inline __attribute__((always_inline)) struct outcome
+apply_command(struct replica *replica, const struct command *command, const struct waiter *waiter,
+              struct prng *prng)
 {
     if (replica->work.is_ending) { /* the state is of no use any more */
         if (waiter != NULL) {

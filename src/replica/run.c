@@ -101,7 +101,9 @@ static void run_again_locally(struct replica *replica, struct applied_command *c
     run->repeats_error = read.repeats_error;
 }
 
-static void run_handler(struct replica *replica, struct applied_command *command)
+/* Inlined, because the calls of a script nest deeper than a processor predicts returns. */
+static inline __attribute__((always_inline)) void run_handler(struct replica *replica,
+                                                              struct applied_command *command)
 {
     struct command_context *run = &command->run;
     size_t before = buf_size(run->reply->out);
