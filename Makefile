@@ -26,6 +26,10 @@ ifneq ($(and $(filter release,$(MODE)),$(findstring gcc version,$(shell $(CC) -v
 FLAGS_whole    := -flto -ffat-lto-objects
 LINK_FLAGS     := -fno-lto
 $(BUILD)/quorum: private LINK_FLAGS := -flto=auto -Wno-error
+# A command passes through dozens of small functions. Inlining more of them saves a twentieth.
+FLAGS_inlining := -fno-plt --param max-inline-insns-auto=40 --param max-inline-insns-single=150 \
+                  --param inline-unit-growth=80
+$(foreach layer,$(PURE) net,$(BUILD)/src/$(layer)/%.o): CFLAGS += $(if $(FLAGS_whole),$(FLAGS_inlining))
 # gcc clears a struct of 100 bytes with a string instruction, which is slower to start than memset.
 ifneq ($(findstring x86_64,$(shell $(CC) -dumpmachine)),)
 FLAGS_whole    += -mmemset-strategy=libcall:-1:noalign -mmemcpy-strategy=libcall:-1:noalign
@@ -34,8 +38,8 @@ endif
 
 FLAGS_release  := -O2 $(FLAGS_whole)
 FLAGS_debug    := -O0 -DQUORUM_DEBUG
-FLAGS_sim      := -O2 -DQUORUM_DEBUG
-FLAGS_asan     := -O1 -DQUORUM_DEBUG -DQUORUM_ASAN -fsanitize=address,undefined \
+FLAGS_sim      := -O2 -g1 -DQUORUM_DEBUG
+FLAGS_asan     := -O1 -g1 -DQUORUM_DEBUG -DQUORUM_ASAN -fsanitize=address,undefined \
                   -fno-sanitize-recover=all
 FLAGS_tsan     := -O1 -g1 -DQUORUM_DEBUG -fsanitize=thread
 FLAGS_coverage := -O0 -DQUORUM_DEBUG --coverage
@@ -126,7 +130,7 @@ $(BUILD)/src/net/http/http_console.o: CFLAGS += -fno-lto
 $(BUILD)/src/net/http/http_openapi.o: src/net/http/openapi.json
 $(BUILD)/src/net/http/http_openapi.o: CFLAGS += -fno-lto
 
-cluster: all                             ## run three local nodes in the foreground; Ctrl-C stops them
+cluster: all                             ## run three local nodes until Ctrl-C; SHARDS=3 runs three shards of them
 	@conf/local-cluster.sh bin/quorum
 demo: all                                ## start three nodes, write, kill the leader, read again, and stop
 	@deps/install.sh build demo

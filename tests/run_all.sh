@@ -14,6 +14,8 @@ root=${BUILD_ROOT:-build}
 logs=$root/test-logs
 make=(make --no-print-directory "-j$(nproc)")
 selected=("$@")
+# A stage that hangs fails after this time, and the others still run.
+stage_seconds=900
 
 passed=0
 failed=0
@@ -47,11 +49,14 @@ run_stage() { # name, command...
     local log started=$SECONDS status=0 line remark=''
     log=$(log_of "$1")
     shift
-    "$@" >"$log" 2>&1 </dev/null || status=$?
+    timeout --foreground --kill-after=10 "$stage_seconds" "$@" >"$log" 2>&1 </dev/null || status=$?
     line=$(grep -E '^[0-9]+ passed, [0-9]+ failed(, [0-9]+ skipped)?$' "$log" | tail -n 1)
     local counts=(0 0 0)
     read -ra counts <<<"$(tr -c '0-9\n' ' ' <<<"$line") 0"
-    if [ -z "$line" ]; then
+    if [ $((SECONDS - started)) -ge "$stage_seconds" ] && [ "$status" -ne 0 ]; then
+        counts=(0 1 0)
+        remark="stopped after $stage_seconds s"
+    elif [ -z "$line" ]; then
         counts=(0 1 0)
         remark="no counts, exit status $status"
     elif [ "$status" -ne 0 ] && [ "${counts[1]}" -eq 0 ]; then
@@ -197,7 +202,7 @@ if is_selected lint; then
     deps/install.sh lint && deps/install.sh lint-c
     idle=(chrt --idle 0)
     "${idle[@]}" true 2>/dev/null || idle=(nice -n 19)
-    exec {lint_done}< <(run_stage lint "${idle[@]}" tests/tidy/lint.py)
+    exec {lint_done}< <(stage_seconds=3600 run_stage lint "${idle[@]}" tests/tidy/lint.py)
 fi
 stage version tests/version/run.sh
 threaded_stages
@@ -207,8 +212,11 @@ make_beside "sim storage" release "$root/release/sim-storage" \
     sim-storage SEEDS=250 EXHAUSTIVE=71 SIM_FLAGS=--floors
 together
 stage sim "${make[@]}" "BUILD=$root/release" sim SEED=1 SEEDS=2000 "JOBS=$(nproc)"
+stage "sim (shards)" "${make[@]}" "BUILD=$root/release" sim-shards SEED=1 SEEDS=300 "JOBS=$(nproc)"
 stage "sim (leases)" "${make[@]}" "BUILD=$root/release" sim CLOCKS=wild SEED=1 SEEDS=100
 stage "sim (asan)" "${make[@]}" MODE=asan "BUILD=$root/asan" sim SEED=1 SEEDS=300 "JOBS=$(nproc)"
+stage "sim (shards, asan)" "${make[@]}" MODE=asan "BUILD=$root/asan" sim-shards SEED=1 SEEDS=30 \
+    "JOBS=$(nproc)"
 # All of them take an hour ('make mutants'); what is built by now notices a few.
 stage "mutants (sample)" tests/mutants/run.py --sample 4 --mode asan
 for part in 1/2 2/2; do # they wait most of the time
@@ -219,6 +227,8 @@ make_beside compose release "$root/release/quorum" test-compose
 make_beside metrics release metrics-programs test-metrics
 make_beside kubernetes release "$root/release/quorum" test-kubernetes
 make_beside console release "$root/release/quorum" test-console
+make_beside "console of shards" release "$root/release/quorum" test-console-shards
+make_beside "backup of shards" release "$root/release/wall_clock_preload.so" test-backup-shards
 make_beside proxies release "$root/release/quorum" test-proxies
 make_beside contract release "$root/release/quorum" test-contract
 make_beside upgrade release upgrade-programs test-upgrade
@@ -240,12 +250,17 @@ beside reload tests/reload/run.sh "$root/release"
 beside careless tests/careless/run.py "$root/release"
 beside files tests/files/run.py "$root/release"
 beside "import of files" tests/import/files.py "$root/release"
+beside "memory estimates" tests/estimates/run.py "$root/release"
+beside "quorumctl rebalance" tests/shards/control.py "$root/release"
 beside openapi tests/openapi/run.py "$root/release"
+beside "cluster clients" redis-tests/shards/clients.py "$root/release"
 beside users tests/users/run.py "$root/release"
 beside "audit log" tests/audit/run.sh "$root/release"
 beside "export and import" tests/export/run.sh "$root/release"
 beside "live import" tests/import_live/run.py "$root/release"
 beside "live import (random)" tests/import_live/search.py "$root/release" 1 3
+beside "shard definitions" tests/shards/definitions.py "$root/release"
+beside "import into shards" tests/shards/import.py "$root/release"
 beside "tls clients" tests/tls/run.sh "$root/release"
 beside "tls hardened" tests/tls/hardened.sh "$root/release"
 beside "tls beside plain" tests/tls/beside.sh "$root/release"

@@ -1,11 +1,11 @@
 # tests.mk -- everything about tests, searches, benchmarks and checks; the root Makefile includes it.
 
 .PHONY: check test unit integration-programs test-integration test-redis test-redis-suite test-programs \
-        test-finding test-links test-moving side-by-side test-package test-console test-compose \
+        test-finding test-links test-moving side-by-side test-package test-console test-compose test-cgroup \
         upgrade-programs test-upgrade test-contract test-hardened \
-        contract-list test-arm64 test-kubernetes metrics-programs test-metrics sim sim-storage mutants chaos fuzz \
+        contract-list test-arm64 test-kubernetes metrics-programs test-metrics sim sim-shards sim-storage mutants chaos fuzz \
         fuzz-targets fuzz-replay coverage bench bench-quick bench-growth bench-snapshots tidy check-format \
-        mutants-sample lint format quarantine-programs test-quarantine test-careless
+        bench-release mutants-sample lint format quarantine-programs test-quarantine test-careless
 
 check:                                   ## run the most useful tests, in about two minutes once built
 	@deps/install.sh build check
@@ -19,15 +19,18 @@ test:                                    ## run every test that CI runs
 UNIT_DIRS     := $(notdir $(wildcard tests/unit/*))
 LAYERS_linear := base
 # What the tests of a directory need besides: a cluster of nodes in one thread, with clients.
-WITH_replica  := $(wildcard tests/sim/lab*.c) tests/sim/sim_client.c
+WITH_replica  := $(wildcard tests/sim/lab*.c) tests/sim/sim_client.c tests/sim/sim_route.c
 WITH_client   := $(WITH_replica) $(wildcard tests/unit/replica/*_lab.c) tests/unit/replica/three_nodes.c
 WITH_cli      := $(addprefix tests/unit/storage/,fixture.c call_faults.c state/state_fixture.c)
+WITH_command  := tests/unit/kv/keyspace/snapshot_store.c
 LDLIBS_manual := $(LDLIBS_cli)
 UNIT_replica  := $(LAYERS_client)
 $(BUILD)/unit-%: $$(call objects,$$(call sources,tests/unit/$$*) $$(wildcard tests/lib/unit*.c) \
                    $$(filter-out tests/$$*/main.c,$$(wildcard tests/$$*/*.c)) $$(WITH_$$*)) \
                  $$(call archives,$$(or $$(UNIT_$$*),$$(LAYERS_$$*)))
 	$(call link,$(LDLIBS) $(LDLIBS_$*) -lcunit)
+# Most unit tests take longer to compile than to run.
+$(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter asan tsan,$(MODE)),-O0)
 unit: $(UNIT_DIRS:%=unit-%)              ## run all unit tests
 unit-%: $(BUILD)/unit-%                  ## run the unit tests of src/DIR; TESTS="SUITE SUITE.NAME" selects some
 	$< $(TESTS)
@@ -53,6 +56,8 @@ sim:                                     ## simulate clusters under faults: SEED
 	    $(dir $(BUILD))$(SIM_MODE)/simulator
 	@SEED=$(SEED) SEEDS=$(SEEDS) JOBS=$(JOBS) HISTORY=$(HISTORY) CLOCKS=$(CLOCKS) \
 	    $(dir $(BUILD))$(SIM_MODE)/simulator
+sim-shards:                              ## the same with several shards and constant moves of slots
+	@WITH_SHARDS=1 $(MAKE) --no-print-directory sim
 
 # The storage code on a simulated disk: its own file calls and waits are wrapped by the linker.
 comma := ,
@@ -79,6 +84,7 @@ mutants-sample: build/deps.stamp         ## check that the tests notice random c
 FUZZ_TARGETS   := $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
 FUZZ_DRIVER    := $(if $(filter fuzz,$(MODE)),,tests/fuzz/replay.c)
 WITH_fuzz_exec := $(wildcard tests/sim/lab*.c)
+WITH_fuzz_shard := $(WITH_fuzz_exec)
 WITH_fuzz_raft := $(addprefix tests/unit/raft/,cluster.c cluster_disk.c oracle.c)
 TARGET         ?= resp
 SECONDS        ?= 60
@@ -153,6 +159,14 @@ test-redis-suite: $(BUILD)/quorum        ## run Redis's own test suite: TARGETS=
 	PATH="$$(redis-tests/reference.sh build/redis-reference)" \
 	    redis-tests/suite/suite.py $(BUILD) build/redis-suite $(if $(TARGETS),--targets $(TARGETS)) \
 	    $(if $(UNITS),--units $(UNITS)) $(if $(INSIDE),--debug) $(if $(OWN),--own)
+.PHONY: test-redis-cluster test-cluster-clients
+test-redis-cluster: $(BUILD)/quorum      ## run Redis's own cluster tests against shards: UNITS="00 25"
+	@deps/install.sh build test suite
+	redis-tests/suite/fetch.sh build/redis-suite
+	redis-tests/suite/cluster.py $(BUILD) build/redis-suite $(UNITS)
+test-cluster-clients: $(BUILD)/quorum    ## run cluster clients against three shards; LONG=1 adds constant moves and kills
+	@deps/install.sh build test
+	redis-tests/shards/clients.py $(BUILD) $(if $(LONG),--long)
 $(BUILD)/rolling: $(call objects,tests/upgrade/rolling.c $(filter-out %/main.c tests/chaos/faults% \
                     tests/chaos/wires.c,$(wildcard tests/chaos/*.c)) $(CHECKER) $(HARNESS) \
                     tests/integration/writers.c) $(call archives,base) | $(PRELOADED)
@@ -167,11 +181,21 @@ test-contract: $(BUILD)/quorum $(BUILD)/quorumctl    ## check that everything th
 	tests/contract/contract.py check $(BUILD)
 test-console: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the web console in a browser; PICTURES=all saves every screenshot
 	PICTURES=$(PICTURES) tests/console/console.py $(BUILD) build/console
+.PHONY: test-shards-control
+test-shards-control: $(BUILD)/quorum $(BUILD)/quorumctl    ## test quorumctl rebalance and shard with real nodes
+	tests/shards/control.py $(BUILD)
+
+.PHONY: test-console-shards
+test-console-shards: $(BUILD)/quorum     ## test the web console of a sharded cluster
+	tests/console/shards.py $(BUILD) build/console
 .PHONY: test-proxies
 test-proxies: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the HTTP API and the console behind nginx
 	tests/console/proxies.py $(BUILD) build/nginx
 test-moving: $(BUILD)/quorum $(BUILD)/quorumctl    ## test Redis replicas, and a migration from Redis and back: KEYS=12000
 	tests/export/run.sh $(BUILD)
+.PHONY: test-estimates
+test-estimates: $(BUILD)/quorum $(BUILD)/quorumctl    ## compare MEMORY USAGE and the import's estimate with used_memory: SIZES="1 20 5000"
+	tests/estimates/run.py $(BUILD)
 .PHONY: test-import-live import-search
 test-import-live: $(BUILD)/quorum $(BUILD)/quorumctl    ## test imports from a running Redis: cut-over, Sentinel, redirects
 	tests/import_live/run.py $(BUILD)
@@ -184,6 +208,23 @@ test-hardened: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the documented proc
 	tests/tls/hardened.sh $(BUILD)
 test-kubernetes: $(BUILD)/quorum         ## check the Kubernetes manifests, and run their pods as containers
 	tests/kubernetes/run.sh $(BUILD)
+.PHONY: test-helm test-compose-shards test-upgrade-shards
+test-helm: $(BUILD)/quorum               ## check the Helm chart, and run its pods as containers; builds Helm unless HELM=path
+	@deps/install.sh build test
+	tests/kubernetes/helm.sh $(BUILD)
+test-compose-shards: $(BUILD)/quorumctl  ## test conf/compose-shards.yml, if a container engine is available
+	tests/compose/shards.sh $(BUILD)
+.PHONY: test-import-shards
+test-import-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## test imports into shards, and from a whole Redis Cluster
+	tests/shards/import.py $(BUILD)
+test-upgrade-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## upgrade 0.2.0, grow to three shards and shrink again, under load
+	tests/shards/upgrade.py $(BUILD)
+.PHONY: test-shard-definitions
+test-shard-definitions: $(BUILD)/quorum  ## check that shards share users, functions, scripts and options
+	tests/shards/definitions.py $(BUILD)
+.PHONY: test-backup-shards
+test-backup-shards: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test backups, restores and recovery of shards
+	tests/shards/backup.py $(BUILD)
 contract-list:                           ## regenerate the list of what a release offered: RELEASE=85071259
 	sources=$$(tests/lib/released.sh $(or $(RELEASE),85071259)) && \
 	    version=$$(sed -n 's/^#define QUORUM_VERSION "\(.*\)"$$/\1/p' "$$sources/src/base/version.h") && \
@@ -196,13 +237,19 @@ test-arm64: $(BUILD)/quorum              ## run an arm64 node under qemu with am
 	COUNT=$$(($(or $(COMMANDS),20000) / 4)) SEED=$(or $(SEED),1) tests/arm64/run.sh $(BUILD) build/arm64
 test-compose:                            ## test docker-compose.yml, if a container engine is available
 	tests/compose/run.sh
+test-cgroup: $(BUILD)/quorum $(BUILD)/quorumctl    ## run nodes in Docker at 70 % of a memory limit: LIMIT=512 (MB)
+	@deps/install.sh build test
+	tests/bench/peaks.py $(BUILD)/quorum --limit $(or $(LIMIT),512)
 
 # Campaigns of faults, judged by the checker; and the checker by itself, for histories in files.
-$(BUILD)/chaos: $(call objects,$(wildcard tests/chaos/*.c) $(CHECKER) $(HARNESS) \
+$(BUILD)/chaos: $(call objects,$(wildcard tests/chaos/*.c tests/chaos/shards/*.c) $(CHECKER) $(HARNESS) \
                   tests/integration/membership.c) $(call archives,base) | $(PRELOADED)
 	$(call link,-lhiredis -lsqlite3 -ljansson -lpthread -lm)
 chaos: $(BUILD)/quorum $(BUILD)/chaos    ## inject faults into real nodes and check linearizability: RUNS=1 SECONDS=20 SEED=n
 	$(BUILD)/chaos $(BUILD)/quorum
+.PHONY: chaos-shards
+chaos-shards: $(BUILD)/quorum $(BUILD)/chaos    ## the same with three shards whose slots move all the time: RUNS=1 SECONDS=12 SEED=n
+	$(BUILD)/chaos $(BUILD)/quorum --shards
 $(BUILD)/linear: $(call objects,$(wildcard tests/linear/*.c)) $(call archives,base)
 	$(call link,-lm)
 
@@ -217,7 +264,7 @@ $(BUILD)/bare-http: $(BUILD)/tests/bench/bare_http.o
 	$(call link,-levent_core -levent_extra)
 $(BUILD)/bare-majority: $(BUILD)/tests/bench/bare_majority.o
 	$(call link,)
-BENCHED := $(addprefix $(BUILD)/,quorum bench bare-http bare-majority delay-proxy)
+BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bare-http bare-majority delay-proxy)
 bench: $(BENCHED)    ## benchmark against Redis and etcd (40 minutes)
 	@deps/install.sh build test bench
 	@tests/bench/run.py $(BUILD) build/bench
@@ -227,6 +274,9 @@ bench-quick: $(BENCHED)    ## run only the main benchmarks (under 3 minutes)
 bench-growth: $(BUILD)/quorum $(BUILD)/bench    ## measure a command's cost as nodes, keys and values grow
 	@deps/install.sh build test
 	@tests/bench/growth.py $(BUILD) build/bench
+bench-release: $(BUILD)/quorum    ## check that the memory of removed data returns to the system
+	@deps/install.sh build test
+	@cd build && ../tests/bench/release.py $(abspath $(BUILD)/quorum)
 bench-snapshots: $(BUILD)/quorum $(BUILD)/bench    ## measure the cost of snapshots and membership changes
 	$(BUILD)/bench snapshots $(BUILD)/quorum
 

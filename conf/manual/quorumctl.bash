@@ -18,6 +18,10 @@ _quorumctl() {
         [[ ${COMPREPLY[*]} == *= ]] && compopt -o nospace
         return
     fi
+    if [ "$COMP_CWORD" -eq 2 ] && [ "${COMP_WORDS[1]}" = shard ]; then
+        mapfile -t COMPREPLY < <(compgen -W 'drain move remove' -- "$current")
+        return
+    fi
     compopt -o filenames && mapfile -t COMPREPLY < <(compgen -f -- "$current")
 }
 complete -F _quorumctl quorumctl

@@ -1,5 +1,6 @@
 # alerts.yml -- Prometheus alert rules for Quorum. The scrape job must be named quorum, and each
-# cluster needs a label that distinguishes it from the others (see prometheus.yml).
+# cluster needs a label that distinguishes it from the others (see prometheus.yml). In a sharded
+# cluster each node also needs the label shard, so that majorities are judged for each shard.
 groups:
   - name: quorum
     rules:
@@ -174,6 +175,77 @@ groups:
           description: >-
             At maxclients, new connections are refused. CLIENT LIST shows the clients. Set the
             timeout option to close idle connections, or raise maxclients.
+
+      # ---- Shards ----
+      - alert: QuorumShardUnreachable
+        expr: min by (job, cluster, peer_shard) (quorum_shard_reachable) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Nodes of other shards hear nothing from shard {{ $labels.peer_shard }}.'
+          description: >-
+            Run quorumctl shards. If that shard has no leader, restart its nodes. Otherwise check
+            for a firewall between the Raft ports of the shards.
+      - alert: QuorumSlotsFrozen
+        expr: max without (instance) (quorum_shard_slots_frozen) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Shard {{ $labels.shard }} cannot finish handing over {{ $value }} slots.'
+          description: >-
+            Commands for these slots fail until the source and the target of the move both have a
+            leader and reach each other. quorumctl shards names them. The move then ends by itself.
+      - alert: QuorumMovesRollBack
+        expr: >-
+          max without (instance) (sum without (outcome) (
+            increase(quorum_shard_moves_total{outcome!~"done|cancelled"}[30m]))) > 2.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Moves from or to shard {{ $labels.shard }} keep being rolled back.'
+          description: >-
+            No data is lost, but the slots stay where they are. QUORUM SHARDS and the nodes' logs
+            give the cause and the remedy for each move.
+      - alert: QuorumShardCannotJoin
+        expr: quorum_shard_joining == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Node {{ $labels.instance }} has not joined the cluster that shard-of names.'
+          description: >-
+            shard_join_problem in INFO gives the cause. If it is empty, check that shard-of is the
+            Raft address of a running node, and that both have the same secret and TLS options.
+      - alert: QuorumShardsUneven
+        expr: >-
+          max by (job, cluster, shard) (
+            quorum_shard_memory_bytes > 0.5 * (quorum_shard_memory_limit_bytes > 0))
+          > on (job, cluster) group_left 2 * min by (job, cluster) (quorum_shard_memory_bytes)
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Shard {{ $labels.shard }} is over half full, and has more than twice the data of the
+            smallest shard.
+          description: >-
+            Run quorumctl rebalance. If that does not help, look for a very large key or hash tag,
+            because a slot cannot be split.
+      - alert: QuorumShardLabelWrong
+        expr: >-
+          max without (instance) (quorum_shard_number)
+          != min without (instance) (quorum_shard_number)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Nodes of different shards have the same labels in Prometheus.'
+          description: >-
+            Give each target the label shard, as in the example prometheus.yml. Without it,
+            QuorumInsufficientMembers can miss a shard that has lost its majority.
 
       # ---- Maintenance ----
       - alert: QuorumLevelHeldBack

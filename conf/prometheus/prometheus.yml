@@ -17,3 +17,8 @@ scrape_configs:
       - targets: ['10.0.0.1:8001', '10.0.0.2:8001', '10.0.0.3:8001']
         labels:
           cluster: main # each cluster needs a unique name
+      # In a sharded cluster, list each shard by itself, with its number as the label shard.
+      # - targets: ['10.0.1.1:8001', '10.0.1.2:8001', '10.0.1.3:8001']
+      #   labels: {cluster: large, shard: '0'}
+      # - targets: ['10.0.2.1:8001', '10.0.2.2:8001', '10.0.2.3:8001']
+      #   labels: {cluster: large, shard: '1'}

@@ -1,8 +1,8 @@
 #!/usr/bin/env php
 <?php
-/* find_php.php -- php-redis looks for the leader: find_php.php sentinel STOP PORT...
+/* find_php.php -- php-redis looks for the leader: find_php.php sentinel|cluster STOP PORT...
  *
- * Writes values until the file STOP is there, then reads all of them back from a replica.
+ * Writes values until the file STOP is there, then reads all of them back; with sentinel from a replica.
  */
 declare(strict_types=1);
 
@@ -33,14 +33,20 @@ function find(array $ports, bool $isWriter): Redis
     throw new RedisException('no Sentinel knows a master');
 }
 
+function connect(string $way, array $ports, bool $isWriter): Redis|RedisCluster
+{
+    $seeds = array_map(fn ($port) => "127.0.0.1:$port", $ports);
+    return $way === 'cluster' ? new RedisCluster(null, $seeds, 1.0, 5.0) : find($ports, $isWriter);
+}
+
 /* As programs do: what was not answered is asked again, on a new connection. */
-function insist(callable $connect, ?Redis &$client, callable $ask)
+function insist(callable $connect, Redis|RedisCluster|null &$client, callable $ask)
 {
     while (true) {
         try {
             $client ??= $connect();
             return $ask($client);
-        } catch (RedisException $error) {
+        } catch (RedisException | RedisClusterException $error) {
             $client = null;
             usleep(10000);
         }
@@ -51,7 +57,8 @@ $client = null;
 $number = 0;
 while (!file_exists($stop)) {
     $number++;
-    insist(fn () => find($ports, true), $client, fn ($to) => $to->set("$way:php:$number", $number));
+    insist(fn () => connect($way, $ports, true), $client,
+        fn ($to) => $to->set("$way:php:$number", $number));
     printf("%d %.6f\n", $number, microtime(true));
     usleep(5000);
     clearstatcache();
@@ -59,7 +66,8 @@ while (!file_exists($stop)) {
 $client = null;
 $found = 0;
 for ($i = 1; $i <= $number; $i++) {
-    $value = insist(fn () => find($ports, false), $client, fn ($from) => $from->get("$way:php:$i"));
+    $value = insist(fn () => connect($way, $ports, false), $client,
+        fn ($from) => $from->get("$way:php:$i"));
     $found += $value === (string) $i;
 }
 echo "found $found\n";

@@ -38,13 +38,19 @@ static inline struct slice buf_slice(const struct buf *buf)
     return slice_of(buf->bytes == NULL ? NULL : buf->bytes + buf->head, buf_size(buf));
 }
 
+/* Whether size bytes can be appended without moving the buffer. */
+static inline bool buf_has_room(const struct buf *buf, size_t size)
+{
+    return buf->capacity - buf->tail >= size && buf->bytes != NULL;
+}
+
 /* Makes room for at least size more bytes behind the tail and returns where they go. The caller
  * writes there and then calls buf_commit. Any borrowed slice is void afterwards. */
 uint8_t *buf_reserve_slow(struct buf *buf, size_t size);
 
 static inline uint8_t *buf_reserve(struct buf *buf, size_t size)
 {
-    if (buf->capacity - buf->tail < size || buf->bytes == NULL) {
+    if (!buf_has_room(buf, size)) {
         return buf_reserve_slow(buf, size);
     }
     return buf->bytes + buf->tail;

@@ -1,8 +1,9 @@
-/* cell.h -- the memory of one item, element or node of a keyspace: small ones lie in slabs
- * (slab.h), others in the heap.
+/* cell.h -- memory for the items, elements and nodes of a keyspace. Cells of up to 32 KiB lie in
+ * slabs (slab.h), larger ones in the heap.
  *
- * Who frees a cell says what size it was made with. A build with the address sanitizer
- * (-DQUORUM_ASAN) has all in the heap, where it sees each by itself. For the loop thread.
+ * A cell has no header, so the caller passes its size to every function. A build with the address
+ * sanitizer (-DQUORUM_ASAN) puts all cells in the heap, where the sanitizer can check each one.
+ * Only the loop thread may use cells.
  */
 #ifndef QUORUM_BASE_CELL_H
 #define QUORUM_BASE_CELL_H
@@ -23,10 +24,25 @@ static inline bool cell_is_in_slab(size_t size)
 #endif
 }
 
+/* Returns the bytes that a cell of that size takes: its size class, which is the same in every
+ * build. A caller that wants to use them all allocates cell_size(size) bytes. Sizes of one class
+ * are interchangeable in cell_free and cell_resize. */
+static inline size_t cell_size(size_t size)
+{
+    size_t step = size <= SLAB_PIECE_BYTES_MAX ? slab_class_step(size) : SLAB_UNIT_BYTES;
+    return (size + step - 1) & ~(step - 1);
+}
+
+/* For cell_alloc and cell_free. The heap keeps the pages of a freed block, and returning a gigabyte
+ * of them at once would pause the node. So when far more has been freed than allocated, each freed
+ * cell returns its pages itself. A block from mem_alloc may be freed in this way too. */
+void *cell_alloc_in_heap(size_t size) __attribute__((malloc, returns_nonnull, alloc_size(1)));
+void cell_free_in_heap(void *memory, size_t size);
+
 /* Returns size bytes (at least 1), uninitialised, at a multiple of 8. */
 static inline void *cell_alloc(size_t size)
 {
-    return cell_is_in_slab(size) ? slab_alloc(size) : mem_alloc(size);
+    return cell_is_in_slab(size) ? slab_alloc(size) : cell_alloc_in_heap(size);
 }
 
 /* As cell_alloc, zeroed. */
@@ -40,14 +56,21 @@ static inline void cell_free(void *memory, size_t size)
     if (cell_is_in_slab(size)) {
         slab_free(memory, size);
     } else {
-        mem_free(memory);
+        cell_free_in_heap(memory, size);
     }
 }
 
-/* The bytes that a cell of that size takes. Who may need them all asks for so many. */
-static inline size_t cell_size(size_t size)
-{
-    return (size + SLAB_UNIT_BYTES - 1) / SLAB_UNIT_BYTES * SLAB_UNIT_BYTES;
-}
+/* Changes the size of a cell and returns its address, which stays the same within a size class
+ * (except under the sanitizer). The bytes up to the smaller of the two sizes are kept. */
+void *cell_resize(void *memory, size_t size, size_t new_size)
+    __attribute__((returns_nonnull, warn_unused_result));
+
+/* If compaction is emptying the cell's slab, copies size bytes to a new cell, frees the old one and
+ * returns the new address. Otherwise returns memory. It reads the cell only if it moves it. */
+void *cell_compact(void *memory, size_t size) __attribute__((returns_nonnull, warn_unused_result));
+
+/* For tests: while this is on, cell_compact moves every cell and overwrites the old copy, so that a
+ * stale pointer shows. */
+void cell_force_moves(bool is_forced);
 
 #endif

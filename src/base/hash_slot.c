@@ -1,7 +1,7 @@
 /* hash_slot.c -- see hash_slot.h. */
 #include "base/hash_slot.h"
 
-static struct slice find_tag(struct slice key)
+struct slice hash_slot_tag(struct slice key)
 {
     const uint8_t *open = key.size == 0 ? NULL : memchr(key.bytes, '{', key.size);
     if (open == NULL) {
@@ -13,18 +13,16 @@ static struct slice find_tag(struct slice key)
     return close == NULL || close == begin ? key : slice_of(begin, (size_t)(close - begin));
 }
 
-/* CRC-16/XMODEM: polynomial 0x1021, begins with 0. */
+/* CRC-16/XMODEM: polynomial x^16 + x^12 + x^5 + 1, initial value 0. The polynomial has so few terms
+ * that the remainder of a whole byte takes four shifts and no table. */
 uint32_t hash_slot(struct slice key)
 {
-    enum { POLYNOMIAL = 0x1021, HIGH_BIT = 0x8000 };
-    struct slice tag = find_tag(key);
+    struct slice tag = hash_slot_tag(key);
     uint32_t crc = 0;
     for (size_t i = 0; i < tag.size; i++) {
-        crc ^= (uint32_t)tag.bytes[i] << 8;
-        for (int bit = 0; bit < 8; bit++) {
-            crc = (crc & HIGH_BIT) != 0 ? (crc << 1) ^ POLYNOMIAL : crc << 1;
-        }
-        crc &= UINT16_MAX;
+        uint32_t high = (crc >> 8 ^ tag.bytes[i]) & UINT8_MAX;
+        high ^= high >> 4;
+        crc = crc << 8 ^ high << 12 ^ high << 5 ^ high;
     }
     return crc % HASH_SLOTS;
 }

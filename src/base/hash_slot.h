@@ -13,4 +13,7 @@ enum { HASH_SLOTS = 16384 };
  * nothing: so keys can be kept together. */
 uint32_t hash_slot(struct slice key);
 
+/* The part of a key that decides: its tag, or all of it. */
+struct slice hash_slot_tag(struct slice key);
+
 #endif

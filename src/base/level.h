@@ -86,6 +86,8 @@ enum {
     LEVEL_FOLLOWING_WRITES = 4,
     /* A request to the leader may demote a voter to a learner. */
     LEVEL_DEMOTE = 4,
+    /* The cluster can become one of several shards. */
+    LEVEL_SHARDS = 4,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 4,

@@ -8,6 +8,9 @@
 
 /* Members of a cluster, voters and learners together: adding one more is refused. */
 #define LIMIT_MEMBERS 16
+/* Raft groups of a sharded cluster, and the largest message between two of them. */
+#define LIMIT_SHARDS 64
+#define LIMIT_SHARD_MESSAGE_BYTES (160u * 1024 * 1024)
 /* Bytes of a node's name and of an address, with NUL: longer ones are refused by configuration. */
 #define LIMIT_NODE_NAME_BYTES 64
 #define LIMIT_ADDRESS_BYTES 264

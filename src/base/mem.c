@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/logger.h"
@@ -28,14 +29,22 @@ static void *check(void *memory, size_t size)
     return memory;
 }
 
+/* Gives advice about the whole pages within a range. The kernel may refuse it. */
+static void advise_pages(void *memory, size_t size, int advice)
+{
+    uintptr_t begin = ((uintptr_t)memory + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+    uintptr_t end = ((uintptr_t)memory + size) / PAGE_BYTES * PAGE_BYTES;
+    if (begin < end) {
+        (void)madvise((void *)begin, end - begin, advice);
+    }
+}
+
 /* Fresh memory costs a fault a page when it is first written: 8,000 of 4 KiB for a value of 32 MB,
- * which on a virtual machine can take longer than an election. Only advice: a refusal is none. */
+ * which on a virtual machine can take longer than an election. */
 static void *advise(void *memory, size_t size)
 {
     if (size >= HUGE_BYTES_MIN) {
-        uintptr_t begin = ((uintptr_t)memory + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
-        uintptr_t end = ((uintptr_t)memory + size) / PAGE_BYTES * PAGE_BYTES;
-        (void)madvise((void *)begin, end - begin, MADV_HUGEPAGE);
+        advise_pages(memory, size, MADV_HUGEPAGE);
     }
     return memory;
 }
@@ -89,7 +98,7 @@ void mem_free(void *memory)
     free(memory);
 }
 
-void *mem_reserve(size_t size)
+void *mem_reserve_revoked(size_t size)
 {
     uint8_t *memory =
         mmap(NULL, 2 * size, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
@@ -100,6 +109,12 @@ void *mem_reserve(size_t size)
     }
     memory += before;
     (void)munmap(memory + size, size - before);
+    return memory;
+}
+
+void *mem_reserve(size_t size)
+{
+    void *memory = mem_reserve_revoked(size);
     mem_grant(memory, size); /* only now, for RLIMIT_DATA counts what is writable */
     return memory;
 }
@@ -113,6 +128,14 @@ void mem_populate(void *memory, size_t size)
 {
     /* Kernels before 5.14 refuse: then each page comes with its fault. */
     (void)madvise(advise(memory, size), size, MADV_POPULATE_WRITE);
+}
+
+void mem_discard(void *memory, size_t size)
+{
+    /* With larger pages, the kernel would round the end of the range up, into other memory. */
+    if (getpagesize() == PAGE_BYTES) {
+        advise_pages(memory, size, MADV_DONTNEED);
+    }
 }
 
 void mem_unmap(void *memory, size_t size)

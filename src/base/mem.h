@@ -37,12 +37,19 @@ void mem_free(void *memory);
 void *mem_reserve(size_t size) __attribute__((malloc, returns_nonnull, alloc_size(1)));
 void mem_unmap(void *memory, size_t size);
 
-/* Makes pages of such memory readable and writable again after mprotect has revoked that. */
+/* As mem_reserve, but no page is accessible yet. */
+void *mem_reserve_revoked(size_t size) __attribute__((returns_nonnull));
+
+/* Makes inaccessible pages of such memory readable and writable. */
 void mem_grant(void *memory, size_t size);
 
 /* Has whole pages of such memory taken now, in one call, for all of it will soon be written to: a
  * fault for each can take longer than what writes there. */
 void mem_populate(void *memory, size_t size);
+
+/* Returns the whole pages within a range of any allocated memory to the system. Their contents are
+ * lost, and they take memory again when they are next touched. */
+void mem_discard(void *memory, size_t size);
 
 /* Begins to fetch memory into the cache; any address will do. To gcc a function that does nothing
  * else has no effect, and calls of it are dropped: the empty statement is one. */

@@ -104,6 +104,9 @@ OPTION(server, join, STRING, "join", "", cluster, "ADDRESS,...",
 OPTION(replica, joins_as_learner, BOOLEAN, "learner", "no", cluster, "yes|no",
        "with join: become a permanent non-voting member instead of a voter",
        .flags = CONFIG_SWITCH)
+OPTION(server, shard_of, STRING, "shard-of", "", cluster, "HOST:PORT",
+       "the Raft address of any node of the cluster that this cluster becomes a shard of",
+       .check = config_check_shard_of)
 OPTION(server, leader_priority, INTEGER, "leader-priority", "100", cluster, "N",
        "the healthy voter with the highest priority leads; 0: lead only if no other node can",
        RANGE(0, PLACEMENT_PRIORITY_MAX), .flags = CONFIG_MUTABLE)
@@ -149,7 +152,7 @@ OPTION(server, sentinel_name, STRING, "sentinel-master-name", "mymaster", client
        "master name by which Sentinel clients ask for this cluster",
        .check = config_check_name, .flags = CONFIG_MUTABLE)
 OPTION(replica, is_cluster, BOOLEAN, "cluster-enabled", "no", clients, "yes|no",
-       "present the cluster to clients as a Redis Cluster with one shard",
+       "present the cluster to clients as a Redis Cluster",
        .flags = CONFIG_FIXED)
 OPTION(replica, redirects, BOOLEAN, "cluster-redirect", "no", clients, "yes|no",
        "followers redirect Redis Cluster clients to the leader with MOVED",
@@ -321,6 +324,9 @@ OPTION(memory, bytes_max, BYTES, "maxmemory", "0", memory, "BYTES",
 OPTION(server, maxmemory_clients, SHARE, "maxmemory-clients", "0", memory, "BYTES|N%",
        "memory limit for the buffers of all Redis clients, in bytes or as a percentage of "
        "maxmemory; 0: derived from the node's memory",
+       .flags = CONFIG_MUTABLE)
+OPTION(server, compacts_memory, BOOLEAN, "memory-compaction", "yes", memory, "yes|no",
+       "move values in the background, so that the memory of deleted data can be returned",
        .flags = CONFIG_MUTABLE)
 /* In the order of enum eviction_policy. */
 OPTION(memory, policy, WORD, "maxmemory-policy", "noeviction", memory, "POLICY",

@@ -2,6 +2,7 @@
  * printed by libc, which rounds correctly and alike everywhere. */
 #include "base/number.h"
 
+#include <endian.h>
 #include <math.h>
 #include <stdio.h>
 
@@ -14,7 +15,7 @@ enum { DIGITS_SAFE = 19, DIGITS_MAX = 20 };
 /* Below this, "%.17g" prints a whole number as its plain digits. */
 #define WHOLE_NUMBER_LIMIT 1e17
 
-/* The two digits of 0..99, one pair after the other: halves the divisions of a number's text. */
+/* The two digits of 0..99, one pair after the other. */
 static const char digit_pairs[201] = "00010203040506070809101112131415161718192021222324"
                                      "25262728293031323334353637383940414243444546474849"
                                      "50515253545556575859606162636465666768697071727374"
@@ -91,6 +92,12 @@ bool number_parse_with_unit(struct slice text, const struct number_unit *units, 
 
 bool number_parse_double(struct slice text, double *out)
 {
+    /* Most scores are integers, and a double holds 15 digits exactly. */
+    int64_t integer = 0;
+    if (text.size <= 15 && number_parse_int64(text, &integer)) {
+        *out = (double)integer;
+        return true;
+    }
     struct float_number number;
     if (text.size >= NUMBER_FLOAT_TEXT_BYTES || !float_text_read(text, &float_double, &number)) {
         return false;
@@ -128,27 +135,66 @@ bool number_parse_double_loosely(struct slice text, double *out, bool *in_range)
     return true;
 }
 
-size_t number_format_uint64(uint64_t value, char out[NUMBER_INT64_BYTES])
+/* The eight digits of a value below 10^8, with the first in the lowest byte. Each step divides all
+ * parts at once, by multiplying: two of four digits by 100, then four of two digits by 10. */
+static uint64_t eight_digits(uint32_t value)
+{
+    uint64_t fours = value / 10000 | (uint64_t)(value % 10000) << 32;
+    uint64_t hundreds = (fours * 10486 >> 20) & 0x0000007f0000007fu;
+    uint64_t twos = hundreds | (fours - hundreds * 100) << 16;
+    uint64_t tens = (twos * 103 >> 10) & 0x000f000f000f000fu;
+    return tens | (twos - tens * 10) << 8;
+}
+
+static void put_four_digits(char *out, uint64_t digits)
+{
+    uint32_t text = htole32((uint32_t)digits | 0x30303030u);
+    memcpy(out, &text, sizeof(text));
+}
+
+/* Writes a value below 10^8, and nothing behind its last digit. */
+static inline size_t format_short(uint32_t value, char *out)
 {
     if (value < 10) {
         out[0] = (char)('0' + value);
         return 1;
     }
-    char digits[DIGITS_MAX];
-    size_t at = DIGITS_MAX;
-    while (value >= 100) {
-        at -= 2;
-        memcpy(digits + at, digit_pairs + 2 * (value % 100), 2);
-        value /= 100;
+    if (value < 100) {
+        memcpy(out, digit_pairs + 2 * (size_t)value, 2);
+        return 2;
     }
-    if (value >= 10) {
-        at -= 2;
-        memcpy(digits + at, digit_pairs + 2 * value, 2);
-    } else {
-        digits[--at] = (char)('0' + value);
+    if (value < 1000) {
+        out[0] = (char)('0' + value / 100);
+        memcpy(out + 1, digit_pairs + 2 * (size_t)(value % 100), 2);
+        return 3;
     }
-    memcpy(out, digits + at, DIGITS_MAX - at);
-    return DIGITS_MAX - at;
+    uint64_t digits = eight_digits(value);
+    size_t zeros = (size_t)__builtin_ctzll(digits) / 8;
+    put_four_digits(out, digits >> 8 * zeros);
+    put_four_digits(out + 4 - zeros, digits >> 32);
+    return 8 - zeros;
+}
+
+static size_t format_eight(uint64_t value, char *out)
+{
+    uint64_t digits = eight_digits((uint32_t)value);
+    put_four_digits(out, digits);
+    put_four_digits(out + 4, digits >> 32);
+    return 8;
+}
+
+size_t number_format_uint64(uint64_t value, char out[NUMBER_INT64_BYTES])
+{
+    const uint64_t group = 100000000;
+    if (value < group) {
+        return format_short((uint32_t)value, out);
+    }
+    uint64_t high = value / group;
+    size_t size = format_short((uint32_t)(high < group ? high : high / group), out);
+    if (high >= group) {
+        size += format_eight(high % group, out + size);
+    }
+    return size + format_eight(value % group, out + size);
 }
 
 size_t number_format_int64(int64_t value, char out[NUMBER_INT64_BYTES])

@@ -38,6 +38,10 @@ void paged_array_fit(struct paged_array *array, uint32_t count, size_t item_byte
  * others move down by as many places, without being copied. */
 void paged_array_remove_first_page(struct paged_array *array, size_t item_bytes);
 
+/* Passes the page with a position below the capacity to cell_compact (cell.h), and with the first
+ * page also the table of pages. */
+void paged_array_compact(struct paged_array *array, uint32_t position, size_t item_bytes);
+
 /* Gives all room back, at once. */
 void paged_array_free(struct paged_array *array, size_t item_bytes);
 

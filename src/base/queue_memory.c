@@ -110,6 +110,19 @@ void queue_memory_trim(void)
     spares_left_over = spares_count;
 }
 
+void queue_memory_trim_all(void)
+{
+    for (uint32_t use = 0; use < QUEUE_MEMORY_USES; use++) {
+        if (current[use] != NULL && current[use]->count == 0) {
+            give_back(current[use]);
+            current[use] = NULL;
+        }
+    }
+    while (spares_count > 0) {
+        queue_memory_trim();
+    }
+}
+
 size_t queue_memory_mapped_bytes(void)
 {
     return mapped_bytes;

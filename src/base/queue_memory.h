@@ -37,6 +37,9 @@ void queue_memory_free(void *memory, size_t size);
  * every second or so. */
 void queue_memory_trim(void);
 
+/* Returns all empty pieces to the system. */
+void queue_memory_trim_all(void);
+
 /* Bytes that it has of the system now. */
 size_t queue_memory_mapped_bytes(void);
 

@@ -1,11 +1,10 @@
-/* slab.c -- see slab.h. A piece's slab is found by its address.
+/* slab.c -- see slab.h. The slab of a piece is found from the piece's address.
  *
- * What is known of the slabs stands together at the begin of their region, not in each of them: at
- * equal distances of 64 KiB it would push itself out of the processor's cache.
+ * The descriptors of the slabs lie together at the start of their region. At equal distances of
+ * 64 KiB they would push each other out of the processor's cache.
  */
 #include "base/slab.h"
 
-#include <stdint.h>
 #include <string.h>
 #include <sys/mman.h>
 
@@ -14,125 +13,228 @@
 #include "base/mem.h"
 
 enum {
-    UNITS_MAX = SLAB_PIECE_BYTES_MAX / SLAB_UNIT_BYTES,
-    /* A region counts in full against RLIMIT_DATA and RLIMIT_AS, however little of it is used. */
-    REGION_SLABS = 256,
-    /* Empty slabs whose memory is kept for the next that is needed. */
-    KEPT_MAX = 32,
-    /* A call that gives memory back interrupts all processors that the process has threads on,
-     * which can take longer than the rest of it. */
-    TRIMMED_MAX = 16,
+    PAGE_BYTES = 4096,
+    SMALL_SLAB_BITS = 16,
+    LARGE_SLAB_BITS = 18,
+    SMALL_PIECE_BYTES_MAX = 2048,
+    /* A class up to this size keeps its current slab when that is empty. Every change of a packed
+     * value allocates and frees such pieces, often the only ones of their class. */
+    LASTING_PIECE_BYTES_MAX = 256,
+    CLASS_COUNT = 256,
+    /* A region counts in full against RLIMIT_AS, however little of it is used. */
+    REGION_BYTES = 16 * 1024 * 1024,
+    /* Each pool keeps this much memory in empty slabs, for reuse. */
+    KEPT_BYTES_MAX = 2 * 1024 * 1024,
+    /* A call that returns memory interrupts all processors that the process has threads on, which
+     * can take longer than the rest of the call. So adjacent slabs are returned together. */
+    TRIMMED_BYTES_MAX = 1024 * 1024,
 };
-
-static const size_t region_bytes = REGION_SLABS * SLAB_BYTES;
 
 struct slab {
-    struct list link;  /* with others of its size that have room, or with empty ones */
+    struct list link;  /* in a list of its class, or of its pool if it is empty */
     void *first_freed; /* each freed piece begins with the address of the next */
-    uint16_t units;    /* of a piece */
     uint16_t used;     /* pieces */
-    uint16_t cut;      /* pieces that were ever given out; none behind them was touched */
-    bool is_kept;      /* empty, with its memory */
-    bool is_revoked;   /* empty, and not accessible */
+    uint16_t cut;      /* pieces that were ever given out; those behind them are untouched */
+    uint8_t class_index;
+    bool is_draining; /* compaction is emptying it */
+    bool is_kept;     /* empty, with its memory */
+    bool is_revoked;  /* empty, and not accessible */
 };
 
-struct region {
-    struct slab slabs[REGION_SLABS]; /* the first stands for this struct */
+/* The slabs of one size. */
+struct pool {
+    uint32_t slab_bits;
+    uint32_t kept_count;
+    struct list kept;     /* empty slabs with their memory, the most recently used last */
+    struct list returned; /* empty slabs without memory */
+    struct slab *newest;  /* the last that was taken from a region, or NULL */
+    bool grants_each;     /* the slabs of that region become accessible one by one */
 };
 
-_Static_assert(sizeof(struct region) <= SLAB_BYTES, "a region's own struct fits in its first slab");
+/* The slabs of one size class. Each is the current one, or in one of the lists, or full. */
+struct bin {
+    struct slab *current; /* new pieces come from it; NULL, or not full */
+    uint64_t used;        /* pieces */
+    uint32_t piece_bytes; /* 0 until the class is first used */
+    uint32_t capacity;    /* pieces in a slab */
+    uint32_t slab_count;
+    uint32_t draining_count;
+    struct list with_room;
+    struct list draining;
+};
 
-static struct slab *current[UNITS_MAX + 1];  /* pieces of so many units are cut from it */
-static struct list with_room[UNITS_MAX + 1]; /* not the current one; a full one is in no list */
-static struct list kept = {&kept, &kept};    /* empty ones with their memory */
-static struct list returned = {&returned, &returned}; /* and without */
-static uint32_t kept_count;
-static struct slab *newest; /* of all that ever were, or NULL */
-static size_t resident_bytes;
+_Static_assert(SLAB_BYTES == (size_t)1 << SMALL_SLAB_BITS, "the header names the small size");
+_Static_assert(REGION_BYTES / SLAB_BYTES * sizeof(struct slab) <= SLAB_BYTES,
+               "the descriptors of a region fit in place of its first slab");
+
+static struct pool small_pool = {.slab_bits = SMALL_SLAB_BITS,
+                                 .kept = {&small_pool.kept, &small_pool.kept},
+                                 .returned = {&small_pool.returned, &small_pool.returned}};
+static struct pool large_pool = {.slab_bits = LARGE_SLAB_BITS,
+                                 .kept = {&large_pool.kept, &large_pool.kept},
+                                 .returned = {&large_pool.returned, &large_pool.returned}};
+static struct bin bins[CLASS_COUNT];
+static size_t active_bytes;
+static uint64_t reclaimed_bytes;
+static uint64_t moved_count;
+static uint64_t unmoved_count;
+static bool is_compacting;
 static bool revokes_access;
 
-static struct region *region_of(const void *memory)
-{
-    return (struct region *)((uintptr_t)memory / region_bytes * region_bytes);
-}
+/* ---- Addresses and sizes ---- */
 
-static uint8_t *pieces_of(struct slab *slab)
+static inline size_t class_index_of(size_t size)
 {
-    struct region *region = region_of(slab);
-    return (uint8_t *)region + (size_t)(slab - region->slabs) * SLAB_BYTES;
-}
-
-static bool is_full(const struct slab *slab)
-{
-    return slab->first_freed == NULL &&
-           ((size_t)slab->cut + 1) * slab->units * SLAB_UNIT_BYTES > SLAB_BYTES;
-}
-
-static struct slab *fresh_slab(void)
-{
-    if (newest == NULL || newest == &region_of(newest)->slabs[REGION_SLABS - 1]) {
-        newest = ((struct region *)mem_reserve(region_bytes))->slabs;
+    if (size - 1 < SLAB_LINEAR_BYTES_MAX) {
+        return (size - 1) / SLAB_UNIT_BYTES;
     }
-    return ++newest;
+    ASSERT(size - 1 < SLAB_PIECE_BYTES_MAX);
+    size_t step_bits = (size_t)__builtin_ctzll(slab_class_step(size));
+    size_t doublings = step_bits - (size_t)__builtin_ctzll(SLAB_UNIT_BYTES);
+    return (doublings << SLAB_DOUBLING_BITS) + ((size - 1) >> step_bits);
 }
 
-/* Takes an empty slab for pieces of so many units. */
-static struct slab *begin_slab(size_t units)
+static struct pool *pool_of(size_t size)
 {
-    struct list *link = list_pop_front(&kept);
+    return size <= SMALL_PIECE_BYTES_MAX ? &small_pool : &large_pool;
+}
+
+/* The descriptors of the region that memory lies in. The first one is not used. */
+static struct slab *region_of(const void *memory)
+{
+    return (struct slab *)((uintptr_t)memory / REGION_BYTES * REGION_BYTES);
+}
+
+static struct slab *region_end(const struct pool *pool, const struct slab *slab)
+{
+    return region_of(slab) + (REGION_BYTES >> pool->slab_bits);
+}
+
+static inline struct slab *slab_of(const void *memory, size_t size)
+{
+    return region_of(memory) + ((uintptr_t)memory % REGION_BYTES >> pool_of(size)->slab_bits);
+}
+
+static uint8_t *pieces_of(const struct pool *pool, const struct slab *slab)
+{
+    struct slab *region = region_of(slab);
+    return (uint8_t *)region + ((size_t)(slab - region) << pool->slab_bits);
+}
+
+static size_t round_to_pages(size_t size)
+{
+    return (size + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+}
+
+/* ---- Empty slabs ---- */
+
+static struct slab *take_empty_slab(struct pool *pool)
+{
+    if (pool->kept_count > 0) {
+        struct slab *slab = LIST_MEMBER(pool->kept.previous, struct slab, link);
+        list_remove(&slab->link);
+        pool->kept_count--;
+        return slab;
+    }
+    struct list *link = list_pop_front(&pool->returned);
     if (link != NULL) {
-        kept_count--;
-    } else {
-        link = list_pop_front(&returned);
-        resident_bytes += SLAB_BYTES;
+        return LIST_MEMBER(link, struct slab, link);
     }
-    struct slab *slab = link != NULL ? LIST_MEMBER(link, struct slab, link) : fresh_slab();
+    if (pool->newest == NULL || pool->newest + 1 == region_end(pool, pool->newest)) {
+        pool->newest = mem_reserve_revoked(REGION_BYTES);
+        pool->grants_each = revokes_access;
+        mem_grant(pool->newest, revokes_access ? (size_t)1 << pool->slab_bits : REGION_BYTES);
+    }
+    (++pool->newest)->is_revoked = pool->grants_each;
+    return pool->newest;
+}
+
+static struct slab *begin_slab(struct bin *bin)
+{
+    struct pool *pool = pool_of(bin->piece_bytes);
+    struct slab *slab = take_empty_slab(pool);
     if (slab->is_revoked) {
-        mem_grant(pieces_of(slab), SLAB_BYTES);
+        mem_grant(pieces_of(pool, slab), (size_t)1 << pool->slab_bits);
     }
-    if (!slab->is_kept) {
-        mem_populate(pieces_of(slab), SLAB_BYTES);
+    /* A class that has filled several slabs will probably fill this one too. In other classes, and
+     * behind the last piece, pages take no memory until they are touched. */
+    if (!slab->is_kept && bin->slab_count >= 4) {
+        mem_populate(pieces_of(pool, slab),
+                     round_to_pages((size_t)bin->capacity * bin->piece_bytes));
     }
-    *slab = (struct slab){.units = (uint16_t)units};
+    *slab = (struct slab){.class_index = (uint8_t)(bin - bins)};
     list_init(&slab->link);
+    bin->slab_count++;
+    active_bytes += (size_t)1 << pool->slab_bits;
     return slab;
 }
 
-static void end_slab(struct slab *slab)
+static void end_slab(struct bin *bin, struct slab *slab)
 {
+    struct pool *pool = pool_of(bin->piece_bytes);
+    if (slab == bin->current) {
+        bin->current = NULL;
+    }
+    bin->slab_count--;
+    active_bytes -= (size_t)1 << pool->slab_bits;
+    if (slab->is_draining) {
+        bin->draining_count--;
+        reclaimed_bytes += (size_t)1 << pool->slab_bits;
+    }
     list_remove(&slab->link);
-    list_push_back(&kept, &slab->link);
+    list_push_back(&pool->kept, &slab->link);
     slab->is_kept = true;
-    kept_count++;
+    pool->kept_count++;
+}
+
+static bool keeps_too_many(const struct pool *pool)
+{
+    return pool->kept_count > (uint32_t)KEPT_BYTES_MAX >> pool->slab_bits;
+}
+
+/* Returns the memory of the slab that has been empty longest, and of its empty neighbours. */
+static void trim_pool(struct pool *pool)
+{
+    ptrdiff_t count_max = TRIMMED_BYTES_MAX >> pool->slab_bits;
+    struct slab *first = LIST_MEMBER(pool->kept.next, struct slab, link);
+    struct slab *end = first + 1;
+    while (end < region_end(pool, first) && end->is_kept && end - first < count_max) {
+        end++;
+    }
+    while (first[-1].is_kept && end - first < count_max) {
+        first--;
+    }
+    size_t bytes = (size_t)(end - first) << pool->slab_bits;
+    /* The kernel refuses for locked memory, which then stays. */
+    (void)madvise(pieces_of(pool, first), bytes, MADV_DONTNEED);
+    bool is_revoked = revokes_access && mprotect(pieces_of(pool, first), bytes, PROT_NONE) == 0;
+    for (; first < end; first++) {
+        list_remove(&first->link);
+        list_push_back(&pool->returned, &first->link);
+        first->is_kept = false;
+        first->is_revoked = is_revoked;
+        pool->kept_count--;
+    }
 }
 
 bool slab_trim(void)
 {
-    if (kept_count <= KEPT_MAX) {
+    struct pool *pool = keeps_too_many(&small_pool) ? &small_pool : &large_pool;
+    if (!keeps_too_many(pool)) {
         return false;
     }
-    struct slab *first = LIST_MEMBER(kept.next, struct slab, link);
-    struct slab *end = first + 1;
-    const struct slab *region_end = region_of(first)->slabs + REGION_SLABS;
-    while (end < region_end && end->is_kept && end - first < TRIMMED_MAX) {
-        end++;
+    trim_pool(pool);
+    return keeps_too_many(&small_pool) || keeps_too_many(&large_pool);
+}
+
+void slab_trim_all(void)
+{
+    while (small_pool.kept_count > 0) {
+        trim_pool(&small_pool);
     }
-    while (first[-1].is_kept && end - first < TRIMMED_MAX) {
-        first--;
+    while (large_pool.kept_count > 0) {
+        trim_pool(&large_pool);
     }
-    size_t bytes = (size_t)(end - first) * SLAB_BYTES;
-    /* Refused for locked memory, which then stays. */
-    (void)madvise(pieces_of(first), bytes, MADV_DONTNEED);
-    resident_bytes -= bytes;
-    bool is_revoked = revokes_access && mprotect(pieces_of(first), bytes, PROT_NONE) == 0;
-    for (; first < end; first++) {
-        list_remove(&first->link);
-        list_push_back(&returned, &first->link);
-        first->is_kept = false;
-        first->is_revoked = is_revoked;
-        kept_count--;
-    }
-    return kept_count > KEPT_MAX;
 }
 
 void slab_revoke_when_trimmed(bool revokes)
@@ -140,63 +242,142 @@ void slab_revoke_when_trimmed(bool revokes)
     revokes_access = revokes;
 }
 
-/* The next slab to cut pieces from, when the current one is full. */
-static struct slab *next_slab(size_t units)
+/* ---- Pieces ---- */
+
+static void stop_draining_one(struct bin *bin)
 {
-    struct list *list = &with_room[units];
-    if (list->next == NULL) {
-        list_init(list);
-    }
-    struct list *link = list_pop_front(list);
-    return link != NULL ? LIST_MEMBER(link, struct slab, link) : begin_slab(units);
+    struct list *link = list_pop_front(&bin->draining);
+    LIST_MEMBER(link, struct slab, link)->is_draining = false;
+    bin->draining_count--;
+    list_push_back(&bin->with_room, link);
 }
 
-static size_t units_for(size_t size)
+/* Finds the next current slab. A draining slab is used again before the class grows. */
+static __attribute__((noinline)) struct slab *next_slab(struct bin *bin, size_t size)
 {
-    ASSERT(size > 0);
-    ASSERT(size <= SLAB_PIECE_BYTES_MAX);
-    return (size + SLAB_UNIT_BYTES - 1) / SLAB_UNIT_BYTES;
+    if (bin->piece_bytes == 0) {
+        bin->piece_bytes = (uint32_t)((size - 1) | (slab_class_step(size) - 1)) + 1;
+        bin->capacity = (1U << pool_of(size)->slab_bits) / bin->piece_bytes;
+        list_init(&bin->with_room);
+        list_init(&bin->draining);
+    }
+    if (list_is_empty(&bin->with_room) && bin->draining_count > 0) {
+        stop_draining_one(bin);
+    }
+    struct list *link = list_pop_front(&bin->with_room);
+    bin->current = link != NULL ? LIST_MEMBER(link, struct slab, link) : begin_slab(bin);
+    return bin->current;
 }
 
-void *slab_alloc(size_t size)
+inline void *slab_alloc(size_t size)
 {
-    size_t units = units_for(size);
-    struct slab *slab = current[units];
-    if (slab == NULL || is_full(slab)) {
-        slab = next_slab(units);
-        current[units] = slab;
+    struct bin *bin = &bins[class_index_of(size)];
+    struct slab *slab = bin->current != NULL ? bin->current : next_slab(bin, size);
+    bin->used++;
+    if (++slab->used == bin->capacity) {
+        bin->current = NULL;
     }
-    slab->used++;
     void *memory = slab->first_freed;
     if (memory == NULL) {
-        return pieces_of(slab) + slab->cut++ * units * SLAB_UNIT_BYTES;
+        return pieces_of(pool_of(size), slab) + (size_t)slab->cut++ * bin->piece_bytes;
     }
     memcpy(&slab->first_freed, memory, sizeof(memory));
     return memory;
 }
 
-void slab_free(void *memory, size_t size)
+inline void slab_free(void *memory, size_t size)
 {
-    struct region *region = region_of(memory);
-    struct slab *slab = &region->slabs[((uintptr_t)memory - (uintptr_t)region) / SLAB_BYTES];
-    ASSERT(slab->units == units_for(size));
+    struct slab *slab = slab_of(memory, size);
+    ASSERT(slab->class_index == class_index_of(size));
     ASSERT(slab->used > 0);
-    bool was_full = is_full(slab);
+    struct bin *bin = &bins[slab->class_index];
     memcpy(memory, &slab->first_freed, sizeof(memory));
     slab->first_freed = memory;
-    slab->used--;
-    if (slab == current[slab->units]) {
-        return;
-    }
-    if (was_full) {
-        list_push_back(&with_room[slab->units], &slab->link);
-    }
-    if (slab->used == 0) {
-        end_slab(slab);
+    bin->used--;
+    if (slab->used-- == bin->capacity) {
+        list_push_back(&bin->with_room, &slab->link);
+    } else if (slab->used == 0 && (slab != bin->current || size > LASTING_PIECE_BYTES_MAX)) {
+        end_slab(bin, slab);
     }
 }
 
-size_t slab_resident_bytes(void)
+/* ---- Compaction ---- */
+
+void slab_begin_compaction(void)
 {
-    return resident_bytes;
+    is_compacting = true;
+}
+
+void slab_end_compaction(void)
+{
+    is_compacting = false;
+    for (struct bin *bin = bins; bin < bins + CLASS_COUNT; bin++) {
+        while (bin->draining_count > 0) {
+            stop_draining_one(bin);
+        }
+    }
+}
+
+/* A slab is emptied if the remaining slabs can hold the whole class, and it is not much fuller than
+ * the average. Deciding this when a pass meets the slab avoids sorting the slabs. */
+static bool is_worth_draining(const struct bin *bin, const struct slab *slab)
+{
+    uint64_t remaining = bin->slab_count - bin->draining_count - 1;
+    return slab != bin->current && remaining * bin->capacity >= bin->used &&
+           slab->used * 16U <= bin->capacity * 15 &&
+           slab->used <= bin->used / bin->slab_count + bin->capacity / 8;
+}
+
+void *slab_compact(void *memory, size_t size)
+{
+    struct slab *slab = slab_of(memory, size);
+    struct bin *bin = &bins[slab->class_index];
+    if (is_compacting && !slab->is_draining && is_worth_draining(bin, slab)) {
+        list_remove(&slab->link);
+        list_push_back(&bin->draining, &slab->link);
+        slab->is_draining = true;
+        bin->draining_count++;
+    }
+    if (!slab->is_draining) {
+        unmoved_count++;
+        return memory;
+    }
+    moved_count++;
+    void *moved = memcpy(slab_alloc(size), memory, size);
+    slab_free(memory, size);
+    return moved;
+}
+
+void slab_reset_counts(void)
+{
+    moved_count = 0;
+    unmoved_count = 0;
+}
+
+size_t slab_active_bytes(void)
+{
+    return active_bytes;
+}
+
+struct slab_statistics slab_statistics(void)
+{
+    struct slab_statistics sum = {.reclaimed_bytes = reclaimed_bytes,
+                                  .moved_count = moved_count,
+                                  .unmoved_count = unmoved_count,
+                                  .is_compacting = is_compacting};
+    for (const struct bin *bin = bins; bin < bins + CLASS_COUNT; bin++) {
+        if (bin->slab_count > 0) {
+            size_t slab_bytes = round_to_pages((size_t)bin->capacity * bin->piece_bytes);
+            /* An empty current slab stays, so it counts as needed. */
+            size_t needed = (bin->used + bin->capacity - 1) / bin->capacity +
+                            (bin->current != NULL && bin->current->used == 0);
+            sum.pieces_count += bin->used;
+            sum.allocated_bytes += bin->used * bin->piece_bytes;
+            sum.active_bytes += bin->slab_count * slab_bytes;
+            sum.reclaimable_bytes += (bin->slab_count - needed) * slab_bytes;
+        }
+    }
+    sum.resident_bytes = sum.active_bytes + ((size_t)small_pool.kept_count << SMALL_SLAB_BITS) +
+                         ((size_t)large_pool.kept_count << LARGE_SLAB_BITS);
+    return sum;
 }

@@ -14,6 +14,9 @@ const struct ctl_command *const ctl_commands[] = {
     &ctl_command_transfer,
     &ctl_command_remove,
     &ctl_command_skip,
+    &ctl_command_shards,
+    &ctl_command_rebalance,
+    &ctl_command_shard,
     &ctl_command_backup,
     &ctl_command_import,
     /* Of files. */

@@ -22,6 +22,9 @@ extern const struct ctl_command ctl_command_promote;  /* ctl_members.c */
 extern const struct ctl_command ctl_command_demote;   /* ctl_members.c */
 extern const struct ctl_command ctl_command_transfer; /* ctl_members.c */
 extern const struct ctl_command ctl_command_skip;     /* ctl_members.c */
+extern const struct ctl_command ctl_command_shards;   /* ctl_shard_list.c */
+extern const struct ctl_command ctl_command_rebalance;
+extern const struct ctl_command ctl_command_shard; /* ctl_rebalance.c */
 extern const struct ctl_command ctl_command_backup;
 extern const struct ctl_command ctl_command_import;
 

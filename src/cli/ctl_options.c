@@ -6,11 +6,12 @@
 #include <string.h>
 
 #include "base/number.h"
+#include "base/slot_set.h"
 #include "cli/import_address.h"
 
 enum { PORT_DEFAULT = 6379, PORT_MAX = 65535, SECONDS_MAX = INT32_MAX };
 
-enum value_kind { NOTHING, TEXT, NUMBER, COUNT, DURATION, ADDRESS, HOST, PORT };
+enum value_kind { NOTHING, TEXT, NUMBER, COUNT, DURATION, SHARDS, ADDRESS, HOST, PORT };
 
 static const struct row {
     const char *name;
@@ -30,6 +31,10 @@ static const struct row {
     [CTL_OPTION_FORCE] = {"--force", 'f', NOTHING, 0},
     [CTL_OPTION_LEARNER] = {"--learner", 0, NOTHING, 0},
     [CTL_OPTION_FULL] = {"--full", 0, NOTHING, 0},
+    [CTL_OPTION_DRY_RUN] = {"--dry-run", 0, NOTHING, 0},
+    [CTL_OPTION_WAIT_FOR_SHARDS] = {"--wait-for-shards", 0, COUNT,
+                                    offsetof(struct ctl_options, awaited_shards)},
+    [CTL_OPTION_EXCLUDE] = {"--exclude", 0, SHARDS, offsetof(struct ctl_options, excluded_shards)},
     [CTL_OPTION_ID] = {"--id", 0, TEXT, offsetof(struct ctl_options, id)},
     [CTL_OPTION_RAFT] = {"--raft", 0, ADDRESS, offsetof(struct ctl_options, raft)},
     [CTL_OPTION_HTTP] = {"--http", 0, ADDRESS, offsetof(struct ctl_options, http)},
@@ -42,9 +47,12 @@ static const struct row {
     [CTL_OPTION_KEEP] = {"--keep", 0, COUNT, offsetof(struct ctl_options, keep)},
     [CTL_OPTION_UNTIL] = {"--until", 0, TEXT, offsetof(struct ctl_options, until)},
     [CTL_OPTION_LOG] = {"--log", 0, TEXT, offsetof(struct ctl_options, log)},
+    [CTL_OPTION_NEW_SHARD] = {"--shard", 0, TEXT, offsetof(struct ctl_options, new_shard)},
     [CTL_OPTION_OF_KEY] = {"--key", 0, TEXT, offsetof(struct ctl_options, key)},
     [CTL_OPTION_CUT_OVER] = {"--cut-over", 0, NOTHING, 0},
     [CTL_OPTION_VERIFY] = {"--verify", 0, TEXT, offsetof(struct ctl_options, verify)},
+    [CTL_OPTION_IGNORE_MEMORY] = {"--ignore-memory", 0, NOTHING, 0},
+    [CTL_OPTION_SINGLE_NODE] = {"--single-node", 0, NOTHING, 0},
     [CTL_OPTION_DATA] = {"--data", 0, TEXT, offsetof(struct ctl_options, data)},
     [CTL_OPTION_CONF] = {"--conf", 0, TEXT, offsetof(struct ctl_options, conf)},
     [CTL_OPTION_TLS] = {"--tls", 0, NOTHING, 0},
@@ -121,6 +129,18 @@ static bool set_count(uint64_t *place, const char *text)
     return number_parse_uint64(slice_of_string(text), place) && *place > 0;
 }
 
+/* A list of shards is written like one of slots. Repeating the option adds to the list. */
+static bool add_shards(uint64_t *place, const char *text)
+{
+    _Static_assert(LIMIT_SHARDS == 64, "the first word of a set has a bit for each shard");
+    struct slot_set numbers = {{0}};
+    struct slot_range beyond;
+    bool is_list = slot_set_parse(slice_of_string(text), &numbers) &&
+                   !slot_set_next_range(&numbers, LIMIT_SHARDS, &beyond);
+    *place |= numbers.words[0];
+    return is_list;
+}
+
 static bool set_value(const struct row *row, const char *text, struct ctl_options *out)
 {
     void *place = (char *)out + row->offset;
@@ -139,6 +159,8 @@ static bool set_value(const struct row *row, const char *text, struct ctl_option
         return set_count(place, text);
     case DURATION:
         return set_duration(place, text);
+    case SHARDS:
+        return add_shards(place, text);
     case HOST:
         return set_host(&out->target, text);
     case PORT:

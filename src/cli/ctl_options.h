@@ -20,6 +20,9 @@ enum ctl_option {
     CTL_OPTION_FORCE,
     CTL_OPTION_LEARNER,
     CTL_OPTION_FULL,
+    CTL_OPTION_DRY_RUN,
+    CTL_OPTION_WAIT_FOR_SHARDS,
+    CTL_OPTION_EXCLUDE,
     CTL_OPTION_ID,
     CTL_OPTION_RAFT,
     CTL_OPTION_HTTP,
@@ -32,9 +35,12 @@ enum ctl_option {
     CTL_OPTION_KEEP,
     CTL_OPTION_UNTIL,
     CTL_OPTION_LOG,
+    CTL_OPTION_NEW_SHARD,
     CTL_OPTION_OF_KEY, /* --key, too */
     CTL_OPTION_CUT_OVER,
     CTL_OPTION_VERIFY,
+    CTL_OPTION_IGNORE_MEMORY,
+    CTL_OPTION_SINGLE_NODE,
     CTL_OPTION_DATA,
     CTL_OPTION_CONF,
     CTL_OPTION_TLS,
@@ -71,11 +77,14 @@ struct ctl_options {
     uint64_t from;
     uint64_t to;
     uint64_t count;
+    uint64_t awaited_shards;
+    uint64_t excluded_shards; /* a bit for each number */
     const char *directory;
     uint64_t every_seconds;
     uint64_t keep;
     const char *until;
     const char *log;
+    const char *new_shard;
     const char *key;
     const char *verify;
     const char *data;

@@ -80,6 +80,23 @@ void ctl_text_shell(struct buf *out, const char *text)
     buf_append_byte(out, '\'');
 }
 
+const char *ctl_text_slots(char out[CTL_SLOTS_BYTES], const struct slot_set *slots)
+{
+    static const char more[] = ",...";
+    struct buf text = {0};
+    slot_set_format(slots, ',', &text);
+    buf_append_format(&text, "%s", buf_size(&text) == 0 ? "-" : "");
+    const char *bytes = (const char *)buf_slice(&text).bytes;
+    bool is_cut = buf_size(&text) >= CTL_SLOTS_BYTES;
+    size_t size = is_cut ? CTL_SLOTS_BYTES - sizeof(more) : buf_size(&text);
+    while (is_cut && bytes[size] != ',') {
+        size--;
+    }
+    (void)snprintf(out, CTL_SLOTS_BYTES, "%.*s%s", (int)size, bytes, is_cut ? more : "");
+    buf_deinit(&text);
+    return out;
+}
+
 void ctl_text_flush(struct buf *out)
 {
     struct slice bytes = buf_slice(out);

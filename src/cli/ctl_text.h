@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/limits.h"
 #include "base/slice.h"
+#include "base/slot_set.h"
 
 /* Appends bytes in quotes, as quote_append. Those beyond the first shown_max are left out, and
  * "... (N bytes)" follows; shown_max 0: no limit. */
@@ -25,6 +26,11 @@ void ctl_text_bytes(struct buf *out, uint64_t bytes);
 /* Writes the same into a text of its own. */
 enum { CTL_SIZE_BYTES = 32 };
 void ctl_text_size(char out[CTL_SIZE_BYTES], uint64_t bytes);
+
+/* Writes slots as "0-99,105", or "-" if there are none. A long list is cut after a range, and ends
+ * in ",...". Returns out. */
+enum { CTL_SLOTS_BYTES = 48 };
+const char *ctl_text_slots(char out[CTL_SLOTS_BYTES], const struct slot_set *slots);
 
 /* Appends text as one word of a shell's command line: as it is, or in single quotes. */
 void ctl_text_shell(struct buf *out, const char *text);

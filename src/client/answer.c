@@ -18,6 +18,7 @@
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
 #include "replica/disk_full.h"
+#include "replica/shard/shards.h"
 
 /* False: its client waits on (XREAD). */
 static bool run_read(struct session *session, const struct request *request)
@@ -40,7 +41,8 @@ static bool run_read(struct session *session, const struct request *request)
     resting_begin(executor, session, true, NULL);
     executor->resting.run = &context;
     executor_run(executor, &context);
-    session->answered_index = replica_shown_index(executor->replica);
+    session->answered_index =
+        shards_token(executor->replica, replica_shown_index(executor->replica));
     session_release(resting_end(executor, &before)); /* the caller refers to it as well */
     session_end_lookups(session);
     tracking_end_command(executor);
@@ -117,22 +119,35 @@ static bool run(struct session *session, const struct request *request)
 
 enum fate { FATE_WAIT, FATE_RUN, FATE_FAIL };
 
+static enum fate judge_by_round(struct session *session, uint64_t round, enum drain_mode mode)
+{
+    enum replica_round_state state = replica_round_state(session->executor->replica, round);
+    if (mode == DRAIN_ALL || state == REPLICA_ROUND_DONE) {
+        return mode == DRAIN_READY && blocked_holds_read(session) ? FATE_WAIT : FATE_RUN;
+    }
+    return mode == DRAIN_GIVE_UP || state == REPLICA_ROUND_FAILED ? FATE_FAIL : FATE_WAIT;
+}
+
 /* What becomes of the request at the head of a queue. */
 static enum fate judge(struct session *session, const struct request *request, enum drain_mode mode)
 {
-    enum replica_round_state round;
-    if (request_is_read(request) && replica_is_paused(session->executor->replica)) {
-        return FATE_FAIL; /* what a script has begun cannot be read */
+    const struct followers *followers = &session->followers;
+    const struct replica *replica = session->executor->replica;
+    if (request_is_read(request) &&
+        (replica_is_paused(replica) || replica_is_data_dropped(replica))) {
+        return FATE_FAIL; /* what a script has begun cannot be read, nor can data that is gone */
     }
     switch (request->kind) {
     case REQUEST_READ:
-        round = replica_round_state(session->executor->replica, request->round);
-        if (mode == DRAIN_ALL || round == REPLICA_ROUND_DONE) {
-            return mode == DRAIN_READY && blocked_holds_read(session) ? FATE_WAIT : FATE_RUN;
-        }
-        return mode == DRAIN_GIVE_UP || round == REPLICA_ROUND_FAILED ? FATE_FAIL : FATE_WAIT;
+        return judge_by_round(
+            session, request->round > followers->round ? request->round : followers->round, mode);
     case REQUEST_READ_ATTACHED: /* at the head: the write before it was applied, or given up */
-        return session->has_write_failed || mode == DRAIN_GIVE_UP ? FATE_FAIL : FATE_RUN;
+        if (session->has_write_failed || mode == DRAIN_GIVE_UP) {
+            return FATE_FAIL;
+        }
+        return request->writes_before == followers->round_writes /* a wait has ended since */
+                   ? judge_by_round(session, followers->round, mode)
+                   : FATE_RUN;
     case REQUEST_READ_PINNED:
         return mode == DRAIN_ALL ? FATE_RUN : mode == DRAIN_GIVE_UP ? FATE_FAIL : FATE_WAIT;
     case REQUEST_READ_LOCAL:
@@ -223,8 +238,12 @@ void executor_fail_write(const struct waiter *waiter, const char *error)
     executor_count_error(session->executor, slice_of_string(error));
     session->executor->stats.commands[waiter->command_id].failed_calls++;
     session->executor->stats.failed_writes++;
+    bool was_blocked = blocked_is_parked(session);
     blocked_leave(session);
     session_pop_write(session);
+    if (was_blocked) {
+        followers_renew_reads(session);
+    }
     session->has_write_failed = true;
     executor_answered(session);
 }

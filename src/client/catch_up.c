@@ -2,13 +2,14 @@
 #include "client/catch_up.h"
 
 #include "client/executor_internal.h"
+#include "command/admin/cluster_options.h"
 #include "replica/quarantine.h"
 
 static bool needs_round(const struct session *session)
 {
     const struct replica *replica = session->executor->replica;
-    bool is_in_exec = session->requests_count > 0; /* which has every earlier write */
-    return !session_waits(session) && !is_in_exec && !session->is_local_reader &&
+    bool follows_write = session->requests_count > 0; /* in EXEC, or catch_up_comes_in_turn */
+    return !session_waits(session) && !follows_write && !session->is_local_reader &&
            replica_raft_status(replica)->leader != RAFT_ID_NONE &&
            !replica_is_state_missing(replica) && replica_quarantined(replica) == NULL &&
            !replica_is_paused(replica);
@@ -29,4 +30,22 @@ bool catch_up_holds(struct session *session)
     }
     session_wait_end(session);
     return false;
+}
+
+bool catch_up_is_for_options(const struct slice *arguments, uint32_t arguments_count)
+{
+    for (uint32_t i = 2; i < arguments_count; i++) {
+        if (cluster_options_level_of_name(arguments[i]) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool catch_up_comes_in_turn(const struct session *session)
+{
+    /* As for an attached read, the entry of an unsent write follows every acknowledged one. */
+    return session->is_local_reader ||
+           (session->writes_count > 0 && !followers_may_wait(&session->followers) &&
+            !replica_has_sent(session->executor->replica, session->write_batch));
 }

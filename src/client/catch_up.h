@@ -8,6 +8,9 @@
 #define QUORUM_CLIENT_CATCH_UP_H
 
 #include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slice.h"
 
 struct session;
 
@@ -15,5 +18,13 @@ struct session;
  * is offered. These commands must also work without a majority, so there is no wait on a node
  * without a leader, and a round that fails only ends the wait. */
 bool catch_up_holds(struct session *session);
+
+/* Whether CONFIG GET with these arguments has to catch up. Patterns do not, because monitoring
+ * tools use them on nodes that lag. */
+bool catch_up_is_for_options(const struct slice *arguments, uint32_t arguments_count);
+
+/* Whether a command that joins the session's queue now will have caught up when its turn comes. If
+ * not, it has to stall until the queue is empty, because it cannot wait in its turn. */
+bool catch_up_comes_in_turn(const struct session *session);
 
 #endif

@@ -4,20 +4,25 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "client/answer_index.h"
+#include "client/catch_up.h"
 #include "client/executor_checks.h"
 #include "client/pipeline.h"
 #include "client/refusal.h"
 #include "client/reply_weight.h"
 #include "client/scripting/script_calls.h"
 #include "client/scripting/script_debug.h"
+#include "client/shard/definition_commands.h"
+#include "client/shard/routing.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
+#include "command/command_slots.h"
 #include "command/command_wait.h"
 #include "command/meter.h"
 #include "replica/disk_full.h"
 #include "replica/eviction.h"
 #include "replica/memory_guard.h"
 #include "replica/patience.h"
+#include "replica/shard/shards.h"
 #include "wire/entry_payload.h"
 
 static enum execute_result execute_read(struct session *session, const struct command *command,
@@ -44,6 +49,11 @@ static const struct slice *hide_passwords(struct executor *executor, const struc
 
 static enum execute_result take(struct offer *offer)
 {
+    if (session_waits_for(offer->session, WAIT_DEFINITIONS) &&
+        definition_commands_resume(offer->session, offer->arguments, offer->arguments_count,
+                                   &offer->result)) {
+        return offer->result;
+    }
     if (!offer_may_enter(offer)) {
         return offer->result;
     }
@@ -159,7 +169,10 @@ static enum execute_result execute_read(struct session *session, const struct co
                                         const struct slice *arguments, uint32_t arguments_count)
 {
     struct replica *replica = session->executor->replica;
-    if (session->least_index != 0) {
+    /* A fencing token may come from another shard, so only a linearizable read covers it. */
+    bool has_token = session->least_index != 0 && shards_catalog(replica) != NULL;
+    bool is_local = session->is_local_reader && !has_token;
+    if (session->least_index != 0 && !has_token) {
         char refusal[ANSWER_INDEX_REFUSAL_BYTES];
         enum answer_index_state state = answer_index_look(session, refusal);
         if (state != ANSWER_INDEX_SHOWN) {
@@ -170,7 +183,7 @@ static enum execute_result execute_read(struct session *session, const struct co
     bool is_session = command->id == COMMAND_CLIENT_SESSION;
     bool is_news =
         patience_note_read(replica, command, session->database, arguments, arguments_count);
-    if (is_news && session->is_local_reader) {
+    if (is_news && is_local) {
         return executor_stall(session); /* it would run at once, before the others have heard */
     }
     bool is_blocking = may_block(session, command, arguments, arguments_count);
@@ -198,7 +211,7 @@ static enum execute_result execute_read(struct session *session, const struct co
     if (request.notes_keys) {
         transaction_note_watch(session, arguments, arguments_count);
     }
-    if (session->is_local_reader && !is_session) {
+    if (is_local && !is_session) {
         request.kind = REQUEST_READ_LOCAL;
     } else if (session->writes_count > 0 && !replica_has_sent(replica, session->write_batch)) {
         request.kind = REQUEST_READ_ATTACHED;
@@ -230,6 +243,10 @@ static enum execute_result execute_write(struct session *session, const struct c
     if (disk_full_refuses(replica, command->id == COMMAND_EXEC ? 0 : flags, refusal) ||
         eviction_refuses(replica, command, flags, refusal)) {
         return executor_refuse(session, command, refusal);
+    }
+    if ((command->flags & COMMAND_FLAG_NOSCRIPT) != 0 &&
+        definition_commands_take(session, command, arguments)) {
+        return definition_commands_send(session, arguments, arguments_count);
     }
     if (!has_room_for_writes(replica)) {
         return replica_is_stuck(replica)
@@ -338,6 +355,10 @@ static void queue_node(struct session *session, struct request *request,
 static enum execute_result execute_node(struct session *session, const struct command *command,
                                         const struct slice *arguments, uint32_t arguments_count)
 {
+    if (command->id == COMMAND_CONFIG_GET && session->requests_count > 0 &&
+        catch_up_is_for_options(arguments, arguments_count) && !catch_up_comes_in_turn(session)) {
+        return executor_stall(session);
+    }
     if (command->id == COMMAND_CLIENT_REPLY && slice_is_word(arguments[2], "on")) {
         session->reply_mode = SESSION_REPLY_ON; /* the one reply that silence does not swallow */
     }
@@ -373,8 +394,13 @@ void executor_run_again(struct executor *executor, struct command_context *conte
     script_calls_listen(executor, context);
     context->user =
         context->client == NULL ? NULL : login_user((struct session *)(uintptr_t)context->client);
-    if (acl_allows(context->user, command_as_named(context->command, context->arguments),
-                   context->arguments, context->arguments_count, &context->denial)) {
+    uint32_t slot;
+    if (command_slots_find_unserved(context, &slot)) {
+        char error[ROUTING_ERROR_BYTES];
+        routing_describe(executor, context->client, slot, error);
+        reply_error(context->reply, error);
+    } else if (acl_allows(context->user, command_as_named(context->command, context->arguments),
+                          context->arguments, context->arguments_count, &context->denial)) {
         struct meter meter;
         replica_meter_read(executor->replica, &meter);
         context->meter = &meter;

@@ -12,8 +12,11 @@
 #include "client/log_gap.h"
 #include "client/refusal.h"
 #include "client/scripting/script_calls.h"
+#include "client/shard/routing.h"
+#include "client/shard/shard_news.h"
 #include "client/stats/monitor.h"
 #include "command/acl/acl_user.h"
+#include "replica/shard/shards.h"
 
 /* NULL: it is not from a client of this node, or nobody waits for it any more. */
 static struct session *session_of(const struct applied_command *command)
@@ -48,6 +51,7 @@ static void begin_command(void *context, struct applied_command *command)
         session_begin_lookups(session, command->run.command);
     }
     executor->audit.applied_index = command->index;
+    executor->applies_own_command = command->waiter != NULL;
     script_calls_listen(executor, &command->run);
 }
 
@@ -121,6 +125,9 @@ static void end_command(void *context, struct applied_command *command)
     tracking_end_command(executor);
     note_denial(command);
     export_note_message(&executor->export, run);
+    if (run->command->id == COMMAND_PUBLISH && shards_has_run(executor->replica, command)) {
+        routing_note_message(executor, run);
+    }
     if (session != NULL) {
         session_end_lookups(session);
     }
@@ -210,6 +217,13 @@ static void run_node_command(void *context, struct applied_command *part)
     }
     executor_show(session, run->command, executor->exec_database, run->arguments,
                   run->arguments_count);
+}
+
+static void redirect(void *context, struct applied_command *command, uint32_t slot)
+{
+    char error[ROUTING_ERROR_BYTES];
+    routing_describe(context, session_of(command), slot, error);
+    reply_error(command->run.reply, error);
 }
 
 static struct command_events *begin_changes(void *context)
@@ -333,6 +347,7 @@ static bool end_turn(void *context)
         executor_resume(executor);       /* so that their requests fail in time */
         return true;
     }
+    shard_news_turn(executor);
     blocked_release_reads(executor);
     export_turn(executor);
     bool has_more = executor->has_more_reads || readers_serve(executor);
@@ -378,6 +393,7 @@ struct audience executor_audience(struct executor *executor)
                              .begin_command = begin_command,
                              .end_command = end_command,
                              .run_node_command = run_node_command,
+                             .redirect = redirect,
                              .begin_changes = begin_changes,
                              .end_changes = end_changes,
                              .skip_entries = log_gap_notify,

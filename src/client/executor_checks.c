@@ -9,15 +9,18 @@
 #include "client/pipeline.h"
 #include "client/refusal.h"
 #include "client/scripting/script_debug.h"
+#include "client/shard/routing.h"
 #include "client/size_limit.h"
 #include "client/startup_wait.h"
 #include "client/stats/monitor.h"
 #include "replica/command_level.h"
 #include "replica/replicas_up.h"
+#include "replica/shard/definitions.h"
 
 _Static_assert((int)PUBSUB_REFUSAL_BYTES <= OFFER_ERROR_BYTES &&
                    (int)ACL_REFUSAL_BYTES <= OFFER_ERROR_BYTES &&
                    (int)NODE_MOVED_BYTES <= OFFER_ERROR_BYTES &&
+                   (int)ROUTING_ERROR_BYTES <= OFFER_ERROR_BYTES &&
                    (int)COMMAND_LEVEL_REFUSAL_BYTES <= OFFER_ERROR_BYTES,
                "every check's error fits into error_text");
 
@@ -188,6 +191,14 @@ static bool check_acl(struct offer *offer)
                                                 : refuse_now(offer, offer->error_text));
 }
 
+static bool check_slots(struct offer *offer)
+{
+    enum routing_verdict verdict = routing_check(offer->session, offer->command, offer->arguments,
+                                                 offer->arguments_count, offer->error_text);
+    return verdict == ROUTING_PASS ||
+           (verdict == ROUTING_HOLD ? hold(offer) : refuse_now(offer, offer->error_text));
+}
+
 static bool check_redirect(struct offer *offer)
 {
     bool is_moved = replica_options(replica_of(offer))->redirects &&
@@ -246,6 +257,14 @@ static bool check_requirepass(struct offer *offer)
     return error == NULL || refuse(offer, error);
 }
 
+static bool check_definitions(struct offer *offer)
+{
+    const char *error = offer->session->transaction.is_open
+                            ? definitions_find_refusal(replica_of(offer), offer->command)
+                            : NULL;
+    return error == NULL || refuse(offer, error);
+}
+
 static bool check_watch(struct offer *offer)
 {
     bool is_misplaced = offer->command->id == COMMAND_WATCH && offer->session->transaction.is_open;
@@ -291,19 +310,21 @@ bool offer_may_enter(struct offer *offer)
                       check_subscriber(offer) && /* RESP2 subscriber */
                       check_busy(offer) &&       /* BUSY */
                       check_acl(offer) &&        /* NOPERM */
-                      check_redirect(offer) &&   /* MOVED */
+                      check_slots(offer) &&      /* MOVED to another shard */
+                      check_redirect(offer) &&   /* MOVED to the leader */
                       check_database(offer);     /* EXEC with SELECT got UNKNOWN */
     if (!is_allowed) {
         return false;
     }
     offer->flags = transaction_flags(session, offer->command, offer->arguments);
-    offer->has_entered = check_pause(offer) &&     /* CLIENT PAUSE */
-                         check_startup(offer) &&   /* feature level or users not known yet */
-                         check_level(offer) &&     /* feature level too low */
-                         check_size(offer) &&      /* write too large */
-                         check_replicas(offer) &&  /* min-replicas-to-write */
-                         check_debugger(offer) &&  /* SCRIPT DEBUG */
-                         check_requirepass(offer); /* ACL SETUSER default */
+    offer->has_entered = check_pause(offer) &&       /* CLIENT PAUSE */
+                         check_startup(offer) &&     /* feature level or users not known yet */
+                         check_level(offer) &&       /* feature level too low */
+                         check_size(offer) &&        /* write too large */
+                         check_replicas(offer) &&    /* min-replicas-to-write */
+                         check_debugger(offer) &&    /* SCRIPT DEBUG */
+                         check_definitions(offer) && /* in MULTI on a shard other than 0 */
+                         check_requirepass(offer);   /* ACL SETUSER default */
     return offer->has_entered;
 }
 

@@ -32,7 +32,7 @@ bool node_cluster_redirects(struct session *session, const struct command *comma
                             const struct slice *arguments, uint32_t arguments_count, char *error);
 
 /* node_slot_keys.c */
-node_command node_slot_keys;
+node_command node_slot_keys, node_slot_stats;
 
 /* transaction.c */
 node_command node_discard, node_multi, node_unwatch;
@@ -65,6 +65,9 @@ node_command node_slowlog_get, node_slowlog_len, node_slowlog_reset;
 node_command node_psubscribe, node_pubsub_channels, node_pubsub_numpat, node_pubsub_numsub,
     node_pubsub_shardchannels, node_pubsub_shardnumsub, node_punsubscribe, node_ssubscribe,
     node_subscribe, node_sunsubscribe, node_unsubscribe;
+/* Ends the session's subscriptions to the shard channels that match, and tells its client. */
+void node_sunsubscribe_where(struct session *session,
+                             bool (*matches)(const struct executor *executor, struct slice name));
 
 /* node_client_list.c */
 node_command node_client_info, node_client_kill, node_client_list, node_client_unblock;
@@ -114,6 +117,8 @@ node_command node_debug;
 
 /* node_snapshot.c */
 node_command node_bgsave, node_debug_reload, node_lastsave, node_quorum_backup, node_save;
+/* Ends the session's backup, if it has one. */
+void node_backup_leave(struct session *session);
 
 /* info.c: the text of INFO for the sections named (none: the default ones). */
 void info_write(struct session *session, const struct slice *sections, uint32_t sections_count,
@@ -128,8 +133,9 @@ static inline const struct replica_host *node_host(const struct session *session
 /* node_log.c: has the log take a command for a node command, or replies why it cannot. */
 enum execute_result node_log_ask(struct session *session, const struct slice *arguments,
                                  uint32_t arguments_count);
-/* When that is offered again: what became of it here. Refused: the error was replied. */
-enum node_log_answer { NODE_LOG_WAITS, NODE_LOG_DONE, NODE_LOG_REFUSED };
+/* When that is offered again: what became of it here. Refused: the error was replied. Partly:
+ * likewise, but the command has taken effect, and only some shard lacks it yet. */
+enum node_log_answer { NODE_LOG_WAITS, NODE_LOG_DONE, NODE_LOG_PARTLY, NODE_LOG_REFUSED };
 enum node_log_answer node_log_hear(struct session *session);
 
 /* node_membership.c */
@@ -141,6 +147,10 @@ node_command node_quorum_retry, node_quorum_skip;
 
 /* node_changes.c */
 node_command node_quorum_changes;
+
+/* node_shards.c */
+node_command node_quorum_cancel_move, node_quorum_move_slots, node_quorum_rebalance_lock,
+    node_quorum_remove_shard, node_quorum_shards;
 
 /* Replies that a container has no such subcommand, or not with so many arguments. */
 void node_refuse_subcommand(struct session *session, const char *container,

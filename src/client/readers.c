@@ -6,13 +6,6 @@
 
 enum { QUEUE_KEEP_BYTES = 64 * 1024 };
 
-/* Referenced; there once a round, however many reads it has in it. */
-struct reader {
-    struct session *session;
-    uint64_t round;
-    uint64_t joined_ms;
-};
-
 /* Copies the one behind so many bytes of the queue to out; false: there is none. */
 static bool peek_behind(const struct readers *readers, size_t offset, struct reader *out)
 {
@@ -36,20 +29,6 @@ void readers_deinit(struct readers *readers)
         buf_consume(&readers->queue, sizeof(reader));
     }
     buf_deinit(&readers->queue);
-}
-
-uint64_t readers_join(struct session *session)
-{
-    struct executor *executor = session->executor;
-    uint64_t round = replica_join_round(executor->replica);
-    if (session->round_joined != round) {
-        struct reader reader = {
-            .session = session, .round = round, .joined_ms = executor_now_ms(executor)};
-        session->round_joined = round;
-        session_reference(session);
-        buf_append(&executor->readers.queue, &reader, sizeof(reader));
-    }
-    return round;
 }
 
 static uint64_t overdue_ms(const struct executor *executor, const struct reader *reader)

@@ -10,6 +10,13 @@
 struct executor;
 struct session;
 
+/* Referenced; there once a round, however many reads it has in it. */
+struct reader {
+    struct session *session;
+    uint64_t round;
+    uint64_t joined_ms;
+};
+
 /* Zeroed memory is empty. */
 struct readers {
     struct buf queue; /* of struct reader */

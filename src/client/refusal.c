@@ -7,6 +7,9 @@ const char *refusal_find_reason(struct replica *replica)
 {
     struct replica_status status;
     replica_get_status(replica, &status);
+    if (replica_is_data_dropped(replica)) {
+        return ERROR_STATE_MISSING;
+    }
     if (status.raft.leader == RAFT_ID_NONE) {
         return ERROR_NO_LEADER;
     }

@@ -6,6 +6,7 @@
 #include "client/executor_internal.h"
 #include "kv/container.h"
 #include "kv/keyspace/keyspace_peek.h"
+#include "kv/types/container_types.h"
 #include "kv/value.h"
 
 static uint64_t weigh_key(const struct session *session, uint32_t database, struct slice key,
@@ -20,7 +21,7 @@ static uint64_t weigh_key(const struct session *session, uint32_t database, stru
     if (value.type == VALUE_TYPE_STRING) {
         return value.string.size;
     }
-    return is_for_all ? value.container->bytes : 0;
+    return is_for_all ? container_data_bytes(value.container) : 0;
 }
 
 /* Whether a read asks for all elements: it has no arguments after its keys, or the whole range. */

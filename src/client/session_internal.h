@@ -8,7 +8,8 @@
  *     write had not left this node yet when the read came: the state right behind that write
  *     contains everything that was committed when the read began, because the write's entry was
  *     appended later than that. So a client that mixes reads and writes in a pipeline needs no
- *     round trip between them.
+ *     round trip between them. A read after a command that blocked may need a new round
+ *     (blocking/followers.h).
  * Node commands and replies that are already known have their place in the queue too (pipeline.h).
  */
 #ifndef QUORUM_CLIENT_SESSION_INTERNAL_H
@@ -92,6 +93,7 @@ struct session {
     bool is_stalled;
     struct session_login login;
     uint32_t wrong_passwords; /* that it has sent */
+    uint64_t awaited_import;  /* the last move for which it has waited in vain: shard/routing.c */
     bool is_local_reader;     /* READONLY */
     bool has_tls;
     bool awaits_debugger; /* its EVAL is the next to be answered: session_debug */

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "client/client_pause.h"
 #include "client/executor_internal.h"
+#include "client/node_commands.h"
 #include "client/stats/monitor.h"
 
 static struct pubsub *pubsub_of(const struct session *session)
@@ -85,6 +86,7 @@ void session_close(struct session *session)
     change_feed_end(session);
     session_wait_end(session);
     export_leave(session);
+    node_backup_leave(session);
     client_memory_end(session);
     client_pause_forget(session);
     monitor_end(session);

@@ -8,6 +8,7 @@
 #include "client/executor_internal.h"
 #include "client/replication/migration.h"
 #include "replica/membership.h"
+#include "replica/shard/definitions.h"
 
 bool session_wait_begin(struct session *session, enum wait_kind kind, uint64_t until_ms)
 {
@@ -19,6 +20,18 @@ bool session_wait_begin(struct session *session, enum wait_kind kind, uint64_t u
     session->wait.kind = kind;
     session->wait.until_ms = until_ms;
     session->executor->waiting_count++;
+    return true;
+}
+
+bool session_wait_for_definitions(struct session *session)
+{
+    struct executor *executor = session->executor;
+    if (!definitions_are_awaited(executor->replica)) {
+        return false;
+    }
+    uint64_t wait_ms = replica_options(executor->replica)->request_timeout_ms;
+    (void)session_wait_begin(session, WAIT_DEFINITIONS,
+                             replica_now_ms(executor->replica) + wait_ms);
     return true;
 }
 
@@ -47,6 +60,7 @@ void session_wait_end(struct session *session)
     } else if (wait->kind == WAIT_MIGRATION) {
         free_migration(replica_host(executor->replica), wait->migration);
     }
+    definitions_end_request(wait->definition);
     executor->waiting_count--;
     memset(wait, 0, sizeof(*wait));
 }

@@ -12,25 +12,30 @@
 
 #include "base/buf.h"
 
+struct definition_request;
 struct migration;
 struct session;
 
 enum wait_kind {
     WAIT_NONE,
-    WAIT_STARTUP,     /* the node to learn its feature level and users: startup_wait.h */
-    WAIT_INDEX,       /* the node to apply the session's least_index: answer_index.h */
-    WAIT_PASSWORD,    /* a login: auth/password_check.h */
-    WAIT_REPLICAS,    /* WAIT, WAITAOF */
-    WAIT_LOG_WRITE,   /* CONFIG SET of a cluster-wide option, ACL LOAD */
-    WAIT_FILE,        /* CONFIG REWRITE, ACL SAVE, QUORUM BACKUP READ */
-    WAIT_SNAPSHOT,    /* SAVE, DEBUG RELOAD, QUORUM BACKUP BEGIN */
-    WAIT_CATCH_UP,    /* the writes that other nodes have acknowledged: catch_up.h */
-    WAIT_SCRIPT_KILL, /* SCRIPT KILL, FUNCTION KILL */
-    WAIT_SKIP,        /* QUORUM SKIP */
-    WAIT_CHANGES,     /* QUORUM CHANGES from a position that this node has not applied */
-    WAIT_MEMBERSHIP,  /* QUORUM ADD and the other membership commands */
-    WAIT_SLOT_WALK,   /* CLUSTER COUNTKEYSINSLOT, CLUSTER GETKEYSINSLOT */
-    WAIT_MIGRATION,   /* MIGRATE */
+    WAIT_STARTUP,       /* the node to learn its feature level and users: startup_wait.h */
+    WAIT_INDEX,         /* the node to apply the session's least_index: answer_index.h */
+    WAIT_PASSWORD,      /* a login: auth/password_check.h */
+    WAIT_REPLICAS,      /* WAIT, WAITAOF */
+    WAIT_LOG_WRITE,     /* CONFIG SET of a cluster-wide option, ACL LOAD */
+    WAIT_FILE,          /* CONFIG REWRITE, ACL SAVE, QUORUM BACKUP READ */
+    WAIT_SNAPSHOT,      /* SAVE, DEBUG RELOAD, QUORUM BACKUP BEGIN */
+    WAIT_CATCH_UP,      /* the writes that other nodes have acknowledged: catch_up.h */
+    WAIT_SCRIPT_KILL,   /* SCRIPT KILL, FUNCTION KILL */
+    WAIT_SKIP,          /* QUORUM SKIP */
+    WAIT_CHANGES,       /* QUORUM CHANGES from a position that this node has not applied */
+    WAIT_MEMBERSHIP,    /* QUORUM ADD and the other membership commands */
+    WAIT_SLOT_WALK,     /* CLUSTER COUNTKEYSINSLOT, GETKEYSINSLOT and SLOT-STATS */
+    WAIT_MIGRATION,     /* MIGRATE */
+    WAIT_PURGE,         /* MEMORY PURGE */
+    WAIT_SLOT,          /* the end of a move: shard/routing.h */
+    WAIT_SHARD_REQUEST, /* QUORUM MOVE-SLOTS and the other requests to shard 0 */
+    WAIT_DEFINITIONS,   /* shard/definition_commands.h */
 };
 
 #define WAIT_NO_DEADLINE UINT64_MAX
@@ -57,26 +62,39 @@ struct slot_walk {
     struct buf keys; /* encoded as replies */
 };
 
+struct shard_request {
+    uint64_t id;
+    uint64_t resend_ms;
+    uint32_t attempts;
+};
+
 struct session_wait {
     enum wait_kind kind;
-    uint64_t until_ms; /* the waiting command checks its own deadline */
+    uint64_t until_ms;                     /* the waiting command checks its own deadline */
+    struct definition_request *definition; /* of WAIT_DEFINITIONS and WAIT_LOG_WRITE; owned */
     union {
-        struct password_check password; /* WAIT_PASSWORD */
-        bool is_aborted;                /* WAIT_REPLICAS: by CLIENT UNBLOCK ... ERROR */
-        uint64_t batch;                 /* WAIT_LOG_WRITE */
-        struct snapshot_wait snapshot;  /* WAIT_SNAPSHOT */
-        uint64_t script_run;            /* WAIT_SCRIPT_KILL: a value of resting.runs */
-        uint64_t skip_request;          /* WAIT_SKIP */
-        uint64_t round;                 /* WAIT_CHANGES, WAIT_CATCH_UP */
-        uint64_t ticket;                /* WAIT_MEMBERSHIP; 0: the outcome has been collected */
-        struct slot_walk slot_walk;     /* WAIT_SLOT_WALK */
-        struct migration *migration;    /* WAIT_MIGRATION; owned */
+        struct password_check password;     /* WAIT_PASSWORD */
+        bool is_aborted;                    /* WAIT_REPLICAS: by CLIENT UNBLOCK ... ERROR */
+        uint64_t batch;                     /* WAIT_LOG_WRITE */
+        struct snapshot_wait snapshot;      /* WAIT_SNAPSHOT */
+        uint64_t script_run;                /* WAIT_SCRIPT_KILL: a value of resting.runs */
+        uint64_t skip_request;              /* WAIT_SKIP */
+        uint64_t round;                     /* WAIT_CHANGES, WAIT_CATCH_UP */
+        uint64_t ticket;                    /* WAIT_MEMBERSHIP; 0: the outcome has been collected */
+        uint64_t purge;                     /* WAIT_PURGE: the ticket of the host */
+        struct slot_walk slot_walk;         /* WAIT_SLOT_WALK */
+        struct shard_request shard_request; /* WAIT_SHARD_REQUEST */
+        struct migration *migration;        /* WAIT_MIGRATION; owned */
     };
 };
 
 /* Begins a wait whose member of the union is zero, and returns true. If the session already has a
  * wait of this kind, keeps its state and deadline and returns false. */
 bool session_wait_begin(struct session *session, enum wait_kind kind, uint64_t until_ms);
+
+/* Begins WAIT_DEFINITIONS and returns true if this is a new shard that lacks the cluster's users.
+ */
+bool session_wait_for_definitions(struct session *session);
 
 /* Ends or cancels the wait, if there is one, and releases what it holds. */
 void session_wait_end(struct session *session);

@@ -6,6 +6,7 @@
 #include "command/command_support.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/stream/stream.h"
+#include "kv/types/container_types.h"
 #include "script/script.h"
 
 enum {
@@ -131,8 +132,8 @@ static struct measure measure_key(const struct command_context *context, uint32_
     }
     uint64_t count = value.type == VALUE_TYPE_STREAM
                          ? stream_head(stream_of_const(value.container))->length
-                         : value.container->count;
-    return (struct measure){value.container->bytes + count * ELEMENT_BYTES, count};
+                         : container_count(value.container);
+    return (struct measure){container_data_bytes(value.container) + count * ELEMENT_BYTES, count};
 }
 
 /* Arguments that are no keys are hardly ever the name of a large one. */
@@ -173,9 +174,10 @@ static uint64_t unpack(struct slice payload)
     return payload.size * (is_text ? 1 : PACKED_FACTOR);
 }
 
-uint64_t command_find_effort(const struct command_context *context)
+/* Not inlined, so that the usual command needs no stack frame in command_find_effort. */
+static __attribute__((noinline)) uint64_t find_effort(const struct command_context *context,
+                                                      enum extent extent)
 {
-    enum extent extent = (enum extent)extents[context->command->id];
     if (!command_accepts_count(context->command, context->arguments_count)) {
         return 0;
     }
@@ -216,4 +218,12 @@ uint64_t command_find_effort(const struct command_context *context)
         return measure_key(context, 1).bytes * measure_key(context, 2).bytes * CELL_BYTES;
     }
     return 0;
+}
+
+uint64_t command_find_effort(const struct command_context *context)
+{
+    enum extent extent = (enum extent)extents[context->command->id];
+    return extent == EXTENT_FEW && !command_runs_script(context->command)
+               ? 0
+               : find_effort(context, extent);
 }

@@ -17,7 +17,8 @@ static struct slice shown(struct slice text, size_t size_max)
     return slice_of(text.bytes, nul == NULL ? size : (size_t)((const uint8_t *)nul - text.bytes));
 }
 
-static void refuse_unknown(const struct slice *arguments, uint32_t count, struct reply *reply)
+static __attribute__((cold, noinline)) void refuse_unknown(const struct slice *arguments,
+                                                           uint32_t count, struct reply *reply)
 {
     char list[SHOWN_BYTES_MAX + 8] = "";
     size_t size = 0;
@@ -32,7 +33,8 @@ static void refuse_unknown(const struct slice *arguments, uint32_t count, struct
                        (int)name.size, (const char *)name.bytes, list);
 }
 
-static void refuse_unknown_subcommand(const struct slice *arguments, struct reply *reply)
+static __attribute__((cold, noinline)) void refuse_unknown_subcommand(const struct slice *arguments,
+                                                                      struct reply *reply)
 {
     struct slice container = shown(arguments[0], SHOWN_BYTES_MAX);
     struct slice name = shown(arguments[1], SHOWN_BYTES_MAX);

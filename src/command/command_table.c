@@ -106,7 +106,7 @@ static void add_to_index(const struct command *command)
     index_slots[slot] = (struct index_slot){name, command, size};
 }
 
-static void build_index(void)
+static __attribute__((cold, noinline)) void build_index(void)
 {
     enum command_id container = COMMAND_ID_COUNT;
     for (uint32_t i = 0; i < COMMAND_ID_COUNT; i++) {

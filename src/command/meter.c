@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "command/command_price.h"
+#include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/stream/stream_group.h"
@@ -18,6 +19,11 @@ enum {
     FREE_BYTES = 16 * 1024,
     /* Reads must work when memory is used up. */
     FREE_TEMPORARY_BYTES = 32 * 1024 * 1024,
+    /* The containers that a script or transaction unpacks may take this much plus a share of the
+     * room. Only a share, because those of other nodes' clients may have been given the same room.
+     */
+    FREE_UNPACKED_BYTES = 256 * 1024,
+    UNPACKED_ROOM_DIVISOR = 4,
     ARGUMENT_STEPS = 8,
     GROUP_STEPS = 150, /* for creating a consumer group and freeing it again */
     REPLY_STRING_STEPS = 6,
@@ -32,6 +38,7 @@ void meter_init(struct meter *meter, const struct keyspace *keyspace, const stru
     *meter = (struct meter){.look_at = LOOK_STEPS,
                             .steps_max = keyspace_budgets(keyspace)->steps_max,
                             .data_bytes_begin = keyspace_data_bytes(keyspace),
+                            .unpacked_bytes_begin = keyspace_unpacked_bytes(keyspace),
                             .free_bytes = FREE_BYTES,
                             .host = host,
                             .host_context = host_context};
@@ -145,9 +152,9 @@ bool command_may_copy(const struct command_context *context, const struct item *
 {
     uint64_t bytes = keyspace_item_data_bytes(item);
     struct value value = keyspace_item_value(item);
-    uint64_t steps = value.type == VALUE_TYPE_STRING
-                         ? 0
-                         : value.container->count * container_change_steps(value.type) / 4;
+    uint64_t steps = value.type == VALUE_TYPE_STRING ? 0
+                                                     : container_count(value.container) *
+                                                           container_change_steps(value.type) / 4;
     if (value.type == VALUE_TYPE_HASH) {
         steps *= 2; /* its fields may have expiry times */
     } else if (value.type == VALUE_TYPE_STREAM) {
@@ -240,6 +247,31 @@ static bool pay_for_arguments(const struct command_context *context)
                                       bytes / METER_BYTES_A_STEP);
 }
 
+static bool may_unpack(const struct command *command)
+{
+    enum command_id id = command->id;
+    return id == COMMAND_HSET || id == COMMAND_HMSET || id == COMMAND_HSETNX ||
+           id == COMMAND_HSETEX || id == COMMAND_HINCRBY || id == COMMAND_HINCRBYFLOAT ||
+           id == COMMAND_SADD || id == COMMAND_SMOVE || id == COMMAND_ZADD ||
+           id == COMMAND_ZINCRBY || id == COMMAND_GEOADD;
+}
+
+/* A few bytes can force a container out of its pack, which multiplies its memory. A command does
+ * that to one container at most, so it is enough to stop the commands after it. When memory is
+ * overrun, that includes SMOVE and the writes that were admitted earlier. */
+static inline bool has_room_to_unpack(const struct command_context *context)
+{
+    struct meter *meter = context->meter;
+    uint64_t bytes = keyspace_unpacked_bytes(context->keyspace) - meter->unpacked_bytes_begin;
+    if ((bytes <= FREE_UNPACKED_BYTES && !meter->is_overrun) || !may_unpack(context->command)) {
+        return true;
+    }
+    return (!meter->is_overrun &&
+            bytes - FREE_UNPACKED_BYTES <=
+                meter->host->find_room(meter->host_context) / UNPACKED_ROOM_DIVISOR) ||
+           refuse(meter, METER_NO_MEMORY);
+}
+
 /* Only differences are meaningful. */
 static uint64_t count_reply_steps(const struct reply *reply)
 {
@@ -261,7 +293,7 @@ void command_run(struct command_context *context)
     const size_t longest = reply->longest;
     const uint64_t steps = keyspace_steps(context->keyspace);
     if (command_spend(context, command_price(context->command, context->arguments_count)) &&
-        (!context->is_in_script || pay_for_arguments(context))) {
+        has_room_to_unpack(context) && (!context->is_in_script || pay_for_arguments(context))) {
         context->command->handler(context);
     }
     if (meter->refusal != METER_ALLOWS) {

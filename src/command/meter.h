@@ -48,6 +48,7 @@ struct meter {
     uint64_t look_at; /* the budget is checked when steps reaches this */
     uint64_t steps_max;
     uint64_t data_bytes_begin;
+    uint64_t unpacked_bytes_begin;
     uint64_t free_bytes;       /* growth that is allowed even when memory is used up */
     uint64_t string_bytes_max; /* that the smallest node can save; 0: no limit */
     bool is_overrun;           /* memory is so short that free_bytes does not apply */

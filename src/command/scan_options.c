@@ -6,6 +6,7 @@
 #include "command/listed.h"
 #include "command/meter.h"
 #include "kv/types/hash_table.h"
+#include "kv/types/sorted_set.h"
 
 /* Reads a cursor as strtoul would: a sign is allowed, a negative number wraps, no digits at all are
  * zero. */
@@ -106,46 +107,74 @@ struct element_filter {
     uint64_t replied;
 };
 
-static void filter_element(struct element_filter *filter, const struct dense_entry *entry)
+static void filter_element(struct element_filter *filter, const struct element *element)
 {
-    if ((filter->hash != NULL && !hash_table_is_living(filter->hash, entry)) ||
-        !scan_matches(filter->context, filter->options, dense_entry_member(entry))) {
+    if ((filter->hash != NULL && !hash_table_is_living(filter->hash, element->member)) ||
+        !scan_matches(filter->context, filter->options, element->member)) {
         return;
     }
     if (filter->options->is_without_values) {
-        reply_bulk(filter->reply, dense_entry_member(entry));
+        reply_bulk(filter->reply, element->member);
         filter->replied++;
     } else {
-        filter->replied += filter->reply_entry(filter->reply, entry, filter->is_small);
+        filter->replied += filter->reply_entry(filter->reply, element, filter->is_small);
     }
+}
+
+static void walk_positions(struct element_filter *filter, const struct container *container,
+                           uint64_t first, uint64_t end)
+{
+    struct element_walk walk;
+    element_walk_begin(&walk, container, first);
+    for (uint64_t i = first; i < end; i++) {
+        filter_element(filter, element_walk_next(&walk));
+    }
+}
+
+static void walk_ranks(struct element_filter *filter, const struct sorted_set *set)
+{
+    struct sorted_walk walk;
+    sorted_walk_begin(&walk, set, 0, false);
+    for (const struct element *element; (element = sorted_walk_next(&walk)) != NULL;) {
+        filter_element(filter, element);
+    }
+}
+
+static void walk_integers(struct element_filter *filter, const struct container *set)
+{
+    struct listed listed = {0};
+    struct element element = {.score = 0};
+    listed_fill(&listed, set);
+    for (uint32_t i = 0; i < listed.count; i++) {
+        element.member = element_format(listed.integers[i], &element.member_scratch);
+        filter_element(filter, &element);
+    }
+    listed_deinit(&listed);
 }
 
 /* As Redis, a small container is walked in one call, whatever COUNT and the cursor say. */
 static void walk_all(struct element_filter *filter, const struct container *container)
 {
-    struct listed listed = {0};
-    listed_fill(&listed, container);
-    for (uint32_t i = 0; i < listed.count; i++) {
-        filter_element(filter, listed.rows[i].entry);
+    if (container->type == VALUE_TYPE_ZSET) {
+        walk_ranks(filter, sorted_set_of_const(container));
+    } else if (container->type == VALUE_TYPE_SET) {
+        walk_integers(filter, container);
+    } else {
+        walk_positions(filter, container, 0, container_count(container));
     }
-    listed_deinit(&listed);
 }
 
 /* Returns the next cursor. */
-static uint64_t walk_some(struct element_filter *filter, const struct dense_table *table)
+static uint64_t walk_some(struct element_filter *filter, const struct container *container)
 {
-    uint32_t first = 0;
-    uint32_t end = 0;
-    uint64_t cursor = dense_table_scan(table, filter->options->cursor,
-                                       (uint64_t)filter->options->count, &first, &end);
-    for (uint32_t i = first; i < end; i++) {
-        filter_element(filter, dense_table_at(table, i));
-    }
-    return cursor;
+    uint64_t end = 0;
+    uint64_t first =
+        elements_scan(container, filter->options->cursor, (uint64_t)filter->options->count, &end);
+    walk_positions(filter, container, first, end);
+    return first;
 }
 
 void scan_elements(struct command_context *context, enum value_type type,
-                   const struct dense_table *(*table_of)(const struct container *container),
                    scan_reply_entry *reply_entry)
 {
     struct scan_options options;
@@ -175,7 +204,7 @@ void scan_elements(struct command_context *context, enum value_type type,
     if (filter.is_small) {
         walk_all(&filter, container);
     } else {
-        cursor = walk_some(&filter, table_of(container));
+        cursor = walk_some(&filter, container);
     }
     reply_deferred_array(context->reply, begin, filter.replied);
     scan_put_cursor_before(context->reply, begin, cursor);

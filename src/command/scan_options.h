@@ -5,7 +5,7 @@
 #define QUORUM_COMMAND_SCAN_OPTIONS_H
 
 #include "command/command_support.h"
-#include "kv/types/dense_table.h"
+#include "kv/types/elements.h"
 
 #define SCAN_COUNT_DEFAULT 10
 
@@ -35,14 +35,13 @@ bool scan_matches(const struct command_context *context, const struct scan_optio
  * first in the reply and is known last. */
 void scan_put_cursor_before(struct reply *reply, size_t begin, uint64_t cursor);
 
-/* Replies with what there is of an entry: returns the number of elements it replied with.
+/* Replies with what there is of an element: returns the number of elements it replied with.
  * is_compact: the container has the encoding of small ones. */
-typedef uint32_t scan_reply_entry(struct reply *reply, const struct dense_entry *entry,
+typedef uint32_t scan_reply_entry(struct reply *reply, const struct element *element,
                                   bool is_compact);
 
 /* Runs SSCAN, HSCAN or ZSCAN: a key of this type, which cursor and options follow. */
 void scan_elements(struct command_context *context, enum value_type type,
-                   const struct dense_table *(*table_of)(const struct container *container),
                    scan_reply_entry *reply_entry);
 
 #endif

@@ -2,7 +2,7 @@
 
 import {isText, showName, toBytes, toText, unescapeBytes} from './bytes.js';
 import {call, Refusal} from './node.js';
-import {confirmFirst, el} from './parts.js';
+import {confirmFirst, el, linkToOwner} from './parts.js';
 
 /** They hit everybody, and cannot be taken back. */
 const GRAVE = ['flushall', 'flushdb', 'swapdb', 'shutdown', 'debug', 'script flush', 'function flush'];
@@ -99,7 +99,7 @@ export function command(view) {
 
   const run = async (line) => {
     let answer;
-    let isWrong = false;
+    let failure = null;
     try {
       const words = split(line);
       if (words.length === 0) {
@@ -114,12 +114,13 @@ export function command(view) {
       answer = write(await call(words, {db: Number(db.value), milliseconds: 60000}));
     } catch (refusal) {
       answer = refusal.message;
-      isWrong = true;
+      failure = refusal;
     }
     const rows = answer.split('\n');
     const text = rows.length <= SHOWN_LINES ? answer
       : `${rows.slice(0, SHOWN_LINES).join('\n')}\n… and ${rows.length - SHOWN_LINES} more lines`;
-    log.prepend(el('li', {}, el('code', {}, line), el('pre', {class: isWrong ? 'complaint' : null}, text)));
+    log.prepend(el('li', {}, el('code', {}, line), el('pre', {class: failure && 'complaint'}, text),
+      failure && linkToOwner(failure)));
     log.children[KEPT_ANSWERS]?.remove();
   };
   input.addEventListener('input', () => explain(input.value.trim().split(/\s+/)));

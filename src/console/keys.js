@@ -2,14 +2,13 @@
 
 import {readName, readPattern, showName} from './bytes.js';
 import {call} from './node.js';
-import {button, complaint, edit, el, say} from './parts.js';
+import {button, complaint, crumbs, databaseOptions, edit, el, say} from './parts.js';
 import {where} from './pulse.js';
 import {ADD, duration, openKey} from './values.js';
 
 const FOUND_MOST = 200; // at a time
 const CALLS_MOST = 20; // each looks at some
 const LOOK_AT = 1000;
-const DATABASES = 16;
 const TYPES = `local out = {}
 for i, key in ipairs(KEYS) do
   out[2 * i - 1] = redis.call('TYPE', key).ok
@@ -67,12 +66,6 @@ async function describe(items, db) {
   }
 }
 
-function crumbs(search, look) {
-  const parts = (search.prefix ?? '').split(/(?<=:)/).filter((part) => part.endsWith(':'));
-  return el('p', {class: 'crumbs'}, button('All keys', () => look('')), parts.map((part, i) =>
-    button(showName(part), () => look(parts.slice(0, i + 1).join('')))));
-}
-
 function list(search, look, open) {
   const {groups, leaves} = branch(search);
   const items = new Map();
@@ -115,7 +108,7 @@ export function keys(view) {
   const found = el('div', {class: 'found'}), value = el('section', {class: 'value', tabindex: '-1', 'aria-label': 'Value'});
   const kind = el('select', {}, el('option', {value: 'prefix'}, 'Prefix'), el('option', {value: 'pattern'}, 'Pattern'));
   const text = el('input', {type: 'search', spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off'});
-  const db = el('select', {}, Array.from({length: DATABASES}, (_, i) => el('option', {value: i}, i)));
+  const db = el('select', {}, databaseOptions());
   const frame = el('div', {class: 'split'}, found, value);
   let search = null;
 
@@ -135,7 +128,7 @@ export function keys(view) {
       return;
     }
     if (own === search) { // else somebody has asked for something else meanwhile
-      found.replaceChildren(crumbs(own, look), ...list(own, look, open),
+      found.replaceChildren(crumbs(own.prefix ?? '', look), ...list(own, look, open),
         ...(own.cursor === null ? [] : [button('Find more', () => goOn(own))]));
     }
   };

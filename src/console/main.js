@@ -5,19 +5,46 @@ import {backup} from './backup.js';
 import {cluster} from './cluster.js';
 import {command} from './command.js';
 import {keys} from './keys.js';
+import {memory} from './memory.js';
 import {call, forgetUser, hasUser, setUser} from './node.js';
 import {button, el, openDialog} from './parts.js';
 import {beat, consoleOf, latest, listeners} from './pulse.js';
+import {shards} from './shards.js';
 import {judge, PROBLEM, sentence, sum} from './verdict.js';
 
-const VIEWS = {cluster, keys, command, activity, backup};
+const VIEWS = {cluster, shards, keys, memory, command, activity, backup};
 const view = document.getElementById('view');
 let leave = null;
 
 /* ---- Views ---- */
 
+/** What a view covers in a sharded cluster, unless its heading says that. */
+const SCOPES = {
+  cluster: 'This view shows the nodes of shard N.',
+  keys: 'This view shows only the keys of shard N.',
+  command: 'Commands run on shard N, and see only its keys.',
+  backup: 'The download contains only shard N.',
+};
+
+function viewName() {
+  return location.hash.slice(1) in VIEWS ? location.hash.slice(1) : 'cluster';
+}
+
+function showScope() {
+  const {shard_number: number, raft_node_id: node = ''} = latest.info ?? {};
+  const scope = document.getElementById('scope');
+  const text = number && SCOPES[viewName()]?.replace('N', number) || '';
+  document.getElementById('node').textContent = number ? `shard ${number}, ${node}` : node;
+  document.querySelector('nav a[href="#shards"]').hidden = !number;
+  scope.hidden = text === '';
+  if (scope.firstChild?.textContent !== text) { // otherwise the link would lose the focus
+    scope.replaceChildren(el('span', {}, text), ' ', el('a', {href: '#shards'}, 'See all shards'));
+  }
+}
+
 function go() {
-  const name = location.hash.slice(1) in VIEWS ? location.hash.slice(1) : 'cluster';
+  const name = viewName();
+  showScope();
   leave?.();
   view.replaceChildren();
   leave = VIEWS[name](view);
@@ -63,7 +90,6 @@ function showVerdict() {
   const [text, remedy] = refusal ? explain(refusal)
     : [sentence(found.text, members), sentence(found.remedy, members)];
   const level = refusal ? PROBLEM : found.level;
-  document.getElementById('node').textContent = info?.raft_node_id ?? '';
   if (shown === text + remedy + level) {
     return; // what is written again is read out again
   }
@@ -100,8 +126,8 @@ async function logIn() {
   });
   isAsking = false;
   if (isIn) {
-    await showUser();
     go();
+    showUser();
     beat();
   }
 }
@@ -139,7 +165,7 @@ async function showUser() {
 }
 
 document.getElementById('unloaded').remove();
-listeners.add(showVerdict);
+listeners.add(showVerdict).add(showScope);
 go();
 showUser();
 beat();

@@ -5,11 +5,12 @@ const ANSWER_MS = 8000;
 // same site may lead to another cluster, which must not get this password.
 const STORED = `quorum-authorization ${location.pathname}`;
 
-/** Why there is no answer: status is that of HTTP, 0 when the node does not answer at all. */
+/** Why there is no answer: status is that of HTTP, 0 when the node does not answer at all.
+ * shard and owner are those of a WRONGSHARD error. */
 export class Refusal extends Error {
-  constructor(status, text) {
+  constructor(status, text, {shard, owner} = {}) {
     super(text);
-    this.status = status;
+    Object.assign(this, {status, shard, owner});
   }
 }
 
@@ -29,9 +30,9 @@ function refusalOfProxy(status) {
 
 /** The refusal for a response with another status than 200, or one that is not JSON. */
 function refusalOf(status, text) {
-  let error;
+  let error, shard, owner;
   try {
-    ({error} = JSON.parse(text));
+    ({error, shard, owner} = JSON.parse(text));
   } catch {
     // Then a proxy has written it.
   }
@@ -40,7 +41,8 @@ function refusalOf(status, text) {
   }
   return new Refusal(status, error !== 'requests from other web sites are refused' ? error
     : `A proxy has replaced the Host header, so the node treats this page as another site. Add ${location.origin} ` +
-      'to http-origins, or have the proxy pass on the header (nginx: proxy_set_header Host $http_host).');
+      'to http-origins, or have the proxy pass on the header (nginx: proxy_set_header Host $http_host).',
+  {shard, owner});
 }
 
 /** name and password are text. Kept until the tab is closed, and sent to nobody else. */

@@ -1,6 +1,8 @@
 // parts.js -- what all views are made of. Text of users only ever becomes text.
 
-import {escapeBytes, isPlain, reveal, toBytes, toText, unescapeBytes} from './bytes.js';
+import {escapeBytes, isPlain, reveal, showName, toBytes, toText, unescapeBytes} from './bytes.js';
+
+const DATABASES = 16;
 
 /** An element with attributes; those that begin with "on" are listeners. Children are elements, or
  * text, whose invisible characters are revealed; null and false are left out. */
@@ -27,10 +29,21 @@ export function button(text, act, attributes = {}) {
 /** A table that becomes a list of cards where there is no room. rows: arrays of cells. */
 export function table(caption, columns, rows) {
   return el('table', {},
-    el('caption', {}, caption),
+    caption !== '' && el('caption', {}, caption),
     el('thead', {}, el('tr', {}, columns.map((column) => el('th', {scope: 'col'}, column)))),
     el('tbody', {}, rows.map((cells) => el('tr', {}, cells.map((cell, i) =>
       el('td', {'data-column': columns[i]}, cell))))));
+}
+
+/** A button for all keys, and one for each part of a prefix. A click calls look with that prefix. */
+export function crumbs(prefix, look) {
+  const parts = prefix.split(/(?<=:)/).filter((part) => part.endsWith(':'));
+  return el('p', {class: 'crumbs'}, button('All keys', () => look('')), parts.map((part, i) =>
+    button(showName(part), () => look(parts.slice(0, i + 1).join('')))));
+}
+
+export function databaseOptions() {
+  return Array.from({length: DATABASES}, (_, i) => el('option', {value: i}, i));
 }
 
 /** Tells what was done, to those who listen, too. */
@@ -47,6 +60,13 @@ export function say(text) {
 
 export function complaint(text) {
   return el('p', {class: 'complaint', role: 'alert'}, text);
+}
+
+/** For a WRONGSHARD error, a link to this view on the key's shard. Otherwise there are no elements. */
+export function linkToOwner({shard, owner}) {
+  // The page has HTTPS and the node has not if a proxy adds it; see consoleOf in pulse.js.
+  return !owner ? [] : [el('p', {}, el('a', {href: `${owner.replace(/^http:/, location.protocol)}/${location.hash}`},
+    `Open the console of shard ${shard}`))];
 }
 
 /** Opens a dialog and waits for its end; act does what it is for, and what it throws is shown in it.
@@ -67,7 +87,7 @@ export function openDialog(title, content, verb, act, attributes = {}) {
       result = await act(form) ?? true;
       dialog.close();
     } catch (error) {
-      wrong.replaceChildren(complaint(error.message));
+      wrong.replaceChildren(complaint(error.message), ...linkToOwner(error));
     }
     yes.disabled = false;
   });

@@ -81,21 +81,24 @@ function remember(point) {
 }
 
 let timer = 0;
-let isLooking = false;
+let beats = 0;
 
+/** Asks now. That replaces a request in progress, which may have been sent before a login. */
 export async function beat() {
   clearTimeout(timer);
-  if (isLooking || document.hidden) {
-    return; // the one under way goes on, or the page's return does
+  if (document.hidden) {
+    return; // the next call comes when the page is shown again
   }
-  isLooking = true;
+  const own = ++beats;
   const seen = await look();
   const at = Date.now();
-  if (!seen.refusal) {
+  if (!seen.refusal && own === beats) {
     await catchUp(seen.info);
   }
+  if (own !== beats) {
+    return;
+  }
   latest = seen;
-  isLooking = false;
   remember({at, info: latest.refusal ? null : latest.info});
   listeners.forEach((listener) => listener(latest));
   // Who is not let in asks no more until he has logged in: each time would count as a try, and fill

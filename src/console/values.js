@@ -3,7 +3,7 @@
 
 import {dump, isText, revealJson, show, showName, size, toBytes, toText} from './bytes.js';
 import {call} from './node.js';
-import {button, complaint, confirmFirst, edit, el, say, table} from './parts.js';
+import {button, complaint, confirmFirst, edit, el, linkToOwner, say, table} from './parts.js';
 import {where} from './pulse.js';
 
 const PAGE = 100;
@@ -237,7 +237,7 @@ export async function openKey(place, key, db, close) {
       button('Delete key', () => remove(about, close), {class: 'danger'})));
     await (type === 'string' ? showString(body, about) : showContainer(body, about));
   } catch (refusal) {
-    body.append(complaint(refusal.message));
+    body.append(complaint(refusal.message), ...linkToOwner(refusal));
   }
   if (own !== opened) {
     return; // another one was asked for meanwhile

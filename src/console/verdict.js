@@ -23,15 +23,16 @@ function names(members) {
 
 const MARK = {isTolerance: true};
 
-function judgeTolerance(voters, heard, add) {
+/** whole: what these voters form. */
+function judgeTolerance(whole, voters, heard, add) {
   const spare = heard - (Math.floor(voters / 2) + 1);
   if (spare > 0) {
-    add(WELL, `the cluster tolerates ${spare === 1 ? 'one failure' : `${spare} failures`}`, '', MARK);
+    add(WELL, `${whole} tolerates ${spare === 1 ? 'one failure' : `${spare} failures`}`, '', MARK);
   } else if (voters === 1) {
-    add(HINT, 'the cluster cannot tolerate a failure: it has only one voter',
+    add(HINT, `${whole} cannot tolerate a failure: it has only one voter`,
       'add two voters to tolerate one failure (quorum --join)', MARK);
   } else {
-    add(WARNING, 'one more node failure will stop the cluster', voters === 2
+    add(WARNING, `one more node failure will stop ${whole}`, voters === 2
       ? 'add a third voter to tolerate one failure (quorum --join)'
       : 'restart the missing nodes, or remove them and add new ones', MARK);
   }
@@ -99,6 +100,23 @@ function judgeVersions(members, info, add) {
   }
 }
 
+function judgeShards(info, add) {
+  const silent = info.shard_unreachable ? info.shard_unreachable.split(',') : [];
+  if (silent.length > 0) {
+    add(PROBLEM, silent.length === 1 ? `shard ${silent[0]} is unreachable: its keys may be unavailable`
+      : `shards ${silent.join(', ')} are unreachable: their keys may be unavailable`,
+    'a shard needs a majority of its nodes. If they are running, check that the shards reach each other\'s Raft ports');
+  }
+  if (info.shard_join_problem) {
+    add(PROBLEM, 'this node cannot become a shard (shard-of)', info.shard_join_problem);
+  } else if (info.shard_standing === 'joining') {
+    add(PROBLEM, 'this shard has not joined its cluster yet: keys are refused',
+      'check that shard-of is the Raft address of a running node, and that both have the same secret and TLS options');
+  } else if (info.shard_standing === 'removed') {
+    add(PROBLEM, 'this shard was removed from its cluster', 'stop its nodes, and send clients to another shard');
+  }
+}
+
 /** members: the details of /cluster/members; info: the lines of INFO. Returns what there is to say
  * as {level, text, remedy}, the worst first. */
 export function judge(members, info) {
@@ -109,7 +127,7 @@ export function judge(members, info) {
   const heard = voters.filter(isHeard);
   const isWell = hasLeader(members, info);
   if (isWell) {
-    judgeTolerance(voters.length, heard.length, add);
+    judgeTolerance(info.shard_number ? `shard ${info.shard_number}` : 'the cluster', voters.length, heard.length, add);
   } else {
     const alone = heard.length === 1 ? 'no other voter' : names(heard.filter((member) =>
       member.id !== info.raft_node_id));
@@ -123,6 +141,7 @@ export function judge(members, info) {
     add(PROBLEM, `the disk of ${member.id} is nearly full: it refuses writes`,
       'free up space on the file system of its data directory. DEL still works');
   }
+  judgeShards(info, add);
   silent.forEach((member) => judgeSilent(member, isWell, add));
   judgeNode(info, isWell, add);
   judgeVersions(members, info, add);

@@ -27,17 +27,17 @@ void container_listen(const struct container *container, uint32_t database, stru
     heard.context = context;
 }
 
-void container_tell(const struct container *container, enum container_change change, uint64_t index,
-                    struct slice element, struct slice value)
+void container_tell(const struct full_container *container, enum container_change change,
+                    uint64_t index, struct slice element, struct slice value)
 {
-    if (heard.container == container) {
-        const struct element_change told = {heard.database, heard.key, container, change,
-                                            index,          element,   value};
+    if (heard.container == &container->head) {
+        const struct element_change told = {
+            heard.database, heard.key, heard.container, change, index, element, value};
         heard.listener(heard.context, &told);
     }
 }
 
-void container_mix(struct container *container, enum container_change change, uint64_t index,
+void container_mix(struct full_container *container, enum container_change change, uint64_t index,
                    struct slice element, struct slice value)
 {
     uint64_t digest = hash_mix(container->digest, ((uint64_t)change << 56) ^ index);
@@ -49,7 +49,7 @@ void container_mix(struct container *container, enum container_change change, ui
     container->changes++;
 }
 
-void container_note(struct container *container, enum container_change change, uint64_t index,
+void container_note(struct full_container *container, enum container_change change, uint64_t index,
                     struct slice element, struct slice value)
 {
     container_tell(container, change, index, element, value);

@@ -1,11 +1,19 @@
 /* container.h -- what lists, hashes, sets, sorted sets and streams have in common: the value of a
  * key that consists of elements.
  *
- * Private to kv and the handlers in command. Each type puts a struct container first in its own
- * struct (list.h, hash_table.h, set.h, sorted_set.h, stream.h) and says in its operations how it
- * does what all do; container_types.h does that for whichever type. Handlers reach one for reading
- * by keyspace_item_container, and change it between keyspace_change_begin and keyspace_change_end
- * (keyspace_change.h), never otherwise.
+ * Private to kv and the handlers in command. A container has one of two forms, and both begin with
+ * a struct container:
+ *
+ *   a pack   A small container at rest: one allocation of a struct container_pack and the elements.
+ *            It moves when it grows, so it is only read.
+ *   full     A struct full_container, first in the struct of its type (list.h, hash_table.h, set.h,
+ *            sorted_set.h, stream.h). It stays where it is while it is changed. While it is small,
+ *            it keeps its elements in a pack, and otherwise in the large structures of its type.
+ *
+ * container_open turns a pack into a full container before a change, and container_close turns it
+ * back afterwards (container_types.h). The form is local to the node: no reply, row or note shows
+ * it. Handlers reach a container for reading by keyspace_item_container, and change it between
+ * keyspace_change_begin and keyspace_change_end (keyspace_change.h), never otherwise.
  *
  * Every function that changes elements calls container_note once for each, so that no change can
  * miss the state hash. If you add a type, add its row in container_types.c, in value.h and in
@@ -17,8 +25,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/assert.h"
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "base/cell.h"
 #include "base/result.h"
 #include "base/slice.h"
 #include "kv/value.h"
@@ -26,17 +36,89 @@
 struct container_parts;
 
 struct container {
-    enum value_type type;
-    enum value_encoding encoding;  /* replicated: what OBJECT ENCODING answers */
-    uint64_t count;                /* elements; a key with none does not exist */
-    uint64_t bytes;                /* of memory, this struct included, about right */
-    uint64_t text_bytes;           /* of its elements; replicated: container_data_bytes */
-    uint64_t changes;              /* noted since it was made or a change began */
-    uint64_t digest;               /* of these changes, in their order */
+    enum value_type type : 4;
+    enum value_encoding encoding : 4; /* replicated: what OBJECT ENCODING answers */
+    unsigned pack_padding : 8;        /* of the pack of a hash: its unused bytes (hash_pack.h) */
+    unsigned is_pack : 1;
+    unsigned pack_layout : 4; /* of a pack: for its type to use */
+    unsigned pack_count : 11; /* of a pack: its elements */
+};
+
+_Static_assert(VALUE_TYPE_COUNT <= 16 && VALUE_ENCODING_COUNT <= 16, "each has four bits");
+
+#define CONTAINER_PACK_COUNT_MAX 2047u
+#define CONTAINER_PACK_BYTES_MAX UINT16_MAX
+
+/* A cell (base/cell.h) of container_pack_size bytes, without pointers. */
+struct container_pack {
+    struct container head;
+    uint16_t size;       /* of bytes */
+    uint16_t text_bytes; /* as in struct full_container */
+    uint8_t bytes[];
+};
+
+struct full_container {
+    struct container head;
+    uint16_t repack_count; /* once it has left its pack: the count at which to go back */
+    bool is_frugal;      /* memory is short: it keeps its pack for as long as a pack can hold it */
+    bool outgrew_pack;   /* replicated: see dense_container_note_growth */
+    uint64_t count;      /* elements; a key with none does not exist */
+    uint64_t bytes;      /* of memory, this struct included, about right */
+    uint64_t text_bytes; /* of its elements; replicated: container_data_bytes */
+    uint64_t changes;    /* noted since it was made or a change began */
+    uint64_t digest;     /* of these changes, in their order */
     struct container_parts *parts; /* of a large one (container_parts.h), else NULL */
 };
 
-/* How a type does what all do. */
+static inline const struct container_pack *container_as_pack(const struct container *container)
+{
+    ASSERT(container->is_pack);
+    return (const struct container_pack *)(const void *)container;
+}
+
+static inline struct full_container *container_as_full(struct container *container)
+{
+    ASSERT(!container->is_pack);
+    return (struct full_container *)(void *)container;
+}
+
+static inline const struct full_container *
+container_as_full_const(const struct container *container)
+{
+    ASSERT(!container->is_pack);
+    return (const struct full_container *)(const void *)container;
+}
+
+/* The bytes of a pack's cell, within which it grows without moving. */
+static inline size_t container_pack_size(const struct container_pack *pack)
+{
+    return cell_size(sizeof(*pack) + pack->size);
+}
+
+/* The fields of struct full_container, for both forms. */
+static inline uint64_t container_count(const struct container *container)
+{
+    return container->is_pack ? container->pack_count : container_as_full_const(container)->count;
+}
+
+static inline uint64_t container_memory(const struct container *container)
+{
+    return container->is_pack ? container_pack_size(container_as_pack(container))
+                              : container_as_full_const(container)->bytes;
+}
+
+static inline uint64_t container_text_bytes(const struct container *container)
+{
+    return container->is_pack ? container_as_pack(container)->text_bytes
+                              : container_as_full_const(container)->text_bytes;
+}
+
+static inline struct container_parts *container_parts_of(const struct container *container)
+{
+    return container->is_pack ? NULL : container_as_full_const(container)->parts;
+}
+
+/* How a type does what all do. A const container has either form, any other one is full. */
 struct container_operations {
     /* Returns an empty one. hash_seed keys its tables, and shows in no result. */
     struct container *(*create)(uint64_t hash_seed);
@@ -51,6 +133,19 @@ struct container_operations {
     void (*copy)(struct container *container, const struct container *from);
     /* Frees up to elements_max elements; true when it is all gone, the struct included. */
     bool (*free_some)(struct container *container, uint32_t elements_max);
+    /* Returns a full container that has taken the pack over. NULL: the type has no packs. */
+    struct container *(*open)(struct container_pack *pack, uint64_t hash_seed);
+    /* Returns a pack with the same encoding and elements and frees the rest, or the container
+     * itself if it has to stay full. It has elements and no parts. NULL as for open. */
+    struct container *(*close)(struct container *container);
+    /* Passes the struct of the type to cell_compact, repairs the pointers to it in what it owns,
+     * and returns where it is now. The caller repairs that of its parts. NULL: it stays. */
+    struct container *(*relocate)(struct container *container);
+    /* Passes the cells that it owns to cell_compact, from a cursor on (0 at first), and takes one
+     * off the budget for each until that is 0. Returns the next cursor, or 0 at the end. A cursor
+     * may be stale or come from another container: cells are then skipped or seen twice. NULL:
+     * they stay. */
+    uint64_t (*compact)(struct container *container, uint64_t cursor, uint32_t *budget);
 };
 
 /* What was done to an element. The numbers are part of the state hash: append only. */
@@ -76,15 +171,15 @@ enum container_change {
 
 /* Notes a change in digest and changes. index and value as the change needs them, else 0 and
  * empty. */
-void container_note(struct container *container, enum container_change change, uint64_t index,
+void container_note(struct full_container *container, enum container_change change, uint64_t index,
                     struct slice element, struct slice value);
 
 /* Its two halves, for a change that can only be told when it is made: into the digest, and to who
  * hears of it. */
-void container_mix(struct container *container, enum container_change change, uint64_t index,
+void container_mix(struct full_container *container, enum container_change change, uint64_t index,
                    struct slice element, struct slice value);
-void container_tell(const struct container *container, enum container_change change, uint64_t index,
-                    struct slice element, struct slice value);
+void container_tell(const struct full_container *container, enum container_change change,
+                    uint64_t index, struct slice element, struct slice value);
 
 /* What is done to an element of a key's container, in the words of container_note. */
 struct element_change {

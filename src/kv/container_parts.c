@@ -7,7 +7,8 @@
 /* ---- Life ---- */
 
 struct container_parts *container_parts_create(struct container_parts_shared *shared, uint32_t slot,
-                                               uint32_t database_slot, struct container *container,
+                                               uint32_t database_slot,
+                                               struct full_container *container,
                                                const struct container_operations *operations)
 {
     struct container_parts *parts = mem_alloc_zeroed(1, sizeof(*parts));
@@ -35,11 +36,11 @@ static void add_dead_slot(struct container_parts_shared *shared, uint32_t slot)
     shared->dead_slots[shared->dead_count++] = slot;
 }
 
-struct container *container_parts_release(struct container_parts *parts)
+struct full_container *container_parts_release(struct container_parts *parts)
 {
     struct container_parts_shared *shared = parts->shared;
-    struct container *container = parts->container;
-    struct container *held = parts->is_held ? container : NULL;
+    struct full_container *container = parts->container;
+    struct full_container *held = parts->is_held ? container : NULL;
     if (parts->is_stored) {
         add_dead_slot(shared, parts->slot);
     }
@@ -60,17 +61,17 @@ struct container *container_parts_release(struct container_parts *parts)
     return held;
 }
 
-static bool is_past(const struct container_parts *parts)
+bool container_parts_is_past(const struct container_parts *parts)
 {
     const struct snapshot_window *window = parts->shared->window;
     return !window->is_running || parts->walked_in == window->number;
 }
 
-bool container_parts_leave(struct container *container)
+bool container_parts_leave(struct full_container *container)
 {
     struct container_parts *parts = container->parts;
     ASSERT(!parts->is_held);
-    if (is_past(parts)) {
+    if (container_parts_is_past(parts)) {
         (void)container_parts_release(parts);
         return false;
     }
@@ -82,8 +83,9 @@ bool container_parts_leave(struct container *container)
 
 void container_parts_moved(const struct container *container, uint32_t database_slot)
 {
-    if (container->parts != NULL) {
-        container->parts->database_slot = database_slot;
+    struct container_parts *parts = container_parts_of(container);
+    if (parts != NULL) {
+        parts->database_slot = database_slot;
     }
 }
 
@@ -91,7 +93,8 @@ void container_parts_moved(const struct container *container, uint32_t database_
 
 bool container_parts_is_wanted(const struct container_parts *parts, uint64_t modified_index)
 {
-    return snapshot_window_has(parts->shared->window, modified_index) && !is_past(parts);
+    return snapshot_window_has(parts->shared->window, modified_index) &&
+           !container_parts_is_past(parts);
 }
 
 void container_parts_put_row(struct container_parts *parts, struct gone_part part,

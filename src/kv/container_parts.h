@@ -2,7 +2,7 @@
  * part, and only the parts that changed.
  *
  * Private to kv. DESIGN. Most containers are one row of a snapshot. One that grew large
- * (large_containers.h) gets a struct container_parts and keeps it while it lives. Its key's row
+ * (large_containers.h) gets a struct container_parts until it is small again. Its key's row
  * then tells its type, encoding, number of elements and slot, and the elements lie in rows of their
  * own under that slot, which is no database's: one a part, by the part's number, big-endian.
  *
@@ -33,7 +33,13 @@
 #include "kv/snapshot_window.h"
 
 struct chunk;
-struct stream_part;
+
+/* What snapshots know of a part of a stream (stream_parts.h). */
+struct stream_part {
+    uint64_t number; /* with its kind in the highest bits */
+    uint64_t modified_index : 63;
+    uint64_t is_stored : 1; /* the store may hold its row */
+};
 
 /* A chunk, or a part of a stream, that went and whose row the store may hold. */
 struct gone_part {
@@ -43,7 +49,7 @@ struct gone_part {
 
 struct container_parts {
     struct container_parts_shared *shared;
-    struct container *container;
+    struct full_container *container;
     const struct container_operations *operations; /* of its type */
     struct container_parts *next;                  /* of all */
     struct container_parts *previous;
@@ -68,6 +74,7 @@ struct container_parts {
     uint64_t number_first;    /* no chunk had one below or above */
     uint64_t number_last;
     /* Streams. */
+    struct stream_part stream_head;       /* here, because a small stream does not need it */
     struct stream_part *next_stream_part; /* of the walk; NULL: past all */
     /* Lists and streams: gone_parts.h. */
     struct gone_part *gone;
@@ -91,16 +98,20 @@ struct container_parts_shared {
 
 /* Gives a container, which has none, parts under a slot. */
 struct container_parts *container_parts_create(struct container_parts_shared *shared, uint32_t slot,
-                                               uint32_t database_slot, struct container *container,
+                                               uint32_t database_slot,
+                                               struct full_container *container,
                                                const struct container_operations *operations);
 
 /* The container has no parts any more, and its rows are dead. Returns it if it was held: it is the
  * caller's to free then; else NULL. */
-struct container *container_parts_release(struct container_parts *parts);
+struct full_container *container_parts_release(struct container_parts *parts);
 
 /* The container, which has parts, is to be freed. Returns whether it must not be yet: then it is
  * held until the running snapshot is through with it. Else its parts are gone when this returns. */
-bool container_parts_leave(struct container *container);
+bool container_parts_leave(struct full_container *container);
+
+/* Whether no running snapshot needs anything more of the parts. */
+bool container_parts_is_past(const struct container_parts *parts);
 
 /* Its key is in a database with another slot now. */
 void container_parts_moved(const struct container *container, uint32_t database_slot);

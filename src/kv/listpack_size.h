@@ -8,14 +8,31 @@
 
 #include <stdint.h>
 
-#include "base/slice.h"
-
 /* Of a listpack without elements. */
 #define LISTPACK_SIZE_EMPTY 7u
 
-uint64_t listpack_size_of_integer(int64_t integer);
+/* Each is the size of the encoded element and of the length that follows it. */
+static inline uint64_t listpack_size_of_integer(int64_t integer)
+{
+    if (integer >= 0 && integer <= INT8_MAX) {
+        return 2;
+    }
+    uint64_t magnitude = integer < 0 ? ~(uint64_t)integer : (uint64_t)integer;
+    if (magnitude < 1 << 15) {
+        return magnitude < 1 << 12 ? 3 : 4;
+    }
+    return magnitude < 1 << 23 ? 5 : magnitude < UINT64_C(1) << 31 ? 6 : 10;
+}
 
-/* Of a text, which is kept as an integer if it is exactly one. */
-uint64_t listpack_size_of_text(struct slice text);
+/* Of a text of that size that is no integer. */
+static inline uint64_t listpack_size_of_string(uint64_t size)
+{
+    uint64_t encoded = size + (size < 1 << 6 ? 1 : size < 1 << 12 ? 2 : 1 + sizeof(uint32_t));
+    uint64_t whole = encoded + 1;
+    for (; encoded >= 0x80; encoded >>= 7) { /* The length has seven bits a byte. */
+        whole++;
+    }
+    return whole;
+}
 
 #endif

@@ -4,60 +4,103 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/mem.h"
+#include "base/cell.h"
 
-enum { CAPACITY_MIN = 4 };
-
-static void move(struct pointer_list *list, uint32_t from, uint32_t to, uint32_t count)
+static size_t block_size(uint32_t capacity)
 {
-    memmove(list->items + to, list->items + from, count * sizeof(*list->items));
+    return sizeof(struct pointer_block) + (size_t)capacity * sizeof(void *);
 }
 
-/* Makes room behind the last pointer: by moving down what a queue left half empty, or by growing.
- */
-static void make_room(struct pointer_list *list, uint64_t *bytes)
+static void set_block(struct pointer_list *list, struct pointer_block *block)
 {
-    if (list->start + list->count < list->capacity) {
-        return;
+    list->word = (char *)block + 1;
+}
+
+static void free_block(struct pointer_block *block, uint64_t *bytes)
+{
+    *bytes -= cell_size(block_size(block->capacity));
+    cell_free(block, block_size(block->capacity));
+}
+
+/* Moves the pointers, of which there is at least one, to a new block with room for more. */
+static void rebuild(struct pointer_list *list, uint64_t *bytes)
+{
+    uint32_t count = pointer_list_count(list);
+    ASSERT(count <= UINT32_MAX / 2);
+    uint32_t capacity = count + count / 2 + 1;
+    struct pointer_block *block = cell_alloc(block_size(capacity));
+    *bytes += cell_size(block_size(capacity));
+    *block = (struct pointer_block){.count = count, .capacity = capacity};
+    if (pointer_list_has_block(list)) {
+        struct pointer_block *old = pointer_list_block(list);
+        memcpy(block->items, old->items + old->start, count * sizeof(void *));
+        free_block(old, bytes);
+    } else {
+        block->items[0] = list->word;
     }
-    if (list->start > 0 && list->start >= list->capacity / 2) {
-        move(list, list->start, 0, list->count);
-        list->start = 0;
-        return;
+    set_block(list, block);
+}
+
+void pointer_list_set(struct pointer_list *list, uint32_t position, void *pointer)
+{
+    if (pointer_list_has_block(list)) {
+        struct pointer_block *block = pointer_list_block(list);
+        block->items[block->start + position] = pointer;
+    } else {
+        list->word = pointer;
     }
-    ASSERT(list->capacity <= UINT32_MAX / 2);
-    uint32_t capacity = list->capacity == 0 ? CAPACITY_MIN : list->capacity * 2;
-    *bytes += (capacity - list->capacity) * sizeof(*list->items);
-    list->items = mem_realloc(list->items, capacity * sizeof(*list->items));
-    list->capacity = capacity;
+}
+
+static bool has_room_at_end(const struct pointer_block *block)
+{
+    return block->start + block->count < block->capacity;
 }
 
 void pointer_list_insert(struct pointer_list *list, uint32_t position, void *pointer,
                          uint64_t *bytes)
 {
-    ASSERT(position <= list->count);
-    make_room(list, bytes);
-    uint32_t at = list->start + position;
-    move(list, at, at + 1, list->count - position);
-    list->items[at] = pointer;
-    list->count++;
-}
-
-void pointer_list_remove(struct pointer_list *list, uint32_t position)
-{
-    ASSERT(position < list->count);
-    uint32_t at = list->start + position;
-    list->count--;
-    if (position == 0) {
-        list->start = list->count == 0 ? 0 : list->start + 1;
+    ASSERT(position <= pointer_list_count(list));
+    if (list->word == NULL) {
+        list->word = pointer;
         return;
     }
-    move(list, at + 1, at, list->count - position);
+    if (!pointer_list_has_block(list) || !has_room_at_end(pointer_list_block(list))) {
+        rebuild(list, bytes);
+    }
+    struct pointer_block *block = pointer_list_block(list);
+    void **at = block->items + block->start + position;
+    memmove(at + 1, at, (block->count - position) * sizeof(void *));
+    *at = pointer;
+    block->count++;
 }
 
-void pointer_list_clear(struct pointer_list *list, uint64_t *bytes)
+void pointer_list_remove(struct pointer_list *list, uint32_t position, uint64_t *bytes)
 {
-    *bytes -= list->capacity * sizeof(*list->items);
-    mem_free(list->items);
-    *list = (struct pointer_list){0};
+    ASSERT(position < pointer_list_count(list));
+    if (!pointer_list_has_block(list)) {
+        list->word = NULL;
+        return;
+    }
+    struct pointer_block *block = pointer_list_block(list);
+    block->count--;
+    if (position == 0) {
+        block->start++;
+    } else {
+        void **at = block->items + block->start + position;
+        memmove(at, at + 1, (block->count - position) * sizeof(void *));
+    }
+    if (block->count == 1) {
+        list->word = block->items[block->start];
+        free_block(block, bytes);
+    } else if (block->count < block->capacity / 3) {
+        rebuild(list, bytes);
+    }
+}
+
+void pointer_list_compact(struct pointer_list *list)
+{
+    if (pointer_list_has_block(list)) {
+        struct pointer_block *block = pointer_list_block(list);
+        set_block(list, cell_compact(block, block_size(block->capacity)));
+    }
 }

@@ -283,8 +283,9 @@ void connection_sent(struct connection *connection, const struct socket_transfer
             connection_tls_sent(connection, (size_t)transfer->done);
         }
     }
-    if (buf_size(output) == 0) {
-        buf_clear_and_shrink(output, connection->protocol->kept_bytes);
+    const struct connection_protocol *protocol = connection->protocol;
+    if (buf_size(output) == 0 && (protocol->has_more == NULL || !protocol->has_more(connection))) {
+        buf_clear_and_shrink(output, protocol->kept_bytes);
     }
     set_pending(&connection->write_event, &connection->is_full,
                 connection->tls == NULL ? buf_size(output) + connection->rest.size > 0
@@ -411,7 +412,7 @@ int connection_connect(struct connection *connection, const struct sockaddr *add
     if (descriptor < 0) {
         return errno;
     }
-    bool is_client = connection->protocol->lane == TRANSPORT_CLIENTS;
+    bool is_client = connection->protocol->lane == TRANSPORT_CLIENTS || connection->dials_as_client;
     enum descriptor_range range = is_client ? DESCRIPTOR_RANGE_CLIENTS : DESCRIPTOR_RANGE_PEERS;
     if (!descriptor_ranges_move(range, &descriptor) ||
         (connect(descriptor, address, address_bytes) != 0 && errno != EINPROGRESS)) {
@@ -423,6 +424,41 @@ int connection_connect(struct connection *connection, const struct sockaddr *add
     connection->is_connecting = true;
     set_pending(&connection->write_event, &connection->is_full, true);
     return 0;
+}
+
+static void reassign(struct event *event, int descriptor, bool is_pending)
+{
+    (void)event_assign(event, event_get_base(event), descriptor, event_get_events(event),
+                       event_get_callback(event), event_get_callback_arg(event));
+    if (is_pending) {
+        (void)event_add(event, NULL);
+    }
+}
+
+static void close_former(evutil_socket_t unused, short what, void *descriptor)
+{
+    (void)unused;
+    (void)what;
+    (void)close((int)(intptr_t)descriptor);
+}
+
+bool connection_move(struct connection *connection, enum descriptor_range range)
+{
+    int former = connection->descriptor;
+    int moved = descriptor_ranges_copy(range, former);
+    if (moved < 0 || moved == former) {
+        return moved == former;
+    }
+    (void)event_del(&connection->read_event);
+    (void)event_del(&connection->write_event);
+    connection->descriptor = moved;
+    reassign(&connection->read_event, moved, connection->is_reading);
+    reassign(&connection->write_event, moved, connection->is_full);
+    /* The loop passes changes to epoll only when it next waits. If the former number were closed
+     * by then, epoll would keep reporting the socket under it. A timer fires after that wait. */
+    (void)event_base_once(connection->transport->loop->base, -1, EV_TIMEOUT, close_former,
+                          (void *)(intptr_t)former, &(struct timeval){0, 1});
+    return true;
 }
 
 void connection_close(struct connection *connection)

@@ -30,6 +30,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "base/slice.h"
+#include "net/descriptor_ranges.h"
 #include "net/loop.h"
 #include "net/transport.h"
 #include "tls/tls_context.h"
@@ -60,6 +61,9 @@ struct connection_protocol {
     void (*on_connected)(struct connection *connection);
     /* The other side is gone, or was not reached (is_connecting), with this errno. Has to close. */
     void (*on_broken)(struct connection *connection, int error);
+    /* Whether more output follows at once. An empty output buffer then keeps its memory until
+     * connection_trim, because fresh pages cost more than filling them. May be NULL. */
+    bool (*has_more)(struct connection *connection);
 };
 
 /* Of all connections of a protocol. */
@@ -68,7 +72,8 @@ struct connection_traffic {
     uint64_t output_bytes;
 };
 
-/* The protocol reads the first part, and writes none of it; of the others only rest. */
+/* The protocol reads the first part, and writes none of it; of the others only rest and
+ * dials_as_client. */
 struct connection {
     int descriptor; /* -1: closed */
     bool is_connecting;
@@ -91,8 +96,9 @@ struct connection {
     struct list read_link;  /* of those that are read together */
     struct list write_link; /* of those that are sent for together */
     uint32_t batch_slot;    /* in the system call under way, from 1; 0: none */
-    bool is_reading;        /* read_event is pending */
-    bool reads_much;        /* the last read was too large for one shared with others */
+    bool dials_as_client; /* connection_connect uses the clients' descriptors, whatever the lane */
+    bool is_reading;      /* read_event is pending */
+    bool reads_much;      /* the last read was too large for one shared with others */
     uint64_t read_round;
     uint64_t write_round; /* turn_share_admits's */
     uint64_t turn_us;
@@ -116,6 +122,10 @@ void connection_open(struct connection *connection, int descriptor);
 /* Begins to connect; on_connected or on_broken follow. Returns an errno, or 0. */
 int connection_connect(struct connection *connection, const struct sockaddr *address,
                        socklen_t address_bytes);
+
+/* Moves the descriptor of an open connection into a higher range. False: that range is full, and
+ * the connection is unchanged. */
+MUST_CHECK bool connection_move(struct connection *connection, enum descriptor_range range);
 
 /* Has a connection that was just opened, or begins to connect, speak TLS. first: bytes that have
  * come already, or none. May close, by way of on_broken. */

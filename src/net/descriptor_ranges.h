@@ -18,12 +18,16 @@
 
 enum descriptor_range {
     DESCRIPTOR_RANGE_PEERS,
-    DESCRIPTOR_RANGE_CLIENTS, /* also what a client causes: MIGRATE, an export */
+    DESCRIPTOR_RANGE_CLIENTS, /* also what a client causes: MIGRATE, an export; shard links */
     DESCRIPTOR_RANGES_COUNT
 };
 
 /* Until this is called, both ranges begin at 0. */
 void descriptor_ranges_set(int peers_from, int clients_from);
+
+/* Returns the descriptor itself if it is in the range, else a duplicate that is. -1: the range is
+ * full, and errno is set. */
+int descriptor_ranges_copy(enum descriptor_range range, int descriptor);
 
 /* Moves a new close-on-exec descriptor into a range, and updates *descriptor. False: the range is
  * full, errno is set, and *descriptor is still open; the caller closes it without delay. */

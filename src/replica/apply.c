@@ -13,6 +13,8 @@
 #include "replica/exec.h"
 #include "replica/replica_internal.h"
 #include "replica/run.h"
+#include "replica/shard/shards.h"
+#include "replica/shard/shards_turn.h"
 
 enum {
     /* Keys whose time has come that one entry removes: part of the replicated behaviour, so the
@@ -56,7 +58,8 @@ apply_command(struct replica *replica, const struct command *command, const stru
                                               .reply = &replica->nowhere},
                                       .waiter = waiter,
                                       .index = replica->applied_index + 1,
-                                      .done_index = replica->applied_index + 1};
+                                      .done_index =
+                                          shards_token(replica, replica->applied_index + 1)};
     /* What a blocking command pops for a client that has left is put back from its reply. */
     run_discard_reply(replica, waiter != NULL && (command->flags & COMMAND_FLAG_BLOCKING) != 0);
     run_begin(replica, &applied, prng);
@@ -64,7 +67,10 @@ apply_command(struct replica *replica, const struct command *command, const stru
         applied.run.is_applied = false;
         replica_meter_read(replica, &meter);
     }
-    if (replica->arguments.is_numbered) {
+    uint32_t slot;
+    if (replica->lacks_slots && shard_gate_refuses(replica, command, &slot)) {
+        replica->audience.redirect(replica->audience.context, &applied, slot);
+    } else if (replica->arguments.is_numbered) {
         retries_run(replica, &applied, prng);
     } else {
         run_whole(replica, &applied, prng);
@@ -84,10 +90,13 @@ static struct outcome apply_xread(struct replica *replica, const struct command 
                                   const struct waiter *waiter)
 {
     const struct command_arguments *arguments = &replica->arguments;
+    uint32_t slot;
+    bool is_refused = replica->quarantine.is_skipping ||
+                      (replica->lacks_slots && shard_gate_refuses(replica, command, &slot));
     bool found_nothing =
-        !arguments->may_block || (!replica->quarantine.is_skipping &&
-                                  !stream_wait_has_new(replica->keyspace, arguments->database,
-                                                       arguments->slices, arguments->count));
+        !arguments->may_block ||
+        (!is_refused && !stream_wait_has_new(replica->keyspace, arguments->database,
+                                             arguments->slices, arguments->count));
     if (waiter != NULL && waiter->client != NULL) {
         (void)apply_command(replica, command, waiter, &replica->prng);
     }
@@ -192,6 +201,8 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         ASSERT(result == RESULT_OK);
         replica->arguments_applied += replica->arguments.count;
         const struct command *command = resolve(replica);
+        bool is_forwarded =
+            command == NULL && (command = definitions_begin_forwarded(replica)) != NULL;
         struct waiter *waiter = own == NULL ? NULL : &own->waiters[i];
         /* A forged or later version's command changes nothing, on every node alike. */
         bool is_write = command != NULL && command->class == COMMAND_CLASS_WRITE;
@@ -207,6 +218,9 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
             ASSERT(command != NULL && command->id == COMMAND_ECHO);
             replica->audience.refuse(replica->audience.context, waiter,
                                      replica->arguments.slices[1]);
+        }
+        if (is_forwarded) {
+            definitions_end_forwarded(replica);
         }
         if (waiter != NULL) {
             waiter->client = NULL; /* it was answered, or given up while a script was at rest */
@@ -302,7 +316,7 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
         replica->settings.has_history = true;
         replica->metering.data_bytes_max = header.data_bytes_max;
         replica->metering.string_bytes_max = header.string_bytes_max;
-        replica->share.steps = 0;
+        fair_share_begin_entry(replica);
         apply_batches(replica, &reader, header.batches_count, &prng);
         break;
     case ENTRY_CHECK:
@@ -310,6 +324,9 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
         break;
     case ENTRY_SETTINGS:
         apply_settings(replica, &reader);
+        break;
+    case ENTRY_SHARD:
+        shards_apply(replica, entry->term, &reader);
         break;
     case ENTRY_SCRIPT: /* it was of use to the script before it */
     case ENTRY_SKIP:   /* skips.h */

@@ -61,10 +61,18 @@ static uint64_t deadline_ms(const void *context)
     return UINT64_MAX;
 }
 
+static void redirect(void *context, struct applied_command *command, uint32_t slot)
+{
+    (void)context;
+    (void)command;
+    (void)slot;
+}
+
 const struct audience audience_of_none = {
     .begin_command = hear_command,
     .end_command = hear_command,
     .run_node_command = hear_command,
+    .redirect = redirect,
     .begin_changes = begin_changes,
     .end_changes = hear_nothing,
     .skip_entries = hear_nothing,

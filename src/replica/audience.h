@@ -60,7 +60,9 @@ struct applied_command {
     struct command_context run;
     const struct waiter *waiter; /* NULL: another node's, or from before this node's last start */
     uint64_t index;              /* of its entry */
-    uint64_t done_index; /* the same, or of the earlier one that did it, if it was sent again */
+    /* The same as a fencing token (shards_token), or that of the earlier entry that did it, if it
+     * was sent again. */
+    uint64_t done_index;
     uint64_t new_number; /* of a numbered write that ran for the first time; else 0 */
     enum earlier_run earlier_run;
     bool is_part; /* of a transaction, whose EXEC has begun and not ended: that one is answered */
@@ -92,6 +94,10 @@ struct audience {
     void (*end_command)(void *context, struct applied_command *command);
     /* Instead of both, for a part that is about the client's connection or its node (SELECT). */
     void (*run_node_command)(void *context, struct applied_command *part);
+
+    /* Between begin_command and end_command, instead of running it: this shard does not serve the
+     * slot. Writes the error reply. */
+    void (*redirect)(void *context, struct applied_command *command, uint32_t slot);
 
     /* Returns where to tell what happens to keys, or NULL. */
     struct command_events *(*begin_changes)(void *context);

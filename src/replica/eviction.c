@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "command/command_events.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "replica/replica_internal.h"
 
 enum {
@@ -180,6 +181,9 @@ static void add_candidate(const struct item *item, void *context)
 {
     const struct gathering *gathering = context;
     struct eviction *eviction = &gathering->replica->eviction;
+    if (!keyspace_serves(gathering->replica->keyspace, keyspace_item_key(item))) {
+        return;
+    }
     if (eviction->candidates_count == eviction->candidates_capacity) {
         eviction->candidates_capacity = eviction->candidates_capacity * 2 + PAGE_VICTIMS;
         eviction->candidates = mem_realloc(eviction->candidates, eviction->candidates_capacity *
@@ -270,7 +274,9 @@ static uint64_t choose(struct replica *replica, uint64_t wanted_bytes, uint64_t 
     while (is_more && bytes < wanted_bytes && buf_size(&eviction->names) < NAMES_BYTES_MAX) {
         is_more = gather(replica, samples);
         bytes += name_best(replica, wanted_bytes - bytes, names_count);
-        if (bytes >= least_bytes && replica_monotonic_us(replica) - begin_us >= limit_us) {
+        /* Where hardly any key is served, the search would cover the whole table. */
+        bool may_stop = bytes >= least_bytes || eviction->candidates_count == 0;
+        if (may_stop && replica_monotonic_us(replica) - begin_us >= limit_us) {
             break;
         }
     }
@@ -332,6 +338,9 @@ void eviction_apply(struct replica *replica, const struct batch_header *header,
         enum result result = batch_get_command(&reader, arguments);
         ASSERT(result == RESULT_OK); /* the leader wrote it, and every row has a checksum */
         struct slice key = arguments->slices[0];
+        if (!keyspace_serves(replica->keyspace, key)) {
+            continue;
+        }
         const struct item *item =
             keyspace_lookup_write(replica->keyspace, arguments->database, key);
         /* Who changed it meanwhile uses it. */

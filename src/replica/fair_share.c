@@ -1,11 +1,12 @@
 /* fair_share.c -- see fair_share.h. */
 #include "replica/fair_share.h"
 
+#include "kv/keyspace/keyspace_change.h"
 #include "replica/batch_requeue.h"
 #include "replica/replica_internal.h"
 
 /* Part of the replicated behaviour. */
-enum { SEQUENCE_JUMP = 1024 };
+enum { SEQUENCE_JUMP = 1024, UNPACKED_ROOM_DIVISOR = 8 * LIMIT_BATCHES_IN_FLIGHT };
 _Static_assert(SEQUENCE_JUMP > LIMIT_BATCHES_IN_FLIGHT, "no batch in flight stays valid");
 
 /* The origin's first sequence in an entry that is beyond all batches in flight with this one; 0:
@@ -44,13 +45,31 @@ static bool has_origin_jumped(const struct replica *replica, const struct batch_
     return sequence == header->sequence + SEQUENCE_JUMP + 1;
 }
 
+void fair_share_begin_entry(struct replica *replica)
+{
+    replica->share.steps = 0;
+    replica->share.unpacked_begin = keyspace_unpacked_bytes(replica->keyspace);
+}
+
+/* Starts the count again if so, for the next origin of the entry. */
+static bool has_unpacked_much(struct replica *replica)
+{
+    uint64_t bytes = keyspace_unpacked_bytes(replica->keyspace) - replica->share.unpacked_begin;
+    if (bytes == 0 || bytes <= metering_entry_room(replica) / UNPACKED_ROOM_DIVISOR) {
+        return false;
+    }
+    replica->share.unpacked_begin += bytes;
+    return true;
+}
+
 bool fair_share_charge(struct replica *replica, const struct batch_header *header, uint64_t steps)
 {
     struct fair_share *share = &replica->share;
     share->steps = (share->origin == header->origin ? share->steps : 0) + steps;
     share->origin = header->origin;
     /* Some 50 ms, against which one more round trip is cheap. */
-    bool is_used_up = share->steps >= replica->options.script_part_steps / 2 ||
+    bool is_used_up = has_unpacked_much(replica) ||
+                      share->steps >= replica->options.script_part_steps / 2 ||
                       (replica->quarantine.is_skipping && has_origin_jumped(replica, header));
     if (!is_used_up || replica->work.is_ending) {
         return false;

@@ -9,6 +9,10 @@
  * up the share moves to the end of the queue, with its commands in their order. The origin then
  * sends one batch at a time, and more as they turn out to be cheap. So an expensive pipeline gets
  * one share for each round trip through the log, and the requests of others pass in between.
+ *
+ * Containers that leave their packs use up the share as well, once they take a small part of the
+ * entry's room (metering.h). The leader could not foresee that memory, and has given the same room
+ * to all entries in flight. The commands that are queued again get a room that allows for it.
  */
 #ifndef QUORUM_REPLICA_FAIR_SHARE_H
 #define QUORUM_REPLICA_FAIR_SHARE_H
@@ -23,6 +27,7 @@ struct replica;
 struct fair_share {
     uint64_t origin;
     uint64_t steps;          /* of that origin's consecutive batches; 0 when an entry begins */
+    uint64_t unpacked_begin; /* keyspace_unpacked_bytes when the entry began */
     uint64_t requeued_index; /* the last entry at which this node's own sequence jumped */
     uint64_t extended_ms;    /* the sum of fair_share_own_ms that postponed clients were given */
 };
@@ -33,6 +38,9 @@ static inline uint64_t fair_share_own_ms(uint64_t steps)
 {
     return steps / 25000;
 }
+
+/* Gives the origins a new share, before the batches of an entry are applied. */
+void fair_share_begin_entry(struct replica *replica);
 
 /* Charges an applied command to its origin. True: the share is used up, and the origin's sequence
  * has jumped; the rest of the batch must not be applied. */

@@ -5,6 +5,7 @@
 #include "base/logger.h"
 #include "command/acl/acl_users.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shards.h"
 
 void replica_propose_users(struct replica *replica, struct slice lines)
 {
@@ -46,7 +47,13 @@ void first_users_turn(struct replica *replica)
         (first->batch != 0 && batches_outcome(&replica->batches, first->batch) == BATCH_WAITS)) {
         return;
     }
-    if (!replica->users->are_awaited || acl_users_were_changed(replica->keyspace)) {
+    /* Only shard 0 takes first users. A new shard lets nobody in until it has those. */
+    const struct shard_state *shard = shards_state(replica);
+    if (shard->number != SHARD_FIRST && shard->definitions == 0) {
+        return;
+    }
+    if (!replica->users->are_awaited || shard->number != SHARD_FIRST ||
+        acl_users_were_changed(replica->keyspace)) {
         replica->users->are_awaited = false;
         buf_deinit(&first->lines);
         return;

@@ -5,6 +5,7 @@
 
 #include "command/acl/acl_users.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shards.h"
 
 typedef unsigned long long u64; /* what %llu takes */
 
@@ -62,6 +63,10 @@ static void judge_member(const struct health_facts *facts, char *reason)
         FAIL(reason, "%s",
              facts->was_member ? "this node was removed from its cluster"
                                : "this node has not been added to a cluster yet");
+    } else if (facts->is_shard_joining) {
+        FAIL(reason, "this node's shard has not joined its cluster yet (shard-of)");
+    } else if (facts->is_shard_removed) {
+        FAIL(reason, "this node's shard was removed from its cluster");
     }
 }
 
@@ -168,6 +173,8 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
     out->reaches_leader = reaches_leader(replica);
     out->is_member = status->is_member;
     out->was_member = !status->is_member && replica_configuration(replica)->members_count > 0;
+    out->is_shard_joining = shards_route(replica, 0) == SLOT_UNREGISTERED;
+    out->is_shard_removed = shards_state(replica)->standing == SHARD_REMOVED;
     out->is_fetching_state = replica->is_state_missing || replica->receive.phase != RECEIVE_NONE;
     out->applied_index = replica->applied_index;
     out->quarantine_index = replica->quarantine.command.position.index;
@@ -198,6 +205,8 @@ bool replica_is_ready_itself(const struct replica *replica)
         facts.is_leader_overdue = false;
         facts.reaches_leader = true;
     }
+    facts.is_shard_joining = false;
+    facts.is_shard_removed = false;
     health_judge_ready(&facts, &health);
     return health_is_good(&health);
 }

@@ -37,6 +37,8 @@ struct health_facts {
     bool reaches_leader;    /* what it sends gets there, and is answered */
     bool is_member;
     bool was_member;           /* it has members, and is none of them */
+    bool is_shard_joining;     /* its cluster waits to become a shard */
+    bool is_shard_removed;     /* its shard is no longer part of the sharded cluster */
     bool is_fetching_state;    /* a snapshot is on its way, or its own state is of no use */
     uint64_t applied_index;    /* what clients see */
     uint64_t committed_index;  /* the highest that this node has heard of */
@@ -74,7 +76,8 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
 /* Says why a node is not ready, as health_describe does; "": it is. */
 void replica_describe_health(const struct replica *replica, char out[HEALTH_TEXT_BYTES]);
 
-/* Whether a node is ready, or lacks only a leader, as all other nodes then do. */
+/* Whether a node is ready, or lacks only what all other nodes then lack: a leader, or a place
+ * among the shards. */
 bool replica_is_ready_itself(const struct replica *replica);
 
 /* Told by whoever watches the disk: how long the oldest of what is not on disk yet has waited, and

@@ -133,6 +133,10 @@ struct replica_host {
                                                struct slice *replies);
     /* Frees it, and gives it up if it is under way. */
     void (*remote_call_end)(void *context, struct remote_call *call);
+    /* Sends a message (wire/shard/shard_message.h) to the node of any shard that has this Raft
+     * address. Messages to one address stay in order, but any of them may be lost. Both arguments
+     * are borrowed for the call. The receiver gets it through replica_on_shard_message. */
+    void (*send_to_shard)(void *context, const char *address, struct slice message);
     /* SYNC: begins to make a Redis database file of the copy of the state (snapshot_orders.h),
      * which may be dropped as soon as this has returned; NULL: it cannot be begun (logged). Takes
      * what there is of it, at most bytes_max. The loop has a turn when there is more. Ends it, at
@@ -141,8 +145,10 @@ struct replica_host {
     enum rdb_stream_state (*rdb_take)(void *context, struct rdb_stream *stream, size_t bytes_max,
                                       struct buf *out);
     void (*rdb_end)(void *context, struct rdb_stream *stream);
-    /* MEMORY PURGE: returns what the allocators keep unused to the operating system. */
-    void (*purge_memory)(void *context);
+    /* MEMORY PURGE: begins to return unused memory to the operating system, and returns a ticket.
+     * The loop has a turn when is_purged becomes true for that ticket. */
+    uint64_t (*purge_memory)(void *context);
+    bool (*is_purged)(void *context, uint64_t ticket);
     /* DEBUG SLEEP: waits, on purpose. */
     void (*sleep)(void *context, uint64_t microseconds);
     /* DEBUG RELOAD: reads the newest snapshot back, as at a start, and waits for it; none is under

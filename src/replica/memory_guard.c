@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "base/logger.h"
+#include "base/min_max.h"
+#include "kv/keyspace/keyspace_change.h"
 #include "replica/replica_internal.h"
 
 /* Clients recognise the error by this beginning, which is Redis's. */
@@ -17,7 +19,7 @@ enum {
      * plus RESERVE_BYTES_BASE, up to RESERVE_BYTES_MAX. */
     RESERVE_BYTES_BASE = 32 * MB,
     RESERVE_BYTES_MAX = 768 * MB,
-    /* Free memory that the data may never take: an eighth of the limit, up to this. */
+    /* Free memory that the data may never take: an eighth of what maxmemory leaves, up to this. */
     MARGIN_BYTES_MAX = 256 * MB,
     /* A shortage of free memory does not refuse data this small, which cannot be its cause. */
     SMALL_DATA_BYTES_MAX = 64 * MB,
@@ -30,46 +32,56 @@ enum {
     PENDING_DIVISOR = 32,
     PENDING_BYTES_MIN = 256 * 1024,
     LOG_INTERVAL_MS = 10000,
+    /* A node whose capacity is this share of its limit, which holds from 500 MB on, may have a
+     * maxmemory of 70 %. The rest allows for a rounded figure. */
+    CAPACITY_PERCENT_MIN = 60,
+    MAXMEMORY_PERCENT_MAX = 72,
+    /* The smallest rows of a snapshot take less than this multiple of their size in memory. */
+    LOADED_FACTOR_MAX = 64,
 };
-
-static uint64_t lesser(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t greater(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
-static uint64_t minus(uint64_t a, uint64_t b)
-{
-    return a - lesser(a, b);
-}
 
 /* ---- One node's limit ---- */
 
 struct peer_memory memory_guard_report_of(const struct memory_measurement *measurement)
 {
     uint64_t usable = measurement->usable_bytes;
-    uint64_t reserve = lesser(usable / 4 + RESERVE_BYTES_BASE, RESERVE_BYTES_MAX);
+    uint64_t reserve = min_u64(usable / 4 + RESERVE_BYTES_BASE, RESERVE_BYTES_MAX);
     /* An eighth is left for the allocator's overhead and for tables while they grow. */
-    uint64_t capacity = greater(minus(usable, reserve) / 8 * 7, usable / 8);
+    uint64_t capacity = max_u64(minus_u64(usable, reserve) / 8 * 7, usable / 8);
     return (struct peer_memory){.source = measurement->source,
                                 .limit_bytes = measurement->limit_bytes,
                                 .capacity_bytes = capacity};
 }
 
-/* A node that installs a snapshot holds its old and its new state, so the data may take half of
- * the capacity. An operator who sets a maxmemory that fits once has chosen to do without that. */
-uint64_t memory_guard_safe_bytes(uint64_t capacity_bytes, uint64_t maxmemory_bytes)
+/* The resource limits count address ranges, of which the data cannot have such a large share. */
+static uint64_t maxmemory_bytes_max(const struct peer_memory *memory)
 {
-    uint64_t half = capacity_bytes / 2;
-    if (maxmemory_bytes > capacity_bytes) {
+    bool is_resident = memory->source == PEER_MEMORY_RAM || memory->source == PEER_MEMORY_CGROUP;
+    return is_resident && memory->capacity_bytes >= memory->limit_bytes / 100 * CAPACITY_PERCENT_MIN
+               ? max_u64(memory->capacity_bytes, memory->limit_bytes / 100 * MAXMEMORY_PERCENT_MAX)
+               : memory->capacity_bytes;
+}
+
+/* Without maxmemory the data may take half of the capacity, so that a node can keep its old state
+ * while it loads a snapshot. */
+uint64_t memory_guard_safe_bytes(const struct peer_memory *memory, uint64_t maxmemory_bytes)
+{
+    uint64_t half = memory->capacity_bytes / 2;
+    if (maxmemory_bytes > maxmemory_bytes_max(memory)) {
         return half;
     }
     /* Eviction lags behind writes, and must not be mistaken for a lack of memory. */
-    return greater(half, maxmemory_bytes + maxmemory_bytes / 16);
+    return max_u64(half, maxmemory_bytes + maxmemory_bytes / 16);
+}
+
+/* A maxmemory above the reported capacity still has to leave room for writes, reads and clients. */
+static uint64_t capacity_of(const struct replica *replica, const struct peer_memory *memory)
+{
+    uint64_t maxmemory_bytes = replica->self_info.memory_bytes_max;
+    uint64_t bytes_max = maxmemory_bytes_max(memory);
+    return maxmemory_bytes <= bytes_max && bytes_max > memory->capacity_bytes
+               ? max_u64(memory->capacity_bytes, maxmemory_bytes + maxmemory_bytes / 12)
+               : memory->capacity_bytes;
 }
 
 const char *memory_guard_source_name(enum peer_memory_source source)
@@ -96,39 +108,66 @@ static uint64_t held_bytes(const struct keyspace *keyspace)
     return stats.memory_bytes;
 }
 
+uint64_t memory_guard_kept_bytes(const struct keyspace *keyspace)
+{
+    uint64_t bytes = keyspace_lasting_bytes(keyspace);
+    return bytes != 0 ? bytes : held_bytes(keyspace);
+}
+
 /* The size that the data can reach in the memory that is free now. This covers what the fixed
  * margins cannot foresee: fragmentation, client buffers, and other processes. */
 static uint64_t available_bytes(const struct replica *replica,
-                                const struct memory_measurement *measurement)
+                                const struct memory_measurement *measurement,
+                                const struct peer_memory *memory)
 {
-    /* Memory that a snapshot or a flushed database holds may stay taken for long. */
-    uint64_t held = keyspace_lasting_bytes(replica->keyspace);
+    if (replica->is_data_dropped) {
+        return 0; /* not known while freed memory is on its way back to the system */
+    }
+    /* Memory that a snapshot holds, even that of a flushed database, may stay taken for long. */
+    uint64_t held = keyspace_snapshot_holds_flushed(replica->keyspace)
+                        ? 0
+                        : memory_guard_kept_bytes(replica->keyspace);
     if (replica->receive.restore != NULL) {
         held += held_bytes(replica_restore_keyspace(replica->receive.restore));
     }
-    uint64_t margin = lesser(measurement->usable_bytes / 8, MARGIN_BYTES_MAX);
-    uint64_t small = lesser(measurement->usable_bytes / 16, SMALL_DATA_BYTES_MAX);
-    return greater(minus(held + measurement->free_bytes, margin), small);
+    uint64_t maxmemory_bytes = replica->self_info.memory_bytes_max;
+    uint64_t granted = maxmemory_bytes <= maxmemory_bytes_max(memory) ? maxmemory_bytes : 0;
+    uint64_t margin = min_u64(minus_u64(measurement->usable_bytes, granted) / 8, MARGIN_BYTES_MAX);
+    uint64_t small = min_u64(measurement->usable_bytes / 16, SMALL_DATA_BYTES_MAX);
+    return max_u64(minus_u64(held + measurement->free_bytes, margin), small);
 }
 
 static uint64_t safe_bytes_of(const struct replica *replica, const struct peer_memory *memory)
 {
-    return memory_guard_safe_bytes(memory->capacity_bytes, replica->self_info.memory_bytes_max);
+    return memory_guard_safe_bytes(memory, replica->self_info.memory_bytes_max);
 }
 
 void memory_guard_measured(struct replica *replica, const struct memory_measurement *measurement)
 {
     struct peer_memory before = replica->self_info.memory;
     struct peer_memory now = memory_guard_report_of(measurement);
-    now.available_bytes = available_bytes(replica, measurement);
+    now.available_bytes = available_bytes(replica, measurement, &now);
     replica->self_info.memory = now;
     /* Free memory changes all the time. The periodic announcement carries it while it is ample. */
     bool is_short =
-        lesser(before.available_bytes, now.available_bytes) < safe_bytes_of(replica, &now);
+        min_u64(before.available_bytes, now.available_bytes) < safe_bytes_of(replica, &now);
     if (before.limit_bytes != now.limit_bytes || before.capacity_bytes != now.capacity_bytes ||
         (is_short && before.available_bytes / MB != now.available_bytes / MB)) {
         announce_to_all(replica);
     }
+}
+
+bool memory_guard_fits_snapshot(const struct replica *replica, uint64_t file_bytes)
+{
+    const struct peer_memory *memory = &replica->self_info.memory;
+    uint64_t node_bytes = replica->options.snapshot.node_bytes;
+    uint64_t loaded = min_u64(file_bytes, UINT64_MAX / 2 / LOADED_FACTOR_MAX) * LOADED_FACTOR_MAX;
+    if (memory->capacity_bytes != 0) {
+        loaded = min_u64(loaded, safe_bytes_of(replica, memory));
+    }
+    uint64_t both = held_bytes(replica->keyspace) + loaded;
+    return (node_bytes == 0 || both <= node_bytes / 8 * 7) &&
+           (memory->available_bytes == 0 || both <= memory->available_bytes);
 }
 
 /* ---- The smallest member ---- */
@@ -145,14 +184,15 @@ static void count_member(const struct replica *replica, uint64_t id, struct memo
         memory->available_bytes != 0 && replica_silent_ms(replica, id) <= REPLICA_SILENT_MS_MAX;
     uint64_t available = is_current ? memory->available_bytes : UINT64_MAX;
     uint64_t safe = safe_bytes_of(replica, memory);
-    if (!guard->is_known || lesser(safe, available) < guard->safe_bytes) {
+    if (!guard->is_known || min_u64(safe, available) < guard->safe_bytes) {
         guard->member = id;
-        guard->safe_bytes = lesser(safe, available);
+        guard->safe_bytes = min_u64(safe, available);
         guard->is_short = available < safe;
     }
-    if (!guard->is_known || lesser(memory->capacity_bytes, available) < guard->capacity_bytes) {
+    uint64_t capacity = min_u64(capacity_of(replica, memory), available);
+    if (!guard->is_known || capacity < guard->capacity_bytes) {
         guard->capacity_member = id;
-        guard->capacity_bytes = lesser(memory->capacity_bytes, available);
+        guard->capacity_bytes = capacity;
     }
     guard->is_known = true;
 }
@@ -163,7 +203,7 @@ static void count_member(const struct replica *replica, uint64_t id, struct memo
 static uint64_t data_bytes(const struct replica *replica, uint64_t safe_bytes)
 {
     uint64_t bytes = keyspace_lasting_bytes(replica->keyspace);
-    return bytes != 0 ? bytes : minus(held_bytes(replica->keyspace), safe_bytes / 2);
+    return bytes != 0 ? bytes : minus_u64(held_bytes(replica->keyspace), safe_bytes / 2);
 }
 
 static void log_change(struct replica *replica, struct memory_guard *guard)
@@ -183,6 +223,19 @@ static void log_change(struct replica *replica, struct memory_guard *guard)
     }
 }
 
+/* Half of the room below the safe limit and below maxmemory. */
+static uint64_t spare_bytes(const struct replica *replica)
+{
+    const struct memory_guard *guard = &replica->eviction.guard;
+    uint64_t maxmemory_bytes = replica->options.memory.bytes_max;
+    uint64_t room = guard->is_known ? minus_u64(guard->safe_bytes, guard->data_bytes) : UINT64_MAX;
+    if (maxmemory_bytes != 0) {
+        room =
+            min_u64(room, minus_u64(maxmemory_bytes, memory_guard_kept_bytes(replica->keyspace)));
+    }
+    return room / 2;
+}
+
 void memory_guard_turn(struct replica *replica)
 {
     struct memory_guard *guard = &replica->eviction.guard;
@@ -193,8 +246,9 @@ void memory_guard_turn(struct replica *replica)
     }
     guard->data_bytes = guard->is_known ? data_bytes(replica, guard->safe_bytes) : 0;
     guard->is_full = guard->is_known && guard->data_bytes >= guard->safe_bytes;
-    uint64_t share = minus(guard->safe_bytes, guard->data_bytes) / PENDING_DIVISOR;
-    guard->pending_bytes_max = lesser(greater(share, PENDING_BYTES_MIN), LIMIT_UNANSWERED_BYTES);
+    uint64_t share = minus_u64(guard->safe_bytes, guard->data_bytes) / PENDING_DIVISOR;
+    guard->pending_bytes_max = min_u64(max_u64(share, PENDING_BYTES_MIN), LIMIT_UNANSWERED_BYTES);
+    keyspace_set_spare_bytes(replica->keyspace, spare_bytes(replica));
     log_change(replica, guard);
 }
 
@@ -208,7 +262,7 @@ const struct memory_guard *memory_guard_of(const struct replica *replica)
 uint64_t memory_guard_room_bytes(const struct replica *replica)
 {
     const struct memory_guard *guard = memory_guard_of(replica);
-    return guard->is_known ? minus(guard->safe_bytes, data_bytes(replica, guard->safe_bytes))
+    return guard->is_known ? minus_u64(guard->safe_bytes, data_bytes(replica, guard->safe_bytes))
                            : UINT64_MAX;
 }
 
@@ -229,11 +283,11 @@ void memory_guard_describe_full(const struct replica *replica, char *out, size_t
 {
     const struct memory_guard *guard = memory_guard_of(replica);
     struct peer_memory memory = memory_of(replica, guard->member);
-    char more[96] = "; restarting it frees fragmented memory";
+    char more[96] = "; MEMORY PURGE on it frees fragmented memory";
     if (!guard->is_short) {
-        bool may_raise = guard->safe_bytes < memory.capacity_bytes;
+        bool may_raise = guard->safe_bytes < maxmemory_bytes_max(&memory);
         (void)snprintf(more, sizeof(more), may_raise ? "; or set maxmemory, up to %llu MB" : "",
-                       (u64)memory.capacity_bytes / MB);
+                       (u64)maxmemory_bytes_max(&memory) / MB);
     }
     (void)snprintf(
         out, out_bytes,
@@ -263,8 +317,8 @@ const char *memory_guard_find_size_refusal(struct replica *replica, uint64_t byt
     if (bytes <= SMALL_WRITE_BYTES || !guard->is_known) {
         return NULL;
     }
-    uint64_t bytes_max =
-        greater(minus(guard->capacity_bytes, guard->data_bytes) / WRITE_COPIES, SMALL_WRITE_BYTES);
+    uint64_t bytes_max = max_u64(minus_u64(guard->capacity_bytes, guard->data_bytes) / WRITE_COPIES,
+                                 SMALL_WRITE_BYTES);
     return bytes > bytes_max ? refuse_size(replica, "write", bytes_max) : NULL;
 }
 
@@ -277,9 +331,9 @@ uint64_t memory_guard_buffer_bytes_max(const struct replica *replica)
 
 uint64_t memory_guard_clients_bytes_max(const struct replica *replica)
 {
-    uint64_t capacity = replica->self_info.memory.capacity_bytes;
-    uint64_t unused = minus(capacity, memory_guard_of(replica)->data_bytes);
-    return capacity == 0 ? UINT64_MAX : greater(unused / 4 * 3, capacity / 8);
+    uint64_t capacity = capacity_of(replica, &replica->self_info.memory);
+    uint64_t unused = minus_u64(capacity, memory_guard_of(replica)->data_bytes);
+    return capacity == 0 ? UINT64_MAX : max_u64(unused / 4 * 3, capacity / 8);
 }
 
 bool memory_guard_is_overrun(const struct replica *replica)
@@ -301,7 +355,7 @@ const char *memory_guard_find_overrun_refusal(struct replica *replica)
 uint64_t memory_guard_string_bytes_max(const struct replica *replica)
 {
     const struct memory_guard *guard = memory_guard_of(replica);
-    return guard->is_known ? greater(guard->capacity_bytes / STRING_COPIES, SMALL_WRITE_BYTES)
+    return guard->is_known ? max_u64(guard->capacity_bytes / STRING_COPIES, SMALL_WRITE_BYTES)
                            : UINT64_MAX;
 }
 

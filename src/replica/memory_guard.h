@@ -18,6 +18,7 @@
 
 #include "wire/peer_message.h"
 
+struct keyspace;
 struct replica;
 
 enum { MEMORY_GUARD_TEXT_BYTES = 448 };
@@ -49,8 +50,14 @@ struct memory_measurement {
 /* What a node with this measurement reports, except for available_bytes, which is 0. */
 struct peer_memory memory_guard_report_of(const struct memory_measurement *measurement);
 
-/* What the data may take on a member of this capacity, under this maxmemory (0: none). */
-uint64_t memory_guard_safe_bytes(uint64_t capacity_bytes, uint64_t maxmemory_bytes);
+/* What the data may take on a member with this report, under this maxmemory (0: none). */
+uint64_t memory_guard_safe_bytes(const struct peer_memory *memory, uint64_t maxmemory_bytes);
+
+/* keyspace_lasting_bytes, or all that the keyspace holds while that is not known. */
+uint64_t memory_guard_kept_bytes(const struct keyspace *keyspace);
+
+/* Whether this node can load a snapshot file of this size beside its present state. */
+bool memory_guard_fits_snapshot(const struct replica *replica, uint64_t file_bytes);
 
 /* "ram", "cgroup", "rlimit-data", "rlimit-as" or "unknown". */
 const char *memory_guard_source_name(enum peer_memory_source source);

@@ -51,12 +51,16 @@ void metering_set_limits(const struct replica *replica, struct entry_header *hea
     header->string_bytes_max = find_string_bytes_max(replica);
 }
 
-static uint64_t find_entry_room(void *context)
+uint64_t metering_entry_room(const struct replica *replica)
 {
-    const struct replica *replica = context;
     uint64_t limit = replica->metering.data_bytes_max;
     uint64_t used = keyspace_data_bytes(replica->keyspace);
     return limit == 0 ? UINT64_MAX : limit > used ? limit - used : 0;
+}
+
+static uint64_t find_entry_room(void *context)
+{
+    return metering_entry_room(context);
 }
 
 struct meter *metering_begin(struct replica *replica, struct meter *meter)

@@ -28,6 +28,9 @@ struct metering {
 /* Sets the limits in the header of the leader's next entry. */
 void metering_set_limits(const struct replica *replica, struct entry_header *header);
 
+/* Bytes by which the entry that is being applied may still grow the data; UINT64_MAX: no limit. */
+uint64_t metering_entry_room(const struct replica *replica);
+
 /* Prepares a meter for a command of the entry. Returns NULL below LEVEL_BUDGETS. */
 struct meter *metering_begin(struct replica *replica, struct meter *meter);
 

@@ -8,6 +8,8 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shard_cut.h"
+#include "wire/shard/shard_step.h"
 
 enum {
     /* Followers' batches held for the next entries: more are refused and come again. */
@@ -322,6 +324,19 @@ static void propose_script(struct replica *replica, int64_t stamp_ms)
     }
 }
 
+bool propose_shard_step(struct replica *replica, const struct shard_step *step)
+{
+    int64_t stamp_ms =
+        log_clock_stamp(&replica->clock, replica->now_ms, settings_clock_now(replica));
+    struct entry_header header = header_of(replica, ENTRY_SHARD, stamp_ms);
+    buf_clear(&replica->assembly);
+    entry_payload_set_header(buf_reserve(&replica->assembly, ENTRY_PAYLOAD_HEADER_BYTES), &header);
+    buf_commit(&replica->assembly, ENTRY_PAYLOAD_HEADER_BYTES);
+    shard_step_encode(step, &replica->assembly);
+    return propose(replica, blob_copy_queued(QUEUE_MEMORY_LOG, buf_slice(&replica->assembly)),
+                   stamp_ms);
+}
+
 /* Proposes an entry of what gathered; true when some of it did not fit in. */
 static bool propose_gathered(struct replica *replica, int64_t stamp_ms)
 {
@@ -371,7 +386,8 @@ void propose_entries(struct replica *replica)
         log_clock_stamp(&replica->clock, replica->now_ms, settings_clock_now(replica));
     raft_set_clock(replica->raft, (uint64_t)stamp_ms);
     propose_script(replica, stamp_ms);
-    if (replica->status.persisted_index < replica->status.last_index) {
+    if (replica->status.persisted_index < replica->status.last_index ||
+        shard_cut_holds_log(replica)) {
         return;
     }
     if (divergence_is_due(replica)) {
@@ -381,7 +397,8 @@ void propose_entries(struct replica *replica)
     if (propose_settings(replica, stamp_ms)) {
         return; /* likewise */
     }
-    if (settings_hold_commands(replica) || pace_holds(replica) || throttle_holds(replica)) {
+    if (settings_hold_commands(replica) || pace_holds(replica) || throttle_holds(replica) ||
+        replica->debt.holds_writes) {
         return;
     }
     uint64_t last_index = replica->status.last_index;

@@ -14,6 +14,7 @@
 #include "command/acl/acl_users.h"
 #include "replica/replica_internal.h"
 #include "replica/role.h"
+#include "replica/shard/shards_turn.h"
 #include "script/script.h"
 
 enum {
@@ -103,27 +104,26 @@ void replica_begin_turn(struct replica *replica, uint64_t now_ms, int64_t wall_m
     }
 }
 
-/* A leader says what is committed with what it appends, also to a node that lacks entries. */
-static void note_committed(struct replica *replica, const struct raft_message *message)
+static enum result take_raft_message(struct replica *replica, const struct raft_message *message)
 {
+    struct raft_event event = {.type = RAFT_EVENT_MESSAGE, .message = message};
+    if (!log_debt_ignores(replica, message) && replica_step(replica, &event) == RESULT_CORRUPT) {
+        return RESULT_CORRUPT;
+    }
+    /* A leader says what is committed with what it appends, also to a node that lacks entries. */
     uint64_t *heard = &replica->health.committed_index;
     if (message->type == RAFT_MESSAGE_APPEND && message->append.commit_index > *heard) {
         *heard = message->append.commit_index;
     }
+    return RESULT_OK;
 }
 
 enum result replica_on_message(struct replica *replica, const struct peer_message *message)
 {
     ASSERT(replica->is_in_turn);
     switch (message->type) {
-    case PEER_MESSAGE_RAFT: {
-        struct raft_event event = {.type = RAFT_EVENT_MESSAGE, .message = &message->raft};
-        if (replica_step(replica, &event) == RESULT_CORRUPT) {
-            return RESULT_CORRUPT;
-        }
-        note_committed(replica, &message->raft);
-        break;
-    }
+    case PEER_MESSAGE_RAFT:
+        return take_raft_message(replica, &message->raft);
     case PEER_MESSAGE_FORWARD:
         inbox_receive(replica, message->from, &message->forward);
         break;
@@ -175,6 +175,9 @@ enum result replica_on_message(struct replica *replica, const struct peer_messag
     case PEER_MESSAGE_SKIP_REPORT:
     case PEER_MESSAGE_SKIP_NOTICE:
         skip_survey_on_message(replica, message);
+        break;
+    case PEER_MESSAGE_SHARD:
+        replica_on_shard_message(replica, message->shard);
         break;
     }
     return RESULT_OK;
@@ -271,6 +274,7 @@ static uint64_t next_deadline(const struct replica *replica)
     earlier(&deadline_ms, snapshot_save_deadline_ms(replica));
     earlier(&deadline_ms, snapshot_send_deadline_ms(replica));
     earlier(&deadline_ms, snapshot_receive_deadline_ms(replica));
+    earlier(&deadline_ms, shards_deadline_ms(replica));
     earlier(&deadline_ms, replica->audience.deadline_ms(replica->audience.context));
     return deadline_ms;
 }
@@ -347,11 +351,13 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     copies_turn(replica);
     snapshot_receive_turn(replica);
     snapshot_send_turn(replica);
+    log_debt_turn(replica);
     if (!replica_is_paused(replica)) {
         has_more = snapshot_save_turn(replica) || has_more;
     }
     throttle_turn(replica);
     propose_entries(replica);
+    has_more = shards_turn(replica) || has_more;
     forward_batches(replica);
     ask_reads(replica);
     complete_reads(replica);
@@ -364,6 +370,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     if (!replica_is_paused(replica)) {
         has_more = keyspace_do_housekeeping(replica->keyspace) || has_more;
     }
+    shards_flush(replica);
     *ready = (struct replica_ready){.deadline_ms = next_deadline(replica),
                                     .has_more_work = has_more || replica->pace.is_answering,
                                     .is_gathering = is_gathering(replica),
@@ -521,6 +528,7 @@ enum result replica_create(const struct replica_start *start, uint64_t now_ms, i
     acl_users_init(replica->users);
     replica->wall_ms = wall_ms;
     work_init(replica);
+    shards_create(replica);
     *out = replica; /* now, for the audience hears of what is applied below */
     init_parts(replica, start);
     raft_get_status(replica->raft, &replica->status);
@@ -547,6 +555,7 @@ enum result replica_create(const struct replica_start *start, uint64_t now_ms, i
 void replica_destroy(struct replica *replica)
 {
     work_give_up(replica);
+    shards_destroy(replica);
     outbox_deinit(&replica->outbox);
     orders_deinit(&replica->orders);
     snapshot_save_deinit(replica);

@@ -91,6 +91,10 @@ void replica_begin_turn(struct replica *replica, uint64_t now_ms, int64_t wall_m
 MUST_CHECK enum result replica_on_message(struct replica *replica,
                                           const struct peer_message *message);
 
+/* A message that a node of any shard has sent with send_to_shard (host.h). Its bytes are untrusted,
+ * and borrowed for the call. */
+void replica_on_shard_message(struct replica *replica, struct slice message);
+
 /* Everything handed out up to persist id is durable. */
 void replica_on_persisted(struct replica *replica, uint64_t persist_id);
 

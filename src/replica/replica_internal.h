@@ -15,6 +15,7 @@
 #include "replica/first_users.h"
 #include "replica/leader_priority.h"
 #include "replica/log_clock.h"
+#include "replica/log_debt.h"
 #include "replica/membership.h"
 #include "replica/metering.h"
 #include "replica/orders.h"
@@ -39,6 +40,8 @@
 #include "replica/throttle.h"
 #include "replica/wall_clocks.h"
 #include "replica/work.h"
+
+struct shard_step;
 
 /* What the judgement of health.h needs besides what is here anyway. */
 struct health_notes {
@@ -100,9 +103,12 @@ struct replica {
     struct raft_configuration applied_configuration;
     uint64_t hash_seed; /* of the keyspace */
     struct change_log changes;
+    struct shards *shards; /* shard/shards.h */
+    bool lacks_slots;      /* some slots are foreign or frozen */
 
     /* Snapshots of it: snapshot.h. */
     bool is_state_missing; /* there is none of use: one has to be fetched */
+    bool is_data_dropped;  /* besides that, the databases were emptied to make room for one */
     struct snapshot_save save;
     struct snapshot_send send;
     struct snapshot_receive receive;
@@ -139,6 +145,7 @@ struct replica {
     struct inbox inbox;
     struct pace pace;
     struct throttle throttle;
+    struct log_debt debt;
     bool is_own_first; /* our own batches came first in the last entry */
     /* Nodes whose clients have waited for elements: a leader tells them of every commit at once,
      * for they are to see a push when its client sees the reply. Only a hint, and never taken back.
@@ -202,6 +209,8 @@ bool apply_committed(struct replica *replica);
 /* propose.c: a leader cuts the next entry, or several, from what gathered on this node and from
  * followers. */
 void propose_entries(struct replica *replica);
+/* Appends a step of the shard protocols at once. False: Raft has refused it. */
+bool propose_shard_step(struct replica *replica, const struct shard_step *step);
 /* When the leader has to append an entry to move the clock, or UINT64_MAX. */
 uint64_t propose_clock_deadline_ms(const struct replica *replica);
 /* A client of that node waits for elements. */

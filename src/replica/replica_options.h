@@ -9,6 +9,7 @@
 
 #include <stdint.h>
 
+#include "base/limits.h"
 #include "kv/container_limits.h"
 #include "kv/keyspace/budgets.h"
 #include "replica/memory_options.h"
@@ -20,6 +21,8 @@ struct replica_snapshot_options {
     uint32_t step_items; /* keys looked at in a turn while one is taken; 0: 250 */
     /* A shorter log slows no writes down, and none goes below so many bytes a second; 0: 16 MiB. */
     uint32_t throttle_bytes;
+    /* The memory of this node, which snapshots and the log have to fit into; 0: it is ample. */
+    uint64_t node_bytes;
 #define OPTION_snapshot(type, field) option_##type field;
 #include "base/node_options.h"
 };
@@ -45,10 +48,11 @@ enum replica_reads {
 };
 
 struct replica_options {
-    struct slice password;      /* requirepass; copied; empty: none */
-    uint32_t bulk_bytes_max;    /* proto-max-bulk-len; 0: LIMIT_BULK_BYTES */
-    uint32_t redis_version;     /* redis-version (base/redis_version.h); 0: the default */
-    uint64_t clients_bytes_max; /* maxmemory-clients; 0: no limit */
+    struct slice password;              /* requirepass; copied; empty: none */
+    char shard_of[LIMIT_ADDRESS_BYTES]; /* shard-of; "": none */
+    uint32_t bulk_bytes_max;            /* proto-max-bulk-len; 0: LIMIT_BULK_BYTES */
+    uint32_t redis_version;             /* redis-version (base/redis_version.h); 0: the default */
+    uint64_t clients_bytes_max;         /* maxmemory-clients; 0: no limit */
     uint64_t
         script_part_steps; /* script_permit.h; for tests, the same on all nodes; 0: 20 million */
 #define OPTION_replica(type, field) option_##type field;

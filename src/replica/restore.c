@@ -9,6 +9,7 @@
 #include "command/command_events.h"
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shards_turn.h"
 
 enum result replica_restore_begin(const struct replica_state_meta *meta,
                                   struct replica_restore **out)
@@ -132,6 +133,7 @@ void restore_take(struct replica *replica, struct replica_restore *restore)
 {
     const struct replica_state_meta *meta = &restore->meta;
     if (replica->keyspace != NULL) {
+        shards_unload(replica);
         keyspace_bury(restore->keyspace, replica->keyspace);
     }
     replica->keyspace = restore->keyspace;
@@ -155,6 +157,7 @@ void restore_take(struct replica *replica, struct replica_restore *restore)
     change_log_restart(&replica->changes, meta->index + 1);
     shared_options_changed(replica);
     acl_users_load(replica->users, replica->keyspace);
+    shards_load(replica);
     tell_all_changed(replica);
     replica_restore_destroy(restore);
 }

@@ -195,7 +195,7 @@ static void run_new(struct replica *replica, struct applied_command *command, st
     run_whole(replica, command, prng);
     struct retry_answer answer = {.number = number->number,
                                   .request = request,
-                                  .index = command->index,
+                                  .index = command->done_index,
                                   .follows_others = number->history != NUMBER_BEGINS};
     if (is_stored(retries, &command->run)) {
         answer.protocol = number->protocol;
@@ -224,7 +224,7 @@ void retries_run(struct replica *replica, struct applied_command *command, struc
     const struct retry_id id = {.user = arguments->user, .id = number.id};
     struct retry_answer answer;
     uint64_t request = hash_request(replica);
-    switch (retry_store_find(replica->keyspace, &id, number.number, &answer)) {
+    switch (retry_store_find(replica->keyspace, &id, number.number, request, &answer)) {
     case RETRY_IS_DONE:
         answer_again(command, request, &answer);
         return;

@@ -6,6 +6,7 @@
 #include "command/meter.h"
 #include "replica/exec.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shards_turn.h"
 #include "script/script.h"
 
 enum {
@@ -121,7 +122,8 @@ static inline __attribute__((always_inline)) void run_handler(struct replica *re
         if (run->needs_node) {
             run_again_locally(replica, command, before);
         }
-    } else {
+    } else if ((run->command->flags & COMMAND_FLAG_NOSCRIPT) == 0 ||
+               !definitions_run(replica, run)) {
         command_run(run);
     }
     ASSERT(buf_size(run->reply->out) > before); /* every data command replies */

@@ -149,6 +149,11 @@ bool replica_is_state_missing(const struct replica *replica)
     return replica->is_state_missing;
 }
 
+bool replica_is_data_dropped(const struct replica *replica)
+{
+    return replica->is_data_dropped;
+}
+
 struct acl_users *replica_users(const struct replica *replica)
 {
     return replica->users;

@@ -99,6 +99,9 @@ void replica_note_client(struct replica *replica, const void *client);
 /* There is no state of use: nothing can be read or written before one is fetched. */
 bool replica_is_state_missing(const struct replica *replica);
 
+/* The databases were emptied to make room for a snapshot. Reads that were admitted before fail. */
+bool replica_is_data_dropped(const struct replica *replica);
+
 /* What scripts run in: replica_prepare_read hands it over. */
 struct script_engine *replica_scripts(const struct replica *replica);
 

@@ -5,6 +5,7 @@
 
 #include "base/level.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shards.h"
 
 void shared_options_overrule(struct replica *replica)
 {
@@ -62,6 +63,7 @@ void shared_options_turn(struct replica *replica)
 {
     struct shared_options *shared = &replica->shared;
     if (shared->in_force.has_memory || keyspace_level(replica->keyspace) < LEVEL_CLUSTER_OPTIONS ||
+        shards_state(replica)->number != SHARD_FIRST ||
         (shared->batch != 0 && batches_outcome(&replica->batches, shared->batch) == BATCH_WAITS)) {
         return;
     }

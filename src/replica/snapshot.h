@@ -57,6 +57,7 @@ struct snapshot_save {
     uint64_t pace_ms;
     uint64_t begun_mutations;
     uint64_t begun_log_bytes;
+    uint64_t leaving_bytes; /* of the removed keys that it holds until its end */
     uint64_t backlog_bytes; /* told this turn: rows put and not written */
     bool is_held_back;      /* by that, or by the pace */
 
@@ -84,6 +85,12 @@ struct snapshot_save {
     uint64_t dropped_index; /* up to here they were dropped */
     uint64_t read_back;     /* entries whose payloads were read for followers, since the start */
 };
+
+/* What an entry adds to the size of the log. */
+static inline uint64_t snapshot_entry_bytes(const struct raft_entry *entry)
+{
+    return raft_entry_bytes(entry) + sizeof(*entry);
+}
 
 void snapshot_save_init(struct replica *replica);
 void snapshot_save_deinit(struct replica *replica);
@@ -115,8 +122,12 @@ static inline bool snapshot_save_is_running(const struct snapshot_save *save)
     return save->phase != SAVE_IDLE || save->is_wanted;
 }
 
-/* state.db was to be replaced, and was not: but what was begun there is given up. */
-void snapshot_save_not_replaced(struct replica *replica);
+/* Gives up the snapshot under way for the sake of a fetched one, unless it is being committed. */
+void snapshot_save_abandon(struct replica *replica);
+
+/* Drops all but the newest few applied entries from the log's cache, to free memory. They are read
+ * from the disk if a follower needs them. */
+void snapshot_save_shrink_cache(struct replica *replica);
 
 /* When snapshot_save_turn has something to do, or UINT64_MAX. */
 uint64_t snapshot_save_deadline_ms(const struct replica *replica);
@@ -275,7 +286,9 @@ struct snapshot_receive {
     uint64_t heard_ms;                             /* when a piece came last */
     uint64_t wanted_ms;              /* when it was last said that the state is gone */
     uint64_t wanted_index;           /* snapshot_receive_want; 0: none */
+    uint64_t dropped_index;          /* of the last sound state that made way for a snapshot */
     struct replica_restore *restore; /* while loading and installing */
+    bool awaits_room;                /* loading begins when the old data has been freed */
     bool is_unsound;                 /* a row does not fit: what comes is passed over */
     bool is_loaded; /* all rows are there: to be installed as soon as no script is at work */
     enum result load_result; /* then */
@@ -306,6 +319,9 @@ uint64_t snapshot_receive_deadline_ms(const struct replica *replica);
 
 /* Whether nothing may be applied: there is no state, or another is about to take its place. */
 bool snapshot_receive_holds_apply(const struct replica *replica);
+
+/* Whether a transfer is under way, and its source has not fallen silent. */
+bool snapshot_receive_is_advancing(const struct replica *replica);
 
 /* Forgets what was taken in the turn before. */
 static inline void snapshot_receive_begin_turn(struct snapshot_receive *receive)

@@ -16,6 +16,10 @@
  * because whatever is in state.db must be what the keyspace grows from. Then the new state takes
  * the place of the old one in a single step, and raft is told.
  *
+ * A node that has no memory for two states frees its databases before it loads the verified file,
+ * and counts as one without a state from then on. Its files do not change before INSTALLING. So
+ * after a crash it starts from its old state, and after a failure it asks for another snapshot.
+ *
  * The replies of this node's own writes that the snapshot covers are lost: their clients are told
  * that the outcome is not known, while the old state is still there for the reads between them.
  */
@@ -39,6 +43,18 @@ enum {
 bool snapshot_receive_holds_apply(const struct replica *replica)
 {
     return replica->is_state_missing || replica->receive.phase == RECEIVE_INSTALLING;
+}
+
+static bool is_source_silent(const struct replica *replica)
+{
+    return replica->receive.source == RAFT_ID_NONE ||
+           replica->now_ms >= replica->receive.heard_ms + SOURCE_SILENT_MS;
+}
+
+bool snapshot_receive_is_advancing(const struct replica *replica)
+{
+    enum receive_phase phase = replica->receive.phase;
+    return phase == RECEIVE_FETCHING ? !is_source_silent(replica) : phase != RECEIVE_NONE;
 }
 
 static void forget_pieces(struct snapshot_receive *receive)
@@ -77,10 +93,17 @@ bool snapshot_receive_is_wanted(const struct replica *replica)
     return replica->receive.wanted_index > replica->applied_index;
 }
 
+/* The state on disk must not go back behind what the node had before it dropped its data. */
+static uint64_t least_index(const struct replica *replica)
+{
+    uint64_t index = replica->receive.dropped_index;
+    return index > replica->receive.wanted_index ? index : replica->receive.wanted_index;
+}
+
 /* Whether a snapshot of that index would bring this node on. */
 static bool is_of_use(const struct replica *replica, uint64_t index)
 {
-    if (index < replica->receive.wanted_index || skips_spoil_snapshot(replica, index)) {
+    if (index < least_index(replica) || skips_spoil_snapshot(replica, index)) {
         return false;
     }
     return replica->is_state_missing ? index + 1 >= replica->status.first_index
@@ -211,8 +234,7 @@ void snapshot_receive_offer(struct replica *replica, uint64_t from,
         begin(replica, from, snapshot);
         break;
     case RECEIVE_FETCHING: {
-        bool is_silent = receive->source == RAFT_ID_NONE ||
-                         replica->now_ms >= receive->heard_ms + SOURCE_SILENT_MS;
+        bool is_silent = is_source_silent(replica);
         if (is_same(&receive->snapshot, snapshot)) {
             if (receive->source != from && is_silent) {
                 receive->source = from;
@@ -321,7 +343,60 @@ void replica_on_received_verified(struct replica *replica, enum result result,
     }
     receive->is_unsound = false;
     receive->phase = RECEIVE_LOADING;
-    orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_LOAD);
+    receive->awaits_room =
+        replica->is_data_dropped || (replica->applied_index > 0 &&
+                                     !memory_guard_fits_snapshot(replica, receive->snapshot.bytes));
+    if (!receive->awaits_room) {
+        orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_LOAD);
+    }
+}
+
+/* A script that waits for further entries never gets them if the others have dropped them. */
+static void give_up_waiting_script(struct replica *replica)
+{
+    if (replica->work.waits) {
+        replica->is_state_missing = true;
+        work_give_up(replica);
+    }
+}
+
+static void drop_data(struct replica *replica)
+{
+    logger_log(LOGGER_NOTICE,
+               "there is no memory for two states: this node frees its data, and serves no clients "
+               "until it has loaded the snapshot at index %" PRIu64,
+               replica->receive.snapshot.index);
+    if (!replica->is_state_missing) {
+        replica->receive.dropped_index = replica->applied_index;
+    }
+    replica->is_state_missing = true;
+    replica->is_data_dropped = true;
+    snapshot_save_abandon(replica);
+    keyspace_drop_data(replica->keyspace);
+    /* The change feed reads the present value of each key that it reports. */
+    change_log_restart(&replica->changes, replica->applied_index + 1);
+}
+
+/* All old data goes first: memory that is only partly freed may not suit the new values. */
+static void make_room(struct replica *replica)
+{
+    struct snapshot_receive *receive = &replica->receive;
+    if (!is_of_use(replica, receive->snapshot.index)) {
+        receive->awaits_room = false;
+        give_up(replica, "this node has caught up from the Raft log instead");
+        return;
+    }
+    give_up_waiting_script(replica);
+    if (replica_is_paused(replica)) {
+        return;
+    }
+    if (!replica->is_data_dropped) {
+        drop_data(replica);
+    }
+    if (!keyspace_do_housekeeping(replica->keyspace)) {
+        receive->awaits_room = false;
+        orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_LOAD);
+    }
 }
 
 /* Why the snapshot that was loaded is no good; NULL: it is. */
@@ -338,9 +413,8 @@ static const char *find_objection(const struct replica *replica)
     return NULL;
 }
 
-/* No other state takes the place of this one while a script is at work on it. But one that waits
- * for what comes behind it in the log never gets that if the others have dropped it: then what
- * there is of the state is given up. A snapshot that is no good makes way for the next at once. */
+/* No other state takes the place of this one while a script is at work on it. A snapshot that is no
+ * good makes way for the next at once. */
 static void install_if_possible(struct replica *replica)
 {
     struct snapshot_receive *receive = &replica->receive;
@@ -353,10 +427,7 @@ static void install_if_possible(struct replica *replica)
         give_up(replica, objection);
         return;
     }
-    if (replica->work.waits) {
-        replica->is_state_missing = true;
-        work_give_up(replica);
-    }
+    give_up_waiting_script(replica);
     if (!replica_is_paused(replica)) {
         receive->is_loaded = false;
         receive->phase = RECEIVE_INSTALLING;
@@ -428,7 +499,7 @@ void replica_on_received_installed(struct replica *replica, enum result result)
     ASSERT(replica->is_in_turn);
     ASSERT(receive->phase == RECEIVE_INSTALLING);
     if (result != RESULT_OK) {
-        snapshot_save_not_replaced(replica);
+        snapshot_save_abandon(replica);
         give_up(replica, result_text(result));
         return;
     }
@@ -438,6 +509,7 @@ void replica_on_received_installed(struct replica *replica, enum result result)
     receive->installs++;
     replica->is_state_missing = false;
     give_up_own_batches(replica, &restore->state.sequences);
+    replica->is_data_dropped = false;
     restore_take(replica, restore);
     replica->audience.skip_entries(replica->audience.context);
     skips_note_snapshot(&replica->skips);
@@ -465,8 +537,8 @@ static void say_state_is_missing(struct replica *replica)
                                        .from = replica->self,
                                        .to = replica->status.leader};
         message.snapshot_wanted = replica->status.first_index - 1;
-        if (message.snapshot_wanted < receive->wanted_index) {
-            message.snapshot_wanted = receive->wanted_index;
+        if (message.snapshot_wanted < least_index(replica)) {
+            message.snapshot_wanted = least_index(replica);
         }
         outbox_add_message(&replica->outbox, &message);
     }
@@ -483,6 +555,9 @@ void snapshot_receive_turn(struct replica *replica)
     struct snapshot_receive *receive = &replica->receive;
     if (replica->is_state_missing || snapshot_receive_is_wanted(replica)) {
         say_state_is_missing(replica);
+    }
+    if (receive->awaits_room) {
+        make_room(replica);
     }
     install_if_possible(replica);
     if (receive->phase != RECEIVE_FETCHING) {
@@ -502,6 +577,9 @@ uint64_t snapshot_receive_deadline_ms(const struct replica *replica)
     const struct snapshot_receive *receive = &replica->receive;
     if (receive->phase == RECEIVE_FETCHING) {
         return replica->now_ms + ASK_AGAIN_MS;
+    }
+    if (receive->awaits_room) {
+        return replica->now_ms + 1;
     }
     bool asks = replica->is_state_missing || snapshot_receive_is_wanted(replica);
     return asks ? receive->wanted_ms + WANTED_MS : UINT64_MAX;

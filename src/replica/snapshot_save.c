@@ -21,6 +21,7 @@
 #include "base/assert.h"
 #include "base/logger.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shard_cut.h"
 
 enum {
     STEP_BYTES = 64 * 1024,
@@ -43,20 +44,15 @@ enum {
 
 /* ---- The log behind the state ---- */
 
-static uint64_t entry_bytes(const struct raft_entry *entry)
-{
-    return raft_entry_bytes(entry) + sizeof(*entry);
-}
-
 static void trail_drop_first(const struct replica *replica, struct trail *trail)
 {
-    trail->bytes -= entry_bytes(raft_entry_at(replica->raft, ++trail->index));
+    trail->bytes -= snapshot_entry_bytes(raft_entry_at(replica->raft, ++trail->index));
 }
 
 static void trail_add(const struct replica *replica, struct trail *trail,
                       const struct raft_entry *entry, uint64_t bytes_max)
 {
-    trail->bytes += entry_bytes(entry);
+    trail->bytes += snapshot_entry_bytes(entry);
     while (trail->bytes > bytes_max && trail->index < entry->index) {
         trail_drop_first(replica, trail);
     }
@@ -84,6 +80,15 @@ static void drop_payloads(struct replica *replica)
     }
 }
 
+void snapshot_save_shrink_cache(struct replica *replica)
+{
+    enum { KEPT_BYTES = 64 * 1024 };
+    while (replica->save.recent.bytes > KEPT_BYTES) {
+        trail_drop_first(replica, &replica->save.recent);
+    }
+    drop_payloads(replica);
+}
+
 void replica_on_log_read(struct replica *replica, const struct raft_entry *entries,
                          uint32_t entries_count)
 {
@@ -109,7 +114,7 @@ static struct schedule_point point_at(const struct replica *replica, uint64_t in
 static void count_entry(struct replica *replica, const struct raft_entry *entry)
 {
     struct snapshot_save *save = &replica->save;
-    save->log_bytes += entry_bytes(entry);
+    save->log_bytes += snapshot_entry_bytes(entry);
     trail_add(replica, &save->trailing, entry, replica->options.snapshot.trailing_bytes);
     trail_add(replica, &save->held, entry, held_bytes_max(replica));
     trail_add(replica, &save->recent, entry, replica->options.snapshot.memory_bytes);
@@ -167,7 +172,7 @@ static bool compact_some(struct replica *replica)
     uint64_t index = last_dropped;
     while (index < save->compact_to && index - last_dropped < COMPACT_ENTRIES &&
            bytes < COMPACT_BYTES) {
-        bytes += entry_bytes(raft_entry_at(replica->raft, ++index));
+        bytes += snapshot_entry_bytes(raft_entry_at(replica->raft, ++index));
         if (index > save->held.index) {
             trail_drop_first(replica, &save->held);
         }
@@ -215,7 +220,10 @@ static bool save_is_due(struct replica *replica)
         !keyspace_snapshot_may_begin(replica->keyspace) || skips_are_ahead(replica)) {
         return false;
     }
-    return save->is_wanted || is_scheduled(replica);
+    if (shard_cut_delays_snapshot(replica)) {
+        return false;
+    }
+    return save->is_wanted || replica->debt.wants_snapshot || is_scheduled(replica);
 }
 
 /* What somebody asked for is not delayed. */
@@ -240,6 +248,7 @@ static bool is_ahead_of_pace(const struct replica *replica)
     uint64_t elapsed_ms = replica->now_ms - save->begun_ms;
     uint64_t interval_bytes = schedule_running_bytes(&save->schedule, options);
     bool grows_fast =
+        replica->debt.wants_snapshot ||
         save->log_bytes - save->begun_log_bytes >= interval_bytes / PACE_DIVISOR ||
         replica->applied_index - save->meta.index >= options->log_entries / PACE_DIVISOR;
     return elapsed_ms < save->pace_ms && !grows_fast && save->steps < save->steps_expected &&
@@ -250,6 +259,7 @@ static void begin(struct replica *replica)
 {
     struct snapshot_save *save = &replica->save;
     struct keyspace_meta keyspace;
+    save->leaving_bytes = keyspace_snapshot_memory(replica->keyspace);
     keyspace_snapshot_begin(replica->keyspace, &keyspace);
     struct replicated_state state = {.hash_seed = replica->hash_seed,
                                      .sequences = replica->sequences,
@@ -452,7 +462,7 @@ void replica_note_state_backlog(struct replica *replica, uint64_t bytes)
     replica->save.backlog_bytes = bytes;
 }
 
-void snapshot_save_not_replaced(struct replica *replica)
+void snapshot_save_abandon(struct replica *replica)
 {
     struct snapshot_save *save = &replica->save;
     if (save->phase == SAVE_ENCODING || save->phase == SAVE_ENCODED) {

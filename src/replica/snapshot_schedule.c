@@ -1,5 +1,6 @@
 /* snapshot_schedule.c -- see snapshot_schedule.h. */
 #include "replica/snapshot_schedule.h"
+#include "base/min_max.h"
 
 enum {
     /* Snapshots, merges and backups need this multiple of the state's size on disk. */
@@ -9,16 +10,6 @@ enum {
     /* A member that saved within this fraction of an interval is already in its place. */
     CLOSE_DIVISOR = 8,
 };
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t max_u64(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 void schedule_resize(struct snapshot_schedule *schedule,
                      const struct replica_snapshot_options *options, uint64_t state_bytes)

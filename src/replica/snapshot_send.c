@@ -469,7 +469,9 @@ static void serve_backup(struct replica *replica)
         backup->read_number = is_ordered ? send->reads_numbered : 0;
     }
     if (!backup->is_begun && !snapshot_send_has_copy(replica, backup->index)) {
-        make_copy(replica, backup->index);
+        if (backup->index != 0) { /* 0: it waits for its cut (shard/shard_cut.h) */
+            make_copy(replica, backup->index);
+        }
     }
     if (!backup->is_held) {
         send->needed_ms = replica->now_ms;

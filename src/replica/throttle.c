@@ -47,7 +47,7 @@ static bool is_follower_behind(const struct replica *replica)
 
 void throttle_turn(struct replica *replica)
 {
-    bool is_behind = is_save_behind(replica);
+    bool is_behind = is_save_behind(replica) || replica->debt.wants_throttle;
     if (is_behind != replica->self_info.is_save_behind) {
         replica->self_info.is_save_behind = is_behind;
         announce_to_all(replica);

@@ -6,7 +6,7 @@
  * leader, or of a follower that is in step with it, entries are spaced out, as RocksDB does with
  * its delayed writes. Nothing is refused, and nothing waits for more than about half a second: the
  * more has gathered, the faster it goes. A follower that is too slow for the log itself holds up
- * nobody.
+ * nobody. If that is not enough for a node's memory, log_debt.h stops writes.
  */
 #ifndef QUORUM_REPLICA_THROTTLE_H
 #define QUORUM_REPLICA_THROTTLE_H

@@ -5,6 +5,7 @@
 #include "base/level.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_history.h"
+#include "kv/keyspace/keyspace_slots.h"
 
 #define HAS_KNOWN_INDEX 0x80000000u
 
@@ -77,6 +78,9 @@ void watches_confirm_absent(struct buf *watches, const struct keyspace *keyspace
 
 static bool has_changed(const struct watch *watch, struct keyspace *keyspace)
 {
+    if (!keyspace_serves(keyspace, watch->key)) {
+        return true;
+    }
     /* The lookup comes first: it removes a key that has expired, which the history then shows. */
     const struct item *item = keyspace_lookup_write(keyspace, watch->database, watch->key);
     if (watch->modified_index != index_of(item)) {

@@ -13,6 +13,7 @@
 
 #include "base/logger.h"
 #include "net/descriptor_ranges.h"
+#include "net/peer/peer_net.h"
 #include "server/config/config.h"
 
 enum {
@@ -99,10 +100,20 @@ static uint64_t descriptors_reserved(uint64_t limit)
     return limit - clients_min < RESERVED ? limit - clients_min : RESERVED;
 }
 
+/* How many are left for clients. Shard links share the clients' range, so a node that knows from
+ * its options that it will have some leaves room for them. */
+static uint64_t descriptors_for_clients(const struct config *config, uint64_t limit)
+{
+    enum { SHARDS_PART = 4, SHARDS_MAX = 2 * PEER_SHARD_LINKS_MAX };
+    uint64_t left = limit - descriptors_reserved(limit);
+    uint64_t shards = left / SHARDS_PART < SHARDS_MAX ? left / SHARDS_PART : SHARDS_MAX;
+    return config->shard_of[0] == '\0' ? left : left - shards;
+}
+
 void descriptors_fit_clients(struct config *config, uint64_t files)
 {
     enum { HTTP_PART = 16 };
-    uint64_t left = files - descriptors_reserved(files);
+    uint64_t left = descriptors_for_clients(config, files);
     uint64_t http = left > HTTP_PART ? left / HTTP_PART : 1;
     if (config->maxclients < left - http) {
         http = left - config->maxclients;
@@ -141,7 +152,7 @@ void descriptors_divide(struct config *config)
                    "ulimit -n to at least %d",
                    (unsigned long long)limit, RESERVED + CLIENTS_MIN);
     }
-    if (limit - reserved < (uint64_t)clients + http) {
+    if (descriptors_for_clients(config, limit) < (uint64_t)clients + http) {
         descriptors_fit_clients(config, limit);
         logger_log(LOGGER_WARNING,
                    "maxclients is %u instead of %u, and http-max-connections %u instead of %u, "

@@ -26,6 +26,7 @@
 #include "server/server_internal.h"
 #include "server/state_facts.h"
 #include "storage/offline/damaged_dir.h"
+#include "wire/entry_skip.h"
 
 /* How far the incarnations of two starts lie apart at most, by a clock that is behind. */
 enum { INCARNATION_STEP_MAX = 1 << 20 };
@@ -96,9 +97,21 @@ static struct log_store_options log_options(struct server *server, bool is_new)
     return options;
 }
 
+/* A leader tells followers that are behind of each SKIP in its log, also of an applied one. */
+static bool is_skip(struct slice payload)
+{
+    struct command_position position;
+    return entry_skip_find(payload, &position);
+}
+
 static enum result open_log(struct server *server, bool is_new, struct server_data *data)
 {
     struct log_store_options options = log_options(server, is_new);
+    /* The log that is kept for followers can be as large as the data, and need not fit beside it.
+     */
+    options.covered_index =
+        data->is_state_damaged || data->is_state_missing ? 0 : data->state.index;
+    options.is_needed = is_skip;
     uint64_t begun_us = loop_monotonic_us();
     enum result result = log_store_open(&options, &data->log, &server->store);
     data->log_ms = elapsed_ms(begun_us);
@@ -308,6 +321,15 @@ static bool start_empty(struct server *server, struct server_data *data)
 /* Rows of the state are damaged, and the log is whole: its promises hold, so it stays. */
 static bool do_without_state(struct server *server, struct server_data *data)
 {
+    data->is_state_missing = true;
+    if (data->log.entries_count > 0) { /* those that the state covers may have to be applied now */
+        log_store_close(server->store);
+        server->store = NULL;
+        log_recovery_deinit(&data->log);
+        if (open_log(server, false, data) != RESULT_OK) {
+            return false;
+        }
+    }
     if (data->log.base_index == 0) {
         return replace_state(server, data) == RESULT_OK;
     }
@@ -318,7 +340,6 @@ static bool do_without_state(struct server *server, struct server_data *data)
     logger_log(LOGGER_WARNING,
                "state.db is damaged: this node keeps its Raft log and its vote, and serves no "
                "clients until it has fetched the state from the other nodes");
-    data->is_state_missing = true;
     return true;
 }
 
@@ -378,9 +399,9 @@ bool server_data_open(struct server *server, struct server_data *data)
     if (!server_data_is_usable(server->config) || !open_reserve(server, data)) {
         return false;
     }
+    data->is_state_missing = data_dir_has_mark(server->config->data, DATA_DIR_DIVERGED);
     enum result result = open_both(server, data);
     if (result == RESULT_OK) {
-        data->is_state_missing = data_dir_has_mark(server->config->data, DATA_DIR_DIVERGED);
         result = fit(server, data);
     }
     if (result == RESULT_CORRUPT && !start_empty(server, data)) {

@@ -51,7 +51,7 @@ static uint64_t host_cpu_us(void *context)
     return (uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_nsec / 1000;
 }
 
-static void fill_memory(struct host_facts *facts)
+void server_host_fill_memory(struct host_facts *facts)
 {
     unsigned long total = 0;
     unsigned long resident = 0;
@@ -72,7 +72,7 @@ static void fill_process(struct host_facts *facts)
 {
     struct rusage usage;
     struct sysinfo machine;
-    fill_memory(facts);
+    server_host_fill_memory(facts);
     if (sysinfo(&machine) == 0) {
         facts->memory_system_bytes = (uint64_t)machine.totalram * machine.mem_unit;
     }
@@ -193,7 +193,7 @@ static const char *host_debug(void *context, int descriptor, host_debugged *run,
     if (resp_server_has_tls(server->resp, descriptor)) {
         return "scripts can be debugged only over connections without TLS";
     }
-    fill_memory(&facts);
+    server_host_fill_memory(&facts);
     uint64_t present = facts.memory_virtual_bytes;
     uint64_t busy_ms = replica_options(server->loop.replica)->busy_reply_ms;
     const struct debug_child child = {
@@ -228,6 +228,12 @@ static void host_remote_call_end(void *context, struct remote_call *call)
 {
     (void)context;
     remote_call_end(call);
+}
+
+static void host_send_to_shard(void *context, const char *address, struct slice message)
+{
+    struct server *server = context;
+    peer_net_send_to_shard(server->peers, address, message);
 }
 
 static struct rdb_stream *host_rdb_begin(void *context, const struct rdb_request *request)
@@ -269,10 +275,12 @@ void server_host_init(struct server *server)
                                          .remote_call_begin = host_remote_call_begin,
                                          .remote_call_look = host_remote_call_look,
                                          .remote_call_end = host_remote_call_end,
+                                         .send_to_shard = host_send_to_shard,
                                          .rdb_begin = host_rdb_begin,
                                          .rdb_take = host_rdb_take,
                                          .rdb_end = host_rdb_end,
-                                         .purge_memory = server_memory_purge,
+                                         .purge_memory = server_release_purge,
+                                         .is_purged = server_release_is_purged,
                                          .sleep = host_sleep,
                                          .read_state = host_read_state,
                                          .debug = host_debug,

@@ -16,6 +16,7 @@
 #include "server/debug_children.h"
 #include "server/ignored_users.h"
 #include "server/oom_score.h"
+#include "server/release_schedule.h"
 #include "server/server.h"
 #include "server/server_tls.h"
 #include "server/service_notify.h"
@@ -77,6 +78,21 @@ struct server_service {
     char status[SERVER_STATUS_BYTES];
 };
 
+enum purge_phase { PURGE_NONE, PURGE_SAVING, PURGE_COMPACTING };
+
+/* See server_release.c. */
+struct server_release {
+    struct release_schedule schedule;
+    bool is_compacting;
+    size_t seen_slab_bytes; /* slab_active_bytes when its growth was last looked at */
+    uint64_t urgent_cells;  /* that the running pass still owes for that growth */
+    enum purge_phase phase;
+    uint64_t save_until_ms; /* a purge waits for its snapshot until then */
+    uint64_t purges_wanted;
+    uint64_t purges_done;
+    int mapped_block_bytes; /* the heap maps larger blocks by themselves: server_memory_tune_heap */
+};
+
 struct server {
     struct config *config;
     struct config_reload *reload;
@@ -113,6 +129,7 @@ struct server {
     struct server_founding founding;
     struct server_starting starting;
     struct server_service service;
+    struct server_release release;
     struct event *deadline_event;
     struct event *store_event;
     struct event *state_event;
@@ -170,12 +187,24 @@ void server_state_close(struct server *server);
 /* server_memory.c: finds the memory limit at the start, before there are threads, and again some
  * times a second. On a node with little memory, fit_options lowers the sizes of the Raft log. */
 void server_memory_begin(struct server *server);
+/* Sets how eagerly the heap returns free pages. is_returning: data has just been removed. */
+void server_memory_tune_heap(struct server *server, bool is_returning);
 void server_memory_watch(struct server *server);
-/* The host's purge_memory (replica/host.h). */
-void server_memory_purge(void *context);
 void server_memory_fit_options(const struct server *server, struct replica_options *options);
 /* Reports to the replica how much memory and disk space a longer snapshot interval may use. */
 void server_memory_fit_interval(struct server *server);
+
+/* server_release.c: returns the memory of deleted data to the system. server_release_watch decides
+ * a few times a second what to do. server_release_turn does a little of it at the end of each turn,
+ * and returns when it needs the next one, or UINT64_MAX. */
+void server_release_watch(struct server *server);
+uint64_t server_release_turn(struct server *server);
+/* The host's purge_memory and is_purged (replica/host.h). */
+uint64_t server_release_purge(void *context);
+bool server_release_is_purged(void *context, uint64_t ticket);
+
+/* server_host.c: fills in the resident and virtual memory of the process. */
+void server_host_fill_memory(struct host_facts *facts);
 
 /* server_disk.c: room on the disk, looked at once a second, and its speed, some times a second; and
  * what follows from them. */

@@ -216,6 +216,7 @@ static void end_turn(struct server *server)
     ignored_users_turn(&server->ignored_users, server->loop.replica, server->config->aclfile);
     user_reset_turn(&server->user_reset, server->loop.replica, server->config, server->audit);
     serve_clients(server);
+    peer_net_flush(server->peers); /* Serving a client may send messages to other shards. */
     server->has_more_work = ready.has_more_work || replica_has_new_requests(server->loop.replica) ||
                             executor_has_touched(executor_of(server->loop.replica));
     server->is_gathering = ready.is_gathering;
@@ -224,7 +225,8 @@ static void end_turn(struct server *server)
         write_log(server);
         event_active(server->store_event, EV_WRITE, 0); /* The next turn begins with that. */
     }
-    arm_deadline(server, ready.deadline_ms);
+    uint64_t release_ms = server_release_turn(server);
+    arm_deadline(server, release_ms < ready.deadline_ms ? release_ms : ready.deadline_ms);
     server->is_done = is_stopped(server);
     executor_note_turn(executor_of(server->loop.replica),
                        loop_monotonic_us() - server->loop.woken_us, server->writing_us);
@@ -297,6 +299,7 @@ static void on_disk_due(evutil_socket_t descriptor, short what, void *context)
     loop_wake(&server->loop);
     server_disk_watch_speed(server);
     server_memory_watch(server);
+    server_release_watch(server);
 }
 
 void server_begin_stop(struct server *server, const char *why)

@@ -15,8 +15,9 @@ enum {
     LOG_MEMORY_DIVISOR = 32,
     THROTTLE_BYTES_MIN = 4 * 1024 * 1024,
     REVOKED_SLABS_MAX = 32768, /* half of the mappings that a process may have */
-    SMALL_NODE_BYTES = 1024 * 1024 * 1024,
-    LARGE_BLOCK_BYTES = 1024 * 1024,
+    MB = 1024 * 1024,
+    SMALL_NODE_BYTES = 1024 * MB,
+    AMPLE_NODE_BYTES = 2000 * MB,
     TRIM_INTERVAL_MS = 10000,
 };
 
@@ -36,9 +37,25 @@ static bool measure(struct server *server)
                    "memory: the limit is %llu MB (%s); without maxmemory the data may take %llu MB",
                    (unsigned long long)(now.limit_bytes >> 20),
                    memory_guard_source_name(now.source),
-                   (unsigned long long)(memory_guard_safe_bytes(now.capacity_bytes, 0) >> 20));
+                   (unsigned long long)(memory_guard_safe_bytes(&now, 0) >> 20));
     }
     return now.limit_bytes != before.limit_bytes || now.capacity_bytes != before.capacity_bytes;
+}
+
+/* Large buffers are several times faster if their pages stay in the heap. But each thread then
+ * keeps up to 64 MB, which malloc_trim does not return. A small node cannot even afford the holes
+ * that blocks of a few megabytes leave. */
+void server_memory_tune_heap(struct server *server, bool is_returning)
+{
+    uint64_t usable_bytes =
+        server->memory.limit_bytes != 0 ? server->memory.usable_bytes : UINT64_MAX;
+    bool keeps_pages = !is_returning && usable_bytes >= AMPLE_NODE_BYTES;
+    int mapped_bytes = keeps_pages ? 32 * MB : usable_bytes < SMALL_NODE_BYTES ? MB : 4 * MB;
+    if (mapped_bytes != server->release.mapped_block_bytes) {
+        server->release.mapped_block_bytes = mapped_bytes;
+        (void)mallopt(M_MMAP_THRESHOLD, mapped_bytes);
+        (void)mallopt(M_TRIM_THRESHOLD, keeps_pages ? 64 * MB : 4 * MB);
+    }
 }
 
 void server_memory_begin(struct server *server)
@@ -48,11 +65,7 @@ void server_memory_begin(struct server *server)
         (void)mallopt(M_ARENA_MAX, 1);
     }
     (void)measure(server);
-    if (server->memory.limit_bytes != 0 && server->memory.usable_bytes < SMALL_NODE_BYTES) {
-        /* Large blocks would leave holes in the heap that a small node cannot afford. */
-        (void)mallopt(M_MMAP_THRESHOLD, LARGE_BLOCK_BYTES);
-        (void)mallopt(M_TRIM_THRESHOLD, 8 * LARGE_BLOCK_BYTES);
-    }
+    server_memory_tune_heap(server, false);
 }
 
 void server_memory_fit_options(const struct server *server, struct replica_options *options)
@@ -60,6 +73,7 @@ void server_memory_fit_options(const struct server *server, struct replica_optio
     options->memory.startup_bytes = server->startup_bytes;
     uint64_t usable_bytes = server->memory.usable_bytes;
     struct replica_snapshot_options *snapshot = &options->snapshot;
+    snapshot->node_bytes = usable_bytes;
     if (usable_bytes != 0 && snapshot->log_bytes > usable_bytes / LOG_DIVISOR) {
         snapshot->log_bytes = usable_bytes / LOG_DIVISOR;
         /* Backpressure must set in at this size too, not at its usual minimum. */
@@ -80,21 +94,6 @@ void server_memory_fit_interval(struct server *server)
     snapshot_save_set_resources(server->loop.replica, resources);
 }
 
-static void release_queue_spares(void)
-{
-    for (uint32_t i = 0; i <= QUEUE_MEMORY_SPARES; i++) {
-        queue_memory_trim();
-    }
-}
-
-/* Empty slabs need no call: the keyspace returns them as soon as they are free. */
-void server_memory_purge(void *context)
-{
-    (void)context;
-    release_queue_spares();
-    (void)malloc_trim(0);
-}
-
 /* The allocators keep freed memory, which the kernel still counts. Returning it can take many
  * milliseconds, so that is done only while a small node is half full, or while this node's lack of
  * free memory refuses writes. */
@@ -107,7 +106,7 @@ static void trim_if_short(struct server *server)
     if (!is_tight && !(guard->is_full && guard->is_short && guard->member == server->self_id)) {
         return;
     }
-    release_queue_spares();
+    queue_memory_trim_all();
     if (server->loop.now_ms >= server->trim_at_ms) {
         server->trim_at_ms = server->loop.now_ms + TRIM_INTERVAL_MS;
         (void)malloc_trim(0);

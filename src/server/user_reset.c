@@ -12,6 +12,8 @@
 #include "command/acl/acl_users.h"
 #include "replica/replica.h"
 #include "replica/service.h"
+#include "replica/shard/definitions.h"
+#include "replica/shard/shards.h"
 #include "server/config/config_internal.h"
 #include "storage/file/audit_file.h"
 #include "storage/file/data_dir.h"
@@ -28,6 +30,8 @@ void user_reset_deinit(struct user_reset *reset)
 {
     buf_deinit(&reset->name);
     buf_deinit(&reset->rules);
+    definitions_end_request(reset->request);
+    reset->request = NULL;
     reset->batch = 0;
 }
 
@@ -141,7 +145,13 @@ static void propose(struct user_reset *reset, struct replica *replica)
         words = mem_grow(words, count, &capacity, sizeof(*words));
         words[count++] = word;
     }
-    reset->batch = replica_write_watched(replica, 0, words, count);
+    if (shards_catalog(replica) != NULL && definitions_are_shared(replica)) {
+        const struct given_command given = {
+            .arguments_count = count, .arguments = words, .user = SLICE_LITERAL("")};
+        reset->request = definitions_begin_request(replica, &given);
+    } else {
+        reset->batch = replica_write_watched(replica, 0, words, count);
+    }
     mem_free(words);
 }
 
@@ -159,15 +169,39 @@ static bool try_to_propose(const struct job *job)
         report(job, "error", "was not reset: " ACL_LATER_NAMES);
         return false;
     }
+    if (shards_state(replica)->standing == SHARD_REMOVED) {
+        report(job, "error", "was not reset, because this shard was removed from its cluster");
+        return false;
+    }
     propose(job->reset, replica);
     return true;
+}
+
+static enum batch_outcome find_outcome(const struct job *job)
+{
+    struct user_reset *reset = job->reset;
+    if (reset->request == NULL) {
+        return reset->batch == 0 ? BATCH_DROPPED
+                                 : replica_write_outcome(job->replica, reset->batch);
+    }
+    struct buf unread = {0};
+    enum definition_outcome outcome = definitions_hear(
+        job->replica, reset->request, &(struct reply){.out = &unread, .protocol = REPLY_RESP2});
+    buf_deinit(&unread);
+    if (outcome == DEFINITION_WAITS) {
+        return BATCH_WAITS;
+    }
+    definitions_end_request(reset->request);
+    reset->request = NULL;
+    return outcome == DEFINITION_DONE       ? BATCH_APPLIED
+           : outcome == DEFINITION_NOT_DONE ? BATCH_DROPPED
+                                            : BATCH_UNKNOWN;
 }
 
 /* Returns false when the reset is over. */
 static bool advance(const struct job *job)
 {
-    uint64_t batch = job->reset->batch;
-    switch (batch == 0 ? BATCH_DROPPED : replica_write_outcome(job->replica, batch)) {
+    switch (find_outcome(job)) {
     case BATCH_WAITS:
         return true;
     case BATCH_DROPPED:

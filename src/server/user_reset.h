@@ -15,15 +15,17 @@
 
 struct audit_file;
 struct config;
+struct definition_request;
 struct replica;
 
 /* Zeroed memory: the node has not looked for the file yet. */
 struct user_reset {
     bool has_looked;
-    struct buf name;  /* empty: no reset is pending */
-    struct buf rules; /* without passwords in the clear */
-    uint32_t level;   /* the feature level that the rules need */
-    uint64_t batch;   /* in which the reset was proposed; 0: none yet */
+    struct buf name;                    /* empty: no reset is pending */
+    struct buf rules;                   /* without passwords in the clear */
+    uint32_t level;                     /* the feature level that the rules need */
+    uint64_t batch;                     /* in which the reset was proposed; 0: none yet */
+    struct definition_request *request; /* instead of the batch, in a sharded cluster */
 };
 void user_reset_deinit(struct user_reset *reset);
 

@@ -24,6 +24,7 @@ uint64_t entry_decided_index(const struct raft_entry *entry)
     case ENTRY_BATCHES:
     case ENTRY_CHECK:
     case ENTRY_SETTINGS:
+    case ENTRY_SHARD:
         break;
     }
     return 0;

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "wire/entry_skip.h"
+#include "wire/shard/shard_step.h"
 
 enum { ARGUMENTS_CAPACITY_MIN = 8 };
 /* Beyond any database with what may be added to it. */
@@ -171,6 +172,7 @@ static bool is_known(enum entry_kind kind)
     case ENTRY_SETTINGS:
     case ENTRY_SCRIPT:
     case ENTRY_SKIP:
+    case ENTRY_SHARD:
         return true;
     }
     return false;
@@ -316,6 +318,8 @@ enum result entry_payload_judge(struct slice payload)
         return entry_payload_get_script(&reader, &script);
     case ENTRY_SKIP:
         return entry_skip_get(&reader, &(struct command_position){0, 0});
+    case ENTRY_SHARD:
+        return shard_step_decode(&reader, &(struct shard_step){.move = 0});
     }
     return RESULT_VERSION;
 }

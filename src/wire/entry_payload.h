@@ -68,6 +68,7 @@ enum entry_kind {
     ENTRY_SETTINGS, /* struct entry_settings */
     ENTRY_SCRIPT,   /* struct entry_script, from LEVEL_SCRIPTS on */
     ENTRY_SKIP,     /* entry_skip.h, once all members know LEVEL_SKIP */
+    ENTRY_SHARD,    /* shard/shard_step.h, from LEVEL_SHARDS on */
 };
 
 struct entry_header {

@@ -52,10 +52,18 @@ enum peer_capability {
     /* The caller has a secret, and can be asked to prove it; in an answer to nobody: he would have
      * to, and has not. */
     PEER_CAPABILITY_SECRET = 4,
+    /* The caller opens a shard link; in an answer: the acceptor knows such links. */
+    PEER_CAPABILITY_SHARD = 8,
     /* The second byte is the highest level (base/level.h) that the sender knows, less the first. */
     PEER_CAPABILITY_LEVEL_SHIFT = 8,
     PEER_CAPABILITY_LEVEL_MASK = 0xff,
 };
+
+/* Node IDs repeat across shards, so the caller's hello and the frames of a shard link have these
+ * values as from and to. That hello has no cluster ID, and its incarnation identifies the link
+ * across its connections. Version 0.2.0 and older ones refuse it as meant for another node. */
+#define PEER_SHARD_CALLER UINT64_MAX
+#define PEER_SHARD_ACCEPTOR (UINT64_MAX - 1)
 
 struct peer_hello {
     uint32_t version;

@@ -293,6 +293,11 @@ MESSAGE_FRAME(PROGRESS, 31, 8, LIMIT_MEMBERS * 8, URGENT, LEVEL_FOLLOWER_WAIT,
  *       16    8  disk_id */
 RAFT_FRAME(DURABLE, 32, 24, 0, URGENT, LEVEL_FOLLOWER_COMMIT, durable)
 
+/* Between nodes of any shards. It travels only on shard links, which carry nothing else.
+ *   One message, whose bytes the links do not interpret. */
+MESSAGE_FRAME(SHARD, 33, 0, LIMIT_SHARD_MESSAGE_BYTES, BULK, LEVEL_SHARDS,
+              struct slice, shard, it->size)
+
 /* clang-format on */
 #undef MESSAGE_FRAME
 #undef RAFT_FRAME

@@ -16,6 +16,8 @@
 /* A type byte, a number and CR LF. */
 enum { HEADER_BYTES_MAX = 1 + NUMBER_INT64_BYTES + 2, VERBATIM_FORMAT_BYTES = 3 };
 
+enum { SHORT_BULK_BYTES_MAX = 32 };
+
 static uint8_t *put_crlf(uint8_t *at)
 {
     at[0] = '\r';
@@ -123,7 +125,8 @@ static bool is_left_out(struct reply *reply, size_t offset, size_t size)
     return reply->is_cut;
 }
 
-void reply_bulk(struct reply *reply, struct slice bytes)
+/* Not inlined, so that reply_bulk needs no stack frame. */
+__attribute__((noinline)) static void append_any_bulk(struct reply *reply, struct slice bytes)
 {
     if (is_left_out(reply, buf_size(reply->out), bytes.size)) {
         bytes.size = 0;
@@ -135,6 +138,65 @@ void reply_bulk(struct reply *reply, struct slice bytes)
         at += bytes.size;
     }
     buf_commit(reply->out, (size_t)(put_crlf(at) - start));
+}
+
+/* Copies 1 to SHORT_BULK_BYTES_MAX bytes as pieces of a fixed size, which may overlap. */
+static void copy_short(uint8_t *to, const uint8_t *from, size_t size)
+{
+    if (size >= 16) {
+        memcpy(to, from, 16);
+        memcpy(to + size - 16, from + size - 16, 16);
+    } else if (size >= 8) {
+        memcpy(to, from, 8);
+        memcpy(to + size - 8, from + size - 8, 8);
+    } else if (size >= 4) {
+        memcpy(to, from, 4);
+        memcpy(to + size - 4, from + size - 4, 4);
+    } else {
+        to[0] = from[0];
+        to[size / 2] = from[size / 2];
+        to[size - 1] = from[size - 1];
+    }
+}
+
+/* Whether a string of 1 to SHORT_BULK_BYTES_MAX bytes is within the limit and the buffer. */
+static inline bool has_room_for_short(const struct reply *reply, size_t size)
+{
+    return !reply->is_cut &&
+           (reply->bytes_max == 0 || buf_size(reply->out) + size <= reply->bytes_max) &&
+           buf_has_room(reply->out, HEADER_BYTES_MAX + size + 2);
+}
+
+/* Appends such a string except for its text, and returns where the text belongs. */
+static inline uint8_t *append_short_frame(struct reply *reply, size_t size)
+{
+    struct buf *out = reply->out;
+    size_t end = buf_size(out) + size;
+    reply->strings_count++;
+    reply->longest = end > reply->longest ? end : reply->longest;
+    uint8_t *at = buf_reserve(out, HEADER_BYTES_MAX + size + 2);
+    buf_commit(out, size + (size < 10 ? sizeof("$9\r\n\r\n") : sizeof("$10\r\n\r\n")) - 1);
+    *at++ = '$';
+    if (size < 10) {
+        *at++ = (uint8_t)('0' + size);
+    } else {
+        *at++ = (uint8_t)('0' + (uint32_t)size / 10);
+        *at++ = (uint8_t)('0' + (uint32_t)size % 10);
+    }
+    at = put_crlf(at);
+    (void)put_crlf(at + size);
+    return at;
+}
+
+/* Replies with whole containers consist of short strings, which are written without a call. */
+void reply_bulk(struct reply *reply, struct slice bytes)
+{
+    if (bytes.size == 0 || bytes.size > SHORT_BULK_BYTES_MAX ||
+        !has_room_for_short(reply, bytes.size)) {
+        append_any_bulk(reply, bytes);
+        return;
+    }
+    copy_short(append_short_frame(reply, bytes.size), bytes.bytes, bytes.size);
 }
 
 /* The string has room for the longest header before it. */
@@ -174,10 +236,17 @@ void reply_bulk_string(struct reply *reply, const char *text)
     reply_bulk(reply, slice_of_string(text));
 }
 
+/* The digits are written in their place, because reading them back at once stalls the processor. */
 void reply_bulk_integer(struct reply *reply, int64_t value)
 {
-    char text[NUMBER_INT64_BYTES];
-    reply_bulk(reply, slice_of(text, number_format_int64(value, text)));
+    if (value < 0 || !has_room_for_short(reply, NUMBER_INT64_BYTES)) {
+        char text[NUMBER_INT64_BYTES];
+        reply_bulk(reply, slice_of(text, number_format_int64(value, text)));
+        return;
+    }
+    size_t header_size = (value < 1000000000 ? sizeof("$9\r\n") : sizeof("$10\r\n")) - 1;
+    uint8_t *digits = buf_reserve(reply->out, header_size + NUMBER_INT64_BYTES) + header_size;
+    (void)append_short_frame(reply, number_format_uint64((uint64_t)value, (char *)digits));
 }
 
 static void reply_decimal(struct reply *reply, struct slice digits)
@@ -194,6 +263,11 @@ static void reply_decimal(struct reply *reply, struct slice digits)
 void reply_double(struct reply *reply, double value)
 {
     reply->doubles_count++;
+    if (reply->protocol == REPLY_RESP2 && value > 0 && value < 0x1p53 &&
+        value == (double)(int64_t)value) {
+        reply_bulk_integer(reply, (int64_t)value);
+        return;
+    }
     char text[NUMBER_DOUBLE_BYTES];
     reply_decimal(reply, slice_of(text, number_format_double(value, text)));
 }

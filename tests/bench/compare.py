@@ -89,14 +89,19 @@ def run_round(binaries: list[str], works: list[Work]) -> list[tuple[Run, Run]]:
         return [(pair[0], pair[1]) for pair in runs]
 
 
-def cells_of(work: Work, pairs: tuple[tuple[Run, Run], ...]) -> list[str]:
+def cells_of(name: str, pairs: tuple[tuple[Run, Run], ...]) -> list[str]:
     rates = [new.rate / old.rate for old, new in pairs]
     quartiles = statistics.quantiles(rates, method="inclusive") if len(rates) > 1 else rates * 3
     low, median, high = quartiles
     cpu = statistics.median(new.cpu_s / old.cpu_s for old, new in pairs)
-    return [work.name(), f"{statistics.median(old.rate for old, _ in pairs):,.0f}",
+    return [name, f"{statistics.median(old.rate for old, _ in pairs):,.0f}",
             *(f"{ratio:.3f}" for ratio in (median, low, high, cpu)),
             "slower" if median < RATIO_MIN else ""]
+
+
+def table(names: list[str], rounds: list[list[tuple[Run, Run]]]) -> str:
+    return "\n".join(layout([["work", "old, /s", "rate", "quartile 1", "quartile 3", "CPU", ""],
+                             *map(cells_of, names, zip(*rounds))]))
 
 
 def main() -> None:
@@ -110,8 +115,7 @@ def main() -> None:
     if not works:
         parser.error("--only matches none of these rows:\n" + "\n".join(w.name() for w in WORKS))
     rounds = [run_round([options.old, options.new], works) for _ in range(options.rounds)]
-    print("\n".join(layout([["work", "old, /s", "rate", "quartile 1", "quartile 3", "CPU", ""],
-                            *map(cells_of, works, zip(*rounds))])))
+    print(table([work.name() for work in works], rounds))
 
 
 if __name__ == "__main__":

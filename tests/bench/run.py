@@ -19,9 +19,11 @@ import time
 from typing import NamedTuple
 
 import loads
+import memory
 import network
 import pipelines
 import servers
+import shards
 import storage
 import writes
 from profiles import Profiles
@@ -67,7 +69,8 @@ class Plan:
         self.phases = ["resp", "tls", "scripts", "http", "latency", "keys", "failover"]
         if not is_quick:
             self.phases += ["overload", "types", "growth", "nodes", "values", "storage", "start",
-                            "containers", "snapshots", "network", "pipelines", "writes"]
+                            "containers", "snapshots", "network", "pipelines", "writes", "memory",
+                            "shards"]
 
 
 class Bench:
@@ -266,11 +269,11 @@ class Bench:
             self.own.load(port)
             term = int(servers.redis_info(port)["raft_term"])
             with servers.Peak(lambda q=quorum: max(p.resident_bytes()
-                                                   for p in q.processes)) as memory:
+                                                   for p in q.processes)) as peak:
                 figures = self.own.figures("overload", 10 * self.plan.overload_seconds, PORT=port,
                                            SECONDS=self.plan.overload_seconds, READ=reading)
             infos = [servers.redis_info(node) for node in quorum.redis]
-            figures["largest node"] = (memory.peak_bytes / MILLION, "MB")
+            figures["largest node"] = (peak.peak_bytes / MILLION, "MB")
             figures["longest turn of a loop"] = (
                 max(int(info["loop_turn_longest_us"]) for info in infos) / 1000, "ms")
             figures["elections"] = (max(int(info["raft_term"]) for info in infos) - term, "terms")
@@ -284,13 +287,13 @@ class Bench:
         leader = quorum.leader()
         sides = (("redis b", b.port, [b.process]), ("quorum", quorum.redis[leader],
                                                     quorum.processes))
-        memory = self.row("memory a key, 10^6 keys", "bytes", "redis b", 1, 0.8, is_cost=True)
+        resident = self.row("memory a key, 10^6 keys", "bytes", "redis b", 1, 0.8, is_cost=True)
         for column, port, processes in sides:
             before = sum(p.resident_bytes() for p in processes)
             used = int(servers.redis_info(port)["used_memory"])
             self.own.load(port, MILLION)
             after = sum(p.resident_bytes() for p in processes)
-            memory.add(column, (after - before) / len(processes) / MILLION)
+            resident.add(column, (after - before) / len(processes) / MILLION)
             used = (int(servers.redis_info(port)["used_memory"]) - used) / MILLION
             self.figures.append((f"used_memory a key, 10^6 keys, {column}", used, "bytes"))
         restart = self.row("restart, 10^6 keys", "s", "redis b", 1, 0.3, is_cost=True)
@@ -430,6 +433,12 @@ class Bench:
 
     def phase_writes(self) -> None:
         self.add(writes.run(self.redis(True), self.quorum()))
+
+    def phase_memory(self) -> None:
+        self.texts.append(memory.run(f"{self.build}/quorum", self.directory))
+
+    def phase_shards(self) -> None:
+        self.texts.append(shards.run(self.build, self.directory))
 
     def run(self, phases):
         try:

@@ -21,6 +21,7 @@ enum {
     KEYS = 4, /* of an epoch, and two counters; commands of several keys take neighbours */
     EPOCH_MS = 2000,
     PAUSE_MS_MAX = 12,
+    SHARDED_PAUSE_MS_MAX = 50,
     OPERATIONS_A_CONNECTION = 40,
     CONNECT_MS = 300,
     /* Above the nodes' request-timeout, so that their answer comes first when they live. */
@@ -38,7 +39,7 @@ struct client {
     uint32_t number;
     uint64_t random;
     redisContext *connection; /* NULL: none */
-    uint16_t redis_port, http_port;
+    struct clients_route route;
     uint32_t operations_left; /* of this connection */
     uint64_t values;          /* made so far */
     struct history history;
@@ -46,7 +47,6 @@ struct client {
 };
 
 struct clients {
-    const struct cluster *cluster;
     struct client *items;
     uint32_t count;
     uint64_t started_ms;
@@ -59,7 +59,8 @@ struct attempt {
     char words[WORDS_MAX][WORD_BYTES];
     uint32_t words_count;
     bool is_write;
-    uint64_t epoch; /* of its keys */
+    const char *tag; /* of its keys */
+    uint64_t epoch;  /* likewise */
     uint64_t begin, end;
     struct history_reply reply[1 + WORDS_MAX];
     uint32_t reply_count;
@@ -76,12 +77,13 @@ static uint32_t below(struct client *client, uint32_t bound)
 
 static void begin_attempt(const struct client *client, struct attempt *attempt)
 {
-    *attempt = (struct attempt){.epoch = (check_now_ms() - client->clients->started_ms) / EPOCH_MS};
+    *attempt = (struct attempt){.tag = client->route.tag,
+                                .epoch = (check_now_ms() - client->clients->started_ms) / EPOCH_MS};
 }
 
 static void put_key(struct attempt *attempt, uint32_t key)
 {
-    (void)snprintf(attempt->words[attempt->words_count++], WORD_BYTES, "e%llu-%u",
+    (void)snprintf(attempt->words[attempt->words_count++], WORD_BYTES, "%se%llu-%u", attempt->tag,
                    (unsigned long long)attempt->epoch, key);
 }
 
@@ -248,7 +250,8 @@ static bool connect_redis(struct client *client)
 {
     struct timeval connect_time = {0, CONNECT_MS * 1000};
     struct timeval answer_time = {ANSWER_MS / 1000, 0};
-    client->connection = redisConnectWithTimeout("127.0.0.1", client->redis_port, connect_time);
+    client->connection =
+        redisConnectWithTimeout("127.0.0.1", client->route.node->redis_port, connect_time);
     if (client->connection == NULL || client->connection->err != 0 ||
         redisSetTimeout(client->connection, answer_time) != REDIS_OK) {
         disconnect(client);
@@ -340,6 +343,7 @@ static bool settle(struct client *client, struct attempt *attempt, uint32_t comm
             return false;
         }
         reply = next;
+        clients_route_note(&client->route, reply);
     }
     attempt->end = clients_now_us();
     enum outcome outcome = take_reply(attempt, reply);
@@ -351,11 +355,12 @@ static bool settle(struct client *client, struct attempt *attempt, uint32_t comm
 /* Watches a key and reads it; what it holds goes in front of the transaction. */
 static bool watch(struct client *client, struct attempt *attempt, uint32_t key)
 {
-    struct attempt read = {.epoch = attempt->epoch};
+    struct attempt read = {.tag = attempt->tag, .epoch = attempt->epoch};
     put_word(&read, "GET");
     put_key(&read, key);
     redisReply *reply = redisCommand(client->connection, "WATCH %s", read.words[1]);
     bool is_watched = reply != NULL && reply->type == REDIS_REPLY_STATUS;
+    clients_route_note(&client->route, reply);
     freeReplyObject(reply);
     if (!is_watched) {
         return false;
@@ -404,6 +409,7 @@ static bool act_in_pipeline(struct client *client)
     struct attempt attempt;
     begin_attempt(client, &attempt);
     return clients_pipeline_run(&(struct clients_pipeline){.connection = client->connection,
+                                                           .route = &client->route,
                                                            .client = client->number,
                                                            .number = ++client->values,
                                                            .epoch = attempt.epoch,
@@ -431,7 +437,7 @@ static bool act_over_redis(struct client *client)
 
 static enum outcome take_answer(struct attempt *attempt, int status, const json_t *body)
 {
-    if (status == 503 || status == -1) {
+    if (status == 503 || status == -1 || (status == 421 && attempt->tag[0] != '\0')) {
         return OUTCOME_REFUSED;
     }
     if (status == 504 || status == 0) {
@@ -467,7 +473,7 @@ static bool act_over_http(struct client *client)
     }
     attempt.begin = clients_now_us();
     char *text = NULL;
-    int status = chaos_http_call(client->http_port, path, request, ANSWER_MS, &text);
+    int status = chaos_http_call(client->route.node->http_port, path, request, ANSWER_MS, &text);
     attempt.end = clients_now_us();
     json_t *body = text == NULL ? NULL : json_loads(text, 0, NULL);
     enum outcome outcome = take_answer(&attempt, status, body);
@@ -482,11 +488,8 @@ static bool act_over_http(struct client *client)
 
 static void move_on(struct client *client)
 {
-    const struct cluster *cluster = client->clients->cluster;
-    const struct cluster_node *node = &cluster->nodes[below(client, cluster->nodes_count)];
     disconnect(client);
-    client->redis_port = node->redis_port;
-    client->http_port = node->http_port;
+    clients_route_next(&client->route, &client->random);
     client->operations_left = 1 + below(client, OPERATIONS_A_CONNECTION);
 }
 
@@ -502,10 +505,11 @@ static void *run(void *context)
         bool is_fine = is_over_http ? act_over_http(client)
                                     : (client->connection != NULL || connect_redis(client)) &&
                                           act_over_redis(client);
-        if (!is_fine) {
+        if (!is_fine || client->route.moved_port != 0) {
             client->operations_left = 0;
         }
-        check_sleep_ms(below(client, PAUSE_MS_MAX));
+        check_sleep_ms(
+            below(client, client->route.shards_count > 1 ? SHARDED_PAUSE_MS_MAX : PAUSE_MS_MAX));
     }
     disconnect(client);
     return NULL;
@@ -513,9 +517,14 @@ static void *run(void *context)
 
 struct clients *clients_start(const struct cluster *cluster, uint32_t count, uint64_t seed)
 {
+    return clients_start_sharded(cluster, 1, count, seed);
+}
+
+struct clients *clients_start_sharded(const struct cluster *shards, uint32_t shards_count,
+                                      uint32_t count, uint64_t seed)
+{
     struct clients *clients = calloc(1, sizeof(*clients));
     CHECK(clients != NULL);
-    clients->cluster = cluster;
     clients->count = count;
     clients->started_ms = check_now_ms();
     clients->items = calloc(count, sizeof(*clients->items));
@@ -524,15 +533,19 @@ struct clients *clients_start(const struct cluster *cluster, uint32_t count, uin
         struct client *client = &clients->items[i];
         client->clients = clients;
         client->number = i;
+        client->route = (struct clients_route){.shards = shards, .shards_count = shards_count};
         client->random = seed * 1000003 + i + 1;
         CHECK(pthread_create(&client->thread, NULL, run, client) == 0);
     }
     return clients;
 }
 
-uint64_t clients_done(struct clients *clients)
+void clients_await(struct clients *clients, uint64_t count)
 {
-    return atomic_load(&clients->done);
+    uint64_t goal = atomic_load(&clients->done) + count;
+    while (atomic_load(&clients->done) < goal) {
+        check_sleep_ms(10);
+    }
 }
 
 void clients_finish(struct clients *clients, struct history *history, struct clients_counts *counts)
@@ -552,7 +565,16 @@ void clients_finish(struct clients *clients, struct history *history, struct cli
         counts->lost += client->counts.lost;
         counts->over_http += client->counts.over_http;
         counts->pipelined += client->counts.pipelined;
+        counts->redirects += client->route.redirects;
     }
     free(clients->items);
     free(clients);
+}
+
+void clients_show(const struct clients_counts *counts)
+{
+    printf("    %llu done (%llu over HTTP), %llu refused, %llu unknown, %llu reads lost;",
+           (unsigned long long)counts->done, (unsigned long long)counts->over_http,
+           (unsigned long long)counts->refused, (unsigned long long)counts->unknown,
+           (unsigned long long)counts->lost);
 }

@@ -22,16 +22,25 @@ struct clients_counts {
     uint64_t lost;      /* reads that got no answer */
     uint64_t over_http; /* of those done */
     uint64_t pipelined; /* of those done */
+    uint64_t redirects; /* MOVED replies that were followed */
 };
 
 /* Starts so many threads. The cluster's nodes may come and go. */
 struct clients *clients_start(const struct cluster *cluster, uint32_t count, uint64_t seed);
 
-/* Operations done so far; may be called while they run. */
-uint64_t clients_done(struct clients *clients);
+/* The same for several shards (clients_route.h), at a lower rate. */
+struct clients *clients_start_sharded(const struct cluster *shards, uint32_t shards_count,
+                                      uint32_t count, uint64_t seed);
+
+/* Waits until so many more operations are done. Only the run's time limit ends the wait otherwise.
+ */
+void clients_await(struct clients *clients, uint64_t count);
 
 /* Stops the threads, moves all they have written down into history, and frees. */
 void clients_finish(struct clients *clients, struct history *history,
                     struct clients_counts *counts);
+
+/* Prints the counts, without the end of the line. */
+void clients_show(const struct clients_counts *counts);
 
 #endif

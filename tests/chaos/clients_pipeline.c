@@ -35,7 +35,8 @@ uint64_t clients_now_us(void)
 
 bool clients_is_refusal(const char *error)
 {
-    static const char *const codes[] = {"CLUSTERDOWN ", "DISKFULL ", "LOADING ", "EXECABORT "};
+    static const char *const codes[] = {"CLUSTERDOWN ", "DISKFULL ", "LOADING ", "EXECABORT ",
+                                        "MOVED "};
     for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++) {
         if (strncmp(error, codes[i], strlen(codes[i])) == 0) {
             return true;
@@ -48,13 +49,14 @@ static void append(const struct clients_pipeline *pipeline, uint32_t group, char
 {
     char key[KEY_BYTES];
     char text[2 * KEY_BYTES];
-    (void)snprintf(key, sizeof(key), "list-%u-%" PRIu64 "-%u", pipeline->client, pipeline->number,
-                   group);
+    (void)snprintf(key, sizeof(key), "%slist-%u-%" PRIu64 "-%u", pipeline->route->tag,
+                   pipeline->client, pipeline->number, group);
     if (letter == 'p' || letter == 'b') {
         (void)snprintf(text, sizeof(text), "%s %s 0.01", letter == 'p' ? "RPUSH" : "BLPOP", key);
     } else if (strchr("igw", letter) != NULL) {
         const char *name = letter == 'i' ? "INCR" : letter == 'g' ? "GET" : "WATCH";
-        (void)snprintf(text, sizeof(text), "%s e%" PRIu64 "-pipelined", name, pipeline->epoch);
+        (void)snprintf(text, sizeof(text), "%s %se%" PRIu64 "-pipelined", name,
+                       pipeline->route->tag, pipeline->epoch);
     } else if (letter == '0' || letter == '1') {
         (void)snprintf(text, sizeof(text), "SELECT %c", letter);
     } else {
@@ -71,8 +73,8 @@ static void record(const struct progress *progress, const char *name, const redi
 {
     const struct clients_pipeline *pipeline = progress->pipeline;
     char key[KEY_BYTES];
-    (void)snprintf(key, sizeof(key), "db%c:e%" PRIu64 "-pipelined", progress->database,
-                   pipeline->epoch);
+    (void)snprintf(key, sizeof(key), "db%c:%se%" PRIu64 "-pipelined", progress->database,
+                   pipeline->route->tag, pipeline->epoch);
     struct slice arguments[] = {slice_of_string(name), slice_of_string(key)};
     struct history_reply heard = {.kind = HISTORY_NIL};
     if (reply != NULL && reply->type == REDIS_REPLY_INTEGER) {
@@ -159,9 +161,11 @@ static void take(struct progress *progress, char letter, const redisReply *reply
 }
 
 /* A node that is still loading refuses every command, so a pipeline waits until it serves reads. */
-static bool is_ready(redisContext *connection)
+static bool is_ready(const struct clients_pipeline *pipeline)
 {
-    redisReply *reply = redisCommand(connection, "EXISTS pipelined");
+    redisReply *reply =
+        redisCommand(pipeline->connection, "EXISTS %spipelined", pipeline->route->tag);
+    clients_route_note(pipeline->route, reply);
     bool is_served = reply != NULL && reply->type == REDIS_REPLY_INTEGER;
     freeReplyObject(reply);
     return is_served;
@@ -169,7 +173,7 @@ static bool is_ready(redisContext *connection)
 
 bool clients_pipeline_run(const struct clients_pipeline *pipeline)
 {
-    if (!is_ready(pipeline->connection)) {
+    if (!is_ready(pipeline)) {
         return false;
     }
     char letters[GROUPS_MAX * GROUP_COMMANDS_MAX];
@@ -186,6 +190,7 @@ bool clients_pipeline_run(const struct clients_pipeline *pipeline)
     for (uint32_t i = 0; i < count; i++) {
         void *reply = NULL;
         is_open = is_open && redisGetReply(pipeline->connection, &reply) == REDIS_OK;
+        clients_route_note(pipeline->route, reply);
         take(&progress, letters[i], reply);
         freeReplyObject(reply);
     }

@@ -10,9 +10,11 @@
 #include <hiredis/hiredis.h>
 
 #include "chaos/clients.h"
+#include "chaos/clients_route.h"
 
 struct clients_pipeline {
     redisContext *connection; /* has database 0 selected, before and after */
+    struct clients_route *route;
     uint32_t client;
     uint64_t number; /* no two pipelines of a client have the same */
     uint64_t epoch;  /* of the counter */

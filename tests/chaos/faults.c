@@ -1,6 +1,8 @@
 /* faults.c -- see faults.h: drawing one fault after another. */
 #include "chaos/faults.h"
 
+#include <stdio.h>
+
 #include "chaos/faults_internal.h"
 #include "lib/check.h"
 #include "lib/disk_faults.h"
@@ -48,12 +50,17 @@ uint32_t faults_members_count(const struct faults *faults)
 
 /* ---- One after another ---- */
 
-const char *faults_text(enum fault fault)
+void faults_show(const struct faults *faults)
 {
 #define FAULTS_TEXT_ROW(name, text, function) text,
     static const char *const texts[] = {FAULTS_TABLE(FAULTS_TEXT_ROW)};
 #undef FAULTS_TEXT_ROW
-    return texts[fault];
+    for (int i = 0; i < FAULTS_COUNT; i++) {
+        if (faults->counts[i] > 0) {
+            printf(" %s %llu,", texts[i], (unsigned long long)faults->counts[i]);
+        }
+    }
+    printf("\n");
 }
 
 static void let_happen(struct faults *faults, enum fault fault)
@@ -91,6 +98,28 @@ void faults_init(struct faults *faults, struct cluster *cluster, struct wires *w
     }
     wall_clock_prepare(cluster);
     disk_faults_prepare(cluster);
+}
+
+void faults_init_shard(struct faults *faults, struct cluster *cluster, struct wires *wires,
+                       uint32_t first_wire, uint64_t seed)
+{
+    *faults = (struct faults){.cluster = cluster,
+                              .wires = wires,
+                              .first_wire = first_wire,
+                              .random = seed * 7919 + first_wire * 1000003ull + 17,
+                              .weights = {[FAULT_KILL] = 8,
+                                          [FAULT_KILL_ALL] = 2,
+                                          [FAULT_RESTART] = 1,
+                                          [FAULT_PAUSE] = 4,
+                                          [FAULT_PAUSE_ALL] = 2,
+                                          [FAULT_TRANSFER] = 3,
+                                          [FAULT_SNAPSHOT] = 1,
+                                          [FAULT_ISOLATE] = 3,
+                                          [FAULT_ONE_WAY] = 1,
+                                          [FAULT_DEAF] = 1,
+                                          [FAULT_PAIR] = 1,
+                                          [FAULT_SLOW] = 1,
+                                          [FAULT_BREAK] = 1}};
 }
 
 void faults_one(struct faults *faults)

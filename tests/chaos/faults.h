@@ -49,6 +49,7 @@ enum fault { FAULTS_TABLE(FAULTS_ENUM_ROW) FAULTS_COUNT };
 struct faults {
     struct cluster *cluster;
     struct wires *wires;
+    uint32_t first_wire; /* the number that the cluster's node 0 has in wires */
     uint64_t random;
     uint64_t counts[FAULTS_COUNT];
     uint32_t weights[FAULTS_COUNT]; /* of this run; 0: does not happen */
@@ -60,12 +61,17 @@ struct faults {
 void faults_init(struct faults *faults, struct cluster *cluster, struct wires *wires, uint64_t seed,
                  bool can_mount);
 
+/* For one of several shards: only the faults of processes and of the network. */
+void faults_init_shard(struct faults *faults, struct cluster *cluster, struct wires *wires,
+                       uint32_t first_wire, uint64_t seed);
+
 /* Lets one fault begin, last and end; takes up to a few seconds. */
 void faults_one(struct faults *faults);
 
 /* Ends all that may still go on: every member runs, every wire is whole. */
 void faults_heal(struct faults *faults);
 
-const char *faults_text(enum fault fault);
+/* Prints how often each fault has happened, and ends the line. */
+void faults_show(const struct faults *faults);
 
 #endif

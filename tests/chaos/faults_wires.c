@@ -3,10 +3,15 @@
  */
 #include "chaos/faults_internal.h"
 
+static void set(struct faults *faults, uint32_t from, uint32_t to, enum wire_state state)
+{
+    wires_set(faults->wires, faults->first_wire + from, faults->first_wire + to, state);
+}
+
 static void set_both(struct faults *faults, uint32_t a, uint32_t b, enum wire_state state)
 {
-    wires_set(faults->wires, a, b, state);
-    wires_set(faults->wires, b, a, state);
+    set(faults, a, b, state);
+    set(faults, b, a, state);
 }
 
 /* Lets it last, and mends it. */
@@ -23,8 +28,8 @@ static bool endure_node(struct faults *faults, uint32_t node, enum wire_state sa
                         enum wire_state heard)
 {
     for (uint32_t i = 0; i < faults->cluster->nodes_count; i++) {
-        wires_set(faults->wires, node, i, said);
-        wires_set(faults->wires, i, node, heard);
+        set(faults, node, i, said);
+        set(faults, i, node, heard);
     }
     return endure(faults);
 }
@@ -77,7 +82,7 @@ bool fault_slow(struct faults *faults, uint32_t node)
     for (uint32_t i = 0; i < faults->cluster->nodes_count; i++) {
         for (uint32_t j = 0; j < faults->cluster->nodes_count; j++) {
             bool is_slow = faults_below(faults, 2) == 0;
-            wires_set(faults->wires, i, j, is_slow ? WIRE_SLOW : WIRE_WHOLE);
+            set(faults, i, j, is_slow ? WIRE_SLOW : WIRE_WHOLE);
         }
     }
     return endure(faults);
@@ -92,6 +97,7 @@ bool fault_break(struct faults *faults, uint32_t node)
 
 bool fault_spoil(struct faults *faults, uint32_t node)
 {
-    wires_spoil(faults->wires, node, cluster_other(faults->cluster, node));
+    wires_spoil(faults->wires, faults->first_wire + node,
+                faults->first_wire + cluster_other(faults->cluster, node));
     return endure(faults);
 }

@@ -1,15 +1,15 @@
-/* main.c -- campaigns of faults against real nodes: chaos QUORUM
+/* main.c -- campaigns of faults against real nodes: chaos QUORUM [--shards]
  *
  * A run starts a cluster of three (every second one of five), lets clients read and write through
  * all nodes over RESP and HTTP, and lets one fault after another happen (faults.h); two more nodes
  * wait outside to become members. Then all is healed; the members must agree, and what the clients
- * saw must be linearizable (linear/checker.h).
+ * saw must be linearizable (linear/checker.h). With --shards, see shards/run.c.
  *
- * Environment: RUNS (1), SECONDS of faults a run (20), SEED of the first run (drawn; the next runs
- * have the next numbers), CLIENTS (12), RELEASED (a program of an earlier version, which every
- * second node runs; none). The seed decides which faults come in which order; when they hit is up
- * to the machine, so a seed repeats a campaign only roughly. What a failed run leaves (logs, data,
- * history.txt) stays and is named. Ends in a line "N passed, N failed".
+ * Environment: RUNS (1), SECONDS of faults a run (20; 12 with shards), SEED of the first run
+ * (drawn; the next runs have the next numbers), CLIENTS (12), RELEASED (a program of an earlier
+ * version, which every second node runs; none). The seed decides which faults come in which order;
+ * when they hit is up to the machine, so a seed repeats a campaign only roughly. What a failed run
+ * leaves (logs, data, history.txt) stays and is named. Ends in a line "N passed, N failed".
  */
 #include <signal.h>
 #include <stdio.h>
@@ -20,6 +20,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/campaign.h"
 #include "chaos/clients.h"
 #include "chaos/faults.h"
 #include "chaos/judge.h"
@@ -32,18 +33,8 @@
 enum {
     SECONDS_DEFAULT = 20,
     CLIENTS_DEFAULT = 12,
-    OPERATIONS_MIN_A_SECOND = 5,
+    SHARDED_SECONDS_DEFAULT = 12,
     GUESTS = 2, /* nodes that are no members at first */
-};
-
-struct campaign {
-    const char *binary;
-    char directory[128];
-    uint64_t seed;
-    uint64_t seconds;
-    uint32_t clients_count;
-    bool can_mount;       /* small disks, that can be full */
-    const char *released; /* program of every second node; NULL: the same */
 };
 
 static uint64_t number_of(const char *name, uint64_t otherwise)
@@ -57,36 +48,13 @@ static struct wires *put_wires_between(struct cluster *cluster)
 {
     const char *names[CLUSTER_NODES_MAX];
     uint16_t ports[CLUSTER_NODES_MAX];
-    size_t used = 0;
     for (uint32_t i = 0; i < cluster->nodes_count; i++) {
         names[i] = cluster->nodes[i].name;
         ports[i] = cluster->nodes[i].raft_port;
     }
     struct wires *wires = wires_start(cluster->nodes_count, names, ports);
-    for (uint32_t i = 0; i < cluster->nodes_count; i++) {
-        struct cluster_node *node = &cluster->nodes[i];
-        (void)snprintf(node->announce, sizeof(node->announce), "127.0.0.1:%u",
-                       wires_port(wires, i));
-        if (!node->is_outside) {
-            used += (size_t)snprintf(cluster->peers + used, sizeof(cluster->peers) - used,
-                                     "%s%s=%s", i == 0 ? "" : ",", names[i], node->announce);
-        }
-    }
+    wires_announce(wires, 0, cluster);
     return wires;
-}
-
-static void show(const struct faults *faults, const struct clients_counts *counts)
-{
-    printf("    %llu done (%llu over HTTP), %llu refused, %llu unknown, %llu reads lost;",
-           (unsigned long long)counts->done, (unsigned long long)counts->over_http,
-           (unsigned long long)counts->refused, (unsigned long long)counts->unknown,
-           (unsigned long long)counts->lost);
-    for (int i = 0; i < FAULTS_COUNT; i++) {
-        if (faults->counts[i] > 0) {
-            printf(" %s %llu,", faults_text((enum fault)i), (unsigned long long)faults->counts[i]);
-        }
-    }
-    printf("\n");
 }
 
 /* Every third run has leader priorities, which a released program does not know. */
@@ -130,16 +98,14 @@ static void run(const struct campaign *campaign)
     }
     faults_heal(&faults);
     (void)cluster_wait_leader(&cluster);
-    uint64_t healed_at = clients_done(clients);
-    while (clients_done(clients) < healed_at + 100) { /* it goes on, or the run's time is over */
-        check_sleep_ms(10);
-    }
+    clients_await(clients, 100);
     clients_finish(clients, &history, &counts);
     cluster_check_agreement(&cluster);
-    show(&faults, &counts);
+    clients_show(&counts);
+    faults_show(&faults);
     check_note("%llu operations were in mixed pipelines", (unsigned long long)counts.pipelined);
     CHECK(counts.pipelined > 0);
-    if (counts.done < campaign->seconds * OPERATIONS_MIN_A_SECOND) {
+    if (counts.done < campaign->seconds * CAMPAIGN_OPERATIONS_MIN_A_SECOND) {
         FAIL("only %llu operations were done", (unsigned long long)counts.done);
     }
     judge_history(&history, campaign->directory);
@@ -180,7 +146,7 @@ static bool run_one(struct campaign *campaign)
     if (pid == 0) {
         CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent);
         (void)alarm((unsigned)campaign->seconds * 2 + PATIENCE_SECONDS);
-        run(campaign);
+        (campaign->is_sharded ? campaign_run_sharded : run)(campaign);
         exit(0);
     }
     int status = 0;
@@ -188,28 +154,31 @@ static bool run_one(struct campaign *campaign)
         pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) && WEXITSTATUS(status) == 0;
     clear(campaign, has_passed);
     if (!has_passed) {
-        printf("    FAILED (wait status %d), see %s; again: make chaos SEED=%llu SECONDS=%llu\n",
-               status, campaign->directory, (unsigned long long)campaign->seed,
-               (unsigned long long)campaign->seconds);
+        printf("    FAILED (wait status %d), see %s; again: make chaos%s SEED=%llu SECONDS=%llu\n",
+               status, campaign->directory, campaign->is_sharded ? "-shards" : "",
+               (unsigned long long)campaign->seed, (unsigned long long)campaign->seconds);
     }
     return has_passed;
 }
 
 int main(int argc, char **argv)
 {
-    if (argc != 2) {
-        (void)fprintf(stderr, "usage: chaos QUORUM\n");
+    bool is_sharded = argc == 3 && strcmp(argv[2], "--shards") == 0;
+    if (argc != 2 && !is_sharded) {
+        (void)fprintf(stderr, "usage: chaos QUORUM [--shards]\n");
         return 2;
     }
     uint32_t drawn = 0;
     CHECK(getrandom(&drawn, sizeof(drawn), 0) == sizeof(drawn));
-    struct campaign campaign = {.binary = argv[1],
-                                .seed = number_of("SEED", drawn % 1000000),
-                                .seconds = number_of("SECONDS", SECONDS_DEFAULT),
-                                .clients_count = (uint32_t)number_of("CLIENTS", CLIENTS_DEFAULT),
-                                .can_mount = small_disk_try_begin(),
-                                .released = getenv("RELEASED")};
-    if (!campaign.can_mount) {
+    struct campaign campaign = {
+        .binary = argv[1],
+        .seed = number_of("SEED", drawn % 1000000),
+        .seconds = number_of("SECONDS", is_sharded ? SHARDED_SECONDS_DEFAULT : SECONDS_DEFAULT),
+        .clients_count = (uint32_t)number_of("CLIENTS", CLIENTS_DEFAULT),
+        .is_sharded = is_sharded,
+        .can_mount = !is_sharded && small_disk_try_begin(),
+        .released = getenv("RELEASED")};
+    if (!is_sharded && !campaign.can_mount) {
         printf("No disk will be full: mounting small ones takes root.\n");
     }
     uint64_t runs = number_of("RUNS", 1);

@@ -15,6 +15,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -26,7 +27,7 @@
 #include "wire/peer_frame.h"
 
 enum {
-    CONNECTIONS_MAX = 128,
+    CONNECTIONS_MAX = 256,
     PIECE_BYTES = 64 * 1024,
     POLL_MS_MAX = 50,
     /* Delays of a slow wire. */
@@ -34,6 +35,7 @@ enum {
     SLOW_LONG_MS_MAX = 400,
     SLOW_LONG_OF = 50,
     FROM_AT = 32, /* of the hello: see wire/peer_frame.h */
+    NAME_AT = 56,
 };
 
 struct flow {
@@ -140,10 +142,13 @@ static void take_call(struct wires *wires, uint32_t node)
 /* Reads the caller's id from its hello; false when it is nobody of ours. */
 static bool learn_caller(const struct wires *wires, struct connection *connection)
 {
-    if (connection->forth.size < FROM_AT + 8) {
+    if (connection->forth.size < PEER_HELLO_BYTES) {
         return true; /* later */
     }
     uint64_t id = bytes_read_u64(connection->forth.bytes + FROM_AT);
+    if (id == PEER_SHARD_CALLER) {
+        id = id_of((const char *)connection->forth.bytes + NAME_AT);
+    }
     for (uint32_t i = 0; i < wires->count; i++) {
         if (wires->ids[i] == id) {
             connection->from = i;
@@ -322,6 +327,20 @@ struct wires *wires_start(uint32_t count, const char *const *names, const uint16
 uint16_t wires_port(const struct wires *wires, uint32_t node)
 {
     return wires->ports[node];
+}
+
+void wires_announce(const struct wires *wires, uint32_t first, struct cluster *cluster)
+{
+    size_t used = 0;
+    for (uint32_t i = 0; i < cluster->nodes_count; i++) {
+        struct cluster_node *node = &cluster->nodes[i];
+        (void)snprintf(node->announce, sizeof(node->announce), "127.0.0.1:%u",
+                       wires_port(wires, first + i));
+        if (!node->is_outside) {
+            used += (size_t)snprintf(cluster->peers + used, sizeof(cluster->peers) - used,
+                                     "%s%s=%s", i == 0 ? "" : ",", node->name, node->announce);
+        }
+    }
 }
 
 void wires_set(struct wires *wires, uint32_t from, uint32_t to, enum wire_state state)

@@ -12,7 +12,9 @@
 
 #include <stdint.h>
 
-enum { WIRES_NODES_MAX = 8 };
+#include "lib/cluster.h"
+
+enum { WIRES_NODES_MAX = 9 };
 
 enum wire_state {
     WIRE_WHOLE,
@@ -28,6 +30,9 @@ struct wires *wires_start(uint32_t count, const char *const *names, const uint16
 
 /* The port under which a node is to be announced. */
 uint16_t wires_port(const struct wires *wires, uint32_t node);
+
+/* Makes a cluster's nodes known to each other under these ports. Its node 0 is first here. */
+void wires_announce(const struct wires *wires, uint32_t first, struct cluster *cluster);
 
 void wires_set(struct wires *wires, uint32_t from, uint32_t to, enum wire_state state);
 

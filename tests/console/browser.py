@@ -10,10 +10,12 @@ import os
 import re
 import signal
 import subprocess
+import sys
 import tempfile
 import time
+import traceback
 from pathlib import Path
-from typing import Any
+from typing import Any, Callable, Sequence
 
 import websocket
 
@@ -31,6 +33,43 @@ FIND = """(name, kinds) => {
 }"""
 
 
+# How Chromium refuses to evaluate an expression while it replaces the document.
+NAVIGATING = re.compile("navigated or closed|context was destroyed|Cannot find (default execution )?context")
+
+
+def enter_own_network() -> None:
+    """Starts this program again in a network namespace, where the kernel permits one.
+
+    Chromium aborts its requests, even those to localhost, whenever an address of the machine changes
+    (ERR_NETWORK_CHANGED). That happens each time that another test starts or stops a container.
+    """
+    if os.environ.get("HAS_OWN_NETWORK"):
+        return
+    unshare = ["unshare", *([] if os.geteuid() == 0 else ["--map-root-user"]), "--net",
+               "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
+    if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
+        print("this test cannot have its own network, so a container that starts may disturb it")
+        return
+    sys.stdout.flush()
+    os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], os.environ | {"HAS_OWN_NETWORK": "1"})
+
+
+def run_steps(subject: Any, steps: Sequence[Callable[[Any], None]]) -> int:
+    """Stops at the first failure, because each step continues from the last. Returns the exit status."""
+    passed = 0
+    for step in steps:
+        name = step.__name__.replace("_", " ")
+        try:
+            step(subject)
+        except (AssertionError, RuntimeError, OSError):
+            print(f"FAILED {name}\n{traceback.format_exc()}")
+            break
+        passed += 1
+        print(f"ok     {name}", flush=True)
+    print(f"{passed} passed, {len(steps) - passed} failed")
+    return 0 if passed == len(steps) else 1
+
+
 class Browser:
     """For a 'with' block."""
 
@@ -39,6 +78,7 @@ class Browser:
             prefix="quorum-console-", ignore_cleanup_errors=True)
         self.complaints: list[str] = []
         self._last_id = 0
+        self._loader = ""  # of the document that is shown
 
     def __enter__(self) -> "Browser":
         log = Path(self._directory.name) / "log"
@@ -91,7 +131,9 @@ class Browser:
 
     def _hear(self, event: dict[str, Any]) -> None:
         """Keeps what the page does wrong. That a request was refused is no fault of it."""
-        if event.get("method") == "Runtime.exceptionThrown":
+        if event.get("method") == "Page.frameNavigated":
+            self._loader = event["params"]["frame"]["loaderId"]
+        elif event.get("method") == "Runtime.exceptionThrown":
             details = event["params"]["exceptionDetails"]
             self.complaints.append(details.get("exception", details).get("description", str(details)))
         elif event.get("method") == "Log.entryAdded":
@@ -102,8 +144,16 @@ class Browser:
     # ---- What a person sees ----
 
     def evaluate(self, expression: str) -> Any:
-        result = self._ask("Runtime.evaluate", expression=expression, returnByValue=True,
-                           awaitPromise=True)
+        end = time.monotonic() + PATIENCE_SECONDS
+        while True:
+            try:
+                result = self._ask("Runtime.evaluate", expression=expression, returnByValue=True,
+                                   awaitPromise=True)
+                break
+            except RuntimeError as error:  # the page may reload itself
+                if not NAVIGATING.search(str(error)) or time.monotonic() > end:
+                    raise
+                time.sleep(0.05)
         if "exceptionDetails" in result:
             raise RuntimeError(f"{expression}: {result['exceptionDetails']}")
         return result["result"].get("value")
@@ -124,7 +174,12 @@ class Browser:
         self._ask("Page.setDownloadBehavior", behavior="allow", downloadPath=str(directory))
 
     def open(self, address: str) -> None:
-        self._ask("Page.navigate", url=address)
+        """Returns once the new document has replaced the old one."""
+        result = self._ask("Page.navigate", url=address)
+        if "errorText" in result:
+            raise RuntimeError(f"{address}: {result['errorText']}")
+        while self._loader != result.get("loaderId", self._loader):  # a change of the fragment has none
+            self._hear(json.loads(self._socket.recv()))
 
     def text(self) -> str:
         """All that can be read, what is written in fields as well."""

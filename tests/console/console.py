@@ -22,7 +22,7 @@ from typing import Callable
 sys.dont_write_bytecode = True  # before the next ones: the sources stay as they are
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "contract"))
-from browser import PATIENCE_SECONDS, Browser  # noqa: E402
+from browser import PATIENCE_SECONDS, Browser, enter_own_network  # noqa: E402
 from nodes import Client, Cluster, wait_until  # noqa: E402
 
 ALL_PICTURES = os.environ.get("PICTURES") == "all"
@@ -177,6 +177,24 @@ class Person:
                                f"key.textContent)) === JSON.stringify({json.dumps(found)})")
         self.keep("pattern")
 
+    def sees_where_memory_goes(self) -> None:
+        browser = self.browser
+        markup = "<img src=x onerror=alert(1)>:"
+        self.node.text("SET", markup + "<b>", "v" * 300_000)
+        self.node.text("SET", b"\xff%&:deep:" + b"k" * 1000, "v" * 100_000)
+        browser.click("Memory")
+        browser.reads(f"This is an estimate from all {self.node.text('DBSIZE')} keys.")
+        browser.reads(markup + "<b>\t0\tstring\t29")
+        assert browser.evaluate("document.querySelector('main img, main b')") is None
+        self.keep("memory")
+        browser.click(r"\xff%&:")
+        browser.reads(" KB in 1 key.")
+        browser.click(r"\xff%&:deep:")
+        browser.reads("(no further prefix)")
+        browser.reads("kkk …")
+        browser.choose("Database", "7")
+        browser.reads("No keys were found.")
+
     def finds_the_charts_filled_on_a_new_page(self) -> None:
         """The clients came and went while no page was open, so only the node can have counted them."""
         self.browser.open("about:blank")
@@ -306,6 +324,7 @@ STEPS: list[Callable[[Person], None]] = [
     Person.tells_similar_names_apart,
     Person.sees_invisible_characters_in_values,
     Person.searches_by_pattern,
+    Person.sees_where_memory_goes,
     Person.finds_the_charts_filled_on_a_new_page,
     Person.runs_commands,
     Person.sees_who_is_there,
@@ -322,6 +341,7 @@ STEPS: list[Callable[[Person], None]] = [
 
 def main() -> int:
     build, pictures = map(Path, sys.argv[1:])
+    enter_own_network()
     pictures.mkdir(parents=True, exist_ok=True)
     passed = 0
     with Cluster(build, 3) as cluster, Browser() as browser:

@@ -12,7 +12,6 @@ import shutil
 import socket
 import subprocess
 import sys
-import traceback
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection, HTTPResponse
 from pathlib import Path
@@ -21,13 +20,13 @@ from typing import Callable, Iterator
 sys.dont_write_bytecode = True  # before the next ones: the sources stay as they are
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "contract"))
-from browser import Browser  # noqa: E402
+from browser import Browser, enter_own_network, run_steps  # noqa: E402
 from nodes import PATIENCE_SECONDS, Cluster, free_ports, wait_until  # noqa: E402
 
 MANUAL = HERE.parents[1] / "docs" / "proxies.md"
 LOGIN = {"Authorization": "Bearer secret"}
 CONFIGURATION = """
-daemon off; master_process off; pid {work}/pid; events {{}}
+daemon off; user root; master_process off; pid {work}/pid; events {{}}
 http {{
     access_log off;
     client_body_temp_path {work}; proxy_temp_path {work}; fastcgi_temp_path {work};
@@ -133,6 +132,8 @@ class Site:
         host = f"quorum.test:{self.documented}"
         self.browser.open(f"http://{host}/quorum/")
         self.browser.reads("without a password (requirepass), the Host header must be")
+        # The page asks who the user is separately. A 401 for that request would open the dialog.
+        self.browser.reads("Log in")
         assert self.node.text("CONFIG", "SET", "requirepass", "secret") == "OK"
         self.browser.reads("This node requires a password.")
         self.browser.click("Log in")
@@ -177,21 +178,11 @@ def main() -> int:
     if (nginx := find_nginx(directory)) is None:
         print("skipped: the package nginx cannot be downloaded\n0 passed, 0 failed, 1 skipped")
         return 0
-    passed = 0
-    with Cluster(build, 1) as cluster, Browser() as browser:
+    enter_own_network()
+    with Cluster(build, 1, f"--request-timeout={PATIENCE_SECONDS * 1000}") as cluster, Browser() as browser:
         site = Site(cluster, browser)
         with site.nginx(nginx):
-            for step in STEPS:
-                name = step.__name__.replace("_", " ")
-                try:
-                    step(site)
-                except (AssertionError, RuntimeError, OSError):
-                    print(f"FAILED {name}\n{traceback.format_exc()}")
-                    break  # the next steps continue from here
-                passed += 1
-                print(f"ok     {name}", flush=True)
-    print(f"{passed} passed, {len(STEPS) - passed} failed")
-    return 0 if passed == len(STEPS) else 1
+            return run_steps(site, STEPS)
 
 
 if __name__ == "__main__":

@@ -113,6 +113,10 @@ def list_stopped(offers: Offers, three: Cluster) -> None:
     said = three.log(0).splitlines() + three.log(2).splitlines()
     for begin in AWAITED:
         line = next((line for line in said if f" {begin}" in line), "never logged")
+        if begin == "follows ":
+            # In every version, the letter is the role after the last iteration of the event loop. A
+            # busy leader can vote for its successor and hear from it within one iteration.
+            line = re.sub(r"^(\d+):L ", r"\1:F ", line)
         offers.text(f"log line '{begin}'", three.alike(line))
 
 

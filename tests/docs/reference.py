@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """reference.py -- the references of INFO fields and metrics describe what a node reports.
 
     tests/docs/reference.py BUILD            fails if a page is stale
@@ -17,8 +17,10 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "contract"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shards"))
 from nodes import Cluster  # noqa: E402
 from pages import ROOT  # noqa: E402
+from shard_cluster import Shards  # noqa: E402
 
 STATS = ROOT / "src" / "client" / "stats"
 NOTE = "<!-- 'make reference' generates this page from src/client/stats. Do not edit it. -->"
@@ -74,6 +76,21 @@ def metrics_page(scraped):
     return METRICS_HEAD + "".join(rows)
 
 
+def scrape(port):
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with opener.open(f"http://127.0.0.1:{port}/metrics") as reply:
+        return reply.read().decode()
+
+
+def observe_shards(build):
+    """Returns the section of INFO and the metrics that only a sharded cluster has."""
+    with Shards(build) as cluster:
+        node, = cluster.add(1)
+        cluster.add(1)
+        scraped = scrape(node.http)
+        return node.ask("INFO", "cluster").decode(), scraped[scraped.index("# HELP quorum_shard"):]
+
+
 def observe(build):
     """Returns INFO of a leader and a follower, and the leader's metrics."""
     with tempfile.TemporaryDirectory() as directory:
@@ -84,9 +101,7 @@ def observe(build):
         with Cluster(build, 3, f"--tls-cert-file={pem}", f"--tls-key-file={pem}.key",
                      f"--tls-ca-cert-file={pem}", "--tls-replication=required") as cluster:
             cluster.clients[0].ask("NOSUCH")  # gives quorum_errors_total a sample
-            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-            with opener.open(f"http://127.0.0.1:{cluster.http[0]}/metrics") as reply:
-                scraped = reply.read().decode()
+            scraped = scrape(cluster.http[0])
             return "".join(client.text("INFO", "all") for client in cluster.clients[:2]), scraped
 
 
@@ -123,7 +138,8 @@ def stale(name, page):
 
 def main():
     sections = read_fields()
-    info, scraped = observe(Path(sys.argv[1]).resolve())
+    build = Path(sys.argv[1]).resolve()
+    info, scraped = map("".join, zip(observe(build), observe_shards(build)))
     assert info.count("# Raft\r\n") == 2, info
     checks = [list(faults) for faults in (
         undescribed_fields(sections, info), obsolete_fields(sections), unseen_metrics(scraped),

@@ -276,7 +276,7 @@ def a_source_that_hangs_up_is_reported_at_once(cluster: Cluster, source: int) ->
 def full_syncs_are_limited(cluster: Cluster, source: int) -> None:
     with Import(cluster, source) as run:
         broken_transfer = [b"+OK", b"+OK", b"+FULLRESYNC history 1\r\n$100"]
-        run.to_source.impostors = [[b"+no INFO"], *[broken_transfer] * 11]
+        run.to_source.impostors = [[b"+no INFO"] * 2, *[broken_transfer] * 11]
         run.start().expect(1, "too many full syncs")
         assert len(run.to_source.impostors) == 1
 

@@ -63,3 +63,14 @@ build_image() { # name, command...
         replace_image "$1-build" docker build -q -f conf/Dockerfile --target build \
             --build-arg "BASE=$base_image" --build-arg "COMMIT=$COMMIT" -t "$1-build" . >/dev/null
 }
+
+# Sets image: $IMAGE if it is set, or else quorum-test, which is built from conf/Dockerfile.
+quorum_image() {
+    image=${IMAGE:-quorum-test}
+    [ -z "${IMAGE:-}" ] || return 0
+    debian_base_image || return 1
+    echo "== building the image on $base_image"
+    COMMIT=$(src/base/version.sh)
+    build_image "$image" docker build -q -f conf/Dockerfile --build-arg "BASE=$base_image" \
+        --build-arg "COMMIT=$COMMIT" -t "$image" .
+}

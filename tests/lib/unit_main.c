@@ -2,19 +2,22 @@
  *
  * Arguments select tests by "suite" or "suite.name"; none runs all; one that selects nothing is
  * an error. Ends with one plain line, "N passed, N failed", counting tests, with ", N skipped" when
- * the machine lacks what a test needs; exits 1 when one failed or none ran.
+ * the machine lacks what a test needs; exits 1 when one failed or none ran. A test that hangs
+ * ends the program, which then names it.
  */
 #include <CUnit/Basic.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/logger.h"
 #include "lib/unit.h"
 #include "lib/unit_log.h"
 
-enum { UNIT_TESTS_MAX = 4096 };
+enum { UNIT_TESTS_MAX = 4096, TEST_SECONDS_MAX = 300 };
 
 static struct {
     const char *suite;
@@ -41,6 +44,35 @@ void unit_skip(const char *why)
     printf("skip   %s.%s: %s\n", CU_get_current_suite()->pName, CU_get_current_test()->pName, why);
 }
 
+static char hang_message[512];
+static pid_t runner;
+
+/* A child that a test has forked may set an alarm of its own, which keeps its usual effect. */
+static void on_alarm(int number)
+{
+    if (getpid() == runner) {
+        ssize_t ignored = write(STDERR_FILENO, hang_message, strlen(hang_message));
+        (void)ignored;
+    }
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
+/* CUnit calls this function for every test. */
+static void run_with_alarm(void)
+{
+    const char *suite = CU_get_current_suite()->pName;
+    const char *name = CU_get_current_test()->pName;
+    int test = 0;
+    while (strcmp(tests[test].name, name) != 0 || strcmp(tests[test].suite, suite) != 0) {
+        test++;
+    }
+    (void)snprintf(hang_message, sizeof(hang_message), "unit: %s.%s did not end within %d s\n",
+                   suite, name, TEST_SECONDS_MAX);
+    (void)alarm(TEST_SECONDS_MAX);
+    tests[test].function();
+}
+
 static bool is_selected(int test, int count, char **selections)
 {
     char full[256];
@@ -63,7 +95,7 @@ static bool add_selected(int count, char **selections)
         if (suite == NULL) {
             suite = CU_add_suite(tests[i].suite, NULL, NULL);
         }
-        if (suite == NULL || CU_add_test(suite, tests[i].name, tests[i].function) == NULL) {
+        if (suite == NULL || CU_add_test(suite, tests[i].name, run_with_alarm) == NULL) {
             return false;
         }
     }
@@ -98,6 +130,8 @@ int main(int argc, char **argv)
         (void)fprintf(stderr, "unit: could not set the tests up: %s\n", CU_get_error_msg());
         return 1;
     }
+    runner = getpid();
+    (void)signal(SIGALRM, on_alarm);
     CU_basic_set_mode(getenv("UNIT_VERBOSE") == NULL ? CU_BRM_SILENT : CU_BRM_VERBOSE);
     (void)CU_basic_run_tests();
     CU_basic_show_failures(CU_get_failure_list());

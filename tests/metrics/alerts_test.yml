@@ -77,3 +77,72 @@ tests:
       - {series: 'quorum_memory_evicts{instance="c"}', values: '1x100'}
     alert_rule_test:
       - {eval_time: 20m, alertname: QuorumMemoryNearlyFull}
+
+  - name: one shard of three has lost its majority, although most nodes of the cluster respond
+    interval: 15s
+    input_series:
+      - {series: 'up{job="quorum",cluster="main",shard="0",instance="a"}', values: '1x100'}
+      - {series: 'up{job="quorum",cluster="main",shard="1",instance="b"}', values: '1x100'}
+      - {series: 'up{job="quorum",cluster="main",shard="2",instance="c"}', values: '0x100'}
+      - {series: 'quorum_shard_number{cluster="main",shard="0",instance="a"}', values: '0x100'}
+      - {series: 'quorum_shard_number{cluster="main",shard="1",instance="b"}', values: '1x100'}
+      - {series: 'quorum_shard_reachable{shard="0",instance="a",peer_shard="1"}', values: '1x9 0x2 1x90'}
+      - {series: 'quorum_shard_reachable{shard="0",instance="a",peer_shard="2"}', values: '0x100'}
+      - {series: 'quorum_shard_reachable{shard="1",instance="b",peer_shard="2"}', values: '0x100'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: QuorumShardLabelWrong}
+      - eval_time: 3m
+        alertname: QuorumInsufficientMembers
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorum, cluster: main, shard: '2'}
+            exp_annotations:
+              summary: 'Only 0 nodes are responding. Without a majority, writes are refused.'
+              description: >-
+                Restart the other nodes. If a majority is permanently lost, use quorumctl recover to
+                create a new cluster from a surviving node.
+      - eval_time: 3m
+        alertname: QuorumShardUnreachable
+        exp_alerts:
+          - exp_labels: {severity: critical, peer_shard: '2'}
+            exp_annotations:
+              summary: 'Nodes of other shards hear nothing from shard 2.'
+              description: >-
+                Run quorumctl shards. If that shard has no leader, restart its nodes. Otherwise
+                check for a firewall between the Raft ports of the shards.
+
+  - name: slots may be frozen at one scrape, but not for a minute
+    interval: 15s
+    input_series:
+      - {series: 'quorum_shard_slots_frozen{shard="1",instance="a"}', values: '0 100 0x10 100x100'}
+      - {series: 'quorum_shard_slots_frozen{shard="1",instance="b"}', values: '0 100 0x10 100x100'}
+    alert_rule_test:
+      - {eval_time: 15s, alertname: QuorumSlotsFrozen}
+      - eval_time: 5m
+        alertname: QuorumSlotsFrozen
+        exp_alerts:
+          - exp_labels: {severity: critical, shard: '1'}
+            exp_annotations:
+              summary: 'Shard 1 cannot finish handing over 100 slots.'
+              description: >-
+                Commands for these slots fail until the source and the target of the move both have
+                a leader and reach each other. quorumctl shards names them. The move then ends by
+                itself.
+
+  - name: two rollbacks, cancelled moves, a quick join and uneven but nearly empty shards are normal
+    interval: 1m
+    input_series:
+      - {series: 'quorum_shard_moves_total{instance="a",outcome="done"}', values: '0+5x100'}
+      - {series: 'quorum_shard_moves_total{instance="a",outcome="cancelled"}', values: '0+1x100'}
+      - {series: 'quorum_shard_moves_total{instance="a",outcome="timed-out"}', values: '0x40 2x60'}
+      - {series: 'quorum_shard_moves_total{instance="b",outcome="timed-out"}', values: '0x40 2x60'}
+      - {series: 'quorum_shard_joining{instance="a"}', values: '1x2 0x100'}
+      - {series: 'quorum_shard_memory_bytes{cluster="empty",shard="0"}', values: '40x100'}
+      - {series: 'quorum_shard_memory_bytes{cluster="empty",shard="1"}', values: '1x100'}
+      - {series: 'quorum_shard_memory_limit_bytes{cluster="empty",shard="0"}', values: '100x100'}
+      - {series: 'quorum_shard_memory_bytes{cluster="even",shard="0"}', values: '80x100'}
+      - {series: 'quorum_shard_memory_bytes{cluster="even",shard="1"}', values: '50x100'}
+      - {series: 'quorum_shard_memory_limit_bytes{cluster="even",shard="0"}', values: '100x100'}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: QuorumShardCannotJoin}
+      - {eval_time: 55m, alertname: QuorumMovesRollBack}
+      - {eval_time: 65m, alertname: QuorumShardsUneven}

@@ -9,11 +9,14 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 from functools import cache
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "contract"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shards"))
 from nodes import Cluster, free_ports  # noqa: E402
+from shard_cluster import Shards, eventually  # noqa: E402
 
 MB = 1 << 20
 PASSWORD = "for those who may look"
@@ -24,6 +27,10 @@ class Watched(Cluster):
 
     name: str
     alerts: set[str]
+
+    def ports_by_shard(self) -> dict[str, list[int]]:
+        """The HTTP ports to scrape, by the value of the label shard."""
+        return {"": self.http}
 
     def provoke(self) -> None:
         """By default, work as any: what takes long is seen by those that wait for it."""
@@ -259,3 +266,33 @@ class Crowded(Watched):
             self.idle.append(socket.create_connection(("127.0.0.1", self.redis[0])))
         for number in range(100):
             self.clients[0].text("SET", f"key-{number}", "v" * 100000)
+
+
+class Sharded(Shards):
+    """Shard 0 has all data, and shard 1 has no room for it. Shard 2 is down, and a fourth node cannot join."""
+
+    name = "sharded"
+    alerts = {"QuorumShardUnreachable", "QuorumMovesRollBack", "QuorumShardCannotJoin", "QuorumShardsUneven",
+              "QuorumShardLabelWrong", "QuorumInsufficientMembers"}
+
+    def __enter__(self) -> "Sharded":
+        try:
+            first, = self.add(1)
+            first.ask("SETRANGE", "large", 16 * MB, "x")
+            first.ask("CONFIG", "SET", "maxmemory", 12 * MB)
+            self.add(1, f"--maxmemory={12 * MB}")
+            lost, = self.add(1, f"--maxmemory={12 * MB}")
+            lost.kill()
+            self.prepare(1, f"--shard-of=127.0.0.1:{lost.raft}")[0].start()
+        except BaseException as failure:
+            self.__exit__(failure)
+            raise
+        return self
+
+    def ports_by_shard(self) -> dict[str, list[int]]:
+        ports = {str(number): [nodes[0].http] for number, nodes in enumerate(self.shards)}
+        return ports | {"wrong": ports["0"] + ports["1"]}
+
+    def provoke(self) -> None:
+        eventually("the last move has ended", lambda: self.running(0).ask("QUORUM", "MOVE-SLOTS", "0-16383", 1))
+        time.sleep(0.1)

@@ -9,14 +9,14 @@ from prometheus import Prometheus
 WIDTH = 24
 # What Grafana puts in the place of its variables.
 VALUES = {
-    "$cluster": "healthy",
+    "$shard": ".*",
     "$instance": ".*",
     "$__rate_interval": "1m",
 }
 
 
-def filled(text: str) -> str:
-    for name, value in VALUES.items():
+def filled(text: str, cluster: str) -> str:
+    for name, value in {"$cluster": cluster, **VALUES}.items():
         text = text.replace(name, value)
     return text
 
@@ -36,9 +36,9 @@ def find_overlap(panels: list[dict[str, Any]]) -> str:
     return ""
 
 
-def find_fault(prometheus: Prometheus, expression: str) -> str:
+def find_fault(prometheus: Prometheus, expression: str, cluster: str = "healthy") -> str:
     try:
-        samples = prometheus.query(filled(expression))
+        samples = prometheus.query(filled(expression, cluster))
     except ValueError as error:
         return str(error)
     return "" if samples else f"no figures: {expression}"
@@ -47,12 +47,14 @@ def find_fault(prometheus: Prometheus, expression: str) -> str:
 def check(note: Callable[[str, str], None], prometheus: Prometheus, path: Path) -> None:
     """Each expression of each panel gives something, as do the variables."""
     board = json.loads(path.read_text())
-    panels = board["panels"]
+    of_shards = next(row["panels"] for row in board["panels"] if row["title"] == "Shards")
+    panels = board["panels"] + of_shards
     note("the dashboard's panels have places of their own", find_overlap(panels))
     ids = [panel["id"] for panel in panels]
     note("and numbers", "" if len(ids) == len(set(ids)) else "one is there twice")
     for panel in panels:
-        faults = [find_fault(prometheus, target["expr"]) for target in panel.get("targets", [])]
+        cluster = "sharded" if panel in of_shards else "healthy"
+        faults = [find_fault(prometheus, target["expr"], cluster) for target in panel.get("targets", [])]
         if panel["type"] != "row":
             what = "" if faults else "it asks for nothing"
             note(f"panel {panel['title']}", "; ".join(filter(None, faults)) or what)

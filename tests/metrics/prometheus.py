@@ -10,7 +10,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any, Sequence
 
-from clusters import PASSWORD, Watched
+from clusters import PASSWORD, Sharded, Watched
 from nodes import PATIENCE_SECONDS, free_ports, wait_until
 
 CONFIGURATION = """
@@ -31,16 +31,17 @@ def without_waiting(rules: str) -> str:
 class Prometheus:
     """For a 'with' block. The clusters are told apart by the label cluster."""
 
-    def __init__(self, programs: Path, rules: str, watched: Sequence[Watched]) -> None:
+    def __init__(self, programs: Path, rules: str, watched: Sequence[Watched | Sharded]) -> None:
         self._directory = tempfile.TemporaryDirectory(prefix="quorum-prometheus-")
         self.port = free_ports(1)[0]
         self.log = Path(self._directory.name) / "log"
         targets = [
             {
-                "targets": [f"127.0.0.1:{port}" for port in cluster.http],
-                "labels": {"cluster": cluster.name},
+                "targets": [f"127.0.0.1:{port}" for port in ports],
+                "labels": {"cluster": cluster.name, "shard": shard},  # an empty label is dropped
             }
             for cluster in watched
+            for shard, ports in cluster.ports_by_shard().items()
         ]
         directory = Path(self._directory.name)
         (directory / "alerts.yml").write_text(without_waiting(rules))

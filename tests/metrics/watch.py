@@ -27,6 +27,7 @@ from clusters import (
     Healthy,
     Incomplete,
     Restless,
+    Sharded,
     SlowDisk,
     Watched,
     WrongClock,
@@ -38,7 +39,9 @@ from prometheus import Prometheus
 HERE = Path(__file__).resolve().parent
 CONF = HERE.parents[1] / "conf"
 KINDS = (Healthy, Incomplete, HalfUpgraded, Cut, Restless, Distant, SlowDisk, WrongClock, FullDisk,
-         Crowded)
+         Crowded, Sharded)
+# Slots are frozen for milliseconds, so no test can stop their target just then. alerts_test.yml covers it.
+ONLY_SIMULATED = {"QuorumSlotsFrozen"}
 
 
 class Checks:
@@ -131,7 +134,7 @@ def main(build: Path, programs: Path) -> bool:
         of_a_busy_machine = {"QuorumCommitsSlow", "QuorumFsyncSlow", "QuorumPeerSlow"}
         false_alarms = prometheus.fired(healthy.name) - of_a_busy_machine
         checks.note("no alert for the healthy cluster", ", ".join(false_alarms))
-    caused = set().union(*(kind.alerts for kind in KINDS))
+    caused = ONLY_SIMULATED.union(*(kind.alerts for kind in KINDS))
     uncaused = set(re.findall(r"(?m)^ +- alert: (\w+)$", rules)) ^ caused
     checks.note("each alert has a cluster with its trouble", ", ".join(uncaused))
     skipped = f", {checks.skipped} skipped" if checks.skipped else ""

@@ -273,9 +273,9 @@ def unknown_killers(table, mode):
             for mutant in table for name in mutant.killers if name not in known]
 
 
-def newest_commit():
-    """Its name, or nothing where there is no history."""
-    done = subprocess.run(["git", "rev-parse", "HEAD"], cwd=ROOT, text=True, check=False,
+def newest_tree():
+    """The hash of the committed files, so that a rebased commit draws the sample that was tested."""
+    done = subprocess.run(["git", "rev-parse", "HEAD^{tree}"], cwd=ROOT, text=True, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
     return done.stdout.strip()
 
@@ -296,7 +296,7 @@ def main():
     parser.add_argument("--mode", default="debug", help="of the build, as in the Makefile")
     parser.add_argument("--check", action="store_true", help="only that every mutant applies")
     parser.add_argument("--sample", type=int, default=0, help="so many, by chance")
-    parser.add_argument("--seed", help="of the sample; by default the newest commit")
+    parser.add_argument("--seed", help="of the sample; by default the hash of the committed files")
     options = parser.parse_args()
     table, faults = mutants.load(ROOT)
     faults += unknown_killers(table, options.mode)
@@ -318,7 +318,7 @@ def main():
         print(f"0 passed, {max(1, len(missing))} failed")
         return 1
     if options.sample:
-        seed = newest_commit() if options.seed is None else options.seed
+        seed = newest_tree() if options.seed is None else options.seed
         chosen = choose_sample(chosen, options.sample, seed)
     os.nice(10)
     workers = max(1, min(options.workers, WORKERS_MAX, len(chosen)))

@@ -17,12 +17,14 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "contract"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shards"))
 
 import description  # noqa: E402
 from description import COMPONENTS, PATHS, SOURCES, operation  # noqa: E402
 from jsonschema import Draft202012Validator, ValidationError  # noqa: E402
 from nodes import Cluster, free_ports, wait_until  # noqa: E402
 from runner import run_tests  # noqa: E402
+from shard_cluster import Shards, eventually  # noqa: E402
 
 JSON = {"Accept": "application/json"}
 # A call that passes a member's name to the JSON writer, directly or through a helper.
@@ -140,6 +142,15 @@ def use_data(node):
     node.ask(200, "/backup")
 
 
+def use_memory(node):
+    node.ask(200, "/cmd", ["SET", "long:" + "k" * 300, "v"])
+    node.ask(200, "/cmd?encoding=base64", ["U0VU", "/zph", "dg=="])  # SET \xff:a v
+    report = node.ask(200, "/memory?unknown=1")
+    assert b"keyLength" in report and b'"prefix":"/zo=","encoding"' in report, report
+    node.ask(200, "/memory?db=0&samples=1&prefix=long:&encoding=base64")
+    node.ask(400, "/memory?samples=0")
+
+
 def use_feed(node):
     start = json.loads(node.ask(200, "/status"))["appliedIndex"]
     node.ask(200, "/cmd?db=1", ["SET", "flushed", "v"])
@@ -151,7 +162,7 @@ def use_feed(node):
 
 def use_monitoring(node):
     for target in ("/status", "/health", "/version", "/metrics", "/cluster/members", "/livez",
-                   "/readyz?verbose", "/status?unknown=1"):
+                   "/readyz?verbose", "/status?unknown=1", "/cluster/shards"):
         node.ask(200, target)
     node.ask(200, "/livez", headers=JSON)
     node.ask(200, "/readyz", headers=JSON)
@@ -196,7 +207,8 @@ def a_cluster_replies_as_described(build):
     with Cluster(build, 2) as cluster:
         succeeded = set()
         leader, follower = (Node(port, succeeded) for port in cluster.http)
-        for step in (use_data, use_feed, use_monitoring, change_members, make_mistakes):
+        for step in (use_data, use_memory, use_feed, use_monitoring, change_members,
+                     make_mistakes):
             step(leader)
         use_monitoring(follower)
         follower.ask(307, "/get?key=k&redirect=true")
@@ -229,6 +241,38 @@ def refusals_are_as_described(build):
             node.ask(403, f"{path}?key=k", body.get("example"), idle)
 
 
+def a_foreign_key_names_its_shard(first, second):
+    """The key foo has slot 12182, which the second shard owns. The first one owns the key bar."""
+    owner = f"http://127.0.0.1:{second.port}"
+    for target, body in (("/get?key=foo", None), ("/get?key=foo&ttl=true&local=true", None),
+                         ("/put?", {"key": "foo"}), ("/delete?key=foo", None), ("/cmd?", ["INCR", "foo"])):
+        reply = json.loads(first.ask(421, target, body))
+        assert (reply["slot"], reply["shard"], reply["owner"]) == (12182, 1, owner), reply
+        target += "redirect=true" if target.endswith("?") else "&redirect=true"
+        assert json.loads(first.ask(307, target, body))["redirect"] == owner + target
+    for node in (first, second):
+        assert b"CROSSSLOT" in node.ask(400, "/cmd?redirect=true", ["MGET", "foo", "bar"])
+    imitation = "return {err='WRONGSHARD slot 1 belongs to shard 1 at example.test:80'}"
+    assert set(json.loads(first.ask(421, "/cmd?redirect=true", ["EVAL", imitation, "0"]))) == {"ok", "error"}
+
+
+def shards_reply_as_described(build):
+    with Shards(build) as cluster:
+        first, second = (Node(cluster.add(1)[0].http, set()) for _ in range(2))
+        cluster.move("12182", 1)
+        a_foreign_key_names_its_shard(first, second)
+        view = json.loads(second.ask(200, "/cluster/shards"))
+        assert [(shard["slots"], shard["online"]) for shard in view["shards"]] == [
+            ("0-12181,12183-16383", True), ("12182", True)], view
+        assert (view["shard"], view["moves"][-1]["outcome"]) == (1, "done"), view
+        assert json.loads(second.ask(200, "/status"))["shard"] == 1
+        cluster.move("12182", 0)
+        cluster.running(0).ask("QUORUM", "REMOVE-SHARD", 1)
+        eventually("it knows of its removal", lambda: cluster.running(1).shards()["standing"] == "removed")
+        assert b"shard was removed" in second.ask(503, "/readyz")
+        assert json.loads(second.ask(200, "/status"))["shardStanding"] == "removed"
+
+
 if __name__ == "__main__":
     sys.exit(run_tests([
         the_schemas_and_examples_are_valid,
@@ -238,4 +282,5 @@ if __name__ == "__main__":
         every_field_in_the_sources_is_described,
         a_cluster_replies_as_described,
         refusals_are_as_described,
+        shards_reply_as_described,
     ]))

@@ -43,6 +43,22 @@ check 'whose data is where the configuration says' test -f "$prefix/var/lib/quor
 stop_node
 rm -rf "$root/log" "$root/local/var"
 
+# ---- The units ----
+
+units=$prefix/lib/systemd/system
+check 'quorum@N has its own configuration' \
+    grep -Fx "ExecStart=$prefix/bin/quorum $prefix/etc/quorum/%i.conf" "$units/quorum@.service"
+check 'and its own state directory' grep -Fx 'StateDirectory=quorum/%i' "$units/quorum@.service"
+# systemd-analyze also reports on the machine's own units, and exits with 0 despite unknown settings.
+unit_problems() {
+    SYSTEMD_UNIT_PATH=$units: systemd-analyze verify --man=no "$units/$1" 2>&1 | grep quorum
+}
+if command -v systemd-analyze >/dev/null; then
+    for unit in quorum.service quorum@3.service; do
+        check "systemd accepts $unit" says_nothing unit_problems $unit
+    done
+fi
+
 # ---- The manual ----
 
 docdir=$prefix/share/doc/quorum
@@ -58,7 +74,7 @@ done
 shown() { mandoc -Tascii "$1" | col -bx | tr -s ' \n' ' '; }
 # shellcheck disable=SC2329 # called by check
 explains() { # page, text
-    shown "$prefix/share/man/$1" | grep -qF -e "$2"
+    grep -qF -e "$2" < <(shown "$prefix/share/man/$1")
 }
 check 'an option has its range, its default and its explanation' explains man5/quorum.conf.5 \
     'slowlog-max-len N 0 to 1000000; default: 128; CONFIG SET. Maximum number of commands that'
@@ -84,7 +100,7 @@ check 'a value' completes 'verbose' quorum --loglevel v
 check 'a value behind =' completes 'refetch stop' quorum --damaged-data =
 check 'the start of a value behind =' completes 'stop' quorum --damaged-data = s
 check 'a file' completes 'deps/packages.txt' quorum deps/p
-check 'a command' completes 'remove restore recover' quorumctl re
+check 'a command' completes 'remove rebalance restore recover' quorumctl re
 check 'an option of a command' completes '--id=' quorumctl restore --i
 check 'no option of another command' completes '' quorumctl verify --i
 

@@ -93,6 +93,8 @@ check 'it is the user quorum' prints quorum \
 check 'what it writes is for nobody else' prints '700 quorum' inside stat -c '%a %U' /var/lib/quorum
 check 'nor is its configuration' prints '640 quorum' \
     inside stat -c '%a %U' /etc/quorum/quorum.conf
+check 'the sandbox lets it see how much memory there is' has 'the limit is [0-9]{1,8} MB' \
+    inside journalctl -q -u quorum
 check 'replies go through io_uring' contains io_uring:1 inside redis-cli INFO server
 
 shell 'echo "loglevel verbose" >>/etc/quorum/quorum.conf'
@@ -142,6 +144,32 @@ check 'the configuration, too' inside test -f /etc/quorum/quorum.conf
 check 'apt install' apt install /root/next.deb
 inside systemctl start quorum@b quorum@c
 check 'it has its data' wait_until 60 prints world inside redis-cli GET hello
+
+echo '== one shard per core'
+check 'the other nodes are turned off' inside systemctl disable --now quorum quorum@b quorum@c
+# As in docs/install.md, but each shard has only this machine's node.
+check 'the shards are configured' shell 'cd /etc/quorum && echo "cluster-enabled yes" >common.conf &&
+    for n in 0 1 2; do
+        printf "%s\n" "include common.conf" "id a$n" "peers a$n=127.0.0.1:$((9001 + n))" \
+            "data /var/lib/quorum/$n" "port $((9001 + n))" "http $((8001 + n))" "redis $((6379 + n))" >$n.conf
+        [ $n = 0 ] || echo "shard-of 127.0.0.1:$((9000 + n))" >>$n.conf
+    done &&
+    chown quorum: *.conf && chmod 640 *.conf && mkdir /etc/systemd/system/quorum@.service.d &&
+    printf "[Service]\nMemoryMax=1G\n" >/etc/systemd/system/quorum@.service.d/memory.conf &&
+    systemctl daemon-reload'
+check 'quorum@0 to quorum@2 start' inside systemctl enable --now quorum@{0..2}
+check 'the slots are spread' inside timeout 120 quorumctl rebalance --wait-for-shards 3
+check 'a cluster client writes' prints OK inside redis-cli -c SET foo bar
+for n in 0 1 2; do
+    check "quorum@$n is shard $n" prints $n shell "redis-cli -p $((6379 + n)) QUORUM SHARDS | sed -n 2p"
+    check 'and has its own data' inside test -f /var/lib/quorum/$n/raft.db
+    # In a container, systemd may be unable to enforce the limit.
+    check 'and is configured with a memory limit' prints 1073741824 \
+        inside systemctl show -P MemoryMax quorum@$n
+done
+check 'apt installs the package again' apt install --reinstall /root/next.deb
+check 'the shards have their data' wait_until 60 prints bar inside redis-cli -c -p 6380 GET foo
+inside rm -r /etc/systemd/system/quorum@.service.d
 
 echo '== purged'
 check 'apt purge' apt purge quorum-server

@@ -7,13 +7,17 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/cell.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "client/executor_internal.h"
+#include "kv/keyspace/keyspace_compact.h"
 #include "replica/replica_internal.h"
 #include "sim/lab_client.h"
 #include "sim/lab_host.h"
 #include "sim/lab_level.h"
+#include "sim/lab_shards.h"
 
 enum {
     /* A node that takes more turns than this without time passing does not come to rest. */
@@ -29,8 +33,12 @@ void lab_fail(struct lab *lab, const char *format, ...)
     va_end(arguments);
     lab->failures++;
     if (lab->failures <= 10) {
-        (void)fprintf(stderr, "SEED=%" PRIu64 " at %" PRIu64 " ms: %s\n", lab->options.seed,
-                      lab->now_ms, text);
+        char site[32] = "";
+        if (lab->options.shards != NULL) {
+            (void)snprintf(site, sizeof(site), ", site %u", lab->options.site);
+        }
+        (void)fprintf(stderr, "SEED=%" PRIu64 " at %" PRIu64 " ms%s: %s\n", lab->options.seed,
+                      lab->now_ms, site, text);
     }
 }
 
@@ -125,6 +133,15 @@ static void deliver_packets(struct lab_node *node)
         deliver(node, &packet);
         buf_deinit(&packet.frame);
     }
+    while (lab_network_take(&node->lab->inbound, node->number, node->lab->now_ms, &packet)) {
+        struct peer_message message;
+        if (decode(node, buf_slice(&packet.frame), &message) != RESULT_OK) {
+            lab_network_reset(&node->lab->inbound, packet.from, node->number);
+        } else if (!lab_is_isolated(node)) {
+            replica_on_shard_message(node->replica, message.shard);
+        }
+        buf_deinit(&packet.frame);
+    }
 }
 
 /* How many of those things are done before a node that crashes in its turn does. */
@@ -213,14 +230,29 @@ static void note_heavy(struct lab_node *node)
     }
 }
 
+/* The server compacts between turns. Here every cell moves, so that a stale pointer shows. No
+ * random number is drawn, because compaction must not change the course of a run. */
+static void compact(const struct lab_node *node)
+{
+    enum { TURNS_PER_STEP = 4, CELLS_MAX = 31 };
+    if (node->turns % TURNS_PER_STEP == 0 && !replica_is_paused(node->replica)) {
+        cell_force_moves(true);
+        (void)keyspace_compact_step(node->replica->keyspace, 1 + (uint32_t)node->turns % CELLS_MAX);
+        cell_force_moves(false);
+    }
+}
+
 static void end_turn(struct lab_node *node)
 {
     struct lab *lab = node->lab;
     struct replica_ready ready;
     node->applied_before = node->replica->applied_index;
+    bool held_appends = node->replica->debt.holds_appends;
     if (replica_end_turn(node->replica, &ready) != RESULT_OK) {
         lab_fail(lab, "node %u found its log corrupt", node->number + 1);
     }
+    lab->faults.counts[LAB_APPENDS_HELD] += !held_appends && node->replica->debt.holds_appends &&
+                                            node->replica->status.role == RAFT_FOLLOWER;
     node->is_in_turn = false;
     note_heavy(node);
     lab_oracle_observe(node, &ready);
@@ -240,6 +272,7 @@ static void end_turn(struct lab_node *node)
         check_common(node);
     }
     lab_clients_serve(node);
+    compact(node);
     if (lab_clients_have_room(node) && node->deadline_ms > lab->now_ms + 1) {
         node->deadline_ms = lab->now_ms + 1; /* as a socket that takes bytes again */
     }
@@ -313,10 +346,20 @@ static uint64_t due_ms(const struct lab_node *node)
     due = state_ms < due ? state_ms : due;
     uint64_t packet_ms = lab_network_due_ms(&lab->network, node->number);
     due = disk_ms < due ? disk_ms : due;
-    return packet_ms < due ? packet_ms : due;
+    due = packet_ms < due ? packet_ms : due;
+    return min_u64(due, lab_network_due_ms(&lab->inbound, node->number));
 }
 
-void lab_run_until(struct lab *lab, uint64_t until_ms)
+uint64_t lab_due_ms(const struct lab *lab)
+{
+    uint64_t next_ms = UINT64_MAX;
+    for (uint32_t i = 0; i < lab->nodes_count; i++) {
+        next_ms = min_u64(next_ms, due_ms(&lab->nodes[i]));
+    }
+    return next_ms;
+}
+
+void lab_run_alone_until(struct lab *lab, uint64_t until_ms)
 {
     for (;;) {
         uint64_t next_ms = UINT64_MAX;
@@ -336,6 +379,15 @@ void lab_run_until(struct lab *lab, uint64_t until_ms)
         }
         lab->now_ms = next_ms > lab->now_ms ? next_ms : lab->now_ms;
         take_turn(&lab->nodes[first]);
+    }
+}
+
+void lab_run_until(struct lab *lab, uint64_t until_ms)
+{
+    if (lab->options.shards != NULL) {
+        lab_shards_run_until(lab->options.shards, until_ms);
+    } else {
+        lab_run_alone_until(lab, until_ms);
     }
 }
 
@@ -410,10 +462,15 @@ void lab_open(struct lab *lab, const struct lab_options *options)
     if (options->members_count == 0) {
         lab->options.members_count = options->nodes_count;
     }
-    prng_init(&lab->prng, options->seed);
+    if (options->site > 0) {
+        lab->now_ms = options->shards->labs[0]->now_ms;
+    }
+    prng_init(&lab->prng,
+              options->site == 0 ? options->seed : hash_mix(options->seed, options->site));
     list_init(&lab->clients);
     lab->network.delay_ms_max = 1;
     lab->network.faults = &lab->faults;
+    lab->inbound = lab->network;
     for (uint32_t i = 0; i < lab->nodes_count; i++) {
         struct lab_node *node = &lab->nodes[i];
         node->lab = lab;
@@ -447,6 +504,7 @@ void lab_close(struct lab *lab)
         buf_deinit(&node->audit);
     }
     lab_network_deinit(&lab->network);
+    lab_network_deinit(&lab->inbound);
     lab_oracle_deinit(&lab->oracle);
     mem_free(lab->common);
 }

@@ -31,6 +31,7 @@
 enum { LAB_CLOCKS_ALLOWED = 90 };
 
 struct lab;
+struct lab_shards;
 
 struct lab_node {
     struct lab *lab;
@@ -55,9 +56,10 @@ struct lab_node {
     uint64_t turns_at_ms;
     uint64_t slept_us; /* DEBUG SLEEP */
     uint32_t shutdowns;
-    uint32_t purges;   /* MEMORY PURGE */
-    uint32_t debugged; /* scripts that it was to make a process for */
-    uint32_t level;    /* it tells its peers that it knows no higher one; 0: the latest */
+    uint32_t purges;            /* MEMORY PURGE */
+    uint32_t purges_unfinished; /* the latest of them; a test sets this */
+    uint32_t debugged;          /* scripts that it was to make a process for */
+    uint32_t level;             /* it tells its peers that it knows no higher one; 0: the latest */
     struct lab_disk disk;
     struct lab_state state;
     bool is_state_missing;          /* the next start says so; until a snapshot was installed */
@@ -91,6 +93,11 @@ struct lab_options {
     uint32_t script_part_steps;    /* as in struct replica_options */
     struct replica_snapshot_options snapshot;
     struct placement placements[LAB_NODES_MAX]; /* by node; read at each start */
+    /* For one of several shards (lab_shards.h). The last two are read at each start. */
+    struct lab_shards *shards;
+    uint32_t site;                      /* the third number of its nodes' IP addresses */
+    char shard_of[LIMIT_ADDRESS_BYTES]; /* as in struct replica_options */
+    bool is_cluster;                    /* cluster-enabled */
 };
 
 struct lab {
@@ -100,8 +107,9 @@ struct lab {
     uint32_t nodes_count;
     struct lab_node nodes[LAB_NODES_MAX];
     struct lab_network network;
-    struct list clients;       /* lab_client.h */
-    struct lab_common *common; /* by applied index */
+    struct lab_network inbound; /* messages of any shard to this one: lab_shards.h */
+    struct list clients;        /* lab_client.h */
+    struct lab_common *common;  /* by applied index */
     uint64_t common_capacity;
     bool allows_divergence; /* none of that is compared */
     uint64_t heavy_index;   /* of an entry that takes time to apply (lab_node.heavy_ms); 0: none */
@@ -125,6 +133,11 @@ static inline uint32_t lab_level(const struct lab_node *node)
 /* The number of a node, or nodes_count: there is nobody at its address. */
 uint32_t lab_number_of(const struct lab *lab, uint64_t id);
 
+/* Writes the address of a node's port. */
+enum lab_port { LAB_REDIS_PORT = 6379, LAB_HTTP_PORT = 8000, LAB_RAFT_PORT = 9000 };
+void lab_address(const struct lab *lab, uint32_t number, enum lab_port port,
+                 char out[LIMIT_ADDRESS_BYTES]);
+
 /* Opens a cluster whose nodes are all up, with a fast network and disks. */
 void lab_open(struct lab *lab, const struct lab_options *options);
 /* Closes clients and nodes. */
@@ -136,6 +149,10 @@ void lab_fail(struct lab *lab, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Lets everything happen that is due until that time, which is then the time. */
 void lab_run_until(struct lab *lab, uint64_t until_ms);
 void lab_run_for(struct lab *lab, uint64_t ms);
+
+/* For lab_shards.c: when the next turn is due, and lab_run_until without the other shards. */
+uint64_t lab_due_ms(const struct lab *lab);
+void lab_run_alone_until(struct lab *lab, uint64_t until_ms);
 
 /* Runs until a leader is there and has committed in its term, at most max_ms; NULL: none came. */
 struct lab_node *lab_run_to_leader(struct lab *lab, uint64_t max_ms);
@@ -183,6 +200,12 @@ uint64_t lab_node_ms(const struct lab_node *node);
 static inline uint64_t lab_by_clock_of(const struct lab_node *node, uint64_t ms)
 {
     return ms * node->clock_per_mille / 1000;
+}
+
+/* Whether lab_isolate has cut it off, which includes the other shards. */
+static inline bool lab_is_isolated(const struct lab_node *node)
+{
+    return node->lab->network.is_cut[node->number][node->number];
 }
 
 /* Whether that node is up and runs. */

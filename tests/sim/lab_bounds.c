@@ -82,7 +82,13 @@ static void check_kept_log(struct lab_node *node)
                                                                    : raft_log_last_index(log);
     uint64_t bytes = 0;
     uint64_t largest = 0;
-    for (uint64_t index = raft_log_first_index(log); index <= last; index++) {
+    uint64_t first = raft_log_first_index(log);
+    /* If a save ends while a script is suspended, its entries are dropped after that script (seed
+     * 18602). Until then the limit applies to what the node has decided to keep. */
+    if (replica_is_paused(replica) && replica->save.compact_to >= first) {
+        first = replica->save.compact_to + 1;
+    }
+    for (uint64_t index = first; index <= last; index++) {
         uint64_t size = bytes_of(raft_log_at(log, index));
         bytes += size;
         largest = size > largest ? size : largest;

@@ -48,6 +48,8 @@
     X(LAB_COPY_DAMAGED, "snapshots damaged on the way", 8, 130, 44)                                \
     X(LAB_TRANSFER_RESUMED, "snapshots fetched on from where it broke off", 3, 9, 1.3)             \
     X(LAB_TRANSFER_TAKEN_UP, "of them by a node that was restarted", 1, 4, 1.3)                    \
+    X(LAB_DATA_DROPPED, "snapshots loaded after the old data was freed", 50, 110, 3)               \
+    X(LAB_APPENDS_HELD, "times that a follower took no appends for lack of memory", 300, 1000, 61) \
     X(LAB_LEADER_TRANSFERRED, "hand-overs asked for", 300, 540, 3)                                 \
     X(LAB_FOLLOWER_COMMITTED, "commits that a follower knew first", 7000, 15000, 226)              \
     X(LAB_MEMBERS_CHANGED, "membership changes asked for", 2000, 4500, 13)                         \

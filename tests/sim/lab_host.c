@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/buf.h"
 #include "command/admin/cluster_options.h"
+#include "sim/lab_shards.h"
 
 int64_t lab_host_wall_ms(const struct lab_node *node)
 {
@@ -172,16 +173,35 @@ static void audit(void *context, struct slice members)
     buf_append_byte(&node->audit, '\n');
 }
 
-static void note_purge(void *context)
+static uint64_t note_purge(void *context)
 {
     struct lab_node *node = context;
-    node->purges++;
+    return ++node->purges;
+}
+
+static bool is_purged(void *context, uint64_t ticket)
+{
+    const struct lab_node *node = context;
+    return ticket + node->purges_unfinished <= node->purges;
 }
 
 static void note_shutdown(void *context)
 {
     struct lab_node *node = context;
     node->shutdowns++;
+}
+
+static void send_to_shard(void *context, const char *address, struct slice message)
+{
+    lab_shards_send(context, address, message);
+}
+
+/* The second replica of lab_check_replay must not be heard. */
+static void send_nowhere(void *context, const char *address, struct slice message)
+{
+    (void)context;
+    (void)address;
+    (void)message;
 }
 
 void lab_host_init(struct replica_host *host, struct lab_node *node)
@@ -203,8 +223,10 @@ void lab_host_init(struct replica_host *host, struct lab_node *node)
                                   .read_users = read_users,
                                   .write_users_begin = write_users_begin,
                                   .purge_memory = note_purge,
+                                  .is_purged = is_purged,
                                   .sleep = note_sleep,
                                   .read_state = read_state,
                                   .debug = debug,
                                   .shutdown = note_shutdown};
+    host->send_to_shard = node->replica == NULL ? send_to_shard : send_nowhere;
 }

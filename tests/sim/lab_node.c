@@ -8,6 +8,7 @@
 #include "base/node_id.h"
 #include "client/executor_internal.h"
 #include "kv/keyspace/keyspace_cost.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "replica/replica_internal.h"
 #include "sim/lab.h"
 #include "sim/lab_client.h"
@@ -41,6 +42,12 @@ uint32_t lab_number_of(const struct lab *lab, uint64_t id)
     return number;
 }
 
+void lab_address(const struct lab *lab, uint32_t number, enum lab_port port,
+                 char out[LIMIT_ADDRESS_BYTES])
+{
+    (void)snprintf(out, LIMIT_ADDRESS_BYTES, "10.0.%u.%u:%d", lab->options.site, number + 1, port);
+}
+
 uint64_t lab_node_ms(const struct lab_node *node)
 {
     return node->monotonic_base_ms + lab_by_clock_of(node, node->lab->now_ms);
@@ -52,9 +59,9 @@ static void put_members(const struct lab *lab, struct raft_configuration *config
     for (uint32_t i = 0; i < lab->options.members_count; i++) {
         struct raft_member member = {.id = lab_id(i), .role = RAFT_VOTER};
         (void)snprintf(member.name, sizeof(member.name), "node-%u", i + 1);
-        (void)snprintf(member.raft_address, sizeof(member.raft_address), "10.0.0.%u:9000", i + 1);
-        (void)snprintf(member.http_address, sizeof(member.http_address), "10.0.0.%u:8000", i + 1);
-        (void)snprintf(member.redis_address, sizeof(member.redis_address), "10.0.0.%u:6379", i + 1);
+        lab_address(lab, i, LAB_RAFT_PORT, member.raft_address);
+        lab_address(lab, i, LAB_HTTP_PORT, member.http_address);
+        lab_address(lab, i, LAB_REDIS_PORT, member.redis_address);
         enum result result = raft_configuration_put(configuration, &member);
         ASSERT(result == RESULT_OK);
     }
@@ -91,6 +98,20 @@ static uint32_t promised_ms(const struct lab_node *node)
     uint32_t election_ms = node->lab->options.timers.election_ms_min;
     bool is_known = lab_level(node) >= LEVEL_LEASES;
     return !is_known ? 0 : election_ms == 0 ? ELECTION_MS_MIN_DEFAULT : election_ms;
+}
+
+static void describe_self(const struct lab_node *node, struct replica_start *start)
+{
+    const struct lab *lab = node->lab;
+    (void)snprintf(start->self.name, sizeof(start->self.name), "node-%u", node->number + 1);
+    lab_address(lab, node->number, LAB_RAFT_PORT, start->self.raft_address);
+    start->self.placement = lab->options.placements[node->number];
+    if (lab->options.shards != NULL) {
+        lab_address(lab, node->number, LAB_REDIS_PORT, start->self.redis_address);
+        lab_address(lab, node->number, LAB_HTTP_PORT, start->self.http_address);
+        memcpy(start->options.shard_of, lab->options.shard_of, sizeof(start->options.shard_of));
+        start->options.is_cluster = lab->options.is_cluster;
+    }
 }
 
 /* Creates a replica from what is on the node's disks, knowing of so much that it is committed. */
@@ -141,10 +162,7 @@ static struct replica *create_replica(struct lab_node *node, uint64_t incarnatio
     start.restore = node->is_state_missing ? NULL : lab_state_restore(node);
     uint64_t name[2] = {prng_next(&lab->prng), node->number};
     memcpy(start.new_cluster_id, name, sizeof(start.new_cluster_id));
-    (void)snprintf(start.self.name, sizeof(start.self.name), "node-%u", node->number + 1);
-    (void)snprintf(start.self.raft_address, sizeof(start.self.raft_address), "10.0.0.%u:9000",
-                   node->number + 1);
-    start.self.placement = lab->options.placements[node->number];
+    describe_self(node, &start);
     struct executor *executor = NULL;
     enum result result =
         executor_create(&start, lab_node_ms(node), lab_host_wall_ms(node), &executor);
@@ -244,8 +262,8 @@ void lab_check_replay(struct lab_node *node)
     }
     struct lab_common seen = lab_common_of(replica);
     bool is_same = replica->applied_index == index && lab_is_common(&known, &seen) &&
-                   (index != applied_index || keyspace_content_hash(replica->keyspace) ==
-                                                  keyspace_content_hash(node->replica->keyspace));
+                   (index != applied_index || keyspace_stored_hash(replica->keyspace) ==
+                                                  keyspace_stored_hash(node->replica->keyspace));
     /* A script may need to be permitted by an entry behind that one. */
     bool is_comparable = !replica->work.waits && !lab->allows_divergence;
     if (!is_same && is_comparable) {
@@ -296,6 +314,7 @@ void lab_crash(struct lab_node *node)
     check_disk(node);
     lab_state_crash(&node->state, &lab->prng);
     lab_network_drop_for(&lab->network, node->number);
+    lab_network_drop_for(&lab->inbound, node->number);
 }
 
 /* The disk of a node that is down is gone; another takes its place. */

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "replica/replica_internal.h"
 #include "sim/lab.h"
 #include "sim/lab_transfer.h"
@@ -48,7 +49,7 @@ void lab_state_deinit(struct lab_state *state)
 
 static uint64_t content_hash(struct lab_node *node)
 {
-    return keyspace_content_hash(node->replica->keyspace);
+    return keyspace_stored_hash(node->replica->keyspace);
 }
 
 struct replica_restore *lab_state_restore(struct lab_node *node)
@@ -66,7 +67,7 @@ struct replica_restore *lab_state_restore(struct lab_node *node)
     }
     result = replica_restore_end(restore);
     ASSERT(result == RESULT_OK);
-    if (keyspace_content_hash(restore->keyspace) != saved->content_hash &&
+    if (keyspace_stored_hash(restore->keyspace) != saved->content_hash &&
         saved->alteration == LAB_SOUND) {
         lab_fail(node->lab, "node %u has saved something else than it had at index %llu",
                  node->number + 1, (unsigned long long)saved->meta.index);
@@ -372,6 +373,7 @@ static bool load(struct lab_node *node)
         takes_more = replica_on_received_rows(node->replica, buf_slice(&rows), is_last, result);
     }
     state->loads += is_last;
+    node->lab->faults.counts[LAB_DATA_DROPPED] += is_last && node->replica->is_data_dropped;
     if (is_last) {
         state->received_snapshot.index = 0; /* Next it becomes this node's own. */
     }

@@ -54,6 +54,12 @@ void sim_chaos_init(struct sim_chaos *chaos, struct sim *sim)
     }
 }
 
+void sim_chaos_leave_out(struct sim_chaos *chaos, enum sim_fault fault)
+{
+    chaos->weights_sum -= chaos->weights[fault];
+    chaos->weights[fault] = 0;
+}
+
 /* ---- Nodes ---- */
 
 static void come_back_later(struct sim_chaos *chaos, const struct lab_node *node)
@@ -167,9 +173,8 @@ void sim_chaos_heal(struct sim *sim)
     heal_links(sim, false);
 }
 
-static void draw_network(struct sim *sim)
+void sim_chaos_draw_network(struct sim *sim, struct lab_network *network)
 {
-    struct lab_network *network = &sim->lab.network;
     network->drop_per_mille = below(sim, 3) == 0 ? below(sim, 200) : 0;
     network->repeat_per_mille = below(sim, 3) == 0 ? below(sim, 100) : 0;
     network->corrupt_per_mille = below(sim, 3) == 0 ? below(sim, 40) : 0;
@@ -300,7 +305,7 @@ static void strike_network(struct sim *sim, enum sim_fault fault)
     } else if (fault == SIM_RESET_LINK) {
         reset_link(sim);
     } else if (fault == SIM_NETWORK) {
-        draw_network(sim);
+        sim_chaos_draw_network(sim, &sim->lab.network);
     } else {
         sim_chaos_heal(sim);
         mend_disks(sim);
@@ -451,11 +456,9 @@ void sim_chaos_operate(struct sim_chaos *chaos)
     sim_operator_act(&chaos->oper);
 }
 
-void sim_chaos_end(struct sim_chaos *chaos)
+void sim_chaos_calm_network(struct lab_network *network)
 {
-    struct sim *sim = chaos->sim;
-    struct lab_network *network = &sim->lab.network;
-    sim_chaos_heal(sim);
+    lab_network_heal(network);
     memset(network->clogged_until_ms, 0, sizeof(network->clogged_until_ms));
     network->drop_per_mille = 0;
     network->repeat_per_mille = 0;
@@ -463,6 +466,13 @@ void sim_chaos_end(struct sim_chaos *chaos)
     network->truncate_per_mille = 0;
     network->delay_ms_min = 0;
     network->delay_ms_max = 2;
+}
+
+void sim_chaos_end(struct sim_chaos *chaos)
+{
+    struct sim *sim = chaos->sim;
+    sim_chaos_heal(sim);
+    sim_chaos_calm_network(&sim->lab.network);
     for (uint32_t i = 0; i < sim->lab.nodes_count; i++) {
         struct lab_node *node = &sim->lab.nodes[i];
         node->disk.delay_ms_max = 3;

@@ -65,6 +65,12 @@ struct sim_chaos {
 /* Draws what there is to be. */
 void sim_chaos_init(struct sim_chaos *chaos, struct sim *sim);
 
+void sim_chaos_leave_out(struct sim_chaos *chaos, enum sim_fault fault);
+
+/* Draws the losses, delays and other faults of a network, or ends them. */
+void sim_chaos_draw_network(struct sim *sim, struct lab_network *network);
+void sim_chaos_calm_network(struct lab_network *network);
+
 /* Nodes come back whose time has come, and the next fault strikes if it is time for it. */
 void sim_chaos_act(struct sim_chaos *chaos);
 

@@ -9,6 +9,7 @@
 #include "base/level.h"
 #include "base/number.h"
 #include "replica/replica_internal.h"
+#include "sim/sim_route.h"
 #include "wire/reply_reader.h"
 
 enum {
@@ -194,6 +195,9 @@ static void settle(struct sim_client *client, const struct sim_operation *operat
         settle_done(client, operation, reply);
         return;
     }
+    if (sim_route_is_moved(client->sim, reply, &client->moved_to)) {
+        return;
+    }
     bool is_write = operation->kind != SIM_READ && operation->kind != SIM_READ_PX &&
                     operation->kind != SIM_PING;
     if (is_write && starts_with(reply, "-UNKNOWN ")) {
@@ -366,6 +370,33 @@ static bool goes_by_script(const struct sim_client *client, const struct sim_ope
            keyspace_level(client->client.node->replica->keyspace) >= LEVEL_SCRIPTS;
 }
 
+static void send_words(struct sim_client *client, const struct sim_operation *operation,
+                       struct words *words)
+{
+    const char *tag = sim_route_tag(client->sim, SIM_TAG_CLIENTS);
+    uint32_t keys_count =
+        operation->kind == SIM_READ ? words->count - 1 : operation->kind != SIM_PING;
+    for (uint32_t i = 1; i <= keys_count; i++) {
+        size_t size = strlen(words->text[i]);
+        (void)snprintf(words->text[i] + size, WORD_BYTES - size, "%s", tag);
+    }
+    struct slice arguments[4 + 4];
+    uint32_t count = 0;
+    if (goes_by_script(client, operation)) {
+        arguments[count++] = SLICE_LITERAL("EVAL");
+        /* Long enough to wait for a permit or two. */
+        arguments[count++] =
+            SLICE_LITERAL("for i = 1, #ARGV[#ARGV] * 900 do end return redis.pcall(unpack(ARGV))");
+        arguments[count++] = slice_of_string(tag[0] == '\0' ? "0" : "1");
+        arguments[count] = slice_of_string(tag);
+        count += tag[0] != '\0';
+    }
+    for (uint32_t i = 0; i < words->count; i++) {
+        arguments[count++] = slice_of_string(words->text[i]);
+    }
+    lab_client_send(&client->client, arguments, count);
+}
+
 static void send_operation(struct sim_client *client)
 {
     struct sim_operation operation = {.kind = (enum sim_kind)below(client, SIM_KINDS)};
@@ -396,26 +427,14 @@ static void send_operation(struct sim_client *client)
         draw_write(client, &operation, &words);
         break;
     }
-    /* Long enough to wait for a permit or two. */
-    struct slice arguments[3 + 4] = {
-        SLICE_LITERAL("EVAL"),
-        SLICE_LITERAL("for i = 1, #ARGV[#ARGV] * 900 do end return redis.pcall(unpack(ARGV))"),
-        SLICE_LITERAL("0")};
-    for (uint32_t i = 0; i < words.count; i++) {
-        arguments[3 + i] = slice_of_string(words.text[i]);
-    }
     client->operations[client->operations_count++] = operation;
-    if (goes_by_script(client, &operation)) {
-        lab_client_send(&client->client, arguments, 3 + words.count);
-    } else {
-        lab_client_send(&client->client, arguments + 3, words.count);
-    }
+    send_words(client, &operation, &words);
 }
 
 static void connect_somewhere(struct sim_client *client)
 {
     static const struct lab_client_hooks hooks = {on_taken, on_reply, on_closed};
-    struct lab_node *node = &lab_of(client)->nodes[below(client, lab_of(client)->nodes_count)];
+    struct lab_node *node = sim_route_draw(client->sim, &client->moved_to);
     if (lab_is_live(node)) {
         client->client.context = client;
         lab_client_deinit(&client->client);
@@ -429,6 +448,9 @@ static void connect_somewhere(struct sim_client *client)
 void sim_client_act(struct sim_client *client)
 {
     client->next_ms = lab_of(client)->now_ms + 1 + below(client, 40);
+    if (!sim_route_follow(&client->client, client->moved_to, client->operations_count)) {
+        return;
+    }
     if (client->client.session == NULL) {
         connect_somewhere(client);
         return;
@@ -460,9 +482,10 @@ void sim_client_check_waits(struct sim_client *client)
 
 static struct slice ask(struct lab_client *asker, const char *key)
 {
-    struct slice arguments[2] = {SLICE_LITERAL("GET"), slice_of_string(key)};
-    lab_client_send(asker, arguments, 2);
-    struct slice reply = slice_of_string(lab_client_hear(asker, 200));
+    char words[2 * WORD_BYTES];
+    (void)snprintf(words, sizeof(words), "GET %s%s", key,
+                   sim_route_tag(asker->context, SIM_TAG_CLIENTS));
+    struct slice reply = slice_of_string(sim_route_ask(asker, words, 200));
     struct reply_element element = {0};
     size_t size;
     bool is_read = reply.size > 0 && reply_read(reply, &element, &size) == PARSE_DONE;
@@ -522,7 +545,7 @@ void sim_client_check_end(struct sim_client *client, struct lab_node *node)
         lab_fail(lab_of(client), "client %u: %u operations were never answered", client->number,
                  client->operations_count);
     }
-    struct lab_client asker = {0};
+    struct lab_client asker = {.context = client->sim};
     lab_client_open(&asker, node, NULL);
     char key[WORD_BYTES];
     (void)snprintf(key, sizeof(key), "c:%u", client->number);

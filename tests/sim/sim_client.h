@@ -47,7 +47,8 @@ struct sim_client {
     struct sim *sim;
     uint32_t number;
     struct lab_client client;
-    uint64_t next_ms; /* when it acts next */
+    struct lab_node *moved_to; /* sim_route.h */
+    uint64_t next_ms;          /* when it acts next */
     struct sim_operation operations[SIM_PIPELINE_MAX];
     uint32_t operations_count;
     uint64_t pings;
@@ -80,6 +81,8 @@ struct sim {
     bool is_calm;              /* no new work */
     bool is_mending;           /* a disk was lost, and its node is no voter again yet */
     bool has_several_versions; /* nodes are upgraded and downgraded in this run */
+    bool is_faultless;         /* with shards: no request may fail, except with MOVED */
+    uint64_t redirects;
     uint64_t replies;
     uint64_t unknowns;
     uint64_t refusals;

@@ -224,7 +224,10 @@ static const char *const templates[] = {
 };
 
 /* What came after Redis 7.0; one in so many commands is one of these, where all nodes know them. */
-enum { LATER_ONE_IN = 12 };
+enum {
+    LATER_ONE_IN = 12,
+    LATER_WITHOUT_KEYS = 7, /* the last ones; they are left out with shards */
+};
 static const char *const later_templates[] = {
     "HPEXPIRE $h $e FIELDS 2 $m $m",
     "HPEXPIRE $h $e FIELDS 2 $m $m",
@@ -296,7 +299,8 @@ static void put_key(const struct sim_draw *draw, char letter, struct sim_drawn *
     if (letter == 'k' || below(draw, OTHER_KEY_ONE_IN) == 0) {
         letter = letters[below(draw, LETTERS)];
     }
-    buf_append_format(&out->text, "%c%" PRIu64, letter, below(draw, draw->keys_count));
+    buf_append_format(&out->text, "%c%" PRIu64 "%s", letter, below(draw, draw->keys_count),
+                      draw->tag == NULL ? "" : draw->tag);
 }
 
 static void put_value(const struct sim_draw *draw, struct sim_drawn *out)
@@ -397,6 +401,7 @@ void sim_draw_command(const struct sim_draw *draw, bool knows_later, struct sim_
         sim_draw_words(draw, rare_templates[below(draw, count)], out);
     } else if (knows_later && below(draw, LATER_ONE_IN) == 0) {
         size_t count = sizeof(later_templates) / sizeof(later_templates[0]);
+        count -= draw->tag == NULL ? 0 : LATER_WITHOUT_KEYS;
         sim_draw_words(draw, later_templates[below(draw, count)], out);
     } else {
         size_t count = sizeof(templates) / sizeof(templates[0]);

@@ -9,6 +9,7 @@
 #include "command/command.h"
 #include "replica/replica_internal.h"
 #include "replica/service.h"
+#include "sim/sim_route.h"
 
 enum {
     ANSWER_SLACK_MS = 50,
@@ -93,9 +94,8 @@ static void on_closed(struct lab_client *client)
 bool sim_line_connect(struct sim_line *line)
 {
     static const struct lab_client_hooks hooks = {on_taken, on_reply, on_closed};
-    struct lab *lab = &line->sim->lab;
     if (line->client.session == NULL) {
-        struct lab_node *node = &lab->nodes[prng_below(&line->sim->prng, lab->nodes_count)];
+        struct lab_node *node = sim_route_draw(line->sim, &line->moved_to);
         if (!lab_is_live(node)) {
             return false;
         }
@@ -104,6 +104,11 @@ bool sim_line_connect(struct sim_line *line)
         lab_client_open(&line->client, node, &hooks);
     }
     return true;
+}
+
+bool sim_line_follow(struct sim_line *line)
+{
+    return sim_route_follow(&line->client, line->moved_to, line->commands_count);
 }
 
 void sim_line_send(struct sim_line *line, uint32_t tag, const struct slice *arguments,
@@ -195,6 +200,9 @@ void sim_line_check_end(struct sim_line *line)
 
 bool sim_line_take_error(struct sim_line *line, struct slice reply)
 {
+    if (sim_route_is_moved(line->sim, reply, &line->moved_to)) {
+        return false;
+    }
     if (sim_line_begins(reply, "-UNKNOWN ")) {
         line->sim->unknowns++;
         return true;

@@ -33,12 +33,16 @@ struct sim_line {
     const struct sim_line_hooks *hooks;
     void *context; /* the client's own */
     struct lab_client client;
+    struct lab_node *moved_to;                               /* sim_route.h */
     struct sim_line_command commands[SIM_LINE_COMMANDS_MAX]; /* oldest first */
     uint32_t commands_count;
 };
 
 /* Whether there is a connection; one is made to a node drawn by chance, if that is up. */
 bool sim_line_connect(struct sim_line *line);
+
+/* With shards, before the client acts: as sim_route_follow. */
+bool sim_line_follow(struct sim_line *line);
 
 /* At most SIM_LINE_COMMANDS_MAX are under way. */
 void sim_line_send(struct sim_line *line, uint32_t tag, const struct slice *arguments,

@@ -8,6 +8,7 @@
  *          SIM_LOGGER=1             shows what the nodes log
  *          CLOCKS=wild              runs for leases alone: with clocks that they allow for no read
  *                                   may be stale, with others the checker must find one
+ *     make sim-shards ...           the same with several shards (sim_shards.h), but for CLOCKS
  *
  * SIGINT ends it after the present run. The first line names seed and commit, the last one says how
  * to do it again. Ends at the first run that fails, with exit status 1; every 20th run is made
@@ -15,6 +16,7 @@
  * (lab_fault.h, lab_floor.h) fails the search, too.
  */
 #include <inttypes.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,7 +30,7 @@
 #include "base/logger.h"
 #include "base/version.h"
 #include "sim/lab_floor.h"
-#include "sim/sim_run.h"
+#include "sim/sim_shards.h"
 
 enum {
     JOBS_MAX = 64,
@@ -56,6 +58,7 @@ struct plan {
     struct job *jobs;
 };
 
+static bool has_shards;
 static struct job *own_job; /* for signal handlers */
 static volatile sig_atomic_t is_stopped;
 
@@ -126,15 +129,27 @@ static int try_clocks(const struct plan *plan)
     return is_right ? 0 : 1;
 }
 
+static const char *target_name(void)
+{
+    return has_shards ? "sim-shards" : "sim";
+}
+
+static uint64_t run_seed(uint64_t seed, struct sim_totals *totals, struct buf *history)
+{
+    return has_shards ? sim_shards_run(seed, totals, history)
+                      : sim_run(seed, SIM_CLOCKS_DRAWN, totals, history);
+}
+
 static bool run_one(struct job *job, uint64_t seed, bool is_twice, struct buf *history)
 {
     job->seed = seed;
-    (void)snprintf(job->replay, sizeof(job->replay), "\nreplay: make sim SEED=%" PRIu64 "\n", seed);
+    (void)snprintf(job->replay, sizeof(job->replay), "\nreplay: make %s SEED=%" PRIu64 "\n",
+                   target_name(), seed);
     watch_run();
-    uint64_t trace = sim_run(seed, SIM_CLOCKS_DRAWN, &job->totals, history);
+    uint64_t trace = run_seed(seed, &job->totals, history);
     if (is_twice && job->totals.failed == 0) {
         struct sim_totals again = {0};
-        if (sim_run(seed, SIM_CLOCKS_DRAWN, &again, NULL) != trace) {
+        if (run_seed(seed, &again, NULL) != trace) {
             (void)fprintf(stderr, "SEED=%" PRIu64 ": a second run took another course\n", seed);
             job->totals.failed++;
         }
@@ -239,6 +254,9 @@ static void add(struct sim_totals *sum, const struct sim_totals *one)
     if (one->configurations_max > sum->configurations_max) {
         sum->configurations_max = one->configurations_max;
     }
+    for (int i = 0; i < SIM_SHARD_COUNTS; i++) {
+        sum->shards[i] += one->shards[i];
+    }
     for (int i = 0; i < LAB_FAULTS; i++) {
         sum->faults.counts[i] += one->faults.counts[i];
         sum->squares.counts[i] += one->squares.counts[i];
@@ -302,7 +320,7 @@ static uint32_t print_summary(const struct plan *plan)
            totals.judged, totals.configurations_max);
     printf("%" PRIu64 " commands of all types, %" PRIu64 " transactions in ledgers\n", totals.typed,
            totals.entered);
-    uint32_t under = print_faults(&totals);
+    uint32_t under = has_shards ? sim_shards_print(&totals) : print_faults(&totals);
     bool has_failed = has_any_failed(plan);
     printf("%" PRIu64 " passed, %d failed\n", totals.runs - (totals.runs > 0 && has_failed),
            (has_failed || under > 0) ? 1 : 0);
@@ -313,11 +331,11 @@ static void print_replay(const struct plan *plan)
 {
     for (uint32_t i = 0; i < plan->jobs_count; i++) {
         if (plan->jobs[i].has_failed) {
-            printf("replay: make sim SEED=%" PRIu64 "\n", plan->jobs[i].seed);
+            printf("replay: make %s SEED=%" PRIu64 "\n", target_name(), plan->jobs[i].seed);
             return;
         }
     }
-    printf("replay: make sim SEED=%" PRIu64, plan->base);
+    printf("replay: make %s SEED=%" PRIu64, target_name(), plan->base);
     if (plan->runs > 1) {
         printf(" SEEDS=%" PRIu64, plan->runs);
     }
@@ -328,6 +346,10 @@ int main(void)
 {
     struct plan plan = {.runs = number_from("SEEDS", 1)};
     const char *file = getenv("HISTORY");
+    /* Each run allocates what the last one has freed, so giving it back would only cost time. */
+    (void)mallopt(M_MMAP_THRESHOLD, 16 << 20);
+    (void)mallopt(M_TRIM_THRESHOLD, 256 << 20);
+    has_shards = number_from("WITH_SHARDS", 0) != 0;
     plan.base = number_from("SEED", 0);
     plan.base = plan.base == 0 ? draw_seed() : plan.base;
     plan.jobs_count = (uint32_t)number_from("JOBS", 1);

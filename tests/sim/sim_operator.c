@@ -97,8 +97,9 @@ static void say(struct sim_operator *oper)
 static void say_add(struct sim_operator *oper, uint32_t number, bool as_learner)
 {
     as_learner = as_learner || number >= SIM_VOTERS_MAX;
-    (void)snprintf(oper->words, sizeof(oper->words), "QUORUM ADD node-%u 10.0.0.%u:9000%s",
-                   number + 1, number + 1, as_learner ? " LEARNER" : "");
+    (void)snprintf(oper->words, sizeof(oper->words), "QUORUM ADD node-%u 10.0.%u.%u:9000%s",
+                   number + 1, oper->sim->lab.options.site, number + 1,
+                   as_learner ? " LEARNER" : "");
     say(oper);
 }
 

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "sim/sim_route.h"
+
 enum {
     /* Commands that are drawn from; reads come first. */
     READS = 4,
@@ -41,7 +43,8 @@ static void put(struct sim_recorded *request, const char *format, ...)
 static void put_key(const struct sim_record *record, struct sim_recorded *request, char letter,
                     uint64_t key)
 {
-    put(request, "%c%" PRIu64 ":%" PRIu64, letter, record->epoch, key);
+    put(request, "%c%" PRIu64 ":%" PRIu64 "%s", letter, record->epoch, key,
+        sim_route_tag(record->sim, record->tag));
 }
 
 static void put_any_key(const struct sim_record *record, struct sim_recorded *request, char letter)

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "sim/sim_route.h"
 #include "wire/reply_reader.h"
 
 enum {
@@ -162,6 +163,9 @@ static void settle(struct sim_recorder *recorder, const struct sim_recorded *req
     struct sim *sim = recorder->record->sim;
     sim->replies++;
     bool is_transaction = sim_recorded_is_transaction(request);
+    if (sim_route_is_moved(sim, reply, &recorder->moved_to)) {
+        return;
+    }
     if (is_transaction && begins_with(reply, "-EXECABORT ")) {
         sim->refusals++;
     } else if (is_transaction && request->is_hampered) {
@@ -183,7 +187,8 @@ static void settle(struct sim_recorder *recorder, const struct sim_recorded *req
 static void hear_before(struct sim_recorder *recorder, struct sim_recorded *request,
                         struct slice reply)
 {
-    if (begins_with(reply, "-CLUSTERDOWN ") || begins_with(reply, "-DISKFULL ")) {
+    if (sim_route_is_moved(recorder->record->sim, reply, &recorder->moved_to) ||
+        begins_with(reply, "-CLUSTERDOWN ") || begins_with(reply, "-DISKFULL ")) {
         request->is_hampered = true;
     } else if (!begins_with(reply, "+OK\r") && !begins_with(reply, "+QUEUED\r")) {
         lab_fail(lab_of(recorder), "recorder %u: a command before %s is answered %.*s",
@@ -305,8 +310,12 @@ void sim_recorder_act(struct sim_recorder *recorder)
     struct lab *lab = lab_of(recorder);
     recorder->next_ms = lab->now_ms + 1 + below(recorder, record->pace_ms);
     turn_epoch(recorder);
+    record->tag = recorder->tag;
+    if (!sim_route_follow(&recorder->client, recorder->moved_to, recorder->requests_count)) {
+        return;
+    }
     if (recorder->client.session == NULL) {
-        connect_to(recorder, &lab->nodes[below(recorder, lab->nodes_count)]);
+        connect_to(recorder, sim_route_draw(record->sim, &recorder->moved_to));
         return;
     }
     if (below(recorder, 1000) < record->hangup_per_mille) {

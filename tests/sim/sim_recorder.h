@@ -23,6 +23,8 @@ struct sim_recorder {
     uint32_t number;
     bool only_reads; /* waits for no write, so it asks also where none can be done */
     struct lab_client client;
+    struct lab_node *moved_to; /* sim_route.h */
+    uint32_t tag;              /* of its keys */
     uint64_t next_ms;
     struct sim_recorded requests[SIM_RECORDED_MAX];
     uint32_t requests_count;
@@ -37,7 +39,7 @@ void sim_recorder_act(struct sim_recorder *recorder);
 void sim_recorder_check_waits(struct sim_recorder *recorder);
 
 /* At the end of a run that has calmed down: everything must be answered; reads all keys of all
- * epochs on one node. */
+ * epochs that have record->tag on one node. */
 void sim_recorder_check_end(struct sim_recorder *recorder, struct lab_node *node);
 
 /* The run is over: what is not answered is of unknown outcome. */

@@ -5,13 +5,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "sim/sim_route.h"
+
 enum {
     PIPELINE_MAX = 6,
     PACE_MS = 80,
     HANG_UP_ONE_IN = 30,
     USED_ONE_IN = 3,
     SESSION = 0, /* a tag; those of writes are their numbers */
+    PROBE = SIM_RETRIER_WRITES_MAX + 1,
 };
+
+static const char *tag_of(const struct sim_retrier *retrier)
+{
+    return sim_route_tag(retrier->line.sim, SIM_TAG_RETRIER);
+}
 
 static void take_answer(struct sim_retrier *retrier, uint32_t number, int64_t value)
 {
@@ -40,10 +48,15 @@ static void on_reply(struct sim_line *line, uint32_t tag, struct slice reply)
     struct sim_retrier *retrier = line->context;
     if (reply.bytes[0] == ':' && tag == SESSION) {
         retrier->is_open = true;
+    } else if (reply.bytes[0] == ':' && tag == PROBE) {
+        retrier->has_owner = true;
     } else if (reply.bytes[0] == ':') {
         take_answer(retrier, tag, strtoll((const char *)reply.bytes + 1, NULL, 10));
     } else {
         retrier->is_open = false; /* it comes again */
+        if (tag == PROBE) {       /* This cluster may never become a shard. MOVED overrules it. */
+            line->moved_to = &line->sim->lab.nodes[0];
+        }
         if (!line->sim->has_several_versions ||
             !sim_line_begins(reply, "-ERR 'client|session' is not supported by all nodes yet")) {
             (void)sim_line_take_error(line, reply);
@@ -77,7 +90,7 @@ static void send_writes(struct sim_retrier *retrier)
         last = last > SIM_RETRIER_WRITES_MAX ? SIM_RETRIER_WRITES_MAX : last;
     }
     for (uint32_t number = retrier->done + 1; number <= last; number++) {
-        sim_line_say(&retrier->line, number, "INCR retrier");
+        sim_line_say(&retrier->line, number, "INCR retrier%s", tag_of(retrier));
     }
     retrier->begun = last;
 }
@@ -98,11 +111,15 @@ void sim_retrier_act(struct sim_retrier *retrier)
         sim_line_hang_up(line);
     }
     retrier->is_open = retrier->is_open && line->client.session != NULL;
+    retrier->has_owner = retrier->has_owner && line->client.session != NULL;
     if (!sim_line_connect(line) || line->commands_count > 0) {
         return;
     }
     if (retrier->is_open) {
         send_writes(retrier);
+    } else if (!retrier->has_owner && tag_of(retrier)[0] != '\0') {
+        /* CLIENT SESSION has no key, so it is not redirected to the shard that has the record. */
+        sim_line_say(line, PROBE, "EXISTS retrier%s", tag_of(retrier));
     } else {
         sim_line_say(line, SESSION, "CLIENT SESSION retrier %" PRIu32, retrier->done + 1);
     }
@@ -118,13 +135,15 @@ void sim_retrier_check_end(struct sim_retrier *retrier, struct lab_node *node)
     struct lab *lab = &retrier->line.sim->lab;
     struct lab_client client = {0};
     char expected[32];
+    char words[32];
     if (!retrier->is_used || retrier->begun == 0) {
         return;
     }
     sim_line_check_end(&retrier->line);
     lab_client_open(&client, node, NULL);
     (void)snprintf(expected, sizeof(expected), ":%" PRIu32 "\r\n", retrier->begun);
-    const char *reply = lab_client_ask(&client, "INCRBY retrier 0", 1000);
+    (void)snprintf(words, sizeof(words), "INCRBY retrier%s 0", tag_of(retrier));
+    const char *reply = sim_route_ask(&client, words, 1000);
     if (retrier->done != retrier->begun || strcmp(reply, expected) != 0) {
         lab_fail(lab, "retrier: %" PRIu32 " of %" PRIu32 " writes are answered, the counter is %s",
                  retrier->done, retrier->begun, reply);

@@ -17,6 +17,7 @@ struct sim_retrier {
     bool is_used;
     uint64_t next_ms;
     bool is_open;   /* the connection goes on with its writes' numbers */
+    bool has_owner; /* with shards: the connection's shard has served the counter */
     uint32_t begun; /* writes: numbers 1 to this */
     uint32_t done;  /* of them have an answer all those up to this */
     int64_t answers[SIM_RETRIER_WRITES_MAX + 1]; /* by number; 0: none yet */

@@ -99,17 +99,22 @@ static bool is_judged(const struct run *run)
 
 /* How often nodes save their state, from never to all the time, in how many turns, how much of the
  * log stays, and how large the files are. */
-static void draw_snapshots(struct run *run, struct lab_options *options)
+void sim_run_draw_snapshots(struct prng *prng, struct lab_options *options)
 {
-    options->snapshot.log_entries = 3 + below(run, below(run, 2) == 0 ? 30 : 1000);
-    options->snapshot.log_bytes = 1000 + below(run, 1000000);
-    options->snapshot.trailing_bytes = 1 + below(run, below(run, 2) == 0 ? 500 : 20000);
+    options->snapshot.log_entries = 3 + prng_below(prng, prng_below(prng, 2) == 0 ? 30 : 1000);
+    options->snapshot.log_bytes = 1000 + prng_below(prng, 1000000);
+    options->snapshot.trailing_bytes = 1 + prng_below(prng, prng_below(prng, 2) == 0 ? 500 : 20000);
     options->snapshot.memory_bytes = 1 + options->snapshot.trailing_bytes / 3;
     options->snapshot.log_percentage = (uint32_t)(options->snapshot.log_entries % 3) * 400;
-    options->snapshot.step_items = 1 + (uint32_t)below(run, below(run, 3) == 0 ? 6 : 300);
+    options->snapshot.step_items =
+        1 + (uint32_t)prng_below(prng, prng_below(prng, 3) == 0 ? 6 : 300);
     if (options->snapshot.step_items <= 2) { /* so slow that writes are held back for them */
         options->snapshot.log_bytes = 1000 + options->snapshot.log_bytes % 3000;
         options->snapshot.throttle_bytes = 4000;
+    }
+    /* So little memory that nodes hold back the log, and drop their data to install a snapshot. */
+    if (options->snapshot.trailing_bytes % 4 == 0) {
+        options->snapshot.node_bytes = 4000 + options->snapshot.log_bytes % 60000;
     }
 }
 
@@ -208,7 +213,7 @@ static void draw(struct run *run, uint64_t seed)
     options.incarnation_step_max = 1 << 20;
     sim_chaos_init(&run->chaos, sim);
     draw_members(run, &options);
-    draw_snapshots(run, &options);
+    sim_run_draw_snapshots(&sim->prng, &options);
     sim_clocks_draw(below(run, 3) == 0, seed, &options);
     uint64_t padding_bytes = below(run, 4) == 0 ? below(run, 4000000) : 0;
     draw_clients(run);
@@ -463,13 +468,13 @@ static void run_calm(struct run *run)
 
 /* ---- The end ---- */
 
-static void judge(struct run *run, struct sim_totals *totals)
+void sim_run_judge(struct sim_record *record, struct sim_totals *totals)
 {
     struct checker_report report;
-    checker_check(&run->record.history, CONFIGURATIONS_MAX, &report);
+    checker_check(&record->history, CONFIGURATIONS_MAX, &report);
     totals->not_linearizable += report.verdict == CHECKER_NOT_LINEARIZABLE;
     if (report.verdict != CHECKER_LINEARIZABLE) {
-        lab_fail(&run->sim.lab, "the history is %s:\n%.*s",
+        lab_fail(&record->sim->lab, "the history is %s:\n%.*s",
                  report.verdict == CHECKER_UNDECIDED ? "undecided" : "not linearizable",
                  (int)buf_size(&report.explanation),
                  (const char *)buf_slice(&report.explanation).bytes);
@@ -508,29 +513,19 @@ static void finish(struct run *run, struct sim_totals *totals)
             lab_check_replay(&lab->nodes[i]);
         }
     }
-    judge(run, totals);
+    sim_run_judge(&run->record, totals);
 }
 
-static void count(struct sim_totals *totals, const struct run *run)
+void sim_run_count(struct sim_totals *totals, const struct sim_chaos *chaos)
 {
-    const struct lab *lab = &run->sim.lab;
-    totals->runs++;
-    totals->failed += lab->failures > 0;
-    totals->calm_runs += run->sim.is_calm;
-    totals->replies += run->sim.replies;
-    totals->unknowns += run->sim.unknowns;
-    totals->refusals += run->sim.refusals;
-    totals->packets += lab->network.packets_sent;
-    totals->simulated_ms += lab->now_ms;
+    const struct lab *lab = &chaos->sim->lab;
+    totals->replies += chaos->sim->replies;
+    totals->unknowns += chaos->sim->unknowns;
+    totals->refusals += chaos->sim->refusals;
+    totals->packets += lab->network.packets_sent + lab->inbound.packets_sent;
     totals->replays += lab->replays;
-    totals->changes += run->chaos.oper.done;
+    totals->changes += chaos->oper.done;
     totals->entries += lab->oracle.committed_count;
-    for (uint32_t i = 0; i < run->typed_count; i++) {
-        totals->typed += run->typed[i].done;
-    }
-    for (uint32_t i = 0; i < run->ledgers_count; i++) {
-        totals->entered += run->ledgers[i].done;
-    }
     for (uint32_t i = 0; i < lab->nodes_count; i++) {
         totals->turns += lab->nodes[i].turns;
         totals->snapshots += lab->nodes[i].state.commits;
@@ -541,6 +536,36 @@ static void count(struct sim_totals *totals, const struct run *run)
         totals->faults.counts[i] += lab->faults.counts[i];
         totals->squares.counts[i] += lab->faults.counts[i] * lab->faults.counts[i];
     }
+}
+
+static void count(struct sim_totals *totals, const struct run *run)
+{
+    totals->runs++;
+    totals->failed += run->sim.lab.failures > 0;
+    totals->calm_runs += run->sim.is_calm;
+    totals->simulated_ms += run->sim.lab.now_ms;
+    for (uint32_t i = 0; i < run->typed_count; i++) {
+        totals->typed += run->typed[i].done;
+    }
+    for (uint32_t i = 0; i < run->ledgers_count; i++) {
+        totals->entered += run->ledgers[i].done;
+    }
+    sim_run_count(totals, &run->chaos);
+}
+
+uint64_t sim_run_end_history(struct history *history, uint64_t trace, struct buf *out)
+{
+    struct buf text = {0};
+    for (uint32_t i = 0; i < history->count; i++) {
+        history_print(&history->operations[i], &text);
+    }
+    trace = hash_bytes(trace, buf_slice(&text));
+    if (out != NULL) {
+        buf_append_slice(out, buf_slice(&text));
+    }
+    buf_deinit(&text);
+    history_deinit(history);
+    return trace;
 }
 
 uint64_t sim_run(uint64_t seed, enum sim_clocks clocks, struct sim_totals *totals,
@@ -561,16 +586,7 @@ uint64_t sim_run(uint64_t seed, enum sim_clocks clocks, struct sim_totals *total
     finish(&run, totals);
     count(totals, &run);
     uint64_t trace = hash_mix(run.sim.lab.trace, run.sim.lab.network.trace);
-    struct buf text = {0};
-    for (uint32_t i = 0; i < run.record.history.count; i++) {
-        history_print(&run.record.history.operations[i], &text);
-    }
-    trace = hash_bytes(trace, buf_slice(&text));
-    if (history != NULL) {
-        buf_append_slice(history, buf_slice(&text));
-    }
-    buf_deinit(&text);
-    history_deinit(&run.record.history);
+    trace = sim_run_end_history(&run.record.history, trace, history);
     lab_close(&run.sim.lab);
     return trace;
 }

@@ -6,7 +6,23 @@
 
 #include "base/buf.h"
 #include "sim/lab_fault.h"
+#include "sim/sim_chaos.h"
 #include "sim/sim_clocks.h"
+#include "wire/shard/shard_state.h"
+
+/* What runs with shards (sim_shards.h) have exercised. */
+enum sim_shard_count {
+    SIM_MOVES, /* one count for each enum move_outcome */
+    SIM_THAWED = SIM_MOVES + MOVE_OUTCOMES,
+    SIM_JOINED,
+    SIM_REMOVED,
+    SIM_REDIRECTS,
+    SIM_TOKENS,
+    SIM_POPS,
+    SIM_NUMBERED,
+    SIM_FAULTLESS_RUNS,
+    SIM_SHARD_COUNTS,
+};
 
 struct sim_totals {
     uint64_t runs;
@@ -22,6 +38,7 @@ struct sim_totals {
     uint64_t typed;   /* commands of all types answered */
     uint64_t entered; /* transactions in ledgers, acknowledged */
     uint64_t configurations_max;
+    uint64_t shards[SIM_SHARD_COUNTS];
     struct lab_faults faults;
     struct lab_faults squares; /* of each run's counts, summed: for lab_floor.h */
 };
@@ -30,5 +47,18 @@ struct sim_totals {
  * on stderr. The history is appended to history as text, unless that is NULL. */
 uint64_t sim_run(uint64_t seed, enum sim_clocks clocks, struct sim_totals *totals,
                  struct buf *history);
+
+/* ---- Shared with sim_shards.c ---- */
+
+void sim_run_draw_snapshots(struct prng *prng, struct lab_options *options);
+
+/* Fails the run unless its history is linearizable. */
+void sim_run_judge(struct sim_record *record, struct sim_totals *totals);
+
+/* Adds the figures of one lab. */
+void sim_run_count(struct sim_totals *totals, const struct sim_chaos *chaos);
+
+/* Frees the history, appends its text to out unless that is NULL, and mixes it into the trace. */
+uint64_t sim_run_end_history(struct history *history, uint64_t trace, struct buf *out);
 
 #endif

@@ -48,6 +48,7 @@ static bool is_refusal_of_values(struct slice reply)
         "-WRONGPASS ", /* there is no such user, now */
         "-LOADING this node has not loaded the cluster's users yet", /* AUTH; docs/users.md */
         "-NOPERM ",
+        "-ERR SWAPDB is not allowed in cluster mode",
     };
     for (size_t i = 0; i < sizeof(begins) / sizeof(begins[0]); i++) {
         if (sim_line_begins(reply, begins[i])) {
@@ -102,8 +103,9 @@ static void send_transaction(struct sim_typed *typed)
 {
     uint64_t count = 1 + below(typed, TRANSACTION_MAX);
     if (below(typed, 3) == 0) {
-        sim_line_say(&typed->line, NO_ECHO, "WATCH %c0 %c0", "hlsztq"[below(typed, 6)],
-                     "hlsztq"[below(typed, 6)]);
+        const char *tag = typed->draw->tag == NULL ? "" : typed->draw->tag;
+        sim_line_say(&typed->line, NO_ECHO, "WATCH %c0%s %c0%s", "hlsztq"[below(typed, 6)], tag,
+                     "hlsztq"[below(typed, 6)], tag);
     }
     sim_line_say(&typed->line, NO_ECHO, "MULTI");
     for (uint64_t i = 0; i < count; i++) {

@@ -48,11 +48,11 @@ allowed() {
 # Nothing is printed for a layer whose subdirectories are groups without an order.
 order() {
     case $1 in
-    kv) echo '. stream types keyspace' ;;
+    kv) echo '. pack stream types keyspace' ;;
     storage) echo 'file sqlite log state transfer offline' ;;
     net) echo '. resp|http|peer' ;;
     server) echo 'config .' ;;
-    cli) echo '. cluster data import doctor top' ;;
+    cli) echo '. cluster shard data import doctor top' ;;
     esac
 }
 

@@ -148,6 +148,10 @@ EQUIVALENTS = {
     "QUORUM ADD node-1 nowhere": ["-sync -psync", "-acl", "-cluster", "-cluster|meet"],
     "QUORUM ADDRESSES nobody RAFT nowhere": ["-sync -psync", "-acl", "-cluster|meet"],
     "QUORUM DEMOTE nobody": ["-cluster|forget"],
+    "QUORUM CANCEL-MOVE 1": ["-cluster|setslot"],
+    "QUORUM MOVE-SLOTS 1 1": ["-cluster|setslot"],
+    "QUORUM REBALANCE-LOCK nobody 0": ["-cluster|setslot"],
+    "QUORUM REMOVE-SHARD 1": ["-cluster|forget"],
     "QUORUM PROMOTE nobody": ["-cluster|meet"],
     "QUORUM REMOVE nobody": ["-cluster|forget"],
     "QUORUM TRANSFER nobody": ["-failover", "-cluster|failover"],
@@ -169,14 +173,15 @@ client|caching,getname,getredir,help,id,index,info,kill,list,no-evict,no-touch,p
 client|setinfo,setname,tracking,trackinginfo,unblock,unpause
 cluster|addslots,addslotsrange,bumpepoch,count-failure-reports,countkeysinslot,delslots
 cluster|delslotsrange,failover,flushslots,forget,help,info,keyslot,links,meet,myid,myshardid,nodes
-cluster|replicas,replicate,reset,saveconfig,set-config-epoch,setslot,shards,slaves,slots
+cluster|replicas,replicate,reset,saveconfig,set-config-epoch,setslot,shards,slaves,slot-stats,slots
 command command|count,docs,getkeys,getkeysandflags,help,info,list
 config|get,help,resetstat,rewrite,set
 function|delete,dump,flush,help,kill,list,load,restore,stats
 latency|doctor,graph,help,histogram,history,latest,reset
 memory|doctor,help,malloc-stats,purge,stats module|help,list,load,loadex,unload
 pubsub|channels,help,numpat,numsub,shardchannels,shardnumsub
-quorum|changes,help,members script|debug,exists,flush,help,kill,load slowlog|get,help,len,reset
+quorum|changes,help,members,shards script|debug,exists,flush,help,kill,load
+slowlog|get,help,len,reset
 object|help xgroup|help xinfo|help
 asking auth bgrewriteaof bgsave dbsize discard echo exec hello info lastsave lolwut multi pfselftest
 ping punsubscribe quit readonly readwrite replconf reset role save select sunsubscribe time
@@ -194,7 +199,9 @@ ROUTES = [
     ("/status", None, ["-info"]),
     ("/metrics", None, ["-info"]),
     ("/history", None, ["-info"]),
+    ("/memory", None, ["-scan", "-memory|usage"]),
     ("/cluster/members", None, ["-quorum|members"]),
+    ("/cluster/shards", None, ["-quorum|shards"]),
     ("/cluster/add", {"nodeId": "node-1", "raftAddr": "127.0.0.1:1"}, ["-sync -psync", "-cluster"]),
     ("/cluster/remove", {"nodeId": "nobody"}, ["-quorum|remove", "-cluster|forget"]),
     ("/cluster/demote", {"nodeId": "nobody"}, ["-quorum|demote", "-cluster|forget"]),

@@ -80,7 +80,8 @@ build() { make --no-print-directory -C "$clone" build/release/libbase.a; }
 compiles() { # expected files, in one line
     prints "$1" eval "build | sed -n 's/^  cc *//p' | xargs"
 }
-knows() { strings "$clone/build/release/libbase.a" | grep -qx "$1"; }
+# Not a pipeline: grep stops at its first match, and pipefail would count the writer's SIGPIPE.
+knows() { grep -qx "$1" < <(strings "$clone/build/release/libbase.a"); }
 check 'the sources build' build
 check 'and know their commit' knows "$(git_there rev-parse --short HEAD)"
 check 'nothing is compiled again for the same one' compiles ''

@@ -65,10 +65,25 @@ static redisReply *ask(const struct ctl_target *target, struct request *request)
     return reply;
 }
 
+/* Each shard has its own members, and their names may repeat among shards. */
+static void name_shard(const struct ctl_target *target)
+{
+    char error[CTL_ERROR_BYTES];
+    struct ctl_shards shards;
+    if (ctl_shards_read(target, &shards, error) && ctl_shards_are_several(&shards)) {
+        (void)fprintf(stderr,
+                      "quorumctl: this concerns shard %u; for another shard, connect to one of its "
+                      "nodes (see quorumctl shards)\n",
+                      shards.own);
+    }
+    ctl_shards_release(&shards);
+}
+
 /* Sends a change; says what it came to. */
 static enum ctl_exit change(const struct ctl_options *options, struct request *request,
                             const char *done)
 {
+    name_shard(&options->target);
     redisReply *reply = ask(&options->target, request);
     if (reply == NULL) {
         return CTL_NO;
@@ -139,6 +154,7 @@ static enum ctl_exit run_members(const struct ctl_options *options)
     if (reply == NULL) {
         return CTL_NO;
     }
+    name_shard(&options->target);
     struct buf out = {0};
     struct ctl_table *table = ctl_table_create(columns, FIELDS_COUNT);
     for (size_t i = 0; reply->type == REDIS_REPLY_ARRAY && i < reply->elements; i++) {

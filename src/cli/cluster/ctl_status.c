@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "cli/cluster/ctl_quarantine.h"
+#include "cli/cluster/ctl_shard_list.h"
 #include "cli/cluster/ctl_survey.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_table.h"
@@ -191,7 +192,7 @@ static json_t *json_node(const struct ctl_survey *survey, const struct ctl_node 
     return out;
 }
 
-static void print_json(const struct ctl_survey *survey)
+static json_t *json_survey(const struct ctl_survey *survey)
 {
     json_t *nodes = json_array();
     for (int i = 0; i < survey->nodes_count; i++) {
@@ -200,13 +201,67 @@ static void print_json(const struct ctl_survey *survey)
     const char *leader = survey->leader < 0 ? NULL : survey->nodes[survey->leader].member.id;
     const char *waits_for;
     uint64_t level = ctl_survey_level(survey, &waits_for);
-    json_t *all = json_pack("{s:b, s:s, s:s?, s:i, s:i, s:o, s:o, s:s}", "well", can_serve(survey),
-                            "cluster_id", survey->cluster_id, "leader", leader, "voters",
-                            survey->voters, "voters_following", survey->followers_of_it, "nodes",
-                            nodes, "level", json_number(level), "level_waits_for", waits_for);
-    (void)json_dumpf(all, stdout, JSON_INDENT(2));
-    (void)putchar('\n');
+    return json_pack("{s:b, s:s, s:s?, s:i, s:i, s:o, s:o, s:s}", "well", can_serve(survey),
+                     "cluster_id", survey->cluster_id, "leader", leader, "voters", survey->voters,
+                     "voters_following", survey->followers_of_it, "nodes", nodes, "level",
+                     json_number(level), "level_waits_for", waits_for);
+}
+
+/* Prints a shard's table, or appends its object to list if that is not NULL. own: the survey of the
+ * asked node's shard. Returns whether the shard can serve. */
+static bool report_shard(const struct ctl_shards *shards, const struct ctl_shard *shard,
+                         const struct ctl_survey *own, json_t *list)
+{
+    char error[CTL_ERROR_BYTES];
+    struct ctl_survey *taken = mem_alloc_zeroed(1, sizeof(*taken));
+    const struct ctl_survey *survey = shard->number == shards->own ? own : taken;
+    bool is_answered = survey == own || ctl_survey_take_shard(shards, shard, taken, error);
+    if (list != NULL) {
+        json_t *object =
+            is_answered ? json_survey(survey) : json_pack("{s:b, s:s}", "well", 0, "error", error);
+        ctl_shard_list_json_name(shard, object);
+        (void)json_array_append_new(list, object);
+    } else {
+        struct buf title = {0};
+        buf_append_format(&title, "%s", shard == shards->shards ? "" : "\n");
+        ctl_shard_list_name(shard, &title);
+        buf_append_byte(&title, '\n');
+        ctl_text_flush(&title);
+        buf_deinit(&title);
+        is_answered ? print_table(survey) : (void)puts(error);
+    }
+    bool is_well = is_answered && can_serve(survey);
+    ctl_survey_release(taken);
+    mem_free(taken);
+    return is_well;
+}
+
+/* survey: of the shard of the node at asked. Returns whether all shards can serve. */
+static bool report(const struct ctl_target *asked, const struct ctl_survey *survey, bool as_json)
+{
+    char error[CTL_ERROR_BYTES];
+    struct ctl_shards shards;
+    json_t *all = as_json ? json_survey(survey) : NULL;
+    bool is_well = can_serve(survey);
+    if (ctl_shards_read(asked, &shards, error) && ctl_shards_are_several(&shards)) {
+        json_t *list = as_json ? json_array() : NULL;
+        for (uint32_t i = 0; i < shards.count; i++) {
+            is_well = report_shard(&shards, &shards.shards[i], survey, list) && is_well;
+        }
+        if (as_json) {
+            (void)json_object_update_new(all, json_pack("{s:b, s:i, s:o}", "well", is_well, "shard",
+                                                        (int)shards.own, "shards", list));
+        }
+    } else if (!as_json) {
+        print_table(survey);
+    }
+    if (as_json) {
+        (void)json_dumpf(all, stdout, JSON_INDENT(2));
+        (void)putchar('\n');
+    }
     json_decref(all);
+    ctl_shards_release(&shards);
+    return is_well;
 }
 
 static enum ctl_exit run(const struct ctl_options *options)
@@ -220,11 +275,9 @@ static enum ctl_exit run(const struct ctl_options *options)
         }
     }
     struct ctl_survey *survey = mem_alloc(sizeof(*survey));
-    bool is_answered = ctl_survey_take(targets, count == 0 ? 1 : count, survey);
-    if (is_answered) {
-        ctl_options_has(options, CTL_OPTION_JSON) ? print_json(survey) : print_table(survey);
-    }
-    bool is_well = is_answered && can_serve(survey);
+    int answered = ctl_survey_take(targets, count == 0 ? 1 : count, survey);
+    bool is_well = answered >= 0 &&
+                   report(&targets[answered], survey, ctl_options_has(options, CTL_OPTION_JSON));
     ctl_survey_release(survey);
     mem_free(survey);
     return is_well ? CTL_OK : CTL_NO;
@@ -257,6 +310,9 @@ const struct ctl_command ctl_command_status = {
             "After the table, status lists options that should be the same on all nodes but\n"
             "differ. It also shows the cluster's feature level, which rises once every member\n"
             "runs a version that supports a higher one. See docs/monitoring.md.\n\n"
+            "A sharded cluster has one table for each shard, and the exit status is that of\n"
+            "the worst. In JSON, the array shards has an object for each. The other fields,\n"
+            "except well, describe the shard of the node that was asked.\n\n"
             "  --json  print the status as JSON\n",
     .exits = "0 there is a leader, and a majority of the voters responds and\n"
              "follows it; 1 there is no such leader, no voter has usable data, or no node\n"

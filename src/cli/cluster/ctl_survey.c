@@ -146,6 +146,13 @@ bool ctl_survey_has_placement(const struct ctl_survey *survey)
     return false;
 }
 
+bool ctl_survey_is_cluster_enabled(const struct ctl_node *node)
+{
+    char mode[16];
+    (void)ctl_info_value(node->info, "redis_mode", mode, sizeof(mode));
+    return strcmp(mode, "cluster") == 0;
+}
+
 uint64_t ctl_survey_lag(const struct ctl_survey *survey, const struct ctl_node *node)
 {
     uint64_t committed = 0;
@@ -373,14 +380,33 @@ int ctl_survey_take_quietly(const struct ctl_target *targets, int targets_count,
     return at;
 }
 
-bool ctl_survey_take(const struct ctl_target *targets, int targets_count, struct ctl_survey *out)
+int ctl_survey_take(const struct ctl_target *targets, int targets_count, struct ctl_survey *out)
 {
     char errors[CTL_SURVEY_TARGETS_MAX][CTL_ERROR_BYTES];
     int answered = ctl_survey_take_quietly(targets, targets_count, out, errors);
     for (int i = 0; i < (answered < 0 ? targets_count : answered); i++) {
         (void)ctl_complain(&targets[i], errors[i]);
     }
-    return answered >= 0;
+    return answered;
+}
+
+bool ctl_survey_take_shard(const struct ctl_shards *shards, const struct ctl_shard *shard,
+                           struct ctl_survey *out, char *error)
+{
+    struct ctl_target at;
+    char cause[1][CTL_ERROR_BYTES];
+    *out = (struct ctl_survey){.leader = -1};
+    redisContext *context = ctl_shards_connect(shards, shard, &at, error);
+    if (context == NULL) {
+        return false;
+    }
+    redisFree(context);
+    if (ctl_survey_take_quietly(&at, 1, out, cause) < 0) {
+        (void)snprintf(error, CTL_ERROR_BYTES, "shard %u does not answer INFO (%.200s)",
+                       shard->number, cause[0]);
+        return false;
+    }
+    return true;
 }
 
 bool ctl_survey_find_leader(const struct ctl_target *asked, struct ctl_target *out)

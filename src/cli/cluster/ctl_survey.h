@@ -15,6 +15,7 @@
 
 #include "cli/ctl.h"
 #include "cli/ctl_info.h"
+#include "cli/ctl_shards.h"
 
 /* What is not known of a node. */
 #define CTL_UNKNOWN UINT64_MAX
@@ -77,6 +78,9 @@ bool ctl_survey_is_well(const struct ctl_survey *survey);
 /* Whether any node has a zone, or a priority other than the default. */
 bool ctl_survey_has_placement(const struct ctl_survey *survey);
 
+/* Whether a node that has answered has cluster-enabled yes. */
+bool ctl_survey_is_cluster_enabled(const struct ctl_node *node);
+
 /* Entries known to be committed that the node has not applied; CTL_UNKNOWN when it is not. */
 uint64_t ctl_survey_lag(const struct ctl_survey *survey, const struct ctl_node *node);
 
@@ -86,14 +90,18 @@ uint64_t ctl_survey_level(const struct ctl_survey *survey, const char **waits_fo
 
 enum { CTL_SURVEY_TARGETS_MAX = LIMIT_MEMBERS + 2 };
 
-/* Asks the first of the targets that answers who the members are, and then each. False, with the
- * causes on standard error, when none answers. */
-bool ctl_survey_take(const struct ctl_target *targets, int targets_count, struct ctl_survey *out);
+/* Asks the first of the targets that answers who the members are, and then each. Returns which
+ * target answered, or -1, and prints the causes of those before it on standard error. */
+int ctl_survey_take(const struct ctl_target *targets, int targets_count, struct ctl_survey *out);
 
 /* The same, and keeps the causes to itself: errors has one for each target that was asked in vain.
  * Returns which of them answered; -1: none. */
 int ctl_survey_take_quietly(const struct ctl_target *targets, int targets_count,
                             struct ctl_survey *out, char (*errors)[CTL_ERROR_BYTES]);
+
+/* Surveys one shard. False, with the cause in error (CTL_ERROR_BYTES): no node of it answers. */
+bool ctl_survey_take_shard(const struct ctl_shards *shards, const struct ctl_shard *shard,
+                           struct ctl_survey *out, char *error);
 
 /* Finds where the leader responds, by asking the node at asked. Returns false if that node leads
  * itself or knows no leader, or if either node does not respond. */

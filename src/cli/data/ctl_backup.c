@@ -90,6 +90,8 @@ const struct ctl_command ctl_command_backup = {
     .help = "Copies the data of a running cluster from any node, while the cluster keeps\n"
             "serving. The backup is consistent as of one log index, which is printed. It\n"
             "contains everything that the node had applied when the backup was requested.\n\n"
+            "In a sharded cluster, FILE gets the data of all shards as of one instant. It is\n"
+            "read from their leaders, which hold back writes for a moment.\n\n"
             "The data is written to FILE.part, which is renamed to FILE once it is complete,\n"
             "flushed to disk and verified row by row. FILE contains all data, so only its\n"
             "owner can read it.\n\n"

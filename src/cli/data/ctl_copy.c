@@ -1,7 +1,7 @@
 /* ctl_copy.c -- see ctl_copy.h.
  *
  * The node makes a consistent copy of its state (QUORUM BACKUP BEGIN), which is read piece by piece
- * (READ) and given up (END).
+ * (READ) and given up (END). The leaders of several shards first agree on a cut (ctl_cut.h).
  */
 #include "cli/data/ctl_copy.h"
 
@@ -13,10 +13,14 @@
 #include <unistd.h>
 
 #include "base/hash.h"
+#include "base/mem.h"
+#include "cli/ctl_clock.h"
 #include "cli/ctl_reply.h"
 #include "cli/ctl_text.h"
+#include "cli/data/ctl_cut.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_input.h"
+#include "cli/data/ctl_parts.h"
 #include "storage/file/data_dir.h"
 #include "storage/state/state_db.h"
 
@@ -26,10 +30,22 @@ enum {
     ANSWER_SECONDS = 30,
     BUSY_PAUSE_MS = 200,
     BUSY_TRIES_MAX = BEGIN_SECONDS * 1000 / BUSY_PAUSE_MS,
+    REMIND_MS = 5000,
     FILE_MODE = 0600, /* it holds what the data directory holds, which is closed to others */
 };
 
 typedef unsigned long long u64;
+
+struct ctl_copy_shards {
+    struct ctl_cut cut;
+    struct ctl_copy copies[LIMIT_SHARDS];
+    struct buf header;
+};
+
+static bool begins(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
 
 static enum ctl_exit failed(const char *what, const char *path)
 {
@@ -41,26 +57,23 @@ static enum ctl_exit failed(const char *what, const char *path)
 
 /* A linearizable read: when it is answered, the node has applied every write that was acknowledged
  * before. Without a quorum it fails, and a copy of what the node has is wanted all the more. */
-static void catch_up(struct ctl_copy *copy)
+static bool catch_up(struct ctl_copy *copy, char error[CTL_ERROR_BYTES])
 {
     static const char *words[] = {"GET", "quorumctl:backup"};
-    char error[CTL_ERROR_BYTES];
     redisReply *reply = ctl_call(copy->context, ANSWER_SECONDS, 2, words, error);
-    if (reply == NULL) {
-        (void)fprintf(stderr, "quorumctl: the backup may lack the newest writes: %s\n", error);
-    }
+    bool is_current = reply != NULL;
     freeReplyObject(reply);
+    return is_current;
 }
 
 /* A node serves one backup at a time, and needs a moment to see that a client was killed. */
 static redisReply *ask_to_begin(const struct ctl_copy *copy, char error[CTL_ERROR_BYTES])
 {
     static const char *words[] = {"QUORUM", "BACKUP", "BEGIN"};
-    static const char busy[] = "ERR another client is taking a backup";
     static const struct timespec pause = {.tv_nsec = BUSY_PAUSE_MS * 1000000L};
     redisReply *reply = ctl_call(copy->context, BEGIN_SECONDS, 3, words, error);
-    for (int i = 0; i < BUSY_TRIES_MAX && copy->is_patient && reply == NULL &&
-                    strncmp(error, busy, sizeof(busy) - 1) == 0;
+    for (int i = 0;
+         i < BUSY_TRIES_MAX && copy->is_patient && reply == NULL && begins(error, CTL_BACKUP_BUSY);
          i++) {
         (void)nanosleep(&pause, NULL);
         reply = ctl_call(copy->context, BEGIN_SECONDS, 3, words, error);
@@ -68,10 +81,9 @@ static redisReply *ask_to_begin(const struct ctl_copy *copy, char error[CTL_ERRO
     return reply;
 }
 
-static enum ctl_exit begin(struct ctl_copy *copy)
+/* Takes the reply to BEGIN, or NULL and its error. */
+static enum ctl_exit take_begun(struct ctl_copy *copy, redisReply *reply, const char *error)
 {
-    char error[CTL_ERROR_BYTES];
-    redisReply *reply = ask_to_begin(copy, error);
     if (reply == NULL) {
         return ctl_complain(copy->target, error);
     }
@@ -109,6 +121,37 @@ static redisReply *read_piece(struct ctl_copy *copy, uint64_t offset)
     return reply;
 }
 
+static enum ctl_exit begin_shards(struct ctl_copy *copy)
+{
+    struct ctl_copy_shards *shards = mem_alloc_zeroed(1, sizeof(*shards));
+    enum ctl_exit answer = ctl_cut_take(copy->target, copy->is_patient, &shards->cut);
+    struct backup_set set = {.count = shards->cut.count};
+    for (uint32_t i = 0; i < set.count; i++) {
+        struct ctl_cut_shard *shard = &shards->cut.shards[i];
+        struct ctl_copy *part = &shards->copies[i];
+        char error[CTL_ERROR_BYTES];
+        *part = (struct ctl_copy){.context = shard->context, .target = &shard->leader};
+        if (answer == CTL_OK) {
+            answer = take_begun(part, ask_to_begin(part, error), error);
+        }
+        if (answer == CTL_OK && part->index != shard->index) {
+            answer =
+                ctl_complain(part->target, "the node gave up its part of the backup; try again");
+        }
+        set.parts[i] = (struct backup_part){shard->number, part->index, part->bytes, part->hash};
+        copy->index += part->index;
+    }
+    backup_set_encode_header(&set, &shards->header);
+    copy->bytes = set.bytes;
+    copy->hash = set.hash;
+    copy->shards_count = set.count;
+    copy->shards = shards;
+    if (answer != CTL_OK) {
+        ctl_copy_end(copy);
+    }
+    return answer;
+}
+
 enum ctl_exit ctl_copy_begin(struct ctl_copy *copy, const struct ctl_target *target)
 {
     char error[CTL_ERROR_BYTES];
@@ -117,17 +160,23 @@ enum ctl_exit ctl_copy_begin(struct ctl_copy *copy, const struct ctl_target *tar
     if (copy->context == NULL) {
         return ctl_complain(target, error);
     }
-    catch_up(copy);
-    enum ctl_exit answer = begin(copy);
+    char lag[CTL_ERROR_BYTES];
+    bool is_current = catch_up(copy, lag);
+    redisReply *reply = ask_to_begin(copy, error);
+    bool is_shard = reply == NULL && begins(error, "ERR this node has only one shard's data");
+    if (!is_current && !is_shard) { /* the leaders of shards confirm their holds instead */
+        (void)fprintf(stderr, "quorumctl: the backup may lack the newest writes: %s\n", lag);
+    }
+    enum ctl_exit answer = is_shard ? CTL_NO : take_begun(copy, reply, error);
     if (answer != CTL_OK) {
         redisFree(copy->context);
         copy->context = NULL;
     }
-    return answer;
+    return is_shard ? begin_shards(copy) : answer;
 }
 
 /* The node gives its copy up by itself when the connection ends, so a failure matters to nobody. */
-void ctl_copy_end(struct ctl_copy *copy)
+static void end_node(struct ctl_copy *copy)
 {
     static const char *words[] = {"QUORUM", "BACKUP", "END"};
     char error[CTL_ERROR_BYTES];
@@ -138,7 +187,46 @@ void ctl_copy_end(struct ctl_copy *copy)
     }
 }
 
+void ctl_copy_end(struct ctl_copy *copy)
+{
+    end_node(copy);
+    if (copy->shards != NULL) {
+        for (uint32_t i = 0; i < copy->shards_count; i++) {
+            end_node(&copy->shards->copies[i]);
+        }
+        buf_deinit(&copy->shards->header);
+        mem_free(copy->shards);
+        copy->shards = NULL;
+    }
+}
+
 /* ---- The bytes ---- */
+
+struct writing {
+    struct ctl_copy *whole;
+    int descriptor;
+    const char *name;
+    uint64_t done;
+    double reminded_ms;
+};
+
+/* A node closes idle connections and ends idle backups. A failure shows when its turn comes. */
+static void remind_shards(struct writing *writing)
+{
+    static const char *words[] = {"QUORUM", "BACKUP", "READ", "0", "0"};
+    const struct ctl_copy *whole = writing->whole;
+    if (whole->shards == NULL || ctl_clock_ms(CLOCK_MONOTONIC) < writing->reminded_ms + REMIND_MS) {
+        return;
+    }
+    for (uint32_t i = 0; i < whole->shards_count; i++) {
+        char error[CTL_ERROR_BYTES];
+        redisContext *context = whole->shards->copies[i].context;
+        if (context != NULL) {
+            freeReplyObject(ctl_call(context, ANSWER_SECONDS, 5, words, error));
+        }
+    }
+    writing->reminded_ms = ctl_clock_ms(CLOCK_MONOTONIC);
+}
 
 static void show_progress(const struct ctl_copy *copy, uint64_t done)
 {
@@ -169,7 +257,7 @@ static enum ctl_exit compare(const struct ctl_copy *copy, uint64_t bytes, uint64
     return CTL_NO;
 }
 
-enum ctl_exit ctl_copy_write(struct ctl_copy *copy, int descriptor, const char *name)
+static enum ctl_exit write_node(struct ctl_copy *copy, struct writing *writing)
 {
     struct hash_stream *came = hash_stream_create(0);
     enum ctl_exit answer = CTL_OK;
@@ -180,19 +268,47 @@ enum ctl_exit ctl_copy_write(struct ctl_copy *copy, int descriptor, const char *
             answer = CTL_NO;
             break;
         }
-        if (!ctl_write_all(descriptor, piece->str, (size_t)piece->len)) {
-            answer = failed("write", name);
+        if (!ctl_write_all(writing->descriptor, piece->str, (size_t)piece->len)) {
+            answer = failed("write", writing->name);
         }
         hash_stream_add(came, slice_of((const uint8_t *)piece->str, (size_t)piece->len));
         done += (uint64_t)piece->len;
+        writing->done += (uint64_t)piece->len;
         freeReplyObject(piece);
-        show_progress(copy, done);
+        show_progress(writing->whole, writing->done);
+        remind_shards(writing);
     }
     uint64_t hash = hash_stream_finish(came);
     return answer == CTL_OK ? compare(copy, done, hash) : answer;
 }
 
+enum ctl_exit ctl_copy_write(struct ctl_copy *copy, int descriptor, const char *name)
+{
+    struct writing writing = {copy, descriptor, name, 0, ctl_clock_ms(CLOCK_MONOTONIC)};
+    if (copy->shards == NULL) {
+        return write_node(copy, &writing);
+    }
+    struct slice header = buf_slice(&copy->shards->header);
+    enum ctl_exit answer = ctl_write_all(descriptor, (const char *)header.bytes, header.size)
+                               ? CTL_OK
+                               : failed("write", name);
+    writing.done = header.size;
+    for (uint32_t i = 0; i < copy->shards_count && answer == CTL_OK; i++) {
+        answer = write_node(&copy->shards->copies[i], &writing);
+        end_node(&copy->shards->copies[i]);
+    }
+    return answer;
+}
+
 /* ---- The file ---- */
+
+static enum ctl_exit check_set(const char *path)
+{
+    struct ctl_parts *parts = NULL;
+    enum result result = ctl_parts_open(path, &parts);
+    ctl_parts_close(parts);
+    return ctl_data_exit(result);
+}
 
 static enum ctl_exit check_file(const struct ctl_copy *copy, const char *path)
 {
@@ -220,7 +336,8 @@ static enum ctl_exit check_file(const struct ctl_copy *copy, const char *path)
 static enum ctl_exit write_file(struct ctl_copy *copy, const struct ctl_target *target,
                                 int descriptor, const char *path)
 {
-    enum ctl_exit answer = copy->context == NULL ? ctl_copy_begin(copy, target) : CTL_OK;
+    bool is_begun = copy->context != NULL || copy->shards != NULL;
+    enum ctl_exit answer = is_begun ? CTL_OK : ctl_copy_begin(copy, target);
     if (answer == CTL_OK) {
         answer = ctl_copy_write(copy, descriptor, path);
     }
@@ -241,7 +358,7 @@ enum ctl_exit ctl_copy_save(struct ctl_copy *copy, const struct ctl_target *targ
     enum ctl_exit answer = write_file(copy, target, descriptor, path);
     (void)close(descriptor);
     if (answer == CTL_OK) {
-        answer = check_file(copy, path);
+        answer = copy->shards_count > 0 ? check_set(path) : check_file(copy, path);
     }
     if (answer != CTL_OK) {
         (void)unlink(path);
@@ -261,6 +378,11 @@ enum ctl_exit ctl_copy_put_in_place(const char *from, const char *to)
 
 void ctl_copy_print(const struct ctl_copy *copy, FILE *to, const char *name, const char *more)
 {
+    if (copy->shards_count > 0) {
+        (void)fprintf(to, "%s: %u shards at one instant, %llu bytes, hash %016llx%s\n", name,
+                      copy->shards_count, (u64)copy->bytes, (u64)copy->hash, more);
+        return;
+    }
     (void)fprintf(to, "%s: index %llu, term %llu, %llu bytes, hash %016llx%s\n", name,
                   (u64)copy->index, (u64)copy->term, (u64)copy->bytes, (u64)copy->hash, more);
 }

@@ -1,4 +1,4 @@
-/* ctl_copy.h -- the state of a running node, as it hands it out for a backup. */
+/* ctl_copy.h -- the state of a running node, or of all shards, as handed out for a backup. */
 #ifndef QUORUM_CLI_DATA_CTL_COPY_H
 #define QUORUM_CLI_DATA_CTL_COPY_H
 
@@ -16,12 +16,17 @@ struct ctl_copy {
     uint64_t term;
     uint64_t bytes;
     uint64_t hash;
+    /* Of a sharded cluster, whose file is a storage/offline/backup_set.h. The index is then the sum
+     * of the shards' indexes, and there is no context and no term. */
+    uint32_t shards_count;
+    struct ctl_copy_shards *shards; /* NULL: not begun */
 };
 
 /* All functions say on standard error why they fail. */
 
-/* Has the node make a copy, which it keeps until ctl_copy_end. Of copy only is_patient is read.
- * After a failure there is nothing to end. */
+/* Has the node make a copy, which it keeps until ctl_copy_end. If the node has only one shard's
+ * data, the leaders of all shards make one. Of copy only is_patient is read. After a failure there
+ * is nothing to end. */
 enum ctl_exit ctl_copy_begin(struct ctl_copy *copy, const struct ctl_target *target);
 
 /* Writes all of it, and compares what came with the hash that the node states. name: of what the

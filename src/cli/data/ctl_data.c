@@ -184,14 +184,15 @@ static void put_port(struct buf *out, const char *option, const char *address)
     }
 }
 
-void ctl_data_put_start(struct buf *out, const char *directory, const struct raft_member *member)
+void ctl_data_put_start(struct buf *out, const char *directory, const struct raft_member *member,
+                        const char *more)
 {
     buf_append_format(out, "    quorum --id %s --data ", member->name);
     ctl_text_shell(out, directory);
     put_port(out, "port", member->raft_address);
     put_port(out, "http", member->http_address);
     put_port(out, "redis", member->redis_address);
-    buf_append_format(out, " --peers ''\n");
+    buf_append_format(out, " --peers ''%s\n", more);
 }
 
 void ctl_data_put_join(struct buf *out, const struct raft_member *member)

@@ -48,8 +48,10 @@ const struct raft_configuration *ctl_data_configuration(const struct ctl_data *d
 /* Draws random bytes; false, said on standard error, when the system has none. */
 bool ctl_data_draw(void *out, size_t size);
 
-/* Appends the command that starts the node of that directory at its recorded addresses. */
-void ctl_data_put_start(struct buf *out, const char *directory, const struct raft_member *member);
+/* Appends the command that starts the node of that directory at its recorded addresses, with more
+ * options at its end. */
+void ctl_data_put_start(struct buf *out, const char *directory, const struct raft_member *member,
+                        const char *more);
 
 /* Appends how a fresh node joins that one. */
 void ctl_data_put_join(struct buf *out, const struct raft_member *member);

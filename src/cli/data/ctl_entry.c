@@ -3,6 +3,7 @@
 
 #include "cli/ctl_text.h"
 #include "wire/entry_skip.h"
+#include "wire/shard/shard_step.h"
 
 typedef unsigned long long u64;
 
@@ -186,6 +187,19 @@ static enum result read_script(struct bytes_reader *bytes, struct buf *out)
     return result;
 }
 
+static enum result read_shard_step(struct bytes_reader *bytes, struct buf *out)
+{
+    struct shard_step step;
+    enum result result = shard_step_decode(bytes, &step);
+    if (result == RESULT_OK && out != NULL) {
+        buf_append_format(out, ", shard step %s", shard_step_name(step.type));
+        if (step.move != 0) {
+            buf_append_format(out, " of move %llu", (u64)step.move);
+        }
+    }
+    return result;
+}
+
 static enum result read_skip(struct bytes_reader *bytes, struct buf *out)
 {
     struct command_position position;
@@ -218,6 +232,9 @@ static enum result read_command(struct ctl_entry_reader *reader, const struct ra
     }
     if (result == RESULT_OK && header.kind == ENTRY_SKIP) {
         return read_skip(&bytes, out);
+    }
+    if (result == RESULT_OK && header.kind == ENTRY_SHARD) {
+        return read_shard_step(&bytes, out);
     }
     for (uint32_t i = 0; i < header.batches_count && result == RESULT_OK; i++) {
         result = read_batch(reader, &bytes, out);

@@ -138,7 +138,7 @@ static void print_done(const char *directory, const struct offline_recovered *re
                       "Start it with this command, adding its previous options (bind, http, redis, "
                       "requirepass, ...):\n",
                       name, (u64)recovered->index, (u64)recovered->term);
-    ctl_data_put_start(&out, directory, member);
+    ctl_data_put_start(&out, directory, member, "");
     ctl_data_put_join(&out, member);
     ctl_text_flush(&out);
     buf_deinit(&out);
@@ -216,6 +216,9 @@ const struct ctl_command ctl_command_recover = {
             "if the terms are equal, at the higher index. 'quorumctl verify' prints both. A\n"
             "long script that was still running at the end of the log is aborted, unless it\n"
             "has already written. See docs/recovery.md.\n\n"
+            "A recovered shard keeps its number and its slots, and finds the other shards by\n"
+            "itself. If the lost writes include steps of a move, the shards disagree about\n"
+            "those slots, and have to be restored from a backup.\n\n"
             "  -y, --yes    do not ask for confirmation\n"
             "  -f, --force  recover even if the node is already the only voter, or its data\n"
             "               is marked as diverged from the majority's\n",

@@ -1,8 +1,9 @@
-/* ctl_restore.c -- quorumctl restore: a new cluster of one from a backup. */
+/* ctl_restore.c -- quorumctl restore: the first node of a new cluster or shard, from a backup. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "base/node_id.h"
@@ -10,8 +11,12 @@
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_input.h"
+#include "cli/data/ctl_reshard.h"
 #include "cli/data/ctl_until.h"
 #include "storage/offline/backup_file.h"
+
+#define START_HINT                                                                                 \
+    "Start it with this command, adding its other options (bind, requirepass, ...):\n"
 
 typedef unsigned long long u64;
 
@@ -102,27 +107,118 @@ static void print_done(const struct offline_restore *restore, const char *file,
     ctl_text_hex(&out, slice_of(meta->configuration.cluster_id, RAFT_CLUSTER_ID_BYTES));
     buf_append_format(&out, ", new cluster ");
     ctl_text_hex(&out, slice_of(restore->cluster_id, RAFT_CLUSTER_ID_BYTES));
-    buf_append_format(
-        &out,
-        ", with one member: %s.\n\n"
-        "Start it with this command, adding its other options (bind, requirepass, ...):\n",
-        restore->member.name);
-    ctl_data_put_start(&out, restore->directory, &restore->member);
+    buf_append_format(&out, ", with one member: %s.\n\n" START_HINT, restore->member.name);
+    ctl_data_put_start(&out, restore->directory, &restore->member, "");
     ctl_data_put_join(&out, &restore->member);
     ctl_text_flush(&out);
     buf_deinit(&out);
 }
 
-/* The file first: a bad one must not leave half a directory. */
-static enum ctl_exit restore(const struct ctl_options *options, const char *state_path,
-                             const struct ctl_until *until)
+/* ---- From shards, or into shards ---- */
+
+struct reshard {
+    const char *backup;
+    struct reshard_place place;
+    struct ctl_parts *parts; /* NULL: a single state, which is opened when the directory exists */
+};
+
+static enum result write_resharded(void *context, const char *path)
 {
-    uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
+    struct reshard *reshard = context;
+    if (reshard->parts != NULL) {
+        return ctl_reshard_write(reshard->parts, reshard->place, path);
+    }
+    char whole[PATH_MAX + 8]; /* The backup may be a delta. */
+    (void)snprintf(whole, sizeof(whole), "%s.whole", path);
+    enum result result = backup_file_copy(reshard->backup, whole);
+    result = result == RESULT_OK ? ctl_parts_open(whole, &reshard->parts) : result;
+    result = result == RESULT_OK ? ctl_reshard_write(reshard->parts, reshard->place, path) : result;
+    (void)unlink(whole);
+    return result;
+}
+
+static void put_other_shards(const struct offline_restore *restore, struct reshard_place place,
+                             struct buf *out)
+{
+    buf_append_format(
+        out,
+        "\nRestore each of the shards 0 to %u once, from the same backup, with --shard I/%u.\n",
+        place.count - 1, place.count);
+    if (place.shard == SHARD_FIRST) {
+        buf_append_format(out, "Start the other shards with --shard-of %s.\n",
+                          restore->member.raft_address);
+    } else {
+        buf_append_format(out,
+                          "Replace SHARD-0-ADDRESS with the Raft address of a node of shard 0.\n");
+    }
+}
+
+static void print_resharded(const struct offline_restore *restore, const char *file,
+                            const struct reshard *reshard, const struct state_meta *meta)
+{
+    struct reshard_place place = reshard->place;
+    struct buf out = {0};
+    buf_append_format(&out, "Restored %s into %s: data as of ",
+                      strcmp(file, "-") == 0 ? "standard input" : file, restore->directory);
+    ctl_text_time(&out, meta->clock_ms);
+    if (place.count == 1) {
+        buf_append_format(&out, ".\nIt has all data, as an unsharded cluster");
+    } else {
+        struct shard_id cluster = ctl_reshard_cluster(reshard->parts, place.count);
+        struct slot_range slots = reshard_place_slots(place);
+        buf_append_format(&out, ".\nIt has the slots %u-%u, as shard %u of %u of the new cluster ",
+                          slots.first, slots.last, place.shard, place.count);
+        ctl_text_hex(&out, slice_of(cluster.bytes, sizeof(cluster.bytes)));
+    }
+    buf_append_format(&out, ", with one member: %s.\n\n" START_HINT, restore->member.name);
+    ctl_data_put_start(&out, restore->directory, &restore->member,
+                       place.shard == SHARD_FIRST ? "" : " --shard-of SHARD-0-ADDRESS");
+    ctl_data_put_join(&out, &restore->member);
+    if (place.count > 1) {
+        put_other_shards(restore, place, &out);
+    }
+    ctl_text_flush(&out);
+    buf_deinit(&out);
+}
+
+static enum ctl_exit restore_resharded(const struct ctl_options *options, struct reshard *reshard)
+{
     struct offline_restore restore;
     struct state_meta meta = {0};
-    enum result result = backup_file_verify(state_path, &meta, replica_state);
+    enum result result = RESULT_IO;
+    if (prepare(options, reshard->backup, &restore)) {
+        restore.write_state = write_resharded;
+        restore.context = reshard;
+        result = offline_restore(&restore, &meta);
+    }
+    if (result == RESULT_OK) {
+        print_resharded(&restore, options->arguments[0], reshard, &meta);
+    }
+    ctl_parts_close(reshard->parts);
+    return ctl_data_exit(result);
+}
+
+/* ---- The command ---- */
+
+/* The file first: a bad one must not leave half a directory. */
+static enum ctl_exit restore(const struct ctl_options *options, const char *state_path,
+                             struct reshard_place place, const struct ctl_until *until)
+{
+    uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
+    struct reshard reshard = {.backup = state_path, .place = place};
+    struct offline_restore restore;
+    struct state_meta meta = {0};
+    bool is_sharded = backup_set_is_at(state_path);
+    enum result result = is_sharded ? ctl_parts_open(state_path, &reshard.parts)
+                                    : backup_file_verify(state_path, &meta, replica_state);
+    if (result == RESULT_OK && !is_sharded) {
+        result = ctl_parts_check_single(state_path, &is_sharded);
+    }
     if (result != RESULT_OK) {
         return ctl_data_exit(result);
+    }
+    if (is_sharded || place.count > 1) {
+        return restore_resharded(options, &reshard);
     }
     if (!prepare(options, state_path, &restore)) {
         return CTL_FAILED;
@@ -144,7 +240,8 @@ static enum ctl_exit restore_until(const struct ctl_options *options, const char
 {
     struct ctl_until until;
     enum ctl_exit answer = ctl_until_find(options, backup, &until);
-    answer = answer == CTL_OK ? restore(options, until.backup, &until) : answer;
+    answer = answer == CTL_OK ? restore(options, until.backup, (struct reshard_place){0, 1}, &until)
+                              : answer;
     mem_free(until.later_indexes);
     return answer;
 }
@@ -162,11 +259,20 @@ static enum ctl_exit run(const struct ctl_options *options)
                          "--until and --log must be used together: --until is the point to restore "
                          "to, and --log is the data directory whose log reaches it");
     }
+    struct reshard_place place = {0, 1};
+    if (options->new_shard != NULL && !reshard_place_parse(options->new_shard, &place)) {
+        return ctl_usage("restore", "--shard takes I/N, such as 0/3: N is the number of shards, at "
+                                    "most 64, and I is one of 0 to N-1");
+    }
+    if (place.count > 1 && options->until != NULL) {
+        return ctl_usage("restore", "--until cannot be combined with --shard. Restore to one node "
+                                    "first, back that up, and restore the new backup into shards");
+    }
     struct ctl_input input;
     if (!is_free(options->arguments[1]) || !ctl_input_open(&input, options->arguments[0])) {
         return CTL_FAILED;
     }
-    enum ctl_exit answer = options->until == NULL ? restore(options, input.path, NULL)
+    enum ctl_exit answer = options->until == NULL ? restore(options, input.path, place, NULL)
                                                   : restore_until(options, input.path);
     ctl_input_close(&input);
     return answer;
@@ -176,7 +282,7 @@ const struct ctl_command ctl_command_restore = {
     .name = "restore",
     .summary = "create a single-node cluster from a backup, or from a point in time",
     .usage = "FILE|- DIR --id NAME [--raft ADDRESS] [--http ADDRESS] [--redis ADDRESS]\n"
-             "                         [--until TIME|INDEX --log DATA]",
+             "                         [--shard I/N | --until TIME|INDEX --log DATA]",
     .help = "Verifies the backup FILE (made by quorumctl backup) row by row and creates the\n"
             "data directory DIR for a new single-node cluster. The cluster gets a new ID, so\n"
             "nodes of the old cluster cannot join it by accident. FILE is not modified. DIR\n"
@@ -188,11 +294,15 @@ const struct ctl_command ctl_command_restore = {
             "  --raft ADDRESS   host:port at which other nodes reach the new node; default:\n"
             "                   localhost:9001\n"
             "  --http ADDRESS   host:port for HTTP clients; default: localhost:8001\n"
-            "  --redis ADDRESS  host:port for Redis clients; default: localhost:6379\n\n"
+            "  --redis ADDRESS  host:port for Redis clients; default: localhost:6379\n"
+            "  --shard I/N      make shard I (from 0) of a new cluster of N shards\n\n"
+            "Any backup can be restored into any number of shards. Run the command once for\n"
+            "each shard, with the same FILE and N; each gets an even share of the slots.\n"
+            "Without --shard, DIR gets all data, as an unsharded cluster.\n\n"
             "Point-in-time recovery: --until and --log restore the backup and replay a node's\n"
             "log up to a chosen point, such as just before an accident. FILE may then be a\n"
             "directory with a series of backups; the newest backup that is old enough is\n"
-            "used.\n\n"
+            "used. This is not available for sharded clusters.\n\n"
             "  --until TIME   replay the entries up to TIME, according to the times that\n"
             "                 quorumctl log prints. TIME is 2026-12-21T17:00:00Z,\n"
             "                 '2026-12-21 17:00:00' (local time) or @SECONDS (Unix time)\n"
@@ -213,7 +323,8 @@ const struct ctl_command ctl_command_restore = {
              "3 a node is running on DIR or DATA; 4 DIR is not empty, a file cannot be read or\n"
              "written, or the backups and the log do not reach the chosen point.",
     .options = CTL_BIT(CTL_OPTION_ID) | CTL_BIT(CTL_OPTION_RAFT) | CTL_BIT(CTL_OPTION_HTTP) |
-               CTL_BIT(CTL_OPTION_REDIS) | CTL_BIT(CTL_OPTION_UNTIL) | CTL_BIT(CTL_OPTION_LOG),
+               CTL_BIT(CTL_OPTION_REDIS) | CTL_BIT(CTL_OPTION_UNTIL) | CTL_BIT(CTL_OPTION_LOG) |
+               CTL_BIT(CTL_OPTION_NEW_SHARD),
     .arguments_min = 2,
     .arguments_max = 2,
     .run = run,

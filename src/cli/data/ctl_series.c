@@ -41,7 +41,7 @@ static bool is_there(const struct backup_series *series, struct ctl_copy *copy)
     uint64_t bytes;
     uint64_t hash;
     const struct backup_name *newest = newest_of(series);
-    if (newest == NULL || newest->index != copy->index) {
+    if (newest == NULL || newest->index != copy->index || copy->shards_count > 0) {
         return false;
     }
     backup_series_path(series, newest, path);

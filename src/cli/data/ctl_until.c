@@ -8,6 +8,7 @@
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_moment.h"
+#include "cli/data/ctl_parts.h"
 #include "storage/offline/backup_file.h"
 #include "storage/offline/offline_past.h"
 #include "wire/entry_decision.h"
@@ -40,6 +41,14 @@ static enum ctl_exit complain(const char *what, const char *file, const char *re
     return CTL_FAILED;
 }
 
+/* The logs of shards have no common order, and a move cannot be replayed by one shard alone. */
+static enum ctl_exit refuse_shards(const char *what, const char *file)
+{
+    return complain(what, file,
+                    "point-in-time recovery is not available for a sharded cluster, because the "
+                    "shards' logs have no common order. Restore a backup without --until");
+}
+
 /* ---- The backup ---- */
 
 static bool is_old_enough(const struct finding *finding)
@@ -53,8 +62,14 @@ static bool is_old_enough(const struct finding *finding)
 
 static enum ctl_exit read_backup(struct finding *finding)
 {
-    return ctl_data_exit(
-        backup_file_verify(finding->out->backup, &finding->meta, finding->replica_state));
+    const char *path = finding->out->backup;
+    bool is_shard = backup_set_is_at(path);
+    enum result result = RESULT_OK;
+    if (!is_shard) {
+        result = backup_file_verify(path, &finding->meta, finding->replica_state);
+        result = result == RESULT_OK ? ctl_parts_check_single(path, &is_shard) : result;
+    }
+    return is_shard ? refuse_shards("shards are backed up in ", path) : ctl_data_exit(result);
 }
 
 /* Whether it may be, by its name. A backup may be of a later index than its time says: of the same
@@ -156,6 +171,13 @@ static enum result on_entry(const struct offline_past_entry *past, void *context
         moment->is_time ? header.stamp_ms > moment->unix_ms : entry->index > moment->index;
     if (finding->is_over) {
         return RESULT_CLOSED;
+    }
+    if (entry->type == RAFT_ENTRY_COMMAND && header.kind == ENTRY_SHARD) {
+        (void)fprintf(stderr,
+                      "quorumctl: only points before entry %llu can be restored from this log\n",
+                      (u64)entry->index);
+        (void)refuse_shards("the cluster became sharded in the log of ", finding->log);
+        return RESULT_INVALID;
     }
     note_undone(finding, entry);
     finding->seen_index = entry->index;

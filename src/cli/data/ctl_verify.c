@@ -8,6 +8,7 @@
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_input.h"
+#include "cli/data/ctl_parts.h"
 #include "storage/offline/backup_file.h"
 #include "storage/state/state_db.h"
 
@@ -85,12 +86,38 @@ static enum ctl_exit verify_directory(const char *directory)
     return answer;
 }
 
+static enum ctl_exit verify_set(const char *path, const char *name)
+{
+    struct ctl_parts *parts = NULL;
+    enum result result = ctl_parts_open(path, &parts);
+    if (result != RESULT_OK) {
+        return ctl_data_exit(result);
+    }
+    struct buf out = {0};
+    for (uint32_t i = 0; i < parts->count; i++) {
+        buf_append_format(&out, "shard %u, %u slots: ", parts->states[i].number,
+                          slot_set_count(&parts->states[i].owned));
+        put_state(&parts->dbs[i].meta, &out);
+    }
+    buf_append_format(&out, "file of %llu bytes, hash %016llx\n%s is sound\n",
+                      (u64)parts->set.bytes, (u64)parts->set.hash, name);
+    ctl_text_flush(&out);
+    buf_deinit(&out);
+    ctl_parts_close(parts);
+    return CTL_OK;
+}
+
 /* name is what the user calls it. */
 static enum ctl_exit verify_file(const char *path, const char *name)
 {
+    if (backup_set_is_at(path)) {
+        return verify_set(path, name);
+    }
+    bool is_shard = false;
     uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
     struct state_meta meta = {0};
     enum ctl_exit answer = ctl_data_exit(backup_file_verify(path, &meta, replica_state));
+    answer = answer == CTL_OK ? ctl_data_exit(ctl_parts_check_single(path, &is_shard)) : answer;
     if (answer != CTL_OK) {
         return answer;
     }
@@ -136,7 +163,8 @@ const struct ctl_command ctl_command_verify = {
             "  DIR   a data directory: checks the checksum and chain of every row of raft.db,\n"
             "        that its entries can be decoded, every row of state.db and their\n"
             "        combined checksum, and that the two files belong together\n"
-            "  FILE  a backup: checks every row and their combined checksum\n"
+            "  FILE  a backup: checks every row and their combined checksum, and that no\n"
+            "        shard is missing\n"
             "  -     a backup that is read from standard input\n",
     .exits = "0 no damage found; 1 damaged (the message names the row); 2 invalid\n"
              "command line; 3 a node is running on DIR; 4 the data cannot be read, or has an\n"

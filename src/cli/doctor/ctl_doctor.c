@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/mem.h"
+#include "cli/cluster/ctl_shard_verdict.h"
 #include "cli/cluster/ctl_verdict.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
@@ -11,6 +12,7 @@
 #include "cli/doctor/doctor_config.h"
 #include "cli/doctor/doctor_machine.h"
 #include "cli/doctor/doctor_scripts.h"
+#include "cli/doctor/doctor_shards.h"
 
 static void print(const struct ctl_findings *findings)
 {
@@ -42,6 +44,22 @@ static void examine_cluster(const struct ctl_survey *survey, struct ctl_findings
     doctor_ask_nodes(survey, out);
 }
 
+/* survey: of the shard of the node at asked. */
+static void examine_all(const struct ctl_target *asked, const struct ctl_survey *survey,
+                        struct ctl_findings *out)
+{
+    char error[CTL_ERROR_BYTES];
+    struct ctl_shards shards;
+    (void)ctl_shards_read(asked, &shards, error);
+    if (ctl_shards_are_several(&shards)) {
+        doctor_examine_shards(&shards, examine_cluster, out);
+    } else {
+        examine_cluster(survey, out);
+    }
+    ctl_shard_verdict(&shards, out);
+    ctl_shards_release(&shards);
+}
+
 static enum ctl_exit run(const struct ctl_options *options)
 {
     struct ctl_findings findings = {0};
@@ -49,7 +67,7 @@ static enum ctl_exit run(const struct ctl_options *options)
     char error[1][CTL_ERROR_BYTES];
     bool is_answered = ctl_survey_take_quietly(&options->target, 1, survey, error) >= 0;
     if (is_answered) {
-        examine_cluster(survey, &findings);
+        examine_all(&options->target, survey, &findings);
     } else {
         const char *remedy = ctl_remedy(error[0]);
         ctl_findings_add(&findings, CTL_PROBLEM, "%s:%d does not respond: %s", options->target.host,
@@ -89,6 +107,9 @@ const struct ctl_command ctl_command_doctor = {
             "certificates and unprotected ports. If a node runs on this machine, doctor also\n"
             "checks the open file limit and the kernel's memory settings. See\n"
             "docs/monitoring.md.\n\n"
+            "In a sharded cluster, doctor checks every shard. It also looks for shards\n"
+            "without slots, uneven slots or data, moves that stand still, and nodes whose\n"
+            "version or cluster-enabled differs.\n\n"
             "  --data DIR   also measure the flush latency of DIR's disk, using a small\n"
             "               temporary file\n"
             "  --conf FILE  also check the configuration file FILE with quorum --check-config\n"

@@ -18,7 +18,7 @@ static enum ctl_exit look_for_keys(struct import_target *target, bool *has_keys)
     if (reply == NULL) {
         return CTL_NO;
     }
-    *has_keys = strstr(reply->str, "keys=") != NULL;
+    *has_keys = *has_keys || strstr(reply->str, "keys=") != NULL;
     freeReplyObject(reply);
     return CTL_OK;
 }
@@ -29,8 +29,10 @@ static enum ctl_exit look_for_keys(struct import_target *target, bool *has_keys)
 static enum ctl_exit find_room(struct import_target *target, bool may_empty, const char *doubt,
                                bool *must_empty)
 {
-    if (look_for_keys(target, must_empty) != CTL_OK) {
-        return CTL_NO;
+    for (uint32_t i = 0; i < import_target_count(target); i++) {
+        if (look_for_keys(import_target_at(target, i), must_empty) != CTL_OK) {
+            return CTL_NO;
+        }
     }
     *must_empty = *must_empty || (may_empty && target->limits.has_libraries);
     if (*must_empty && doubt != NULL) {
@@ -78,12 +80,11 @@ static enum ctl_exit import_server(const struct ctl_options *options, struct imp
                                    struct import_address *address)
 {
     const char *secret = getenv("QUORUM_SOURCE_PASSWORD");
-    struct ctl_target *node = &live->source.node;
-    (void)snprintf(node->host, sizeof(node->host), "%s", address->host);
-    node->port = address->port;
-    node->password = address->password[0] != '\0' ? address->password : secret;
-    node->user = address->user[0] != '\0' ? address->user : NULL;
-    node->tls = address->speaks_tls ? &options->tls : NULL;
+    struct ctl_target node = {.port = address->port};
+    (void)snprintf(node.host, sizeof(node.host), "%s", address->host);
+    node.password = address->password[0] != '\0' ? address->password : secret;
+    node.user = address->user[0] != '\0' ? address->user : NULL;
+    node.tls = address->speaks_tls ? &options->tls : NULL;
     live->target.has_only = address->has_database;
     live->target.only = address->database;
     enum ctl_exit answer = import_target_open(&live->target);
@@ -92,8 +93,11 @@ static enum ctl_exit import_server(const struct ctl_options *options, struct imp
                            &live->must_empty);
     }
     if (answer == CTL_OK) {
+        answer = import_live_open(live, &node, ctl_options_has(options, CTL_OPTION_SINGLE_NODE));
+    }
+    if (answer == CTL_OK) {
         answer = import_live_run(live, ctl_options_has(options, CTL_OPTION_CUT_OVER));
-        if (live->source.history[0] != '\0') {
+        if (live->feeds[0].source.history[0] != '\0') {
             import_report_print(live->target.report);
         }
     }
@@ -103,10 +107,8 @@ static enum ctl_exit import_server(const struct ctl_options *options, struct imp
 static enum ctl_exit follow_server(const struct ctl_options *options, struct import_report *report)
 {
     struct import_address address;
-    struct import_live live = {.source = {.report = report},
-                               .target = {.node = &options->target, .report = report}};
-    const struct import_other source = {import_source_descriptor, import_source_serve,
-                                        &live.source};
+    struct import_live live = {.target = {.node = &options->target, .report = report}};
+    const struct import_other source = {import_live_descriptor, import_live_serve, &live};
     const char *why = import_address_read(options->arguments[0], &address);
     if (why != NULL) {
         return ctl_usage("import", why);
@@ -116,17 +118,10 @@ static enum ctl_exit follow_server(const struct ctl_options *options, struct imp
         return ctl_usage("import", "--verify takes 'all' or 'sample'");
     }
     live.target.other = &source;
-    if (!import_spool_open(&live.dump) || !import_spool_open(&live.source.changes)) {
-        return CTL_FAILED;
-    }
+    live.target.ignores_memory = ctl_options_has(options, CTL_OPTION_IGNORE_MEMORY);
     enum ctl_exit answer = import_server(options, &live, &address);
-    import_source_close(&live.source);
-    live.target.other = NULL;
+    import_live_close(&live);
     import_target_close(&live.target);
-    import_stream_end(&live.stream);
-    import_spool_close(&live.dump);
-    import_spool_close(&live.source.changes);
-    buf_deinit(&live.pending);
     return answer;
 }
 
@@ -146,11 +141,15 @@ static enum ctl_exit run(const struct ctl_options *options)
     } else if (ctl_options_has(options, CTL_OPTION_CUT_OVER)) {
         return ctl_usage("import",
                          "--cut-over requires a running server as the source (redis://...)");
+    } else if (ctl_options_has(options, CTL_OPTION_SINGLE_NODE)) {
+        return ctl_usage("import",
+                         "--single-node requires a running server as the source (redis://...)");
     } else if (options->verify != NULL) {
         return ctl_usage("import",
                          "--verify requires a running server as the source (redis://...)");
     } else {
         struct import_target target = {.node = &options->target, .report = &report};
+        target.ignores_memory = ctl_options_has(options, CTL_OPTION_IGNORE_MEMORY);
         answer = import_input(&target, options);
         import_target_close(&target);
     }
@@ -163,7 +162,8 @@ const struct ctl_command ctl_command_import = {
     .name = "import",
     .summary = "import data from Redis, Valkey or KeyDB into a running cluster",
     .usage = "FILE...|DIR|-|redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]\n"
-             "       [--cut-over] [--verify all] [--force] [-h HOST] [-p PORT] [-a PASSWORD]",
+             "       [--cut-over] [--verify all] [--force] [--ignore-memory] [--single-node]\n"
+             "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "From files: FILE is a dump.rdb, an append-only file, a manifest or a pipe. DIR\n"
             "is an appendonlydir, and '-' is standard input. Several files are imported in\n"
             "the order given. All of them are read and checked before the cluster is changed.\n"
@@ -173,27 +173,34 @@ const struct ctl_command ctl_command_import = {
             "From a running server: with redis:// (or rediss:// for TLS), quorumctl connects\n"
             "as a replica, copies all data, and then streams every change. The cluster must\n"
             "be empty. Broken connections are reopened. Press Ctrl-C to stop, or Enter to cut\n"
-            "over. See docs/import-live.md.\n\n"
+            "over. If the server is a node of a Redis Cluster, all masters are imported. See\n"
+            "docs/import-live.md.\n\n"
+            "If the cluster is sharded, each key goes to the shard that owns its slot.\n\n"
             "A cut-over pauses writes on the source, copies the last changes, compares 1000\n"
             "random keys, and reports when you can move the clients. The source stays paused\n"
             "for an hour. If the source cannot pause, its clients must stop writing for ten\n"
             "seconds instead.\n\n"
+            "Before it loads anything, the import estimates the memory that the keys need,\n"
+            "and stops if they will not fit under maxmemory or the cluster's safe limit.\n\n"
             "  --cut-over           cut over as soon as all data is copied\n"
             "  --verify all|sample  which keys the cut-over compares; default: sample. Writes\n"
             "                       on the source stay paused during the comparison\n"
             "  -f, --force          first remove all keys and function libraries from the\n"
             "                       cluster. The input is checked before that, but the\n"
-            "                       import can still fail later, so take a backup\n\n"
+            "                       import can still fail later, so take a backup\n"
+            "  --ignore-memory      import even if the estimate says the data will not fit\n"
+            "  --single-node        import only the named node of a Redis Cluster\n\n"
             "Anything that cannot be imported, such as module values, is listed with the\n"
             "reason, and the import continues. Put the source's password in\n"
             "$QUORUM_SOURCE_PASSWORD to hide it from other users of this machine. The\n"
             "connection options below apply to the cluster. --cacert and the options after it\n"
             "also apply to a rediss:// source.\n",
     .exits = "0 everything was imported; 1 something was not imported, a file is\n"
-             "damaged, or the source or the cluster refused; 2 invalid command line; 4 a file\n"
-             "cannot be read or written.",
+             "damaged, the data will not fit, or the source or the cluster refused; 2 invalid\n"
+             "command line; 4 a file cannot be read or written.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_CUT_OVER) | CTL_BIT(CTL_OPTION_FORCE) |
-               CTL_BIT(CTL_OPTION_VERIFY),
+               CTL_BIT(CTL_OPTION_VERIFY) | CTL_BIT(CTL_OPTION_IGNORE_MEMORY) |
+               CTL_BIT(CTL_OPTION_SINGLE_NODE),
     .arguments_min = 1,
     .arguments_max = CTL_ARGUMENTS_MAX,
     .run = run,

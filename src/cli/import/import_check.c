@@ -4,11 +4,9 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/mem.h"
 #include "base/number.h"
-#include "cli/ctl_text.h"
 #include "cli/import/import_aof.h"
 #include "cli/import/import_load.h"
 #include "cli/import/import_parts.h"
@@ -21,7 +19,6 @@ enum {
     SERVE_ITEMS = 1024, /* a live source is served after this many items */
     FORMS_MAX = 512,
     FORM_BYTES = 64,
-    MS_PER_SECOND = 1000,
 };
 
 #define LIBRARY_END "quorumctl_checks_this_library"
@@ -40,7 +37,6 @@ struct check {
     bool needs_transactions;
     char failure[CTL_ERROR_BYTES]; /* why a question got no answer; "": all got one */
     struct import_report found;
-    uint64_t memory_min;
     uint64_t items;
     struct form forms[FORMS_MAX];
     uint32_t forms_count;
@@ -71,7 +67,8 @@ static bool ask(struct check *check, const struct slice *words, uint32_t count, 
     redisReply *reply = redisCommandArgv(check->node, (int)count, texts, sizes);
     bool is_accepted = reply != NULL && reply->type != REDIS_REPLY_ERROR;
     const char *text = reply == NULL ? check->node->errstr : reply->str;
-    if (!is_accepted && !has_code(text, "OOM") && !has_code(text, "MOVED")) {
+    static const char *const harmless[] = {"OOM", "MOVED", "WRONGSHARD", "CROSSSLOT", NULL};
+    if (!is_accepted && !import_error_is_one_of(text, harmless)) {
         bool is_refusal = has_code(text, "ERR") || has_code(text, "NOPERM");
         (void)snprintf(is_refusal ? error : check->failure, CTL_ERROR_BYTES, "%s", text);
     }
@@ -141,9 +138,6 @@ static void try_library(struct check *check, struct slice code)
 static void check_key(struct check *check, const struct import_rdb_item *item,
                       const struct import_plan *plan)
 {
-    if (item->expiry_ms == 0 || item->expiry_ms > (int64_t)time(NULL) * MS_PER_SECOND) {
-        check->memory_min += item->key.size + plan->size.memory_min;
-    }
     check->needs_transactions |= plan->way == IMPORT_WAY_PARTS;
     if (!check->has_tried_key) {
         const struct slice words[] = {SLICE_LITERAL("RESTORE"), item->key, SLICE_LITERAL("0"),
@@ -277,21 +271,9 @@ static void check_own_commands(struct check *check)
 
 static enum ctl_exit conclude(struct check *check)
 {
-    uint64_t memory_max = check->target->limits.memory_max;
     if (check->failure[0] != '\0') {
-        (void)ctl_complain(check->target->node, check->failure);
+        (void)ctl_complain(import_target_at(check->target, 0)->node, check->failure);
         (void)fprintf(stderr, "The input could not be checked. The cluster is unchanged.\n");
-        return CTL_NO;
-    }
-    if (memory_max != 0 && check->memory_min > memory_max) {
-        char needed[CTL_SIZE_BYTES];
-        char allowed[CTL_SIZE_BYTES];
-        ctl_text_size(needed, check->memory_min);
-        ctl_text_size(allowed, memory_max);
-        (void)fprintf(stderr,
-                      "quorumctl: the data needs at least %s, but the cluster can hold only %s; "
-                      "raise maxmemory or give the nodes more memory. The cluster is unchanged.\n",
-                      needed, allowed);
         return CTL_NO;
     }
     if (check->found.lost > 0) {
@@ -308,7 +290,9 @@ static enum ctl_exit conclude(struct check *check)
 /* Returns false if the connection broke or the cluster is temporarily unable to answer. */
 static bool run_check(struct check *check, const struct import_content *contents, uint32_t count)
 {
-    check->node = ctl_connect(check->target->node, check->failure, sizeof(check->failure));
+    /* All shards have the same commands and users. */
+    check->node = ctl_connect(import_target_at(check->target, 0)->node, check->failure,
+                              sizeof(check->failure));
     if (check->node == NULL) {
         return false;
     }

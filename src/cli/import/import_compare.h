@@ -7,13 +7,13 @@
 #ifndef QUORUM_CLI_IMPORT_IMPORT_COMPARE_H
 #define QUORUM_CLI_IMPORT_IMPORT_COMPARE_H
 
-#include "cli/import/import_control.h"
 #include "cli/import/import_live.h"
 
 /* Compares a sample of about a thousand keys, and the number of keys in each database. With
  * live->verifies_all, it compares every key, looks for keys that only the cluster has, and checks
  * the function libraries. It also does so if the numbers differ, or if replies of the cluster were
- * lost. Prints the differences. Returns true if the comparison finished and found none. */
-bool import_compare(struct import_live *live, struct import_control *control);
+ * lost. The libraries of a Redis Cluster's masters are always checked. Prints the differences.
+ * Returns true if the comparison finished and found none. */
+bool import_compare(struct import_live *live);
 
 #endif

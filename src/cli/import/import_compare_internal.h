@@ -6,14 +6,13 @@
 
 struct comparison {
     struct import_live *live;
-    struct import_control *control;
-    struct import_source_state source;
-    bool is_full;          /* every key and every element is compared */
-    bool has_expiry_times; /* the source knows PEXPIRETIME, and replicates absolute times */
-    bool has_field_times;  /* the source knows HPEXPIRETIME */
-    uint64_t database;     /* that is being compared */
-    size_t named_bytes;    /* of report->names, before the comparison */
-    int64_t asked_ms;      /* the source's time before the current round of questions */
+    struct import_feed *feed; /* the server that is being compared */
+    bool is_full;             /* every key and every element is compared */
+    bool has_expiry_times;    /* all feeds know PEXPIRETIME, and replicate absolute times */
+    bool has_field_times;     /* all feeds know HPEXPIRETIME */
+    uint64_t database;        /* that is being compared */
+    size_t named_bytes;       /* of report->names, before the comparison */
+    int64_t asked_ms;         /* the source's time before the current round of questions */
     uint64_t compared;
     uint64_t different;
 };

@@ -224,7 +224,7 @@ static bool have_same_groups(const redisReply *there, const redisReply *here)
 
 static int64_t source_now_ms(const struct comparison *comparison)
 {
-    return (int64_t)ctl_clock_ms(CLOCK_REALTIME) + comparison->source.clock_ahead_ms;
+    return (int64_t)ctl_clock_ms(CLOCK_REALTIME) + comparison->feed->state.clock_ahead_ms;
 }
 
 /* How much later a key may expire in the cluster. Before version 7, Redis replicates EXPIRE as it

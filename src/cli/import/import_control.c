@@ -132,11 +132,12 @@ bool import_control_check_distinct(struct import_control *control, const char *c
     char theirs[IMPORT_HISTORY_BYTES];
     (void)import_pipeline_ask(&query, "INFO", SLICE_LITERAL("raft"));
     bool is_answered = import_control_query(control, &query);
-    bool is_same =
+    control->is_quorum =
         is_answered && query.replies[0]->type == REDIS_REPLY_STRING &&
-        ctl_info_value(cluster_info, "raft_cluster_id", ours, sizeof(ours)) &&
-        ctl_info_value(query.replies[0]->str, "raft_cluster_id", theirs, sizeof(theirs)) &&
-        strcmp(ours, theirs) == 0;
+        ctl_info_value(query.replies[0]->str, "raft_cluster_id", theirs, sizeof(theirs));
+    bool is_same = control->is_quorum &&
+                   ctl_info_value(cluster_info, "raft_cluster_id", ours, sizeof(ours)) &&
+                   strcmp(ours, theirs) == 0;
     import_pipeline_clear(&query);
     return is_answered && (!is_same || fail(control, "it is a node of the target cluster"));
 }
@@ -226,8 +227,14 @@ void import_control_unpause(struct import_control *control)
     (void)import_pipeline_ask(&query, "CLIENT", SLICE_LITERAL("UNPAUSE"));
     bool is_done =
         import_control_query(control, &query) && query.replies[0]->type != REDIS_REPLY_ERROR;
-    import_report_say(control->source->report,
-                      is_done ? "The source is no longer paused."
-                              : "The source may still be paused: run CLIENT UNPAUSE on it.");
+    const struct import_source *source = control->source;
+    char name[LIMIT_ADDRESS_BYTES + 32] = "source";
+    if (source->is_one_of_several) {
+        (void)snprintf(name, sizeof(name), "master %s:%d", source->node.host, source->node.port);
+    }
+    import_report_say(source->report,
+                      is_done ? "The %s is no longer paused."
+                              : "The %s may still be paused: run CLIENT UNPAUSE on it.",
+                      name);
     import_pipeline_clear(&query);
 }

@@ -15,6 +15,7 @@ struct import_control {
     redisContext *context; /* NULL: not connected */
     bool is_paused;        /* CLIENT PAUSE was sent, and not refused */
     int64_t paused_ms;     /* when it was last sent */
+    bool is_quorum;        /* as import_control_check_distinct has found */
 };
 
 /* What INFO reports about the source. */

@@ -16,23 +16,78 @@ enum progress {
     PROGRESS_FAILED, /* the reason was printed */
 };
 
-/* Applies all that the source has done up to now. Leaves a full sync to the caller. */
-static enum progress catch_up(struct import_live *live, struct import_control *control)
+/* Reads the state of each feed, or only of those whose replication ID has changed. */
+static bool read_states(struct import_live *live, bool reads_all)
 {
-    struct import_source_state state;
+    bool is_read = true;
+    for (uint32_t i = 0; i < live->feeds_count && is_read; i++) {
+        struct import_feed *feed = &live->feeds[i];
+        is_read = (!reads_all && import_source_has_history(&feed->source, &feed->state.position)) ||
+                  import_control_read_state(&feed->control, &feed->state);
+    }
+    return is_read;
+}
+
+static bool on_each(struct import_live *live, bool (*action)(struct import_control *control))
+{
+    bool is_done = true;
+    for (uint32_t i = 0; i < live->feeds_count && is_done; i++) {
+        is_done = action(&live->feeds[i].control);
+    }
+    return is_done;
+}
+
+static bool has_applied(const struct import_live *live)
+{
+    bool has_all = !import_live_has_failed(live);
+    for (uint32_t i = 0; i < live->feeds_count; i++) {
+        has_all =
+            has_all && import_feed_has_applied(&live->feeds[i], &live->feeds[i].state.position);
+    }
+    return has_all;
+}
+
+static uint64_t count_writes(const struct import_live *live)
+{
+    uint64_t writes = 0;
+    for (uint32_t i = 0; i < live->feeds_count; i++) {
+        writes += live->feeds[i].stream.writes;
+    }
+    return writes;
+}
+
+static bool is_paused(const struct import_live *live)
+{
+    bool are_all = true;
+    for (uint32_t i = 0; i < live->feeds_count; i++) {
+        are_all = are_all && live->feeds[i].control.is_paused;
+    }
+    return are_all;
+}
+
+static void unpause(struct import_live *live)
+{
+    for (uint32_t i = 0; i < live->feeds_count; i++) {
+        import_control_unpause(&live->feeds[i].control);
+    }
+}
+
+/* Applies all that the source has done up to now. Leaves a full sync to the caller. */
+static enum progress catch_up(struct import_live *live)
+{
     int64_t end_ms = import_now_ms() + CATCH_UP_MS;
-    if (!import_control_read_state(control, &state)) {
+    if (!import_live_check_masters(live, true) || !read_states(live, true)) {
         return PROGRESS_FAILED;
     }
-    while (!import_live_has_applied(live, &state.position)) {
-        if (import_live_is_over(live) || !import_control_keep_paused(control)) {
+    while (!has_applied(live)) {
+        if (import_live_is_over(live) || !import_live_keep_paused(live)) {
             return PROGRESS_FAILED;
         }
-        if (live->source.needs_full_sync) {
+        if (import_live_needs_full_sync(live)) {
             return PROGRESS_NEEDS_FULL_SYNC;
         }
         if (import_now_ms() > end_ms) {
-            import_report_say(live->source.report,
+            import_report_say(live->target.report,
                               "The cluster did not catch up with the source in %d s. Check the "
                               "link to the source, or try again when there are fewer writes.",
                               CATCH_UP_MS / 1000);
@@ -40,8 +95,7 @@ static enum progress catch_up(struct import_live *live, struct import_control *c
         }
         import_live_take_changes(live, STEP_MS);
         /* After a restart or a failover, either side may have a newer replication ID. */
-        if (!import_source_has_history(&live->source, &state.position) &&
-            !import_control_read_state(control, &state)) {
+        if (!read_states(live, false)) {
             return PROGRESS_FAILED;
         }
     }
@@ -49,22 +103,22 @@ static enum progress catch_up(struct import_live *live, struct import_control *c
 }
 
 /* Waits until nothing has been written for a while. */
-static enum progress wait_for_silence(struct import_live *live, struct import_control *control)
+static enum progress wait_for_silence(struct import_live *live)
 {
-    import_report_say(live->source.report,
+    import_report_say(live->target.report,
                       "The source cannot pause writes. Stop its clients now: the cut-over waits "
                       "until there has been no write for ten seconds.");
     enum progress progress = PROGRESS_DONE;
-    uint64_t writes = live->stream.writes;
+    uint64_t writes = count_writes(live);
     int64_t end_ms = import_now_ms() + SILENCE_MS;
     for (bool is_silent = false; progress == PROGRESS_DONE && !is_silent;) {
         is_silent = import_now_ms() >= end_ms;
         import_live_take_changes(live, STEP_MS);
-        if (is_silent || import_live_is_over(live) || live->source.needs_full_sync) {
-            progress = import_live_is_over(live) ? PROGRESS_FAILED : catch_up(live, control);
+        if (is_silent || import_live_is_over(live) || import_live_needs_full_sync(live)) {
+            progress = import_live_is_over(live) ? PROGRESS_FAILED : catch_up(live);
         }
-        if (writes != live->stream.writes) {
-            writes = live->stream.writes;
+        if (writes != count_writes(live)) {
+            writes = count_writes(live);
             end_ms = import_now_ms() + SILENCE_MS;
             is_silent = false;
         }
@@ -73,49 +127,50 @@ static enum progress wait_for_silence(struct import_live *live, struct import_co
 }
 
 /* Stops the source's writes and applies the last of them. */
-static enum progress stop_writes(struct import_live *live, struct import_control *control)
+static enum progress stop_writes(struct import_live *live)
 {
-    struct import_source_state state;
-    enum progress progress = catch_up(live, control); /* so that the pause is short */
+    enum progress progress = catch_up(live); /* so that the pause is short */
     if (progress != PROGRESS_DONE) {
         return progress;
     }
-    if (!import_control_read_state(control, &state) || !import_control_check_sentinel(control) ||
-        (!state.is_quorum && !import_control_pause(control))) {
+    if (!import_cut_over_is_possible(live) ||
+        (!live->feeds[0].state.is_quorum && !on_each(live, import_control_pause))) {
         return PROGRESS_FAILED;
     }
-    return control->is_paused ? catch_up(live, control) : wait_for_silence(live, control);
+    if (is_paused(live)) {
+        return catch_up(live);
+    }
+    unpause(live); /* Only some of the masters may have accepted the pause. */
+    return wait_for_silence(live);
 }
 
 /* Proves that the stream has had no more than `writes` writes. The pause may have run out or been
  * ended by somebody else. */
-static enum progress confirm(struct import_live *live, struct import_control *control,
-                             uint64_t writes)
+static enum progress confirm(struct import_live *live, uint64_t writes)
 {
-    enum progress progress = catch_up(live, control);
-    if (progress == PROGRESS_DONE && live->stream.writes != writes) {
-        import_report_say(live->source.report,
+    enum progress progress = catch_up(live);
+    if (progress == PROGRESS_DONE && count_writes(live) != writes) {
+        import_report_say(live->target.report,
                           "The source was written to during the cut-over, because %s. Start "
                           "again with --force.",
-                          control->is_paused ? "its pause ended early"
-                                             : "a client is still active");
+                          is_paused(live) ? "its pause ended early" : "a client is still active");
         return PROGRESS_FAILED;
     }
     return progress;
 }
 
-static enum progress attempt(struct import_live *live, struct import_control *control)
+static enum progress attempt(struct import_live *live)
 {
-    enum progress progress = stop_writes(live, control);
+    enum progress progress = stop_writes(live);
     if (progress != PROGRESS_DONE) {
         return progress;
     }
-    uint64_t writes = live->stream.writes;
+    uint64_t writes = count_writes(live);
     if (import_live_remove_lost(live) != CTL_OK) {
         return PROGRESS_FAILED;
     }
-    bool is_equal = import_compare(live, control);
-    progress = import_live_is_over(live) ? PROGRESS_FAILED : confirm(live, control, writes);
+    bool is_equal = import_compare(live);
+    progress = import_live_is_over(live) ? PROGRESS_FAILED : confirm(live, writes);
     if (progress != PROGRESS_DONE) {
         return progress;
     }
@@ -123,47 +178,43 @@ static enum progress attempt(struct import_live *live, struct import_control *co
         return PROGRESS_FAILED;
     }
     /* The long pause comes last, so that a crash of this program hardly ever leaves it behind. */
-    if (control->is_paused && !import_control_pause_long(control)) {
+    if (is_paused(live) && !on_each(live, import_control_pause_long)) {
         return PROGRESS_FAILED;
     }
-    return confirm(live, control, writes);
+    return confirm(live, writes);
 }
 
-static void announce(struct import_report *report, bool is_paused)
+static void announce(const struct import_live *live)
 {
+    struct import_report *report = live->target.report;
     import_report_say(report, report->lost == 0 ? "Nothing is missing: move the clients now."
                                                 : "The cluster lacks the items listed above. Move "
                                                   "the clients now only if they do not need them.");
-    if (is_paused) {
-        import_report_say(report, "Writes on the source stay paused for an hour, so that none is "
-                                  "lost. Run CLIENT UNPAUSE there to end the pause.");
+    if (is_paused(live)) {
+        import_report_say(report,
+                          "Writes on the source stay paused for an hour, so that none is lost. Run "
+                          "CLIENT UNPAUSE %s to end the pause.",
+                          live->feeds_count > 1 ? "on each master" : "there");
     }
 }
 
 bool import_cut_over_is_possible(struct import_live *live)
 {
-    struct import_control control = {.source = &live->source};
-    struct import_source_state state;
-    bool is_possible =
-        import_control_read_state(&control, &state) && import_control_check_sentinel(&control);
-    import_control_close(&control);
-    return is_possible;
+    return read_states(live, true) && on_each(live, import_control_check_sentinel);
 }
 
 enum ctl_exit import_cut_over(struct import_live *live)
 {
-    struct import_control control = {.source = &live->source};
-    enum progress progress = attempt(live, &control);
+    enum progress progress = attempt(live);
     while (progress == PROGRESS_NEEDS_FULL_SYNC) {
-        import_control_unpause(&control); /* a full sync takes too long for clients to wait */
-        progress = import_live_sync_again(live) ? attempt(live, &control) : PROGRESS_FAILED;
+        unpause(live); /* a full sync takes too long for clients to wait */
+        progress = import_live_sync_again(live) ? attempt(live) : PROGRESS_FAILED;
     }
     if (progress == PROGRESS_DONE) {
-        announce(live->source.report, control.is_paused);
+        announce(live);
     } else {
-        import_control_unpause(&control);
-        import_report_say(live->source.report, "The cut-over failed: do not move the clients.");
+        unpause(live);
+        import_report_say(live->target.report, "The cut-over failed: do not move the clients.");
     }
-    import_control_close(&control);
     return progress == PROGRESS_DONE ? CTL_OK : CTL_NO;
 }

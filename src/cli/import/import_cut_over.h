@@ -8,6 +8,8 @@
  *   - The comparison (import_compare.h) finds no difference.
  *   - After the comparison, the second condition holds again, and no write has arrived since.
  *   - No key could expire in the cluster on its own.
+ *
+ * For a Redis Cluster this must hold for all masters at once, and each must still have its slots.
  */
 #ifndef QUORUM_CLI_IMPORT_IMPORT_CUT_OVER_H
 #define QUORUM_CLI_IMPORT_IMPORT_CUT_OVER_H

@@ -316,10 +316,6 @@ static bool add_size(void *context, const struct import_element *element)
     for (uint32_t i = 0; i < element->texts_count; i++) {
         size_t bytes = element->texts[i].size;
         size->text_max = bytes > size->text_max ? bytes : size->text_max;
-        /* A node may store a number in less than its digits, and shares the fields of entries. */
-        bool is_shared = element->texts_count > 1 && i % 2 == 0;
-        bool counts = bytes > NUMBER_INT64_BYTES && !is_shared && element->expiry_ms == 0;
-        size->memory_min += counts ? bytes : 0;
     }
     return true;
 }

@@ -35,7 +35,6 @@ struct import_size {
     uint64_t weight;     /* of all elements, and of a stream's groups */
     uint64_t weight_max; /* of one element */
     uint64_t text_max;   /* bytes of the longest text */
-    uint64_t memory_min; /* bytes that the value takes in a node at least */
     bool may_vanish;     /* every element expires */
     bool has_padding;    /* see base/dump_block.h; RESTORE refuses such a value */
 };

@@ -143,6 +143,19 @@ static struct group get_group(struct bytes_reader *reader, uint32_t type)
     return group;
 }
 
+struct import_group_counts import_entries_count_groups(const struct import_entries *stream)
+{
+    struct bytes_reader reader = bytes_reader_of(stream->groups);
+    struct import_group_counts counts = {0};
+    for (uint64_t left = rdb_get_length(&reader); left > 0 && !reader.bad; left--) {
+        struct group group = get_group(&reader, stream->type);
+        counts.groups++;
+        counts.consumers += group.consumers_count;
+        counts.pending += group.pending.count;
+    }
+    return counts;
+}
+
 /* Returns whether there were any. */
 static bool skip_producers(struct bytes_reader *reader)
 {

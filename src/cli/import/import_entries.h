@@ -43,6 +43,15 @@ struct import_entries import_entries_read(struct bytes_reader *reader, uint32_t 
  * Returns whether it changed. */
 bool import_entries_recount(struct import_entries *stream);
 
+/* What the groups of a stream hold, all together. */
+struct import_group_counts {
+    uint64_t groups;
+    uint64_t consumers;
+    uint64_t pending;
+};
+
+struct import_group_counts import_entries_count_groups(const struct import_entries *stream);
+
 /* IDs in ascending order. */
 struct import_ids {
     struct import_id *all;

@@ -7,11 +7,11 @@
 
 enum { ANSWER_SECONDS = 3 }; /* a paused source may be waiting */
 
-struct import_eviction import_eviction_read(const struct ctl_target *node)
+static struct import_node_eviction read_node(const struct ctl_target *node)
 {
     static const char *size[] = {"DBSIZE"};
     static const char *info[] = {"INFO"};
-    struct import_eviction found = {.is_enabled = false};
+    struct import_node_eviction found = {.is_enabled = false};
     char error[CTL_ERROR_BYTES];
     redisContext *context = ctl_connect(node, error, sizeof(error));
     if (context == NULL) {
@@ -31,17 +31,27 @@ struct import_eviction import_eviction_read(const struct ctl_target *node)
     return found;
 }
 
-bool import_eviction_count(const struct ctl_target *node, const struct import_eviction *before,
+void import_eviction_read(struct import_target *target, struct import_eviction *out)
+{
+    for (uint32_t i = 0; i < import_target_count(target); i++) {
+        out->nodes[i] = read_node(import_target_at(target, i)->node);
+    }
+}
+
+bool import_eviction_count(struct import_target *target, const struct import_eviction *before,
                            uint64_t *keys)
 {
+    bool is_known = true;
     *keys = 0;
-    if (!before->is_enabled) {
-        return true;
+    for (uint32_t i = 0; i < import_target_count(target); i++) {
+        const struct import_node_eviction *then = &before->nodes[i];
+        struct import_node_eviction now =
+            then->is_enabled ? read_node(import_target_at(target, i)->node) : *then;
+        if (strcmp(now.run_id, then->run_id) != 0 || now.keys < then->keys) {
+            is_known = false;
+        } else {
+            *keys += now.keys - then->keys;
+        }
     }
-    struct import_eviction now = import_eviction_read(node);
-    if (strcmp(now.run_id, before->run_id) != 0 || now.keys < before->keys) {
-        return false;
-    }
-    *keys = now.keys - before->keys;
-    return true;
+    return is_known;
 }

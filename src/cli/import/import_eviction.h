@@ -7,23 +7,25 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cli/ctl.h"
+#include "cli/import/import_target.h"
 
 enum { IMPORT_RUN_ID_BYTES = 64 };
 
-/* What one node reports at one moment. */
+/* What one node of each shard reports at one moment. */
 struct import_eviction {
-    bool is_enabled; /* maxmemory is set, and its policy evicts */
-    uint64_t keys;   /* evicted since the node started */
-    char run_id[IMPORT_RUN_ID_BYTES];
+    struct import_node_eviction {
+        bool is_enabled; /* maxmemory is set, and its policy evicts */
+        uint64_t keys;   /* evicted since the node started */
+        char run_id[IMPORT_RUN_ID_BYTES];
+    } nodes[LIMIT_SHARDS];
 };
 
-/* Asks a node on a new connection. Without an answer, the result is zeroed. */
-struct import_eviction import_eviction_read(const struct ctl_target *node);
+/* Asks on new connections. The result is zeroed for a node that does not answer. */
+void import_eviction_read(struct import_target *target, struct import_eviction *out);
 
-/* Counts the keys that were evicted since `before` was read from the same node. Returns false if
- * that is unknown, because the node is down, has restarted or has reset its statistics. */
-bool import_eviction_count(const struct ctl_target *node, const struct import_eviction *before,
+/* Counts the keys that were evicted since `before` was read. Returns false if that is unknown,
+ * because a node is down, has restarted or has reset its statistics. */
+bool import_eviction_count(struct import_target *target, const struct import_eviction *before,
                            uint64_t *keys);
 
 #endif

@@ -6,10 +6,13 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "cli/ctl_interrupt.h"
 #include "cli/import/import_eviction.h"
 #include "cli/import/import_interrupt.h"
 #include "cli/import/import_load.h"
+#include "cli/import/import_memory.h"
 #include "cli/import/import_parts.h"
+#include "cli/import/import_route.h"
 #include "cli/import/import_stream.h"
 
 static const char name_the_directory[] =
@@ -231,7 +234,7 @@ static enum ctl_exit load_command(struct import_target *target, struct import_st
     stream->database = aof->database;
     (void)import_stream_take(stream, target, slice_of(aof->bytes.bytes + aof->at - size, size),
                              &size);
-    return answer;
+    return stream->has_failed ? CTL_NO : answer;
 }
 
 /* A batch may end within a transaction: the file has all of it, and it may exceed one write. */
@@ -281,6 +284,10 @@ static enum ctl_exit load_all(const struct import_files *files, struct import_ta
         }
         before += file->bytes.size;
     }
+    if (answer != CTL_OK && target->report->keys > 0 && !ctl_is_interrupted()) {
+        import_report_say(target->report,
+                          "Stopped early: the cluster has only a part of the data.");
+    }
     if (answer == CTL_OK) {
         answer = import_target_resume_expiry(target);
     }
@@ -292,13 +299,21 @@ static enum ctl_exit load_all(const struct import_files *files, struct import_ta
     return answer;
 }
 
-static enum ctl_exit check_all(const struct import_files *files, struct import_target *target)
+static enum ctl_exit check_all(const struct import_files *files, struct import_target *target,
+                               bool replaces)
 {
     struct import_content *contents = mem_alloc_zeroed(files->count, sizeof(*contents));
-    for (uint32_t i = 0; i < files->count; i++) {
+    enum ctl_exit answer = CTL_OK;
+    for (uint32_t i = 0; i < files->count && answer == CTL_OK; i++) {
         contents[i] = files->all[i].content;
+        answer = import_route_check(target, contents[i].commands);
     }
-    enum ctl_exit answer = import_check(target, contents, files->count);
+    if (answer == CTL_OK) {
+        answer = import_memory_check(target, contents, files->count, replaces);
+    }
+    if (answer == CTL_OK && replaces) {
+        answer = import_check(target, contents, files->count);
+    }
     mem_free(contents);
     return answer;
 }
@@ -307,7 +322,7 @@ static enum ctl_exit check_eviction(struct import_target *target,
                                     const struct import_eviction *before)
 {
     uint64_t keys = 0;
-    if (!import_eviction_count(target->node, before, &keys)) {
+    if (!import_eviction_count(target, before, &keys)) {
         import_report_say(target->report,
                           "Warning: the node could not report whether keys were evicted during "
                           "the import. Compare INFO keyspace with the source.");
@@ -323,8 +338,8 @@ static enum ctl_exit check_eviction(struct import_target *target,
 enum ctl_exit import_files_load(const struct import_files *files, struct import_target *target,
                                 bool replaces)
 {
-    enum ctl_exit answer = replaces ? check_all(files, target) : CTL_OK;
-    import_interrupt_catch();
+    enum ctl_exit answer = check_all(files, target, replaces);
+    ctl_interrupt_catch();
     if (answer == CTL_OK && files->has_commands) {
         answer = import_target_pause_expiry(target);
     }
@@ -332,7 +347,8 @@ enum ctl_exit import_files_load(const struct import_files *files, struct import_
         answer = import_target_empty(target);
     }
     if (answer == CTL_OK) {
-        struct import_eviction before = import_eviction_read(target->node);
+        struct import_eviction before;
+        import_eviction_read(target, &before);
         answer = load_all(files, target);
         answer = answer == CTL_OK ? check_eviction(target, &before) : answer;
         import_report_print(target->report);

@@ -25,7 +25,7 @@ enum ctl_exit import_files_open(struct import_files *files, const char *const *a
 
 /* Sends all that they hold, and looks for random keys of it if no command has changed them since.
  * With replaces, it first removes the cluster's keys and libraries, but only if import_check finds
- * nothing. Prints the report if it has begun to send. */
+ * nothing. It sends nothing if the data will not fit. Prints the report if it has begun to send. */
 enum ctl_exit import_files_load(const struct import_files *files, struct import_target *target,
                                 bool replaces);
 

@@ -2,6 +2,7 @@
 #include "cli/import/import_limits.h"
 
 #include "base/level.h"
+#include "base/min_max.h"
 #include "base/number.h"
 #include "cli/ctl_info.h"
 
@@ -16,11 +17,6 @@ enum {
     SEVERAL_MS_MAX = 10000,
 };
 
-static uint64_t smaller(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 static uint64_t read_option(redisContext *node, const char *name)
 {
     const char *words[] = {"CONFIG", "GET", name};
@@ -34,11 +30,17 @@ static uint64_t read_option(redisContext *node, const char *name)
     return value;
 }
 
-static uint64_t find_memory_max(const char *info)
+/* maxmemory includes what the node allocates at startup, and the safe limit does not. */
+static void read_memory(const char *info, struct import_limits *out)
 {
     uint64_t safe = ctl_info_number(info, "memory_safe_limit", 0);
     uint64_t chosen = ctl_info_number(info, "maxmemory", 0);
-    return safe == 0 || (chosen != 0 && chosen < safe) ? chosen : safe;
+    uint64_t startup = ctl_info_number(info, "used_memory_startup", 0);
+    out->is_maxmemory = safe == 0 || (chosen != 0 && minus_u64(chosen, startup) < safe);
+    out->memory_max = out->is_maxmemory ? chosen : safe;
+    out->data_max = out->is_maxmemory ? minus_u64(chosen, startup) : safe;
+    out->data_used = minus_u64(ctl_info_number(info, "used_memory", 0),
+                               startup + ctl_info_number(info, "mem_not_counted_for_evict", 0));
 }
 
 bool import_limits_read(redisContext *node, uint64_t bulk_max, struct import_limits *out)
@@ -50,21 +52,23 @@ bool import_limits_read(redisContext *node, uint64_t bulk_max, struct import_lim
     uint64_t timeout_ms = read_option(node, "request-timeout");
     redisReply *reply = ctl_call(node, ANSWER_SECONDS, 3, words, error);
     const char *info = reply != NULL && reply->str != NULL ? reply->str : "";
-    uint64_t several = smaller(timeout_ms, SEVERAL_MS_MAX) * SEVERAL_BYTES_A_MS;
+    uint64_t several = min_u64(timeout_ms, SEVERAL_MS_MAX) * SEVERAL_BYTES_A_MS;
     bool is_alone = ctl_info_number(info, "raft_nodes", 0) == 1;
-    out->memory_max = find_memory_max(info);
+    read_memory(info, out);
+    out->has_info = reply != NULL;
     out->level = ctl_info_number(info, "raft_level", LEVEL_LATEST);
+    out->may_be_sharded = reply == NULL || ctl_info_number(info, "raft_level", 0) >= LEVEL_SHARDS;
     out->has_libraries = ctl_info_number(info, "number_of_libraries", 0) > 0;
     out->is_foreign = reply != NULL && strstr(info, "raft_") == NULL;
     freeReplyObject(reply);
     out->write_max = (is_alone ? LIMIT_ENTRY_BYTES : several) - FRAME_BYTES;
     /* Half, because a sorted set costs more than its weight, and a batch may end in such a value.
      * The budgets do not limit write_max: a command may always store its own arguments. */
-    uint64_t budget = smaller(out->write_max, smaller(growth, steps));
-    out->whole_max = smaller(smaller(WHOLE_MAX, bulk_max), budget / 2);
+    uint64_t budget = min_u64(out->write_max, min_u64(growth, steps));
+    out->whole_max = min_u64(min_u64(WHOLE_MAX, bulk_max), budget / 2);
     if (out->memory_max != 0) {
-        out->whole_max = smaller(out->whole_max, out->memory_max / 8 + PART_MAX);
+        out->whole_max = min_u64(out->whole_max, out->memory_max / 8 + PART_MAX);
     }
-    out->part_max = smaller(PART_MAX, out->whole_max / 2);
+    out->part_max = min_u64(PART_MAX, out->whole_max / 2);
     return node->err == 0;
 }

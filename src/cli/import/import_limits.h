@@ -14,9 +14,14 @@ struct import_limits {
     uint64_t whole_max;  /* a heavier value is sent in parts */
     uint64_t part_max;   /* weight of a part, and of a batch; 0: the limits were not read */
     uint64_t memory_max; /* of all data; 0: unknown */
+    uint64_t data_max;   /* memory_max without what a node takes when it is empty */
+    uint64_t data_used;  /* of data_max */
     uint64_t level;      /* the cluster's feature level */
+    bool has_info;       /* the node answered INFO */
+    bool is_maxmemory;   /* maxmemory sets data_max, and not the safe limit */
     bool has_libraries;
-    bool is_foreign; /* the server answers INFO, and is not a Quorum node */
+    bool may_be_sharded; /* its level allows shards, or is unknown */
+    bool is_foreign;     /* the server answers INFO, and is not a Quorum node */
 };
 
 /* Asks a node. An option that it does not report counts as unlimited. False: the connection broke.

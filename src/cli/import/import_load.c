@@ -14,6 +14,9 @@ const char import_too_large[] = "it is larger than proto-max-bulk-len allows";
 const char import_too_large_command[] =
     "the command is too large for one write; see proto-max-bulk-len and request-timeout";
 
+const char import_note_libraries[] =
+    "function libraries are taken only from the master of slot 0; all masters should have the same";
+
 static const char too_large_element[] =
     "an element is too large for one write; see request-timeout";
 
@@ -100,6 +103,9 @@ static struct import_plan plan_key(const struct import_target *target,
 struct import_plan import_load_plan(const struct import_target *target,
                                     const struct import_rdb_item *item)
 {
+    if (item->kind == IMPORT_RDB_LIBRARY && target->skips_libraries) {
+        return (struct import_plan){.way = IMPORT_WAY_IGNORED};
+    }
     if (item->kind != IMPORT_RDB_KEY && item->kind != IMPORT_RDB_SKIPPED) {
         return (struct import_plan){.way = IMPORT_WAY_WHOLE};
     }
@@ -122,6 +128,8 @@ static enum ctl_exit take_item(struct import_target *target, const struct import
     } else if (plan.way == IMPORT_WAY_IGNORED) {
         if (item->kind == IMPORT_RDB_SKIPPED && item->key.bytes == NULL) {
             import_report_say(report, "skipped: %s", item->why_not);
+        } else if (item->kind == IMPORT_RDB_LIBRARY) {
+            import_report_note(report, import_note_libraries);
         }
     } else if (item->kind == IMPORT_RDB_KEY) {
         /* A hash disappears with its last field, so the key's own time says too little. */
@@ -131,10 +139,11 @@ static enum ctl_exit take_item(struct import_target *target, const struct import
         if (plan.way == IMPORT_WAY_PARTS) {
             return import_parts_send_key(target, item, &plan.size);
         }
-        import_put_restore(import_target_add(target, item->database, &report->keys), item);
+        struct import_target *shard = import_target_for(target, item->key);
+        import_put_restore(import_target_add(shard, item->database, &report->keys), item);
     } else {
         uint64_t *taken = item->kind == IMPORT_RDB_LIBRARY ? &report->libraries : &report->scripts;
-        put_code(import_target_add(target, 0, taken), item);
+        put_code(import_target_add(import_target_at(target, 0), 0, taken), item);
     }
     return CTL_OK;
 }
@@ -154,7 +163,7 @@ enum ctl_exit import_load(struct import_target *target, struct slice file,
         if (answer == CTL_OK && import_target_is_full(target)) {
             answer = import_target_flush(target);
         }
-        if (target->commands_count == 0) {
+        if (!import_target_has_batch(target)) {
             import_report_progress(target->report, "data", before + import_rdb_offset(&rdb), total);
         }
     }

@@ -13,6 +13,9 @@ extern const char import_no_such_database[];
 extern const char import_too_large[];
 extern const char import_too_large_command[];
 
+/* For the libraries of the other masters of a Redis Cluster. */
+extern const char import_note_libraries[];
+
 /* What becomes of an item of a file. */
 struct import_plan {
     enum {

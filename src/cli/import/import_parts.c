@@ -8,6 +8,7 @@
 #include "base/mem.h"
 #include "base/rdb.h"
 #include "cli/import/import_load.h"
+#include "cli/import/import_shards.h"
 
 /* ---- Commands ---- */
 
@@ -51,11 +52,16 @@ static void push_id(struct arguments *arguments, struct import_id id)
     push(arguments, import_id_format(id, text));
 }
 
+static struct import_target *shard_of(const struct sender *sender)
+{
+    return import_target_for(sender->target, sender->key);
+}
+
 /* Adds "verb key arguments..." to the batch, and frees the arguments. */
 static void add(struct sender *sender, struct slice verb, struct arguments *arguments,
                 uint64_t *taken)
 {
-    struct reply writer = {.out = import_target_add(sender->target, sender->database, taken),
+    struct reply writer = {.out = import_target_add(shard_of(sender), sender->database, taken),
                            .protocol = REPLY_RESP2};
     reply_array(&writer, 2 + arguments->count);
     reply_bulk(&writer, verb);
@@ -227,7 +233,7 @@ static bool send_groups(struct builder *builder, const struct import_entries *st
         .key = sender->key, .type = RDB_STREAM_3, .value = buf_slice(&value)};
     bool fits = import_restore_fits(sender->target, &item);
     if (fits) {
-        import_put_restore(import_target_add(sender->target, sender->database, NULL), &item);
+        import_put_restore(import_target_add(shard_of(sender), sender->database, NULL), &item);
     }
     buf_deinit(&value);
     return fits && flush(sender);
@@ -290,10 +296,10 @@ static bool is_complete(struct builder *builder, const char *name, const struct 
     const char *select[] = {"SELECT", database};
     const char *count[] = {builder->has_guard ? "HEXISTS" : verbs[builder->kind].count, name, name};
     uint64_t wanted = builder->kind == RDB_KIND_STRING ? size->text_max : size->elements;
-    redisReply *selected = import_target_ask(sender->target, 2, select);
-    redisReply *found = selected == NULL
-                            ? NULL
-                            : import_target_ask(sender->target, builder->has_guard ? 3 : 2, count);
+    redisReply *selected = import_target_ask(shard_of(sender), 2, select);
+    redisReply *found =
+        selected == NULL ? NULL
+                         : import_target_ask(shard_of(sender), builder->has_guard ? 3 : 2, count);
     bool is_equal = found != NULL && (uint64_t)found->integer == (builder->has_guard ? 1 : wanted);
     sender->answer = found == NULL ? CTL_NO : CTL_OK;
     freeReplyObject(selected);
@@ -336,6 +342,9 @@ enum ctl_exit import_parts_send_key(struct import_target *target,
     }
     (void)snprintf(name, sizeof(name), "quorumctl:import:%lld:%ld:parts", (long long)time(NULL),
                    (long)getpid());
+    if (target->shards != NULL) { /* RENAME needs both keys in one slot */
+        import_name_in_slot(name, sizeof(name), hash_slot(item->key));
+    }
     struct builder builder = {
         .sender = {target, item->database, slice_of_string(name), true, target->report->lost},
         .kind = rdb_kind_of(item->type),

@@ -48,6 +48,16 @@ void import_pipeline_select(struct import_pipeline *pipeline, uint64_t database)
     import_pipeline_add_number(pipeline, database);
 }
 
+void import_pipeline_scan(struct import_pipeline *pipeline, uint64_t database, const char *cursor,
+                          uint64_t count)
+{
+    import_pipeline_select(pipeline, database);
+    (void)import_pipeline_begin(pipeline, "SCAN", 3);
+    import_pipeline_add_text(pipeline, cursor);
+    import_pipeline_add_text(pipeline, "COUNT");
+    import_pipeline_add_number(pipeline, count);
+}
+
 static void free_replies(struct import_pipeline *pipeline)
 {
     for (uint32_t i = 0; pipeline->replies != NULL && i < pipeline->count; i++) {
@@ -57,11 +67,16 @@ static void free_replies(struct import_pipeline *pipeline)
     pipeline->replies = NULL;
 }
 
+void import_pipeline_expect_replies(struct import_pipeline *pipeline)
+{
+    free_replies(pipeline);
+    pipeline->replies = mem_alloc_zeroed(pipeline->count, sizeof(redisReply *));
+}
+
 bool import_pipeline_run(struct import_pipeline *pipeline, redisContext *context, char *error)
 {
     struct slice request = buf_slice(&pipeline->request);
-    free_replies(pipeline);
-    pipeline->replies = mem_alloc_zeroed(pipeline->count, sizeof(redisReply *));
+    import_pipeline_expect_replies(pipeline);
     (void)redisSetTimeout(context, (struct timeval){ANSWER_SECONDS, 0});
     bool is_answered =
         redisAppendFormattedCommand(context, (const char *)request.bytes, request.size) == REDIS_OK;

@@ -29,6 +29,13 @@ uint32_t import_pipeline_ask(struct import_pipeline *pipeline, const char *name,
 /* Adds SELECT. */
 void import_pipeline_select(struct import_pipeline *pipeline, uint64_t database);
 
+/* Adds SELECT and SCAN. */
+void import_pipeline_scan(struct import_pipeline *pipeline, uint64_t database, const char *cursor,
+                          uint64_t count);
+
+/* Frees the replies, and makes room for new ones, which are NULL until they are set. */
+void import_pipeline_expect_replies(struct import_pipeline *pipeline);
+
 /* Sends all commands and reads all replies, including errors. Can be repeated. Returns false, with
  * the cause in error (CTL_ERROR_BYTES), if the connection fails. */
 bool import_pipeline_run(struct import_pipeline *pipeline, redisContext *context, char *error);

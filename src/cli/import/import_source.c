@@ -35,6 +35,8 @@ enum answer {
     ANSWER_REFUSED,
 };
 
+const char import_resharded[] = "slots of its cluster have moved or are moving";
+
 enum ctl_exit import_source_complain(const struct import_source *source, const char *error)
 {
     static const char tls_remedy[] = "if it uses TLS, use a rediss:// address; it may also need a "
@@ -61,8 +63,19 @@ enum ctl_exit import_source_complain(const struct import_source *source, const c
         {"too many full syncs", "raise its repl-backlog-size and its client-output-buffer-limit "
                                 "for replicas, and check the link. If keys move between its "
                                 "databases, import all databases"},
-        {"MOVED", "it redirects its clients. Import from the leader of a Quorum cluster, or import "
-                  "the dump.rdb of each shard of a Redis Cluster"},
+        {"MOVED",
+         "it redirects its clients. Import from the leader of a Quorum cluster, and do not "
+         "reshard a Redis Cluster during the import"},
+        {import_resharded, "let the resharding end (redis-cli --cluster check shows open slots), "
+                           "and import again with --force"},
+        {"it has keys in slots", "let a resharding end, or run redis-cli --cluster fix, and import "
+                                 "again with --force"},
+        {"another node has replaced", "the import cannot follow a failover. When the cluster is "
+                                      "stable, import again with --force"},
+        {"its slot map", "the user needs the ACL permission +cluster|nodes. To import only this "
+                         "node, add --single-node"},
+        {"some of its cluster's", "run redis-cli --cluster fix. To import only this node, add "
+                                  "--single-node"},
         {"TLS connection failed",
          "pass the server's CA certificate with --cacert, or use redis:// to connect without TLS"},
         {"Connection reset", tls_remedy},
@@ -100,7 +113,14 @@ int import_source_descriptor(void *context)
 static bool receive(struct import_source *source, struct buf *out)
 {
     struct pollfd one = {.fd = source->context->fd, .events = POLLIN};
-    int ready = poll(&one, 1, SILENCE_MS);
+    int step_ms = source->meanwhile == NULL ? SILENCE_MS : TELL_MS;
+    int ready = 0;
+    for (int waited_ms = 0; ready == 0 && waited_ms < SILENCE_MS; waited_ms += step_ms) {
+        if (source->meanwhile != NULL) {
+            source->meanwhile(source->meanwhile_context);
+        }
+        ready = poll(&one, 1, step_ms);
+    }
     ssize_t got =
         ready <= 0 && !(ready < 0 && errno == EINTR)
             ? 0
@@ -255,7 +275,7 @@ static bool receive_data(struct import_source *source, struct import_spool *dump
                      : strlen(mark) != MARK_BYTES) {
         return false;
     }
-    import_report_begin(source->report, 0);
+    import_report_begin(source->report, source->fetched_before);
     for (bool is_over = false; !is_over;) {
         if (buf_size(&source->line) == 0 && !receive(source, &source->line)) {
             return false;
@@ -271,7 +291,8 @@ static bool receive_data(struct import_source *source, struct import_spool *dump
             return false;
         }
         buf_consume(&source->line, all.size);
-        import_report_progress(source->report, "received", dump->to, size);
+        import_report_progress(source->report, "received", source->fetched_before + dump->to,
+                               source->is_one_of_several ? 0 : size);
         is_over = mark == NULL ? dump->to == size : memcmp(end, mark, MARK_BYTES) == 0;
     }
     dump->to -= mark == NULL ? 0 : MARK_BYTES;

@@ -41,7 +41,15 @@ struct import_source {
     uint32_t full_syncs;          /* that were begun without a long break between them */
     int64_t synced_ms;            /* when the last full sync ended */
     bool has_failed;              /* said: there is no use in going on */
+    /* The rest is for one master of several. */
+    bool is_one_of_several;
+    uint64_t fetched_before;          /* bytes of the other masters' data, for the progress */
+    void (*meanwhile)(void *context); /* serves the other masters during a fetch; or NULL */
+    void *meanwhile_context;
 };
+
+/* An error for import_source_complain. */
+extern const char import_resharded[];
 
 /* Does a full sync: the data goes into dump, and the changes after it follow. Sets *offset to the
  * data's position in the stream. Repeats a transfer that breaks. Each full sync makes the server

@@ -9,7 +9,9 @@
 #include <string.h>
 
 #include "base/number.h"
+#include "cli/import/import_keys.h"
 #include "cli/import/import_load.h"
+#include "cli/import/import_route.h"
 
 void import_stream_begin(struct import_stream *stream, uint64_t database)
 {
@@ -139,6 +141,35 @@ static enum route route_of(struct import_stream *stream, const struct resp_comma
     return is_here || is_global(words[0]) ? ROUTE_SEND : ROUTE_SKIP;
 }
 
+/* ---- One master of several ---- */
+
+/* Returns true for a command that must not be sent, because it would affect other masters' data. */
+static bool withhold(struct import_stream *stream, const struct import_target *target,
+                     const struct resp_command *command)
+{
+    const struct slice *words = command->arguments;
+    if (slice_is_word(words[0], "flushall") || slice_is_word(words[0], "flushdb")) {
+        stream->flushed |= slice_is_word(words[0], "flushall")  ? UINT32_MAX
+                           : stream->database < LIMIT_DATABASES ? 1U << stream->database
+                                                                : 0;
+        return true;
+    }
+    if (slice_is_word(words[0], "function") && !slot_set_has(stream->slots, 0)) {
+        import_report_note(target->report, import_note_libraries);
+        return true;
+    }
+    if (slice_is_word(words[0], "script")) { /* Other masters may still run the scripts. */
+        return command->arguments_count > 1 && slice_is_word(words[1], "flush");
+    }
+    struct import_keys keys = import_keys_find(command);
+    bool has_slot = keys.count == 0;
+    for (uint32_t i = 0; i < keys.count && !has_slot; i++) {
+        has_slot = slot_set_has(stream->slots, hash_slot(import_keys_at(&keys, command, i)));
+    }
+    stream->has_foreign_key |= !has_slot && !is_message(words[0]);
+    return !has_slot;
+}
+
 /* ---- Sending ---- */
 
 /* Why a command cannot be sent; NULL: it can. */
@@ -151,14 +182,6 @@ static const char *find_obstacle(uint64_t database, const struct import_target *
         }
     }
     return database >= LIMIT_DATABASES ? import_no_such_database : NULL;
-}
-
-static void put_command(struct reply *writer, const struct resp_command *command)
-{
-    reply_array(writer, command->arguments_count);
-    for (uint32_t i = 0; i < command->arguments_count; i++) {
-        reply_bulk(writer, command->arguments[i]);
-    }
 }
 
 static void send_command(struct import_stream *stream, struct import_target *target,
@@ -180,24 +203,21 @@ static void send_command(struct import_stream *stream, struct import_target *tar
     bool needs_database = route != ROUTE_LOAD_SCRIPT && !is_global(words[0]);
     uint64_t database = needs_database ? stream->database : 0;
     stream->writes += route != ROUTE_LOAD_SCRIPT && !is_message(words[0]);
+    if (stream->slots != NULL && withhold(stream, target, command)) {
+        return;
+    }
     const char *obstacle = find_obstacle(database, target, command);
     if (obstacle != NULL) {
         import_report_lose(target->report, database, words[command->arguments_count > 1 ? 1 : 0],
                            obstacle);
         return;
     }
-    struct reply writer = {.out = import_target_add(target, database, &target->report->commands),
-                           .protocol = REPLY_RESP2};
-    if (route == ROUTE_SEND) {
-        put_command(&writer, command);
-        return;
-    }
-    reply_array(&writer, route == ROUTE_DELETE ? 2 : 3);
-    reply_bulk_string(&writer, route == ROUTE_DELETE ? "DEL" : "SCRIPT");
-    if (route == ROUTE_LOAD_SCRIPT) {
-        reply_bulk_string(&writer, "LOAD");
-    }
-    reply_bulk(&writer, words[1]);
+    const struct slice removal[] = {SLICE_LITERAL("DEL"), words[route != ROUTE_SEND]};
+    const struct slice script[] = {SLICE_LITERAL("SCRIPT"), SLICE_LITERAL("LOAD"), removal[1]};
+    const struct resp_command substitute = {.arguments = route == ROUTE_DELETE ? removal : script,
+                                            .arguments_count = route == ROUTE_DELETE ? 2 : 3};
+    stream->has_failed |=
+        !import_route_add(target, database, route == ROUTE_SEND ? command : &substitute);
 }
 
 enum parse import_stream_take(struct import_stream *stream, struct import_target *target,

@@ -3,6 +3,7 @@
 #ifndef QUORUM_CLI_IMPORT_IMPORT_STREAM_H
 #define QUORUM_CLI_IMPORT_IMPORT_STREAM_H
 
+#include "base/slot_set.h"
 #include "cli/import/import_rewrite.h"
 #include "cli/import/import_target.h"
 #include "wire/resp_parser.h"
@@ -16,6 +17,12 @@ struct import_stream {
     bool has_crossing_script; /* a script that EVALSHA can run may use another database */
     uint64_t writes;          /* commands for the wanted databases, except for messages */
     bool is_asked;            /* how far we are; the caller answers and resets it */
+    bool has_failed;          /* a command cannot be imported, and the reason was printed */
+    /* The rest is for one master of a Redis Cluster. */
+    const struct slot_set *slots; /* NULL: the source is no cluster */
+    bool has_foreign_key;         /* a command was left out, because its key is in another slot */
+    uint32_t
+        flushed; /* a bit for each database that was flushed; the caller clears the slots' keys */
 };
 
 /* database: that of the first command, unless SELECT stands before it. */

@@ -12,7 +12,7 @@
 
 #include "base/mem.h"
 #include "base/number.h"
-#include "cli/import/import_target_internal.h"
+#include "cli/import/import_shards.h"
 #include "wire/reply_reader.h"
 #include "wire/resp_parser.h"
 
@@ -21,7 +21,6 @@ enum {
     BATCH_COMMANDS = 10000,
     BATCH_COMMANDS_ONCE = 2000, /* the cluster does a transaction in one go */
     COMMAND_WEIGHT = 128,
-    TICK_MS = 500,
     PATIENCE_MS = 60000, /* for a cluster that cannot serve now */
     REST_MS = 200,
     PIECE_BYTES = 64 * 1024,
@@ -33,6 +32,9 @@ enum {
 /* Waits for events of the cluster's connection while the other one is served; 0: none came. */
 static short wait_for(const struct import_target *target, short events, int timeout_ms)
 {
+    if (target->shard != NULL && target->shard->is_sending) {
+        return import_shard_await(target->shard, events);
+    }
     const struct import_other *other = target->other;
     struct pollfd both[] = {
         {.fd = target->context == NULL ? -1 : target->context->fd, .events = events},
@@ -61,10 +63,16 @@ static void disconnect(struct import_target *target)
     target->context = NULL;
 }
 
-static bool connect_to(struct import_target *target, char *error)
+static enum outcome connect_if_needed(struct import_target *target, char *error)
 {
+    if (target->context != NULL) {
+        return OUTCOME_DONE;
+    }
+    if (target->shard != NULL) {
+        return import_shard_connect(target->shard, error);
+    }
     target->context = ctl_connect(import_target_node(target), error, CTL_ERROR_BYTES);
-    return target->context != NULL;
+    return target->context != NULL ? OUTCOME_DONE : OUTCOME_AGAIN;
 }
 
 static enum ctl_exit complain(const struct import_target *target, const char *error)
@@ -77,7 +85,7 @@ redisReply *import_target_ask(struct import_target *target, int argc, const char
 {
     char error[CTL_ERROR_BYTES];
     redisReply *reply = NULL;
-    if (target->context != NULL || connect_to(target, error)) {
+    if (connect_if_needed(target, error) == OUTCOME_DONE) {
         reply = ctl_call(target->context, ANSWER_MS / 1000, argc, argv, error);
     }
     if (reply == NULL) {
@@ -101,7 +109,7 @@ static enum outcome try_limits(struct import_target *target, bool is_first, char
     return OUTCOME_DONE;
 }
 
-enum ctl_exit import_target_open(struct import_target *target)
+enum ctl_exit import_one_open(struct import_target *target)
 {
     static const char *words[] = {"CONFIG", "GET", "proto-max-bulk-len"};
     (void)signal(SIGPIPE, SIG_IGN); /* hiredis raises it on a broken connection */
@@ -118,7 +126,7 @@ enum ctl_exit import_target_open(struct import_target *target)
     return import_target_persist(target, try_limits);
 }
 
-void import_target_close(struct import_target *target)
+void import_one_close(struct import_target *target)
 {
     if (target->is_paused && target->context != NULL) {
         static const char *resume[] = {"QUORUM", "PAUSE-EXPIRY", "0"};
@@ -214,13 +222,21 @@ struct buf *import_target_add(struct import_target *target, uint64_t database, u
     return &target->batch;
 }
 
-bool import_target_is_full(const struct import_target *target)
+void import_target_add_removal(struct import_target *target, uint64_t database, struct slice key)
 {
-    uint32_t commands_max = target->is_once ? BATCH_COMMANDS_ONCE : BATCH_COMMANDS;
+    struct reply writer = {.out = import_target_add(target, database, NULL),
+                           .protocol = REPLY_RESP2};
+    reply_array(&writer, 2);
+    reply_bulk_string(&writer, "DEL");
+    reply_bulk(&writer, key);
+}
+
+bool import_one_is_full(const struct import_target *target, bool is_once)
+{
+    uint32_t commands_max = is_once ? BATCH_COMMANDS_ONCE : BATCH_COMMANDS;
     /* The commands of a transaction share the budgets of one command. */
     uint64_t weight = buf_size(&target->batch) + (uint64_t)target->commands_count * COMMAND_WEIGHT;
-    bool is_heavy =
-        target->is_once && target->limits.part_max > 0 && weight >= target->limits.part_max;
+    bool is_heavy = is_once && target->limits.part_max > 0 && weight >= target->limits.part_max;
     return buf_size(&target->batch) >= BATCH_BYTES || target->commands_count >= commands_max ||
            is_heavy;
 }
@@ -252,17 +268,6 @@ static void drop_command(struct import_target *target, uint32_t number)
 }
 
 /* ---- What is answered ---- */
-
-enum outcome import_target_judge(struct slice text, char *error)
-{
-    static const char *const lasting[] = {"OOM",     "NOPERM",   "NOAUTH", "READONLY",
-                                          "MISCONF", "DISKFULL", NULL};
-    (void)snprintf(error, CTL_ERROR_BYTES, "%.*s", (int)text.size, (const char *)text.bytes);
-    if (import_error_is_temporary(error) || strncmp(error, "MOVED ", 6) == 0) {
-        return OUTCOME_AGAIN;
-    }
-    return import_error_is_one_of(error, lasting) ? OUTCOME_END : OUTCOME_DONE;
-}
 
 /* Says that a command was refused: by its key, and by its name unless that is RESTORE. */
 static void note_refusal(struct import_target *target, uint32_t number, const char *error)
@@ -495,6 +500,10 @@ static enum outcome try_batch(struct import_target *target, bool is_first, char 
     if (!target->has_marker) {
         (void)snprintf(target->marker, sizeof(target->marker), "quorumctl:import:%lld:%ld",
                        (long long)time(NULL), (long)getpid());
+        struct slot_range own;
+        if (target->shard != NULL && slot_set_next_range(&target->shard->view->slots, 0, &own)) {
+            import_name_in_slot(target->marker, sizeof(target->marker), own.first);
+        }
         target->has_marker = true;
     }
     bool is_done = false;
@@ -517,8 +526,8 @@ enum ctl_exit import_target_persist(struct import_target *target, import_attempt
     int64_t end_ms = import_now_ms() + PATIENCE_MS;
     enum outcome outcome = OUTCOME_AGAIN;
     for (bool is_first = true; outcome == OUTCOME_AGAIN; is_first = false) {
-        bool is_connected = target->context != NULL || connect_to(target, error);
-        outcome = is_connected ? try(target, is_first, error) : OUTCOME_AGAIN;
+        outcome = connect_if_needed(target, error);
+        outcome = outcome == OUTCOME_DONE ? try(target, is_first, error) : outcome;
         if (outcome == OUTCOME_AGAIN) {
             disconnect(target);
             if (import_now_ms() > end_ms) {
@@ -536,38 +545,35 @@ enum ctl_exit import_target_persist(struct import_target *target, import_attempt
     return outcome == OUTCOME_END ? complain(target, error) : CTL_OK;
 }
 
-enum ctl_exit import_target_flush(struct import_target *target)
+enum ctl_exit import_one_send(struct import_target *target)
 {
-    enum ctl_exit answer = import_target_keep_paused(target);
-    if (answer == CTL_OK && target->commands_count > 0) {
-        answer = import_target_persist(target, try_batch);
-    }
+    enum ctl_exit answer =
+        target->commands_count > 0 ? import_target_persist(target, try_batch) : CTL_OK;
     if (answer == CTL_OK) {
         target->done += target->is_once && target->commands_count > 0;
-        import_target_drop(target);
+        import_one_drop(target);
     }
     return answer;
 }
 
-enum ctl_exit import_target_empty(struct import_target *target)
+enum ctl_exit import_one_add_flush(struct import_target *target)
 {
     static const char *const words[] = {"FLUSHALL"};
     static const char *const functions[] = {"FUNCTION", "FLUSH"};
-    import_target_drop(target);
-    target->is_once = false;
     enum ctl_exit answer = import_target_persist(target, try_limits);
     if (answer != CTL_OK) {
         return answer;
     }
     put_command(import_target_add(target, 0, NULL), 1, words);
     /* Only if there are any: a cluster of version 0.1.0 does not know the command. */
-    if (target->limits.has_libraries) {
+    if (target->limits.has_libraries &&
+        (target->shard == NULL || target->shard->view->number == 0)) {
         put_command(import_target_add(target, 0, NULL), 2, functions);
     }
-    return import_target_flush(target);
+    return CTL_OK;
 }
 
-void import_target_drop(struct import_target *target)
+void import_one_drop(struct import_target *target)
 {
     target->commands_count = 0;
     buf_clear_and_shrink(&target->batch, BATCH_BYTES * 2);

@@ -4,6 +4,10 @@
  * (RESTORE with REPLACE) goes as it is. Anything else goes in a transaction that also counts up a
  * key of the import's own, and WATCHes it: so a batch whose answer was lost is either found done,
  * or undone for good.
+ *
+ * A sharded cluster has one more target for each shard, with its own connection, batch and marker.
+ * Commands are added to those. All other functions take the cluster's target and cover every shard,
+ * unless they say otherwise. A cluster that is not sharded is its own only shard.
  */
 #ifndef QUORUM_CLI_IMPORT_IMPORT_TARGET_H
 #define QUORUM_CLI_IMPORT_IMPORT_TARGET_H
@@ -36,9 +40,13 @@ struct import_target {
     const struct ctl_target *node;
     struct import_report *report;
     const struct import_other *other; /* NULL: none */
+    struct import_shards *shards;     /* NULL unless this stands for a sharded cluster */
+    struct import_shard *shard;       /* NULL unless this stands for one shard of such a cluster */
+    bool skips_libraries;             /* of an RDB file */
     bool has_only;                    /* one database alone is wanted */
     uint64_t only;
     struct import_limits limits;
+    bool ignores_memory;           /* the import goes on although the data may not fit */
     bool is_once;                  /* commands may not be done twice; flush before changing it */
     bool is_redirected;            /* connections go to leader instead of node */
     struct ctl_target leader;      /* the node that the last MOVED named; port 0: none */
@@ -54,7 +62,7 @@ struct import_target {
     bool is_paused;    /* expiry, by us */
     int64_t paused_ms; /* when that was last asked for */
     bool has_marker;
-    char marker[48]; /* the key that counts them */
+    char marker[64]; /* the key that counts them */
 };
 
 static inline bool import_target_wants(const struct import_target *target, uint64_t database)
@@ -66,12 +74,37 @@ static inline bool import_target_wants(const struct import_target *target, uint6
 enum ctl_exit import_target_open(struct import_target *target);
 void import_target_close(struct import_target *target);
 
-/* Begins a command for a database below LIMIT_DATABASES, which the caller appends to the batch.
- * taken is counted up when the cluster has taken it. */
+/* The shards that the import uses. The first one is shard 0, which takes functions and scripts. */
+uint32_t import_target_count(const struct import_target *target);
+struct import_target *import_target_at(struct import_target *target, uint32_t index);
+
+/* Which of them owns a key. */
+uint32_t import_target_index(const struct import_target *target, struct slice key);
+
+static inline struct import_target *import_target_for(struct import_target *target,
+                                                      struct slice key)
+{
+    return import_target_at(target, import_target_index(target, key));
+}
+
+static inline bool import_target_is_marker(const struct import_target *shard, uint64_t database,
+                                           struct slice key)
+{
+    return shard->has_marker && database == 0 && slice_equals(key, slice_of_string(shard->marker));
+}
+
+/* Begins a command for a database below LIMIT_DATABASES, which the caller appends to the batch of
+ * one shard. taken is counted up when the cluster has taken it. */
 struct buf *import_target_add(struct import_target *target, uint64_t database, uint64_t *taken);
 
-/* Whether the batch is large enough to go. */
-bool import_target_is_full(const struct import_target *target);
+/* Adds DEL to the batch of one shard. */
+void import_target_add_removal(struct import_target *target, uint64_t database, struct slice key);
+
+/* Whether a batch is large enough to go. */
+bool import_target_is_full(struct import_target *target);
+
+/* Whether any command waits to be sent. */
+bool import_target_has_batch(struct import_target *target);
 
 /* Sends the batch and waits until all of it is answered. What the cluster refuses is told to the
  * report. Any but CTL_OK has been said, and is the end of the import. */
@@ -82,7 +115,8 @@ enum ctl_exit import_target_flush(struct import_target *target);
  * that up. Answers as that. */
 enum ctl_exit import_target_pause_expiry(struct import_target *target);
 
-/* Renews the pause of expiry, if there is one and it is due. Fails if the pause has lapsed. */
+/* Renews the pause of expiry, if there is one and it is due. Fails if the pause has lapsed. Also
+ * renews the rebalance lock of a sharded cluster, and fails if slots have moved. */
 enum ctl_exit import_target_keep_paused(struct import_target *target);
 
 /* Ends it, if it was begun; fails if it did not hold all the time. */
@@ -96,10 +130,12 @@ enum ctl_exit import_target_empty(struct import_target *target);
 void import_target_drop(struct import_target *target);
 
 /* Runs commands that can be repeated, with the same retries and redirects as a batch. Errors that
- * concern only one command are left in the replies. Answers as import_target_flush. */
+ * concern only one command are left in the replies. Each command goes to the shard of its key, or
+ * else to the first one. A shard's target runs all of them itself. Answers as import_target_flush.
+ */
 enum ctl_exit import_target_query(struct import_target *target, struct import_pipeline *query);
 
-/* Sends a command of its own and returns the reply; NULL, said, when there is none or it is an
+/* Sends a command to one shard and returns the reply; NULL, said, when there is none or it is an
  * error. */
 redisReply *import_target_ask(struct import_target *target, int argc, const char **argv);
 

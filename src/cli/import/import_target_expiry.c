@@ -52,19 +52,19 @@ static enum outcome try_resume(struct import_target *target, bool is_first, char
     return set_pause(target, "0", &was_paused, error);
 }
 
-enum ctl_exit import_target_pause_expiry(struct import_target *target)
+enum ctl_exit import_one_pause_expiry(struct import_target *target)
 {
     target->is_paused = false; /* what happened before does not count */
     return import_target_persist(target, try_pause);
 }
 
-enum ctl_exit import_target_keep_paused(struct import_target *target)
+enum ctl_exit import_one_keep_paused(struct import_target *target)
 {
     bool is_stale = target->is_paused && import_now_ms() - target->paused_ms > RENEW_MS;
     return is_stale ? import_target_persist(target, try_pause) : CTL_OK;
 }
 
-enum ctl_exit import_target_resume_expiry(struct import_target *target)
+enum ctl_exit import_one_resume_expiry(struct import_target *target)
 {
     if (!target->is_paused) {
         return CTL_OK;

@@ -7,6 +7,9 @@
 /* Without a byte from the cluster for so long, the connection is given up. */
 enum { ANSWER_MS = 30000 };
 
+/* The source is served at least this often while the cluster is waited for. */
+enum { TICK_MS = 500 };
+
 enum outcome {
     OUTCOME_DONE,
     OUTCOME_AGAIN, /* not done, or nobody knows */
@@ -31,5 +34,20 @@ static inline const struct ctl_target *import_target_node(const struct import_ta
 
 /* Chooses the node for the next attempt, from the error that ended the last one. */
 void import_target_choose_node(struct import_target *target, const char *error);
+
+/* These do for one shard what the functions of similar names in import_target.h do for all. */
+enum ctl_exit import_one_open(struct import_target *target);
+void import_one_close(struct import_target *target);
+bool import_one_is_full(const struct import_target *target, bool is_once);
+void import_one_drop(struct import_target *target);
+enum ctl_exit import_one_pause_expiry(struct import_target *target);
+enum ctl_exit import_one_keep_paused(struct import_target *target);
+enum ctl_exit import_one_resume_expiry(struct import_target *target);
+
+/* Sends the batch, if there is one, and waits for the replies. */
+enum ctl_exit import_one_send(struct import_target *target);
+
+/* Adds the commands that remove all keys and function libraries to the batch. */
+enum ctl_exit import_one_add_flush(struct import_target *target);
 
 #endif

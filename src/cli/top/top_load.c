@@ -74,11 +74,14 @@ static uint64_t count_writes(const char *info, const char *names)
 
 static uint64_t count_commands(const char *info)
 {
+    static const char *const own_commands[] = {
+        "cmdstat_info:", "cmdstat_auth:", "cmdstat_quorum|shards:"};
     uint64_t commands = ctl_info_number(info, "total_commands_processed", CTL_UNKNOWN);
-    const char *asked = strstr(info, "cmdstat_info:");
-    const char *logins = strstr(info, "cmdstat_auth:");
-    uint64_t watching =
-        (asked == NULL ? 0 : calls_of(asked)) + (logins == NULL ? 0 : calls_of(logins));
+    uint64_t watching = 0;
+    for (size_t i = 0; i < sizeof(own_commands) / sizeof(own_commands[0]); i++) {
+        const char *line = strstr(info, own_commands[i]);
+        watching += line == NULL ? 0 : calls_of(line);
+    }
     return commands == CTL_UNKNOWN || commands < watching ? commands : commands - watching;
 }
 

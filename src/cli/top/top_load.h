@@ -11,7 +11,7 @@
 /* At one moment. Counters are since the node's start; CTL_UNKNOWN what it does not tell. */
 struct top_load {
     uint64_t time_us;  /* by the node's clock */
-    uint64_t commands; /* that it ran, without those of who watches it (INFO, AUTH) */
+    uint64_t commands; /* that it ran, without those that top itself sends */
     uint64_t writes;   /* those of them that write: of all nodes' clients */
     uint64_t flushes;
     uint64_t flushes_us; /* that these took */

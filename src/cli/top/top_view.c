@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/cluster/ctl_shard_list.h"
+#include "cli/cluster/ctl_shard_verdict.h"
 #include "cli/cluster/ctl_verdict.h"
 #include "cli/ctl_table.h"
 #include "cli/ctl_text.h"
@@ -172,10 +174,19 @@ static void write_headline(const struct top_look *look, size_t width, struct buf
     buf_deinit(&line);
 }
 
-static void write_findings(const struct top_look *look, size_t width, struct buf *out)
+static struct ctl_findings judge(const struct top_look *look)
 {
     struct ctl_findings findings = {0};
     ctl_verdict(&look->survey, &findings);
+    if (look->is_of_shard) {
+        ctl_shard_verdict_address(&look->survey, &findings);
+    }
+    return findings;
+}
+
+/* Clears the findings. */
+static void write_findings(struct ctl_findings findings, size_t width, struct buf *out)
+{
     for (int i = 0; i < findings.count; i++) {
         struct buf line = {0};
         ctl_finding_write(&findings.items[i], &line);
@@ -202,7 +213,15 @@ void top_view_write(const struct top_look *look, size_t width, struct buf *out)
     }
     ctl_table_write(table, out);
     ctl_table_destroy(table);
-    write_findings(look, width, out);
+    write_findings(judge(look), width, out);
+}
+
+void top_view_write_shards(const struct ctl_shards *shards, size_t width, struct buf *out)
+{
+    struct ctl_findings findings = {0};
+    ctl_shard_list_write(shards, width, out);
+    ctl_shard_verdict(shards, &findings);
+    write_findings(findings, width, out);
 }
 
 /* ---- For programs ---- */
@@ -243,8 +262,7 @@ json_t *top_view_json(const struct top_look *look)
     for (int i = 0; i < look->survey.nodes_count; i++) {
         (void)json_array_append_new(nodes, json_node(look, i));
     }
-    struct ctl_findings findings = {0};
-    ctl_verdict(&look->survey, &findings);
+    struct ctl_findings findings = judge(look);
     int leader = look->survey.leader;
     json_t *all = json_pack("{s:I, s:s?, s:o, s:o}", "unix_ms", (json_int_t)look->unix_ms, "leader",
                             leader < 0 ? NULL : look->survey.nodes[leader].member.id, "nodes",

@@ -10,6 +10,7 @@
 /* A look: all nodes, and of those that answer what they do. */
 struct top_look {
     int64_t unix_ms;
+    bool is_of_shard; /* of one among several */
     struct ctl_survey survey;
     struct top_load loads[LIMIT_MEMBERS + 1];  /* in the order of survey.nodes */
     struct top_rates rates[LIMIT_MEMBERS + 1]; /* since the look before */
@@ -21,5 +22,8 @@ void top_view_write(const struct top_look *look, size_t width, struct buf *out);
 
 /* The same for programs; the caller owns it. */
 json_t *top_view_json(const struct top_look *look);
+
+/* Appends a line for each shard and running move, and what is wrong with the shards as a whole. */
+void top_view_write_shards(const struct ctl_shards *shards, size_t width, struct buf *out);
 
 #endif

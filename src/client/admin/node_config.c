@@ -1,6 +1,7 @@
 /* node_config.c -- CONFIG: the options of this node and of the cluster, and its counters. */
 #include <string.h>
 
+#include "base/slab.h"
 #include "client/catch_up.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
@@ -11,11 +12,8 @@
 enum execute_result node_config_get(struct session *session, const struct slice *arguments,
                                     uint32_t arguments_count)
 {
-    /* Patterns do not wait, because monitoring tools use them on nodes that lag. */
-    for (uint32_t i = 2; i < arguments_count; i++) {
-        if (cluster_options_level_of_name(arguments[i]) != 0 && catch_up_holds(session)) {
-            return EXECUTE_STALLED;
-        }
+    if (catch_up_is_for_options(arguments, arguments_count) && catch_up_holds(session)) {
+        return EXECUTE_STALLED;
     }
     const struct replica_host *host = node_host(session);
     host->config_get(host->context, arguments + 2, arguments_count - 2, &session->reply);
@@ -63,6 +61,11 @@ enum execute_result node_config_set(struct session *session, const struct slice 
     enum node_log_answer answer = node_log_hear(session);
     if (answer == NODE_LOG_DONE) {
         host->config_set_rest(host->context, pairs, pairs_count, &session->reply);
+    } else if (answer == NODE_LOG_PARTLY) {
+        struct buf unread = {0};
+        host->config_set_rest(host->context, pairs, pairs_count,
+                              &(struct reply){.out = &unread, .protocol = REPLY_RESP2});
+        buf_deinit(&unread);
     }
     return answer == NODE_LOG_WAITS ? EXECUTE_STALLED : EXECUTE_TAKEN;
 }
@@ -87,6 +90,7 @@ enum execute_result node_config_resetstat(struct session *session, const struct 
     executor->client_memory.evicted_clients = 0;
     executor->stats.memory_peak_bytes = 0;
     latency_reset_turns(executor);
+    slab_reset_counts();
     const struct replica_host *host = node_host(session);
     host->config_resetstat(host->context);
     reply_ok(&session->reply);

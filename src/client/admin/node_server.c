@@ -1,9 +1,9 @@
 /* node_server.c -- commands about the node: its facts, role, time, replication. */
 #include "base/address.h"
-#include "client/discovery/roster.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/refusal.h"
+#include "replica/roster.h"
 #include "replica/snapshot.h"
 
 /* Raft's log is the append-only file, and what cuts it short is a snapshot. */

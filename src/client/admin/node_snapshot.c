@@ -11,6 +11,9 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/refusal.h"
+#include "kv/keyspace/keyspace_slots.h"
+#include "replica/shard/shard_cut.h"
+#include "replica/shard/shards.h"
 #include "replica/snapshot.h"
 
 enum {
@@ -19,6 +22,7 @@ enum {
 };
 
 #define ERROR_SAVE_FAILED "ERR the snapshot could not be written; see the node's log"
+#define ERROR_BACKUP_BUSY "ERR another client is taking a backup of this node"
 
 static enum execute_result fail(struct session *session, const char *error)
 {
@@ -102,8 +106,8 @@ static enum execute_result take_over_saved(struct session *session)
         return fail(session, "ERR the snapshot could not be read back; see the node's log");
     }
     if (restore->meta.index != replica_applied_index(replica) ||
-        keyspace_content_hash(restore->keyspace) !=
-            keyspace_content_hash(replica_keyspace(replica))) {
+        keyspace_stored_hash(restore->keyspace) !=
+            keyspace_stored_hash(replica_keyspace(replica))) {
         replica_restore_destroy(restore);
         return fail(session, "ERR the snapshot differs from the data that this node has in memory");
     }
@@ -149,21 +153,31 @@ enum execute_result node_debug_reload(struct session *session, const struct slic
 
 /* ---- Backups ---- */
 
-static bool is_open(struct executor *executor, uint64_t id)
+static bool is_taken_by_another(const struct session *session)
 {
-    for (struct list *link = executor->sessions.next; link != &executor->sessions;
-         link = link->next) {
-        if (LIST_MEMBER(link, struct session, link)->id == id) {
-            return true;
-        }
-    }
-    return false;
+    uint64_t client = snapshot_send_backup(session->executor->replica)->client;
+    return client != 0 && client != session->id;
 }
 
-static void end_backup(struct backup *backup)
+static void end_backup(struct replica *replica)
 {
+    struct backup *backup = snapshot_send_backup(replica);
+    shard_cut_end(replica);
     buf_deinit(&backup->bytes);
     *backup = (struct backup){0};
+}
+
+void node_backup_leave(struct session *session)
+{
+    if (snapshot_send_backup(session->executor->replica)->client == session->id) {
+        end_backup(session->executor->replica);
+    }
+}
+
+static enum execute_result fail_backup(struct session *session, const char *error)
+{
+    node_backup_leave(session);
+    return fail(session, error);
 }
 
 static void reply_snapshot(struct reply *reply, const struct peer_snapshot *snapshot)
@@ -181,23 +195,105 @@ static void reply_snapshot(struct reply *reply, const struct peer_snapshot *snap
     reply_bulk_string(reply, hash);
 }
 
+/* ---- The cut through all shards: replica/shard/shard_cut.h ---- */
+
+static bool has_cut(const struct session *session)
+{
+    struct replica *replica = session->executor->replica;
+    return snapshot_send_backup(replica)->client == session->id &&
+           shard_cut_phase(replica) != CUT_NONE;
+}
+
+static void reply_held(struct session *session)
+{
+    struct buf state = {0};
+    shard_state_encode(shards_state(session->executor->replica), &state);
+    reply_map(&session->reply, 2);
+    reply_bulk_string(&session->reply, "index");
+    reply_integer(&session->reply, (int64_t)replica_applied_index(session->executor->replica));
+    reply_bulk_string(&session->reply, "state");
+    reply_bulk(&session->reply, buf_slice(&state));
+    buf_deinit(&state);
+}
+
+static enum execute_result cut_step(struct session *session,
+                                    enum cut_answer (*step)(struct replica *replica))
+{
+    struct replica *replica = session->executor->replica;
+    struct backup *backup = snapshot_send_backup(replica);
+    if (is_taken_by_another(session)) {
+        return fail(session, ERROR_BACKUP_BUSY);
+    }
+    if (!has_cut(session)) {
+        end_backup(replica);
+        backup->client = session->id;
+    }
+    backup->used_ms = replica_now_ms(replica);
+    enum cut_answer answer = step(replica);
+    if (answer == CUT_ANSWER_WAIT) {
+        (void)session_wait_begin(session, WAIT_SNAPSHOT, WAIT_NO_DEADLINE);
+        return EXECUTE_STALLED;
+    }
+    if (answer == CUT_ANSWER_BROKEN) {
+        return fail_backup(session,
+                           "TRYAGAIN the node did not hold its log: it is not the leader of a "
+                           "shard, or the hold took too long. Start the backup again");
+    }
+    session_wait_end(session);
+    if (shard_cut_phase(replica) == CUT_HELD) {
+        reply_held(session);
+    } else {
+        reply_ok(&session->reply);
+    }
+    return EXECUTE_TAKEN;
+}
+
+static enum execute_result begin_at_cut(struct session *session)
+{
+    struct replica *replica = session->executor->replica;
+    struct backup *backup = snapshot_send_backup(replica);
+    if (session_wait_begin(session, WAIT_SNAPSHOT, WAIT_NO_DEADLINE)) {
+        session->wait.snapshot.failures = snapshot_send_failures(replica);
+    }
+    backup->used_ms = replica_now_ms(replica);
+    if (backup->is_begun) {
+        session_wait_end(session);
+        reply_snapshot(&session->reply, &backup->snapshot);
+        return EXECUTE_TAKEN;
+    }
+    if (session->wait.snapshot.failures != snapshot_send_failures(replica)) {
+        return fail_backup(session, ERROR_SAVE_FAILED);
+    }
+    if (shard_cut_phase(replica) != CUT_FIXED) {
+        return fail_backup(session, "TRYAGAIN the node has no snapshot of the held state; see its "
+                                    "log, and start the backup again");
+    }
+    return EXECUTE_STALLED;
+}
+
+/* ---- The copy ---- */
+
 static enum execute_result backup_begin(struct session *session)
 {
     struct replica *replica = session->executor->replica;
     struct backup *backup = snapshot_send_backup(replica);
-    bool is_own = backup->client == session->id;
     if (catch_up_holds(session)) {
         return EXECUTE_STALLED;
     }
-    if (backup->client != 0 && !is_own && is_open(session->executor, backup->client)) {
-        return fail(session, "ERR another client is taking a backup of this node");
+    if (shards_need_routing(replica)) {
+        return fail_backup(session,
+                           "ERR this node has only one shard's data. To back up all shards, run "
+                           "quorumctl backup FILE, with a quorumctl of the node's version");
+    }
+    if (is_taken_by_another(session)) {
+        return fail(session, ERROR_BACKUP_BUSY);
     }
     if (replica_is_state_missing(replica) || replica_applied_index(replica) == 0) {
         return fail(session,
                     replica_is_state_missing(replica) ? ERROR_STATE_MISSING : ERROR_NO_LEADER);
     }
     if (session_wait_begin(session, WAIT_SNAPSHOT, WAIT_NO_DEADLINE)) {
-        end_backup(backup);
+        end_backup(replica);
         backup->client = session->id;
         backup->index = replica_applied_index(replica);
         session->wait.snapshot.failures = snapshot_send_failures(replica);
@@ -211,8 +307,7 @@ static enum execute_result backup_begin(struct session *session)
         return EXECUTE_TAKEN;
     }
     if (session->wait.snapshot.failures != snapshot_send_failures(replica)) {
-        end_backup(backup);
-        return fail(session, ERROR_SAVE_FAILED);
+        return fail_backup(session, ERROR_SAVE_FAILED);
     }
     return EXECUTE_STALLED;
 }
@@ -251,8 +346,7 @@ static enum execute_result backup_read(struct session *session, const struct sli
         return fail(session, "ERR this client has begun no backup, or it was idle for too long");
     }
     if (backup->read == BACKUP_READ_FAILED) {
-        end_backup(backup);
-        return fail(
+        return fail_backup(
             session,
             "ERR the snapshot for this backup is no longer available. Start the backup again");
     }
@@ -277,10 +371,7 @@ static enum execute_result backup_read(struct session *session, const struct sli
 
 static enum execute_result backup_end(struct session *session)
 {
-    struct backup *backup = snapshot_send_backup(session->executor->replica);
-    if (backup->client == session->id) {
-        end_backup(backup);
-    }
+    node_backup_leave(session);
     reply_ok(&session->reply);
     return EXECUTE_TAKEN;
 }
@@ -289,7 +380,16 @@ enum execute_result node_quorum_backup(struct session *session, const struct sli
                                        uint32_t arguments_count)
 {
     if (arguments_count == 3 && slice_is_word(arguments[2], "begin")) {
-        return backup_begin(session);
+        return has_cut(session) ? begin_at_cut(session) : backup_begin(session);
+    }
+    if (arguments_count == 3 && slice_is_word(arguments[2], "prepare")) {
+        return cut_step(session, shard_cut_prepare);
+    }
+    if (arguments_count == 3 && slice_is_word(arguments[2], "hold")) {
+        return cut_step(session, shard_cut_hold);
+    }
+    if (arguments_count == 3 && slice_is_word(arguments[2], "resume")) {
+        return cut_step(session, shard_cut_resume);
     }
     if (arguments_count == 5 && slice_is_word(arguments[2], "read")) {
         return backup_read(session, arguments + 3);

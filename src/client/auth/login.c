@@ -6,6 +6,7 @@
 #include "client/startup_wait.h"
 #include "client/stats/monitor.h"
 #include "command/acl/acl_users.h"
+#include "replica/shard/definitions.h"
 
 #define DEFAULT SLICE_LITERAL("default")
 
@@ -159,11 +160,13 @@ bool login_may_receive(struct session *session)
     return !login->is_cut_off;
 }
 
-/* In BLPOP, WAIT and the like: the answer may never come. That of ACL LOAD does. */
+/* In BLPOP, WAIT and the like: the answer may never come. That of ACL LOAD does, and that of
+ * shard 0. */
 static bool waits_for_others(const struct session *session)
 {
-    return session->blocked != NULL || (session_waits(session) && session->last_command != NULL &&
-                                        session->last_command->id != COMMAND_ACL_LOAD);
+    return session->blocked != NULL ||
+           (session_waits(session) && session->wait.definition == NULL &&
+            session->last_command != NULL && session->last_command->id != COMMAND_ACL_LOAD);
 }
 
 /* Confirms provisional logins once the users are known, or withdraws them. */
@@ -190,6 +193,26 @@ static void settle_provisional(struct executor *executor)
     }
 }
 
+/* A new shard has got the cluster's users. Whoever came in as its former "default" must not keep
+ * the rights of the new one. requirepass stays valid, so its clients may remain. */
+static void close_former_default(struct executor *executor)
+{
+    const struct acl_users *users = replica_users(executor->replica);
+    const struct acl_user *by_default = acl_users_default(users);
+    if (by_default->is_on && (by_default->has_no_password || users->own_password.is_set)) {
+        return;
+    }
+    for (struct list *link = executor->sessions.next; link != &executor->sessions;
+         link = link->next) {
+        struct session *session = LIST_MEMBER(link, struct session, link);
+        if (session->is_open && session->login.is_done && session->login.name == NULL &&
+            session->kind != SESSION_SENTINEL) {
+            session->login.is_done = false;
+            session_kill(session);
+        }
+    }
+}
+
 void login_turn(struct executor *executor)
 {
     if (executor->has_provisional_logins) {
@@ -198,6 +221,9 @@ void login_turn(struct executor *executor)
     uint64_t generation = replica_users(executor->replica)->generation;
     if (generation == executor->users_seen) {
         return;
+    }
+    if (definitions_take_new_default(executor->replica)) {
+        close_former_default(executor);
     }
     bool are_all_done = true;
     for (struct list *link = executor->sessions.next; link != &executor->sessions;

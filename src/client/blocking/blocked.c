@@ -4,10 +4,14 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/hash_slot.h"
 #include "base/mem.h"
 #include "client/blocking/blocked_client.h"
 #include "client/executor_internal.h"
+#include "client/shard/routing.h"
+#include "command/command_slots.h"
 #include "kv/container.h"
+#include "kv/keyspace/keyspace_slots.h"
 
 /* NULL: no error, but that there is nothing. */
 static const char *const ending_errors[] = {
@@ -234,6 +238,11 @@ static void answer(struct blocked_client *client)
 {
     struct session *session = client->session;
     const char *error = ending_errors[client->ending];
+    char moved[ROUTING_ERROR_BYTES];
+    if (client->ending == BLOCKED_MOVED) {
+        routing_describe(session->executor, session, client->moved_slot, moved);
+        error = moved;
+    }
     if (error != NULL) {
         executor_count_error(session->executor, slice_of_string(error));
         session->executor->stats.commands[client->command->id].failed_calls++;
@@ -244,6 +253,7 @@ static void answer(struct blocked_client *client)
         reply_null_array(&session->reply);
     }
     blocked_finish(client);
+    followers_renew_reads(session);
 }
 
 void blocked_end(struct blocked_client *client, enum blocked_ending ending)
@@ -271,7 +281,7 @@ static void go_on(struct blocked_client *client)
 bool blocked_stays(struct session *session, enum command_miss miss, size_t before)
 {
     struct blocked_client *client = session->blocked;
-    /* A client that waits already is not told that a key has become of another type. */
+    /* A client that is already blocked gets no error when a key changes its type. */
     if (miss == COMMAND_MISS_NONE) {
         /* The try that is over named one key alone. */
         slow_log_note(session, client->command, client->arguments, client->arguments_count);
@@ -306,6 +316,40 @@ bool blocked_unblock(struct session *session, bool is_error)
     return true;
 }
 
+static void redirect(struct blocked_client *client, struct slice key)
+{
+    if (client->ending == BLOCKED_STAYS) {
+        client->moved_slot = hash_slot(key);
+        blocked_end(client, BLOCKED_MOVED);
+    }
+}
+
+static void redirect_all(struct blocked_key *key)
+{
+    for (struct list *link = key->places.next, *next; link != &key->places; link = next) {
+        next = link->next;
+        redirect(LIST_MEMBER(link, struct blocked_place, link)->client, key->name);
+    }
+}
+
+void blocked_redirect_where(struct session *session,
+                            bool (*matches)(const struct executor *executor, struct slice key))
+{
+    struct blocked_client *client = session->blocked;
+    struct command_slots walk;
+    struct slice key;
+    if (client == NULL) {
+        return;
+    }
+    command_slots_begin(&walk, client->command, client->arguments, client->arguments_count);
+    while (command_slots_next(&walk, &key)) {
+        if (matches(session->executor, key)) {
+            redirect(client, key);
+            return;
+        }
+    }
+}
+
 uint64_t blocked_due_ms(const struct executor *executor)
 {
     const struct blocked *blocked = &executor->blocked;
@@ -321,7 +365,11 @@ static void serve_once(struct executor *executor, struct blocked_key *key)
     if (key->served_in != blocked->hearings) {
         key->served_in = blocked->hearings;
         look_at(blocked, key); /* which also keeps the key */
-        blocked_streams_serve(executor, key);
+        if (keyspace_serves(replica_keyspace(executor->replica), key->name)) {
+            blocked_streams_serve(executor, key);
+        } else { /* a snapshot has brought the move, and the key only seems to be gone */
+            redirect_all(key);
+        }
     }
 }
 
@@ -434,7 +482,7 @@ static uint64_t elements_at(const struct executor *executor, const struct blocke
     }
     struct value value = keyspace_item_value(item);
     *type = value.type;
-    return value.type == VALUE_TYPE_STRING ? 0 : value.container->count;
+    return value.type == VALUE_TYPE_STRING ? 0 : container_count(value.container);
 }
 
 /* A try an element, for the first in the queue. */

@@ -104,6 +104,10 @@ bool blocked_is_parked(const struct session *session);
  * parked. */
 bool blocked_unblock(struct session *session, bool is_error);
 
+/* Sends a blocked client to another shard if one of its keys matches. */
+void blocked_redirect_where(struct session *session,
+                            bool (*matches)(const struct executor *executor, struct slice key));
+
 /* Takes what handlers told of keys with new elements (notify.h). */
 void blocked_hear(struct executor *executor);
 

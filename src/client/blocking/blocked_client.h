@@ -14,6 +14,7 @@ enum blocked_ending {
     BLOCKED_STAYS,
     BLOCKED_TIMED_OUT,
     BLOCKED_UNBLOCKED,
+    BLOCKED_MOVED,    /* one of its keys is in another shard now */
     BLOCKED_KEY_GONE, /* XREADGROUP alone */
     BLOCKED_GROUP_GONE
 };
@@ -27,7 +28,8 @@ struct blocked_client {
     size_t bytes;
     enum blocked_state state;
     enum blocked_ending ending;
-    bool is_silent; /* does not want the reply */
+    uint32_t moved_slot; /* BLOCKED_MOVED */
+    bool is_silent;      /* does not want the reply */
     uint64_t since_ms;
     uint64_t deadline_ms;    /* UINT64_MAX: never */
     uint64_t due_ms;         /* when to look at it: then, or before for what it may claim */

@@ -11,6 +11,7 @@
 #include "client/blocking/blocked_client.h"
 #include "client/executor_internal.h"
 #include "command/stream/stream_wait.h"
+#include "replica/shard/shards.h"
 
 /* Has all nodes know, by an entry that does nothing else, that clients of this one wait: a leader
  * then tells it of every commit at once (propose_note_waiting_node). */
@@ -139,7 +140,8 @@ static size_t read_again(struct executor *executor, const struct blocked_place *
         buf_truncate(&session->output, before);
     }
     if (context.miss == COMMAND_MISS_NONE) {
-        session->answered_index = replica_shown_index(executor->replica);
+        session->answered_index =
+            shards_token(executor->replica, replica_shown_index(executor->replica));
         slow_log_note(session, client->command, client->arguments, client->arguments_count);
         blocked_finish(client);
     }

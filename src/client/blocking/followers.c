@@ -124,6 +124,14 @@ void followers_note_tried(struct session *session, bool is_served)
     }
 }
 
+void followers_renew_reads(struct session *session)
+{
+    if (session->is_open && session->requests_count > session->writes_count) {
+        session->followers.round = readers_join(session);
+        session->followers.round_writes = session->writes_taken - session->writes_count;
+    }
+}
+
 void followers_hold(struct session *session, const struct waiter *waiter, struct slice command,
                     uint32_t arguments_count)
 {

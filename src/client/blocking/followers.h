@@ -1,6 +1,6 @@
-/* followers.h -- private: the writes that a client has pipelined after a blocking command.
+/* followers.h -- private: the commands that a client has pipelined after a blocking command.
  *
- * DESIGN. They must not run while that command blocks, and only the log can tell whether it does.
+ * DESIGN. Writes must not run while that command blocks, and only the log can tell whether it does.
  * So they are sent directly after it in the same batch, marked BATCH_FOLLOWS. If the command finds
  * nothing, every node passes over them, which proves that they were not done. The client's node
  * keeps them, and sends them again once the command is answered. A write that cannot go into the
@@ -9,6 +9,10 @@
  * A command is checked when it is taken, which may be long before its turn. So nothing is taken
  * after a command that will probably block, no command is refused while an earlier one may block,
  * and a write that is sent again is checked again.
+ *
+ * A read after the blocking command must see every write that was acknowledged before the wait
+ * ended. If an entry ends the wait, the state after that entry has them. A timeout, CLIENT UNBLOCK
+ * or a failure has no place in the log, so the reads that are queued then wait for a new round.
  *
  * XREAD BLOCK is a read, and other nodes would not know whether it blocks. When it comes after
  * unanswered writes, it therefore goes through the log too.
@@ -38,6 +42,8 @@ struct followers {
     uint32_t window;        /* no write follows this many tries */
     bool is_stalled;        /* kept writes wait for the end of a pause, or for room */
     uint64_t since_ms;      /* from when the timeout of the oldest blocking command counts */
+    uint64_t round;         /* joined when a wait last ended without an entry; 0: none */
+    uint64_t round_writes;  /* the session's writes that were answered then */
     struct buf passed_over; /* writes that came back since the last sending */
     struct buf held;        /* later writes that came back before, and were not sent again yet */
 };
@@ -77,6 +83,10 @@ void followers_note_read(struct session *session);
 /* The first try of a blocking command was applied or given up. is_served: it was applied, and the
  * client does not block. */
 void followers_note_tried(struct session *session, bool is_served);
+
+/* A blocked client was answered with a timeout or an error, and its command has left the session.
+ * The reads in its queue join a new round. */
+void followers_renew_reads(struct session *session);
 
 /* Keeps a write that the log has passed over (replica/audience.h). */
 void followers_hold(struct session *session, const struct waiter *waiter, struct slice command,

@@ -1,13 +1,19 @@
-/* node_slot_keys.c -- CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT.
+/* node_slot_keys.c -- CLUSTER COUNTKEYSINSLOT, GETKEYSINSLOT and SLOT-STATS.
  *
  * Keys are not kept by hash slot, which would cost every write for the sake of a rare question. So
  * all of them are looked at, some in each turn, while the client waits. As with SCAN, a key that is
  * there all the time counts, and one that comes or goes meanwhile may.
+ *
+ * A shard keeps the number of keys in each slot, and so does any node from its first SLOT-STATS on.
+ * Those counts save the walk where they can.
  */
 #include "base/hash_slot.h"
 #include "base/number.h"
+#include "client/discovery/slot_stats.h"
 #include "client/node_commands.h"
 #include "client/refusal.h"
+#include "kv/keyspace/keyspace_slots.h"
+#include "replica/shard/shards.h"
 
 /* For all who ask, together: about a millisecond. */
 enum { BUCKETS_A_TURN = 4096 };
@@ -71,41 +77,92 @@ static enum execute_result finish(struct session *session, const char *error)
     return EXECUTE_TAKEN;
 }
 
-enum execute_result node_slot_keys(struct session *session, const struct slice *arguments,
-                                   uint32_t arguments_count)
+/* A transaction cannot wait. */
+static bool is_in_transaction(const struct session *session)
+{
+    return session->requests_count > 0;
+}
+
+/* Begins or continues the wait until the node has every write that preceded the command. Returns
+ * the error that ends it, or NULL; the walk has then begun or not. */
+static const char *await_writes(struct session *session)
 {
     struct executor *executor = session->executor;
-    int64_t slot = 0;
-    int64_t count = INT64_MAX;
-    const char *error = read_numbers(arguments, arguments_count, &slot, &count);
-    error =
-        error == NULL && replica_is_state_missing(executor->replica) ? ERROR_STATE_MISSING : error;
-    if (error != NULL) {
-        return finish(session, error);
-    }
     struct slot_walk *walk = &session->wait.slot_walk;
-    bool is_new = session_wait_begin(session, WAIT_SLOT_WALK, WAIT_NO_DEADLINE);
-    if (is_new) {
-        *walk = (struct slot_walk){.count_max = (uint64_t)count, .lists = arguments_count > 3};
+    if (replica_is_state_missing(executor->replica)) {
+        return ERROR_STATE_MISSING;
     }
-    if (session->requests_count > 0) { /* In a transaction, which cannot wait. */
-        (void)go_on(session, (uint32_t)slot, UINT64_MAX);
-        return finish(session, NULL);
+    if (session_wait_begin(session, WAIT_SLOT_WALK, WAIT_NO_DEADLINE)) {
+        *walk = (struct slot_walk){
+            .round = is_in_transaction(session) ? 0 : replica_join_round(executor->replica)};
     }
-    if (is_new) {
-        walk->round = replica_join_round(executor->replica);
-    }
-    enum replica_round_state state =
-        walk->has_begun ? REPLICA_ROUND_DONE : replica_round_state(executor->replica, walk->round);
-    if (state == REPLICA_ROUND_FAILED) {
-        return finish(session, refusal_find_reason(executor->replica));
-    }
+    enum replica_round_state state = walk->has_begun || is_in_transaction(session)
+                                         ? REPLICA_ROUND_DONE
+                                         : replica_round_state(executor->replica, walk->round);
     if (state == REPLICA_ROUND_DONE) {
         executor->slot_walks_count += !walk->has_begun;
         walk->has_begun = true;
-        if (go_on(session, (uint32_t)slot, 1 + BUCKETS_A_TURN / executor->slot_walks_count)) {
-            return finish(session, NULL);
-        }
     }
-    return EXECUTE_STALLED;
+    return state == REPLICA_ROUND_FAILED ? refusal_find_reason(executor->replica) : NULL;
+}
+
+/* Whether the answer is known without a walk. The keys of a foreign slot are hidden. */
+static bool look_up(struct session *session, uint32_t slot)
+{
+    struct replica *replica = session->executor->replica;
+    struct slot_walk *walk = &session->wait.slot_walk;
+    if (walk->cursor != 0 || !keyspace_has_slot_counts(replica_keyspace(replica))) {
+        return false;
+    }
+    uint64_t count = slot_set_has(&shards_state(replica)->owned, slot)
+                         ? keyspace_keys_in_slot(replica_keyspace(replica), session->database, slot)
+                         : 0;
+    walk->count = walk->lists ? 0 : count;
+    return !walk->lists || count == 0;
+}
+
+enum execute_result node_slot_keys(struct session *session, const struct slice *arguments,
+                                   uint32_t arguments_count)
+{
+    struct slot_walk *walk = &session->wait.slot_walk;
+    int64_t slot = 0;
+    int64_t count = INT64_MAX;
+    const char *error = read_numbers(arguments, arguments_count, &slot, &count);
+    error = error != NULL ? error : await_writes(session);
+    if (error != NULL) {
+        return finish(session, error);
+    }
+    if (!walk->has_begun) {
+        return EXECUTE_STALLED;
+    }
+    walk->count_max = (uint64_t)count;
+    walk->lists = arguments_count > 3;
+    uint64_t buckets_max = is_in_transaction(session)
+                               ? UINT64_MAX
+                               : 1 + BUCKETS_A_TURN / session->executor->slot_walks_count;
+    return look_up(session, (uint32_t)slot) || go_on(session, (uint32_t)slot, buckets_max)
+               ? finish(session, NULL)
+               : EXECUTE_STALLED;
+}
+
+enum execute_result node_slot_stats(struct session *session, const struct slice *arguments,
+                                    uint32_t arguments_count)
+{
+    struct slot_stats_query query;
+    if (!slot_stats_parse(session, arguments, arguments_count, &query)) {
+        return EXECUTE_TAKEN;
+    }
+    const char *error = await_writes(session);
+    if (error != NULL) {
+        return finish(session, error);
+    }
+    struct keyspace *keyspace = replica_keyspace(session->executor->replica);
+    keyspace_count_slots(keyspace);
+    if (!session->wait.slot_walk.has_begun ||
+        (!keyspace_has_slot_counts(keyspace) && !is_in_transaction(session))) {
+        return EXECUTE_STALLED; /* housekeeping counts some keys in each turn */
+    }
+    slot_stats_reply(session, &query);
+    session_wait_end(session);
+    return EXECUTE_TAKEN;
 }

@@ -4,9 +4,10 @@
 #include <stdio.h>
 
 #include "base/glob.h"
-#include "client/discovery/roster.h"
 #include "client/node_commands.h"
 #include "command/acl/acl_user.h"
+#include "replica/roster.h"
+#include "replica/shard/shards.h"
 
 void sentinel_init(struct sentinel *sentinel, uint64_t seed)
 {
@@ -23,6 +24,15 @@ void sentinel_deinit(struct sentinel *sentinel)
 void executor_set_sentinel_name(struct executor *executor, const char *name)
 {
     (void)snprintf(executor->sentinel.name, sizeof(executor->sentinel.name), "%s", name);
+}
+
+/* A slot that is being moved away still counts as this shard's. */
+bool sentinel_is_partial(const struct executor *executor)
+{
+    const struct replica *replica = executor->replica;
+    return shards_need_routing(replica) &&
+           (shards_route(replica, 0) == SLOT_UNREGISTERED ||
+            slot_set_count(&shards_state(replica)->owned) < HASH_SLOTS);
 }
 
 /* ---- SENTINEL and its subcommands ---- */
@@ -179,19 +189,20 @@ static const struct subcommand {
     const char *name;
     void (*answer)(struct question *question);
     uint32_t arguments_count;
-    bool names_master; /* its first argument; another name is an error */
+    bool names_master;    /* its first argument; another name is an error */
+    bool lists_addresses; /* to which clients would send all keys */
 } subcommands[] = {
-    {"get-master-addr-by-name", get_master_addr_by_name, 3, false},
-    {"masters", masters, 2, false},
-    {"master", master, 3, true},
-    {"replicas", replicas, 3, true},
-    {"slaves", replicas, 3, true},
-    {"sentinels", sentinels, 3, true},
-    {"ckquorum", ckquorum, 3, true},
-    {"myid", myid, 2, false},
-    {"reset", reset, 3, false},
-    {"config", config, 4, false},
-    {"help", help, 2, false},
+    {"get-master-addr-by-name", get_master_addr_by_name, 3, false, true},
+    {"masters", masters, 2, false, true},
+    {"master", master, 3, true, true},
+    {"replicas", replicas, 3, true, true},
+    {"slaves", replicas, 3, true, true},
+    {"sentinels", sentinels, 3, true, false},
+    {"ckquorum", ckquorum, 3, true, false},
+    {"myid", myid, 2, false, false},
+    {"reset", reset, 3, false, false},
+    {"config", config, 4, false, false},
+    {"help", help, 2, false, false},
 };
 
 static bool refuses_name(struct question *question)
@@ -245,7 +256,12 @@ static enum execute_result answer(struct session *session, const struct slice *a
             subcommand->answer == config && arguments_count > subcommand->arguments_count;
         if ((arguments_count == subcommand->arguments_count || has_more) &&
             slice_is_word(arguments[1], subcommand->name)) {
-            if (!subcommand->names_master || !refuses_name(&question)) {
+            if (subcommand->lists_addresses && sentinel_is_partial(session->executor)) {
+                reply_error(&session->reply,
+                            "ERR This cluster is sharded, and a Sentinel client would reach only "
+                            "the keys of one shard. Set cluster-enabled, and use a Redis Cluster "
+                            "client");
+            } else if (!subcommand->names_master || !refuses_name(&question)) {
                 roster_look(session->executor->replica, session->has_tls, &question.roster);
                 subcommand->answer(&question);
             }

@@ -52,6 +52,9 @@ struct sentinel {
 void sentinel_init(struct sentinel *sentinel, uint64_t seed);
 void sentinel_deinit(struct sentinel *sentinel);
 
+/* Whether this shard lacks some slots. The port then names no master and no replicas. */
+bool sentinel_is_partial(const struct executor *executor);
+
 /* As executor_execute, for a session of the port. */
 enum execute_result sentinel_execute(struct session *session, const struct slice *arguments,
                                      uint32_t arguments_count);

@@ -8,8 +8,8 @@
  */
 #include <stdio.h>
 
-#include "client/discovery/roster.h"
 #include "client/executor_internal.h"
+#include "replica/roster.h"
 
 enum {
     LOOK_AGAIN_MS = 200,
@@ -148,6 +148,8 @@ void sentinel_turn(struct executor *executor)
     sentinel->seen_leader = status->leader;
     sentinel->was_settled = status->is_leader_settled;
     sentinel->look_at_ms = executor_now_ms(executor) + LOOK_AGAIN_MS;
-    tell(executor, &sentinel->plain, false);
-    tell(executor, &sentinel->tls, true);
+    if (!sentinel_is_partial(executor)) {
+        tell(executor, &sentinel->plain, false);
+        tell(executor, &sentinel->tls, true);
+    }
 }

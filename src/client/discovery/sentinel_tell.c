@@ -3,8 +3,8 @@
  * Clients read some of them by name and go by few: ip, port, flags. The others say what is nearest
  * to their meaning here. In RESP2 maps are flat lists.
  */
-#include "client/discovery/roster.h"
 #include "client/executor_internal.h"
+#include "replica/roster.h"
 
 struct fields {
     struct reply *reply;
@@ -178,10 +178,16 @@ void sentinel_write_info(const struct session *session, const struct roster *ros
     if (leader != NULL) {
         address_write(&leader->redis, address);
     }
-    buf_append_format(out, "\r\n# Sentinel\r\nsentinel_masters:1\r\nsentinel_tilt:0\r\n"
-                           "sentinel_tilt_since_seconds:-1\r\nsentinel_running_scripts:0\r\n"
-                           "sentinel_scripts_queue_length:0\r\nsentinel_simulate_failure_flags:0"
-                           "\r\n");
+    bool is_partial = sentinel_is_partial(session->executor);
+    buf_append_format(out,
+                      "\r\n# Sentinel\r\nsentinel_masters:%d\r\nsentinel_tilt:0\r\n"
+                      "sentinel_tilt_since_seconds:-1\r\nsentinel_running_scripts:0\r\n"
+                      "sentinel_scripts_queue_length:0\r\nsentinel_simulate_failure_flags:0"
+                      "\r\n",
+                      !is_partial);
+    if (is_partial) {
+        return;
+    }
     buf_append_format(out, "master0:name=%s,status=%s,address=%s,slaves=%u,sentinels=%u\r\n",
                       session->executor->sentinel.name, leader == NULL ? "odown" : "ok", address,
                       count_replicas(roster), count_sentinels(roster) + 1);

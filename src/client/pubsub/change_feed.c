@@ -78,6 +78,9 @@ static const char *event_of(const struct change *change)
     if (change->kind == CHANGE_REMOVED) {
         return change->cause == CHANGE_BY_EVICTION ? "evicted" : "del";
     }
+    if (change->cause == CHANGE_BY_SLOTS_ADDED || change->cause == CHANGE_BY_SLOTS_REMOVED) {
+        return change->cause == CHANGE_BY_SLOTS_ADDED ? "slots-added" : "slots-removed";
+    }
     return change->cause >= COMMAND_ID_COUNT ? "hexpired" /* nothing else is changed by nobody */
                                              : command_by_id((enum command_id)change->cause)->name;
 }

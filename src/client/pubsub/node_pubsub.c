@@ -1,5 +1,6 @@
 /* node_pubsub.c -- SUBSCRIBE and its kin, and PUBSUB: what a connection listens to. */
 #include "base/glob.h"
+#include "base/mem.h"
 #include "client/node_commands.h"
 
 /* Words of confirmations, by enum pubsub_kind. */
@@ -62,6 +63,28 @@ static enum execute_result unsubscribe(struct session *session, enum pubsub_kind
         confirm(session, ended[kind], NULL, kind);
     }
     return EXECUTE_TAKEN;
+}
+
+void node_sunsubscribe_where(struct session *session,
+                             bool (*matches)(const struct executor *executor, struct slice name))
+{
+    uint32_t count = session->subscriptions.counts[PUBSUB_SHARD];
+    if (count == 0) {
+        return;
+    }
+    struct slice *names = mem_alloc(count * sizeof(*names));
+    struct buf name = {0};
+    pubsub_get_names(session, PUBSUB_SHARD, names);
+    for (uint32_t i = 0; i < count; i++) {
+        if (matches(session->executor, names[i])) {
+            buf_clear(&name);
+            buf_append_slice(&name, names[i]); /* the original ends with the subscription */
+            (void)unsubscribe(session, PUBSUB_SHARD, (struct slice[]){{0}, buf_slice(&name)}, 2);
+            session_touch(session);
+        }
+    }
+    buf_deinit(&name);
+    mem_free(names);
 }
 
 enum execute_result node_subscribe(struct session *session, const struct slice *arguments,

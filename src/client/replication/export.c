@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "client/executor_internal.h"
 #include "replica/memory_guard.h"
+#include "replica/shard/shards.h"
 #include "replica/snapshot.h"
 
 enum {
@@ -78,7 +79,9 @@ static void break_stream(struct executor *executor, const char *why)
     for (struct list *link = export->clients.next; link != &export->clients; link = link->next) {
         session_kill(LIST_MEMBER(link, struct export_client, link)->session);
     }
-    end_stream(executor);
+    if (export->is_on) {
+        end_stream(executor);
+    }
 }
 
 void export_end_unit(struct executor *executor)
@@ -168,8 +171,7 @@ static void begin_data(struct executor *executor, struct export_client *client,
 /* Whether it is still to get what the stream has from its offset on. */
 static bool needs_stream(const struct export_client *client)
 {
-    bool has_all = client->wants_data_alone && client->phase >= EXPORT_DATA;
-    return !has_all && !session_is_killed(client->session);
+    return !client->wants_data_alone && !session_is_killed(client->session);
 }
 
 /* Until the data begins, the receiver has nothing to do. Newlines keep it from timing out, and its
@@ -192,8 +194,9 @@ static uint64_t wait_for_copy(struct executor *executor, struct export_client *c
     const struct peer_snapshot *copy = snapshot_send_copy(replica);
     if (client->index > 0 && copy != NULL && copy->index >= client->index) {
         const struct export_mark *mark = find_mark(&executor->export, copy->index);
-        if (mark != NULL) {
-            begin_data(executor, client, mark);
+        const struct export_mark without_stream = {copy->index, executor->export.log.end};
+        if (mark != NULL || client->wants_data_alone) {
+            begin_data(executor, client, mark != NULL ? mark : &without_stream);
             return client->index;
         }
         client->index = 0;
@@ -214,6 +217,21 @@ static void note_silence(struct executor *executor, const struct export_client *
     if (is_to_speak && executor_now_ms(executor) >= client->heard_ms + timeout_ms) {
         logger_log(LOGGER_WARNING, "replica %s: closed, it sent nothing within repl-timeout",
                    client->session->address);
+        session_kill(client->session);
+    }
+}
+
+/* client-output-buffer-limit may allow more than a small or full node has. */
+static void note_backlog(struct executor *executor, const struct export_client *client)
+{
+    uint64_t bytes = export_owes(client->session);
+    if (bytes > memory_guard_clients_bytes_max(executor->replica) &&
+        bytes > options_of(executor)->clients_bytes_max) {
+        logger_log(LOGGER_WARNING,
+                   "replica %s: closed, this node has no memory for the %" PRIu64
+                   " MB of writes that it has not read; give the node more memory, or write less "
+                   "during a full resync",
+                   client->session->address, bytes >> 20);
         session_kill(client->session);
     }
 }
@@ -239,6 +257,7 @@ static void serve_clients(struct executor *executor)
             session_touch(client->session);
         }
         note_silence(executor, client);
+        note_backlog(executor, client);
     }
     snapshot_send_export(executor->replica, index);
 }
@@ -273,6 +292,10 @@ void export_turn(struct executor *executor)
     uint64_t now_ms = executor_now_ms(executor);
     export_note_end(executor, export);
     if (!export->is_on && export->clients_count == 0) {
+        return;
+    }
+    if (!shards_hold_everything(executor->replica)) { /* a move needs the recorder */
+        break_stream(executor, "slots are moving to another shard");
         return;
     }
     if (!export->is_on) {

@@ -12,6 +12,7 @@
 #include "client/node_commands.h"
 #include "client/refusal.h"
 #include "client/replication/export.h"
+#include "replica/shard/shards.h"
 
 static struct export_client *client_of(struct session *session)
 {
@@ -133,6 +134,10 @@ static const char *find_obstacle(const struct session *session)
     }
     if (replica_is_state_missing(replica) || replica_applied_index(replica) == 0) {
         return "NOMASTERLINK Can't SYNC while this node has no data: it waits for its cluster";
+    }
+    if (!shards_hold_everything(replica)) {
+        return "ERR this shard has only a part of the cluster's keys. Use quorumctl backup, or "
+               "drain the other shards first";
     }
     return NULL;
 }

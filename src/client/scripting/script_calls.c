@@ -2,6 +2,7 @@
 #include "client/scripting/script_calls.h"
 
 #include "client/node_commands.h"
+#include "client/shard/routing.h"
 #include "client/stats/monitor.h"
 #include "script/script.h"
 
@@ -21,6 +22,7 @@ static void refused(struct executor *executor, const struct command_context *cal
 static void ended(struct executor *executor, const struct command_context *call)
 {
     export_note_message(&executor->export, call);
+    routing_note_message(executor, call);
     tracking_note_call(executor, call);
     executor_count_command(executor, call->command, call->reply->out, 0, executor->call_begin_us);
     executor->call_end_steps = script_engine_steps(call->scripts);

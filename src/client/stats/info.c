@@ -9,9 +9,10 @@
 #include "base/version.h"
 #include "client/admin/node_quarantine.h"
 #include "client/client_pause.h"
-#include "client/discovery/roster.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/stats/info_allocator.h"
+#include "client/stats/shard_figures.h"
 #include "command/scripting/script_store.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_retries.h"
@@ -21,6 +22,7 @@
 #include "replica/member_version.h"
 #include "replica/memory_guard.h"
 #include "replica/replicas_up.h"
+#include "replica/roster.h"
 #include "replica/round_trips.h"
 #include "replica/snapshot.h"
 #include "replica/wall_clocks.h"
@@ -143,8 +145,8 @@ static void memory(struct info *info)
     LINE("used_memory_peak_perc:%.2f%%\r\n",
          100 * used /
              (double)(info->executor->stats.memory_peak_bytes + (stats.memory_bytes == 0)));
-    LINE("maxmemory_policy:%s\r\nmem_fragmentation_ratio:%.2f\r\n",
-         eviction_policy_names[options->policy], (double)facts->memory_resident_bytes / used);
+    LINE("maxmemory_policy:%s\r\n", eviction_policy_names[options->policy]);
+    info_allocator_memory(info->out, stats.memory_bytes, facts->memory_resident_bytes);
     uint64_t counted_bytes =
         facts->memory_startup_bytes + keyspace_lasting_bytes(replica_keyspace(info->replica));
     LINE("mem_not_counted_for_evict:%llu\r\n", (u64)(stats.memory_bytes - counted_bytes));
@@ -258,6 +260,7 @@ static void stats_section(struct info *info)
          (u64)info->executor->client_memory.evicted_clients);
     LINE("expired_subkeys:%llu\r\n", (u64)stats.expired_fields);
     LINE("evicted_scripts:%llu\r\n", (u64)stats.evicted_scripts);
+    info_allocator_stats(info->out);
     LINE("client_query_buffer_limit_disconnections:%llu\r\n", (u64)facts->query_limit_closes);
     LINE("client_output_buffer_limit_disconnections:%llu\r\n", (u64)facts->output_limit_closes);
     LINE("expiry_paused_ms:%lld\r\n",
@@ -391,6 +394,7 @@ static void latencystats(struct info *info)
 static void cluster(struct info *info)
 {
     LINE("cluster_enabled:%d\r\n", node_is_in_cluster_mode(info->session));
+    shard_figures_write_info(info->executor, info->out);
 }
 
 static void keyspace(struct info *info)

@@ -29,5 +29,6 @@ void metrics_write_disk(struct metrics *metrics);     /* metrics_disk.c */
 void metrics_write_commands(struct metrics *metrics); /* metrics_commands.c */
 void metrics_write_clients(struct metrics *metrics);  /* metrics_clients.c */
 void metrics_write_keys(struct metrics *metrics);     /* metrics_keys.c */
+void metrics_write_shards(struct metrics *metrics);   /* metrics_shards.c */
 
 #endif

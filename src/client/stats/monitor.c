@@ -81,7 +81,7 @@ static void show(struct executor *executor, const char *address,
 void monitor_show(const struct session *session, const struct command *command, uint32_t database,
                   const struct slice *arguments, uint32_t arguments_count)
 {
-    if (command->id != COMMAND_QUIT &&
+    if (!list_is_empty(&session->executor->monitors) && command->id != COMMAND_QUIT &&
         (command->flags & (COMMAND_FLAG_ADMIN | COMMAND_FLAG_SKIP_MONITOR)) == 0) {
         const struct command_context shown = {.command = command,
                                               .database = database,

@@ -4,6 +4,12 @@
 #include "command/scripting/script_store.h"
 #include "script/script.h"
 
+/* After this time MEMORY PURGE replies, and the purge goes on without the client. */
+enum { PURGE_WAIT_MS_MAX = 30 * 1000 };
+
+/* The program and its buffers take up to this much, which no purge returns. */
+enum { FIXED_BYTES = 40 * 1024 * 1024 };
+
 struct memory_facts {
     struct host_facts host;
     struct keyspace_stats keyspace;
@@ -100,10 +106,11 @@ enum execute_result node_memory_doctor(struct session *session, const struct sli
             buf_append_format(&text, "Memory use is far below its peak. Memory that the process "
                                      "has not returned to the system is reused for new data.\n");
         }
-        if (share(facts.host.memory_resident_bytes, facts.used_bytes) > 1.4) {
-            buf_append_format(&text,
-                              "The process uses much more memory than its data, because deleted "
-                              "values have fragmented it. A restart removes the fragmentation.\n");
+        if (share(facts.host.memory_resident_bytes, facts.used_bytes) > 1.4 &&
+            facts.host.memory_resident_bytes > facts.used_bytes + FIXED_BYTES) {
+            buf_append_format(
+                &text, "The process uses much more memory than its data, because deleted "
+                       "values have fragmented it. MEMORY PURGE removes the fragmentation.\n");
         }
         if (session->executor->client_memory.bytes > facts.dataset_bytes / 2) {
             buf_append_format(&text, "Client buffers use more than half as much memory as the "
@@ -124,7 +131,16 @@ enum execute_result node_memory_purge(struct session *session, const struct slic
     (void)arguments;
     (void)arguments_count;
     const struct replica_host *host = node_host(session);
-    host->purge_memory(host->context);
+    uint64_t now_ms = executor_now_ms(session->executor);
+    if (session_wait_begin(session, WAIT_PURGE, now_ms + PURGE_WAIT_MS_MAX)) {
+        session->wait.purge = host->purge_memory(host->context);
+    }
+    bool is_in_exec = session->requests_count > 0; /* which cannot wait */
+    if (!host->is_purged(host->context, session->wait.purge) && now_ms < session->wait.until_ms &&
+        !is_in_exec) {
+        return EXECUTE_STALLED;
+    }
+    session_wait_end(session);
     reply_ok(&session->reply);
     return EXECUTE_TAKEN;
 }

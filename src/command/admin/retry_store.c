@@ -6,6 +6,8 @@
  */
 #include "command/admin/retry_store.h"
 
+#include <stdlib.h>
+
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/level.h"
@@ -28,16 +30,30 @@ static void key_of(const struct retry_id *id, struct buf *key)
     buf_append_slice(key, id->id);
 }
 
+static struct answers get_answers(struct bytes_reader *reader)
+{
+    struct answers answers = {.last = bytes_get_varint(reader)};
+    answers.dropped = bytes_get_varint(reader);
+    answers.rows = bytes_get_bytes(reader, bytes_left(reader));
+    return answers;
+}
+
+static void get_answer(struct bytes_reader *reader, struct retry_answer *out)
+{
+    out->number = bytes_get_varint(reader);
+    out->request = bytes_get_u64(reader);
+    out->index = bytes_get_varint(reader);
+    out->protocol = bytes_get_u8(reader);
+    out->reply = bytes_get_slice(reader);
+}
+
 static struct answers read_answers(const struct item *item)
 {
     if (item == NULL) {
         return (struct answers){0};
     }
     struct bytes_reader reader = bytes_reader_of(keyspace_item_value(item).string);
-    struct answers answers = {.last = bytes_get_varint(&reader)};
-    answers.dropped = bytes_get_varint(&reader);
-    answers.rows = bytes_get_bytes(&reader, bytes_left(&reader));
-    return answers;
+    return get_answers(&reader);
 }
 
 /* Takes the first answer off the rows; false: there is none. */
@@ -47,11 +63,7 @@ static bool take_answer(struct slice *rows, struct retry_answer *out)
         return false;
     }
     struct bytes_reader reader = bytes_reader_of(*rows);
-    out->number = bytes_get_varint(&reader);
-    out->request = bytes_get_u64(&reader);
-    out->index = bytes_get_varint(&reader);
-    out->protocol = bytes_get_u8(&reader);
-    out->reply = bytes_get_slice(&reader);
+    get_answer(&reader, out);
     ASSERT(!reader.bad); /* the row has a checksum, and nobody else writes it */
     *rows = bytes_get_bytes(&reader, bytes_left(&reader));
     return true;
@@ -67,7 +79,7 @@ static void put_answer(const struct retry_answer *answer, struct buf *out)
 }
 
 enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_id *id,
-                                  uint64_t number, struct retry_answer *out)
+                                  uint64_t number, uint64_t request, struct retry_answer *out)
 {
     struct buf key = {0};
     key_of(id, &key);
@@ -81,13 +93,20 @@ enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_
         return RETRY_IS_NEW;
     }
     struct retry_answer answer;
+    bool is_used = false;
     while (take_answer(&answers.rows, &answer)) {
         if (answer.number == number) {
             *out = answer;
-            return RETRY_IS_DONE;
+            is_used = true;
+            if (answer.request == request) {
+                return RETRY_IS_DONE;
+            }
         }
     }
-    return number <= answers.dropped ? RETRY_IS_BEHIND : RETRY_IS_NEW;
+    if (number <= answers.dropped) {
+        return RETRY_IS_BEHIND;
+    }
+    return is_used ? RETRY_IS_DONE : RETRY_IS_NEW;
 }
 
 static bool exceeds_budget(const struct keyspace *keyspace, uint64_t more_bytes)
@@ -169,6 +188,104 @@ void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
     buf_deinit(&kept);
     buf_deinit(&newest);
     buf_deinit(&key);
+}
+
+/* ---- Merging ---- */
+
+enum { ANSWER_BYTES_MIN = 12, MERGED_ROWS_MAX = 2 * (RETRY_ANSWERS_BYTES_MAX / ANSWER_BYTES_MIN) };
+
+struct merged_row {
+    uint64_t number;
+    uint64_t request;
+    uint32_t arrival; /* of two answers to the same write, the earlier one stays */
+    struct slice bytes;
+};
+
+struct merged_rows {
+    uint32_t count;
+    struct merged_row rows[MERGED_ROWS_MAX];
+};
+
+static bool add_rows(struct merged_rows *merged, struct slice rows)
+{
+    struct bytes_reader reader = bytes_reader_of(rows);
+    while (bytes_left(&reader) > 0) {
+        const uint8_t *begin = reader.at;
+        struct retry_answer answer;
+        get_answer(&reader, &answer);
+        if (reader.bad || merged->count == MERGED_ROWS_MAX) {
+            return false;
+        }
+        merged->rows[merged->count] =
+            (struct merged_row){answer.number, answer.request, merged->count,
+                                slice_of(begin, (size_t)(reader.at - begin))};
+        merged->count++;
+    }
+    return true;
+}
+
+static int compare_rows(const void *a, const void *b)
+{
+    const struct merged_row *row_a = a;
+    const struct merged_row *row_b = b;
+    if (row_a->number != row_b->number) {
+        return row_a->number < row_b->number ? -1 : 1;
+    }
+    if (row_a->request != row_b->request) {
+        return row_a->request < row_b->request ? -1 : 1;
+    }
+    return (int)row_a->arrival - (int)row_b->arrival;
+}
+
+static uint64_t greater(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static void put_merged(struct merged_rows *merged, struct answers answers, struct buf *out)
+{
+    struct buf rows = {0};
+    qsort(merged->rows, merged->count, sizeof(*merged->rows), compare_rows);
+    for (uint32_t i = 0; i < merged->count; i++) {
+        if (i == 0 || merged->rows[i].number != merged->rows[i - 1].number ||
+            merged->rows[i].request != merged->rows[i - 1].request) {
+            buf_append_slice(&rows, merged->rows[i].bytes);
+        }
+    }
+    answers.rows = buf_slice(&rows);
+    struct retry_answer oldest;
+    while (answers.rows.size > RETRY_ANSWERS_BYTES_MAX && take_answer(&answers.rows, &oldest)) {
+        answers.dropped = greater(answers.dropped, oldest.number);
+    }
+    bytes_put_varint(out, answers.last);
+    bytes_put_varint(out, answers.dropped);
+    buf_append_slice(out, answers.rows);
+    buf_deinit(&rows);
+}
+
+bool retry_store_merge(struct keyspace *keyspace, struct slice key, struct slice record,
+                       int64_t expiry_ms)
+{
+    struct bytes_reader reader = bytes_reader_of(record);
+    struct answers theirs = get_answers(&reader);
+    const struct item *item = keyspace_lookup_write(keyspace, KEYSPACE_RETRIES, key);
+    struct answers ours = read_answers(item);
+    struct merged_rows merged;
+    merged.count = 0;
+    if (reader.bad || !add_rows(&merged, ours.rows) || !add_rows(&merged, theirs.rows)) {
+        return false;
+    }
+    if (item != NULL && keyspace_item_expiry(item) > expiry_ms) {
+        expiry_ms = keyspace_item_expiry(item);
+    }
+    struct buf kept = {0};
+    ours.last = greater(ours.last, theirs.last);
+    ours.dropped = greater(ours.dropped, theirs.dropped);
+    put_merged(&merged, ours, &kept);
+    make_room(keyspace, key, buf_slice(&kept));
+    keyspace_set_retry(keyspace, key, buf_slice(&kept), expiry_ms);
+    buf_deinit(&kept);
+    return true;
 }
 
 uint64_t retry_store_last(struct keyspace *keyspace, const struct retry_id *id)

@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/result.h"
 #include "base/slice.h"
 
 struct keyspace;
@@ -52,13 +53,19 @@ enum retry_state {
     RETRY_IS_BEHIND,     /* so far that it is not known any more whether it was done or left out */
 };
 
-/* What is known of a number. The reply is borrowed until the keyspace changes. */
+/* What is known of a number. After a merge, several writes may have it; the one with this request
+ * is preferred. The reply is borrowed until the keyspace changes. */
 enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_id *id,
-                                  uint64_t number, struct retry_answer *out);
+                                  uint64_t number, uint64_t request, struct retry_answer *out);
 
 /* Keeps the answer to a write that was new. */
 void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
                       const struct retry_answer *answer);
+
+/* Merges a record of another shard, given by its key and value there, into this one's. The answers
+ * with the highest numbers stay. The bytes are untrusted; false: they are malformed. */
+MUST_CHECK bool retry_store_merge(struct keyspace *keyspace, struct slice key, struct slice record,
+                                  int64_t expiry_ms);
 
 /* Drops the records that were idle longest until the rest fit the budget. */
 void retry_store_trim(struct keyspace *keyspace);

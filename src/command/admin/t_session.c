@@ -4,6 +4,8 @@
 #include "command/acl/acl_user.h"
 #include "command/admin/retry_store.h"
 #include "command/command_handlers.h"
+#include "kv/keyspace/keyspace_retries.h"
+#include "kv/keyspace/keyspace_slots.h"
 
 void handle_client_session(struct command_context *context)
 {
@@ -31,7 +33,10 @@ void handle_client_session(struct command_context *context)
         return;
     }
     uint64_t last = retry_store_last(context->keyspace, &id);
-    if (number > 1 && last == 0) {
+    /* The earlier writes of a session may all have gone to other shards. */
+    bool may_be_new = !keyspace_serves_all(context->keyspace) &&
+                      keyspace_retry_use(context->keyspace)->dropped == 0;
+    if (number > 1 && last == 0 && !may_be_new) {
         reply_error(context->reply,
                     "FORGOTTEN nothing is known of this session, so what it did before cannot be "
                     "told: look at your data, and begin with number 1");

@@ -12,8 +12,8 @@ MUST_CHECK bool command_find_list(struct command_context *context, uint32_t argu
 
 uint64_t command_list_count(const struct list_value *list);
 
-/* The element at an index that is there, borrowed. */
-struct slice command_list_at(const struct list_value *list, uint64_t index);
+/* The element at an index that is there, borrowed from the list or from the walk. */
+struct slice command_list_at(const struct list_value *list, uint64_t index, struct list_walk *walk);
 
 /* Takes number elements (at least one, all there) from an end of the list at a key argument, tells
  * of it, and replies with each as a bulk string. */

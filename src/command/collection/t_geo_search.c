@@ -10,6 +10,7 @@
 #include "command/collection/geo_support.h"
 #include "command/command_extent.h"
 #include "command/command_handlers.h"
+#include "command/element_texts.h"
 #include "command/meter.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_peek.h"
@@ -38,7 +39,7 @@ struct search {
 };
 
 struct found {
-    struct slice member; /* borrowed from the set */
+    struct slice member; /* borrowed from the set, or kept in the results */
     struct geo_point point;
     double score;
     double distance; /* in the unit */
@@ -49,6 +50,7 @@ struct results {
     struct found *found;
     uint32_t count;
     uint32_t capacity;
+    struct element_texts texts;
 };
 
 /* ---- Options ---- */
@@ -294,17 +296,19 @@ static void find_in_range(const struct command_context *context, const struct se
                           const struct geo_range *range, uint64_t limit, struct results *results)
 {
     uint64_t first = sorted_set_below_score(search->set, range->first, false);
-    struct sorted_place place = sorted_set_at(search->set, first);
-    for (; sorted_place_exists(place) && sorted_place_score(place) < range->end &&
-           command_spend(context, POINT_STEPS);
-         place = sorted_place_next(place)) {
-        struct found found = {.member = sorted_place_member(place),
-                              .score = sorted_place_score(place)};
+    struct sorted_walk walk;
+    sorted_walk_begin(&walk, search->set, first, false);
+    for (const struct element *element; (element = sorted_walk_next(&walk)) != NULL &&
+                                        element->score < range->end &&
+                                        command_spend(context, POINT_STEPS);) {
+        struct found found = {.score = element->score};
         found.point = geo_decode(found.score);
         if (!geo_is_within(&search->shape, found.point, &found.distance)) {
             continue;
         }
         found.distance /= search->unit;
+        found.member =
+            element_texts_keep(&results->texts, element->member, &element->member_scratch);
         add_found(results, &found);
         if (limit > 0 && results->count >= limit) {
             return;
@@ -427,6 +431,7 @@ static void run(struct command_context *context)
     }
     give_out(context, &search, &results);
     mem_free(results.found);
+    element_texts_deinit(&results.texts);
 }
 
 void handle_georadius(struct command_context *context)

@@ -88,11 +88,10 @@ void handle_hmset(struct command_context *context)
 void handle_hsetnx(struct command_context *context)
 {
     const struct hash_table *found = NULL;
-    struct slice value;
     if (!command_find_hash(context, &found)) {
         return;
     }
-    if (found != NULL && hash_table_get(found, context->arguments[2], &value)) {
+    if (found != NULL && hash_table_has(found, context->arguments[2])) {
         reply_integer(context->reply, 0);
         return;
     }
@@ -104,7 +103,8 @@ static void reply_field(struct command_context *context, const struct hash_table
                         struct slice field)
 {
     struct slice value;
-    if (hash != NULL && hash_table_get(hash, field, &value)) {
+    struct element_scratch scratch;
+    if (hash != NULL && hash_table_get(hash, field, &value, &scratch)) {
         reply_bulk(context->reply, value);
     } else {
         reply_null(context->reply);
@@ -134,10 +134,8 @@ void handle_hmget(struct command_context *context)
 void handle_hexists(struct command_context *context)
 {
     const struct hash_table *hash = NULL;
-    struct slice value;
     if (command_find_hash(context, &hash)) {
-        reply_integer(context->reply,
-                      hash != NULL && hash_table_get(hash, context->arguments[2], &value));
+        reply_integer(context->reply, hash != NULL && hash_table_has(hash, context->arguments[2]));
     }
 }
 
@@ -145,11 +143,12 @@ void handle_hstrlen(struct command_context *context)
 {
     const struct hash_table *hash = NULL;
     struct slice value = {NULL, 0};
+    struct element_scratch scratch;
     if (!command_find_hash(context, &hash)) {
         return;
     }
     if (hash != NULL) {
-        (void)hash_table_get(hash, context->arguments[2], &value);
+        (void)hash_table_get(hash, context->arguments[2], &value, &scratch);
     }
     reply_integer(context->reply, (int64_t)value.size);
 }

@@ -8,12 +8,14 @@ void handle_hincrby(struct command_context *context)
     const struct hash_table *hash = NULL;
     struct slice field = context->arguments[2];
     struct slice text;
+    struct element_scratch stored;
     int64_t increment = 0;
     int64_t number = 0;
     if (!command_read_int64(context, 3, &increment) || !command_find_hash(context, &hash)) {
         return;
     }
-    if (hash != NULL && hash_table_get(hash, field, &text) && !number_parse_int64(text, &number)) {
+    if (hash != NULL && hash_table_get(hash, field, &text, &stored) &&
+        !number_parse_int64(text, &number)) {
         reply_error(context->reply, "ERR hash value is not an integer");
         return;
     }
@@ -33,6 +35,7 @@ void handle_hincrbyfloat(struct command_context *context)
     const struct hash_table *hash = NULL;
     struct slice field = context->arguments[2];
     struct slice text;
+    struct element_scratch stored;
     struct addend number = ADDEND_ZERO;
     struct addend increment;
     if (!float_sum_read(context, context->arguments[3], &increment)) {
@@ -46,7 +49,7 @@ void handle_hincrbyfloat(struct command_context *context)
     if (!command_find_hash(context, &hash)) {
         return;
     }
-    if (hash != NULL && hash_table_get(hash, field, &text) &&
+    if (hash != NULL && hash_table_get(hash, field, &text, &stored) &&
         !float_sum_read(context, text, &number)) {
         reply_error(context->reply, "ERR hash value is not a float");
         return;

@@ -10,7 +10,8 @@ static bool reply_value(struct command_context *context, const struct hash_table
                         struct slice field)
 {
     struct slice value;
-    if (!hash_table_get(hash, field, &value)) {
+    struct element_scratch scratch;
+    if (!hash_table_get(hash, field, &value, &scratch)) {
         reply_null(context->reply);
         return false;
     }
@@ -196,9 +197,8 @@ static bool may_set(const struct command_context *context, const struct hash_tab
                     const struct set_options *options)
 {
     for (uint32_t i = 0; i < options->pairs.count; i++) {
-        struct slice value;
         struct slice field = context->arguments[options->pairs.first + 2 * i];
-        bool is_there = hash != NULL && hash_table_get(hash, field, &value);
+        bool is_there = hash != NULL && hash_table_has(hash, field);
         if (is_there ? options->only_if_absent : options->only_if_present) {
             return false;
         }

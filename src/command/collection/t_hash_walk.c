@@ -11,23 +11,24 @@ static void reply_all(struct command_context *context, bool with_fields, bool wi
     if (!command_find_hash(context, &hash)) {
         return;
     }
-    uint32_t count = hash == NULL ? 0 : hash->table.count;
+    uint32_t count = hash == NULL ? 0 : hash_table_count(hash);
     uint32_t living_count = hash == NULL ? 0 : hash_table_living_count(hash);
     if (with_fields && with_values) {
         reply_map(context->reply, living_count);
     } else {
         reply_array(context->reply, living_count);
     }
-    for (uint32_t i = 0; i < count; i++) {
-        const struct dense_entry *entry = hash_table_at(hash, i);
-        if (living_count < count && !hash_table_is_living(hash, entry)) {
+    struct element_walk walk;
+    element_walk_begin(&walk, hash_table_container(hash), 0);
+    for (const struct element *element; (element = element_walk_next(&walk)) != NULL;) {
+        if (living_count < count && !hash_table_is_living(hash, element->member)) {
             continue;
         }
         if (with_fields) {
-            reply_bulk(context->reply, dense_entry_member(entry));
+            reply_bulk(context->reply, element->member);
         }
         if (with_values) {
-            reply_bulk(context->reply, dense_entry_value(entry));
+            reply_bulk(context->reply, element->value);
         }
     }
 }
@@ -47,22 +48,17 @@ void handle_hvals(struct command_context *context)
     reply_all(context, false, true);
 }
 
-static const struct dense_table *table_of(const struct container *container)
-{
-    return &hash_table_of_const(container)->table;
-}
-
-static uint32_t reply_pair(struct reply *reply, const struct dense_entry *entry, bool is_compact)
+static uint32_t reply_pair(struct reply *reply, const struct element *element, bool is_compact)
 {
     (void)is_compact;
-    reply_bulk(reply, dense_entry_member(entry));
-    reply_bulk(reply, dense_entry_value(entry));
+    reply_bulk(reply, element->member);
+    reply_bulk(reply, element->value);
     return 2;
 }
 
 void handle_hscan(struct command_context *context)
 {
-    scan_elements(context, VALUE_TYPE_HASH, table_of, reply_pair);
+    scan_elements(context, VALUE_TYPE_HASH, reply_pair);
 }
 
 /* ---- By chance ---- */
@@ -78,22 +74,18 @@ struct candidates {
 static struct candidates list_candidates(const struct hash_table *hash)
 {
     struct candidates all = {.hash = hash, .count = hash_table_living_count(hash)};
-    if (all.count < hash->table.count) {
+    if (all.count < hash_table_count(hash)) {
         uint32_t found = 0;
         all.positions = mem_alloc(all.count * sizeof(*all.positions));
-        for (uint32_t i = 0; i < hash->table.count; i++) {
-            if (hash_table_is_living(hash, hash_table_at(hash, i))) {
+        struct element_walk walk;
+        element_walk_begin(&walk, hash_table_container(hash), 0);
+        for (uint32_t i = 0; i < hash_table_count(hash); i++) {
+            if (hash_table_is_living(hash, element_walk_next(&walk)->member)) {
                 all.positions[found++] = i;
             }
         }
     }
     return all;
-}
-
-static const struct dense_entry *candidate_at(const struct candidates *all, uint64_t number)
-{
-    return hash_table_at(all->hash,
-                         all->positions == NULL ? (uint32_t)number : all->positions[number]);
 }
 
 /* With values, RESP3 nests each pair. */
@@ -103,17 +95,21 @@ static void begin_picks(struct command_context *context, uint64_t count, bool wi
     reply_array(context->reply, is_flat ? count * 2 : count);
 }
 
-static void reply_pick(struct command_context *context, const struct dense_entry *entry,
-                       bool with_values)
+static void reply_pick(struct command_context *context, const struct candidates *all,
+                       uint64_t number, bool with_values)
 {
+    struct element picked;
+    const struct element *element =
+        elements_at(hash_table_container(all->hash),
+                    all->positions == NULL ? number : all->positions[number], &picked);
     if (!with_values) {
-        reply_bulk(context->reply, dense_entry_member(entry));
+        reply_bulk(context->reply, element->member);
         return;
     }
     if (context->reply->protocol == REPLY_RESP3) {
         reply_array(context->reply, 2);
     }
-    (void)reply_pair(context->reply, entry, false);
+    (void)reply_pair(context->reply, element, false);
 }
 
 static void reply_picks(struct command_context *context, const struct candidates *all,
@@ -127,7 +123,7 @@ static void reply_picks(struct command_context *context, const struct candidates
             begin_picks(context, (uint64_t)-count, with_values);
         }
         for (int64_t i = 0; i > count && fits; i--) {
-            reply_pick(context, candidate_at(all, prng_below(context->prng, size)), with_values);
+            reply_pick(context, all, prng_below(context->prng, size), with_values);
             fits = random_picks_fit(context, begin);
         }
         return;
@@ -136,7 +132,7 @@ static void reply_picks(struct command_context *context, const struct candidates
     uint32_t *positions = random_positions(context, size, wanted);
     begin_picks(context, wanted, with_values);
     for (uint32_t i = 0; i < wanted; i++) {
-        reply_pick(context, candidate_at(all, positions[i]), with_values);
+        reply_pick(context, all, positions[i], with_values);
     }
     mem_free(positions);
 }
@@ -154,8 +150,7 @@ void handle_hrandfield(struct command_context *context)
             return;
         }
         struct candidates all = list_candidates(hash);
-        reply_bulk(context->reply,
-                   dense_entry_member(candidate_at(&all, prng_below(context->prng, all.count))));
+        reply_pick(context, &all, prng_below(context->prng, all.count), false);
         mem_free(all.positions);
         return;
     }

@@ -19,15 +19,14 @@ bool command_find_list(struct command_context *context, uint32_t argument,
 
 uint64_t command_list_count(const struct list_value *list)
 {
-    return list == NULL ? 0 : ((const struct container *)(const void *)list)->count;
+    return list == NULL ? 0 : container_count((const struct container *)(const void *)list);
 }
 
-struct slice command_list_at(const struct list_value *list, uint64_t index)
+struct slice command_list_at(const struct list_value *list, uint64_t index, struct list_walk *walk)
 {
-    struct list_walk walk;
     struct slice element = {NULL, 0};
-    list_walk_begin(&walk, list, index, false);
-    (void)list_walk_next(&walk, &element);
+    list_walk_begin(walk, list, index, false);
+    (void)list_walk_next(walk, &element);
     return element;
 }
 
@@ -48,7 +47,7 @@ static void push_all(struct command_context *context, bool at_head, bool needs_l
     for (uint32_t i = 2; i < context->arguments_count; i++) {
         list_value_push(list_value_of(container), at_head, context->arguments[i]);
     }
-    reply_integer(context->reply, (int64_t)container->count);
+    reply_integer(context->reply, (int64_t)container_count(container));
     (void)keyspace_change_end(&change);
     command_notify(context, NOTIFY_LIST, at_head ? "lpush" : "rpush", context->arguments[1]);
     command_signal_ready(context, context->arguments[1]);
@@ -106,11 +105,11 @@ void command_list_pop(struct command_context *context, uint32_t argument, bool a
     struct list_value *list = list_value_of(container);
     struct list_walk walk;
     struct slice element;
-    list_walk_begin(&walk, list, at_head ? 0 : container->count - 1, !at_head);
+    list_walk_begin(&walk, list, at_head ? 0 : container_count(container) - 1, !at_head);
     for (uint64_t i = 0; i < number && list_walk_next(&walk, &element); i++) {
         reply_bulk(context->reply, element);
     }
-    list_value_remove(list, at_head ? 0 : container->count - number, number);
+    list_value_remove(list, at_head ? 0 : container_count(container) - number, number);
     end_removal(context, &change, at_head);
 }
 
@@ -192,7 +191,8 @@ void handle_lindex(struct command_context *context)
     if (index < 0 || index >= count) {
         reply_null(context->reply);
     } else if (command_spend(context, list_value_seek_steps(list, (uint64_t)index))) {
-        reply_bulk(context->reply, command_list_at(list, (uint64_t)index));
+        struct list_walk walk;
+        reply_bulk(context->reply, command_list_at(list, (uint64_t)index, &walk));
     }
 }
 

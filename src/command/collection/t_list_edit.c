@@ -76,7 +76,7 @@ void handle_linsert(struct command_context *context)
     struct container *container = command_change_begin(context, 1, VALUE_TYPE_LIST, &change);
     list_value_insert(list_value_of(container), is_after ? index + 1 : index,
                       context->arguments[4]);
-    reply_integer(context->reply, (int64_t)container->count);
+    reply_integer(context->reply, (int64_t)container_count(container));
     (void)keyspace_change_end(&change);
     command_notify(context, NOTIFY_LIST, "linsert", context->arguments[1]);
 }

@@ -36,8 +36,9 @@ static void move(struct command_context *context, bool from_head, bool to_head)
         return;
     }
     struct buf copy = {0};
+    struct list_walk walk;
     uint64_t index = from_head ? 0 : command_list_count(source) - 1;
-    buf_append_slice(&copy, command_list_at(source, index));
+    buf_append_slice(&copy, command_list_at(source, index, &walk));
     reply_bulk(context->reply, buf_slice(&copy));
     command_charge(context, buf_size(&copy) / (METER_BYTES_A_STEP / 4)); /* copied and hashed */
     bool is_moved_up = to_head && slice_equals(context->arguments[1], context->arguments[2]);

@@ -132,25 +132,31 @@ void handle_scard(struct command_context *context)
 {
     const struct set *set = NULL;
     if (find_set(context, 1, &set)) {
-        reply_integer(context->reply, set == NULL ? 0 : (int64_t)set->container.count);
+        reply_integer(context->reply, set_count(set));
     }
 }
 
 /* Replies with all members, without the header. */
 static void reply_members(struct reply *reply, const struct set *set)
 {
-    if (listed_is_small(&set->container)) {
+    if (listed_is_small(set_container(set))) {
         struct listed listed = {0};
-        listed_fill(&listed, &set->container);
-        for (uint32_t i = 0; i < listed.count; i++) {
-            reply_bulk(reply, dense_entry_member(listed.rows[i].entry));
-        }
+        listed_fill(&listed, set_container(set));
+        listed_reply(&listed, reply);
         listed_deinit(&listed);
         return;
     }
-    for (uint32_t i = 0; i < set->table.count; i++) {
-        reply_bulk(reply, set_member_at(set, i));
+    struct element_walk walk;
+    element_walk_begin(&walk, set_container(set), 0);
+    for (const struct element *element; (element = element_walk_next(&walk)) != NULL;) {
+        reply_bulk(reply, element->member);
     }
+}
+
+static void reply_member_at(struct reply *reply, const struct set *set, uint64_t position)
+{
+    struct element element;
+    reply_bulk(reply, elements_at(set_container(set), position, &element)->member);
 }
 
 /* ---- By chance ---- */
@@ -159,16 +165,16 @@ static void pop_some(struct command_context *context, uint64_t count)
 {
     struct keyspace_change change;
     struct set *set = set_of(command_change_begin(context, 1, VALUE_TYPE_SET, &change));
-    bool takes_all = count == set->container.count;
+    bool takes_all = count == set_count(set);
     if (takes_all) {
         reply_members(context->reply, set);
     }
     for (uint64_t i = 0; i < count; i++) {
         /* All that are popped are picked, too: what comes behind this in an entry goes on with the
          * same chance on every node. */
-        uint32_t position = (uint32_t)prng_below(context->prng, set->container.count);
+        uint32_t position = (uint32_t)prng_below(context->prng, set_count(set));
         if (!takes_all) {
-            reply_bulk(context->reply, set_member_at(set, position));
+            reply_member_at(context->reply, set, position);
         }
         set_remove_at(set, position);
     }
@@ -191,7 +197,7 @@ void handle_spop(struct command_context *context)
     if (!find_set(context, 1, &set)) {
         return;
     }
-    uint64_t there = set == NULL ? 0 : set->container.count;
+    uint64_t there = set_count(set);
     uint64_t wanted = (uint64_t)count < there ? (uint64_t)count : there;
     if (has_count) {
         reply_set(context->reply, wanted);
@@ -213,8 +219,8 @@ static void reply_repeated(struct command_context *context, const struct set *se
     reply_array(context->reply, count);
     bool fits = true;
     for (uint64_t i = 0; i < count && fits; i++) {
-        uint64_t position = prng_below(context->prng, set->container.count);
-        reply_bulk(context->reply, set_member_at(set, (uint32_t)position));
+        uint64_t position = prng_below(context->prng, set_count(set));
+        reply_member_at(context->reply, set, position);
         fits = random_picks_fit(context, begin);
     }
 }
@@ -237,21 +243,21 @@ void handle_srandmember(struct command_context *context)
     if (!has_count && set == NULL) {
         reply_null(context->reply);
     } else if (!has_count) {
-        uint64_t position = prng_below(context->prng, set->container.count);
-        reply_bulk(context->reply, set_member_at(set, (uint32_t)position));
+        uint64_t position = prng_below(context->prng, set_count(set));
+        reply_member_at(context->reply, set, position);
     } else if (set == NULL || count == 0) {
         reply_array(context->reply, 0);
     } else if (count < 0) {
         reply_repeated(context, set, (uint64_t)-count);
-    } else if (count >= set->table.count) {
-        reply_array(context->reply, set->table.count);
+    } else if (count >= set_count(set)) {
+        reply_array(context->reply, set_count(set));
         reply_members(context->reply, set);
     } else {
         uint32_t wanted = (uint32_t)count;
-        uint32_t *positions = random_positions(context, set->table.count, wanted);
+        uint32_t *positions = random_positions(context, set_count(set), wanted);
         reply_array(context->reply, wanted);
         for (uint32_t i = 0; i < wanted; i++) {
-            reply_bulk(context->reply, set_member_at(set, positions[i]));
+            reply_member_at(context->reply, set, positions[i]);
         }
         mem_free(positions);
     }
@@ -259,21 +265,16 @@ void handle_srandmember(struct command_context *context)
 
 /* ---- Walks ---- */
 
-static const struct dense_table *table_of(const struct container *container)
-{
-    return &set_of_const(container)->table;
-}
-
-static uint32_t reply_member(struct reply *reply, const struct dense_entry *entry, bool is_compact)
+static uint32_t reply_member(struct reply *reply, const struct element *element, bool is_compact)
 {
     (void)is_compact;
-    reply_bulk(reply, dense_entry_member(entry));
+    reply_bulk(reply, element->member);
     return 1;
 }
 
 void handle_sscan(struct command_context *context)
 {
-    scan_elements(context, VALUE_TYPE_SET, table_of, reply_member);
+    scan_elements(context, VALUE_TYPE_SET, reply_member);
 }
 
 void handle_smembers(struct command_context *context)
@@ -282,7 +283,7 @@ void handle_smembers(struct command_context *context)
     if (!find_set(context, 1, &set)) {
         return;
     }
-    reply_set(context->reply, set == NULL ? 0 : set->table.count);
+    reply_set(context->reply, set_count(set));
     if (set != NULL) {
         reply_members(context->reply, set);
     }

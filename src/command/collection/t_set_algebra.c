@@ -16,7 +16,7 @@ struct operands {
     uint32_t count;
 };
 
-typedef bool visit_member(const struct dense_entry *entry, void *into);
+typedef bool visit_member(struct slice member, void *into);
 
 /* Looks all keys up; on an error has replied and holds nothing. */
 static bool find_operands(struct command_context *context, uint32_t first, uint32_t count,
@@ -64,12 +64,24 @@ static bool is_in_any(const struct operands *operands, uint32_t from, struct sli
     return false;
 }
 
+static void begin_walk(struct element_walk *walk, const struct operands *operands, uint32_t i)
+{
+    element_walk_begin(walk, set_container(operands->sets[i]), 0);
+}
+
+/* The next element at the price of a step; NULL, too, once a budget has stopped the command. */
+static const struct element *next_paid(struct element_walk *walk, const struct operands *operands)
+{
+    const struct element *element = element_walk_next(walk);
+    return element != NULL && command_spend(operands->context, 1) ? element : NULL;
+}
+
 /* Puts the smallest set first: every other is asked for its members. */
 static void put_smallest_first(struct operands *operands)
 {
     uint32_t smallest = 0;
     for (uint32_t i = 1; i < operands->count; i++) {
-        if (operands->sets[i]->container.count < operands->sets[smallest]->container.count) {
+        if (set_count(operands->sets[i]) < set_count(operands->sets[smallest])) {
             smallest = i;
         }
     }
@@ -87,10 +99,10 @@ static void intersect(struct operands *operands, visit_member *visit, void *into
         }
     }
     put_smallest_first(operands);
-    const struct set *smallest = operands->sets[0];
-    for (uint32_t i = 0; i < smallest->table.count && command_spend(operands->context, 1); i++) {
-        const struct dense_entry *entry = dense_table_at(&smallest->table, i);
-        if (is_in_all(operands, 1, dense_entry_member(entry)) && !visit(entry, into)) {
+    struct element_walk walk;
+    begin_walk(&walk, operands, 0);
+    for (const struct element *element; (element = next_paid(&walk, operands)) != NULL;) {
+        if (is_in_all(operands, 1, element->member) && !visit(element->member, into)) {
             return;
         }
     }
@@ -98,12 +110,11 @@ static void intersect(struct operands *operands, visit_member *visit, void *into
 
 static void subtract(struct operands *operands, visit_member *visit, void *into)
 {
-    const struct set *first = operands->sets[0];
-    for (uint32_t i = 0;
-         first != NULL && i < first->table.count && command_spend(operands->context, 1); i++) {
-        const struct dense_entry *entry = dense_table_at(&first->table, i);
-        if (!is_in_any(operands, 1, dense_entry_member(entry))) {
-            (void)visit(entry, into);
+    struct element_walk walk;
+    begin_walk(&walk, operands, 0);
+    for (const struct element *element; (element = next_paid(&walk, operands)) != NULL;) {
+        if (!is_in_any(operands, 1, element->member)) {
+            (void)visit(element->member, into);
         }
     }
 }
@@ -112,9 +123,10 @@ static void subtract(struct operands *operands, visit_member *visit, void *into)
 static void visit_all(struct operands *operands, visit_member *visit, void *into)
 {
     for (uint32_t i = 0; i < operands->count; i++) {
-        const struct set *set = operands->sets[i];
-        for (uint32_t j = 0; set != NULL && j < set->table.count; j++) {
-            if (!visit(dense_table_at(&set->table, j), into)) {
+        struct element_walk walk;
+        begin_walk(&walk, operands, i);
+        for (const struct element *element; (element = element_walk_next(&walk)) != NULL;) {
+            if (!visit(element->member, into)) {
                 return;
             }
         }
@@ -128,13 +140,12 @@ struct first_visits {
     void *into;
 };
 
-static bool visit_if_new(const struct dense_entry *entry, void *into)
+static bool visit_if_new(struct slice member, void *into)
 {
     struct first_visits *visits = into;
-    struct slice member = dense_entry_member(entry);
     return command_may_add(visits->context, visits->seen, member) &&
            (!set_add(set_of(visits->seen), member, &container_limits_default) ||
-            visits->visit(entry, visits->into));
+            visits->visit(member, visits->into));
 }
 
 /* A member of several sets is visited once, where it is met first. */
@@ -152,12 +163,11 @@ static void unite(struct operands *operands, visit_member *visit, void *into)
     }
     struct operands before = {operands->context, operands->sets, 0};
     for (; before.count < operands->count; before.count++) {
-        const struct set *set = operands->sets[before.count];
-        for (uint32_t i = 0;
-             set != NULL && i < set->table.count && command_spend(operands->context, 1); i++) {
-            const struct dense_entry *entry = dense_table_at(&set->table, i);
-            if (!is_in_any(&before, 0, dense_entry_member(entry))) {
-                (void)visit(entry, into);
+        struct element_walk walk;
+        begin_walk(&walk, operands, before.count);
+        for (const struct element *element; (element = next_paid(&walk, operands)) != NULL;) {
+            if (!is_in_any(&before, 0, element->member)) {
+                (void)visit(element->member, into);
             }
         }
     }
@@ -177,24 +187,22 @@ struct reply_members {
 
 static void reply_listed(struct reply_members *members)
 {
-    for (uint32_t i = 0; i < members->listed.count; i++) {
-        reply_bulk(members->reply, dense_entry_member(members->listed.rows[i].entry));
-    }
+    listed_reply(&members->listed, members->reply);
     members->is_small = false;
 }
 
-static bool reply_member(const struct dense_entry *entry, void *into)
+static bool reply_member(struct slice member, void *into)
 {
     struct reply_members *members = into;
     members->count++;
     if (members->is_small && members->count <= members->integers_max &&
-        listed_add_integer(&members->listed, entry)) {
+        listed_add_integer(&members->listed, member)) {
         return true;
     }
     if (members->is_small) {
         reply_listed(members);
     }
-    reply_bulk(members->reply, dense_entry_member(entry));
+    reply_bulk(members->reply, member);
     return true;
 }
 
@@ -242,13 +250,13 @@ struct store_members {
     const struct container_limits *limits; /* that it grows by */
 };
 
-static bool store_member(const struct dense_entry *entry, void *into)
+static bool store_member(struct slice member, void *into)
 {
     const struct store_members *members = into;
-    if (!command_may_add(members->context, &members->set->container, dense_entry_member(entry))) {
+    if (!command_may_add(members->context, set_container(members->set), member)) {
         return false;
     }
-    (void)set_add(members->set, dense_entry_member(entry), members->limits);
+    (void)set_add(members->set, member, members->limits);
     return true;
 }
 
@@ -256,13 +264,13 @@ static bool store_member(const struct dense_entry *entry, void *into)
  * of them than questions whether a member of the first is in another. */
 static bool is_copied_first(const struct operands *operands)
 {
-    const uint64_t first_count = operands->sets[0]->container.count;
+    const uint64_t first_count = set_count(operands->sets[0]);
     uint64_t questions = 0;
     uint64_t members = 0;
     for (uint32_t i = 0; i < operands->count; i++) {
         if (operands->sets[i] != NULL) {
             questions += first_count;
-            members += operands->sets[i]->container.count;
+            members += set_count(operands->sets[i]);
         }
     }
     return questions / 2 > members;
@@ -280,12 +288,12 @@ static void subtract_into(struct operands *operands, visit_member *visit, void *
     struct operands first = {operands->context, operands->sets, 1};
     visit_all(&first, visit, into);
     for (uint32_t i = 1; i < operands->count; i++) {
-        const struct set *set = operands->sets[i];
-        for (uint32_t j = 0;
-             set != NULL && j < set->table.count &&
-             command_spend(operands->context, meter_lookup_steps(set_member_at(set, j)));
-             j++) {
-            (void)set_remove(members->set, set_member_at(set, j));
+        struct element_walk walk;
+        begin_walk(&walk, operands, i);
+        for (const struct element *element;
+             (element = element_walk_next(&walk)) != NULL &&
+             command_spend(operands->context, meter_lookup_steps(element->member));) {
+            (void)set_remove(members->set, element->member);
         }
     }
 }
@@ -305,7 +313,7 @@ static void store(struct command_context *context, combination *combine, const c
         container_free(result);
         return;
     }
-    int64_t count = (int64_t)result->count;
+    int64_t count = (int64_t)container_count(result);
     (void)keyspace_lookup_write(context->keyspace, context->database, key);
     if (count > 0) {
         keyspace_set_container(context->keyspace, context->database, key, result, KEYSPACE_NEVER);
@@ -341,10 +349,10 @@ struct count_members {
     int64_t limit; /* 0: none */
 };
 
-static bool count_member(const struct dense_entry *entry, void *into)
+static bool count_member(struct slice member, void *into)
 {
     struct count_members *members = into;
-    (void)entry;
+    (void)member;
     members->count++;
     return members->count != members->limit;
 }

@@ -274,11 +274,6 @@ void handle_zrevrank(struct command_context *context)
 
 /* ---- Walk ---- */
 
-static const struct dense_table *table_of(const struct container *container)
-{
-    return sorted_set_table(sorted_set_of_const(container));
-}
-
 /* A listpack keeps whole scores as integers, and ZSCAN shows what is kept: 100000000000000000 where
  * other commands say 1e+17. Source: behaviour of Redis 7.0.15. */
 static bool is_kept_as_integer(double score)
@@ -287,19 +282,19 @@ static bool is_kept_as_integer(double score)
     return score >= -limit && score <= limit && score == (double)(int64_t)score;
 }
 
-static uint32_t reply_pair(struct reply *reply, const struct dense_entry *entry, bool is_compact)
+static uint32_t reply_pair(struct reply *reply, const struct element *element, bool is_compact)
 {
     char text[NUMBER_DOUBLE_BYTES];
-    double score = sorted_set_entry_score(entry);
+    double score = element->score;
     size_t size = is_compact && is_kept_as_integer(score)
                       ? number_format_int64((int64_t)score, text)
                       : number_format_double(score, text);
-    reply_bulk(reply, dense_entry_member(entry));
+    reply_bulk(reply, element->member);
     reply_bulk(reply, slice_of(text, size));
     return 2;
 }
 
 void handle_zscan(struct command_context *context)
 {
-    scan_elements(context, VALUE_TYPE_ZSET, table_of, reply_pair);
+    scan_elements(context, VALUE_TYPE_ZSET, reply_pair);
 }

@@ -9,12 +9,11 @@
 #include "command/command_handlers.h"
 #include "command/meter.h"
 #include "kv/keyspace/keyspace_limits.h"
-#include "kv/types/set.h"
 
 enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX };
 
 struct operand {
-    const struct dense_table *table; /* NULL: no such key */
+    const struct container *container; /* NULL: no such key */
     double weight;
     bool is_set;       /* whose members all count with a score of 1 */
     uint32_t position; /* among the arguments */
@@ -64,8 +63,7 @@ static bool read_keys(struct command_context *context, uint32_t numkeys,
             command_refuse_type(context);
             return false;
         }
-        operand->table = operand->is_set ? &set_of_const(value.container)->table
-                                         : sorted_set_table(sorted_set_of_const(value.container));
+        operand->container = value.container;
     }
     return true;
 }
@@ -126,14 +124,14 @@ static bool read_options(struct command_context *context, uint32_t first,
 /* ---- Combining ---- */
 
 /* May be NaN, of an infinity and 0. */
-static double weigh(const struct operand *operand, const struct dense_entry *entry)
+static double weigh(const struct operand *operand, const struct element *element)
 {
-    return operand->weight * (operand->is_set ? 1 : sorted_set_entry_score(entry));
+    return operand->weight * (operand->is_set ? 1 : element->score);
 }
 
-static double score_of(const struct operand *operand, const struct dense_entry *entry)
+static double score_of(const struct operand *operand, const struct element *element)
 {
-    double score = weigh(operand, entry);
+    double score = weigh(operand, element);
     return isnan(score) ? 0 : score;
 }
 
@@ -152,17 +150,21 @@ static double join(enum aggregate aggregate, double a, double b)
 }
 
 /* NULL, too, once a budget has stopped the command. */
-static const struct dense_entry *find(const struct combination *combination, uint32_t i,
-                                      struct slice member)
+static const struct element *find(const struct combination *combination, uint32_t i,
+                                  struct slice member, struct element *out)
 {
-    const struct operand *operand = &combination->operands[i];
-    if (!command_spend(combination->context,
-                       operand->table == NULL ? 1 : meter_lookup_steps(member))) {
-        return NULL;
-    }
-    uint32_t position =
-        operand->table == NULL ? DENSE_TABLE_NOWHERE : dense_table_find(operand->table, member);
-    return position == DENSE_TABLE_NOWHERE ? NULL : dense_table_at(operand->table, position);
+    const struct container *container = combination->operands[i].container;
+    return command_spend(combination->context,
+                         container == NULL ? 1 : meter_lookup_steps(member)) &&
+                   container != NULL
+               ? elements_find(container, member, out)
+               : NULL;
+}
+
+static bool has(const struct combination *combination, uint32_t i, struct slice member)
+{
+    struct element element;
+    return find(combination, i, member, &element) != NULL;
 }
 
 static void put(const struct combination *combination, struct slice member, double score)
@@ -173,16 +175,19 @@ static void put(const struct combination *combination, struct slice member, doub
     }
 }
 
-static bool may_continue(const struct combination *combination)
+/* The next element at the price of a step; NULL, too, once a budget has stopped the command. */
+static const struct element *next_paid(const struct combination *combination,
+                                       struct element_walk *walk)
 {
-    return command_spend(combination->context, 1);
+    const struct element *element = element_walk_next(walk);
+    return element != NULL && command_spend(combination->context, 1) ? element : NULL;
 }
 
 typedef void combine_sets(struct combination *combination);
 
 static uint64_t count_of(const struct operand *operand)
 {
-    return operand->table == NULL ? 0 : operand->table->count;
+    return operand->container == NULL ? 0 : container_count(operand->container);
 }
 
 static int compare_operands(const void *left, const void *right)
@@ -212,12 +217,11 @@ static void unite(struct combination *combination)
     struct sorted_set *result = sorted_set_of(combination->result);
     for (uint32_t i = 0; i < combination->count; i++) {
         const struct operand *operand = &combination->operands[i];
-        for (uint32_t j = 0;
-             operand->table != NULL && j < operand->table->count && may_continue(combination);
-             j++) {
-            const struct dense_entry *entry = dense_table_at(operand->table, j);
-            struct slice member = dense_entry_member(entry);
-            double score = score_of(operand, entry);
+        struct element_walk walk;
+        element_walk_begin(&walk, operand->container, 0);
+        for (const struct element *element; (element = next_paid(combination, &walk)) != NULL;) {
+            struct slice member = element->member;
+            double score = score_of(operand, element);
             double before = 0;
             if (sorted_set_score(result, member, &before)) {
                 score = join(combination->aggregate, before, score);
@@ -230,7 +234,7 @@ static void unite(struct combination *combination)
 static bool are_all_there(const struct combination *combination)
 {
     for (uint32_t i = 0; i < combination->count; i++) {
-        if (combination->operands[i].table == NULL) {
+        if (combination->operands[i].container == NULL) {
             return false;
         }
     }
@@ -244,18 +248,19 @@ static void intersect(struct combination *combination)
     }
     put_smallest_first(combination);
     const struct operand *smallest = &combination->operands[0];
-    for (uint32_t j = 0; j < smallest->table->count && may_continue(combination); j++) {
-        const struct dense_entry *entry = dense_table_at(smallest->table, j);
-        struct slice member = dense_entry_member(entry);
-        double score = score_of(smallest, entry);
+    struct element_walk walk;
+    element_walk_begin(&walk, smallest->container, 0);
+    for (const struct element *element; (element = next_paid(combination, &walk)) != NULL;) {
+        struct slice member = element->member;
+        double score = score_of(smallest, element);
         uint32_t i = 1;
         for (; i < combination->count; i++) {
-            const struct dense_entry *other = find(combination, i, member);
-            if (other == NULL) {
+            struct element other;
+            if (find(combination, i, member, &other) == NULL) {
                 break;
             }
             /* Unlike a union, as in Redis: a sum with what is no number is 0 as a whole. */
-            score = join(combination->aggregate, score, weigh(&combination->operands[i], other));
+            score = join(combination->aggregate, score, weigh(&combination->operands[i], &other));
         }
         if (i == combination->count) {
             put(combination, member, score);
@@ -266,16 +271,16 @@ static void intersect(struct combination *combination)
 static void subtract(struct combination *combination)
 {
     const struct operand *first = &combination->operands[0];
-    for (uint32_t j = 0;
-         first->table != NULL && j < first->table->count && may_continue(combination); j++) {
-        const struct dense_entry *entry = dense_table_at(first->table, j);
-        struct slice member = dense_entry_member(entry);
+    struct element_walk walk;
+    element_walk_begin(&walk, first->container, 0);
+    for (const struct element *element; (element = next_paid(combination, &walk)) != NULL;) {
+        struct slice member = element->member;
         uint32_t i = 1;
-        while (i < combination->count && find(combination, i, member) == NULL) {
+        while (i < combination->count && !has(combination, i, member)) {
             i++;
         }
         if (i == combination->count) {
-            put(combination, member, score_of(first, entry));
+            put(combination, member, score_of(first, element));
         }
     }
 }
@@ -306,11 +311,11 @@ static void list(struct command_context *context, bool weighs, combine_sets *com
     struct combination combination = {.weighs = weighs};
     if (run(context, 1, combine, &combination)) {
         const struct sorted_set *result = sorted_set_of_const(combination.result);
-        struct sorted_place place = sorted_set_at(result, 0);
+        struct sorted_walk walk;
+        sorted_walk_begin(&walk, result, 0, false);
         zset_reply_begin(context->reply, command_zset_count(result), combination.with_scores);
-        for (; sorted_place_exists(place); place = sorted_place_next(place)) {
-            zset_reply_member(context->reply, sorted_place_member(place), sorted_place_score(place),
-                              combination.with_scores);
+        for (const struct element *element; (element = sorted_walk_next(&walk)) != NULL;) {
+            zset_reply_member(context->reply, element, combination.with_scores);
         }
         container_free(combination.result);
     }
@@ -380,13 +385,13 @@ void handle_zintercard(struct command_context *context)
     if (read_keys(context, 1, &combination) && read_limit(context, 2 + combination.count, &limit)) {
         if (are_all_there(&combination)) {
             put_smallest_first(&combination);
-            const struct dense_table *smallest = combination.operands[0].table;
-            for (uint32_t j = 0;
-                 j < smallest->count && (limit == 0 || count < limit) && may_continue(&combination);
-                 j++) {
-                struct slice member = dense_entry_member(dense_table_at(smallest, j));
+            struct element_walk walk;
+            element_walk_begin(&walk, combination.operands[0].container, 0);
+            for (const struct element *element;
+                 (limit == 0 || count < limit) &&
+                 (element = next_paid(&combination, &walk)) != NULL;) {
                 uint32_t i = 1;
-                while (i < combination.count && find(&combination, i, member) != NULL) {
+                while (i < combination.count && has(&combination, i, element->member)) {
                     i++;
                 }
                 count += i == combination.count;

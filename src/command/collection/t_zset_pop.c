@@ -19,13 +19,14 @@ static void pop_some(struct command_context *context, uint32_t argument, bool fr
         sorted_set_of(command_change_begin(context, argument, VALUE_TYPE_ZSET, &change));
     for (; number > 0; number--) {
         uint64_t rank = from_highest ? command_zset_count(set) - 1 : 0;
-        struct sorted_place place = sorted_set_at(set, rank);
+        struct element element;
+        (void)sorted_set_at(set, rank, &element);
         if (form == POP_NESTED) {
             reply_array(context->reply, 2);
         }
-        reply_bulk(context->reply, sorted_place_member(place));
-        reply_double(context->reply, sorted_place_score(place));
-        (void)sorted_set_remove(set, sorted_place_member(place));
+        reply_bulk(context->reply, element.member);
+        reply_double(context->reply, element.score);
+        sorted_set_remove_ranks(set, rank, 1);
     }
     zset_end_removal(context, &change, from_highest ? "zpopmax" : "zpopmin");
 }
@@ -178,10 +179,11 @@ void handle_bzpopmax(struct command_context *context)
 
 /* ---- By chance ---- */
 
-static void reply_entry(struct command_context *context, const struct dense_entry *entry,
-                        bool with_scores)
+static void reply_at(struct command_context *context, const struct sorted_set *set,
+                     uint64_t position, bool with_scores)
 {
-    zset_reply_member(context->reply, dense_entry_member(entry), sorted_set_entry_score(entry),
+    struct element element;
+    zset_reply_member(context->reply, elements_at(sorted_set_container(set), position, &element),
                       with_scores);
 }
 
@@ -191,13 +193,14 @@ static void reply_all(struct command_context *context, const struct sorted_set *
 {
     uint64_t count = command_zset_count(set);
     zset_reply_begin(context->reply, count, with_scores);
-    struct sorted_place place = sorted_set_at(set, count - 1);
-    for (; sorted_place_exists(place); place = sorted_place_previous(place)) {
-        reply_entry(context, sorted_place_entry(place), with_scores);
+    struct sorted_walk walk;
+    sorted_walk_begin(&walk, set, count - 1, true);
+    for (const struct element *element; (element = sorted_walk_next(&walk)) != NULL;) {
+        zset_reply_member(context->reply, element, with_scores);
     }
 }
 
-static void reply_picks(struct command_context *context, const struct dense_table *table,
+static void reply_picks(struct command_context *context, const struct sorted_set *set,
                         int64_t count, bool with_scores)
 {
     if (count < 0) {
@@ -207,17 +210,17 @@ static void reply_picks(struct command_context *context, const struct dense_tabl
             zset_reply_begin(context->reply, (uint64_t)-count, with_scores);
         }
         for (int64_t i = 0; i > count && fits; i--) {
-            uint64_t position = prng_below(context->prng, table->count);
-            reply_entry(context, dense_table_at(table, position), with_scores);
+            uint64_t position = prng_below(context->prng, command_zset_count(set));
+            reply_at(context, set, position, with_scores);
             fits = random_picks_fit(context, begin);
         }
         return;
     }
     uint32_t wanted = (uint32_t)count;
-    uint32_t *positions = random_positions(context, table->count, wanted);
+    uint32_t *positions = random_positions(context, (uint32_t)command_zset_count(set), wanted);
     zset_reply_begin(context->reply, wanted, with_scores);
     for (uint32_t i = 0; i < wanted; i++) {
-        reply_entry(context, dense_table_at(table, positions[i]), with_scores);
+        reply_at(context, set, positions[i], with_scores);
     }
     mem_free(positions);
 }
@@ -246,14 +249,12 @@ void handle_zrandmember(struct command_context *context)
     if (!has_count && set == NULL) {
         reply_null(context->reply);
     } else if (!has_count) {
-        const struct dense_table *table = sorted_set_table(set);
-        uint64_t position = prng_below(context->prng, table->count);
-        reply_bulk(context->reply, dense_entry_member(dense_table_at(table, position)));
+        reply_at(context, set, prng_below(context->prng, command_zset_count(set)), false);
     } else if (set == NULL || count == 0) {
         reply_array(context->reply, 0);
     } else if (count > 0 && (uint64_t)count >= command_zset_count(set)) {
         reply_all(context, set, with_scores);
     } else {
-        reply_picks(context, sorted_set_table(set), count, with_scores);
+        reply_picks(context, set, count, with_scores);
     }
 }

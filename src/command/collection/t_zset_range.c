@@ -90,15 +90,12 @@ static bool read_options(struct command_context *context, uint32_t first,
     return true;
 }
 
-static struct sorted_place first_place(const struct sorted_set *set, uint64_t first,
-                                       bool is_reverse)
+/* Begins at the first element of a range that has some. */
+static void begin_walk(struct sorted_walk *walk, const struct sorted_set *set, uint64_t first,
+                       bool is_reverse)
 {
-    return sorted_set_at(set, is_reverse ? command_zset_count(set) - 1 - first : first);
-}
-
-static struct sorted_place next_place(struct sorted_place place, bool is_reverse)
-{
-    return is_reverse ? sorted_place_previous(place) : sorted_place_next(place);
+    sorted_walk_begin(walk, set, is_reverse ? command_zset_count(set) - 1 - first : first,
+                      is_reverse);
 }
 
 static void list_range(struct command_context *context, struct range_options *options)
@@ -115,10 +112,10 @@ static void list_range(struct command_context *context, struct range_options *op
     if (number == 0) {
         return;
     }
-    struct sorted_place place = first_place(set, first, range->is_reverse);
-    for (; number > 0; number--, place = next_place(place, range->is_reverse)) {
-        zset_reply_member(context->reply, sorted_place_member(place), sorted_place_score(place),
-                          options->with_scores);
+    struct sorted_walk walk;
+    begin_walk(&walk, set, first, range->is_reverse);
+    for (; number > 0; number--) {
+        zset_reply_member(context->reply, sorted_walk_next(&walk), options->with_scores);
     }
 }
 
@@ -175,14 +172,17 @@ void handle_zrangestore(struct command_context *context)
     uint64_t first = 0;
     uint64_t number = zset_find_range(set, range, &first);
     struct container *result = keyspace_create_container(context->keyspace, VALUE_TYPE_ZSET);
-    struct sorted_place place = {.leaf = NULL};
+    struct sorted_walk walk;
     if (number > 0) {
-        place = first_place(set, first, range->is_reverse);
+        begin_walk(&walk, set, first, range->is_reverse);
     }
-    for (; number > 0 && command_may_add(context, result, sorted_place_member(place));
-         number--, place = next_place(place, range->is_reverse)) {
-        (void)sorted_set_put(sorted_set_of(result), sorted_place_member(place),
-                             sorted_place_score(place), keyspace_limits(context->keyspace));
+    for (; number > 0; number--) {
+        const struct element *element = sorted_walk_next(&walk);
+        if (!command_may_add(context, result, element->member)) {
+            break;
+        }
+        (void)sorted_set_put(sorted_set_of(result), element->member, element->score,
+                             keyspace_limits(context->keyspace));
     }
     zset_store(context, 1, result, "zrangestore");
 }

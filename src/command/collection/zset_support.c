@@ -17,7 +17,7 @@ bool command_find_zset(struct command_context *context, uint32_t argument,
 
 uint64_t command_zset_count(const struct sorted_set *set)
 {
-    return set == NULL ? 0 : sorted_set_table(set)->count;
+    return set == NULL ? 0 : container_count(sorted_set_container(set));
 }
 
 void zset_reply_begin(struct reply *reply, uint64_t count, bool with_scores)
@@ -26,14 +26,14 @@ void zset_reply_begin(struct reply *reply, uint64_t count, bool with_scores)
     reply_array(reply, is_flat ? count * 2 : count);
 }
 
-void zset_reply_member(struct reply *reply, struct slice member, double score, bool with_scores)
+void zset_reply_member(struct reply *reply, const struct element *element, bool with_scores)
 {
     if (with_scores && reply->protocol == REPLY_RESP3) {
         reply_array(reply, 2);
     }
-    reply_bulk(reply, member);
+    reply_bulk(reply, element->member);
     if (with_scores) {
-        reply_double(reply, score);
+        reply_double(reply, element->score);
     }
 }
 
@@ -56,7 +56,7 @@ void zset_store(struct command_context *context, uint32_t argument, struct conta
         return;
     }
     struct slice key = context->arguments[argument];
-    int64_t count = (int64_t)result->count;
+    int64_t count = (int64_t)container_count(result);
     (void)keyspace_lookup_write(context->keyspace, context->database, key);
     if (count > 0) {
         keyspace_set_container(context->keyspace, context->database, key, result, KEYSPACE_NEVER);

@@ -5,6 +5,8 @@
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 #include "command/meter.h"
+#include "command/transfer/import_mark.h"
+#include "kv/keyspace/keyspace_slots.h"
 
 /* DEL and UNLINK: freeing large values is always put off. */
 void handle_del(struct command_context *context)
@@ -178,6 +180,7 @@ static bool check_flush_mode(struct command_context *context)
 static void flush(struct command_context *context, uint32_t database)
 {
     keyspace_flush(context->keyspace, database);
+    import_mark_clear(context->keyspace);
     command_notify_in(context, NOTIFY_ALL_READY, "", database, slice_of(NULL, 0));
 }
 
@@ -215,6 +218,10 @@ void handle_swapdb(struct command_context *context)
     if (numbers[0] < 0 || numbers[0] >= LIMIT_DATABASES || numbers[1] < 0 ||
         numbers[1] >= LIMIT_DATABASES) {
         reply_error(context->reply, "ERR DB index is out of range");
+        return;
+    }
+    if (!keyspace_serves_all(context->keyspace)) {
+        reply_error(context->reply, "ERR SWAPDB is not allowed in cluster mode");
         return;
     }
     if (numbers[0] != numbers[1]) {

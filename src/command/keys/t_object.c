@@ -99,7 +99,8 @@ void object_describe(const struct keyspace *keyspace, const struct item *item, i
     buf_deinit(&payload);
 }
 
-/* MEMORY USAGE. SAMPLES is of no use here: every value knows what it takes. */
+/* MEMORY USAGE. SAMPLES is checked but has no effect, because every value knows its exact size.
+ * The reply differs between nodes and versions: command_tells_of_node keeps it out of the state. */
 void handle_memory_usage(struct command_context *context)
 {
     int64_t samples = 0;
@@ -120,6 +121,7 @@ void handle_memory_usage(struct command_context *context)
     if (item == NULL) {
         reply_null(context->reply);
     } else {
-        reply_integer(context->reply, (int64_t)(keyspace_item_memory(item) + sizeof(void *)));
+        uint64_t bytes = keyspace_key_memory(context->keyspace, context->database, item);
+        reply_integer(context->reply, (int64_t)bytes);
     }
 }

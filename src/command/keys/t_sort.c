@@ -9,11 +9,12 @@
 #include "command/command_events.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
+#include "command/element_texts.h"
 #include "command/listed.h"
 #include "command/meter.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
-#include "kv/types/set.h"
 #include "kv/types/sorted_set.h"
 
 struct sort_options {
@@ -30,7 +31,7 @@ struct sort_options {
 };
 
 struct sort_entry {
-    struct slice element; /* borrowed from the container */
+    struct slice element; /* borrowed from the container, or kept in the run */
     struct slice by;      /* ALPHA: what is compared; borrowed unless owns_by */
     double weight;        /* else */
     uint32_t order;       /* its place before */
@@ -43,6 +44,7 @@ struct sort_run {
     const struct sort_options *options;
     struct sort_entry *entries;
     uint64_t count;
+    struct element_texts texts;
 };
 
 /* The prices of a look-up by a pattern, of loading an element, and of a comparison. */
@@ -122,7 +124,7 @@ static uint64_t clip(const struct sort_options *options, uint64_t size, uint64_t
 /* A string found through a pattern. */
 struct sort_value {
     struct slice text;
-    char scratch[NUMBER_INT64_BYTES];
+    struct element_scratch scratch;
 };
 
 /* Looks up what the pattern means for an element: "#" the element, "k_*" a string, "k_*->field" a
@@ -163,13 +165,13 @@ static bool find_by_pattern(struct command_context *context, struct slice patter
     }
     struct value value = keyspace_item_value(item);
     if (field.size > 0) {
-        return value.type == VALUE_TYPE_HASH &&
-               hash_table_get(hash_table_of_const(value.container), field, &out->text);
+        return value.type == VALUE_TYPE_HASH && hash_table_get(hash_table_of_const(value.container),
+                                                               field, &out->text, &out->scratch);
     }
     if (value.type != VALUE_TYPE_STRING) {
         return false;
     }
-    out->text = value_text(&value, out->scratch);
+    out->text = value_text(&value, out->scratch.bytes);
     return true;
 }
 
@@ -182,6 +184,11 @@ static void add_entry(struct sort_run *run, struct slice element)
     run->count++;
 }
 
+static void add_member(struct sort_run *run, const struct element *element)
+{
+    add_entry(run, element_texts_keep(&run->texts, element->member, &element->member_scratch));
+}
+
 static void load_list(struct sort_run *run, const struct container *container, uint64_t first,
                       uint64_t number)
 {
@@ -190,9 +197,9 @@ static void load_list(struct sort_run *run, const struct container *container, u
     /* Unsorted, DESC goes backwards, and LIMIT counts from there. */
     bool is_backward = run->options->is_unsorted && run->options->is_descending;
     list_walk_begin(&walk, list_value_of_const(container),
-                    is_backward ? container->count - 1 - first : first, is_backward);
+                    is_backward ? container_count(container) - 1 - first : first, is_backward);
     while (run->count < number && list_walk_next(&walk, &element)) {
-        add_entry(run, element);
+        add_entry(run, element_texts_keep(&run->texts, element, &walk.scratch));
     }
 }
 
@@ -200,11 +207,11 @@ static void load_sorted_set(struct sort_run *run, const struct container *contai
                             uint64_t number)
 {
     bool is_backward = run->options->is_unsorted && run->options->is_descending;
-    struct sorted_place place = sorted_set_at(sorted_set_of_const(container),
-                                              is_backward ? container->count - 1 - first : first);
+    struct sorted_walk walk;
+    sorted_walk_begin(&walk, sorted_set_of_const(container),
+                      is_backward ? container_count(container) - 1 - first : first, is_backward);
     while (run->count < number) {
-        add_entry(run, sorted_place_member(place));
-        place = is_backward ? sorted_place_previous(place) : sorted_place_next(place);
+        add_member(run, sorted_walk_next(&walk));
     }
 }
 
@@ -215,7 +222,9 @@ static void load_small_set(struct sort_run *run, const struct container *contain
     struct listed listed = {0};
     listed_fill(&listed, container);
     for (uint64_t i = first; i < first + number; i++) {
-        add_entry(run, dense_entry_member(listed.rows[i].entry));
+        struct element element;
+        element.member = element_format(listed.integers[i], &element.member_scratch);
+        add_member(run, &element);
     }
     listed_deinit(&listed);
 }
@@ -232,8 +241,10 @@ static void load(struct sort_run *run, const struct container *container, uint64
     } else if (run->options->is_unsorted && listed_is_small(container)) {
         load_small_set(run, container, first, number);
     } else {
-        for (uint64_t i = first; i < first + number; i++) {
-            add_entry(run, set_member_at(set_of_const(container), (uint32_t)i));
+        struct element_walk walk;
+        element_walk_begin(&walk, container, first);
+        while (run->count < number) {
+            add_member(run, element_walk_next(&walk));
         }
     }
 }
@@ -253,9 +264,9 @@ static bool weigh(struct command_context *context, const struct sort_options *op
     }
     entry->has_by = true;
     entry->by = value.text;
-    entry->owns_by = value.text.bytes == (const uint8_t *)value.scratch;
+    entry->owns_by = value.text.bytes == (const uint8_t *)value.scratch.bytes;
     if (entry->owns_by) {
-        entry->by.bytes = (uint8_t *)mem_copy_bytes(value.scratch, value.text.size);
+        entry->by.bytes = (uint8_t *)mem_copy_bytes(value.scratch.bytes, value.text.size);
     }
     return true;
 }
@@ -314,6 +325,7 @@ static void free_run(struct sort_run *run)
         }
     }
     mem_free(run->entries);
+    element_texts_deinit(&run->texts);
 }
 
 /* ---- Results ---- */
@@ -357,7 +369,7 @@ static void store_list(struct command_context *context, uint32_t destination,
                        struct container *list)
 {
     struct slice key = context->arguments[destination];
-    int64_t count = (int64_t)list->count;
+    int64_t count = (int64_t)container_count(list);
     (void)keyspace_lookup_write(context->keyspace, context->database, key);
     if (count > 0) {
         keyspace_set_container(context->keyspace, context->database, key, list, KEYSPACE_NEVER);
@@ -415,9 +427,9 @@ static void sort(struct command_context *context, struct sort_options *options)
         options->is_alphabetical = true;
         options->has_by = false;
     }
-    struct sort_run run = {options, NULL, 0};
+    struct sort_run run = {.options = options};
     uint64_t first = 0;
-    uint64_t size = container == NULL ? 0 : container->count;
+    uint64_t size = container == NULL ? 0 : container_count(container);
     uint64_t number = clip(options, size, &first);
     uint64_t loaded = options->is_unsorted ? number : size;
     if (!command_may_allocate(context, loaded * sizeof(*run.entries) * 3 / 2) ||
@@ -447,11 +459,39 @@ static void sort(struct command_context *context, struct sort_options *options)
     free_run(&run);
 }
 
+/* Whether all keys that a pattern can name are in this shard: they share a hash tag before the '*'.
+ */
+static bool stays_in_shard(const struct keyspace *keyspace, struct slice pattern)
+{
+    const uint8_t *star = pattern.size == 0 ? NULL : memchr(pattern.bytes, '*', pattern.size);
+    if (star == NULL || keyspace_serves_all(keyspace)) {
+        return true;
+    }
+    struct slice prefix = slice_of(pattern.bytes, (size_t)(star - pattern.bytes));
+    return hash_slot_tag(prefix).size < prefix.size && keyspace_serves(keyspace, prefix);
+}
+
+static bool check_shard(struct command_context *context, const struct sort_options *options)
+{
+    const char *option =
+        options->has_by && !stays_in_shard(context->keyspace, options->by) ? "BY" : NULL;
+    for (uint32_t i = 0; option == NULL && i < options->gets_count; i++) {
+        option = stays_in_shard(context->keyspace, options->gets[i]) ? NULL : "GET";
+    }
+    if (option != NULL) {
+        reply_error_format(context->reply,
+                           "ERR %s option of SORT denied in Cluster mode when keys formed by the "
+                           "pattern may be in different slots.",
+                           option);
+    }
+    return option == NULL;
+}
+
 void handle_sort(struct command_context *context)
 {
     struct sort_options options = {.count = -1};
     options.gets = mem_alloc(context->arguments_count * sizeof(*options.gets));
-    if (read_options(context, &options)) {
+    if (read_options(context, &options) && check_shard(context, &options)) {
         sort(context, &options);
     }
     mem_free(options.gets);

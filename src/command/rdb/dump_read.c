@@ -251,7 +251,7 @@ enum result dump_read(const struct keyspace *keyspace, struct slice payload, str
         } else {
             read_elements(&reader, type);
         }
-        reader.bad = reader.bad || (out->container->count == 0 && !out->is_over);
+        reader.bad = reader.bad || (container_count(out->container) == 0 && !out->is_over);
     }
     buf_deinit(&reader.member);
     bool is_whole =

@@ -233,7 +233,7 @@ static void put_stream(struct buf *out, const struct container *container, bool 
     const struct stream *stream = stream_of_const(container);
     const struct stream_head *head = stream_head(stream);
     /* About what it needs: a buffer of many megabytes that grows in steps costs as much again. */
-    (void)buf_reserve(out, container->bytes);
+    (void)buf_reserve(out, container_memory(container));
     size_t begin = buf_size(out);
     uint64_t nodes_count = put_entries(out, stream, !is_former);
     struct buf count = {0};

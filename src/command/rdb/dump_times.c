@@ -92,24 +92,25 @@ bool dump_get_timed_hash(struct dump_reader *reader, const struct keyspace *keys
 {
     struct timed_reader timed = {reader, keyspace_epoch(keyspace), keyspace_due_ms(keyspace)};
     uint64_t count = is_packed ? read_packed(&timed) : read_plain(&timed);
-    return count > 0 && reader->container->count == 0;
+    return count > 0 && container_count(reader->container) == 0;
 }
 
 void dump_put_timed_hash(struct buf *out, const struct container *container, int64_t epoch_ms)
 {
     const struct hash_table *hash = hash_table_of_const(container);
-    int64_t first_ms = field_expiry_next_ahead(hash->expiry);
+    int64_t first_ms = field_expiry_next_ahead(hash_table_expiry(hash));
     bytes_put_u8(out, RDB_HASH_TIMED);
     bytes_put_u64(out, (uint64_t)(first_ms - epoch_ms));
     rdb_put_length(out, hash_table_living_count(hash));
-    for (uint32_t i = 0; i < hash->table.count; i++) {
-        const struct dense_entry *entry = hash_table_at(hash, i);
+    struct element_walk walk;
+    element_walk_begin(&walk, container, 0);
+    for (const struct element *element; (element = element_walk_next(&walk)) != NULL;) {
         int64_t time_ms = 0;
-        if (!hash_table_get_time(hash, dense_entry_member(entry), &time_ms)) {
+        if (!hash_table_get_time(hash, element->member, &time_ms)) {
             continue;
         }
         rdb_put_length(out, time_ms == FIELD_NEVER ? 0 : (uint64_t)(time_ms - first_ms) + 1);
-        rdb_put_text(out, dense_entry_member(entry));
-        rdb_put_text(out, dense_entry_value(entry));
+        rdb_put_text(out, element->member);
+        rdb_put_text(out, element->value);
     }
 }

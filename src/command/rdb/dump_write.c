@@ -3,7 +3,6 @@
 #include "command/rdb/dump_internal.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
-#include "kv/types/set.h"
 #include "kv/types/sorted_set.h"
 
 enum { VERSION = 10 };
@@ -28,7 +27,7 @@ static void put_string(struct buf *out, const struct value *value)
 
 static void put_list(struct buf *out, const struct container *container)
 {
-    rdb_put_length(out, container->count);
+    rdb_put_length(out, container_count(container));
     struct list_walk walk;
     struct slice element;
     list_walk_begin(&walk, list_value_of_const(container), 0, false);
@@ -39,9 +38,11 @@ static void put_list(struct buf *out, const struct container *container)
 
 static void put_set(struct buf *out, const struct container *container)
 {
-    rdb_put_length(out, container->count);
-    for (uint32_t i = 0; i < container->count; i++) {
-        rdb_put_text(out, set_member_at(set_of_const(container), i));
+    rdb_put_length(out, container_count(container));
+    struct element_walk walk;
+    element_walk_begin(&walk, container, 0);
+    for (const struct element *element; (element = element_walk_next(&walk)) != NULL;) {
+        rdb_put_text(out, element->member);
     }
 }
 
@@ -50,24 +51,25 @@ static void put_hash(struct buf *out, const struct container *container)
 {
     const struct hash_table *hash = hash_table_of_const(container);
     rdb_put_length(out, hash_table_living_count(hash));
-    for (uint32_t i = 0; i < container->count; i++) {
-        const struct dense_entry *entry = hash_table_at(hash, i);
-        if (hash_table_is_living(hash, entry)) {
-            rdb_put_text(out, dense_entry_member(entry));
-            rdb_put_text(out, dense_entry_value(entry));
+    struct element_walk walk;
+    element_walk_begin(&walk, container, 0);
+    for (const struct element *element; (element = element_walk_next(&walk)) != NULL;) {
+        if (hash_table_is_living(hash, element->member)) {
+            rdb_put_text(out, element->member);
+            rdb_put_text(out, element->value);
         }
     }
 }
 
 static void put_zset(struct buf *out, const struct container *container)
 {
-    rdb_put_length(out, container->count);
-    struct sorted_place place = sorted_set_at(sorted_set_of_const(container), 0);
-    for (; sorted_place_exists(place); place = sorted_place_next(place)) {
-        rdb_put_text(out, sorted_place_member(place));
-        double score = sorted_place_score(place);
+    rdb_put_length(out, container_count(container));
+    struct sorted_walk walk;
+    sorted_walk_begin(&walk, sorted_set_of_const(container), 0, false);
+    for (const struct element *element; (element = sorted_walk_next(&walk)) != NULL;) {
+        rdb_put_text(out, element->member);
         uint64_t bits = 0;
-        memcpy(&bits, &score, sizeof(bits));
+        memcpy(&bits, &element->score, sizeof(bits));
         bytes_put_u64(out, bits);
     }
 }
@@ -122,7 +124,8 @@ void dump_write_plain(const struct value *value, struct buf *out)
 void dump_write(const struct value *value, int64_t epoch_ms, struct buf *out)
 {
     size_t begin = buf_size(out);
-    if (value->type == VALUE_TYPE_HASH && hash_table_of_const(value->container)->expiry != NULL) {
+    if (value->type == VALUE_TYPE_HASH &&
+        hash_table_expiry(hash_table_of_const(value->container)) != NULL) {
         dump_put_timed_hash(out, value->container, epoch_ms);
         dump_put_footer_of(out, begin, DUMP_VERSION_TIMED);
         return;

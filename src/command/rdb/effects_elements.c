@@ -59,7 +59,7 @@ static void pop(struct effects *effects, const struct element_change *change, co
 static void remove_marked(struct effects *effects, const struct element_change *change,
                           uint64_t number)
 {
-    bool is_near_head = change->index < change->container->count / 2;
+    bool is_near_head = change->index < container_count(change->container) / 2;
     for (uint64_t i = 0; i < number; i++) {
         set_at(effects, change, change->index + i, mark_of(effects));
     }
@@ -71,7 +71,7 @@ static void remove_marked(struct effects *effects, const struct element_change *
 
 static void of_list(struct effects *effects, const struct element_change *change)
 {
-    uint64_t count = change->container->count;
+    uint64_t count = container_count(change->container);
     bool is_push = change->kind == CONTAINER_ADD || change->kind == CONTAINER_PUSH_HEAD;
     if (is_push ||
         (change->kind == CONTAINER_INSERT && (change->index == 0 || change->index == count))) {

@@ -41,11 +41,15 @@ struct writing {
     struct rdb_file *file;
     const struct keyspace *keyspace;
     uint32_t database;
+    /* Of a piece: */
+    bool is_first;
+    uint64_t total;
+    uint64_t written;
 };
 
-static void put_key(const struct item *item, void *context)
+/* Everything of a key before its value. */
+static void put_name(const struct writing *writing, const struct item *item)
 {
-    const struct writing *writing = context;
     struct rdb_file *file = writing->file;
     struct value value = keyspace_item_value(item);
     int64_t expiry_ms = keyspace_item_expiry(item);
@@ -60,15 +64,50 @@ static void put_key(const struct item *item, void *context)
     }
     bytes_put_u8(&file->out, (uint8_t)dump_plain_type(&value));
     rdb_put_text(&file->out, keyspace_item_key(item));
-    dump_put_plain(&value, &file->out);
+}
+
+static void put_key(const struct item *item, void *context)
+{
+    const struct writing *writing = context;
+    struct value value = keyspace_item_value(item);
+    put_name(writing, item);
+    dump_put_plain(&value, &writing->file->out);
 }
 
 void rdb_file_put_keys(struct rdb_file *file, struct keyspace *keyspace)
 {
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
-        struct writing writing = {file, keyspace, i};
+        struct writing writing = {.file = file, .keyspace = keyspace, .database = i};
         keyspace_for_each(keyspace, i, put_key, &writing);
     }
+}
+
+/* A list, hash, set or sorted set is the number of its elements, and then each of them. */
+static void put_piece(const struct item *item, void *context)
+{
+    struct writing *writing = context;
+    struct value value = keyspace_item_value(item);
+    struct buf plain = {0};
+    dump_put_plain(&value, &plain);
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&plain));
+    writing->written = rdb_get_length(&reader);
+    if (writing->is_first && writing->written > 0) {
+        put_name(writing, item);
+        rdb_put_length(&writing->file->out, writing->total);
+    }
+    buf_append(&writing->file->out, reader.at, bytes_left(&reader));
+    buf_deinit(&plain);
+}
+
+uint64_t rdb_file_put_piece(struct rdb_file *file, struct keyspace *keyspace, bool is_first,
+                            uint64_t total)
+{
+    struct writing writing = {
+        .file = file, .keyspace = keyspace, .is_first = is_first, .total = total};
+    for (; writing.database < LIMIT_DATABASES; writing.database++) {
+        keyspace_for_each(keyspace, writing.database, put_piece, &writing);
+    }
+    return writing.written;
 }
 
 static void put_library(const struct item *item, void *context)

@@ -152,7 +152,8 @@ static bool may_store(const struct command_context *context, const struct dump_v
         return command_may_lengthen(context, buf_size(&value->text)) &&
                command_may_grow(context, buf_size(&value->text));
     }
-    command_charge(context, value->container->count * container_change_steps(value->type));
+    command_charge(context,
+                   container_count(value->container) * container_change_steps(value->type));
     return command_may_grow(context, container_data_bytes(value->container));
 }
 

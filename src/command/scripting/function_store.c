@@ -125,6 +125,14 @@ static bool find_library(struct keyspace *keyspace, struct slice name, struct sl
     return true;
 }
 
+bool function_store_has(struct keyspace *keyspace, const struct function_library *library)
+{
+    struct slice functions;
+    struct slice code;
+    return find_library(keyspace, library->name, &functions, &code) &&
+           slice_equals(code, library->code);
+}
+
 bool function_store_read_row(struct slice key, struct slice value, bool is_there,
                              struct function_library *out)
 {

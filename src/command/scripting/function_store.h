@@ -21,6 +21,9 @@ MUST_CHECK bool function_store_read(struct slice code, struct function_library *
 MUST_CHECK bool function_store_add(struct command_context *context,
                                    const struct function_library *library, bool replaces);
 
+/* Whether a library with this name and code is there. */
+bool function_store_has(struct keyspace *keyspace, const struct function_library *library);
+
 /* False: there is none of the name. */
 bool function_store_delete(struct keyspace *keyspace, struct slice library);
 void function_store_flush(struct keyspace *keyspace);

@@ -4,11 +4,13 @@
 #include "base/level.h"
 #include "base/number.h"
 #include "command/acl/acl_user.h"
+#include "command/command_slots.h"
 #include "command/command_support.h"
 #include "command/command_wait.h"
 #include "command/debug_protocol.h"
 #include "command/meter.h"
 #include "command/scripting/script_clock.h"
+#include "kv/keyspace/keyspace_slots.h"
 
 /* Scripts with one of these run though there is no memory for writes. */
 #define NEEDS_NO_MEMORY (SCRIPT_FLAG_ALLOW_OOM | SCRIPT_FLAG_NO_WRITES)
@@ -208,6 +210,14 @@ static const char *find_denial(const struct running *running, struct command_con
                : acl_script_refusal(&inner->denial);
 }
 
+static const char *find_foreign_key(const struct command_context *inner)
+{
+    uint32_t slot;
+    return command_slots_find_unserved(inner, &slot)
+               ? "ERR Script attempted to access a non local key in a cluster node"
+               : NULL;
+}
+
 /* A command of a later feature level is unknown, as it is to nodes of an earlier version. */
 static const struct command *find_command(const struct running *running,
                                           const struct slice *arguments, uint32_t arguments_count)
@@ -257,6 +267,7 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     }
     const char *refusal = find_refusal(running, inner.command, arguments, arguments_count);
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
+    refusal = refusal == NULL ? find_foreign_key(&inner) : refusal;
     if (refusal != NULL) {
         refuse(running, &inner, refusal);
         return false;
@@ -372,6 +383,10 @@ void script_run_text(struct command_context *context, struct slice text,
 {
     uint32_t keys_count;
     if (!read_keys_count(context, &keys_count)) {
+        return;
+    }
+    if ((options->flags & SCRIPT_FLAG_NO_CLUSTER) != 0 && !keyspace_serves_all(context->keyspace)) {
+        reply_error(context->reply, "ERR Can not run script on cluster, 'no-cluster' flag is set.");
         return;
     }
     bool only_reads = context->command->class == COMMAND_CLASS_READ;

@@ -98,6 +98,11 @@ void script_store_load(struct keyspace *keyspace, const char digest[SCRIPT_DIGES
     }
 }
 
+bool script_store_is_loaded(struct slice value)
+{
+    return value.size > 0 && value.bytes[0] == LOADED;
+}
+
 static bool has_renewal(const struct keyspace *keyspace)
 {
     return keyspace_level(keyspace) >= LEVEL_SCRIPT_RENEWAL;
@@ -117,12 +122,12 @@ static void age_one(struct keyspace *keyspace)
 {
     const struct item *item = keyspace_lookup_write(keyspace, KEYSPACE_LIBRARY, EVALUATED);
     const struct container *container = keyspace_item_value(item).container;
-    if (container->count <= RECENT_MAX) {
+    if (container_count(container) <= RECENT_MAX) {
         return;
     }
     struct script_key key;
     struct slice name =
-        key_at(list_value_of_const(container), container->count - RECENT_MAX - 1, &key);
+        key_at(list_value_of_const(container), container_count(container) - RECENT_MAX - 1, &key);
     if (has_letter(keyspace, name, RECENT)) {
         set_letter(keyspace, name, AGING);
     }
@@ -136,7 +141,7 @@ static bool enter(struct keyspace *keyspace, const char *digest, struct script_k
     struct container *container =
         keyspace_change_begin(&change, keyspace, KEYSPACE_LIBRARY, EVALUATED, VALUE_TYPE_LIST);
     struct list_value *list = list_value_of(container);
-    bool is_full = container->count >= EVALUATED_MAX;
+    bool is_full = container_count(container) >= EVALUATED_MAX;
     if (is_full) {
         (void)key_at(list, 0, oldest);
         list_value_remove(list, 0, 1);

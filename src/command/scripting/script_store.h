@@ -30,6 +30,9 @@ void script_store_load(struct keyspace *keyspace, const char digest[SCRIPT_DIGES
 void script_store_note(struct keyspace *keyspace, const char digest[SCRIPT_DIGEST_BYTES],
                        struct slice text);
 
+/* Whether the value of a script's row, which may be empty, is that of a loaded script. */
+bool script_store_is_loaded(struct slice value);
+
 /* What the library holds, functions too (function_store.h). Looks at all of it. */
 struct script_counts {
     uint64_t scripts;

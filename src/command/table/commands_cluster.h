@@ -129,7 +129,7 @@ SUBCOMMAND(CLUSTER_SETSLOT, "cluster", "setslot", NODE, handle_cluster, -4, 0, 0
 SUBCOMMAND(CLUSTER_SHARDS, "cluster", "shards", NODE, handle_cluster, 2, 0, 0, 0, STALE,
         .since = "7.0.0", .group = "cluster", .complexity = "O(1)",
         .tips = "nondeterministic_output",
-        .summary = "Lists the single shard with its hash slots and nodes.")
+        .summary = "Lists the shards with their hash slots and nodes.")
 SUBCOMMAND(CLUSTER_SLAVES, "cluster", "slaves", NODE, handle_cluster, 3, 0, 0, 0, ADMIN | STALE,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .tips = "nondeterministic_output",
@@ -137,6 +137,13 @@ SUBCOMMAND(CLUSTER_SLAVES, "cluster", "slaves", NODE, handle_cluster, 3, 0, 0, 0
         .summary = "Lists the replicas of a node.",
         .doc_flags = "deprecated", .deprecated_since = "5.0.0",
         .replaced_by = "`CLUSTER REPLICAS`")
+SUBCOMMAND(CLUSTER_SLOT_STATS, "cluster", "slot-stats", NODE, handle_cluster, -4, 0, 0, 0, STALE,
+        .level = LEVEL_SHARDS, .since = "8.2.0", .group = "cluster",
+        .complexity = "O(N), N being the slots.",
+        .tips = "nondeterministic_output request_policy:all_shards",
+        .syntax = "(filter=SLOTSRANGE (slotsrange=start-slot:integer end-slot:integer)|ORDERBY "
+                  "(orderby=metric [LIMIT limit:integer] [order=ASC|DESC]))",
+        .summary = "Lists the number of keys in each hash slot of this shard.")
 SUBCOMMAND(CLUSTER_SLOTS, "cluster", "slots", NODE, handle_cluster, 2, 0, 0, 0, STALE,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
         .tips = "nondeterministic_output",
@@ -165,8 +172,13 @@ SUBCOMMAND(QUORUM_BACKUP, "quorum", "backup", NODE, NO_HANDLER, -3, 0, 0, 0,
         .complexity = "BEGIN: O(N), N being the data changed since the last snapshot. READ: O(N), "
                       "N being the bytes read.",
         .tips = "nondeterministic_output",
-        .syntax = "(step=BEGIN|(read=READ offset:integer count:integer)|END)",
+        .syntax = "(step=BEGIN|(read=READ offset:integer count:integer)|END|PREPARE|HOLD|RESUME)",
         .summary = "Reads a snapshot of this node in chunks, for a backup.")
+SUBCOMMAND(QUORUM_CANCEL_MOVE, "quorum", "cancel-move", NODE, NO_HANDLER, 3, 0, 0, 0,
+        ADMIN | NOSCRIPT | STALE,
+        .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
+        .syntax = "move:integer",
+        .summary = "Asks for a running move of slots to be rolled back.")
 SUBCOMMAND(QUORUM_CHANGES, "quorum", "changes", NODE, NO_HANDLER, -2, 0, 0, 0,
         PUBSUB | NOSCRIPT | STALE,
         .since = "7.0.15", .group = "cluster",
@@ -195,6 +207,11 @@ SUBCOMMAND(QUORUM_MEMBERS, "quorum", "members", NODE, NO_HANDLER, 2, 0, 0, 0,
         .since = "7.0.15", .group = "cluster", .complexity = "O(N), N being the members.",
         .tips = "nondeterministic_output",
         .summary = "Lists the members with their addresses, roles and replication progress.")
+SUBCOMMAND(QUORUM_MOVE_SLOTS, "quorum", "move-slots", NODE, NO_HANDLER, 4, 0, 0, 0,
+        ADMIN | NOSCRIPT | STALE,
+        .since = "7.0.15", .group = "cluster", .complexity = "O(N), N being the source's keys.",
+        .syntax = "slots shard:integer",
+        .summary = "Starts to move slots, such as 0-99,105, to a shard. Returns the move's number.")
 SUBCOMMAND(QUORUM_PAUSE_EXPIRY, "quorum", "pause-expiry", WRITE, handle_quorum_pause_expiry,
            3, 0, 0, 0, ADMIN | NOSCRIPT | STALE,
         .level = LEVEL_EXPIRY_PAUSE, .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
@@ -206,12 +223,22 @@ SUBCOMMAND(QUORUM_PROMOTE, "quorum", "promote", NODE, NO_HANDLER, -3, 0, 0, 0,
         .tips = "nondeterministic_output",
         .syntax = "id [FORCE]",
         .summary = "Promotes a learner to a voter.")
+SUBCOMMAND(QUORUM_REBALANCE_LOCK, "quorum", "rebalance-lock", NODE, NO_HANDLER, 4, 0, 0, 0,
+        ADMIN | NOSCRIPT | STALE,
+        .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
+        .syntax = "holder milliseconds:integer",
+        .summary = "Takes or renews the lock that keeps a second rebalance out. 0 releases it.")
 SUBCOMMAND(QUORUM_REMOVE, "quorum", "remove", NODE, NO_HANDLER, -3, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .tips = "nondeterministic_output",
         .syntax = "id [FORCE]",
         .summary = "Removes a member from the cluster.")
+SUBCOMMAND(QUORUM_REMOVE_SHARD, "quorum", "remove-shard", NODE, NO_HANDLER, 3, 0, 0, 0,
+        ADMIN | NOSCRIPT | STALE,
+        .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
+        .syntax = "shard:integer",
+        .summary = "Removes a shard that owns no slots.")
 SUBCOMMAND(QUORUM_RENEW_SCRIPTS, "quorum", "renew-scripts", WRITE, handle_quorum_renew_scripts,
            -3, 0, 0, 0, ADMIN | NOSCRIPT | STALE,
         .level = LEVEL_SCRIPT_RENEWAL, .since = "7.0.15", .group = "cluster",
@@ -229,6 +256,10 @@ SUBCOMMAND(QUORUM_SET, "quorum", "set", WRITE, handle_quorum_set, -4, 0, 0, 0,
         .complexity = "O(N), N being the options given.",
         .syntax = "[NX] (option_value=option value)...",
         .summary = "Changes cluster-wide options. Nodes send it for CONFIG SET.")
+SUBCOMMAND(QUORUM_SHARDS, "quorum", "shards", NODE, NO_HANDLER, 2, 0, 0, 0, NOSCRIPT | ANYTIME,
+        .since = "7.0.15", .group = "cluster", .complexity = "O(N), N being all nodes.",
+        .tips = "nondeterministic_output",
+        .summary = "Lists the shards with their slots, nodes and figures, and the recent moves.")
 SUBCOMMAND(QUORUM_SKIP, "quorum", "skip", NODE, NO_HANDLER, -3, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
         .since = "7.0.15", .group = "cluster", .complexity = "O(N), N being the members.",

@@ -229,7 +229,7 @@ SUBCOMMAND(MEMORY_HELP, "memory", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME
         .summary = "Lists the subcommands of MEMORY.")
 SUBCOMMAND(MEMORY_PURGE, "memory", "purge", NODE, NO_HANDLER, 2, 0, 0, 0, 0,
         .level = LEVEL_REDIS_7_4, .since = "4.0.0", .group = "server",
-        .complexity = "O(N), N being the free blocks of the allocator.",
+        .complexity = "O(N), N being the number of keys and elements.",
         .tips = "request_policy:all_shards,response_policy:all_succeeded",
         .summary = "Returns this node's unused memory to the operating system.")
 SUBCOMMAND(MEMORY_STATS, "memory", "stats", NODE, NO_HANDLER, 2, 0, 0, 0, 0,

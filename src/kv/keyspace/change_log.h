@@ -36,7 +36,12 @@ enum change_kind {
 };
 
 /* Whose doing a change is: the number of a command, or one of these. */
-enum { CHANGE_BY_NOBODY = UINT16_MAX, CHANGE_BY_EVICTION = UINT16_MAX - 1 };
+enum {
+    CHANGE_BY_NOBODY = UINT16_MAX,
+    CHANGE_BY_EVICTION = UINT16_MAX - 1,
+    CHANGE_BY_SLOTS_ADDED = UINT16_MAX - 2, /* a move between shards */
+    CHANGE_BY_SLOTS_REMOVED = UINT16_MAX - 3,
+};
 
 struct change {
     struct change_place place; /* behind it */

@@ -16,6 +16,8 @@ enum {
     EMPTY_BUCKETS_PER_STEP = 16,
     MOVE_AHEAD_BUCKETS = 8,
     PREFETCH_LINE_BYTES = 64,
+    /* The pages of this many emptied buckets go back to the system together. They read as NULL. */
+    DISCARDED_BUCKETS = 64 * 1024,
 };
 
 void dict_init(struct dict *dict, uint64_t hash_seed, struct garbage *garbage)
@@ -157,6 +159,11 @@ static void move_bucket(struct dict *dict)
         item = next;
     }
     dict->moved++;
+    /* Otherwise a table that doubles would take three times its memory until the end. */
+    if (dict->moved % DISCARDED_BUCKETS == 0) {
+        mem_discard(dict->tables[0].buckets + dict->moved - DISCARDED_BUCKETS,
+                    DISCARDED_BUCKETS * sizeof(struct item *));
+    }
 }
 
 void dict_step(struct dict *dict, uint32_t buckets_max)
@@ -329,11 +336,11 @@ uint64_t dict_scan_cell(const struct dict *dict, uint64_t cursor, dict_visitor *
     return next_cursor(cursor, dict_cells_count(dict) - 1);
 }
 
-static struct item *bucket_at(const struct dict *dict, uint64_t position)
+static struct item **bucket_at(const struct dict *dict, uint64_t position)
 {
     uint64_t old_count = buckets_count(&dict->tables[0]);
-    return position < old_count ? dict->tables[0].buckets[position]
-                                : dict->tables[1].buckets[position - old_count];
+    return position < old_count ? &dict->tables[0].buckets[position]
+                                : &dict->tables[1].buckets[position - old_count];
 }
 
 uint64_t dict_buckets_count(const struct dict *dict)
@@ -344,5 +351,15 @@ uint64_t dict_buckets_count(const struct dict *dict)
 uint32_t dict_visit_bucket(const struct dict *dict, uint64_t position, dict_visitor *visit,
                            void *context)
 {
-    return visit_bucket(bucket_at(dict, position), visit, context);
+    return visit_bucket(*bucket_at(dict, position), visit, context);
+}
+
+struct item **dict_walk_bucket(struct dict *dict, uint64_t position)
+{
+    if (position + 2 * MOVE_AHEAD_BUCKETS < dict_buckets_count(dict)) {
+        prefetch_item(*bucket_at(dict, position + 2 * MOVE_AHEAD_BUCKETS));
+        const struct item *first = *bucket_at(dict, position + MOVE_AHEAD_BUCKETS);
+        prefetch_item(first == NULL ? NULL : first->next);
+    }
+    return bucket_at(dict, position);
 }

@@ -119,6 +119,9 @@ uint64_t dict_buckets_count(const struct dict *dict);
 uint32_t dict_visit_bucket(const struct dict *dict, uint64_t position, dict_visitor *visit,
                            void *context);
 
+/* Returns the link to the first item of such a bucket, and prefetches the buckets behind it. */
+struct item **dict_walk_bucket(struct dict *dict, uint64_t position);
+
 /* Visits everything; the visitor must not change the dict. */
 void dict_for_each(const struct dict *dict, dict_visitor *visit, void *context);
 

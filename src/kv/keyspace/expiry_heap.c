@@ -107,3 +107,21 @@ void expiry_heap_replace(struct expiry_heap *heap, const struct item *old_item, 
     item_volatile(item)->expiry_ms = expiry_ms;
     put(heap, position, (struct expiry_entry){expiry_ms, item});
 }
+
+void expiry_heap_note_moved(struct expiry_heap *heap, struct item *item)
+{
+    uint32_t position = item_volatile(item)->heap_position;
+    ASSERT(position < heap->count);
+    expiry_heap_at(heap, position)->item = item;
+}
+
+uint64_t expiry_heap_compact(struct expiry_heap *heap, uint64_t cursor, uint32_t *budget)
+{
+    enum { PAGE_COST = 16 };
+    while (cursor<heap->entries.capacity && * budget> 0) {
+        paged_array_compact(&heap->entries, (uint32_t)cursor, sizeof(struct expiry_entry));
+        cursor += PAGED_ARRAY_PAGE_ITEMS;
+        *budget -= *budget < PAGE_COST ? *budget : PAGE_COST;
+    }
+    return cursor < heap->entries.capacity ? cursor : 0;
+}

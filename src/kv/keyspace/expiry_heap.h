@@ -48,6 +48,13 @@ void expiry_heap_change(struct expiry_heap *heap, struct item *item, int64_t exp
 /* Puts an item with the same key and time in the place of another. */
 void expiry_heap_replace(struct expiry_heap *heap, const struct item *old_item, struct item *item);
 
+/* Notes the new address of an item of the heap. */
+void expiry_heap_note_moved(struct expiry_heap *heap, struct item *item);
+
+/* Compacts the heap's own cells from a cursor on (0 at first), within a budget above 0, which it
+ * reduces. Returns the next cursor, or 0 at the end. */
+uint64_t expiry_heap_compact(struct expiry_heap *heap, uint64_t cursor, uint32_t *budget);
+
 /* The earliest; only when count is not 0. */
 static inline const struct expiry_entry *expiry_heap_top(const struct expiry_heap *heap)
 {

@@ -2,6 +2,7 @@
 #include "kv/keyspace/garbage.h"
 
 #include "base/assert.h"
+#include "base/cell.h"
 #include "base/mem.h"
 #include "kv/container_parts.h"
 #include "kv/types/container_types.h"
@@ -37,7 +38,7 @@ static void pop_block(struct garbage *garbage)
         garbage->last_block = NULL;
     }
     garbage->block_bytes -= block->size;
-    mem_free(block);
+    cell_free_in_heap(block, block->size);
 }
 
 /* Cuts the oldest block down from its end, or frees it when little is left. */
@@ -51,7 +52,7 @@ static void shrink_block(struct garbage *garbage)
     block->size -= STEP_BYTES_MAX;
     garbage->block_bytes -= STEP_BYTES_MAX;
     bool is_last = garbage->last_block == block;
-    block = mem_realloc(block, block->size);
+    block = cell_resize(block, block->size + STEP_BYTES_MAX, block->size);
     garbage->first_block = block;
     if (is_last) {
         garbage->last_block = block;
@@ -127,15 +128,17 @@ static void push_container(struct garbage *garbage, struct container *container)
     garbage->containers = mem_grow(garbage->containers, garbage->containers_count,
                                    &garbage->containers_capacity, sizeof(*garbage->containers));
     garbage->containers[garbage->containers_count++] = container;
-    garbage->container_bytes += container->bytes;
+    garbage->container_bytes += container_memory(container);
 }
 
 void garbage_add_container(struct garbage *garbage, struct container *container)
 {
-    if (container->parts != NULL && container_parts_leave(container)) {
+    if (container_parts_of(container) != NULL &&
+        container_parts_leave(container_as_full(container))) {
         return;
     }
-    if (container->count < CONTAINER_ELEMENTS_MIN && container->bytes < GARBAGE_BLOCK_BYTES_MIN) {
+    if (container_count(container) < CONTAINER_ELEMENTS_MIN &&
+        container_memory(container) < GARBAGE_BLOCK_BYTES_MIN) {
         container_free(container);
     } else {
         push_container(garbage, container);
@@ -146,8 +149,10 @@ void garbage_add_item(struct garbage *garbage, struct item *item)
 {
     struct item_box *box = item_box(item);
     struct container *container = item_container(item);
-    if (box != NULL) {
-        garbage_add_block(garbage, box, sizeof(*box) + box->capacity);
+    if (box != NULL && item_box_bytes(box) < GARBAGE_BLOCK_BYTES_MIN) {
+        cell_free(box, item_box_bytes(box));
+    } else if (box != NULL) {
+        garbage_add_block(garbage, box, item_box_bytes(box));
     }
     if (container != NULL) {
         garbage_add_container(garbage, container);
@@ -159,14 +164,14 @@ void garbage_add_item(struct garbage *garbage, struct item *item)
 static void shrink_container(struct garbage *garbage)
 {
     struct container *container = garbage->containers[garbage->containers_count - 1];
-    uint64_t before = container->bytes;
+    uint64_t before = container_memory(container);
     if (container_free_some(container, STEP_ELEMENTS_MAX)) {
         garbage->container_bytes -= before;
         garbage->containers_count--;
         garbage->containers_freed++;
         return;
     }
-    garbage->container_bytes -= before - container->bytes;
+    garbage->container_bytes -= before - container_memory(container);
 }
 
 void garbage_add_table(struct garbage *garbage, struct item **buckets, uint64_t buckets_count)

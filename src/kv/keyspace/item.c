@@ -4,31 +4,35 @@
 #include "base/assert.h"
 #include "base/cell.h"
 #include "base/limits.h"
-#include "base/mem.h"
 #include "kv/types/container_types.h"
 
 _Static_assert(VALUE_TYPE_COUNT <= 8, "an item has three bits for its type");
 
 static size_t item_size(const struct item *item)
 {
-    return sizeof(*item) + item_word_offset(item) + (item_has_word(item) ? sizeof(uint64_t) : 0) +
+    return sizeof(*item) + item_word_offset(item) + (item->is_boxed ? sizeof(uint64_t) : 0) +
            item->key_size + item->inline_size;
 }
 
 static uint8_t *word_at(struct item *item)
 {
-    ASSERT(item_has_word(item));
+    ASSERT(item->is_boxed);
     return item->body + item_word_offset(item);
 }
 
 static uint8_t *key_at(struct item *item)
 {
-    return item->body + item_word_offset(item) + (item_has_word(item) ? sizeof(uint64_t) : 0);
+    return item->body + item_word_offset(item) + (item->is_boxed ? sizeof(uint64_t) : 0);
 }
 
 static uint8_t *inline_at(struct item *item)
 {
     return key_at(item) + item->key_size;
+}
+
+static void set_word(struct item *item, const void *pointer)
+{
+    memcpy(word_at(item), &pointer, sizeof(pointer));
 }
 
 static bool needs_box(const struct value *value)
@@ -62,6 +66,51 @@ static void copy_bytes(uint8_t *to, struct slice from)
     }
 }
 
+static size_t inline_size_of(const struct value *value)
+{
+    if (value->encoding != VALUE_ENCODING_INT) {
+        return value->string.size;
+    }
+    int64_t integer = value->integer;
+    return integer == (int16_t)integer   ? sizeof(int16_t)
+           : integer == (int32_t)integer ? sizeof(int32_t)
+                                         : sizeof(int64_t);
+}
+
+/* The item's inline_size is already that of the value. */
+static void put_inline(struct item *item, const struct value *value)
+{
+    uint8_t *at = inline_at(item);
+    if (value->encoding != VALUE_ENCODING_INT) {
+        copy_bytes(at, value->string);
+    } else if (item->inline_size == sizeof(int16_t)) {
+        memcpy(at, &(int16_t){(int16_t)value->integer}, sizeof(int16_t));
+    } else if (item->inline_size == sizeof(int32_t)) {
+        memcpy(at, &(int32_t){(int32_t)value->integer}, sizeof(int32_t));
+    } else {
+        memcpy(at, &value->integer, sizeof(int64_t));
+    }
+}
+
+static int64_t get_integer(const uint8_t *at, size_t size)
+{
+    union {
+        int16_t small;
+        int32_t medium;
+        int64_t large;
+    } integer;
+    if (size == sizeof(int16_t)) {
+        memcpy(&integer, at, sizeof(int16_t));
+        return integer.small;
+    }
+    if (size == sizeof(int32_t)) {
+        memcpy(&integer, at, sizeof(int32_t));
+        return integer.medium;
+    }
+    memcpy(&integer, at, sizeof(int64_t));
+    return integer.large;
+}
+
 struct item *item_create(struct slice key, const struct value *value, bool is_volatile)
 {
     if (needs_box(value)) {
@@ -69,20 +118,13 @@ struct item *item_create(struct slice key, const struct value *value, bool is_vo
         ASSERT(value->encoding == VALUE_ENCODING_RAW);
         struct item_box *box = item_box_create(value->string.size);
         copy_bytes(box->bytes, value->string);
-        box->size = (uint32_t)value->string.size;
         return item_create_boxed(key, box, is_volatile);
     }
     struct item header;
     describe(&header, key, value, is_volatile);
-    if (!item_has_word(&header)) {
-        header.inline_size = value->string.size & 0xff;
-    }
+    header.inline_size = inline_size_of(value) & 0xff;
     struct item *item = item_alloc(&header);
-    if (item_has_word(item)) {
-        memcpy(word_at(item), &value->integer, sizeof(value->integer));
-    } else {
-        copy_bytes(inline_at(item), value->string);
-    }
+    put_inline(item, value);
     copy_bytes(key_at(item), key);
     return item;
 }
@@ -96,7 +138,7 @@ static struct item *create_pointing(struct slice key, enum value_type type, cons
     describe(&header, key, &value, is_volatile);
     header.is_boxed = true;
     struct item *item = item_alloc(&header);
-    memcpy(word_at(item), &pointer, sizeof(pointer));
+    set_word(item, pointer);
     copy_bytes(key_at(item), key);
     return item;
 }
@@ -118,7 +160,7 @@ struct item *item_remake(struct item *item, struct slice key, bool is_volatile)
     header.key_size = (uint32_t)key.size & 0x3fffffffu;
     header.is_volatile = is_volatile;
     struct item *copy = item_alloc(&header);
-    if (item_has_word(item)) {
+    if (item->is_boxed) {
         memcpy(word_at(copy), word_at(item), sizeof(uint64_t));
     }
     copy_bytes(key_at(copy), key);
@@ -133,7 +175,10 @@ void item_free_shell(struct item *item)
 
 void item_free(struct item *item)
 {
-    mem_free(item_box(item));
+    struct item_box *box = item_box(item);
+    if (box != NULL) {
+        cell_free(box, item_box_bytes(box));
+    }
     container_free(item_container(item));
     item_free_shell(item);
 }
@@ -142,11 +187,10 @@ void item_free(struct item *item)
 static bool overwrite_boxed(struct item *item, struct slice bytes)
 {
     struct item_box *box = item_box(item);
-    if (box == NULL || box->capacity != bytes.size) {
+    if (box == NULL || box->size != bytes.size) {
         return false;
     }
     memcpy(box->bytes, bytes.bytes, bytes.size);
-    box->size = box->capacity;
     return true;
 }
 
@@ -159,22 +203,14 @@ bool item_overwrite(struct item *item, const struct value *value)
     if (item->is_boxed) {
         return false;
     }
-    if (value->encoding == VALUE_ENCODING_INT) {
-        if (item->encoding != VALUE_ENCODING_INT) {
-            return false;
-        }
-        memcpy(word_at(item), &value->integer, sizeof(value->integer));
-        return true;
-    }
-    if (item->encoding == VALUE_ENCODING_INT) {
+    size_t old_size = item_size(item);
+    size_t inline_size = inline_size_of(value);
+    if (inline_size != item->inline_size &&
+        cell_size(old_size - item->inline_size + inline_size) != cell_size(old_size)) {
         return false;
     }
-    size_t others = item_size(item) - item->inline_size;
-    if (cell_size(others + value->string.size) != cell_size(item_size(item))) {
-        return false;
-    }
-    copy_bytes(inline_at(item), value->string);
-    item->inline_size = value->string.size & 0xff;
+    item->inline_size = inline_size & 0xff;
+    put_inline(item, value);
     item->encoding = (uint64_t)value->encoding & 0xf;
     return true;
 }
@@ -191,7 +227,7 @@ struct value item_value(const struct item *item)
         const struct item_box *box = item_box(item);
         value.string = slice_of(box->bytes, box->size);
     } else if (item->encoding == VALUE_ENCODING_INT) {
-        memcpy(&value.integer, at, sizeof(value.integer));
+        value.integer = get_integer(at + item->key_size, item->inline_size);
     } else {
         value.string = slice_of(at + item->key_size, item->inline_size);
     }
@@ -207,8 +243,8 @@ size_t item_memory(const struct item *item)
 {
     const struct container *container = item_container(item);
     const struct item_box *box = item_box(item);
-    return cell_size(item_size(item)) + (container != NULL ? container->bytes : 0) +
-           (box != NULL ? mem_heap_bytes(sizeof(*box) + box->capacity) : 0);
+    return cell_size(item_size(item)) + (container != NULL ? container_memory(container) : 0) +
+           (box != NULL ? cell_size(item_box_bytes(box)) : 0);
 }
 
 /* The pointer that is the item's word. */
@@ -237,22 +273,62 @@ struct container *item_container(const struct item *item)
     return item->type == VALUE_TYPE_STRING ? NULL : pointer_of(item);
 }
 
+void item_set_container(struct item *item, struct container *container)
+{
+    ASSERT(item->type == container->type);
+    set_word(item, container);
+}
+
 struct item_box *item_box(const struct item *item)
 {
     return item->is_boxed && item->type == VALUE_TYPE_STRING ? pointer_of(item) : NULL;
 }
 
-void item_set_box(struct item *item, struct item_box *box)
+/* Rounds up to one of four sizes in each doubling, at most 1 MiB apart. These are the size classes
+ * of jemalloc, so a growing string never has more room than in Redis. Every size up to the result
+ * has the same result, which is why a box need not store its capacity. */
+static size_t with_room(size_t bytes)
 {
-    ASSERT(item->is_boxed);
-    memcpy(word_at(item), &box, sizeof(box));
+    enum { STEP_BITS_MAX = 20 };
+    int bits = 63 - __builtin_clzll(bytes - 1) - 2;
+    size_t step = (size_t)1 << (bits < STEP_BITS_MAX ? bits : STEP_BITS_MAX);
+    return (bytes + step - 1) & ~(step - 1);
 }
 
-struct item_box *item_box_create(uint64_t capacity)
+size_t item_box_bytes(const struct item_box *box)
 {
-    ASSERT(capacity <= UINT32_MAX);
-    struct item_box *box = mem_alloc(sizeof(*box) + capacity);
-    box->size = 0;
-    box->capacity = (uint32_t)capacity;
+    size_t bytes = sizeof(*box) + box->size;
+    return box->has_room ? with_room(bytes) : bytes;
+}
+
+struct item_box *item_box_create(uint64_t size)
+{
+    ASSERT(size > ITEM_INLINE_BYTES_MAX && size <= INT32_MAX);
+    struct item_box *box = cell_alloc(sizeof(*box) + size);
+    *box = (struct item_box){.size = size & INT32_MAX};
     return box;
+}
+
+uint8_t *item_extend_box(struct item *item, uint64_t size)
+{
+    struct item_box *box = item_box(item);
+    ASSERT(size > box->size && size <= INT32_MAX);
+    size_t old_bytes = item_box_bytes(box);
+    size_t bytes = with_room(sizeof(*box) + size);
+    if (bytes != old_bytes) {
+        box = cell_resize(box, old_bytes, bytes);
+        set_word(item, box);
+    }
+    memset(box->bytes + box->size, 0, size - box->size);
+    *box = (struct item_box){.size = size & INT32_MAX, .has_room = true};
+    return box->bytes;
+}
+
+struct item *item_compact(struct item *item)
+{
+    struct item_box *box = item_box(item);
+    if (box != NULL) {
+        set_word(item, cell_compact(box, item_box_bytes(box)));
+    }
+    return cell_compact(item, cell_size(item_size(item)));
 }

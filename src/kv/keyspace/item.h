@@ -4,14 +4,13 @@
  *
  *     SIZE  FIELD
  *     16    struct item_volatile: expiry time and place in the expiry heap
- *      8    word: the integer, or the pointer to a boxed value
+ *      8    word: the pointer to a box or a container
  *      k    key
- *      v    value, if it is a string of at most ITEM_INLINE_BYTES_MAX
+ *      v    value: a string of at most ITEM_INLINE_BYTES_MAX, or an integer in 2, 4 or 8 bytes
  *
- * Values with elements live in a container of their own (container.h). Larger strings live in a box
- * of their own, with spare room for APPEND. The size is rounded up to what its cell (base/cell.h)
- * takes anyway, so that a value can grow a little where it is. 16 bytes of key and 32 of value take
- * 72 bytes.
+ * Values with elements live in a container (container.h), and larger strings in a box. The size is
+ * rounded up to what its cell (base/cell.h) takes anyway, so that a value can grow a little in
+ * place. 16 bytes of key and 32 of value take 72 bytes.
  *
  * Items never move by themselves: whoever needs another layout makes another item and puts it in
  * the place of the old one (table chain and heap).
@@ -51,10 +50,10 @@ struct item_volatile {
     uint32_t reserved;
 };
 
-/* A string too large to be inline. */
+/* A cell with a string that is too large to be inline. Its capacity follows from the header. */
 struct item_box {
-    uint32_t size;
-    uint32_t capacity;
+    uint32_t size : 31;
+    uint32_t has_room : 1; /* the string has been extended, so the box has room for more */
     uint8_t bytes[];
 };
 
@@ -95,13 +94,24 @@ uint64_t item_data_bytes(const struct item *item);
 /* The container, or NULL if it is a string. */
 struct container *item_container(const struct item *item);
 
-/* The box of a large string, or NULL. item_set_box makes a boxed string item point at another one.
- */
-struct item_box *item_box(const struct item *item);
-void item_set_box(struct item *item, struct item_box *box);
+/* Makes an item that has a container point at it in its new place. */
+void item_set_container(struct item *item, struct container *container);
 
-/* Returns an empty box with room for at least capacity bytes. */
-struct item_box *item_box_create(uint64_t capacity);
+/* The box of a large string, or NULL. */
+struct item_box *item_box(const struct item *item);
+
+/* Returns a box that holds size uninitialised bytes. */
+struct item_box *item_box_create(uint64_t size);
+
+/* The size of the box's cell. */
+size_t item_box_bytes(const struct item_box *box);
+
+/* Extends the string of a boxed item with zeros to a larger size. Returns its bytes. */
+uint8_t *item_extend_box(struct item *item, uint64_t size);
+
+/* Passes the item and its box to cell_compact, and returns the item's address. The caller repairs
+ * the pointers to the item. */
+struct item *item_compact(struct item *item);
 
 static inline struct item_volatile *item_volatile(struct item *item)
 {
@@ -111,11 +121,6 @@ static inline struct item_volatile *item_volatile(struct item *item)
 static inline const struct item_volatile *item_volatile_const(const struct item *item)
 {
     return (const struct item_volatile *)(const void *)item->body;
-}
-
-static inline bool item_has_word(const struct item *item)
-{
-    return item->is_boxed || item->encoding == VALUE_ENCODING_INT;
 }
 
 /* Whether it is a hash with fields that expire (keyspace_fields.h). */
@@ -137,7 +142,7 @@ static inline size_t item_word_offset(const struct item *item)
 
 static inline struct slice item_key(const struct item *item)
 {
-    size_t offset = item_word_offset(item) + (item_has_word(item) ? sizeof(uint64_t) : 0);
+    size_t offset = item_word_offset(item) + (item->is_boxed ? sizeof(uint64_t) : 0);
     return slice_of(item->body + offset, item->key_size);
 }
 

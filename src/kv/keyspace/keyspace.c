@@ -39,6 +39,7 @@ static void discard_all(struct keyspace *keyspace)
         dict_clear(&keyspace->databases[i].dict);
         expiry_heap_clear(&keyspace->databases[i].expiries);
         keyspace_forget_fields(keyspace, &keyspace->databases[i]);
+        keyspace_clear_tally(&keyspace->databases[i]);
     }
     keyspace_snapshot_deinit(keyspace);
 }
@@ -141,6 +142,11 @@ void keyspace_set_recorder(struct keyspace *keyspace, const struct recorder *rec
     keyspace->recorder = recorder;
 }
 
+const struct recorder *keyspace_recorder(const struct keyspace *keyspace)
+{
+    return keyspace->recorder;
+}
+
 struct spot keyspace_spot(struct keyspace *keyspace, uint32_t database, struct slice key)
 {
     ASSERT(database < KEYSPACE_DATABASES);
@@ -177,7 +183,8 @@ void keyspace_note(struct keyspace *keyspace, const struct mutation *mutation)
     if (keyspace->recorder != NULL) {
         keyspace->recorder->on_mutation(keyspace->recorder->context, mutation);
     }
-    if (keyspace->listener != NULL && is_change_of_key(mutation->kind) && !mutation->is_quiet) {
+    if (keyspace->listener != NULL && is_change_of_key(mutation->kind) && !mutation->is_quiet &&
+        !keyspace_is_hidden(keyspace, mutation->database, mutation->key)) {
         keyspace->listener(keyspace->listener_context, KEYSPACE_CHANGED, mutation->database,
                            mutation->key);
     }
@@ -196,6 +203,7 @@ void keyspace_discard(struct keyspace *keyspace, const struct spot *spot)
     if (item->is_stored) {
         keyspace_note_removed(keyspace, spot, item);
     }
+    keyspace_tally(keyspace, spot->database, item, -1);
     dict_remove(&spot->database->dict, spot->link);
     keyspace->item_bytes -= item_memory(item);
     keyspace_resize_data(keyspace, spot->database, item_data_bytes(item), 0);
@@ -213,11 +221,15 @@ static void expire(struct keyspace *keyspace, const struct spot *spot)
         .expiry_ms = expiry_ms,
     };
     keyspace_note(keyspace, &mutation);
+    if (keyspace_is_hidden(keyspace, spot->number, spot->key)) {
+        keyspace_discard(keyspace, spot);
+        return;
+    }
     if (is_due) {
         keyspace_tell(keyspace, KEYSPACE_EXPIRED, spot);
         keyspace->stats.expired_keys += spot->number < LIMIT_DATABASES;
     } else { /* a hash, of which no field is there any more */
-        keyspace->stats.expired_fields += item_container(*spot->link)->count;
+        keyspace->stats.expired_fields += container_count(item_container(*spot->link));
         keyspace_tell(keyspace, KEYSPACE_FIELDS_EXPIRED, spot);
         keyspace_tell(keyspace, KEYSPACE_EMPTIED, spot);
     }
@@ -313,6 +325,7 @@ bool keyspace_do_housekeeping(struct keyspace *keyspace)
         }
     }
     is_more = keyspace_merge_some(keyspace, HOUSEKEEPING_MERGES_MAX) || is_more;
+    is_more = keyspace_tally_some(keyspace) || is_more;
     return is_more || garbage_has_some(&keyspace->garbage);
 }
 
@@ -329,13 +342,14 @@ uint64_t keyspace_string_bytes_max(const struct keyspace *keyspace)
 uint64_t keyspace_keys_count(const struct keyspace *keyspace, uint32_t database)
 {
     ASSERT(database < KEYSPACE_DATABASES);
-    return keyspace->databases[database].dict.count;
+    return keyspace->databases[database].dict.count - keyspace->databases[database].tally.hidden;
 }
 
 uint64_t keyspace_expiring_count(const struct keyspace *keyspace, uint32_t database)
 {
     ASSERT(database < KEYSPACE_DATABASES);
-    return keyspace->databases[database].expiries.count;
+    return keyspace->databases[database].expiries.count -
+           keyspace->databases[database].tally.hidden_expiring;
 }
 
 void keyspace_get_stats(const struct keyspace *keyspace, struct keyspace_stats *out)

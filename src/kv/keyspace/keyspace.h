@@ -169,6 +169,9 @@ uint64_t keyspace_item_modified_index(const struct item *item);
 /* Bytes of memory that the key with its value takes, as the allocator counts, without its place in
  * the table. */
 uint64_t keyspace_item_memory(const struct item *item);
+/* The same with the key's share of its database's tables: what the key adds to memory_bytes. */
+uint64_t keyspace_key_memory(const struct keyspace *keyspace, uint32_t database,
+                             const struct item *item);
 
 /*
  * How this node notes the use of keys: the time of the last, or (is_counting) how often, by Redis's
@@ -240,6 +243,10 @@ void keyspace_swap_databases(struct keyspace *keyspace, uint32_t a, uint32_t b);
 
 /* Empties a database; its memory is freed by keyspace_do_housekeeping. */
 void keyspace_flush(struct keyspace *keyspace, uint32_t database);
+
+/* Empties all databases of clients in a keyspace that is about to be replaced. This is no change of
+ * the state: the state hash stays, and no event is sent. Users, options and scripts stay too. */
+void keyspace_drop_data(struct keyspace *keyspace);
 
 typedef void keyspace_visitor(const struct item *item, void *context);
 

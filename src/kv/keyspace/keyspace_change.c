@@ -8,10 +8,20 @@
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/stream/stream.h"
 
-static void forget_changes(struct container *container)
+/* About the most by which a container grows when it leaves its pack. */
+enum { UNPACKED_BYTES_MAX = 48 * 1024 };
+
+/* Makes the item's container a full one without noted changes. */
+static struct container *open_container(struct keyspace *keyspace, struct item *item)
 {
-    container->changes = 0;
-    container->digest = 0;
+    struct container *container =
+        container_open(item_container(item), keyspace->databases[0].dict.hash_seed);
+    item_set_container(item, container);
+    container_as_full(container)->changes = 0;
+    container_as_full(container)->digest = 0;
+    container_as_full(container)->outgrew_pack = false;
+    container_as_full(container)->is_frugal = keyspace->spare_bytes < UNPACKED_BYTES_MAX;
+    return container;
 }
 
 struct container *keyspace_change_begin(struct keyspace_change *change, struct keyspace *keyspace,
@@ -29,15 +39,14 @@ struct container *keyspace_change_begin(struct keyspace_change *change, struct k
         keyspace_preserve(keyspace, &spot);
         item = *spot.link;
     }
-    struct container *container = item_container(item);
-    ASSERT(container != NULL);
-    ASSERT(container->type == type);
-    forget_changes(container);
+    ASSERT(item->type == type);
+    uint64_t bytes_before = item_memory(item);
+    struct container *container = open_container(keyspace, item);
     *change = (struct keyspace_change){.keyspace = keyspace,
                                        .database = database,
                                        .key = key,
                                        .item = item,
-                                       .bytes_before = item_memory(item),
+                                       .bytes_before = bytes_before,
                                        .data_bytes_before = container_data_bytes(container),
                                        .images_before = images_before};
     if (keyspace->recorder != NULL) {
@@ -51,34 +60,44 @@ bool keyspace_change_end(struct keyspace_change *change)
 {
     struct keyspace *keyspace = change->keyspace;
     struct container *container = item_container(change->item);
-    bool is_removed = container->count == 0 || change->is_emptied;
-    keyspace->item_bytes += item_memory(change->item);
-    keyspace->item_bytes -= change->bytes_before;
+    const struct full_container *full = container_as_full(container);
+    bool is_removed = full->count == 0 || change->is_emptied;
     keyspace_resize_data(keyspace, &keyspace->databases[change->database],
                          change->data_bytes_before, container_data_bytes(container));
-    keyspace->steps += container->changes * container_change_steps(container->type);
+    keyspace->steps += full->changes * container_change_steps(container->type);
+    keyspace->unpacked_bytes +=
+        full->outgrew_pack ? change->data_bytes_before - CONTAINER_EMPTY_DATA_BYTES : 0;
     container_listen(NULL, 0, slice_of(NULL, 0), NULL, NULL);
-    if (container->changes > 0) {
+    if (full->changes > 0) {
         struct value value = {
             .type = container->type, .encoding = container->encoding, .container = container};
         struct mutation mutation = {.kind = MUTATION_ELEMENTS,
                                     .database = change->database,
                                     .key = change->key,
-                                    .number = (int64_t)container->digest,
+                                    .number = (int64_t)full->digest,
                                     .value = is_removed ? NULL : &value,
                                     .is_quiet = change->is_quiet};
         keyspace_note(keyspace, &mutation);
-        keyspace->stats.mutations += container->changes - 1;
+        keyspace->stats.mutations += full->changes - 1;
         if (change->is_unwatched) {
             stream_set_unwatched_index(stream_of(container), keyspace->window.applied_index);
         } else {
             keyspace_stamp(keyspace, change->item);
+            large_containers_unwatch(container_as_full(container));
         }
     } else {
         /* The snapshot's walk will come by and encode it. */
         buf_truncate(&keyspace->window.images, change->images_before);
     }
     keyspace_watch_fields(keyspace, &keyspace->databases[change->database], change->item);
+    if (!is_removed) {
+        container = container_close(container);
+        item_set_container(change->item, container);
+    }
+    uint64_t bytes = item_memory(change->item);
+    uint64_t grown = bytes > change->bytes_before ? bytes - change->bytes_before : 0;
+    keyspace->item_bytes += bytes - change->bytes_before;
+    keyspace->spare_bytes -= grown < keyspace->spare_bytes ? grown : keyspace->spare_bytes;
     if (!is_removed) {
         large_containers_watch(&keyspace->large, keyspace->databases[change->database].slot,
                                container);
@@ -92,7 +111,7 @@ bool keyspace_change_end(struct keyspace_change *change)
 void keyspace_set_container(struct keyspace *keyspace, uint32_t database, struct slice key,
                             struct container *container, int64_t expiry_ms)
 {
-    ASSERT(container->count > 0);
+    ASSERT(container_count(container) > 0);
     struct spot spot = keyspace_spot(keyspace, database, key);
     if (expiry_ms == KEYSPACE_KEEP_EXPIRY) {
         expiry_ms = spot.link == NULL ? KEYSPACE_NEVER : keyspace_item_expiry(*spot.link);
@@ -102,11 +121,12 @@ void keyspace_set_container(struct keyspace *keyspace, uint32_t database, struct
     struct mutation mutation = {.kind = MUTATION_SET_CONTAINER,
                                 .database = database,
                                 .key = key,
-                                .number = (int64_t)container->digest,
+                                .number = (int64_t)container_as_full(container)->digest,
                                 .expiry_ms = expiry_ms,
                                 .value = &value};
     keyspace_note(keyspace, &mutation);
     keyspace_preserve(keyspace, &spot);
+    container = container_close(container);
     struct item *item = item_create_container(key, container, expiry_ms != KEYSPACE_NEVER);
     keyspace_put(keyspace, &spot, item, expiry_ms);
     large_containers_watch(&keyspace->large, spot.database->slot, container);
@@ -127,9 +147,25 @@ void keyspace_copy(struct keyspace *keyspace, uint32_t from_database, struct sli
     }
 }
 
+void keyspace_set_spare_bytes(struct keyspace *keyspace, uint64_t bytes)
+{
+    keyspace->spare_bytes = bytes;
+}
+
+uint64_t keyspace_unpacked_bytes(const struct keyspace *keyspace)
+{
+    return keyspace->unpacked_bytes;
+}
+
 struct container *keyspace_create_container(const struct keyspace *keyspace, enum value_type type)
 {
     return container_create(type, keyspace->databases[0].dict.hash_seed);
+}
+
+enum result keyspace_decode_container(const struct keyspace *keyspace, enum value_type type,
+                                      struct slice bytes, struct container **out)
+{
+    return container_decode(type, keyspace->databases[0].dict.hash_seed, bytes, out);
 }
 
 const struct container *keyspace_item_container(const struct item *item)

@@ -44,16 +44,31 @@ struct container *keyspace_change_begin(struct keyspace_change *change, struct k
                                         uint32_t database, struct slice key, enum value_type type);
 
 /* Notes what was changed, and removes the key if its last element went. Returns whether the key is
- * still there. */
+ * still there. The pointer that keyspace_change_begin returned is void afterwards. */
 bool keyspace_change_end(struct keyspace_change *change);
 
 /* Makes key hold a container that is in no keyspace yet and has elements, and takes it over; as
- * keyspace_set. What made it has noted its changes in it. */
+ * keyspace_set. What made it has noted its changes in it. The pointer is void afterwards. */
 void keyspace_set_container(struct keyspace *keyspace, uint32_t database, struct slice key,
                             struct container *container, int64_t expiry_ms);
 
+/* Sets by how much containers may grow from now on before they become frugal (container.h); 0 at
+ * first. Neither the size of a write nor its data bytes tell what leaving a pack costs, so this is
+ * what keeps many small writes from exhausting the node's memory. It shows in no result. */
+void keyspace_set_spare_bytes(struct keyspace *keyspace, uint64_t bytes);
+
+/* A counter of the data bytes of the elements that changes may have forced out of their packs: a
+ * bound on memory that keyspace_data_bytes does not show as growth. Differences are equal on all
+ * nodes, including those that had no pack. */
+uint64_t keyspace_unpacked_bytes(const struct keyspace *keyspace);
+
 /* An empty container for keyspace_set_container. */
 struct container *keyspace_create_container(const struct keyspace *keyspace, enum value_type type);
+
+/* The same from untrusted bytes, as container_decode. */
+MUST_CHECK enum result keyspace_decode_container(const struct keyspace *keyspace,
+                                                 enum value_type type, struct slice bytes,
+                                                 struct container **out);
 
 /* The container of an item whose type is not VALUE_TYPE_STRING; borrowed as the item is. */
 const struct container *keyspace_item_container(const struct item *item);

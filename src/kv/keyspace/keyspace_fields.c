@@ -13,22 +13,32 @@ static struct hash_table *hash_of(const struct item *item)
     return hash_table_of(item_container(item));
 }
 
+static void set_timed(struct keyspace *keyspace, struct database *database, struct item *item,
+                      bool is_timed)
+{
+    if (item_is_timed(item) != is_timed) {
+        keyspace_tally(keyspace, database, item, -1);
+        item_set_timed(item, is_timed);
+        keyspace_tally(keyspace, database, item, 1);
+    }
+}
+
 void keyspace_watch_fields(struct keyspace *keyspace, struct database *database, struct item *item)
 {
     if (item->type != VALUE_TYPE_HASH) {
         return;
     }
     struct hash_table *hash = hash_of(item);
-    if (hash->expiry == NULL) {
+    if (hash_table_expiry(hash) == NULL) {
         keyspace_unwatch_fields(keyspace, database, item);
-        item_set_timed(item, false);
+        set_timed(keyspace, database, item, false);
         return;
     }
     if (database->timed == NULL) {
         database->timed = sorted_set_operations.create(database->dict.hash_seed);
     }
-    field_expiry_set_clock(hash->expiry, &keyspace->due_ms);
-    item_set_timed(item, true);
+    field_expiry_set_clock(hash_table_expiry(hash), &keyspace->due_ms);
+    set_timed(keyspace, database, item, true);
     (void)sorted_set_put(sorted_set_of(database->timed), item_key(item),
                          (double)hash_table_next_time(hash), &container_limits_default);
 }
@@ -41,7 +51,7 @@ void keyspace_unwatch_fields(struct keyspace *keyspace, struct database *databas
     }
     bool was_there = sorted_set_remove(sorted_set_of(database->timed), item_key(item));
     ASSERT(was_there);
-    if (database->timed->count == 0) {
+    if (container_count(database->timed) == 0) {
         keyspace_forget_fields(keyspace, database);
     }
 }
@@ -63,9 +73,10 @@ bool keyspace_fields_are_over(const struct item *item)
 
 static int64_t first_time(const struct database *database)
 {
+    struct element first;
     return database->timed == NULL
                ? KEYSPACE_NEVER
-               : (int64_t)sorted_place_score(sorted_set_at(sorted_set_of(database->timed), 0));
+               : (int64_t)sorted_set_at(sorted_set_of(database->timed), 0, &first)->score;
 }
 
 /* The database with the earliest time of all, the lowest if several. */
@@ -83,8 +94,9 @@ static uint32_t earliest(const struct keyspace *keyspace)
 static uint32_t remove_some(struct keyspace *keyspace, uint32_t number, uint32_t count_max)
 {
     struct database *database = &keyspace->databases[number];
-    struct slice first = sorted_place_member(sorted_set_at(sorted_set_of(database->timed), 0));
-    struct spot spot = keyspace_spot(keyspace, number, first);
+    struct element first;
+    struct spot spot = keyspace_spot(
+        keyspace, number, sorted_set_at(sorted_set_of(database->timed), 0, &first)->member);
     ASSERT(spot.link != NULL);
     spot.key = item_key(*spot.link);
     struct keyspace_change change;
@@ -92,9 +104,9 @@ static uint32_t remove_some(struct keyspace *keyspace, uint32_t number, uint32_t
         hash_table_of(keyspace_change_begin(&change, keyspace, number, spot.key, VALUE_TYPE_HASH));
     uint32_t removed = hash_table_remove_due(hash, count_max);
     ASSERT(removed > 0);
-    keyspace->stats.expired_fields += removed;
+    keyspace->stats.expired_fields += keyspace_is_hidden(keyspace, number, spot.key) ? 0 : removed;
     keyspace_tell(keyspace, KEYSPACE_FIELDS_EXPIRED, &spot);
-    if (hash->table.count == 0) {
+    if (hash_table_count(hash) == 0) {
         keyspace_tell(keyspace, KEYSPACE_EMPTIED, &spot);
     }
     (void)keyspace_change_end(&change);
@@ -128,12 +140,13 @@ int64_t keyspace_next_field_time_ahead(const struct keyspace *keyspace)
         if (database->timed == NULL) {
             continue;
         }
-        struct sorted_place place = sorted_set_at(sorted_set_of(database->timed), 0);
-        for (; sorted_place_exists(place); place = sorted_place_next(place)) {
-            struct slice key = sorted_place_member(place);
+        struct sorted_walk walk;
+        sorted_walk_begin(&walk, sorted_set_of(database->timed), 0, false);
+        for (const struct element *timed; (timed = sorted_walk_next(&walk)) != NULL;) {
+            struct slice key = timed->member;
             struct item **link = dict_find(&database->dict, key, dict_hash(&database->dict, key));
             ASSERT(link != NULL);
-            int64_t time_ms = field_expiry_next_ahead(hash_of(*link)->expiry);
+            int64_t time_ms = field_expiry_next_ahead(hash_table_expiry(hash_of(*link)));
             next_ms = time_ms < next_ms ? time_ms : next_ms;
         }
     }
@@ -142,5 +155,5 @@ int64_t keyspace_next_field_time_ahead(const struct keyspace *keyspace)
 
 uint64_t keyspace_fields_memory(const struct database *database)
 {
-    return database->timed == NULL ? 0 : database->timed->bytes;
+    return database->timed == NULL ? 0 : container_memory(database->timed);
 }

@@ -79,6 +79,13 @@ void keyspace_note_swapped(struct keyspace *keyspace, uint32_t database)
     keyspace_tell(keyspace, KEYSPACE_SWAPPED, &(struct spot){.number = database});
 }
 
+void keyspace_forget_history(struct keyspace *keyspace)
+{
+    for (uint32_t i = 0; i < LIMIT_DATABASES && begin_change(keyspace); i++) {
+        keyspace->removals.cleared_index[i] = keyspace->window.applied_index;
+    }
+}
+
 bool keyspace_may_have_existed(const struct keyspace *keyspace, uint32_t database, struct slice key,
                                uint64_t after_index)
 {

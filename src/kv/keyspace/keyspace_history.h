@@ -19,6 +19,9 @@ struct keyspace;
 bool keyspace_may_have_existed(const struct keyspace *keyspace, uint32_t database, struct slice key,
                                uint64_t after_index);
 
+/* Any absent key may have existed until now, because it was in another shard. */
+void keyspace_forget_history(struct keyspace *keyspace);
+
 /* Whether SWAPDB has exchanged the database after the entry with that index. */
 bool keyspace_was_swapped(const struct keyspace *keyspace, uint32_t database, uint64_t after_index);
 

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/limits.h"
+#include "base/slot_set.h"
 #include "kv/container_limits.h"
 #include "kv/keyspace/access.h"
 #include "kv/keyspace/budgets.h"
@@ -13,6 +14,7 @@
 #include "kv/keyspace/expiry_heap.h"
 #include "kv/keyspace/garbage.h"
 #include "kv/keyspace/keyspace.h"
+#include "kv/keyspace/keyspace_compact.h"
 #include "kv/keyspace/keyspace_retries.h"
 #include "kv/keyspace/large_containers.h"
 #include "kv/keyspace/recorder.h"
@@ -32,6 +34,23 @@ struct walk {
     bool is_done;    /* true also while no snapshot runs */
 };
 
+/* The keys of a database by hash slot (keyspace_slots.c). */
+struct slot_tally {
+    struct slot_count *counts; /* one for each hash slot; NULL: all are 0 */
+    bool is_walking;           /* only the keys that the cursor has passed are counted */
+    uint64_t cursor;
+    uint64_t hidden;
+    uint64_t hidden_expiring;
+};
+
+struct slot_state {
+    bool is_counting;
+    bool has_hidden;
+    bool has_unserved;
+    struct slot_set hidden;
+    struct slot_set served;
+};
+
 struct database {
     struct dict dict;
     struct walk walk;
@@ -44,6 +63,7 @@ struct database {
     struct walk leaving_walk;
     struct changed_map changed; /* since the last snapshot began: for the next one */
     struct changed_map walked;  /* before that: where the running snapshot has to look */
+    struct slot_tally tally;
 };
 
 struct snapshot {
@@ -66,6 +86,7 @@ struct awaited_hash {
 struct keyspace {
     struct database databases[KEYSPACE_DATABASES];
     struct garbage garbage;
+    struct compact_walk compact_walk;
     int64_t clock_ms;
     int64_t paused_until_ms; /* expiry is, while the clock is before it */
     int64_t due_ms;          /* follows from both: keyspace_due_ms */
@@ -75,6 +96,8 @@ struct keyspace {
     uint64_t data_bytes;     /* keyspace_data_bytes */
     uint64_t steps;          /* keyspace_steps */
     uint64_t item_bytes;     /* of all items, also removed keys and those in the garbage */
+    uint64_t spare_bytes;    /* keyspace_set_spare_bytes */
+    uint64_t unpacked_bytes; /* keyspace_unpacked_bytes */
     uint64_t item_bytes_max; /* of the largest one so far */
     struct keyspace_stats stats;
     struct snapshot_window window;
@@ -95,6 +118,7 @@ struct keyspace {
     void *listener_context;
     struct change_log *changes;      /* NULL: none is kept */
     const struct recorder *recorder; /* NULL: none */
+    struct slot_state slots;
 };
 
 /* A place in a database, with what was found there. */
@@ -111,10 +135,37 @@ struct spot keyspace_spot(struct keyspace *keyspace, uint32_t database, struct s
 
 bool keyspace_is_due(const struct keyspace *keyspace, const struct item *item);
 
+static inline bool keyspace_is_hidden(const struct keyspace *keyspace, uint32_t database,
+                                      struct slice key)
+{
+    return keyspace->slots.has_hidden && database < LIMIT_DATABASES &&
+           slot_set_has(&keyspace->slots.hidden, hash_slot(key));
+}
+
+/* For keyspace_slots.h: an item enters (change 1) or leaves (-1) a database. An item whose
+ * is_volatile or item_is_timed changes leaves and enters again. */
+void keyspace_tally_item(struct keyspace *keyspace, struct database *database,
+                         const struct item *item, int32_t change);
+
+static inline void keyspace_tally(struct keyspace *keyspace, struct database *database,
+                                  const struct item *item, int32_t change)
+{
+    if (keyspace->slots.is_counting) {
+        keyspace_tally_item(keyspace, database, item, change);
+    }
+}
+
+/* The database loses all its keys. */
+void keyspace_clear_tally(struct database *database);
+
+/* Counts some of the keys that were there before counting began; false if none was left. */
+bool keyspace_tally_some(struct keyspace *keyspace);
+
 static inline void keyspace_tell(const struct keyspace *keyspace, enum keyspace_event event,
                                  const struct spot *spot)
 {
-    if (keyspace->listener != NULL) {
+    if (keyspace->listener != NULL &&
+        (event == KEYSPACE_SWAPPED || !keyspace_is_hidden(keyspace, spot->number, spot->key))) {
         keyspace->listener(keyspace->listener_context, event, spot->number, spot->key);
     }
 }

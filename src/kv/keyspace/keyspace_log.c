@@ -32,11 +32,12 @@ void keyspace_log_change(const struct keyspace *keyspace, const struct mutation 
         change_log_add(keyspace->changes, index, CHANGE_DATABASE, mutation->database, none);
         change_log_add(keyspace->changes, index, CHANGE_DATABASE, (uint32_t)mutation->number, none);
     } else if (mutation->kind != MUTATION_FLUSH) {
-        if (mutation->database < LIMIT_DATABASES) {
+        if (mutation->database < LIMIT_DATABASES &&
+            !keyspace_is_hidden(keyspace, mutation->database, mutation->key)) {
             change_log_add(keyspace->changes, index, change_of(mutation), mutation->database,
                            mutation->key);
         }
-    } else if (keyspace->databases[mutation->database].dict.count > 0) {
+    } else if (keyspace_keys_count(keyspace, mutation->database) > 0) {
         change_log_add(keyspace->changes, index, CHANGE_DATABASE, mutation->database, none);
     }
 }

@@ -2,9 +2,7 @@
 #include "kv/keyspace/keyspace_prefetch.h"
 
 #include "kv/keyspace/keyspace_internal.h"
-#include "kv/types/hash_table.h"
-#include "kv/types/set.h"
-#include "kv/types/sorted_set.h"
+#include "kv/types/dense_container.h"
 
 /* Hashing longer keys twice costs more than waiting for memory once. */
 enum { KEY_BYTES_MAX = 128 };
@@ -39,22 +37,13 @@ static const struct dense_table *find_table(const struct keyspace_prefetch_key *
 {
     const struct item *item = key->second.size == 0 ? NULL : dict_peek(key->dict, key->hash);
     const struct container *container = item == NULL ? NULL : item_container(item);
-    const struct dense_table *table = NULL;
-    if (container == NULL) {
+    if (container == NULL || container->is_pack || container->type == VALUE_TYPE_LIST ||
+        container->type == VALUE_TYPE_STREAM) {
         return NULL;
     }
-    *element = key->second;
-    if (container->type == VALUE_TYPE_HASH) {
-        table = &hash_table_of_const(container)->table;
-    } else if (container->type == VALUE_TYPE_SET) {
-        table = &set_of_const(container)->table;
-    } else if (container->type == VALUE_TYPE_ZSET) {
-        table = sorted_set_table(sorted_set_of_const(container));
-        *element = key->last;
-    }
-    return table == NULL || !dense_index_holds_some(&table->index) || element->size > KEY_BYTES_MAX
-               ? NULL
-               : table;
+    const struct dense_table *table = dense_container_table(container);
+    *element = container->type == VALUE_TYPE_ZSET ? key->last : key->second;
+    return !dense_index_holds_some(&table->index) || element->size > KEY_BYTES_MAX ? NULL : table;
 }
 
 static void fetch_elements(const struct keyspace_prefetch *prefetch)

@@ -20,22 +20,30 @@ enum {
     CELL_DRAWS_MAX = 1024,
     /* Some 0.5 ms. */
     DUE_LOOKS_MAX = 2048,
+    /* About 2 ms. */
+    HIDDEN_LOOKS_MAX = 16384,
 };
 
 struct pick {
     const struct keyspace *keyspace;
     const struct dict *dict;
+    uint32_t database;
     uint64_t draw;
     const struct item *item; /* of the lowest rank so far */
     uint64_t rank;
     uint32_t living_count;
     uint32_t due_count;
+    uint32_t hidden_count;
 };
 
 static void consider(struct item *item, void *context)
 {
     struct pick *pick = context;
     struct slice key = item_key(item);
+    if (keyspace_is_hidden(pick->keyspace, pick->database, key)) {
+        pick->hidden_count++;
+        return;
+    }
     bool is_due = keyspace_is_due(pick->keyspace, item);
     pick->living_count += !is_due;
     pick->due_count += is_due;
@@ -53,12 +61,13 @@ const struct item *keyspace_random_item(struct keyspace *keyspace, uint32_t data
 {
     ASSERT(database < KEYSPACE_DATABASES);
     const struct dict *dict = &keyspace->databases[database].dict;
-    if (dict->count == 0) {
+    if (keyspace_keys_count(keyspace, database) == 0) {
         return NULL;
     }
     struct pick pick = {.living_count = 0};
     for (int i = 0; i < CELL_DRAWS_MAX; i++) {
-        pick = (struct pick){.keyspace = keyspace, .dict = dict, .draw = prng_next(prng)};
+        pick = (struct pick){
+            .keyspace = keyspace, .dict = dict, .database = database, .draw = prng_next(prng)};
         dict_visit_cell(dict, pick.draw, consider, &pick);
         if (pick.draw >> CELL_DRAW_SHIFT < pick.living_count) {
             return pick.item;
@@ -67,7 +76,7 @@ const struct item *keyspace_random_item(struct keyspace *keyspace, uint32_t data
     /* Hardly any cell has a key that is not due: the next one from here on. */
     uint64_t cells = dict_cells_count(dict);
     for (uint64_t i = 1; i < cells && pick.living_count == 0; i++) {
-        if (pick.due_count >= DUE_LOOKS_MAX) {
+        if (pick.due_count >= DUE_LOOKS_MAX || pick.hidden_count >= HIDDEN_LOOKS_MAX) {
             return pick.item;
         }
         dict_visit_cell(dict, pick.draw + i, consider, &pick);

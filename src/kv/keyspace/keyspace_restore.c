@@ -99,7 +99,7 @@ static struct container *container_of_row(struct keyspace *keyspace, const struc
         return large_containers_restore_head(&keyspace->large, hash_seed, row);
     }
     enum result result = container_decode(type, hash_seed, row->value, &container);
-    return result == RESULT_OK ? container : NULL;
+    return result == RESULT_OK ? container_close(container) : NULL;
 }
 
 static bool has_elements(enum state_row_type type)
@@ -212,7 +212,7 @@ static void count_restored_parts(struct keyspace *keyspace)
         const struct container_parts *parts = keyspace->large.restored[i];
         uint32_t number = database_of_slot(keyspace, parts->database_slot);
         keyspace_resize_data(keyspace, &keyspace->databases[number], CONTAINER_EMPTY_DATA_BYTES,
-                             container_data_bytes(parts->container));
+                             container_data_bytes(&parts->container->head));
     }
 }
 

@@ -7,10 +7,18 @@
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/keyspace/keyspace_limits.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "kv/types/container_types.h"
+
+static bool is_visible(const struct keyspace *keyspace, uint32_t database, const struct item *item)
+{
+    return !keyspace_is_due(keyspace, item) &&
+           !keyspace_is_hidden(keyspace, database, item_key(item));
+}
 
 struct living_visitor {
     const struct keyspace *keyspace;
+    uint32_t database;
     keyspace_visitor *visit;
     void *context;
 };
@@ -18,7 +26,7 @@ struct living_visitor {
 static void visit_if_living(struct item *item, void *context)
 {
     const struct living_visitor *visitor = context;
-    if (!keyspace_is_due(visitor->keyspace, item)) {
+    if (is_visible(visitor->keyspace, visitor->database, item)) {
         visitor->visit(item, visitor->context);
     }
 }
@@ -27,7 +35,7 @@ uint64_t keyspace_scan(struct keyspace *keyspace, uint32_t database, uint64_t cu
                        keyspace_visitor *visit, void *context)
 {
     ASSERT(database < KEYSPACE_DATABASES);
-    struct living_visitor visitor = {keyspace, visit, context};
+    struct living_visitor visitor = {keyspace, database, visit, context};
     return dict_scan(&keyspace->databases[database].dict, cursor, visit_if_living, &visitor);
 }
 
@@ -57,13 +65,14 @@ uint64_t keyspace_scan_slot(struct keyspace *keyspace, uint32_t database, uint64
 /* The keys of a cell, which has few. */
 struct gathering {
     const struct keyspace *keyspace;
+    uint32_t database;
     struct buf items; /* pointers */
 };
 
 static void gather_if_living(struct item *item, void *context)
 {
     struct gathering *gathering = context;
-    if (!keyspace_is_due(gathering->keyspace, item)) {
+    if (is_visible(gathering->keyspace, gathering->database, item)) {
         buf_append(&gathering->items, &item, sizeof(item));
     }
 }
@@ -77,7 +86,7 @@ uint64_t keyspace_scan_alike(struct keyspace *keyspace, uint32_t database, uint6
                              keyspace_visitor *visit, void *context)
 {
     ASSERT(database < KEYSPACE_DATABASES);
-    struct gathering gathering = {.keyspace = keyspace};
+    struct gathering gathering = {.keyspace = keyspace, .database = database};
     uint64_t next =
         dict_scan_cell(&keyspace->databases[database].dict, cursor, gather_if_living, &gathering);
     size_t count = buf_size(&gathering.items) / sizeof(struct item *);
@@ -96,13 +105,15 @@ void keyspace_for_each(struct keyspace *keyspace, uint32_t database, keyspace_vi
                        void *context)
 {
     ASSERT(database < KEYSPACE_DATABASES);
-    struct living_visitor visitor = {keyspace, visit, context};
+    struct living_visitor visitor = {keyspace, database, visit, context};
     dict_for_each(&keyspace->databases[database].dict, visit_if_living, &visitor);
 }
 
 struct content_hash {
+    const struct keyspace *keyspace;
     uint64_t sum;
     uint32_t database;
+    bool has_hidden;
 };
 
 static void add_to_content_hash(struct item *item, void *context)
@@ -110,6 +121,9 @@ static void add_to_content_hash(struct item *item, void *context)
     struct content_hash *hash = context;
     if (hash->database == KEYSPACE_LIBRARY && item_key(item).bytes[0] == KEYSPACE_OPTION) {
         return; /* that is no content, and a new cluster has none */
+    }
+    if (!hash->has_hidden && keyspace_is_hidden(hash->keyspace, hash->database, item_key(item))) {
+        return;
     }
     struct value value = item_value(item);
     struct buf elements = {0};
@@ -122,11 +136,21 @@ static void add_to_content_hash(struct item *item, void *context)
     buf_deinit(&elements);
 }
 
-uint64_t keyspace_content_hash(const struct keyspace *keyspace)
+static uint64_t hash_content(const struct keyspace *keyspace, bool has_hidden)
 {
-    struct content_hash hash = {0, 0};
+    struct content_hash hash = {.keyspace = keyspace, .has_hidden = has_hidden};
     for (; hash.database < KEYSPACE_DATABASES; hash.database++) {
         dict_for_each(&keyspace->databases[hash.database].dict, add_to_content_hash, &hash);
     }
     return hash.sum;
+}
+
+uint64_t keyspace_content_hash(const struct keyspace *keyspace)
+{
+    return hash_content(keyspace, false);
+}
+
+uint64_t keyspace_stored_hash(const struct keyspace *keyspace)
+{
+    return hash_content(keyspace, true);
 }

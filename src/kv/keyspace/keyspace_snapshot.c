@@ -111,8 +111,8 @@ static void encode_item(const struct database *database, struct item *item, stru
                             .value = value.string};
     uint8_t integer[sizeof(uint64_t)];
     if (value.type != VALUE_TYPE_STRING) {
-        if (value.container->parts != NULL) {
-            row.type = large_container_encode_head(value.container->parts, &elements);
+        if (container_parts_of(value.container) != NULL) {
+            row.type = large_container_encode_head(container_parts_of(value.container), &elements);
         } else {
             container_encode(value.container, &elements);
         }
@@ -460,6 +460,11 @@ void keyspace_snapshot_end(struct keyspace *keyspace, bool is_saved)
 bool keyspace_snapshot_is_running(const struct keyspace *keyspace)
 {
     return keyspace->window.is_running;
+}
+
+bool keyspace_snapshot_holds_flushed(const struct keyspace *keyspace)
+{
+    return keyspace->snapshot.detached_count > 0;
 }
 
 bool keyspace_snapshot_may_begin(const struct keyspace *keyspace)

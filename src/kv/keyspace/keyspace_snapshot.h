@@ -55,6 +55,9 @@ void keyspace_snapshot_end(struct keyspace *keyspace, bool is_saved);
 
 bool keyspace_snapshot_is_running(const struct keyspace *keyspace);
 
+/* Whether the running snapshot keeps a flushed database in memory. */
+bool keyspace_snapshot_holds_flushed(const struct keyspace *keyspace);
+
 /* Whether one could begin without a pause: none is running, and the last one is dealt with. */
 bool keyspace_snapshot_may_begin(const struct keyspace *keyspace);
 

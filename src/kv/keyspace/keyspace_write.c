@@ -1,11 +1,8 @@
 /* keyspace_write.c -- the changes of the keyspace. Each notes itself in the state hash first. */
 #include "base/assert.h"
-#include "base/mem.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
-
-enum { BOX_SLACK_BYTES_MAX = 1024 * 1024 };
 
 void keyspace_stamp(const struct keyspace *keyspace, struct item *item)
 {
@@ -29,6 +26,7 @@ void keyspace_attach(struct keyspace *keyspace, const struct spot *spot, struct 
     keyspace_note_added(keyspace, spot, item);
     keyspace_tell(keyspace, KEYSPACE_ADDED, spot);
     dict_insert(&spot->database->dict, item, spot->hash);
+    keyspace_tally(keyspace, spot->database, item, 1);
     if (item->is_volatile) {
         expiry_heap_add(&spot->database->expiries, item, expiry_ms);
     }
@@ -43,6 +41,11 @@ static struct item *exchange(struct keyspace *keyspace, const struct spot *spot,
 {
     keyspace_unwatch_fields(keyspace, spot->database, *spot->link);
     struct item *old = dict_replace(spot->link, item);
+    if (keyspace->slots.is_counting &&
+        (old->is_volatile != item->is_volatile || item_is_timed(old) != item_is_timed(item))) {
+        keyspace_tally_item(keyspace, spot->database, old, -1);
+        keyspace_tally_item(keyspace, spot->database, item, 1);
+    }
     keyspace_watch_fields(keyspace, spot->database, item);
     item->is_stored = old->is_stored;
     item->access = old->access;
@@ -126,38 +129,22 @@ void keyspace_set(struct keyspace *keyspace, uint32_t database, struct slice key
     store(keyspace, &spot, value, expiry_ms);
 }
 
-/* Room for more appends: as much again for small strings, 1 MiB for large ones. */
-static uint64_t capacity_for(uint64_t size)
-{
-    uint64_t slack = size < BOX_SLACK_BYTES_MAX ? size : BOX_SLACK_BYTES_MAX;
-    return size + slack;
-}
-
-static uint8_t *resize_box(struct keyspace *keyspace, struct item *item, uint64_t size)
-{
-    struct item_box *box = item_box(item);
-    if (size > box->capacity) {
-        keyspace->item_bytes -= item_memory(item);
-        uint64_t capacity = capacity_for(size);
-        box = mem_realloc(box, sizeof(*box) + capacity);
-        box->capacity = (uint32_t)capacity;
-        item_set_box(item, box);
-        count_memory(keyspace, item);
-    }
-    memset(box->bytes + box->size, 0, size - box->size);
-    box->size = (uint32_t)size;
-    return box->bytes;
-}
-
-/* Makes the string at the spot size bytes long, not less than it is, with zeros at the end and
- * room for more, reported as raw. Returns its bytes, to be written to. */
+/* Makes the string at the spot size bytes long, not less than it is, with zeros at the end,
+ * reported as raw. Returns its bytes, to be written to. */
 static uint8_t *extend(struct keyspace *keyspace, struct spot *spot, uint64_t size)
 {
     struct item *item = *spot->link;
     ASSERT(size <= LIMIT_BULK_BYTES);
     if (item->is_boxed) {
-        keyspace_resize_data(keyspace, spot->database, item_box(item)->size, size);
-        return resize_box(keyspace, item, size);
+        const struct item_box *box = item_box(item);
+        if (size == box->size) {
+            return item_bytes(item);
+        }
+        keyspace_resize_data(keyspace, spot->database, box->size, size);
+        keyspace->item_bytes -= item_memory(item);
+        uint8_t *bytes = item_extend_box(item, size);
+        count_memory(keyspace, item);
+        return bytes;
     }
     char scratch[NUMBER_INT64_BYTES];
     struct value value = item_value(item);
@@ -165,10 +152,9 @@ static uint8_t *extend(struct keyspace *keyspace, struct spot *spot, uint64_t si
     ASSERT(size >= text.size);
     int64_t expiry_ms = keyspace_item_expiry(item);
     if (size > ITEM_INLINE_BYTES_MAX) {
-        struct item_box *box = item_box_create(capacity_for(size));
+        struct item_box *box = item_box_create(size);
         memcpy(box->bytes, text.bytes, text.size);
         memset(box->bytes + text.size, 0, size - text.size);
-        box->size = (uint32_t)size;
         item = item_create_boxed(spot->key, box, item->is_volatile);
         supplant(keyspace, spot, item, expiry_ms);
         return box->bytes;
@@ -295,6 +281,7 @@ void keyspace_move(struct keyspace *keyspace, uint32_t from_database, struct sli
     keyspace_unwatch_fields(keyspace, source.database, old);
     keyspace->item_bytes -= item_memory(old);
     keyspace_resize_data(keyspace, source.database, item_data_bytes(old), 0);
+    keyspace_tally(keyspace, source.database, old, -1);
     dict_remove(&source.database->dict, source.link);
     struct spot target = keyspace_spot(keyspace, to_database, to);
     if (target.link != NULL) {
@@ -322,14 +309,26 @@ void keyspace_swap_databases(struct keyspace *keyspace, uint32_t a, uint32_t b)
     keyspace_note_swapped(keyspace, b);
 }
 
+static void empty(struct keyspace *keyspace, struct database *database)
+{
+    keyspace_resize_data(keyspace, database, database->data_bytes, 0);
+    expiry_heap_clear(&database->expiries);
+    keyspace_clear_tally(database);
+    keyspace_detach(keyspace, database);
+}
+
 void keyspace_flush(struct keyspace *keyspace, uint32_t database)
 {
     ASSERT(database < LIMIT_DATABASES);
     struct mutation mutation = {.kind = MUTATION_FLUSH, .database = database};
     keyspace_note(keyspace, &mutation);
     keyspace_note_flushing(keyspace, database);
-    struct database *flushed = &keyspace->databases[database];
-    keyspace_resize_data(keyspace, flushed, flushed->data_bytes, 0);
-    expiry_heap_clear(&flushed->expiries);
-    keyspace_detach(keyspace, flushed);
+    empty(keyspace, &keyspace->databases[database]);
+}
+
+void keyspace_drop_data(struct keyspace *keyspace)
+{
+    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
+        empty(keyspace, &keyspace->databases[i]);
+    }
 }

@@ -22,9 +22,9 @@ void large_containers_init(struct large_containers *large, struct snapshot_windo
 
 static void release(struct large_containers *large, struct container_parts *parts)
 {
-    struct container *held = container_parts_release(parts);
+    struct full_container *held = container_parts_release(parts);
     if (held != NULL) {
-        garbage_add_container(large->garbage, held);
+        garbage_add_container(large->garbage, &held->head);
     }
 }
 
@@ -40,19 +40,19 @@ void large_containers_deinit(struct large_containers *large)
 
 static bool is_large(const struct container *container)
 {
-    return container->count > LARGE_CONTAINER_ELEMENTS_MIN ||
-           container->bytes > LARGE_CONTAINER_BYTES_MIN;
+    return container_count(container) > LARGE_CONTAINER_ELEMENTS_MIN ||
+           container_memory(container) > LARGE_CONTAINER_BYTES_MIN;
 }
 
 void large_containers_watch(struct large_containers *large, uint32_t database_slot,
                             struct container *container)
 {
-    if (container->parts != NULL || !is_large(container)) {
+    if (container->is_pack || container_parts_of(container) != NULL || !is_large(container)) {
         return;
     }
-    struct container_parts *parts =
-        container_parts_create(&large->shared, large->shared.next_slot++, database_slot, container,
-                               container_operations_of(container->type));
+    struct container_parts *parts = container_parts_create(
+        &large->shared, large->shared.next_slot++, database_slot, container_as_full(container),
+        container_operations_of(container->type));
     parts->modified_index = large->shared.window->applied_index;
     if (container->type == VALUE_TYPE_LIST) {
         list_parts_begin(parts);
@@ -60,6 +60,15 @@ void large_containers_watch(struct large_containers *large, uint32_t database_sl
         stream_parts_begin(parts);
     } else {
         dense_parts_begin(parts);
+    }
+}
+
+void large_containers_unwatch(struct full_container *container)
+{
+    if (container->parts != NULL && container->count <= LARGE_CONTAINER_ELEMENTS_MIN / 2 &&
+        container->bytes <= LARGE_CONTAINER_BYTES_MIN / 2 &&
+        container->head.type != VALUE_TYPE_STREAM && container_parts_is_past(container->parts)) {
+        (void)container_parts_release(container->parts);
     }
 }
 
@@ -110,9 +119,9 @@ static bool tell_dead_slots(struct large_containers *large, struct encode_budget
 static void begin_walk(struct container_parts *parts)
 {
     parts->is_walked = true;
-    if (parts->container->type == VALUE_TYPE_LIST) {
+    if (parts->container->head.type == VALUE_TYPE_LIST) {
         list_parts_begin_walk(parts);
-    } else if (parts->container->type == VALUE_TYPE_STREAM) {
+    } else if (parts->container->head.type == VALUE_TYPE_STREAM) {
         stream_parts_begin_walk(parts);
     } else {
         dense_parts_begin_walk(parts);
@@ -121,9 +130,9 @@ static void begin_walk(struct container_parts *parts)
 
 static bool walk_on(struct container_parts *parts, struct encode_budget *budget)
 {
-    return parts->container->type == VALUE_TYPE_LIST     ? list_parts_walk(parts, budget)
-           : parts->container->type == VALUE_TYPE_STREAM ? stream_parts_walk(parts, budget)
-                                                         : dense_parts_walk(parts, budget);
+    return parts->container->head.type == VALUE_TYPE_LIST     ? list_parts_walk(parts, budget)
+           : parts->container->head.type == VALUE_TYPE_STREAM ? stream_parts_walk(parts, budget)
+                                                              : dense_parts_walk(parts, budget);
 }
 
 /* Goes on with one of them; true when the walk is past it. */

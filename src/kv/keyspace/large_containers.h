@@ -41,6 +41,11 @@ void large_containers_deinit(struct large_containers *large);
 void large_containers_watch(struct large_containers *large, uint32_t database_slot,
                             struct container *container);
 
+/* Takes its parts from a container that has shrunk to half of the limits above, unless the running
+ * snapshot needs them. Its key has just been stamped, so the next snapshot writes it as one row.
+ * A stream keeps its parts. */
+void large_containers_unwatch(struct full_container *container);
+
 /* The database with a slot is flushed; who owns its containers keeps them. */
 void large_containers_flush(struct large_containers *large, uint32_t database_slot);
 

@@ -22,9 +22,9 @@ static const enum state_row_type row_types[VALUE_TYPE_COUNT] = {
 enum state_row_type large_container_encode_head(const struct container_parts *parts,
                                                 struct buf *out)
 {
-    const struct container *container = parts->container;
+    const struct container *container = &parts->container->head;
     bytes_put_u8(out, (uint8_t)container->encoding);
-    bytes_put_varint(out, container->count);
+    bytes_put_varint(out, container_count(container));
     bytes_put_varint(out, parts->slot);
     return row_types[container->type];
 }
@@ -59,9 +59,9 @@ struct container *large_containers_restore_head(struct large_containers *large, 
         return NULL;
     }
     struct container *container = container_create(type_of(row->type), hash_seed);
-    struct container_parts *parts =
-        container_parts_create(&large->shared, (uint32_t)slot, row->slot, container,
-                               container_operations_of(container->type));
+    struct container_parts *parts = container_parts_create(
+        &large->shared, (uint32_t)slot, row->slot, container_as_full(container),
+        container_operations_of(container->type));
     parts->awaited = count;
     parts->awaited_encoding = (enum value_encoding)encoding;
     parts->is_stored = true;
@@ -114,7 +114,7 @@ static struct container_parts *find_slot(const struct large_containers *large, u
 static enum result add_part(struct container_parts *parts, uint64_t part,
                             const struct state_row *row)
 {
-    switch (parts->container->type) {
+    switch (parts->container->head.type) {
     case VALUE_TYPE_LIST:
         return list_parts_restore(parts, part, row);
     case VALUE_TYPE_STREAM:
@@ -140,16 +140,16 @@ enum result large_containers_restore_part(struct large_containers *large,
     if (parts == NULL) {
         return RESULT_CORRUPT;
     }
-    struct container *container = parts->container;
+    struct container *container = &parts->container->head;
     uint64_t part = bytes_read_u64_big_endian(row->key.bytes);
-    uint64_t before = container->count;
-    uint64_t bytes_before = container->bytes;
+    uint64_t before = container_count(container);
+    uint64_t bytes_before = container_memory(container);
     enum result result = add_part(parts, part, row);
-    *memory_bytes += container->bytes - bytes_before;
-    if (result != RESULT_OK || container->count - before > parts->awaited) {
+    *memory_bytes += container_memory(container) - bytes_before;
+    if (result != RESULT_OK || container_count(container) - before > parts->awaited) {
         return RESULT_CORRUPT;
     }
-    parts->awaited -= container->count - before;
+    parts->awaited -= container_count(container) - before;
     if (parts->modified_index < row->modified_index) {
         parts->modified_index = row->modified_index;
     }

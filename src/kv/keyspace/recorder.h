@@ -24,6 +24,7 @@ struct recorder {
 
 /* Borrowed until the next call; NULL: nobody hears. */
 void keyspace_set_recorder(struct keyspace *keyspace, const struct recorder *recorder);
+const struct recorder *keyspace_recorder(const struct keyspace *keyspace);
 
 /* The expiry of the key of a MUTATION_ELEMENTS, which the mutation itself does not carry. This is
  * not counted as an access. */

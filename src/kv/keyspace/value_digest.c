@@ -20,7 +20,7 @@ static uint64_t digest_elements(const struct container *container)
 {
     struct buf bytes = {0};
     uint64_t sum = 0;
-    for (uint64_t i = 0; i < container->count; i++) {
+    for (uint64_t i = 0; i < container_count(container); i++) {
         buf_clear(&bytes);
         container_encode_elements(container, i, i + 1, &bytes);
         sum += hash_bytes(SEED_ELEMENT, buf_slice(&bytes));

@@ -3,8 +3,11 @@
 
 #include "base/assert.h"
 #include "kv/stream/stream_internal.h"
-#include "kv/stream/stream_node.h"
+#include "kv/stream/stream_node_row.h"
 #include "kv/stream/stream_parts.h"
+
+/* From this many nodes on, the slack of the last one is too small a share of a stream to matter. */
+enum { SLACK_NODES_MIN = 8 };
 
 uint64_t stream_unwatched_index(const struct stream *stream)
 {
@@ -29,15 +32,15 @@ struct stream_id stream_first_id(const struct stream *stream)
     return stream_walk_next(&walk, &entry) ? entry.id : STREAM_ID_MIN;
 }
 
-uint64_t stream_nodes_count(const struct stream *stream)
+uint32_t stream_nodes_count(const struct stream *stream)
 {
-    return stream->nodes.count;
+    return pointer_list_count(&stream->nodes);
 }
 
 uint32_t stream_node_of(const struct stream *stream, struct stream_id id)
 {
     uint32_t first = 0;
-    uint32_t end = stream->nodes.count;
+    uint32_t end = stream_nodes_count(stream);
     while (end - first > 1) {
         uint32_t middle = first + (end - first) / 2;
         if (stream_id_compare(stream_node_at(stream, middle)->base, id) <= 0) {
@@ -53,19 +56,19 @@ bool stream_find(const struct stream *stream, struct stream_id id, struct stream
 {
     struct stream_entry entry;
     uint32_t offset = 0;
-    return stream->nodes.count > 0 &&
+    return stream_nodes_count(stream) > 0 &&
            stream_node_find(stream_node_at(stream, stream_node_of(stream, id)), id, &offset,
                             out == NULL ? &entry : out);
 }
 
 uint64_t stream_estimate(const struct stream *stream, struct stream_id first, struct stream_id last)
 {
-    if (stream->nodes.count == 0 || stream_id_compare(first, last) > 0) {
+    if (stream_nodes_count(stream) == 0 || stream_id_compare(first, last) > 0) {
         return 0;
     }
     uint64_t nodes_count =
         (uint64_t)stream_node_of(stream, last) - stream_node_of(stream, first) + 1;
-    return stream->head.length * nodes_count / stream->nodes.count;
+    return stream->head.length * nodes_count / stream_nodes_count(stream);
 }
 
 /* ---- Walks ---- */
@@ -95,11 +98,12 @@ void stream_walk_begin(struct stream_walk *walk, const struct stream *stream,
     walk->last = last;
     walk->is_backward = is_backward;
     walk->node = NULL;
-    if (stream->nodes.count == 0) {
+    if (stream_nodes_count(stream) == 0) {
         return;
     }
-    const struct stream_node *node =
-        stream_node_at(stream, stream_node_of(stream, is_backward ? last : first));
+    walk->stream = stream;
+    walk->position = stream_node_of(stream, is_backward ? last : first);
+    const struct stream_node *node = stream_node_at(stream, walk->position);
     if (is_backward) {
         collect_offsets(walk, node, UINT32_MAX);
     } else {
@@ -116,10 +120,10 @@ static bool next_backward(struct stream_walk *walk, struct stream_entry *out)
         collect_offsets(walk, node, walk->left);
     }
     while (walk->left == 0) {
-        node = (const struct stream_node *)(const void *)node->part.previous;
-        if (node == NULL) {
+        if (walk->position == 0) {
             return false;
         }
+        node = stream_node_at(walk->stream, --walk->position);
         collect_offsets(walk, node, UINT32_MAX);
     }
     uint32_t offset = walk->offsets[--walk->left % STREAM_WALK_OFFSETS];
@@ -130,10 +134,10 @@ static bool next_forward(struct stream_walk *walk, struct stream_entry *out)
 {
     const struct stream_node *node = walk->node;
     while (!stream_node_next(node, &walk->offsets[0], out)) {
-        node = (const struct stream_node *)(const void *)node->part.next;
-        if (node == NULL) {
+        if (++walk->position == stream_nodes_count(walk->stream)) {
             return false;
         }
+        node = stream_node_at(walk->stream, walk->position);
         walk->node = node;
         walk->offsets[0] = node->entries_offset;
     }
@@ -165,56 +169,85 @@ void stream_note(struct stream *stream, enum container_change change, uint64_t i
     container_note(&stream->container, change, index, element, value);
 }
 
-/* Of an entry, which is told when it can be found. */
-static void mix_entry(struct stream *stream, struct slice id, struct slice packed)
+/* Adds an entry that a node just got to the digest. The listener is called once it can be found. */
+static void mix_entry(struct stream *stream, const struct stream_node *node,
+                      const struct stream_new_entry *entry, bool begins_node)
 {
+    uint8_t id_bytes[STREAM_ID_BYTES];
+    struct stream_scratch scratch;
+    struct slice stored =
+        stream_node_encode_entry(node, entry, begins_node, stream_scratch_begin(&scratch, entry));
     begin_to_be(stream);
-    container_mix(&stream->container, CONTAINER_ADD, 0, id, packed);
+    container_mix(&stream->container, CONTAINER_ADD, 0, stream_id_bytes(entry->id, id_bytes),
+                  stored);
+    stream_scratch_end(&scratch);
 }
 
 void stream_add_node(struct stream *stream, struct stream_node *node, uint64_t number)
 {
     uint64_t *bytes = &stream->container.bytes;
     *bytes += stream_node_memory(node);
-    pointer_list_insert(&stream->nodes, stream->nodes.count, node, bytes);
     stream_part_add(stream, STREAM_PART_NODE, &node->part, number);
+    pointer_list_insert(&stream->nodes, stream_nodes_count(stream), node, bytes);
     stream->head.length += node->live;
-    stream->container.count += node->live + 1;
+    stream->container.count += node->live + 1u;
     stream->container.text_bytes += node->listpack_size;
 }
 
 uint32_t stream_drop_node(struct stream *stream, uint32_t position)
 {
     struct stream_node *node = stream_node_at(stream, position);
-    uint32_t elements = node->live + 1;
+    uint32_t elements = node->live + 1u;
     stream_part_touch(stream, &node->part);
     stream->head.length -= node->live;
     stream->container.count -= elements;
     stream->container.text_bytes -= node->listpack_size;
     stream->container.bytes -= stream_node_memory(node);
-    pointer_list_remove(&stream->nodes, position);
     stream_part_remove(stream, &node->part);
+    pointer_list_remove(&stream->nodes, position, &stream->container.bytes);
     stream_node_free(node);
     return elements;
 }
 
-/* The node that a new entry goes to, touched; NULL: it needs a new one. */
-static struct stream_node *node_with_room(struct stream *stream, const struct slice *texts,
-                                          uint32_t pairs_count,
-                                          const struct container_limits *limits)
+void stream_replace_node(struct stream *stream, uint32_t position, struct stream_node *node)
 {
-    if (stream->nodes.count == 0) {
-        return NULL;
+    struct stream_node *old = stream_node_at(stream, position);
+    if (node != old) {
+        pointer_list_set(&stream->nodes, position, node);
+        stream_part_moved(stream, (void *)old, &node->part);
     }
-    struct stream_node *node = stream_node_at(stream, stream->nodes.count - 1);
-    if (stream_node_has_room(node, texts, pairs_count, limits)) {
-        stream_part_touch(stream, &node->part);
-        return node;
-    }
+}
+
+static void append_to_node(struct stream *stream, uint32_t position, struct stream_new_entry *entry)
+{
+    struct stream_node *node = stream_node_at(stream, position);
+    stream_part_touch(stream, &node->part);
+    node->is_kept = false;
     stream->container.bytes -= stream_node_memory(node);
-    stream_node_close(node);
+    stream->container.text_bytes -= node->listpack_size;
+    node = stream_node_append(node, entry);
+    stream_replace_node(stream, position, node);
+    stream->container.text_bytes += node->listpack_size;
     stream->container.bytes += stream_node_memory(node);
-    return NULL;
+    mix_entry(stream, node, entry, false);
+    stream->head.length++;
+    stream->container.count++;
+}
+
+static void append_node(struct stream *stream, struct stream_new_entry *entry)
+{
+    uint32_t count = stream_nodes_count(stream);
+    struct stream_node *last = count == 0 ? NULL : stream_node_at(stream, count - 1);
+    if (last != NULL && last->has_slack) {
+        stream->container.bytes -= stream_node_memory(last);
+        last = stream_node_set_slack(last, false);
+        stream->container.bytes += stream_node_memory(last);
+        stream_replace_node(stream, count - 1, last);
+    }
+    struct stream_node *node = stream_node_create(entry);
+    node = stream_node_append(stream_node_set_slack(node, count >= SLACK_NODES_MIN), entry);
+    mix_entry(stream, node, entry, true);
+    stream_add_node(stream, node, 0);
 }
 
 void stream_append(struct stream *stream, struct stream_id id, const struct slice *texts,
@@ -223,25 +256,16 @@ void stream_append(struct stream *stream, struct stream_id id, const struct slic
     ASSERT(pairs_count > 0);
     ASSERT(stream_id_compare(id, stream->head.last_id) > 0);
     uint8_t id_bytes[STREAM_ID_BYTES];
-    stream_part_touch(stream, &stream->part);
-    struct stream_node *node = node_with_room(stream, texts, pairs_count, limits);
-    struct slice packed;
-    if (node == NULL) {
-        node = stream_node_create(id, texts, pairs_count);
-        (void)stream_node_append(node, id, texts, pairs_count);
-        packed = buf_slice(&node->bytes); /* with the fields */
-        mix_entry(stream, stream_id_bytes(id, id_bytes), packed);
-        stream_add_node(stream, node, 0);
+    struct stream_new_entry entry = {.id = id, .texts = texts, .pairs_count = pairs_count};
+    for (size_t i = 0; i < (size_t)pairs_count * 2; i++) {
+        entry.texts_size += texts[i].size;
+    }
+    stream_head_touch(stream);
+    uint32_t count = stream_nodes_count(stream);
+    if (count > 0 && stream_node_has_room(stream_node_at(stream, count - 1), &entry, limits)) {
+        append_to_node(stream, count - 1, &entry);
     } else {
-        node->is_kept = false;
-        stream->container.bytes -= stream_node_memory(node);
-        stream->container.text_bytes -= node->listpack_size;
-        packed = stream_node_append(node, id, texts, pairs_count);
-        stream->container.text_bytes += node->listpack_size;
-        stream->container.bytes += stream_node_memory(node);
-        mix_entry(stream, stream_id_bytes(id, id_bytes), packed);
-        stream->head.length++;
-        stream->container.count++;
+        append_node(stream, &entry);
     }
     stream->head.last_id = id;
     stream->head.entries_added++;
@@ -251,10 +275,10 @@ void stream_append(struct stream *stream, struct stream_id id, const struct slic
 
 void stream_end_node(struct stream *stream, const struct container_limits *limits)
 {
-    if (stream->nodes.count > 0) {
-        struct stream_node *node = stream_node_at(stream, stream->nodes.count - 1);
+    if (stream_nodes_count(stream) > 0) {
+        struct stream_node *node = stream_node_at(stream, stream_nodes_count(stream) - 1);
         stream_part_touch(stream, &node->part);
-        node->added = stream_node_entries_max(limits);
+        node->added = (uint16_t)stream_node_entries_max(limits);
         stream_note(stream, CONTAINER_END_NODE, 0, slice_of(NULL, 0), slice_of(NULL, 0));
     }
 }
@@ -263,7 +287,10 @@ void stream_thin_out(struct stream *stream, uint32_t position, uint32_t offset, 
 {
     struct stream_node *node = stream_node_at(stream, position);
     stream_part_touch(stream, &node->part);
-    stream_node_remove(node, offset, count);
+    stream->container.bytes -= stream_node_memory(node);
+    node = stream_node_remove(node, offset, count);
+    stream->container.bytes += stream_node_memory(node);
+    stream_replace_node(stream, position, node);
     stream->head.length -= count;
     stream->container.count -= count;
 }
@@ -274,7 +301,7 @@ bool stream_delete(struct stream *stream, struct stream_id id)
     uint8_t id_bytes[STREAM_ID_BYTES];
     uint32_t position = stream_node_of(stream, id);
     uint32_t offset = 0;
-    if (stream->nodes.count == 0 ||
+    if (stream_nodes_count(stream) == 0 ||
         !stream_node_find(stream_node_at(stream, position), id, &offset, &entry)) {
         return false;
     }
@@ -285,7 +312,7 @@ bool stream_delete(struct stream *stream, struct stream_id id)
         stream_thin_out(stream, position, offset, 1);
     }
     if (stream_id_compare(id, stream->head.max_deleted_id) > 0) {
-        stream_part_touch(stream, &stream->part);
+        stream_head_touch(stream);
         stream->head.max_deleted_id = id;
     }
     return true;
@@ -295,7 +322,7 @@ void stream_set_head(struct stream *stream, const struct stream_head *head)
 {
     uint8_t id_bytes[STREAM_ID_BYTES];
     uint8_t deleted_bytes[STREAM_ID_BYTES];
-    stream_part_touch(stream, &stream->part);
+    stream_head_touch(stream);
     stream_note(stream, CONTAINER_SET, head->entries_added,
                 stream_id_bytes(head->last_id, id_bytes),
                 stream_id_bytes(head->max_deleted_id, deleted_bytes));

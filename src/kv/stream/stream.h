@@ -13,6 +13,7 @@
 
 #include "kv/container.h"
 #include "kv/container_limits.h"
+#include "kv/element.h"
 #include "kv/stream/stream_id.h"
 
 /* A node that has so many entries, deleted ones included, or would have so many bytes in Redis,
@@ -48,7 +49,7 @@ const struct stream_head *stream_head(const struct stream *stream);
 struct stream_id stream_first_id(const struct stream *stream);
 
 /* The nodes that the entries lie in (XINFO STREAM, radix-tree-keys). */
-uint64_t stream_nodes_count(const struct stream *stream);
+uint32_t stream_nodes_count(const struct stream *stream);
 
 /* How many nodes the tree over them would have in Redis (radix-tree-nodes). */
 uint64_t stream_tree_nodes_count(const struct stream *stream);
@@ -64,10 +65,12 @@ struct stream_entry {
     uint32_t pairs_left;
     const uint8_t *at;
     const uint8_t *fields; /* NULL: they lie beside the values */
-    const uint8_t *end;
+    struct element_scratch field_text;
+    struct element_scratch value_text;
 };
 
-/* The entry's next field with its value, borrowed as the entry is; false after the last one. */
+/* The entry's next field with its value; false after the last one. Both are borrowed until the next
+ * call, and no longer than the entry struct lasts. */
 bool stream_entry_next(struct stream_entry *entry, struct slice *field, struct slice *value);
 
 /* Whether two entries have the same fields in the same order; no pair was taken from them yet. */
@@ -88,7 +91,9 @@ struct stream_walk {
     struct stream_id first;
     struct stream_id last;
     bool is_backward;
-    const void *node; /* NULL: at its end */
+    const struct stream *stream;
+    const void *node;  /* NULL: at its end */
+    uint32_t position; /* of the node */
     /* In the node: forwards one, of the next entry; backwards those of the last entries that are to
      * come, each at its number modulo the size. */
     uint32_t left;       /* entries that are to come */

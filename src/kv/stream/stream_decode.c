@@ -4,9 +4,8 @@
  */
 #include "base/assert.h"
 #include "base/limits.h"
-#include "base/mem.h"
 #include "kv/stream/stream_ids.h"
-#include "kv/stream/stream_node.h"
+#include "kv/stream/stream_node_row.h"
 #include "kv/stream/stream_parts.h"
 #include "kv/stream/stream_rewound.h"
 
@@ -78,7 +77,7 @@ static bool get_consumer(struct stream *stream, uint64_t number, struct bytes_re
  * (stream_rewound.h). */
 static bool can_follow(const struct stream *stream, const struct stream_node *node)
 {
-    uint32_t count = stream->nodes.count;
+    uint32_t count = stream_nodes_count(stream);
     if (stream_id_is_min(node->base)) {
         return false;
     }
@@ -125,7 +124,7 @@ static bool get_pending(const struct stream_group *group, struct stream_id last,
             ? (struct stream_consumer *)(void *)stream_find_named(group->stream, consumer)
             : NULL;
     return !reader->bad && ms <= UINT64_MAX - last.ms && stream_id_compare(out->id, last) > 0 &&
-           out->consumer != NULL && out->consumer->group == group;
+           out->consumer != NULL && out->consumer->pending.group == group;
 }
 
 static bool get_chunk(struct stream *stream, uint64_t number, struct bytes_reader *reader)
@@ -161,7 +160,7 @@ enum result stream_part_decode(struct stream *stream, uint64_t number, struct by
         is_good = get_head(stream, reader);
     } else if (kind > STREAM_PART_HEAD && kind < STREAM_PART_KINDS && stream->container.count > 0 &&
                number % STREAM_PART_NUMBERS_MAX < stream->next_number &&
-               (stream->parts[kind].last == NULL || stream->parts[kind].last->number < number)) {
+               stream_part_can_be_last(stream, number)) {
         static bool (*const get[])(struct stream *, uint64_t, struct bytes_reader *) = {
             [STREAM_PART_GROUP] = get_group,
             [STREAM_PART_CONSUMER] = get_consumer,
@@ -176,12 +175,12 @@ enum result stream_part_decode(struct stream *stream, uint64_t number, struct by
 enum result stream_parts_restore(struct container_parts *parts, uint64_t number,
                                  const struct state_row *row)
 {
-    struct stream *stream = stream_of(parts->container);
+    struct stream *stream = stream_of(&parts->container->head);
     struct bytes_reader reader = bytes_reader_of(row->value);
     if (stream_part_decode(stream, number, &reader) != RESULT_OK || bytes_left(&reader) > 0) {
         return RESULT_CORRUPT;
     }
-    struct stream_part *part = stream->parts[stream_part_kind(number)].last;
+    struct stream_part *part = stream_part_last(stream, stream_part_kind(number));
     part->modified_index = row->modified_index & INT64_MAX;
     part->is_stored = true;
     return RESULT_OK;
@@ -192,20 +191,20 @@ enum result stream_parts_restore(struct container_parts *parts, uint64_t number,
 static struct container *create(uint64_t hash_seed)
 {
     (void)hash_seed;
-    struct stream *stream = mem_alloc_zeroed(1, sizeof(*stream));
-    stream->container.type = VALUE_TYPE_STREAM;
-    stream->container.encoding = VALUE_ENCODING_STREAM;
-    stream->container.bytes = sizeof(*stream);
+    struct stream *stream = cell_alloc_zeroed(sizeof(*stream));
+    stream->container.head.type = VALUE_TYPE_STREAM;
+    stream->container.head.encoding = VALUE_ENCODING_STREAM;
+    stream->container.bytes = cell_size(sizeof(*stream));
     stream->next_number = 1;
-    stream_part_add(stream, STREAM_PART_HEAD, &stream->part, 0);
-    return &stream->container;
+    return &stream->container.head;
 }
 
 static void encode(const struct container *container, uint64_t first, uint64_t end, struct buf *out)
 {
     const struct stream *stream = stream_of_const(container);
-    ASSERT(first == 0 && end == container->count);
-    for (const struct stream_part *part = &stream->part; part != NULL;
+    ASSERT(first == 0 && end == container_count(container));
+    const struct stream_part head = {.number = 0};
+    for (const struct stream_part *part = &head; part != NULL;
          part = stream_part_next(stream, part)) {
         bytes_put_u64(out, part->number);
         stream_part_encode(stream, part, out);
@@ -218,11 +217,12 @@ static enum result decode(struct container *container, struct bytes_reader *read
     while (bytes_left(reader) > 0) {
         const uint8_t *start = reader->at;
         uint64_t number = bytes_get_u64(reader);
-        if (stream_part_decode(stream, number, reader) != RESULT_OK || container->count > count) {
+        if (stream_part_decode(stream, number, reader) != RESULT_OK ||
+            container_count(container) > count) {
             return RESULT_CORRUPT;
         }
-        container_note(container, CONTAINER_ADD, 0, slice_of(start, (size_t)(reader->at - start)),
-                       slice_of(NULL, 0));
+        container_note(container_as_full(container), CONTAINER_ADD, 0,
+                       slice_of(start, (size_t)(reader->at - start)), slice_of(NULL, 0));
     }
     return RESULT_OK;
 }
@@ -231,7 +231,7 @@ static bool free_some(struct container *container, uint32_t elements_max)
 {
     struct stream *stream = stream_of(container);
     uint32_t freed = 0;
-    while (stream->nodes.count > 0) {
+    while (stream_nodes_count(stream) > 0) {
         if (freed >= elements_max) {
             return false;
         }
@@ -240,11 +240,15 @@ static bool free_some(struct container *container, uint32_t elements_max)
     if (!stream_free_some_groups(stream, elements_max)) {
         return false;
     }
-    pointer_list_clear(&stream->nodes, &container->bytes);
-    pointer_list_clear(&stream->groups, &container->bytes);
-    pointer_list_clear(&stream->named, &container->bytes);
-    mem_free(stream);
+    cell_free(stream, sizeof(*stream));
     return true;
 }
 
-const struct container_operations stream_operations = {create, encode, decode, NULL, free_some};
+const struct container_operations stream_operations = {
+    .create = create,
+    .encode = encode,
+    .decode = decode,
+    .free_some = free_some,
+    .relocate = stream_relocate,
+    .compact = stream_compact,
+};

@@ -1,6 +1,6 @@
 /* stream_encode.c -- the parts of a stream as bytes: see stream_parts.h. */
 #include "kv/stream/stream_ids.h"
-#include "kv/stream/stream_node.h"
+#include "kv/stream/stream_node_row.h"
 #include "kv/stream/stream_parts.h"
 
 static void put_id(struct buf *out, struct stream_id id)
@@ -36,7 +36,7 @@ static void put_consumer(const struct stream_consumer *consumer, struct buf *out
         bytes_put_u8(out, 0); /* no group has this number */
         bytes_put_u64(out, (uint64_t)consumer->active_ms);
     }
-    bytes_put_varint(out, consumer->group->part.number);
+    bytes_put_varint(out, consumer->pending.group->part.number);
     bytes_put_slice(out, slice_of(consumer->name, consumer->name_size));
     bytes_put_u64(out, (uint64_t)consumer->seen_ms);
 }

@@ -3,7 +3,6 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "base/mem.h"
 #include "kv/stream/stream_ids.h"
 #include "kv/stream/stream_internal.h"
 #include "kv/stream/stream_parts.h"
@@ -32,7 +31,7 @@ static struct name_place place_of_name(const struct pointer_list *list, name_get
                                        struct slice name)
 {
     struct name_place place = {0};
-    uint32_t end = list->count;
+    uint32_t end = pointer_list_count(list);
     while (place.position < end && !place.is_found) {
         uint32_t middle = place.position + (end - place.position) / 2;
         int order = slice_compare(name_of(pointer_list_at(list, middle)), name);
@@ -47,88 +46,101 @@ static struct name_place place_of_name(const struct pointer_list *list, name_get
     return place;
 }
 
-/* Where the group or consumer with a number is, or belongs, among all. */
-static uint32_t place_of_number(const struct stream *stream, uint64_t number)
+static struct name_place place_of_group(const struct stream *stream, struct slice name)
 {
-    uint32_t first = 0;
-    uint32_t end = stream->named.count;
-    while (first < end) {
-        uint32_t middle = first + (end - first) / 2;
-        const struct stream_part *part = pointer_list_at(&stream->named, middle);
-        if (part->number < number) {
-            first = middle + 1;
-        } else {
-            end = middle;
-        }
+    return stream->groups == NULL ? (struct name_place){0}
+                                  : place_of_name(&stream->groups->by_name, group_name, name);
+}
+
+struct stream_name_slot stream_name_slot_of(struct stream_part *part)
+{
+    if (stream_part_kind(part->number) == STREAM_PART_GROUP) {
+        struct stream *stream = ((struct stream_group *)(void *)part)->stream;
+        return (struct stream_name_slot){&stream->groups->by_name,
+                                         place_of_group(stream, group_name(part)).position};
     }
-    return first;
+    struct pointer_list *list = &stream_consumer_group((const void *)part)->consumers;
+    return (struct stream_name_slot){
+        list, place_of_name(list, consumer_name, consumer_name(part)).position};
 }
 
 struct stream_part *stream_find_named(const struct stream *stream, uint64_t number)
 {
-    uint32_t place = place_of_number(stream, number);
+    if (stream->groups == NULL) {
+        return NULL;
+    }
+    const struct pointer_list *named = &stream->groups->named;
+    uint32_t place = stream_part_place(named, number);
     struct stream_part *part =
-        place == stream->named.count ? NULL : pointer_list_at(&stream->named, place);
+        place == pointer_list_count(named) ? NULL : pointer_list_at(named, place);
     return part != NULL && part->number == number ? part : NULL;
 }
 
-static size_t named_bytes(enum stream_part_kind kind, size_t name_size)
+static size_t named_size(enum stream_part_kind kind, size_t name_size)
 {
-    return mem_heap_bytes(name_size + (kind == STREAM_PART_GROUP ? sizeof(struct stream_group)
-                                                                 : sizeof(struct stream_consumer)));
+    return kind == STREAM_PART_GROUP ? stream_group_size(name_size)
+                                     : stream_consumer_size(name_size);
 }
 
 static void add_named(struct stream *stream, enum stream_part_kind kind, struct stream_part *part,
                       uint64_t number, size_t name_size)
 {
+    struct pointer_list *named = &stream->groups->named;
     stream_part_add(stream, kind, part, number);
-    pointer_list_insert(&stream->named, place_of_number(stream, part->number), part,
+    pointer_list_insert(named, stream_part_place(named, part->number), part,
                         &stream->container.bytes);
-    stream->container.bytes += named_bytes(kind, name_size);
+    stream->container.bytes += cell_size(named_size(kind, name_size));
     stream->container.count++;
 }
 
-/* Frees a group or consumer that was touched and holds nothing any more. */
+/* Frees a group or consumer that holds nothing any more. */
 static void drop_named(struct stream *stream, struct stream_part *part, uint32_t name_size)
 {
-    stream->container.text_bytes -= name_size;
-    pointer_list_remove(&stream->named, place_of_number(stream, part->number));
+    struct pointer_list *named = &stream->groups->named;
+    struct stream_name_slot slot = stream_name_slot_of(part);
+    size_t size = named_size(stream_part_kind(part->number), name_size);
+    stream_part_touch(stream, part);
     stream_part_remove(stream, part);
-    stream->container.bytes -= named_bytes(stream_part_kind(part->number), name_size);
+    pointer_list_remove(slot.list, slot.position, &stream->container.bytes);
+    pointer_list_remove(named, stream_part_place(named, part->number), &stream->container.bytes);
+    stream->container.text_bytes -= name_size;
+    stream->container.bytes -= cell_size(size);
     stream->container.count--;
-    mem_free(part);
+    cell_free(part, size);
 }
 
 /* ---- Groups ---- */
 
 uint32_t stream_groups_count(const struct stream *stream)
 {
-    return stream->groups.count;
+    return stream->groups == NULL ? 0 : pointer_list_count(&stream->groups->by_name);
 }
 
 struct stream_group *stream_group_at(const struct stream *stream, uint32_t position)
 {
-    return pointer_list_at(&stream->groups, position);
+    return pointer_list_at(&stream->groups->by_name, position);
 }
 
 struct stream_group *stream_group_find(const struct stream *stream, struct slice name)
 {
-    struct name_place place = place_of_name(&stream->groups, group_name, name);
+    struct name_place place = place_of_group(stream, name);
     return place.is_found ? stream_group_at(stream, place.position) : NULL;
 }
 
 struct stream_group *stream_add_group(struct stream *stream, struct slice name, uint64_t number)
 {
-    struct name_place place = place_of_name(&stream->groups, group_name, name);
+    struct name_place place = place_of_group(stream, name);
     ASSERT(!place.is_found);
-    struct stream_group *group = mem_alloc(sizeof(*group) + name.size);
-    *group = (struct stream_group){.stream = stream, .name_size = (uint32_t)name.size};
-    group->pending = (struct id_table){.stream = stream,
-                                       .group = group,
-                                       .record_bytes = sizeof(struct stream_pending),
-                                       .has_parts = true};
+    if (stream->groups == NULL) {
+        stream->groups = cell_alloc_zeroed(sizeof(*stream->groups));
+        stream->container.bytes += cell_size(sizeof(*stream->groups));
+    }
+    struct stream_group *group = cell_alloc_zeroed(stream_group_size(name.size));
+    group->stream = stream;
+    group->pending.group = group;
+    group->name_size = (uint32_t)name.size;
     memcpy(group->name, name.bytes, name.size);
-    pointer_list_insert(&stream->groups, place.position, group, &stream->container.bytes);
+    pointer_list_insert(&stream->groups->by_name, place.position, group, &stream->container.bytes);
     stream->container.text_bytes += name.size;
     add_named(stream, STREAM_PART_GROUP, &group->part, number, name.size);
     return group;
@@ -159,18 +171,15 @@ static bool free_some_ids(struct id_table *table, uint64_t *elements_left)
 static bool free_some_of_group(struct stream_group *group, uint64_t *elements_left)
 {
     struct stream *stream = group->stream;
-    while (group->consumers.count > 0) {
-        uint32_t last = group->consumers.count - 1;
+    while (stream_consumers_count(group) > 0) {
+        uint32_t last = stream_consumers_count(group) - 1;
         struct stream_consumer *consumer = stream_consumer_at(group, last);
         if (!free_some_ids(&consumer->pending, elements_left) || *elements_left == 0) {
             return false;
         }
-        pointer_list_remove(&group->consumers, last);
-        stream_part_touch(stream, &consumer->part);
         drop_named(stream, &consumer->part, consumer->name_size);
         (*elements_left)--;
     }
-    pointer_list_clear(&group->consumers, &stream->container.bytes);
     stream->container.count -= group->pending.count;
     bool is_empty = free_some_ids(&group->pending, elements_left);
     stream->container.count += group->pending.count;
@@ -178,10 +187,12 @@ static bool free_some_of_group(struct stream_group *group, uint64_t *elements_le
         return false;
     }
     (*elements_left)--;
-    struct name_place place = place_of_name(&stream->groups, group_name, stream_group_name(group));
-    pointer_list_remove(&stream->groups, place.position);
-    stream_part_touch(stream, &group->part);
     drop_named(stream, &group->part, group->name_size);
+    if (stream_groups_count(stream) == 0) {
+        stream->container.bytes -= cell_size(sizeof(*stream->groups));
+        cell_free(stream->groups, sizeof(*stream->groups));
+        stream->groups = NULL;
+    }
     return true;
 }
 
@@ -198,8 +209,8 @@ void stream_group_remove(struct stream_group *group)
 bool stream_free_some_groups(struct stream *stream, uint32_t elements_max)
 {
     uint64_t elements_left = elements_max;
-    while (stream->groups.count > 0) {
-        struct stream_group *group = stream_group_at(stream, stream->groups.count - 1);
+    while (stream_groups_count(stream) > 0) {
+        struct stream_group *group = stream_group_at(stream, stream_groups_count(stream) - 1);
         if (!free_some_of_group(group, &elements_left)) {
             return false;
         }
@@ -304,7 +315,7 @@ bool stream_group_lag(const struct stream_group *group, uint64_t *out)
 
 uint32_t stream_consumers_count(const struct stream_group *group)
 {
-    return group->consumers.count;
+    return pointer_list_count(&group->consumers);
 }
 
 struct stream_consumer *stream_consumer_at(const struct stream_group *group, uint32_t position)
@@ -324,10 +335,9 @@ struct stream_consumer *stream_add_consumer(struct stream_group *group, struct s
     struct stream *stream = group->stream;
     struct name_place place = place_of_name(&group->consumers, consumer_name, name);
     ASSERT(!place.is_found);
-    struct stream_consumer *consumer = mem_alloc(sizeof(*consumer) + name.size);
-    *consumer = (struct stream_consumer){.group = group, .name_size = (uint32_t)name.size};
-    consumer->pending = (struct id_table){
-        .stream = stream, .group = group, .record_bytes = sizeof(struct stream_id)};
+    struct stream_consumer *consumer = cell_alloc_zeroed(stream_consumer_size(name.size));
+    consumer->pending.group = group;
+    consumer->name_size = (uint32_t)name.size;
     memcpy(consumer->name, name.bytes, name.size);
     pointer_list_insert(&group->consumers, place.position, consumer, &stream->container.bytes);
     stream->container.text_bytes += name.size;
@@ -348,14 +358,11 @@ struct stream_consumer *stream_consumer_create(struct stream_group *group, struc
 
 void stream_consumer_remove(struct stream_consumer *consumer)
 {
-    struct stream_group *group = consumer->group;
+    struct stream_group *group = consumer->pending.group;
     struct stream *stream = group->stream;
     struct slice name = stream_consumer_name(consumer);
     stream_note(stream, CONTAINER_REMOVE_CONSUMER, 0, stream_group_name(group), name);
     stream_pending_remove_all(consumer);
-    pointer_list_remove(&group->consumers,
-                        place_of_name(&group->consumers, consumer_name, name).position);
-    stream_part_touch(stream, &consumer->part);
     drop_named(stream, &consumer->part, consumer->name_size);
 }
 
@@ -366,7 +373,7 @@ struct slice stream_consumer_name(const struct stream_consumer *consumer)
 
 struct stream_group *stream_consumer_group(const struct stream_consumer *consumer)
 {
-    return consumer->group;
+    return consumer->pending.group;
 }
 
 int64_t stream_consumer_seen_ms(const struct stream_consumer *consumer)
@@ -381,7 +388,7 @@ int64_t stream_consumer_active_ms(const struct stream_consumer *consumer)
 
 void stream_consumer_set_times(struct stream_consumer *consumer, int64_t seen_ms, int64_t active_ms)
 {
-    struct stream_group *group = consumer->group;
+    struct stream_group *group = consumer->pending.group;
     if (consumer->seen_ms == seen_ms && consumer->active_ms == active_ms) {
         return;
     }

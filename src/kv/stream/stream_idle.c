@@ -75,8 +75,9 @@ uint64_t stream_pending_list_idle(const struct stream_group *group, int64_t end_
     struct idle_list list = {.count_max = count_max, .end_ms = end_ms};
     /* What was trimmed may be pending still. */
     uint32_t first = id_table_chunk_of(pending, stream_first_id(group->stream));
-    for (uint32_t i = first; i < pending->chunks.count && group->stream->head.length > 0; i++) {
-        struct id_chunk *chunk = pointer_list_at(&pending->chunks, i);
+    for (uint32_t i = first; i < id_table_chunks_count(pending) && group->stream->head.length > 0;
+         i++) {
+        struct id_chunk *chunk = id_table_chunk_at(pending, i);
         if (chunk->oldest_ms < list.end_ms) {
             look_through(&list, group, chunk);
         }
@@ -88,11 +89,8 @@ uint64_t stream_pending_list_idle(const struct stream_group *group, int64_t end_
 
 void stream_forget_deleted(struct stream *stream)
 {
-    for (uint32_t i = 0; i < stream->groups.count; i++) {
-        const struct pointer_list *chunks = &stream_group_at(stream, i)->pending.chunks;
-        for (uint32_t j = 0; j < chunks->count; j++) {
-            struct id_chunk *chunk = pointer_list_at(chunks, j);
-            chunk->oldest_ms = INT64_MIN;
-        }
+    struct id_chunk *chunk = stream->groups == NULL ? NULL : stream->groups->first_chunk;
+    for (; chunk != NULL; chunk = chunk->next) {
+        chunk->oldest_ms = INT64_MIN;
     }
 }

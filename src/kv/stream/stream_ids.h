@@ -11,6 +11,27 @@
 
 #define ID_CHUNK_RECORDS_MAX 64u
 
+/* Whether a table is that of a group, with records of struct stream_pending. */
+static inline bool id_table_is_of_group(const struct id_table *table)
+{
+    return table == &table->group->pending;
+}
+
+static inline size_t id_table_record_bytes(const struct id_table *table)
+{
+    return id_table_is_of_group(table) ? sizeof(struct stream_pending) : sizeof(struct stream_id);
+}
+
+static inline uint32_t id_table_chunks_count(const struct id_table *table)
+{
+    return pointer_list_count(&table->chunks);
+}
+
+static inline struct id_chunk *id_table_chunk_at(const struct id_table *table, uint32_t place)
+{
+    return pointer_list_at(&table->chunks, place);
+}
+
 /* The first record whose ID is from or above, or NULL: borrowed until the table changes. */
 void *id_table_from(const struct id_table *table, struct stream_id from);
 
@@ -45,12 +66,15 @@ uint64_t id_table_free_some(struct id_table *table, uint64_t records_max);
 static inline void *id_chunk_at(const struct id_table *table, const struct id_chunk *chunk,
                                 uint32_t position)
 {
-    return chunk->records + (size_t)position * table->record_bytes;
+    return chunk->records + position * id_table_record_bytes(table);
 }
 
 /* Adds a chunk of records at its place; number 0: a new one. For what a snapshot held: they are in
  * order, and false is returned if they overlap with others. */
 MUST_CHECK bool id_table_add_chunk(struct id_table *table, const void *records, uint32_t count,
                                    uint64_t number);
+
+/* Passes the cells of the chunk at a place to cell_compact. */
+void id_table_compact_chunk(struct id_table *table, uint32_t place);
 
 #endif

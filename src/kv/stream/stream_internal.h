@@ -10,14 +10,21 @@
  *     pending   id_chunk         some pending entries of a group, in the order of their IDs
  *
  * Which entries are pending for a consumer is kept besides, as IDs alone: that follows from the
- * group's. The parts of a kind are linked in the order of their numbers, which are never used
- * twice; nodes lie in the order of their entries, too, as new entries only come at the end.
+ * group's. The parts of a kind are kept in the order of their numbers, which are never used twice;
+ * nodes lie in the order of their entries, too, as new entries only come at the end.
+ *
+ * Many streams are tiny, so the structs are small. What only groups need is allocated with the
+ * first group, and the struct stream_part of the head lies in the struct container_parts of a large
+ * stream. Everything is a cell (base/cell.h) that stream_compact.c can move.
  */
 #ifndef QUORUM_KV_STREAM_STREAM_INTERNAL_H
 #define QUORUM_KV_STREAM_STREAM_INTERNAL_H
 
+#include <endian.h>
+
 #include "base/buf.h"
 #include "base/bytes.h"
+#include "kv/container_parts.h"
 #include "kv/pointer_list.h"
 #include "kv/stream/stream.h"
 #include "kv/stream/stream_group.h"
@@ -33,40 +40,33 @@ enum stream_part_kind {
     STREAM_PART_KINDS,
 };
 
-struct stream_part {
-    struct stream_part *next; /* of its kind */
-    struct stream_part *previous;
-    uint64_t number; /* kind in the highest bits, see stream_parts.h */
-    uint64_t modified_index : 63;
-    uint64_t is_stored : 1; /* the store may hold its row */
-};
-
 /* Parts come first in their structs. */
 struct stream_node {
     struct stream_part part;
-    struct stream_id base;       /* of its first entry, be that deleted or not */
-    struct stream_id last_added; /* the same of its last one */
-    uint32_t live;               /* entries that are there; trimming by ID may leave none */
-    uint32_t added;              /* with those deleted */
-    uint32_t fields_count;       /* of its first entry: stream_node.h */
-    uint32_t entries_offset;
-    uint64_t listpack_size; /* that Redis would have, entries deleted included */
-    bool is_kept;           /* stream_trim.c: all its entries are pending for some group */
-    struct buf bytes;
+    struct stream_id base;   /* of its first entry, be that deleted or not */
+    uint32_t entries_offset; /* in bytes */
+    uint32_t entries_end;
+    uint32_t listpack_size; /* that Redis would have, entries deleted included */
+    uint16_t live;          /* entries that are there; trimming by ID may leave none */
+    uint16_t added;         /* with those deleted */
+    uint8_t tail_size;
+    bool is_kept : 1;   /* stream_trim.c: all its entries are pending for some group */
+    bool has_slack : 1; /* its cell has room to grow: stream_node.h */
+    uint8_t bytes[];    /* stream_node.h */
 };
 
 /* Records in the order of the IDs that they begin with: stream_ids.h. */
 struct id_table {
-    struct stream *stream;
-    struct stream_group *group;
+    struct stream_group *group; /* that owns it, or whose consumer does */
     struct pointer_list chunks; /* struct id_chunk */
     uint64_t count;             /* records */
-    uint32_t record_bytes;
-    bool has_parts; /* its chunks are parts of the stream */
 };
 
 struct id_chunk {
+    /* These four are unused in the table of a consumer. */
     struct stream_part part;
+    struct id_chunk *next; /* by number, among those of all groups */
+    struct id_chunk *previous;
     struct stream_group *group;
     int64_t oldest_ms; /* no entry that is there was delivered before: stream_idle.c */
     uint32_t count;    /* at least one */
@@ -87,7 +87,6 @@ struct stream_group {
 
 struct stream_consumer {
     struct stream_part part;
-    struct stream_group *group;
     int64_t seen_ms;
     int64_t active_ms;
     struct id_table pending; /* struct stream_id */
@@ -95,21 +94,34 @@ struct stream_consumer {
     uint8_t name[];
 };
 
+/* What a stream has only while it has a group. */
+struct stream_groups {
+    struct pointer_list by_name;
+    struct pointer_list named; /* groups and consumers by number */
+    struct id_chunk *first_chunk;
+    struct id_chunk *last_chunk;
+    struct stream_id kept_until; /* no node behind it is_kept */
+};
+
 struct stream {
-    struct container container;
-    struct stream_part part; /* of the head */
+    struct full_container container;
     struct stream_head head;
     uint64_t unwatched_index;
-    struct stream_id kept_until; /* no node behind it is_kept */
     uint64_t next_number;
-    struct {
-        struct stream_part *first;
-        struct stream_part *last;
-    } parts[STREAM_PART_KINDS];
-    struct pointer_list nodes;  /* by ID */
-    struct pointer_list groups; /* by name */
-    struct pointer_list named;  /* groups and consumers by number */
+    struct pointer_list nodes;    /* by ID */
+    struct stream_groups *groups; /* or NULL */
 };
+
+/* The sizes of their cells. */
+static inline size_t stream_group_size(size_t name_size)
+{
+    return offsetof(struct stream_group, name) + name_size;
+}
+
+static inline size_t stream_consumer_size(size_t name_size)
+{
+    return offsetof(struct stream_consumer, name) + name_size;
+}
 
 static inline struct stream_node *stream_node_at(const struct stream *stream, uint32_t position)
 {
@@ -121,8 +133,9 @@ static inline struct stream_node *stream_node_at(const struct stream *stream, ui
 /* An ID as bytes for a note, the same on every machine. */
 static inline struct slice stream_id_bytes(struct stream_id id, uint8_t bytes[STREAM_ID_BYTES])
 {
-    bytes_set_u64(bytes, id.ms);
-    bytes_set_u64(bytes + sizeof(uint64_t), id.seq);
+    /* GCC merges two calls of bytes_set_u64 into 70 instructions. */
+    const uint64_t halves[] = {htole64(id.ms), htole64(id.seq)};
+    memcpy(bytes, halves, STREAM_ID_BYTES);
     return slice_of(bytes, STREAM_ID_BYTES);
 }
 
@@ -135,13 +148,16 @@ void stream_note(struct stream *stream, enum container_change change, uint64_t i
 /* Puts a node, filled and unlinked, at the end; number 0: a new one. */
 void stream_add_node(struct stream *stream, struct stream_node *node, uint64_t number);
 
+/* Stores the new address of the node at a position. */
+void stream_replace_node(struct stream *stream, uint32_t position, struct stream_node *node);
+
 /* The position of the last node that begins at or before an ID; 0 when there is none. */
 uint32_t stream_node_of(const struct stream *stream, struct stream_id id);
 
 /* Frees a node with all its entries. Returns how many elements that were. */
 uint32_t stream_drop_node(struct stream *stream, uint32_t position);
 
-/* Removes some entries of a node that stays, from that at an offset on. */
+/* Removes some entries of a node, from that at an offset on. The node stays, but may move. */
 void stream_thin_out(struct stream *stream, uint32_t position, uint32_t offset, uint32_t count);
 
 /* ---- stream_group.c ---- */
@@ -153,6 +169,13 @@ struct stream_consumer *stream_add_consumer(struct stream_group *group, struct s
 
 /* The group or consumer with a part's number, or NULL. */
 struct stream_part *stream_find_named(const struct stream *stream, uint64_t number);
+
+/* Where a group or consumer stands in the list that is ordered by name. */
+struct stream_name_slot {
+    struct pointer_list *list;
+    uint32_t position;
+};
+struct stream_name_slot stream_name_slot_of(struct stream_part *part);
 
 /* An entry, or any, may not be pending any more (stream_trim.c). */
 void stream_let_go(struct stream *stream, struct stream_id id);
@@ -166,5 +189,10 @@ void stream_pending_remove_all(struct stream_consumer *consumer);
 
 /* Frees some of what groups hold, and then the groups; true when none is left. */
 bool stream_free_some_groups(struct stream *stream, uint32_t elements_max);
+
+/* ---- stream_compact.c: the operations relocate and compact of container.h ---- */
+
+struct container *stream_relocate(struct container *container);
+uint64_t stream_compact(struct container *container, uint64_t cursor, uint32_t *budget);
 
 #endif

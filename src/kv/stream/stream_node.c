@@ -1,51 +1,133 @@
-/* stream_node.c -- the bytes of a stream's node: see stream_node.h. */
+/* stream_node.c -- the bytes of a stream's node in memory: see stream_node.h. */
 #include "kv/stream/stream_node.h"
 
 #include "base/assert.h"
-#include "base/limits.h"
-#include "base/mem.h"
 #include "kv/listpack_size.h"
 
-enum { VARINT_BYTES_MAX = 10 };
+enum {
+    TAIL_BYTES_MAX = 2 * STREAM_VARINT_BYTES_MAX,
+    ENTRY_NUMBERS_BYTES_MAX = 4 * STREAM_VARINT_BYTES_MAX,
+    TOKEN_EXTRA_BYTES_MAX = ELEMENT_HEAD_BYTES_MAX,
+};
 
-static struct bytes_reader reader_at(const struct stream_node *node, uint32_t offset)
+/* ---- Writing ---- */
+
+static uint8_t *put_id(uint8_t *at, struct stream_id base, struct stream_id id)
 {
-    return bytes_reader_of(
-        slice_of(node->bytes.bytes + node->bytes.head + offset, buf_size(&node->bytes) - offset));
+    return stream_varint_put(stream_varint_put(at, id.ms - base.ms), id.seq ^ base.seq);
 }
 
-static const uint8_t *start_of(const struct stream_node *node)
+/* Writes the token of a text, and adds what the text would take in Redis to *listpack_size. */
+static inline uint8_t *put_token(uint8_t *at, struct slice text, uint64_t *listpack_size)
 {
-    return node->bytes.bytes + node->bytes.head;
-}
-
-struct stream_node *stream_node_create(struct stream_id base, const struct slice *texts,
-                                       uint32_t pairs_count)
-{
-    struct stream_node *node = mem_alloc_zeroed(1, sizeof(*node));
-    node->base = base;
-    node->fields_count = pairs_count;
-    /* There, the numbers of entries and of deleted ones, that of fields, they, and 0. */
-    node->listpack_size = LISTPACK_SIZE_EMPTY + 3 * listpack_size_of_integer(0) +
-                          listpack_size_of_integer(pairs_count);
-    bytes_put_varint(&node->bytes, pairs_count);
-    for (uint32_t i = 0; i < pairs_count; i++) {
-        bytes_put_slice(&node->bytes, texts[(size_t)i * 2]);
-        node->listpack_size += listpack_size_of_text(texts[(size_t)i * 2]);
+    int64_t integer = 0;
+    bool is_integer = element_is_integer(text, &integer);
+    *listpack_size +=
+        is_integer ? listpack_size_of_integer(integer) : listpack_size_of_string(text.size);
+    if (is_integer && integer >= 0 && integer < ELEMENT_TEXT) {
+        *at = (uint8_t)integer;
+        return at + 1;
     }
-    node->entries_offset = (uint32_t)buf_size(&node->bytes);
+    if (!is_integer && text.size > 0 && text.size <= ELEMENT_SHORT_TEXT_BYTES_MAX) {
+        *at = (uint8_t)(ELEMENT_TEXT + text.size);
+        return (uint8_t *)memcpy(at + 1, text.bytes, text.size) + text.size;
+    }
+    struct element_token token;
+    element_token_of_text(&token, text);
+    element_token_write(&token, at);
+    return at + element_token_size(&token);
+}
+
+/* The same where the size in Redis is known already. */
+static uint8_t *put_stored_token(uint8_t *at, struct slice text)
+{
+    uint64_t listpack_size = 0;
+    return put_token(at, text, &listpack_size);
+}
+
+/* Writes the numbers of an entry but its size, and returns where its tokens go. */
+static uint8_t *begin_entry(uint8_t *start, struct stream_id base,
+                            const struct stream_new_entry *entry)
+{
+    uint8_t *at = put_id(start + 1, base, entry->id);
+    return entry->has_own_fields ? stream_varint_put(at, entry->pairs_count) : at;
+}
+
+static uint8_t *end_entry(uint8_t *start, uint8_t *end, const struct stream_new_entry *entry)
+{
+    uint64_t size = (uint64_t)(end - start) - 1;
+    return stream_varint_put_before(start, end, size * 2 + entry->has_own_fields);
+}
+
+void stream_node_pack_fields(struct buf *out, struct bytes_reader *reader, uint32_t count)
+{
+    bytes_put_varint(out, count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct slice name = bytes_get_slice(reader);
+        uint8_t *start = buf_reserve(out, name.size + TOKEN_EXTRA_BYTES_MAX);
+        buf_commit(out, (size_t)(put_stored_token(start, name) - start));
+    }
+}
+
+void stream_node_pack_entry(struct buf *out, struct stream_id base,
+                            const struct stream_new_entry *entry, struct bytes_reader *reader)
+{
+    size_t count = (size_t)entry->pairs_count * (entry->has_own_fields ? 2 : 1);
+    uint8_t *start = buf_reserve(out, ENTRY_NUMBERS_BYTES_MAX + bytes_left(reader) +
+                                          count * TOKEN_EXTRA_BYTES_MAX);
+    uint8_t *at = begin_entry(start, base, entry);
+    for (size_t i = 0; i < count; i++) {
+        at = put_stored_token(at, bytes_get_slice(reader));
+    }
+    buf_commit(out, (size_t)(end_entry(start, at, entry) - start));
+}
+
+struct stream_node *stream_node_assemble(const struct stream_node *header, struct slice bytes,
+                                         struct stream_id last_added)
+{
+    uint8_t tail[TAIL_BYTES_MAX];
+    size_t tail_size = (size_t)(put_id(tail, header->base, last_added) - tail);
+    ASSERT(bytes.size < UINT32_MAX);
+    struct stream_node *node = cell_alloc(stream_node_size_for(header, bytes.size + tail_size));
+    memcpy(node, header, offsetof(struct stream_node, bytes));
+    node->entries_end = (uint32_t)bytes.size;
+    node->tail_size = (uint8_t)tail_size;
+    memcpy(node->bytes, bytes.bytes, bytes.size);
+    memcpy(node->bytes + bytes.size, tail, tail_size);
+    return node;
+}
+
+struct stream_node *stream_node_create(const struct stream_new_entry *entry)
+{
+    struct stream_scratch scratch;
+    uint8_t *start = stream_scratch_begin(&scratch, entry);
+    uint8_t *at = stream_varint_put(start, entry->pairs_count);
+    /* In Redis: the numbers of entries, of deleted ones and of fields, the fields, and 0. */
+    uint64_t listpack_size = LISTPACK_SIZE_EMPTY + 3 * listpack_size_of_integer(0) +
+                             listpack_size_of_integer(entry->pairs_count);
+    for (size_t i = 0; i < entry->pairs_count; i++) {
+        at = put_token(at, entry->texts[i * 2], &listpack_size);
+    }
+    ASSERT(listpack_size <= UINT32_MAX);
+    const struct stream_node header = {.base = entry->id,
+                                       .entries_offset = (uint32_t)(at - start),
+                                       .listpack_size = (uint32_t)listpack_size};
+    struct stream_node *node =
+        stream_node_assemble(&header, slice_of(start, header.entries_offset), entry->id);
+    stream_scratch_end(&scratch);
     return node;
 }
 
 void stream_node_free(struct stream_node *node)
 {
-    buf_deinit(&node->bytes);
-    mem_free(node);
+    cell_free(node, stream_node_size(node));
 }
 
-uint64_t stream_node_memory(const struct stream_node *node)
+struct stream_node *stream_node_set_slack(struct stream_node *node, bool has_slack)
 {
-    return mem_heap_bytes(sizeof(*node)) + mem_heap_bytes(node->bytes.capacity);
+    size_t size = stream_node_size(node);
+    node->has_slack = has_slack;
+    return cell_resize(node, size, stream_node_size(node));
 }
 
 static uint32_t at_most(uint64_t limit, uint32_t most)
@@ -58,126 +140,119 @@ uint32_t stream_node_entries_max(const struct container_limits *limits)
     return at_most(limits->stream_entries_max, STREAM_NODE_ENTRIES_MAX);
 }
 
-bool stream_node_has_room(const struct stream_node *node, const struct slice *texts,
-                          uint32_t pairs_count, const struct container_limits *limits)
+bool stream_node_has_room(const struct stream_node *node, const struct stream_new_entry *entry,
+                          const struct container_limits *limits)
 {
-    uint64_t bytes = node->listpack_size;
-    for (size_t i = 0; i < (size_t)pairs_count * 2; i++) {
-        bytes += texts[i].size;
-    }
     return node->added < stream_node_entries_max(limits) &&
-           bytes < at_most(limits->stream_bytes_max, STREAM_NODE_BYTES_MAX);
+           node->listpack_size + entry->texts_size <
+               at_most(limits->stream_bytes_max, STREAM_NODE_BYTES_MAX);
 }
 
-/* Whether an entry has the fields of the node's first one. */
-static bool has_same_fields(const struct stream_node *node, const struct slice *texts,
-                            uint32_t pairs_count)
+static bool has_shared_fields(const struct stream_node *node, const struct stream_new_entry *entry)
 {
-    struct bytes_reader reader = reader_at(node, 0);
-    if (bytes_get_varint(&reader) != pairs_count) {
+    struct element_scratch scratch;
+    const uint8_t *at = node->bytes;
+    if (stream_varint_take(&at) != entry->pairs_count) {
         return false;
     }
-    for (uint32_t i = 0; i < pairs_count; i++) {
-        if (!slice_equals(bytes_get_slice(&reader), texts[(size_t)i * 2])) {
+    for (size_t i = 0; i < entry->pairs_count; i++) {
+        if (!slice_equals(stream_take_text(&at, &scratch), entry->texts[i * 2])) {
             return false;
         }
     }
     return true;
 }
 
-/* Puts the size of what follows an offset before it. */
-static void put_size_before(struct buf *bytes, size_t start)
-{
-    uint8_t size[VARINT_BYTES_MAX];
-    size_t end = buf_size(bytes);
-    bytes_put_varint(bytes, end - start);
-    size_t size_bytes = buf_size(bytes) - end;
-    uint8_t *at = bytes->bytes + bytes->head + start;
-    memcpy(size, at + (end - start), size_bytes);
-    memmove(at + size_bytes, at, end - start);
-    memcpy(at, size, size_bytes);
-}
-
 /* What Redis puts beside the texts of an entry: flags, the ID less the base, the number of pairs
  * unless the fields are the same, and the number of elements. */
-static uint64_t numbers_size(const struct stream_node *node, struct stream_id id, bool is_same,
-                             uint32_t pairs_count)
+static uint64_t numbers_size(const struct stream_node *node, const struct stream_new_entry *entry)
 {
     uint64_t size = listpack_size_of_integer(0) +
-                    listpack_size_of_integer((int64_t)(id.ms - node->base.ms)) +
-                    listpack_size_of_integer((int64_t)(id.seq - node->base.seq));
-    if (is_same) {
-        return size + listpack_size_of_integer((int64_t)pairs_count + 3);
+                    listpack_size_of_integer((int64_t)(entry->id.ms - node->base.ms)) +
+                    listpack_size_of_integer((int64_t)(entry->id.seq - node->base.seq));
+    if (!entry->has_own_fields) {
+        return size + listpack_size_of_integer((int64_t)entry->pairs_count + 3);
     }
-    return size + listpack_size_of_integer(pairs_count) +
-           listpack_size_of_integer((int64_t)pairs_count * 2 + 4);
+    return size + listpack_size_of_integer(entry->pairs_count) +
+           listpack_size_of_integer((int64_t)entry->pairs_count * 2 + 4);
 }
 
-struct slice stream_node_append(struct stream_node *node, struct stream_id id,
-                                const struct slice *texts, uint32_t pairs_count)
+struct stream_node *stream_node_append(struct stream_node *node, struct stream_new_entry *entry)
 {
-    struct buf *bytes = &node->bytes;
-    size_t start = buf_size(bytes);
-    bool is_same = has_same_fields(node, texts, pairs_count);
-    bytes_put_varint(bytes, id.ms - node->base.ms);
-    bytes_put_varint(bytes, id.seq);
-    bytes_put_varint(bytes, is_same ? 0 : pairs_count);
-    for (size_t i = is_same ? 1 : 0; i < (size_t)pairs_count * 2; i += is_same ? 2 : 1) {
-        bytes_put_slice(bytes, texts[i]);
-        node->listpack_size += listpack_size_of_text(texts[i]);
+    struct stream_scratch scratch;
+    entry->has_own_fields = !has_shared_fields(node, entry);
+    uint64_t listpack_size = node->listpack_size + numbers_size(node, entry);
+    uint8_t *start = stream_scratch_begin(&scratch, entry);
+    uint8_t *at = begin_entry(start, node->base, entry);
+    size_t step = entry->has_own_fields ? 1 : 2;
+    for (size_t i = step - 1; i < (size_t)entry->pairs_count * 2; i += step) {
+        at = put_token(at, entry->texts[i], &listpack_size);
     }
-    node->listpack_size += numbers_size(node, id, is_same, pairs_count);
-    ASSERT(buf_size(bytes) <= UINT32_MAX / 2);
-    put_size_before(bytes, start);
-    node->last_added = id;
+    uint8_t *tail = end_entry(start, at, entry);
+    size_t size = (size_t)(put_id(tail, node->base, entry->id) - start);
+    ASSERT(node->entries_end + size < UINT32_MAX && listpack_size <= UINT32_MAX);
+    size_t cell_bytes = stream_node_size_for(node, node->entries_end + size);
+    if (cell_bytes != stream_node_size(node)) {
+        node = cell_resize(node, stream_node_size(node), cell_bytes);
+    }
+    memcpy(node->bytes + node->entries_end, start, size);
+    node->entries_end += (uint32_t)(tail - start);
+    node->tail_size = (uint8_t)(start + size - tail);
+    node->listpack_size = (uint32_t)listpack_size;
     node->live++;
     node->added++;
-    return slice_of(start_of(node) + start, buf_size(bytes) - start);
+    stream_scratch_end(&scratch);
+    return node;
 }
 
-void stream_node_close(struct stream_node *node)
+struct stream_node *stream_node_remove(struct stream_node *node, uint32_t offset, uint32_t count)
 {
-    struct buf exact = {0};
-    buf_append_slice(&exact, buf_slice(&node->bytes));
-    buf_deinit(&node->bytes);
-    node->bytes = exact;
+    ASSERT(count <= node->live);
+    struct stream_entry entry;
+    uint32_t end = offset;
+    for (uint32_t i = 0; i < count; i++) {
+        bool is_there = stream_node_next(node, &end, &entry);
+        ASSERT(is_there);
+    }
+    size_t size = stream_node_size(node);
+    memmove(node->bytes + offset, node->bytes + end,
+            (size_t)node->entries_end - end + node->tail_size);
+    node->entries_end -= end - offset;
+    node->live = (uint16_t)(node->live - count);
+    return cell_resize(node, size, stream_node_size(node));
+}
+
+/* ---- Reading ---- */
+
+static inline struct stream_id take_id(const uint8_t **at, struct stream_id base)
+{
+    uint64_t ms = base.ms + stream_varint_take(at);
+    return (struct stream_id){ms, base.seq ^ stream_varint_take(at)};
+}
+
+struct stream_id stream_node_last_added(const struct stream_node *node)
+{
+    const uint8_t *at = node->bytes + node->entries_end;
+    return take_id(&at, node->base);
 }
 
 bool stream_node_next(const struct stream_node *node, uint32_t *offset, struct stream_entry *out)
 {
-    if (*offset == buf_size(&node->bytes)) {
+    if (*offset == node->entries_end) {
         return false;
     }
-    struct bytes_reader reader = reader_at(node, *offset);
-    struct slice body = bytes_get_slice(&reader);
-    ASSERT(!reader.bad);
+    const uint8_t *at = node->bytes + *offset;
+    uint64_t head = stream_varint_take(&at);
     out->begins_node = *offset == node->entries_offset;
-    *offset = (uint32_t)(reader.at - start_of(node));
-    reader = bytes_reader_of(body);
-    out->id.ms = node->base.ms + bytes_get_varint(&reader);
-    out->id.seq = bytes_get_varint(&reader);
-    uint32_t pairs_count = (uint32_t)bytes_get_varint(&reader);
-    out->pairs_count = pairs_count == 0 ? node->fields_count : pairs_count;
+    *offset = (uint32_t)((size_t)(at - node->bytes) + head / 2);
+    out->id = take_id(&at, node->base);
+    const uint8_t *fields = head % 2 == 0 ? node->bytes : NULL;
+    out->pairs_count =
+        (uint32_t)(fields != NULL ? stream_varint_take(&fields) : stream_varint_take(&at));
     out->pairs_left = out->pairs_count;
-    out->at = reader.at;
-    out->end = reader.end;
-    out->fields = NULL;
-    if (pairs_count == 0) {
-        reader = reader_at(node, 0);
-        (void)bytes_get_varint(&reader);
-        out->fields = reader.at;
-    }
+    out->fields = fields;
+    out->at = at;
     return true;
-}
-
-/* Reads the slice at *at, which is well-formed and ends before end, and moves *at behind it. */
-static struct slice take_slice(const uint8_t **at, const uint8_t *end)
-{
-    struct bytes_reader reader = bytes_reader_of(slice_of(*at, (size_t)(end - *at)));
-    struct slice slice = bytes_get_slice(&reader);
-    ASSERT(!reader.bad);
-    *at = reader.at;
-    return slice;
 }
 
 bool stream_entry_next(struct stream_entry *entry, struct slice *field, struct slice *value)
@@ -186,10 +261,9 @@ bool stream_entry_next(struct stream_entry *entry, struct slice *field, struct s
         return false;
     }
     entry->pairs_left--;
-    /* The fields of the node lie before the entry. */
-    *field = entry->fields == NULL ? take_slice(&entry->at, entry->end)
-                                   : take_slice(&entry->fields, entry->end);
-    *value = take_slice(&entry->at, entry->end);
+    *field =
+        stream_take_text(entry->fields == NULL ? &entry->at : &entry->fields, &entry->field_text);
+    *value = stream_take_text(&entry->at, &entry->value_text);
     return true;
 }
 
@@ -213,16 +287,20 @@ bool stream_entry_has_fields_of(const struct stream_entry *entry, const struct s
 bool stream_node_find(const struct stream_node *node, struct stream_id id, uint32_t *offset,
                       struct stream_entry *out)
 {
-    uint32_t next = node->entries_offset;
-    *offset = next;
-    while (stream_node_next(node, &next, out)) {
-        int order = stream_id_compare(out->id, id);
-        if (order >= 0) {
-            return order == 0;
+    const uint8_t *end = node->bytes + node->entries_end;
+    const uint8_t *entry = node->bytes + node->entries_offset;
+    while (entry < end) {
+        const uint8_t *at = entry;
+        uint64_t size = stream_varint_take(&at) / 2;
+        const uint8_t *next = at + size;
+        if (stream_id_compare(take_id(&at, node->base), id) >= 0) {
+            break;
         }
-        *offset = next;
+        entry = next;
     }
-    return false;
+    *offset = (uint32_t)(entry - node->bytes);
+    uint32_t next_offset = *offset;
+    return stream_node_next(node, &next_offset, out) && stream_id_compare(out->id, id) == 0;
 }
 
 struct stream_id stream_node_last_id(const struct stream_node *node)
@@ -232,103 +310,4 @@ struct stream_id stream_node_last_id(const struct stream_node *node)
     while (stream_node_next(node, &offset, &entry)) {
     }
     return entry.id;
-}
-
-void stream_node_remove(struct stream_node *node, uint32_t offset, uint32_t count)
-{
-    ASSERT(count <= node->live);
-    struct stream_entry entry;
-    uint32_t end = offset;
-    for (uint32_t i = 0; i < count; i++) {
-        bool is_there = stream_node_next(node, &end, &entry);
-        ASSERT(is_there);
-    }
-    size_t size = buf_size(&node->bytes);
-    uint8_t *bytes = node->bytes.bytes + node->bytes.head;
-    memmove(bytes + offset, bytes + end, size - end);
-    buf_truncate(&node->bytes, size - (end - offset));
-    node->live -= count;
-}
-
-/* ---- As a part ---- */
-
-void stream_node_encode(const struct stream_node *node, struct buf *out)
-{
-    bytes_put_varint(out, node->base.ms);
-    bytes_put_varint(out, node->base.seq);
-    bytes_put_varint(out, node->last_added.ms);
-    bytes_put_varint(out, node->last_added.seq);
-    bytes_put_varint(out, node->added);
-    bytes_put_varint(out, node->listpack_size);
-    bytes_put_slice(out, buf_slice(&node->bytes));
-}
-
-/* Passes over slices; the reader is bad when there are not so many, or one is too large. */
-static void skip_slices(struct bytes_reader *reader, uint64_t count)
-{
-    if (count > LIMIT_COMMAND_ARGUMENTS) {
-        reader->bad = true;
-    }
-    for (uint64_t i = 0; i < count && !reader->bad; i++) {
-        reader->bad = bytes_get_slice(reader).size > LIMIT_BULK_BYTES || reader->bad;
-    }
-}
-
-/* Checks an entry behind the one with the ID *last, which it overwrites. */
-static bool check_entry(const struct stream_node *node, struct slice body, struct stream_id *last)
-{
-    struct bytes_reader reader = bytes_reader_of(body);
-    uint64_t ms = bytes_get_varint(&reader);
-    struct stream_id id = {node->base.ms + ms, bytes_get_varint(&reader)};
-    uint64_t pairs_count = bytes_get_varint(&reader);
-    skip_slices(&reader, pairs_count == 0 ? node->fields_count : pairs_count * 2);
-    /* The first entry may be below the base, which wraps ms around: see stream_rewound.h. */
-    bool is_behind = node->live == 0 || stream_id_compare(id, *last) > 0;
-    *last = id;
-    return !reader.bad && bytes_left(&reader) == 0 && pairs_count <= LIMIT_COMMAND_ARGUMENTS &&
-           is_behind;
-}
-
-/* Finds out what the bytes hold; false when they are damaged. */
-static bool check_bytes(struct stream_node *node)
-{
-    struct bytes_reader reader = bytes_reader_of(buf_slice(&node->bytes));
-    uint64_t fields_count = bytes_get_varint(&reader);
-    skip_slices(&reader, fields_count);
-    if (reader.bad || fields_count == 0) {
-        return false;
-    }
-    node->fields_count = (uint32_t)fields_count;
-    node->entries_offset = (uint32_t)(reader.at - start_of(node));
-    struct stream_id last = node->base;
-    while (bytes_left(&reader) > 0) {
-        struct slice body = bytes_get_slice(&reader);
-        if (reader.bad || !check_entry(node, body, &last)) {
-            return false;
-        }
-        node->live++;
-    }
-    return node->added > 0 && node->live <= node->added;
-}
-
-struct stream_node *stream_node_decode(struct bytes_reader *reader)
-{
-    struct stream_node *node = mem_alloc_zeroed(1, sizeof(*node));
-    node->base.ms = bytes_get_varint(reader);
-    node->base.seq = bytes_get_varint(reader);
-    node->last_added.ms = bytes_get_varint(reader);
-    node->last_added.seq = bytes_get_varint(reader);
-    uint64_t added = bytes_get_varint(reader);
-    node->listpack_size = bytes_get_varint(reader);
-    struct slice bytes = bytes_get_slice(reader);
-    if (!reader->bad && added <= STREAM_NODE_ENTRIES_MAX && node->listpack_size <= UINT32_MAX &&
-        bytes.size <= UINT32_MAX / 2) {
-        node->added = (uint32_t)added;
-        buf_append_slice(&node->bytes, bytes);
-        if (check_bytes(node)) {
-            return node;
-        }
-    }
-    stream_node_free(node);
-    return NULL;
 }

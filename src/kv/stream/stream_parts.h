@@ -1,4 +1,4 @@
-/* stream_parts.h -- the parts of a stream (stream_internal.h): linked, numbered, encoded, and of a
+/* stream_parts.h -- the parts of a stream (stream_internal.h): numbered, ordered, encoded, and of a
  * large stream rows of a snapshot (container_parts.h). For the stream*.c files and
  * large_containers*.c.
  *
@@ -10,7 +10,7 @@
  *     group     name (slice), last_id, entries_read + 1
  *     consumer  number of its group, name (slice), seen_ms (u64); if active_ms differs from
  *               seen_ms, these are preceded by a zero byte and active_ms (u64)
- *     node      stream_node.h
+ *     node      stream_node_row.h
  *     pending   number of its group, count; for each its ms less that of the one before, seq,
  *               number of its consumer, delivered_ms (u64), deliveries
  *
@@ -32,16 +32,37 @@ static inline enum stream_part_kind stream_part_kind(uint64_t number)
     return (enum stream_part_kind)(number / STREAM_PART_NUMBERS_MAX);
 }
 
-/* Links a part behind the others of its kind. number is that of its row, greater than those of the
- * others; 0: a new one. */
+/* Numbers a part, before it is put into the list of nodes or of named parts. A chunk is linked
+ * here. number is that of its row, for which stream_part_can_be_last holds; 0: a new one. */
 void stream_part_add(struct stream *stream, enum stream_part_kind kind, struct stream_part *part,
                      uint64_t number);
+
+/* Whether a number is above those of all parts of its kind. */
+bool stream_part_can_be_last(const struct stream *stream, uint64_t number);
 
 /* A part is about to change. */
 void stream_part_touch(struct stream *stream, struct stream_part *part);
 
-/* A part, touched before, goes. */
+/* The head is about to change. */
+static inline void stream_head_touch(struct stream *stream)
+{
+    if (stream->container.parts != NULL) {
+        stream_part_touch(stream, &stream->container.parts->stream_head);
+    }
+}
+
+/* A part has a new address. The caller repairs the lists that hold it. */
+void stream_part_moved(struct stream *stream, const struct stream_part *old,
+                       struct stream_part *part);
+
+/* A part, touched before, goes. It is still in the list of nodes or of named parts. */
 void stream_part_remove(struct stream *stream, struct stream_part *part);
+
+/* The position of the first part with that number or a higher one, in a list ordered by number. */
+uint32_t stream_part_place(const struct pointer_list *parts, uint64_t number);
+
+/* The part of a kind with the highest number, or NULL. Only a large stream has one for its head. */
+struct stream_part *stream_part_last(const struct stream *stream, enum stream_part_kind kind);
 
 /* Appends the bytes of a part. */
 void stream_part_encode(const struct stream *stream, const struct stream_part *part,

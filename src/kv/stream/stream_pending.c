@@ -40,7 +40,7 @@ bool stream_consumer_pending_from(const struct stream_consumer *consumer, struct
                                   struct stream_pending *out)
 {
     const struct stream_id *id = id_table_from(&consumer->pending, from);
-    return id != NULL && stream_pending_find(consumer->group, *id, out);
+    return id != NULL && stream_pending_find(consumer->pending.group, *id, out);
 }
 
 bool stream_pending_last(const struct stream_group *group, struct stream_pending *out)
@@ -71,7 +71,7 @@ static struct slice numbers_of(const struct stream_pending *pending, uint8_t byt
 
 void stream_pending_put(struct stream_group *group, const struct stream_pending *pending)
 {
-    ASSERT(pending->consumer->group == group);
+    ASSERT(pending->consumer->pending.group == group);
     uint8_t bytes[32];
     /* Its number tells the consumer, and so the group, as long as it is there. */
     stream_note(group->stream, CONTAINER_ADD_PENDING, pending->consumer->part.number,
@@ -125,10 +125,10 @@ static bool is_of_consumer(const void *record, const void *context)
 
 void stream_pending_remove_all(struct stream_consumer *consumer)
 {
-    struct id_table *pending = &consumer->group->pending;
+    struct id_table *pending = &consumer->pending.group->pending;
     struct id_table *own = &consumer->pending;
-    consumer->group->stream->container.count -= own->count;
-    stream_let_all_go(consumer->group->stream);
+    consumer->pending.group->stream->container.count -= own->count;
+    stream_let_all_go(consumer->pending.group->stream);
     if (own->count > pending->count / WALK_SHARE) {
         (void)id_table_remove_chosen(pending, is_of_consumer, consumer);
         (void)id_table_free_some(own, UINT64_MAX);
@@ -138,5 +138,4 @@ void stream_pending_remove_all(struct stream_consumer *consumer)
         id_table_remove(pending, *id);
         id_table_remove(own, *id);
     }
-    (void)id_table_free_some(own, UINT64_MAX); /* the memory of the list itself */
 }

@@ -13,5 +13,5 @@ bool stream_node_is_rewound(const struct stream_node *node)
 
 bool stream_is_rewound(const struct stream *stream)
 {
-    return stream->nodes.count > 0 && stream_node_is_rewound(stream_node_at(stream, 0));
+    return stream_nodes_count(stream) > 0 && stream_node_is_rewound(stream_node_at(stream, 0));
 }

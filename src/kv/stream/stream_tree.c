@@ -30,10 +30,10 @@ uint64_t stream_tree_nodes_count(const struct stream *stream)
     uint32_t branches_count = 0;
     uint64_t count = 1;
     uint32_t below = KEY_BYTES; /* depth of what hangs from the branch looked at */
-    if (stream->nodes.count == 0) {
+    if (stream_nodes_count(stream) == 0) {
         return 1; /* the root */
     }
-    for (uint32_t i = 1; i < stream->nodes.count; i++) {
+    for (uint32_t i = 1; i < stream_nodes_count(stream); i++) {
         uint32_t depth =
             common_bytes(stream_node_at(stream, i - 1)->base, stream_node_at(stream, i)->base);
         below = KEY_BYTES;

@@ -12,7 +12,7 @@
 static bool is_trimmed(const struct stream *stream, const struct stream_node *node,
                        const struct stream_trim *trim)
 {
-    return trim->is_by_id ? stream_id_compare(node->last_added, trim->id_min) < 0
+    return trim->is_by_id ? stream_id_compare(stream_node_last_added(node), trim->id_min) < 0
                           : stream->head.length - node->live >= trim->length_max;
 }
 
@@ -38,8 +38,9 @@ static uint32_t trimmed_of(const struct stream *stream, const struct stream_trim
 static uint64_t trim_all(struct stream *stream, const struct stream_trim *trim)
 {
     uint64_t removed = 0;
-    uint32_t nodes_count = stream->nodes.count;
-    while (stream->nodes.count > 0 && (trim->is_by_id || stream->head.length > trim->length_max)) {
+    uint32_t nodes_count = stream_nodes_count(stream);
+    while (stream_nodes_count(stream) > 0 &&
+           (trim->is_by_id || stream->head.length > trim->length_max)) {
         uint32_t live = stream_node_at(stream, 0)->live;
         if (trim->removed_max > 0 && removed + live > trim->removed_max) {
             break;
@@ -55,7 +56,7 @@ static uint64_t trim_all(struct stream *stream, const struct stream_trim *trim)
         (void)stream_drop_node(stream, 0);
         removed += live;
     }
-    if (removed > 0 || stream->nodes.count < nodes_count) {
+    if (removed > 0 || stream_nodes_count(stream) < nodes_count) {
         stream_note(stream, CONTAINER_REMOVE_AT, removed, slice_of(NULL, 0), slice_of(NULL, 0));
     }
     return removed;
@@ -65,7 +66,7 @@ static uint64_t trim_all(struct stream *stream, const struct stream_trim *trim)
 static void forget_trimmed(struct stream *stream)
 {
     struct stream_id first = stream->head.length == 0 ? STREAM_ID_MAX : stream_first_id(stream);
-    for (uint32_t i = 0; i < stream->groups.count; i++) {
+    for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
         struct stream_group *group = stream_group_at(stream, i);
         struct stream_pending pending;
         while (stream_pending_from(group, STREAM_ID_MIN, &pending) &&
@@ -81,7 +82,7 @@ static void forget_trimmed(struct stream *stream)
 static struct stream_id first_unread(const struct stream *stream)
 {
     struct stream_id first = STREAM_ID_MAX;
-    for (uint32_t i = 0; i < stream->groups.count; i++) {
+    for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
         struct stream_id last = stream_group_last_id(stream_group_at(stream, i));
         first = stream_id_compare(last, first) < 0 ? last : first;
     }
@@ -93,10 +94,10 @@ static struct stream_id first_unread(const struct stream *stream)
 static bool has_pending(const struct stream *stream, const struct stream_node *node,
                         struct stream_id first)
 {
-    for (uint32_t i = 0; i < stream->groups.count; i++) {
+    for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
         struct stream_pending pending;
         if (stream_pending_from(stream_group_at(stream, i), first, &pending) &&
-            stream_id_compare(pending.id, node->last_added) <= 0) {
+            stream_id_compare(pending.id, stream_node_last_added(node)) <= 0) {
             return true;
         }
     }
@@ -125,7 +126,7 @@ static uint64_t count_free(const struct stream *stream, const struct stream_node
     /* An exact trim of part of such a node stopped earlier versions: it has no result to keep. */
     bool misses = trim->misses_rewound && (trim->is_about || count_max >= node->live);
     bool is_rewound = !misses && node == stream_node_at(stream, 0) && stream_node_is_rewound(node);
-    if (stream_id_compare(node->last_added, end) < 0 &&
+    if (stream_id_compare(stream_node_last_added(node), end) < 0 &&
         !has_pending(stream, node, is_rewound ? STREAM_ID_MIN : node->base)) {
         return node->live < count_max ? node->live : count_max;
     }
@@ -145,7 +146,7 @@ static struct stream_id remove_free(struct stream *stream, uint32_t position, st
 {
     const struct stream_node *node = stream_node_at(stream, position);
     uint8_t id_bytes[STREAM_ID_BYTES];
-    struct stream_entry entry = {.id = node->last_added};
+    struct stream_entry entry = {.id = stream_node_last_added(node)};
     if (count == node->live) {
         stream_note(stream, CONTAINER_REMOVE_AT, count, stream_id_bytes(node->base, id_bytes),
                     slice_of(NULL, 0));
@@ -154,7 +155,7 @@ static struct stream_id remove_free(struct stream *stream, uint32_t position, st
     }
     uint32_t offset = node->entries_offset;
     for (; count > 0; count--) {
-        bool is_there = find_free(stream, node, end, &offset, &entry);
+        bool is_there = find_free(stream, stream_node_at(stream, position), end, &offset, &entry);
         ASSERT(is_there);
         stream_note(stream, CONTAINER_REMOVE, 0, stream_id_bytes(entry.id, id_bytes),
                     slice_of(NULL, 0));
@@ -166,25 +167,25 @@ static struct stream_id remove_free(struct stream *stream, uint32_t position, st
 static void keep(struct stream *stream, struct stream_node *node)
 {
     node->is_kept = true;
-    if (stream_id_compare(stream->kept_until, node->last_added) < 0) {
-        stream->kept_until = node->last_added;
+    if (stream_id_compare(stream->groups->kept_until, stream_node_last_added(node)) < 0) {
+        stream->groups->kept_until = stream_node_last_added(node);
     }
 }
 
 void stream_let_go(struct stream *stream, struct stream_id id)
 {
-    if (stream->nodes.count > 0 && stream_id_compare(id, stream->kept_until) <= 0) {
+    if (stream_nodes_count(stream) > 0 && stream_id_compare(id, stream->groups->kept_until) <= 0) {
         stream_node_at(stream, stream_node_of(stream, id))->is_kept = false;
     }
 }
 
 void stream_let_all_go(struct stream *stream)
 {
-    bool has_kept = !stream_id_is_min(stream->kept_until);
-    for (uint32_t i = 0; i < stream->nodes.count && has_kept; i++) {
+    bool has_kept = !stream_id_is_min(stream->groups->kept_until);
+    for (uint32_t i = 0; i < stream_nodes_count(stream) && has_kept; i++) {
         stream_node_at(stream, i)->is_kept = false;
     }
-    stream->kept_until = STREAM_ID_MIN;
+    stream->groups->kept_until = STREAM_ID_MIN;
 }
 
 /* Entries went, the last of them with an ID or before it: where others before it stay, that is as
@@ -193,7 +194,7 @@ static void note_holes(struct stream *stream, struct stream_id last)
 {
     if (stream->head.length > 0 && stream_id_compare(stream_first_id(stream), last) < 0 &&
         stream_id_compare(stream->head.max_deleted_id, last) < 0) {
-        stream_part_touch(stream, &stream->part);
+        stream_head_touch(stream);
         stream->head.max_deleted_id = last;
     }
 }
@@ -210,12 +211,12 @@ static uint64_t trim_free(struct stream *stream, const struct stream_trim *trim)
     if (trim->is_by_id && stream_id_compare(trim->id_min, end) < 0) {
         end = trim->id_min;
     }
-    while (position < stream->nodes.count &&
+    while (position < stream_nodes_count(stream) &&
            (trim->is_by_id || stream->head.length > trim->length_max)) {
         struct stream_node *node = stream_node_at(stream, position);
         uint64_t wanted = trim->is_by_id ? UINT64_MAX : stream->head.length - trim->length_max;
         uint64_t count = node->is_kept ? 0 : count_free(stream, node, trim, end, wanted);
-        if (count == 0 && stream_id_compare(node->last_added, end) >= 0) {
+        if (count == 0 && stream_id_compare(stream_node_last_added(node), end) >= 0) {
             break;
         }
         if (count == 0) {
@@ -241,7 +242,7 @@ static uint64_t trim_free(struct stream *stream, const struct stream_trim *trim)
 
 uint64_t stream_trim(struct stream *stream, const struct stream_trim *trim)
 {
-    if (trim->references == STREAM_REFERENCES_DECIDE && stream->groups.count > 0) {
+    if (trim->references == STREAM_REFERENCES_DECIDE && stream_groups_count(stream) > 0) {
         return trim_free(stream, trim);
     }
     uint64_t removed = trim_all(stream, trim);

@@ -2,6 +2,7 @@
 #include "kv/types/container_types.h"
 
 #include "base/assert.h"
+#include "kv/container_parts.h"
 #include "kv/stream/stream.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
@@ -25,17 +26,63 @@ struct container *container_create(enum value_type type, uint64_t hash_seed)
     return container_operations_of(type)->create(hash_seed);
 }
 
+struct container *container_open(struct container *container, uint64_t hash_seed)
+{
+    if (!container->is_pack) {
+        return container;
+    }
+    struct container_pack *pack = (struct container_pack *)(void *)container;
+    return container_operations_of(container->type)->open(pack, hash_seed);
+}
+
+struct container *container_close(struct container *container)
+{
+    const struct container_operations *operations = container_operations_of(container->type);
+    const struct full_container *full = container_as_full(container);
+    ASSERT(full->count > 0);
+    return operations->close == NULL || full->parts != NULL ? container
+                                                            : operations->close(container);
+}
+
+struct container *container_relocate(struct container *container)
+{
+    if (container->is_pack) {
+        return cell_compact(container, container_pack_size(container_as_pack(container)));
+    }
+    const struct container_operations *operations = container_operations_of(container->type);
+    if (operations->relocate == NULL) {
+        return container;
+    }
+    struct full_container *moved = container_as_full(operations->relocate(container));
+    if (moved->parts != NULL) {
+        moved->parts->container = moved;
+    }
+    return &moved->head;
+}
+
+uint64_t container_compact(struct container *container, uint64_t cursor, uint32_t *budget)
+{
+    const struct container_operations *operations = container_operations_of(container->type);
+    return container->is_pack || operations->compact == NULL
+               ? 0
+               : operations->compact(container, cursor, budget);
+}
+
 void container_free(struct container *container)
 {
     if (container != NULL) {
-        ASSERT(container->parts == NULL);
-        bool is_gone = container_operations_of(container->type)->free_some(container, UINT32_MAX);
+        ASSERT(container_parts_of(container) == NULL);
+        bool is_gone = container_free_some(container, UINT32_MAX);
         ASSERT(is_gone);
     }
 }
 
 bool container_free_some(struct container *container, uint32_t elements_max)
 {
+    if (container->is_pack) {
+        cell_free(container, container_pack_size(container_as_pack(container)));
+        return true;
+    }
     return container_operations_of(container->type)->free_some(container, elements_max);
 }
 
@@ -47,11 +94,11 @@ uint64_t container_data_bytes(const struct container *container)
                                                             [VALUE_TYPE_SET] = 48,
                                                             [VALUE_TYPE_ZSET] = 88,
                                                             [VALUE_TYPE_STREAM] = 64};
-    uint64_t count = container->count;
+    uint64_t count = container_count(container);
     if (container->type == VALUE_TYPE_STREAM) { /* its entries are packed, and count as text */
         count -= stream_head(stream_of_const(container))->length;
     }
-    return CONTAINER_EMPTY_DATA_BYTES + container->text_bytes +
+    return CONTAINER_EMPTY_DATA_BYTES + container_text_bytes(container) +
            count * element_bytes[container->type];
 }
 
@@ -69,8 +116,8 @@ uint64_t container_change_steps(enum value_type type)
 void container_encode(const struct container *container, struct buf *out)
 {
     bytes_put_u8(out, (uint8_t)container->encoding);
-    bytes_put_varint(out, container->count);
-    container_operations_of(container->type)->encode(container, 0, container->count, out);
+    bytes_put_varint(out, container_count(container));
+    container_operations_of(container->type)->encode(container, 0, container_count(container), out);
 }
 
 void container_encode_elements(const struct container *container, uint64_t first, uint64_t end,
@@ -93,8 +140,11 @@ enum result container_decode(enum value_type type, uint64_t hash_seed, struct sl
         return RESULT_CORRUPT;
     }
     struct container *container = container_create(type, hash_seed);
+    /* The node that saved it may have kept it packed, so this one must not need more memory. */
+    container_as_full(container)->is_frugal = true;
     enum result result = container_operations_of(type)->decode(container, &reader, count);
-    if (result != RESULT_OK || reader.bad || bytes_left(&reader) > 0 || container->count != count) {
+    if (result != RESULT_OK || reader.bad || bytes_left(&reader) > 0 ||
+        container_count(container) != count) {
         container_free(container);
         return RESULT_CORRUPT;
     }

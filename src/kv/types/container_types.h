@@ -13,6 +13,19 @@ const struct container_operations *container_operations_of(enum value_type type)
 /* Returns an empty container of a type other than VALUE_TYPE_STRING. */
 struct container *container_create(enum value_type type, uint64_t hash_seed);
 
+/* Returns the container in its full form, to be changed; the pointer passed is void afterwards. */
+struct container *container_open(struct container *container, uint64_t hash_seed);
+
+/* Returns a full container that has elements in the form that takes the least memory; the pointer
+ * passed is void afterwards, and so are the notes of its changes. */
+struct container *container_close(struct container *container);
+
+/* Moves the container itself out of a slab that is being emptied, and returns where it is now. */
+struct container *container_relocate(struct container *container);
+
+/* Does the same for the cells that it owns, in steps: see compact in container_operations. */
+uint64_t container_compact(struct container *container, uint64_t cursor, uint32_t *budget);
+
 /* Frees it at once; NULL is allowed. It has no parts any more. */
 void container_free(struct container *container);
 
@@ -33,8 +46,8 @@ void container_encode(const struct container *container, struct buf *out);
 void container_encode_elements(const struct container *container, uint64_t first, uint64_t end,
                                struct buf *out);
 
-/* Makes a container of a type from container_encode's bytes, which must be used up. Untrusted:
- * RESULT_CORRUPT, *out untouched. */
+/* Makes a container of a type from container_encode's bytes, which must be used up. It is full.
+ * Untrusted: RESULT_CORRUPT, *out untouched. */
 MUST_CHECK enum result container_decode(enum value_type type, uint64_t hash_seed,
                                         struct slice bytes, struct container **out);
 

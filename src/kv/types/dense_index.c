@@ -6,7 +6,7 @@
 
 enum {
     HASH_BITS = 32,
-    SLOTS_MIN = 64, /* of an only segment */
+    SLOTS_MIN = 32, /* of an only segment */
     SLOTS_MAX = 1024,
 };
 
@@ -19,13 +19,13 @@ static struct dense_segment *segment_create(uint32_t depth, uint32_t mask, uint6
 {
     struct dense_segment *segment = cell_alloc_zeroed(segment_bytes(mask));
     segment->depth = depth;
-    *bytes += segment_bytes(mask);
+    *bytes += cell_size(segment_bytes(mask));
     return segment;
 }
 
 static void segment_free(struct dense_segment *segment, uint32_t mask, uint64_t *bytes)
 {
-    *bytes -= segment_bytes(mask);
+    *bytes -= cell_size(segment_bytes(mask));
     cell_free(segment, segment_bytes(mask));
 }
 
@@ -62,31 +62,34 @@ static void deal_slots(const struct dense_segment *from, uint32_t from_mask, uin
 
 /* ---- The directory ---- */
 
-static void set_directory(struct dense_index *index, uint32_t depth,
-                          struct dense_segment **directory, uint64_t *bytes)
+static size_t directory_bytes(uint32_t depth)
+{
+    return sizeof(struct dense_segment *) << depth;
+}
+
+static void free_directory(struct dense_index *index, uint64_t *bytes)
 {
     if (index->depth > 0) {
-        *bytes -= sizeof(*directory) << index->depth;
-        mem_free(index->directory);
-    }
-    index->depth = (uint16_t)depth;
-    if (depth == 0) {
-        index->only = directory[0];
-        mem_free(directory);
-    } else {
-        index->directory = directory;
-        *bytes += sizeof(*directory) << depth;
+        *bytes -= directory_bytes(index->depth);
+        cell_free(index->directory, directory_bytes(index->depth));
     }
 }
 
 /* Makes a directory of another depth, with the segment that each place had. */
 static void resize_directory(struct dense_index *index, uint32_t depth, uint64_t *bytes)
 {
-    struct dense_segment **directory = mem_alloc(sizeof(*directory) << depth);
-    for (uint32_t i = 0; i < UINT32_C(1) << depth; i++) {
-        directory[i] = dense_index_segment(index, depth == 0 ? 0 : i << (HASH_BITS - depth));
+    struct dense_index old = *index;
+    index->depth = (uint16_t)depth;
+    if (depth == 0) {
+        index->only = old.directory[0];
+    } else {
+        index->directory = cell_alloc(directory_bytes(depth));
+        *bytes += directory_bytes(depth);
+        for (uint32_t i = 0; i < UINT32_C(1) << depth; i++) {
+            index->directory[i] = dense_index_segment(&old, i << (HASH_BITS - depth));
+        }
     }
-    set_directory(index, depth, directory, bytes);
+    free_directory(&old, bytes);
 }
 
 /* Puts a segment at all places of a directory whose hashes begin as this one does, in as many bits
@@ -231,6 +234,26 @@ void dense_index_move(struct dense_index *index, uint32_t hash, uint32_t from, u
     segment->slots[find_slot(segment, index->mask, slot_of(hash, from))] = slot_of(hash, to);
 }
 
+uint32_t dense_index_compact(struct dense_index *index, uint32_t place)
+{
+    uint32_t places = dense_index_holds_some(index) ? UINT32_C(1) << index->depth : 0;
+    if (place >= places) {
+        return 0;
+    }
+    if (index->depth == 0) {
+        index->only = cell_compact(index->only, segment_bytes(index->mask));
+        return 0;
+    }
+    if (place == 0) {
+        index->directory = cell_compact(index->directory, directory_bytes(index->depth));
+    }
+    struct dense_segment *segment =
+        cell_compact(index->directory[place], segment_bytes(index->mask));
+    set_places(index, place << (HASH_BITS - index->depth), segment);
+    uint32_t last = place | ((UINT32_C(1) << (index->depth - segment->depth)) - 1);
+    return (last + 1) % places;
+}
+
 bool dense_index_free_some(struct dense_index *index, uint32_t segments_max, uint64_t *bytes)
 {
     uint32_t places = dense_index_holds_some(index) ? UINT32_C(1) << index->depth : 0;
@@ -243,10 +266,7 @@ bool dense_index_free_some(struct dense_index *index, uint32_t segments_max, uin
         index->freed += UINT32_C(1) << (index->depth - segment->depth);
         segment_free(segment, index->mask, bytes);
     }
-    if (index->depth > 0) {
-        *bytes -= sizeof(*index->directory) << index->depth;
-        mem_free(index->directory);
-    }
+    free_directory(index, bytes);
     *index = (struct dense_index){.only = NULL};
     return true;
 }

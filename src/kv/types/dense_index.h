@@ -79,6 +79,10 @@ void dense_index_remove(struct dense_index *index, uint32_t hash, uint32_t posit
  * it is an index of none again. */
 bool dense_index_free_some(struct dense_index *index, uint32_t segments_max, uint64_t *bytes);
 
+/* Passes the segment at a place of the directory to cell_compact (base/cell.h), and at place 0 also
+ * the directory. Returns the place of the next segment, or 0 after the last. */
+uint32_t dense_index_compact(struct dense_index *index, uint32_t place);
+
 /* What has a hash and was at one position is at another now. */
 void dense_index_move(struct dense_index *index, uint32_t hash, uint32_t from, uint32_t to);
 

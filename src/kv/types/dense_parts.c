@@ -33,7 +33,7 @@ static void put_part(struct container_parts *parts, uint64_t part, struct buf *o
         return;
     }
     struct buf elements = {0};
-    parts->operations->encode(parts->container, first, end, &elements);
+    parts->operations->encode(&parts->container->head, first, end, &elements);
     struct slice bytes = buf_slice(&elements);
     container_parts_put_row(parts, row, &bytes, out);
     buf_deinit(&elements);
@@ -87,7 +87,7 @@ bool dense_parts_walk(struct container_parts *parts, struct encode_budget *budge
 enum result dense_parts_restore(struct container_parts *parts, uint64_t number,
                                 const struct state_row *row)
 {
-    struct container *container = parts->container;
+    struct full_container *container = parts->container;
     struct bytes_reader reader = bytes_reader_of(row->value);
     uint64_t first = container->count;
     if (number > UINT32_MAX || first != number * DENSE_PART_ELEMENTS) {
@@ -97,7 +97,7 @@ enum result dense_parts_restore(struct container_parts *parts, uint64_t number,
     while (result == RESULT_OK && bytes_left(&reader) > 0) {
         result = container->count - first == DENSE_PART_ELEMENTS
                      ? RESULT_CORRUPT
-                     : parts->operations->decode(container, &reader, 1);
+                     : parts->operations->decode(&container->head, &reader, 1);
     }
     if (result == RESULT_OK && container->count > first) {
         *modified_of(parts, number) = row->modified_index;

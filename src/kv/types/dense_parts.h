@@ -13,7 +13,7 @@
 /* The element at a position is about to change. */
 void dense_parts_touch_position(struct container_parts *parts, uint64_t position);
 
-static inline void dense_parts_touch(const struct container *container, uint64_t position)
+static inline void dense_parts_touch(const struct full_container *container, uint64_t position)
 {
     if (container->parts != NULL) {
         dense_parts_touch_position(container->parts, position);

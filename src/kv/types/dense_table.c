@@ -10,16 +10,17 @@
 /* Freeing a segment of the index takes as long as freeing so many entries. */
 enum { ENTRIES_PER_SEGMENT = 16, COPY_AHEAD = 8 };
 
-void dense_table_init(struct dense_table *table, uint64_t hash_seed, const struct container *owner)
+void dense_table_init(struct dense_table *table, uint64_t hash_seed,
+                      const struct full_container *owner)
 {
     ASSERT((const void *)(owner + 1) == (const void *)table);
     *table = (struct dense_table){.hash_seed = hash_seed};
 }
 
 /* A pointer to it would cost every hash and set eight bytes. */
-static struct container *owner_of(const struct dense_table *table)
+static struct full_container *owner_of(const struct dense_table *table)
 {
-    return (struct container *)((uintptr_t)table - sizeof(struct container));
+    return (struct full_container *)((uintptr_t)table - sizeof(struct full_container));
 }
 
 static uint32_t hash_of(const struct dense_table *table, struct slice member)
@@ -151,9 +152,16 @@ void dense_table_prefetch_removal(const struct dense_table *table,
     }
 }
 
+/* The value is the end of an entry. */
 static size_t entry_size(const struct dense_entry *entry)
 {
-    return sizeof(*entry) + entry->member_size + entry->value_size;
+    struct slice value = dense_entry_value(entry);
+    return (size_t)(value.bytes - (const uint8_t *)entry) + value.size;
+}
+
+static uint8_t short_size(size_t size)
+{
+    return size < DENSE_ENTRY_LONG_BYTES ? (uint8_t)size : DENSE_ENTRY_LONG_BYTES;
 }
 
 static struct dense_entry *entry_create(struct dense_table *table, uint32_t hash,
@@ -161,26 +169,32 @@ static struct dense_entry *entry_create(struct dense_table *table, uint32_t hash
 {
     ASSERT(member.size <= UINT32_MAX);
     ASSERT(value.size <= UINT32_MAX);
-    struct dense_entry *entry = cell_alloc(sizeof(*entry) + member.size + value.size);
-    entry->hash = hash;
-    entry->member_size = (uint32_t)member.size;
-    entry->value_size = (uint32_t)value.size;
+    const struct dense_entry header = {hash, short_size(member.size), short_size(value.size)};
+    const struct dense_sizes sizes = {(uint32_t)member.size, (uint32_t)value.size};
+    size_t text_at = dense_entry_is_long(&header) ? sizeof(sizes) : 0;
+    size_t size = offsetof(struct dense_entry, bytes) + text_at + member.size + value.size;
+    struct dense_entry *entry = cell_alloc(cell_size(size));
+    *entry = header;
+    if (text_at > 0) {
+        memcpy(entry->bytes, &sizes, sizeof(sizes));
+    }
     if (member.size > 0) {
-        memcpy(entry->bytes, member.bytes, member.size);
+        memcpy(entry->bytes + text_at, member.bytes, member.size);
     }
     if (value.size > 0) {
-        memcpy(entry->bytes + member.size, value.bytes, value.size);
+        memcpy(entry->bytes + text_at + member.size, value.bytes, value.size);
     }
-    table->bytes += cell_size(entry_size(entry));
+    table->bytes += cell_size(size);
     owner_of(table)->text_bytes += member.size + value.size;
     return entry;
 }
 
 static void entry_free(struct dense_table *table, struct dense_entry *entry)
 {
-    table->bytes -= cell_size(entry_size(entry));
-    owner_of(table)->text_bytes -= (uint64_t)entry->member_size + entry->value_size;
-    cell_free(entry, entry_size(entry));
+    size_t size = entry_size(entry);
+    table->bytes -= cell_size(size);
+    owner_of(table)->text_bytes -= dense_entry_member(entry).size + dense_entry_value(entry).size;
+    cell_free(entry, size);
 }
 
 struct dense_entry *dense_table_add(struct dense_table *table, struct slice member,
@@ -209,9 +223,10 @@ struct dense_entry *dense_table_set_value(struct dense_table *table, uint32_t po
     ASSERT(position < table->count);
     dense_parts_touch(owner_of(table), position);
     struct dense_entry *entry = dense_table_at(table, position);
-    if (entry->value_size == value.size) {
+    struct slice old = dense_entry_value(entry);
+    if (old.size == value.size) {
         if (value.size > 0) {
-            memcpy(entry->bytes + entry->member_size, value.bytes, value.size);
+            memcpy(entry->bytes + (old.bytes - entry->bytes), value.bytes, value.size);
         }
         return entry;
     }
@@ -276,12 +291,41 @@ void dense_table_remove_in_order(struct dense_table *table, uint32_t position)
     end_removal(table, entry);
 }
 
-uint64_t dense_table_scan(const struct dense_table *table, uint64_t cursor, uint64_t count,
-                          uint32_t *first, uint32_t *end)
+static void compact_position(struct dense_table *table, uint32_t position, dense_entry_mover *mover,
+                             void *context)
 {
-    *end = cursor == 0 || cursor > table->count ? table->count : (uint32_t)cursor;
-    *first = count >= *end ? 0 : *end - (uint32_t)count;
-    return *first;
+    if (position % PAGED_ARRAY_PAGE_ITEMS == 0) {
+        paged_array_compact(&table->entries, position, sizeof(struct dense_entry *));
+    }
+    if (table->count - position > COPY_AHEAD) {
+        mem_prefetch(dense_table_at(table, position + COPY_AHEAD));
+    }
+    struct dense_entry *old = dense_table_at(table, position);
+    struct dense_entry *entry = cell_compact(old, cell_size(entry_size(old)));
+    if (entry != old) {
+        *place_of(table, position) = entry;
+        if (mover != NULL) {
+            mover(context, old, entry);
+        }
+    }
+}
+
+uint64_t dense_table_compact(struct dense_table *table, uint64_t cursor, uint32_t *budget,
+                             dense_entry_mover *mover, void *context)
+{
+    /* The cursor is a position, or this plus a place of the index. */
+    const uint64_t index_cursor = DENSE_TABLE_CURSOR_END / 2;
+    do {
+        if (cursor < table->count) {
+            compact_position(table, (uint32_t)cursor++, mover, context);
+        } else {
+            uint32_t place = cursor < index_cursor ? 0 : (uint32_t)cursor;
+            place = dense_index_compact(&table->index, place);
+            cursor = place == 0 ? 0 : index_cursor + place;
+        }
+        *budget -= *budget > 0;
+    } while (cursor != 0 && *budget > 0);
+    return cursor;
 }
 
 bool dense_table_free_some(struct dense_table *table, uint32_t entries_max)

@@ -8,12 +8,14 @@
 struct field_expiry {
     struct container *times; /* whole numbers below 2^53: a score holds them exactly */
     const int64_t *clock_ms; /* NULL: not known yet */
+    uint64_t hash_seed;
 };
 
 struct field_expiry *field_expiry_create(uint64_t hash_seed)
 {
     struct field_expiry *expiry = cell_alloc_zeroed(sizeof(*expiry));
     expiry->times = sorted_set_operations.create(hash_seed);
+    expiry->hash_seed = hash_seed;
     return expiry;
 }
 
@@ -22,9 +24,25 @@ void field_expiry_set_clock(struct field_expiry *expiry, const int64_t *clock_ms
     expiry->clock_ms = clock_ms;
 }
 
+static struct container *open_times(struct field_expiry *expiry)
+{
+    if (expiry->times->is_pack) {
+        expiry->times = sorted_set_operations.open((struct container_pack *)(void *)expiry->times,
+                                                   expiry->hash_seed);
+    }
+    return expiry->times;
+}
+
+void field_expiry_close(struct field_expiry *expiry)
+{
+    if (!expiry->times->is_pack) {
+        expiry->times = sorted_set_operations.close(expiry->times);
+    }
+}
+
 void field_expiry_set(struct field_expiry *expiry, struct slice field, int64_t time_ms)
 {
-    struct sorted_set *times = sorted_set_of(expiry->times);
+    struct sorted_set *times = sorted_set_of(open_times(expiry));
     if (time_ms == FIELD_NEVER) {
         (void)sorted_set_remove(times, field);
     } else {
@@ -48,16 +66,26 @@ bool field_expiry_is_due(const struct field_expiry *expiry, int64_t time_ms)
 
 uint64_t field_expiry_count(const struct field_expiry *expiry)
 {
-    return expiry->times->count;
+    return container_count(expiry->times);
+}
+
+/* The time of a rank, or FIELD_NEVER if the rank is out of range. */
+static int64_t time_at(const struct field_expiry *expiry, uint64_t rank)
+{
+    struct element element;
+    return rank < field_expiry_count(expiry)
+               ? (int64_t)sorted_set_at(sorted_set_of_const(expiry->times), rank, &element)->score
+               : FIELD_NEVER;
+}
+
+int64_t field_expiry_first_time(const struct field_expiry *expiry)
+{
+    return time_at(expiry, 0);
 }
 
 bool field_expiry_has_due(const struct field_expiry *expiry)
 {
-    int64_t first_ms = FIELD_NEVER;
-    if (expiry->times->count > 0) {
-        (void)field_expiry_first(expiry, &first_ms);
-    }
-    return field_expiry_is_due(expiry, first_ms);
+    return field_expiry_is_due(expiry, field_expiry_first_time(expiry));
 }
 
 uint64_t field_expiry_count_due(const struct field_expiry *expiry)
@@ -67,29 +95,40 @@ uint64_t field_expiry_count_due(const struct field_expiry *expiry)
                                         : 0;
 }
 
-struct slice field_expiry_first(const struct field_expiry *expiry, int64_t *time_ms)
+struct slice field_expiry_first(const struct field_expiry *expiry, struct element *element)
 {
-    struct sorted_place first = sorted_set_at(sorted_set_of_const(expiry->times), 0);
-    ASSERT(sorted_place_exists(first));
-    *time_ms = (int64_t)sorted_place_score(first);
-    return sorted_place_member(first);
+    return sorted_set_at(sorted_set_of_const(expiry->times), 0, element)->member;
 }
 
 int64_t field_expiry_next_ahead(const struct field_expiry *expiry)
 {
-    struct sorted_place place =
-        sorted_set_at(sorted_set_of_const(expiry->times), field_expiry_count_due(expiry));
-    return sorted_place_exists(place) ? (int64_t)sorted_place_score(place) : FIELD_NEVER;
+    return time_at(expiry, field_expiry_count_due(expiry));
 }
 
 uint64_t field_expiry_memory(const struct field_expiry *expiry)
 {
-    return cell_size(sizeof(*expiry)) + expiry->times->bytes;
+    return cell_size(sizeof(*expiry)) + container_memory(expiry->times);
+}
+
+uint64_t field_expiry_compact(struct field_expiry **expiry, uint64_t cursor, uint32_t *budget)
+{
+    if (cursor == 0) {
+        *expiry = cell_compact(*expiry, sizeof(**expiry));
+    }
+    struct container **times = &(*expiry)->times;
+    if ((*times)->is_pack) {
+        *times = cell_compact(*times, container_pack_size(container_as_pack(*times)));
+        return 0;
+    }
+    if (cursor == 0) {
+        *times = sorted_set_operations.relocate(*times);
+    }
+    return sorted_set_operations.compact(*times, cursor, budget);
 }
 
 bool field_expiry_free_some(struct field_expiry *expiry, uint32_t fields_max)
 {
-    if (!sorted_set_operations.free_some(expiry->times, fields_max)) {
+    if (!sorted_set_operations.free_some(open_times(expiry), fields_max)) {
         return false;
     }
     cell_free(expiry, sizeof(*expiry));

@@ -19,6 +19,7 @@
 /* The latest time, Unix milliseconds, as in Redis: the year 4199. */
 #define FIELD_TIME_MAX ((INT64_C(1) << 46) - 1)
 
+struct element;
 struct field_expiry;
 
 /* Returns an empty one. hash_seed as for the hash. */
@@ -42,14 +43,24 @@ bool field_expiry_has_due(const struct field_expiry *expiry);
 uint64_t field_expiry_count(const struct field_expiry *expiry);
 uint64_t field_expiry_count_due(const struct field_expiry *expiry);
 
-/* The field whose time comes first, borrowed until the next change; there is one. */
-struct slice field_expiry_first(const struct field_expiry *expiry, int64_t *time_ms);
+/* The earliest time, or FIELD_NEVER if there is none. */
+int64_t field_expiry_first_time(const struct field_expiry *expiry);
+
+/* The first field in the order (time, field); there is one. It is read into element. */
+struct slice field_expiry_first(const struct field_expiry *expiry, struct element *element);
 
 /* The first time that has not come, or FIELD_NEVER. */
 int64_t field_expiry_next_ahead(const struct field_expiry *expiry);
 
 /* Bytes of memory. */
 uint64_t field_expiry_memory(const struct field_expiry *expiry);
+
+/* Gives it the form that takes the least memory, after changes that leave it with fields. */
+void field_expiry_close(struct field_expiry *expiry);
+
+/* Compacts its cells as compact in container_operations describes. At cursor 0 this includes
+ * *expiry itself. */
+uint64_t field_expiry_compact(struct field_expiry **expiry, uint64_t cursor, uint32_t *budget);
 
 /* Frees about so many fields; true when it is all gone. Until then only this and
  * field_expiry_memory may be called. */

@@ -10,17 +10,14 @@
 
 #include "kv/container.h"
 #include "kv/container_limits.h"
-#include "kv/types/dense_table.h"
+#include "kv/types/elements.h"
 #include "kv/types/field_expiry.h"
 
 /* A listpack of more fields keeps no order when one goes: all behind it would have to move. */
 #define HASH_TABLE_ORDERED_MAX 1024
 
-struct hash_table {
-    struct container container;
-    struct dense_table table;
-    struct field_expiry *expiry; /* NULL: no field expires */
-};
+/* A const one may be a pack (container.h). */
+struct hash_table;
 
 static inline struct hash_table *hash_table_of(struct container *container)
 {
@@ -30,6 +27,17 @@ static inline struct hash_table *hash_table_of(struct container *container)
 static inline const struct hash_table *hash_table_of_const(const struct container *container)
 {
     return (const struct hash_table *)(const void *)container;
+}
+
+static inline const struct container *hash_table_container(const struct hash_table *hash)
+{
+    return (const struct container *)(const void *)hash;
+}
+
+/* Fields, also those whose time has come. */
+static inline uint32_t hash_table_count(const struct hash_table *hash)
+{
+    return (uint32_t)container_count(hash_table_container(hash));
 }
 
 /* Sets a field, which then does not expire; returns whether it was new. The value must not lie in
@@ -45,13 +53,16 @@ bool hash_table_set_value(struct hash_table *hash, struct slice field, struct sl
  * a hash that is reported as a listpack keeps its order, as in Redis. */
 bool hash_table_remove(struct hash_table *hash, struct slice field, bool keeps_order);
 
-/* Finds a field's value: borrowed until the next change. */
-bool hash_table_get(const struct hash_table *hash, struct slice field, struct slice *out);
+/* Finds a field's value: borrowed until the next change, or in scratch. */
+bool hash_table_get(const struct hash_table *hash, struct slice field, struct slice *out,
+                    struct element_scratch *scratch);
 
-/* The entry at a position below the count: dense_entry_member is the field. */
-const struct dense_entry *hash_table_at(const struct hash_table *hash, uint32_t position);
+bool hash_table_has(const struct hash_table *hash, struct slice field);
 
 /* ---- Fields that expire ---- */
+
+/* The times of its fields; NULL: no field expires. */
+struct field_expiry *hash_table_expiry(const struct hash_table *hash);
 
 /* Finds when a field expires, FIELD_NEVER if it does not; false: it is not there. */
 bool hash_table_get_time(const struct hash_table *hash, struct slice field, int64_t *time_ms);
@@ -68,8 +79,8 @@ static inline bool hash_table_is_time(int64_t time_ms)
 /* Fields whose time has not come. */
 uint32_t hash_table_living_count(const struct hash_table *hash);
 
-/* Whether an entry of the hash is one of them. Fast when all are. */
-bool hash_table_is_living(const struct hash_table *hash, const struct dense_entry *entry);
+/* Whether a field of the hash is one of them. Fast when all are. */
+bool hash_table_is_living(const struct hash_table *hash, struct slice field);
 
 /* The earliest time of all fields, or FIELD_NEVER. */
 int64_t hash_table_next_time(const struct hash_table *hash);

@@ -1,9 +1,5 @@
-/* list.c -- lists in chunks: see list.h. Encoded as the elements from head to tail, each a slice.
- *
- * A chunk holds up to CHUNK_ELEMENTS_MAX elements one behind the other, each a varint of its size
- * and its bytes, with room at either end, so that both ends are cheap: taking from the head only
- * moves `start`, taking from the tail walks over one chunk. An element that does not fit beside
- * others has a chunk of its own.
+/* list.c -- lists of either form: see list.h, and list_internal.h for the forms. A list is encoded
+ * as its elements from head to tail, each a slice.
  */
 #include "kv/types/list.h"
 
@@ -11,224 +7,44 @@
 #include "base/cell.h"
 #include "base/limits.h"
 #include "kv/types/list_internal.h"
-#include "kv/types/list_parts.h"
 
-static struct container *create(uint64_t hash_seed)
+static const struct container *container_of_list(const struct list_value *list)
 {
-    (void)hash_seed;
-    struct list_value *list = cell_alloc_zeroed(sizeof(*list));
-    list->container.type = VALUE_TYPE_LIST;
-    list->container.encoding = VALUE_ENCODING_QUICKLIST;
-    list->container.bytes = sizeof(*list);
-    return &list->container;
-}
-
-/* ---- Bytes of one chunk ---- */
-
-static uint32_t varint_size(uint64_t number)
-{
-    uint32_t size = 1;
-    for (; number >= 0x80; number >>= 7) {
-        size++;
-    }
-    return size;
-}
-
-static uint32_t packed_size(struct slice element)
-{
-    return varint_size(element.size) + (uint32_t)element.size;
-}
-
-static void pack(uint8_t *at, struct slice element)
-{
-    uint64_t number = element.size;
-    for (; number >= 0x80; number >>= 7) {
-        *at++ = (uint8_t)(number | 0x80);
-    }
-    *at++ = (uint8_t)number;
-    if (element.size > 0) {
-        memcpy(at, element.bytes, element.size);
-    }
-}
-
-/* Reads the element at *offset and moves *offset behind it. */
-static struct slice unpack(const struct chunk *chunk, uint32_t *offset)
-{
-    struct bytes_reader reader =
-        bytes_reader_of(slice_of(chunk->bytes + *offset, chunk->end - *offset));
-    struct slice element = bytes_get_slice(&reader);
-    ASSERT(!reader.bad);
-    *offset = (uint32_t)(reader.at - chunk->bytes);
-    return element;
-}
-
-static uint32_t offset_of(const struct chunk *chunk, uint32_t position)
-{
-    uint32_t offset = chunk->start;
-    for (; position > 0; position--) {
-        (void)unpack(chunk, &offset);
-    }
-    return offset;
-}
-
-/* ---- Places ---- */
-
-static uint32_t lone_bytes = UINT32_MAX;
-
-void list_set_lone_bytes(uint32_t bytes)
-{
-    lone_bytes = bytes;
-}
-
-static bool has_room(const struct chunk *chunk, uint32_t size)
-{
-    if (chunk == NULL) {
-        return false;
-    }
-    uint32_t used = chunk->end - chunk->start;
-    bool is_lone = size >= lone_bytes || (chunk->count == 1 && used >= lone_bytes);
-    return !is_lone && chunk->count < CHUNK_ELEMENTS_MAX && used + size <= CHUNK_BYTES_MAX;
-}
-
-/* The chunk and the position in it of the element at index. */
-static struct chunk *find(const struct list_value *list, uint64_t index, uint32_t *position)
-{
-    ASSERT(index < list->container.count);
-    struct chunk *chunk = list->head;
-    if (index < list->container.count / 2) {
-        for (; index >= chunk->count; chunk = chunk->next) {
-            index -= chunk->count;
-        }
-        *position = (uint32_t)index;
-        return chunk;
-    }
-    uint64_t behind = list->container.count - index; /* with the element itself */
-    for (chunk = list->tail; behind > chunk->count; chunk = chunk->previous) {
-        behind -= chunk->count;
-    }
-    *position = chunk->count - (uint32_t)behind;
-    return chunk;
+    return (const struct container *)(const void *)list;
 }
 
 /* ---- Changes ---- */
 
-static void push_tail(struct list_value *list, struct slice element)
+/* Replaces number elements (0 or 1) at index with one, without a note. */
+static void put(struct list_value *list, uint64_t index, uint32_t number, struct slice text)
 {
-    uint32_t size = packed_size(element);
-    struct chunk *chunk = list->tail;
-    if (!has_room(chunk, size)) {
-        struct chunk *previous = chunk == NULL ? NULL : list_chunk_fit(list, chunk);
-        chunk = list_chunk_create(list, size > CHUNK_BYTES_MIN ? size : CHUNK_BYTES_MIN);
-        list_chunk_link(list, chunk, previous);
-    } else {
-        list_parts_touch(list, chunk);
-        if (chunk->capacity - chunk->end < size) {
-            chunk = list_chunk_grow(list, chunk, size, false);
-        }
+    struct list_element element;
+    list_element_init(&element, text);
+    if (list->head == NULL && list_pack_put(list, index, number, &element)) {
+        return;
     }
-    pack(chunk->bytes + chunk->end, element);
-    chunk->end += size;
-    chunk->count++;
-}
-
-static void push_head(struct list_value *list, struct slice element)
-{
-    uint32_t size = packed_size(element);
-    struct chunk *chunk = list->head;
-    if (!has_room(chunk, size)) {
-        if (chunk != NULL) {
-            (void)list_chunk_fit(list, chunk);
-        }
-        chunk = list_chunk_create(list, size > CHUNK_BYTES_MIN ? size : CHUNK_BYTES_MIN);
-        chunk->start = chunk->capacity;
-        chunk->end = chunk->capacity;
-        list_chunk_link(list, chunk, NULL);
-    } else {
-        list_parts_touch(list, chunk);
-        if (chunk->start < size) {
-            chunk = list_chunk_grow(list, chunk, size, true);
-        }
-    }
-    chunk->start -= size;
-    pack(chunk->bytes + chunk->start, element);
-    chunk->count++;
+    (number == 0 ? list_chain_insert : list_chain_set)(list, index, &element);
 }
 
 void list_value_push(struct list_value *list, bool at_head, struct slice element)
 {
     container_note(&list->container, at_head ? CONTAINER_PUSH_HEAD : CONTAINER_ADD, 0, element,
                    slice_of(NULL, 0));
-    if (at_head) {
-        push_head(list, element);
-    } else {
-        push_tail(list, element);
-    }
-    list->container.count++;
-    list->container.text_bytes += packed_size(element);
+    put(list, at_head ? 0 : list->container.count, 0, element);
 }
 
-/* Moves the elements from a position on to a chunk of their own behind it. */
-static void split(struct list_value *list, struct chunk *chunk, uint32_t position)
+void list_value_insert(struct list_value *list, uint64_t index, struct slice element)
 {
-    if (position == 0 || position == chunk->count) {
-        return;
-    }
-    list_parts_touch(list, chunk);
-    uint32_t offset = offset_of(chunk, position);
-    uint32_t size = chunk->end - offset;
-    struct chunk *rest = list_chunk_create(list, size > CHUNK_BYTES_MIN ? size : CHUNK_BYTES_MIN);
-    memcpy(rest->bytes, chunk->bytes + offset, size);
-    rest->end = size;
-    rest->count = chunk->count - position;
-    chunk->end = offset;
-    chunk->count = position;
-    list_chunk_link(list, rest, chunk);
+    ASSERT(index <= list->container.count);
+    container_note(&list->container, CONTAINER_INSERT, index, element, slice_of(NULL, 0));
+    put(list, index, 0, element);
 }
 
-/* Joins a chunk with the next one if both together are small. */
-static void join(struct list_value *list, struct chunk *chunk)
+void list_value_set(struct list_value *list, uint64_t index, struct slice element)
 {
-    struct chunk *next = chunk == NULL ? NULL : chunk->next;
-    if (next == NULL || chunk->count + next->count > CHUNK_ELEMENTS_MAX / 2 ||
-        !has_room(chunk, next->end - next->start)) {
-        return;
-    }
-    list_parts_touch(list, chunk);
-    list_parts_touch(list, next);
-    uint32_t size = next->end - next->start;
-    if (chunk->capacity - chunk->end < size) {
-        chunk = list_chunk_grow(list, chunk, size, false);
-    }
-    memcpy(chunk->bytes + chunk->end, next->bytes + next->start, size);
-    chunk->end += size;
-    chunk->count += next->count;
-    list_chunk_unlink(list, next);
-    list_chunk_free(list, next);
-}
-
-/* Takes number elements from a position on out of one chunk, which goes if it is empty then. */
-static void cut(struct list_value *list, struct chunk *chunk, uint32_t position, uint32_t number)
-{
-    list_parts_touch(list, chunk);
-    uint32_t from = offset_of(chunk, position);
-    uint32_t to = from;
-    for (uint32_t i = 0; i < number; i++) {
-        (void)unpack(chunk, &to);
-    }
-    chunk->count -= number;
-    list->container.text_bytes -= to - from;
-    if (chunk->count == 0) {
-        list_chunk_unlink(list, chunk);
-        list_chunk_free(list, chunk);
-        return;
-    }
-    if (position == 0) {
-        chunk->start = to;
-    } else {
-        memmove(chunk->bytes + from, chunk->bytes + to, chunk->end - to);
-        chunk->end -= to - from;
-    }
-    join(list, chunk);
+    ASSERT(index < list->container.count);
+    container_note(&list->container, CONTAINER_SET, index, element, slice_of(NULL, 0));
+    put(list, index, 1, element);
 }
 
 static void note_removal(struct list_value *list, uint64_t index, uint64_t number)
@@ -239,129 +55,71 @@ static void note_removal(struct list_value *list, uint64_t index, uint64_t numbe
                    slice_of(text, sizeof(text)));
 }
 
-/* The chunk after another one, or the first after NULL. A cut may move or free its own chunk and
- * the next one, but never the chunk before it, so this finds the place again without a search. */
-static struct chunk *chunk_after(const struct list_value *list, const struct chunk *previous)
-{
-    return previous == NULL ? list->head : previous->next;
-}
-
 void list_value_remove(struct list_value *list, uint64_t index, uint64_t number)
 {
     ASSERT(number <= list->container.count && index <= list->container.count - number);
     note_removal(list, index, number);
-    uint32_t position = 0;
-    struct chunk *chunk = number == 0 ? NULL : find(list, index, &position);
-    while (number > 0) {
-        if (position == chunk->count) {
-            chunk = chunk->next;
-            position = 0;
-        }
-        const struct chunk *previous = chunk->previous;
-        uint32_t here = chunk->count - position;
-        here = here < number ? here : (uint32_t)number;
-        cut(list, chunk, position, here);
-        list->container.count -= here;
-        number -= here;
-        chunk = chunk_after(list, previous);
+    if (number > 0) {
+        (list->head == NULL ? list_pack_remove : list_chain_remove)(list, index, number);
     }
 }
+
+/* ---- Reading ---- */
 
 uint64_t list_value_seek_steps(const struct list_value *list, uint64_t index)
 {
     /* The layout differs between nodes, so this assumes half-full chunks. */
     enum { CHUNK_STEPS = 2 };
-    uint64_t count = list->container.count;
+    const struct container *container = container_of_list(list);
+    uint64_t count = container_count(container);
     uint64_t distance = index < count / 2 ? index : count - index;
-    uint64_t per_chunk = count * (CHUNK_BYTES_MAX / 2) / (list->container.text_bytes + 1);
+    uint64_t per_chunk = count * (CHUNK_ROW_BYTES_MAX / 2) / (container_text_bytes(container) + 1);
     per_chunk = per_chunk < CHUNK_ELEMENTS_MAX / 2 ? per_chunk : CHUNK_ELEMENTS_MAX / 2;
     return distance / (per_chunk + 1) * CHUNK_STEPS + (index == 0 ? 0 : per_chunk);
 }
 
-/* Puts an element before the one at index, without a note. */
-static void insert(struct list_value *list, uint64_t index, struct slice element)
+/* Takes a walk to a position in tokens, which are count. */
+static void enter(struct list_walk *walk, const uint8_t *tokens, uint32_t count, uint32_t position)
 {
-    if (index == 0) {
-        push_head(list, element);
-    } else if (index == list->container.count) {
-        push_tail(list, element);
-    } else {
-        uint32_t position = 0;
-        struct chunk *chunk = find(list, index, &position);
-        uint32_t size = packed_size(element);
-        if (has_room(chunk, size)) {
-            list_parts_touch(list, chunk);
-            if (chunk->capacity - chunk->end < size) {
-                chunk = list_chunk_grow(list, chunk, size, false);
-            }
-            uint32_t offset = offset_of(chunk, position);
-            memmove(chunk->bytes + offset + size, chunk->bytes + offset, chunk->end - offset);
-            pack(chunk->bytes + offset, element);
-            chunk->end += size;
-            chunk->count++;
-        } else {
-            split(list, chunk, position);
-            struct chunk *previous = position == 0 ? chunk->previous : chunk;
-            struct chunk *own =
-                list_chunk_create(list, size > CHUNK_BYTES_MIN ? size : CHUNK_BYTES_MIN);
-            pack(own->bytes, element);
-            own->end = size;
-            own->count = 1;
-            list_chunk_link(list, own, previous);
-        }
-    }
-    list->container.count++;
-    list->container.text_bytes += packed_size(element);
-}
-
-void list_value_insert(struct list_value *list, uint64_t index, struct slice element)
-{
-    container_note(&list->container, CONTAINER_INSERT, index, element, slice_of(NULL, 0));
-    insert(list, index, element);
-}
-
-void list_value_set(struct list_value *list, uint64_t index, struct slice element)
-{
-    uint32_t position = 0;
-    struct chunk *chunk = find(list, index, &position);
-    uint32_t from = offset_of(chunk, position);
-    uint32_t to = from;
-    struct slice old = unpack(chunk, &to);
-    container_note(&list->container, CONTAINER_SET, index, element, slice_of(NULL, 0));
-    if (old.size == element.size) {
-        list_parts_touch(list, chunk);
-        pack(chunk->bytes + from, element);
+    _Static_assert(LIST_WALK_OFFSETS >= (int)CHUNK_ELEMENTS_MAX, "one for each element");
+    if (!walk->is_backward) {
+        walk->at = position == 0 ? tokens : tokens + list_tokens_size(tokens, position);
+        walk->left_here = count - position;
         return;
     }
-    cut(list, chunk, position, 1);
-    list->container.count--;
-    insert(list, index, element);
+    /* Tokens can only be read forwards, so a backward walk finds their offsets in advance. */
+    uint32_t offset = 0;
+    for (uint32_t i = 0; i < position; i++) {
+        walk->offsets[i] = (uint16_t)offset;
+        offset += element_size(tokens + offset);
+    }
+    walk->offsets[position] = (uint16_t)offset;
+    walk->at = tokens;
+    walk->left_here = position + 1;
 }
 
-/* ---- Walks ---- */
+static void enter_chunk(struct list_walk *walk, struct chunk *chunk, uint32_t position)
+{
+    walk->chunk = chunk;
+    enter(walk, chunk->bytes + chunk->start, chunk->count, position);
+}
 
 void list_walk_begin(struct list_walk *walk, const struct list_value *list, uint64_t index,
                      bool is_backward)
 {
-    walk->list = list;
+    const struct container_pack *pack = list_pack_of(container_of_list(list));
+    uint64_t count = container_count(container_of_list(list));
+    ASSERT(index < count);
     walk->is_backward = is_backward;
-    walk->left = is_backward ? index + 1 : list->container.count - index;
-    walk->chunk = find(list, index, &walk->position);
-    walk->offset = is_backward ? 0 : offset_of(walk->chunk, walk->position);
-    walk->has_offsets = false;
-}
-
-/* Elements can only be read forwards, so a backward walk reads each chunk once in advance. */
-static void note_offsets(struct list_walk *walk)
-{
-    _Static_assert(LIST_WALK_OFFSETS >= (int)CHUNK_ELEMENTS_MAX, "one for each element");
-    const struct chunk *chunk = walk->chunk;
-    uint32_t offset = chunk->start;
-    for (uint32_t i = 0; i <= walk->position; i++) {
-        walk->offsets[i] = offset;
-        (void)unpack(chunk, &offset);
+    walk->left = is_backward ? index + 1 : count - index;
+    if (pack != NULL) {
+        walk->chunk = NULL;
+        enter(walk, pack->bytes, (uint32_t)count, (uint32_t)index);
+    } else {
+        uint32_t position = 0;
+        struct chunk *chunk = list_chain_find(list, index, &position);
+        enter_chunk(walk, chunk, position);
     }
-    walk->has_offsets = true;
 }
 
 bool list_walk_next(struct list_walk *walk, struct slice *out)
@@ -369,70 +127,81 @@ bool list_walk_next(struct list_walk *walk, struct slice *out)
     if (walk->left == 0) {
         return false;
     }
-    const struct chunk *chunk = walk->chunk;
+    if (walk->left_here == 0) {
+        struct chunk *chunk = walk->is_backward ? walk->chunk->previous : walk->chunk->next;
+        enter_chunk(walk, chunk, walk->is_backward ? chunk->count - 1u : 0);
+    }
     walk->left--;
+    walk->left_here--;
+    const uint8_t *token = walk->at;
     if (walk->is_backward) {
-        if (!walk->has_offsets) {
-            note_offsets(walk);
-        }
-        uint32_t offset = walk->offsets[walk->position];
-        *out = unpack(chunk, &offset);
-        if (walk->position-- == 0 && walk->left > 0) {
-            walk->has_offsets = false;
-            walk->chunk = chunk->previous;
-            walk->position = chunk->previous->count - 1;
-        }
-        return true;
+        token += walk->offsets[walk->left_here];
+    } else {
+        walk->at += element_size(token);
     }
-    *out = unpack(chunk, &walk->offset);
-    if (++walk->position == chunk->count && walk->left > 0) {
-        walk->chunk = chunk->next;
-        walk->position = 0;
-        walk->offset = chunk->next->start;
-    }
+    *out = element_text(token, &walk->scratch);
     return true;
 }
 
 void list_walk_remove(struct list_walk *walk, struct list_value *list)
 {
-    ASSERT(walk->list == list);
     uint64_t index = walk->is_backward ? walk->left : list->container.count - walk->left - 1;
-    struct chunk *chunk = (struct chunk *)(uintptr_t)walk->chunk;
-    /* The walk has moved on by one element, possibly into another chunk. */
-    uint32_t position = walk->is_backward ? walk->position + 1 : walk->position - 1;
-    if (position >= chunk->count) {
-        chunk = walk->is_backward ? chunk->next : chunk->previous;
-        position = walk->is_backward ? 0 : chunk->count - 1;
-    }
-    const struct chunk *previous = chunk->previous;
+    struct chunk *chunk = walk->chunk;
     note_removal(list, index, 1);
-    cut(list, chunk, position, 1);
-    list->container.count--;
-    if (walk->left == 0 || (walk->is_backward && position == 0)) {
+    if (chunk == NULL) {
+        list_pack_remove(list, index, 1);
+        if (walk->left > 0) {
+            list_walk_begin(walk, list, index - walk->is_backward, walk->is_backward);
+        }
         return;
     }
-    chunk = chunk_after(list, previous);
-    if (walk->is_backward) {
-        walk->has_offsets = false;
-        position--;
-    } else if (position == chunk->count) {
-        chunk = chunk->next;
-        position = 0;
+    struct chunk *previous = chunk->previous;
+    if (!walk->is_backward && previous != NULL && previous->previous != NULL) {
+        /* A cut joins a chunk only with the next one, which this walk had not thinned out yet. */
+        (void)list_chain_join(list, previous->previous);
     }
-    walk->chunk = chunk;
-    walk->position = position;
-    walk->offset = walk->is_backward ? 0 : offset_of(chunk, position);
+    uint32_t position = walk->is_backward ? walk->left_here : chunk->count - walk->left_here - 1;
+    chunk = list_chain_cut(list, chunk, position, 1);
+    if (walk->left == 0) {
+        return;
+    }
+    if (!walk->is_backward) {
+        enter_chunk(walk, chunk, position);
+    } else if (position > 0) {
+        walk->chunk = chunk; /* the offsets before the cut still hold */
+        walk->at = chunk->bytes + chunk->start;
+    } else {
+        enter_chunk(walk, previous, previous->count - 1u);
+    }
 }
 
 /* ---- As a container ---- */
 
+static struct container *create(uint64_t hash_seed)
+{
+    (void)hash_seed;
+    struct list_value *list = cell_alloc_zeroed(sizeof(*list));
+    list->container.head.type = VALUE_TYPE_LIST;
+    list->container.head.encoding = VALUE_ENCODING_QUICKLIST;
+    list->container.bytes = sizeof(*list);
+    return &list->container.head;
+}
+
 static void encode(const struct container *container, uint64_t first, uint64_t end, struct buf *out)
 {
-    const struct list_value *list = list_value_of_const(container);
-    ASSERT(first == 0 && end == container->count);
-    for (const struct chunk *chunk = list->head; chunk != NULL; chunk = chunk->next) {
-        buf_append(out, chunk->bytes + chunk->start, chunk->end - chunk->start);
+    ASSERT(first == 0 && end == container_count(container));
+    const struct container_pack *pack = list_pack_of(container);
+    uint8_t *to = buf_reserve(out, container_text_bytes(container));
+    if (pack != NULL) {
+        list_tokens_write_row(pack->bytes, (uint32_t)end, to);
+    } else {
+        for (const struct chunk *chunk = list_value_of_const(container)->head; chunk != NULL;
+             chunk = chunk->next) {
+            list_tokens_write_row(chunk->bytes + chunk->start, chunk->count, to);
+            to += chunk->row_bytes;
+        }
     }
+    buf_commit(out, container_text_bytes(container));
 }
 
 static enum result decode(struct container *container, struct bytes_reader *reader, uint64_t count)
@@ -447,41 +216,59 @@ static enum result decode(struct container *container, struct bytes_reader *read
     return RESULT_OK;
 }
 
+static void note_added(struct list_value *list, const uint8_t *tokens, uint64_t count)
+{
+    struct element_scratch scratch;
+    for (; count > 0; count--, tokens += element_size(tokens)) {
+        container_note(&list->container, CONTAINER_ADD, 0, element_text(tokens, &scratch),
+                       slice_of(NULL, 0));
+    }
+}
+
 static void copy(struct container *container, const struct container *from)
 {
     struct list_value *list = list_value_of(container);
-    for (const struct chunk *chunk = list_value_of_const(from)->head; chunk != NULL;
-         chunk = chunk->next) {
-        uint32_t used = chunk->end - chunk->start;
-        struct chunk *copied = list_chunk_create(list, used);
-        memcpy(copied->bytes, chunk->bytes + chunk->start, used);
-        copied->end = used;
-        copied->count = chunk->count;
-        for (uint32_t offset = 0; offset < used;) {
-            container_note(container, CONTAINER_ADD, 0, unpack(copied, &offset), slice_of(NULL, 0));
+    if (list_pack_of(from) != NULL) {
+        list_pack_copy(list, from);
+        note_added(list, list->pack->bytes, container_count(from));
+    } else {
+        for (const struct chunk *chunk = list_value_of_const(from)->head; chunk != NULL;
+             chunk = chunk->next) {
+            list_chain_add_copy(list, chunk->bytes + chunk->start, list_chunk_load(chunk),
+                                list->tail);
+            note_added(list, list->tail->bytes, chunk->count);
         }
-        list_chunk_link(list, copied, list->tail);
-        container->count += copied->count;
-        container->text_bytes += used;
     }
+    list->container.count = container_count(from);
+    list->container.text_bytes = container_text_bytes(from);
 }
 
 static bool free_some(struct container *container, uint32_t elements_max)
 {
     struct list_value *list = list_value_of(container);
-    uint32_t freed = 0;
-    while (list->head != NULL) {
-        struct chunk *chunk = list->head;
+    for (uint32_t freed = 0; list->head != NULL; list_chunk_drop(list, list->head)) {
         if (freed >= elements_max) {
             return false;
         }
-        freed += chunk->count;
-        list->container.count -= chunk->count;
-        list_chunk_unlink(list, chunk);
-        list_chunk_free(list, chunk);
+        freed += list->head->count;
+        list->container.count -= list->head->count;
     }
+    list_pack_free(list);
     cell_free(list, sizeof(*list));
     return true;
 }
 
-const struct container_operations list_operations = {create, encode, decode, copy, free_some};
+static struct container *relocate(struct container *container)
+{
+    return cell_compact(container, sizeof(struct list_value));
+}
+
+const struct container_operations list_operations = {.create = create,
+                                                     .encode = encode,
+                                                     .decode = decode,
+                                                     .copy = copy,
+                                                     .free_some = free_some,
+                                                     .open = list_pack_open,
+                                                     .close = list_pack_close,
+                                                     .relocate = relocate,
+                                                     .compact = list_chunk_compact};

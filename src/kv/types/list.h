@@ -1,11 +1,15 @@
-/* list.h -- lists: elements in the order they were put in, cheap at both ends, in chunks. See
- * container.h for how one is reached and changed.
+/* list.h -- lists: elements in the order they were put in, cheap at both ends. See container.h for
+ * how one is reached and changed. A const list has either form, any other one is full.
+ *
+ * An element that is passed to a change must not lie in the same list.
  */
 #ifndef QUORUM_KV_TYPES_LIST_H
 #define QUORUM_KV_TYPES_LIST_H
 
 #include "kv/container.h"
+#include "kv/element.h"
 
+struct chunk;
 struct list_value;
 
 static inline struct list_value *list_value_of(struct container *container)
@@ -22,6 +26,10 @@ static inline const struct list_value *list_value_of_const(const struct containe
  * other, in all lists of this process; UINT32_MAX: only where it has to. Shows in no result but the
  * memory used: for tests that want lists of many chunks. */
 void list_set_lone_bytes(uint32_t bytes);
+
+/* Whether any list gets a pack in this process; true at first. Shows in no result but the memory
+ * used: for tests that compare the two forms. */
+void list_allow_packs(bool allows);
 
 /* Adds an element at the head or the tail. */
 void list_value_push(struct list_value *list, bool at_head, struct slice element);
@@ -42,21 +50,21 @@ enum { LIST_WALK_OFFSETS = 128 };
 
 /* A walk over elements, forwards or backwards; void after any change of the list. */
 struct list_walk {
-    const struct list_value *list;
-    const void *chunk;
-    uint64_t left;     /* elements to come */
-    uint32_t position; /* in the chunk, and its offset (forwards only) */
-    uint32_t offset;
+    struct chunk *chunk; /* NULL in a pack */
+    const uint8_t *at;   /* forwards: the next token; backwards: the first of the chunk or pack */
+    uint64_t left;       /* elements to come */
+    uint32_t left_here;  /* of them, those in this chunk or pack */
     bool is_backward;
-    bool has_offsets;
-    uint32_t offsets[LIST_WALK_OFFSETS]; /* backwards: of the chunk's elements up to position */
+    struct element_scratch scratch;
+    uint16_t offsets[LIST_WALK_OFFSETS]; /* backwards: of the tokens to come, from at */
 };
 
 /* Begins at index (below the count); the next call gives that element. */
 void list_walk_begin(struct list_walk *walk, const struct list_value *list, uint64_t index,
                      bool is_backward);
 
-/* The next element, borrowed until the list changes; false at the end. */
+/* The next element; false at the end. It is borrowed until the list changes. The text of an integer
+ * lies in walk->scratch, so it lasts only until the next call. */
 bool list_walk_next(struct list_walk *walk, struct slice *out);
 
 /* Removes the element that list_walk_next returned last; the walk stays valid. */

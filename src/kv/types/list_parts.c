@@ -26,8 +26,22 @@ static void stamp(struct container_parts *parts, struct chunk *chunk)
 static void put_chunk(struct container_parts *parts, struct chunk *chunk, struct buf *out)
 {
     struct gone_part row = {.number = chunk->number, .modified_index = chunk->modified_index};
-    struct slice elements = slice_of(chunk->bytes + chunk->start, chunk->end - chunk->start);
-    container_parts_put_row(parts, row, &elements, out);
+    uint8_t *tokens = chunk->bytes + chunk->start;
+    if (chunk->row_bytes <= CHUNK_ROW_BYTES_MAX) {
+        uint8_t bytes[CHUNK_ROW_BYTES_MAX];
+        list_tokens_write_row(tokens, chunk->count, bytes);
+        container_parts_put_row(parts, row, &(struct slice){bytes, chunk->row_bytes}, out);
+    } else {
+        /* One long element, of up to 512 MB. To save a copy of it, its row is formed in place: the
+         * varint of its size replaces the end of the token's head, which is then written again. */
+        struct element_scratch unused;
+        struct list_element element;
+        list_element_init(&element, element_text(tokens, &unused));
+        uint8_t *begin = tokens + (element.size - element.row_bytes);
+        (void)list_put_row_size(begin, element.token.text.size);
+        container_parts_put_row(parts, row, &(struct slice){begin, chunk->row_bytes}, out);
+        memcpy(tokens, element.token.head, element.token.head_size);
+    }
     chunk->is_stored = true;
 }
 
@@ -40,7 +54,7 @@ static bool is_walked(const struct container_parts *parts, uint64_t number)
 static void number_from(struct container_parts *parts, uint64_t number)
 {
     parts->number_first = number;
-    struct list_value *list = list_value_of(parts->container);
+    struct list_value *list = list_value_of(&parts->container->head);
     for (struct chunk *chunk = list->head; chunk != NULL; chunk = chunk->next) {
         chunk->number = number;
         chunk->is_stored = false;
@@ -66,7 +80,7 @@ static bool is_owed(const struct container_parts *parts, uint32_t at)
 static void number_again(struct container_parts *parts)
 {
     struct buf *images = &parts->shared->window->images;
-    struct list_value *list = list_value_of(parts->container);
+    struct list_value *list = list_value_of(&parts->container->head);
     for (struct chunk *chunk = list->head; chunk != NULL; chunk = chunk->next) {
         if (container_parts_is_wanted(parts, chunk->modified_index) &&
             !is_walked(parts, chunk->number)) {
@@ -173,7 +187,7 @@ void list_parts_replaced(struct list_value *list, const struct chunk *chunk,
 void list_parts_begin_walk(struct container_parts *parts)
 {
     gone_parts_begin_walk(parts);
-    parts->next_chunk = list_value_of(parts->container)->head;
+    parts->next_chunk = list_value_of(&parts->container->head)->head;
 }
 
 bool list_parts_walk(struct container_parts *parts, struct encode_budget *budget)

@@ -15,7 +15,7 @@
 #include "kv/container_parts.h"
 #include "kv/types/list_internal.h"
 
-/* What list.c and list_chunk.c tell; nothing happens to a list without parts. */
+/* What list_chain.c and list_chunk.c tell; nothing happens to a list without parts. */
 
 /* A chunk is about to change. */
 void list_parts_touch(struct list_value *list, struct chunk *chunk);

@@ -4,12 +4,10 @@
 
 #include "kv/container.h"
 #include "kv/container_limits.h"
-#include "kv/types/dense_table.h"
+#include "kv/types/elements.h"
 
-struct set {
-    struct container container;
-    struct dense_table table;
-};
+/* A const one may be a pack (container.h). */
+struct set;
 
 static inline struct set *set_of(struct container *container)
 {
@@ -19,6 +17,17 @@ static inline struct set *set_of(struct container *container)
 static inline const struct set *set_of_const(const struct container *container)
 {
     return (const struct set *)(const void *)container;
+}
+
+static inline const struct container *set_container(const struct set *set)
+{
+    return (const struct container *)(const void *)set;
+}
+
+/* Members; a set that is NULL has none. */
+static inline uint32_t set_count(const struct set *set)
+{
+    return set == NULL ? 0 : (uint32_t)container_count(set_container(set));
 }
 
 /* Adds a member; returns whether it was new. An intset that is to hold more than the limits allow,
@@ -32,9 +41,6 @@ bool set_remove(struct set *set, struct slice member);
 void set_remove_at(struct set *set, uint32_t position);
 
 bool set_has(const struct set *set, struct slice member);
-
-/* The member at a position below the count: borrowed until the next change. */
-struct slice set_member_at(const struct set *set, uint32_t position);
 
 extern const struct container_operations set_operations;
 

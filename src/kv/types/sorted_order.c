@@ -13,7 +13,7 @@ enum {
     FIRST_LEAF_MAX = 4, /* a leaf that is alone starts with so many places, and doubles them */
     SMALL_MAX = NODE_MAX / 4,
     MERGED_MAX = NODE_MAX - SMALL_MAX,
-    /* Elements often come in their order: what is split at its very end stays nearly full. */
+    /* Elements often come in their order: what is split at one of its ends stays nearly full. */
     KEPT_AT_END = NODE_MAX - 2,
     HEIGHT_MAX = 24, /* more than 2^32 elements need */
 };
@@ -64,8 +64,9 @@ static uint32_t count_below(const struct order_node *node, const struct sorted_c
     int32_t highest_below = cut->side == SORTED_CUT_MEMBERS_UP_TO ? 0 : -1;
     while (less < up_to) {
         uint32_t middle = less + (up_to - less) / 2;
-        struct slice member = dense_entry_member(node->elements[middle].entry);
-        if (slice_compare(member, cut->member) <= highest_below) {
+        const struct dense_entry *entry = node->elements[middle].entry;
+        if ((entry == cut->entry ? 0 : slice_compare(dense_entry_member(entry), cut->member)) <=
+            highest_below) {
             less = middle + 1;
         } else {
             up_to = middle;
@@ -230,14 +231,19 @@ static uint64_t move_tail(struct order_node *from, uint32_t at, struct order_nod
 
 /* ---- Insertion ---- */
 
-/* Halves the full child at a place of a branch that has room for one more. */
+/* Splits the full child at a place of a branch that has room for one more. */
 static void split_child(struct sorted_order *order, struct order_node *branch, uint32_t at,
                         bool is_branch, const struct sorted_cut *cut)
 {
     struct order_node *left = children_of(branch)[at].node;
     struct order_node *right = create_node(order, NODE_MAX, is_branch);
-    bool is_at_end = at + 1 == branch->count && count_below(left, cut) == left->count;
-    uint64_t moved = move_tail(left, is_at_end ? KEPT_AT_END : NODE_MAX / 2, right, is_branch);
+    uint32_t kept = NODE_MAX / 2;
+    if (at + 1 == branch->count && count_below(left, cut) == left->count) {
+        kept = KEPT_AT_END;
+    } else if (at == 0 && count_below(left, cut) == 0) {
+        kept = NODE_MAX - KEPT_AT_END;
+    }
+    uint64_t moved = move_tail(left, kept, right, is_branch);
     if (!is_branch) {
         right->previous = left;
         right->next = left->next;
@@ -276,7 +282,8 @@ static void make_room(struct sorted_order *order, const struct sorted_cut *cut)
 
 void sorted_order_insert(struct sorted_order *order, const struct dense_entry *entry, double score)
 {
-    const struct sorted_cut cut = {score, dense_entry_member(entry), SORTED_CUT_MEMBERS_BELOW};
+    const struct sorted_cut cut = {score, dense_entry_member(entry), SORTED_CUT_MEMBERS_BELOW,
+                                   NULL};
     const struct sorted_element element = {score, entry};
     make_room(order, &cut);
     struct order_node *node = order->root;
@@ -371,7 +378,8 @@ static void cut_leaf(struct sorted_order *order, const struct way *way, struct o
 
 void sorted_order_remove(struct sorted_order *order, const struct dense_entry *entry, double score)
 {
-    const struct sorted_cut cut = {score, dense_entry_member(entry), SORTED_CUT_MEMBERS_UP_TO};
+    const struct sorted_cut cut = {score, dense_entry_member(entry), SORTED_CUT_MEMBERS_UP_TO,
+                                   entry};
     struct way way;
     struct order_node *node = order->root;
     ASSERT(node != NULL && order->height < HEIGHT_MAX);
@@ -405,6 +413,64 @@ uint32_t sorted_order_take(struct sorted_order *order, uint64_t rank, uint32_t c
     cut_leaf(order, &way, node, at, count);
     return count;
 }
+
+/* ---- Compaction ---- */
+
+void sorted_order_move_entry(void *order, const struct dense_entry *old,
+                             const struct dense_entry *entry)
+{
+    const struct sorted_order *tree = order;
+    struct sorted_cut cut = {0, dense_entry_member(entry), SORTED_CUT_MEMBERS_UP_TO, old};
+    memcpy(&cut.score, dense_entry_value(entry).bytes, sizeof(cut.score));
+    struct order_node *node = tree->root;
+    for (uint32_t height = tree->height;; height--) {
+        uint32_t at = child_at(count_below(node, &cut));
+        ASSERT(height > 0 || node->elements[at].entry == old);
+        if (node->elements[at].entry == old) {
+            node->elements[at].entry = entry;
+        }
+        if (height == 0) {
+            return;
+        }
+        node = children_of(node)[at].node;
+    }
+}
+
+/* Compacts the nodes on the way to a rank. Returns how many elements of its leaf lie from that rank
+ * on, 0 if there is no such rank. */
+static uint64_t compact_way(struct sorted_order *order, uint64_t rank)
+{
+    struct order_node **link = &order->root;
+    for (uint32_t height = order->height; height > 0; height--) {
+        *link = cell_compact(*link, node_size(NODE_MAX, true));
+        link = &children_of(*link)[child_of_rank(*link, &rank)].node;
+    }
+    struct order_node *leaf = *link;
+    if (leaf == NULL || rank >= leaf->count) {
+        return 0;
+    }
+    leaf = cell_compact(leaf, node_size(leaf->capacity, false));
+    *link = leaf;
+    if (leaf->previous != NULL) {
+        leaf->previous->next = leaf;
+    }
+    if (leaf->next != NULL) {
+        leaf->next->previous = leaf;
+    }
+    return leaf->count - rank;
+}
+
+uint64_t sorted_order_compact(struct sorted_order *order, uint64_t cursor, uint32_t *budget)
+{
+    do {
+        uint64_t passed = compact_way(order, cursor);
+        cursor = passed == 0 ? 0 : cursor + passed;
+        *budget -= *budget > 0;
+    } while (cursor != 0 && *budget > 0);
+    return cursor;
+}
+
+/* ---- Freeing ---- */
 
 bool sorted_order_free_some(struct sorted_order *order, uint32_t elements_max)
 {

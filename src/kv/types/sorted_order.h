@@ -39,6 +39,7 @@ struct sorted_cut {
         SORTED_CUT_NONE_OF_SCORE,
         SORTED_CUT_ALL_OF_SCORE,
     } side;
+    const struct dense_entry *entry; /* NULL, or an entry that counts as member and is not read */
 };
 
 /* Where an element lies; void after the next change. */
@@ -77,6 +78,14 @@ static inline bool sorted_place_exists(struct sorted_place place)
 const struct dense_entry *sorted_place_entry(struct sorted_place place);
 struct slice sorted_place_member(struct sorted_place place);
 double sorted_place_score(struct sorted_place place);
+
+/* A dense_entry_mover for the table of an order (the context), whose values are the scores. */
+void sorted_order_move_entry(void *order, const struct dense_entry *old,
+                             const struct dense_entry *entry);
+
+/* Compacts the nodes as compact in container_operations describes, and at least one leaf. The
+ * cursor is a rank. */
+uint64_t sorted_order_compact(struct sorted_order *order, uint64_t cursor, uint32_t *budget);
 
 /* Frees nodes with about so many elements, the last ones first; true when everything is freed.
  * Until then nothing else may be done with the order. */

@@ -8,13 +8,14 @@
 #include "base/assert.h"
 #include "base/cell.h"
 #include "base/mem.h"
+#include "kv/pack/sorted_pack.h"
+#include "kv/types/dense_packing.h"
 
 enum { REMOVED_AHEAD = 32 };
 
 struct sorted_set {
-    struct container container;
-    struct dense_table table;
-    struct sorted_order order;
+    struct dense_container dense;
+    struct sorted_order order; /* of the table */
 };
 
 struct sorted_set *sorted_set_of(struct container *container)
@@ -27,47 +28,120 @@ const struct sorted_set *sorted_set_of_const(const struct container *container)
     return (const struct sorted_set *)(const void *)container;
 }
 
-static void update(struct sorted_set *set)
+static inline void update(struct sorted_set *set)
 {
-    set->container.count = set->table.count;
-    set->container.bytes = sizeof(*set) + set->table.bytes + set->order.bytes;
+    dense_container_update(&set->dense, sizeof(*set) + set->order.bytes);
+}
+
+static const struct container_pack *pack_of(const struct sorted_set *set)
+{
+    return dense_container_pack(sorted_set_container(set));
+}
+
+static struct container *open_pack(struct container_pack *pack, uint64_t hash_seed)
+{
+    struct sorted_set *set = cell_alloc(sizeof(*set));
+    dense_container_open(&set->dense, pack, hash_seed);
+    set->order = (struct sorted_order){0};
+    update(set);
+    return &set->dense.container.head;
 }
 
 static struct container *create(uint64_t hash_seed)
 {
-    struct sorted_set *set = cell_alloc_zeroed(sizeof(*set));
-    set->container.type = VALUE_TYPE_ZSET;
-    set->container.encoding = VALUE_ENCODING_LISTPACK;
-    dense_table_init(&set->table, hash_seed, &set->container);
-    update(set);
-    return &set->container;
+    struct container *container = open_pack(pack_create(VALUE_TYPE_ZSET), hash_seed);
+    container->encoding = VALUE_ENCODING_LISTPACK;
+    return container;
+}
+
+static struct container *close_to_pack(struct container *container)
+{
+    struct sorted_set *set = sorted_set_of(container);
+    bool had_table = set->dense.pack == NULL;
+    if (!dense_container_may_close(&set->dense)) {
+        return container;
+    }
+    if (had_table) {
+        bool is_empty = sorted_order_free_some(&set->order, UINT32_MAX);
+        ASSERT(is_empty);
+    }
+    container = dense_container_close(&set->dense);
+    cell_free(set, sizeof(*set));
+    return container;
 }
 
 /* ---- Changes ---- */
 
-double sorted_set_entry_score(const struct dense_entry *entry)
+static double score_of(const struct dense_entry *entry)
 {
     double score = 0;
-    ASSERT(entry->value_size == sizeof(score));
     memcpy(&score, dense_entry_value(entry).bytes, sizeof(score));
     return score;
+}
+
+static double score_at(const struct sorted_set *set, struct pack_place place)
+{
+    const struct container_pack *pack = pack_of(set);
+    return pack != NULL ? sorted_pack_score(pack, place)
+                        : score_of(dense_table_at(&set->dense.table, place.index));
 }
 
 static void note(struct sorted_set *set, enum container_change change, struct slice member,
                  double score)
 {
-    container_note(&set->container, change, 0, member, slice_of(&score, sizeof(score)));
+    container_note(&set->dense.container, change, 0, member, slice_of(&score, sizeof(score)));
+}
+
+static void unpack(struct sorted_set *set)
+{
+    dense_container_unpack(&set->dense);
+    for (uint32_t i = 0; i < set->dense.table.count; i++) {
+        const struct dense_entry *entry = dense_table_at(&set->dense.table, i);
+        sorted_order_insert(&set->order, entry, score_of(entry));
+    }
 }
 
 static void add(struct sorted_set *set, struct slice member, double score,
                 const struct container_limits *limits)
 {
+    struct dense_container *dense = &set->dense;
+    uint64_t count = dense->container.count + 1;
     note(set, CONTAINER_ADD, member, score);
-    struct dense_entry *entry =
-        dense_table_add(&set->table, member, slice_of(&score, sizeof(score)));
-    sorted_order_insert(&set->order, entry, score);
-    if (set->table.count > limits->zset_members_max || member.size > limits->zset_bytes_max) {
-        set->container.encoding = VALUE_ENCODING_SKIPLIST;
+    if (count > limits->zset_members_max || member.size > limits->zset_bytes_max) {
+        dense->container.head.encoding = VALUE_ENCODING_SKIPLIST;
+    }
+    dense_container_note_growth(dense, count, member.size + sizeof(score));
+    if (dense->pack != NULL &&
+        !dense_container_has_room(dense, count, member.size + sizeof(score))) {
+        unpack(set);
+    }
+    if (dense->pack != NULL) {
+        dense->pack = sorted_pack_add(dense->pack, member, score);
+        dense->container.text_bytes += member.size + sizeof(score);
+    } else {
+        struct dense_entry *entry =
+            dense_table_add(&dense->table, member, slice_of(&score, sizeof(score)));
+        sorted_order_insert(&set->order, entry, score);
+    }
+    update(set);
+}
+
+/* The largest pack has room for the longest score in every record. */
+_Static_assert(PACK_SORTED_COUNT_MAX *PACK_RECORD_BYTES_MAX <= CONTAINER_PACK_BYTES_MAX,
+               "a new score always fits");
+
+static void set_score(struct sorted_set *set, struct pack_place place, struct slice member,
+                      double score)
+{
+    struct dense_container *dense = &set->dense;
+    note(set, CONTAINER_SET, member, score);
+    if (dense->pack != NULL) {
+        dense->pack = sorted_pack_set_score(dense->pack, place, member, score);
+    } else {
+        struct dense_entry *entry = dense_table_at(&dense->table, place.index);
+        sorted_order_remove(&set->order, entry, score_of(entry));
+        entry = dense_table_set_value(&dense->table, place.index, slice_of(&score, sizeof(score)));
+        sorted_order_insert(&set->order, entry, score);
     }
     update(set);
 }
@@ -77,52 +151,72 @@ bool sorted_set_put(struct sorted_set *set, struct slice member, double score,
 {
     ASSERT(!isnan(score));
     score = score == 0 ? 0 : score; /* one zero: the sign of the other would not survive a reply */
-    uint32_t position = dense_table_find(&set->table, member);
-    if (position == DENSE_TABLE_NOWHERE) {
+    struct pack_place place;
+    if (!dense_container_find(sorted_set_container(set), member, &place)) {
         add(set, member, score, limits);
         return true;
     }
-    struct dense_entry *entry = dense_table_at(&set->table, position);
-    double old = sorted_set_entry_score(entry);
-    if (old != score) {
-        note(set, CONTAINER_SET, member, score);
-        sorted_order_remove(&set->order, entry, old);
-        entry = dense_table_set_value(&set->table, position, slice_of(&score, sizeof(score)));
-        sorted_order_insert(&set->order, entry, score);
+    if (score_at(set, place) != score) {
+        set_score(set, place, member, score);
     }
     return false;
 }
 
-static void note_removal(struct sorted_set *set, const struct dense_entry *entry)
+static void note_removal(struct sorted_set *set, struct slice member)
 {
-    container_note(&set->container, CONTAINER_REMOVE, 0, dense_entry_member(entry),
-                   slice_of(NULL, 0));
+    container_note(&set->dense.container, CONTAINER_REMOVE, 0, member, slice_of(NULL, 0));
+}
+
+/* member may lie in the set. */
+static void remove_at(struct sorted_set *set, struct pack_place place, struct slice member)
+{
+    struct dense_container *dense = &set->dense;
+    note_removal(set, member);
+    if (dense->pack != NULL) {
+        dense->container.text_bytes -= member.size + sizeof(double);
+        dense->pack = sorted_pack_remove(dense->pack, place);
+    } else {
+        const struct dense_entry *entry = dense_table_at(&dense->table, place.index);
+        sorted_order_remove(&set->order, entry, score_of(entry));
+        dense_table_remove(&dense->table, place.index);
+    }
+    update(set);
 }
 
 bool sorted_set_remove(struct sorted_set *set, struct slice member)
 {
-    uint32_t position = dense_table_find(&set->table, member);
-    if (position == DENSE_TABLE_NOWHERE) {
+    struct pack_place place;
+    if (!dense_container_find(sorted_set_container(set), member, &place)) {
         return false;
     }
-    const struct dense_entry *entry = dense_table_at(&set->table, position);
-    note_removal(set, entry);
-    sorted_order_remove(&set->order, entry, sorted_set_entry_score(entry));
-    dense_table_remove(&set->table, position);
-    update(set);
+    remove_at(set, place, member);
     return true;
+}
+
+static void remove_packed_ranks(struct sorted_set *set, uint32_t first, uint64_t number)
+{
+    struct pack_place place = pack_place_of(set->dense.pack, first);
+    struct element_scratch scratch;
+    for (; number > 0; number--) {
+        remove_at(set, place, pack_member(set->dense.pack, place, &scratch));
+    }
 }
 
 void sorted_set_remove_ranks(struct sorted_set *set, uint64_t first, uint64_t number)
 {
+    struct dense_table *table = &set->dense.table;
+    if (set->dense.pack != NULL && number > 0) {
+        remove_packed_ranks(set, (uint32_t)first, number);
+        return;
+    }
     while (number > 0) {
         const struct dense_entry *entries[REMOVED_AHEAD];
         uint32_t count = sorted_order_take(
             &set->order, first, number < REMOVED_AHEAD ? (uint32_t)number : REMOVED_AHEAD, entries);
-        dense_table_prefetch_removal(&set->table, entries, count);
+        dense_table_prefetch_removal(table, entries, count);
         for (uint32_t i = 0; i < count; i++) {
-            note_removal(set, entries[i]);
-            dense_table_remove(&set->table, dense_table_position(&set->table, entries[i]));
+            note_removal(set, dense_entry_member(entries[i]));
+            dense_table_remove(table, dense_table_position(table, entries[i]));
             update(set);
         }
         number -= count;
@@ -131,14 +225,15 @@ void sorted_set_remove_ranks(struct sorted_set *set, uint64_t first, uint64_t nu
 
 void sorted_set_note_removal_of_all(struct sorted_set *set)
 {
-    struct sorted_place ahead = sorted_set_at(set, 0);
+    struct sorted_walk walk;
+    sorted_walk_begin(&walk, set, 0, false);
+    struct sorted_place ahead = walk.place;
     for (uint32_t i = 0; i < REMOVED_AHEAD && sorted_place_exists(ahead); i++) {
         mem_prefetch(sorted_place_entry(ahead));
         ahead = sorted_place_next(ahead);
     }
-    for (struct sorted_place place = sorted_set_at(set, 0); sorted_place_exists(place);
-         place = sorted_place_next(place)) {
-        note_removal(set, sorted_place_entry(place));
+    for (const struct element *element; (element = sorted_walk_next(&walk)) != NULL;) {
+        note_removal(set, element->member);
         if (sorted_place_exists(ahead)) {
             mem_prefetch(sorted_place_entry(ahead));
             ahead = sorted_place_next(ahead);
@@ -150,26 +245,34 @@ void sorted_set_note_removal_of_all(struct sorted_set *set)
 
 bool sorted_set_score(const struct sorted_set *set, struct slice member, double *out)
 {
-    uint32_t position = dense_table_find(&set->table, member);
-    if (position == DENSE_TABLE_NOWHERE) {
+    struct pack_place place;
+    if (!dense_container_find(sorted_set_container(set), member, &place)) {
         return false;
     }
-    *out = sorted_set_entry_score(dense_table_at(&set->table, position));
+    *out = score_at(set, place);
     return true;
 }
 
 bool sorted_set_rank(const struct sorted_set *set, struct slice member, uint64_t *out)
 {
-    struct sorted_cut cut = {.member = member, .side = SORTED_CUT_MEMBERS_BELOW};
-    if (!sorted_set_score(set, member, &cut.score)) {
+    struct pack_place place;
+    if (!dense_container_find(sorted_set_container(set), member, &place)) {
         return false;
     }
-    *out = sorted_order_count_below(&set->order, &cut);
+    *out = pack_of(set) != NULL
+               ? place.index
+               : sorted_order_count_below(&set->order,
+                                          &(struct sorted_cut){.score = score_at(set, place),
+                                                               .member = member,
+                                                               .side = SORTED_CUT_MEMBERS_BELOW});
     return true;
 }
 
 uint64_t sorted_set_below_score(const struct sorted_set *set, double score, bool is_past)
 {
+    if (pack_of(set) != NULL) {
+        return sorted_pack_below(pack_of(set), score, is_past);
+    }
     return sorted_order_count_below(
         &set->order,
         &(struct sorted_cut){.score = score,
@@ -180,11 +283,11 @@ uint64_t sorted_set_below_member(const struct sorted_set *set, struct slice memb
 {
     int32_t highest_below = is_past ? 0 : -1;
     uint64_t below = 0;
-    uint64_t end = set->container.count;
+    uint64_t end = container_count(sorted_set_container(set));
     while (below < end) { /* By ranks, which are the same on every node: a tree's shape is not. */
         uint64_t middle = below + (end - below) / 2;
-        struct slice there = sorted_place_member(sorted_set_at(set, middle));
-        if (slice_compare(there, member) <= highest_below) {
+        struct element there;
+        if (slice_compare(sorted_set_at(set, middle, &there)->member, member) <= highest_below) {
             below = middle + 1;
         } else {
             end = middle;
@@ -193,26 +296,87 @@ uint64_t sorted_set_below_member(const struct sorted_set *set, struct slice memb
     return below;
 }
 
-struct sorted_place sorted_set_at(const struct sorted_set *set, uint64_t rank)
+static void element_of_place(struct sorted_place place, struct element *out)
 {
-    return sorted_order_at(&set->order, rank);
+    out->member = sorted_place_member(place);
+    out->value = slice_of(NULL, 0);
+    out->score = sorted_place_score(place);
 }
 
-const struct dense_table *sorted_set_table(const struct sorted_set *set)
+const struct element *sorted_set_at(const struct sorted_set *set, uint64_t rank,
+                                    struct element *out)
 {
-    return &set->table;
+    ASSERT(rank < container_count(sorted_set_container(set)));
+    const struct container_pack *pack = pack_of(set);
+    if (pack != NULL) {
+        element_of_record(pack, pack_place_of(pack, (uint32_t)rank), out);
+    } else {
+        element_of_place(sorted_order_at(&set->order, rank), out);
+    }
+    return out;
+}
+
+void sorted_walk_begin(struct sorted_walk *walk, const struct sorted_set *set, uint64_t rank,
+                       bool is_backward)
+{
+    bool is_there = rank < container_count(sorted_set_container(set));
+    walk->pack = is_there ? pack_of(set) : NULL;
+    walk->place = (struct sorted_place){.leaf = NULL};
+    walk->is_backward = is_backward;
+    if (walk->pack != NULL) {
+        walk->record = pack_place_of(walk->pack, (uint32_t)rank + is_backward);
+        walk->sizes = walk->pack->bytes + pack_end(walk->pack).offset;
+        walk->element.value = slice_of(NULL, 0);
+    } else if (is_there) {
+        walk->place = sorted_order_at(&set->order, rank);
+    }
+}
+
+static void step_in_pack(struct sorted_walk *walk)
+{
+    struct element *element = &walk->element;
+    struct pack_place at = walk->record;
+    at.index -= walk->is_backward;
+    uint32_t size = walk->sizes[at.index];
+    at.offset -= walk->is_backward ? size : 0;
+    walk->record = walk->is_backward ? at : (struct pack_place){at.index + 1, at.offset + size};
+    const uint8_t *record = pack_token(walk->pack, at);
+    uint32_t score_size = element_size(record);
+    element->score = element_score(record);
+    element->member = pack_record_member(slice_of(record + score_size, size - score_size),
+                                         walk->sizes[pack_count(walk->pack) + at.index],
+                                         &element->member_scratch);
+}
+
+const struct element *sorted_walk_next(struct sorted_walk *walk)
+{
+    const struct container_pack *pack = walk->pack;
+    if (pack == NULL) {
+        if (!sorted_place_exists(walk->place)) {
+            return NULL;
+        }
+        element_of_place(walk->place, &walk->element);
+        walk->place =
+            walk->is_backward ? sorted_place_previous(walk->place) : sorted_place_next(walk->place);
+    } else if (walk->record.index == (walk->is_backward ? 0 : pack_count(pack))) {
+        return NULL;
+    } else {
+        step_in_pack(walk);
+    }
+    return &walk->element;
 }
 
 /* ---- As a container ---- */
 
 static void encode(const struct container *container, uint64_t first, uint64_t end, struct buf *out)
 {
-    const struct sorted_set *set = sorted_set_of_const(container);
+    struct element_walk walk;
+    element_walk_begin(&walk, container, first);
     for (uint64_t i = first; i < end; i++) {
-        const struct dense_entry *entry = dense_table_at(&set->table, i);
+        const struct element *element = element_walk_next(&walk);
         uint64_t bits = 0;
-        memcpy(&bits, dense_entry_value(entry).bytes, sizeof(bits));
-        bytes_put_slice(out, dense_entry_member(entry));
+        memcpy(&bits, &element->score, sizeof(bits));
+        bytes_put_slice(out, element->member);
         bytes_put_u64(out, bits);
     }
 }
@@ -235,12 +399,11 @@ static enum result decode(struct container *container, struct bytes_reader *read
 static void copy(struct container *container, const struct container *from)
 {
     struct sorted_set *set = sorted_set_of(container);
-    const struct dense_table *table = &sorted_set_of_const(from)->table;
-    for (uint32_t i = 0; i < table->count; i++) {
-        dense_table_prefetch_copy(&set->table, table, i);
-        const struct dense_entry *entry = dense_table_at(table, i);
-        add(set, dense_entry_member(entry), sorted_set_entry_score(entry),
-            &container_limits_default);
+    struct element_walk walk;
+    element_walk_begin(&walk, from, 0);
+    for (const struct element *element; (element = element_walk_next(&walk)) != NULL;) {
+        dense_container_prefetch_copy(&set->dense, &walk);
+        add(set, element->member, element->score, &container_limits_default);
     }
 }
 
@@ -248,7 +411,7 @@ static bool free_some(struct container *container, uint32_t elements_max)
 {
     struct sorted_set *set = sorted_set_of(container);
     bool is_empty = sorted_order_free_some(&set->order, elements_max) &&
-                    dense_table_free_some(&set->table, elements_max);
+                    dense_container_free_some(&set->dense, elements_max);
     update(set);
     if (is_empty) {
         cell_free(set, sizeof(*set));
@@ -256,4 +419,38 @@ static bool free_some(struct container *container, uint32_t elements_max)
     return is_empty;
 }
 
-const struct container_operations sorted_set_operations = {create, encode, decode, copy, free_some};
+static struct container *relocate(struct container *container)
+{
+    return cell_compact(container, sizeof(struct sorted_set));
+}
+
+/* The cursors of the order follow those of the table. */
+static uint64_t compact(struct container *container, uint64_t cursor, uint32_t *budget)
+{
+    struct sorted_set *set = sorted_set_of(container);
+    if (cursor < DENSE_TABLE_CURSOR_END) {
+        cursor = dense_container_compact(&set->dense, cursor, budget, sorted_order_move_entry,
+                                         &set->order);
+        if (cursor != 0 || set->dense.pack != NULL) {
+            return cursor;
+        }
+        cursor = DENSE_TABLE_CURSOR_END;
+    }
+    if (*budget == 0) {
+        return cursor;
+    }
+    uint64_t rank = sorted_order_compact(&set->order, cursor - DENSE_TABLE_CURSOR_END, budget);
+    return rank == 0 ? 0 : DENSE_TABLE_CURSOR_END + rank;
+}
+
+const struct container_operations sorted_set_operations = {
+    .create = create,
+    .encode = encode,
+    .decode = decode,
+    .copy = copy,
+    .free_some = free_some,
+    .open = open_pack,
+    .close = close_to_pack,
+    .relocate = relocate,
+    .compact = compact,
+};

@@ -1,19 +1,25 @@
 /* sorted_set.h -- sorted sets: members with scores, ordered by (score, member bytes), and in a
- * dense order besides. See container.h for how one is reached and changed, sorted_order.h for
- * places.
+ * dense order besides. See container.h for how one is reached and changed, and elements.h for
+ * the dense order.
  */
 #ifndef QUORUM_KV_TYPES_SORTED_SET_H
 #define QUORUM_KV_TYPES_SORTED_SET_H
 
 #include "kv/container.h"
 #include "kv/container_limits.h"
-#include "kv/types/dense_table.h"
+#include "kv/types/elements.h"
 #include "kv/types/sorted_order.h"
 
+/* A const one may be a pack (container.h). */
 struct sorted_set;
 
 struct sorted_set *sorted_set_of(struct container *container);
 const struct sorted_set *sorted_set_of_const(const struct container *container);
+
+static inline const struct container *sorted_set_container(const struct sorted_set *set)
+{
+    return (const struct container *)(const void *)set;
+}
 
 /* Adds a member or gives it another score, which is not NaN; returns whether it was new. An equal
  * score changes nothing. With a new one beyond the limits, the set is no listpack any more, for
@@ -38,8 +44,26 @@ bool sorted_set_score(const struct sorted_set *set, struct slice member, double 
 /* Finds a member's place in ascending order, from 0. */
 bool sorted_set_rank(const struct sorted_set *set, struct slice member, uint64_t *out);
 
-/* The place of a rank, or nowhere if there are not so many. Void after the next change. */
-struct sorted_place sorted_set_at(const struct sorted_set *set, uint64_t rank);
+/* Reads the element of a rank below the count into out, and returns out. */
+const struct element *sorted_set_at(const struct sorted_set *set, uint64_t rank,
+                                    struct element *out);
+
+/* A walk in the order of ranks; void after a change of the set. */
+struct sorted_walk {
+    const struct container_pack *pack; /* or else: */
+    struct sorted_place place;
+    struct pack_place record; /* of the pack: the next one, or going backwards the one after it */
+    const uint8_t *sizes;     /* of the pack: its column */
+    bool is_backward;
+    struct element element;
+};
+
+/* Begins at a rank; the walk is empty if the rank is out of range. */
+void sorted_walk_begin(struct sorted_walk *walk, const struct sorted_set *set, uint64_t rank,
+                       bool is_backward);
+
+/* The next element, valid until the next call; NULL at the end. */
+const struct element *sorted_walk_next(struct sorted_walk *walk);
 
 /* One end of a range, by score or by member. */
 struct sorted_bound {
@@ -56,10 +80,6 @@ uint64_t sorted_set_below_score(const struct sorted_set *set, double score, bool
 /* As sorted_set_below_score, by member, in a set whose members ascend with their scores, as they do
  * when all scores are the same. In others it is some number, the same on every node. */
 uint64_t sorted_set_below_member(const struct sorted_set *set, struct slice member, bool is_past);
-
-/* The table of members, for random picks and scans: values are the score's 8 bytes. */
-const struct dense_table *sorted_set_table(const struct sorted_set *set);
-double sorted_set_entry_score(const struct dense_entry *entry);
 
 extern const struct container_operations sorted_set_operations;
 

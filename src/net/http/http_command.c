@@ -29,8 +29,12 @@ static bool has_tls(const struct http_request *request)
     return request->connection->socket.tls != NULL;
 }
 
-static void redirect(struct http_request *request, const struct replica_status *replica,
-                     const char *address)
+bool http_command_can_redirect(const struct http_request *request, const char *http_address)
+{
+    return !has_tls(request) && is_plain_address(http_address);
+}
+
+void http_command_redirect(struct http_request *request, struct jsonw *json, const char *address)
 {
     struct buf location;
     buf_init(&location);
@@ -38,13 +42,11 @@ static void redirect(struct http_request *request, const struct replica_status *
     buf_append_slice(&location, request->path);
     buf_append_byte(&location, '?');
     http_query_encode(&request->query, &location);
-    struct jsonw json = http_reply_begin_error(request, SLICE_LITERAL("not leader"));
-    jsonw_text(&json, "leader", replica->leader_name);
-    jsonw_string(&json, "redirect", buf_slice(&location));
+    jsonw_string(json, "redirect", buf_slice(&location));
     buf_append_byte(&location, '\0');
     http_reply_header(request, "Location", (const char *)buf_slice(&location).bytes);
     buf_deinit(&location);
-    http_reply_end(request, &json, 307);
+    http_reply_end(request, json, 307);
 }
 
 /* True: carry on here. False: answered with a redirect or with why there is none. */
@@ -73,7 +75,9 @@ static bool pass_redirect(struct http_request *request)
                                          : SLICE_LITERAL("the leader's HTTP address is unknown"));
         return false;
     }
-    redirect(request, &replica, address);
+    struct jsonw json = http_reply_begin_error(request, SLICE_LITERAL("not leader"));
+    jsonw_text(&json, "leader", replica.leader_name);
+    http_command_redirect(request, &json, address);
     return false;
 }
 
@@ -176,6 +180,7 @@ int http_command_status(struct slice error)
         {"MEMBEREXISTS", 409}, {"CHANGING", 409},       {"NOMEMBER", 404}, {"LASTVOTER", 409},
         {"GONE", 410},         {"REUSED", 422},         {"DONE", 409},     {"FORGOTTEN", 409},
         {"NOTCAUGHTUP", 409},  {"TOOMANYMEMBERS", 409}, {"NOQUORUM", 409}, {"NOREPLICAS", 503},
+        {"WRONGSHARD", 421},
     };
     for (size_t i = 0; i < sizeof(CODES) / sizeof(CODES[0]); i++) {
         if (has_code(error, CODES[i].code)) {
@@ -191,6 +196,10 @@ void http_command_answer_error(struct http_request *request, struct slice error)
     int status = http_command_status(error);
     if (status == 503 || status == 504) {
         http_reply_error_with_leader(request, status, error);
+        return;
+    }
+    if (status == 421) {
+        http_shards_misdirected(request, error);
         return;
     }
     struct jsonw json = http_reply_begin_error(request, error);

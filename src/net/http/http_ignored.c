@@ -24,6 +24,7 @@ static const struct inputs {
     {http_any_command, "", "db encoding index", "local redirect", ""},
     {http_changes, "", "after from match db", "values redirect", ""},
     {http_backup, "", "", "redirect", ""},
+    {http_memory, "", "db prefix samples encoding", "", ""},
     {http_health_live, "", "", "", "verbose exclude"},
     {http_health_ready, "", "", "", "verbose exclude"},
     {http_members_add, "nodeId raftAddr httpAddr redisAddr learner force", "", "redirect", ""},

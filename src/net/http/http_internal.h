@@ -44,6 +44,7 @@
 #define HTTP_PIECE_BYTES (16u * 1024)
 
 struct http_request;
+struct memory_sample;
 
 /* What a request's body is, if it is looked at. */
 enum http_body {
@@ -208,6 +209,8 @@ struct http_request {
     struct http_value value; /* of the answer, while it is measured */
     struct http_tree tree;   /* likewise, and while it is written */
     struct list work_link;   /* of server->working */
+
+    struct memory_sample *memory_sample; /* of /memory; NULL for other routes */
 
     const struct http_stream *stream; /* NULL: the answer has not begun, or is no stream */
     void *stream_context;             /* its writer's */
@@ -396,6 +399,17 @@ void http_command_expire(struct http_request *request);
 int http_command_status(struct slice error);
 /* Answers with an error reply. */
 void http_command_answer_error(struct http_request *request, struct slice error);
+/* Whether a client may be sent to that plain HTTP address. A redirect never changes the scheme. */
+bool http_command_can_redirect(const struct http_request *request, const char *http_address);
+/* Ends a reply that has begun with status 307, and the URL of the same request at that address. */
+void http_command_redirect(struct http_request *request, struct jsonw *json, const char *address);
+
+/* ---- http_shards.c ---- */
+
+/* Answers with a WRONGSHARD error, and with where the slot is. */
+void http_shards_misdirected(struct http_request *request, struct slice error);
+/* The fields of /status. An unsharded cluster has none. */
+void http_shards_put_status(const struct http_server *server, struct jsonw *json);
 
 /* ---- The routes ---- */
 
@@ -415,6 +429,7 @@ void http_history(struct http_request *request);
 /* Records the node's load for /history; to be called once a second. */
 void http_history_sample(struct http_server *server);
 
+void http_memory(struct http_request *request);
 void http_changes(struct http_request *request);
 void http_backup(struct http_request *request);
 
@@ -424,6 +439,7 @@ void http_status_version(struct http_request *request);
 void http_health_live(struct http_request *request);
 void http_health_ready(struct http_request *request);
 void http_metrics(struct http_request *request);
+void http_shards_list(struct http_request *request);
 void http_members_list(struct http_request *request);
 void http_members_add(struct http_request *request);
 void http_members_remove(struct http_request *request);

@@ -79,7 +79,7 @@ uint32_t http_query_find(const struct http_query *query, const char *name, struc
 
 bool http_query_is_true(const struct http_query *query, const char *name)
 {
-    struct slice value;
+    struct slice value = {0};
     return http_query_find(query, name, &value) > 0 &&
            (slice_equals(value, SLICE_LITERAL("true")) || slice_equals(value, SLICE_LITERAL("1")));
 }

@@ -4,6 +4,7 @@
 #include "base/base64.h"
 #include "base/mem.h"
 #include "base/number.h"
+#include "client/stats/memory_sample.h"
 #include "net/http/http_internal.h"
 #include "net/http/http_line.h"
 
@@ -128,6 +129,7 @@ void http_request_destroy(struct http_request *request)
     http_request_forget_body(request);
     http_value_deinit(&request->value);
     http_tree_deinit(&request->tree);
+    memory_sample_destroy(request->memory_sample);
     http_query_deinit(&request->query);
     buf_deinit(&request->extra);
     buf_deinit(&request->ignored);
@@ -193,7 +195,7 @@ bool http_request_read_encoding(struct http_request *request)
 
 bool http_request_read_least_index(struct http_request *request)
 {
-    struct slice text;
+    struct slice text = {0};
     if (http_query_find(&request->query, "index", &text) == 0 ||
         number_parse_uint64(text, &request->least_index)) {
         return true;

@@ -238,6 +238,7 @@ void http_status_status(struct http_request *request)
     put_versions(server, &json);
     http_member_put_placement(server, &json, status.raft.id);
     put_timeouts(server, &json);
+    http_shards_put_status(server, &json);
     http_reply_end(request, &json, 200);
 }
 

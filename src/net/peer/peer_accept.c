@@ -15,6 +15,7 @@
 
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/node_id.h"
 #include "net/descriptor_ranges.h"
 #include "net/peer/peer_internal.h"
 
@@ -38,7 +39,9 @@ static struct peer_conn *of(struct connection *socket)
 void peer_conn_close(struct peer_conn *conn)
 {
     struct peer_net *net = conn->net;
-    if (conn->is_identified) {
+    if (peer_hello_is_shard(&conn->hello)) {
+        net->shards.conns_count--;
+    } else if (conn->is_identified) {
         net->identified_count--;
     } else {
         net->unidentified_count--;
@@ -126,8 +129,19 @@ static const char *take_whole(struct peer_conn *conn, const struct peer_frame_he
  * one of our own: we hang up when we have reached ourselves. */
 static bool is_from_here(const struct peer_conn *conn, const struct peer_frame_header *header)
 {
-    return header->from == conn->hello.from && header->to == conn->net->self_id &&
-           header->from != header->to;
+    uint64_t self = peer_hello_is_shard(&conn->hello) ? PEER_SHARD_ACCEPTOR : conn->net->self_id;
+    return header->from == conn->hello.from && header->to == self && header->from != header->to;
+}
+
+/* Returns NULL, or why frames of this type do not belong on the connection. */
+static const char *judge_type(const struct peer_conn *conn, enum peer_frame_type type)
+{
+    bool is_shard = peer_hello_is_shard(&conn->hello);
+    if (type == PEER_FRAME_FRAGMENT || is_shard == (type == PEER_FRAME_SHARD)) {
+        return NULL;
+    }
+    return is_shard ? "a message for members on a link between shards"
+                    : "a message for shards on a link between members";
 }
 
 static const char *take_fragment(struct peer_conn *conn, const struct peer_frame_header *header,
@@ -136,6 +150,11 @@ static const char *take_fragment(struct peer_conn *conn, const struct peer_frame
     struct slice whole;
     switch (peer_reassembly_add(&conn->reassembly, header, body, &whole)) {
     case PARSE_MORE:
+        if (peer_hello_is_shard(&conn->hello)) {
+            bool fits =
+                conn->reassembly.total <= PEER_FRAME_HEADER_BYTES + LIMIT_SHARD_MESSAGE_BYTES;
+            return fits ? NULL : "a message that exceeds the size limit between shards";
+        }
         if (conn->net->receiver->is_there(conn->net)) {
             conn->net->receiver->on_part(conn->net, conn->reassembly.total);
         }
@@ -153,7 +172,8 @@ static const char *take_fragment(struct peer_conn *conn, const struct peer_frame
         slice_of(whole.bytes + PEER_FRAME_HEADER_BYTES, whole.size - PEER_FRAME_HEADER_BYTES);
     struct peer_frame_scratch *scratch = &conn->net->scratch;
     scratch->body_memory = &conn->reassembly.bytes;
-    const char *wrong = take_whole(conn, &inner, inner_body);
+    const char *wrong = judge_type(conn, inner.type);
+    wrong = wrong == NULL ? take_whole(conn, &inner, inner_body) : wrong;
     bool is_taken_over = scratch->body_memory == NULL;
     scratch->body_memory = NULL;
     if (is_taken_over || whole.size > PEER_KEEP_BYTES) {
@@ -180,7 +200,7 @@ static const char *judge_header(const struct peer_conn *conn, const uint8_t *at,
     if (header->body_bytes > PEER_FRAGMENT_HEADER_BYTES + PEER_FRAGMENT_BYTES) {
         return "an oversized frame that should have been fragmented";
     }
-    return NULL;
+    return judge_type(conn, header->type);
 }
 
 /* Returns how many bytes whole frames take at the front; the rest is of no use if conn->wrong is
@@ -237,6 +257,7 @@ static void refuse(struct peer_conn *conn, enum peer_verdict verdict,
     struct peer_refusal refusal = {.verdict = verdict,
                                    .address = conn->address,
                                    .is_accepted = true,
+                                   .is_shard = peer_hello_is_shard(hello),
                                    .hello = hello,
                                    .detail = (const char *)buf_slice(names).bytes};
     peer_refusal_log(conn->net, &refusal);
@@ -284,8 +305,8 @@ static enum peer_verdict judge_tls(const struct peer_conn *conn, const struct pe
         return net->tls.is_demanded ? PEER_PLAIN : PEER_ACCEPTED;
     }
     const char *address = link == NULL ? conn->address : link->address;
-    return peer_tls_is_of(net, &conn->socket, hello->from, address, names) ? PEER_ACCEPTED
-                                                                           : PEER_MISNAMED;
+    uint64_t node = peer_hello_is_shard(hello) ? node_id_of_name(hello->name) : hello->from;
+    return peer_tls_is_of(net, &conn->socket, node, address, names) ? PEER_ACCEPTED : PEER_MISNAMED;
 }
 
 /* Judges a whole hello, also by what is connected already. */
@@ -296,6 +317,9 @@ static enum peer_verdict judge(const struct peer_conn *conn, struct peer_hello *
     enum peer_verdict verdict = peer_hello_judge_caller(net, conn->greeting.bytes, hello);
     verdict = peer_secret_judge(net, &conn->proving, verdict);
     verdict = verdict == PEER_ACCEPTED ? judge_tls(conn, hello, names) : verdict;
+    if (peer_hello_is_shard(hello)) {
+        return verdict;
+    }
     const struct peer_conn *older = find_identified(net, hello->from);
     bool has_room = net->identified_count < PEER_IDENTIFIED_MAX &&
                     (!peer_join_is_guest(net, hello) || peer_join_has_room(net));
@@ -307,6 +331,24 @@ static enum peer_verdict judge(const struct peer_conn *conn, struct peer_hello *
                        (verdict == PEER_ACCEPTED && !peer_cluster_is_named(hello->cluster_id));
     return is_newcomer && older != NULL && is_of_another(older, hello) ? PEER_NEWCOMER_OF_LIVE
                                                                        : verdict;
+}
+
+/* The caller of a shard link has passed all checks. The connection may be gone afterwards. */
+static void identify_shard(struct peer_conn *conn, const struct peer_hello *hello)
+{
+    if (!connection_move(&conn->socket, DESCRIPTOR_RANGE_CLIENTS)) {
+        refuse(conn, PEER_NO_DESCRIPTOR, hello, &(struct buf){0});
+        return;
+    }
+    if (!answer(conn, PEER_ACCEPTED, hello->from)) {
+        peer_conn_close(conn);
+        return;
+    }
+    (void)event_del(&conn->timer);
+    conn->hello = *hello;
+    conn->is_identified = true;
+    conn->net->unidentified_count--;
+    peer_shard_admit(conn);
 }
 
 /* A whole hello is here. The connection may be gone afterwards. */
@@ -325,6 +367,10 @@ static void identify(struct peer_conn *conn)
      * given them up, they must not replace the one that lives. */
     if (peer_socket_is_hung_up(conn->socket.descriptor)) {
         peer_conn_close(conn);
+        return;
+    }
+    if (peer_hello_is_shard(&hello)) {
+        identify_shard(conn, &hello);
         return;
     }
     peer_cluster_adopt(net, &hello);
@@ -494,7 +540,10 @@ void peer_conn_on_accept(int descriptor, const struct sockaddr *address, socklen
     (void)address_bytes;
     struct peer_net *net = context;
     loop_wake(net->loop);
-    if (net->unidentified_count >= PEER_UNIDENTIFIED_MAX) {
+    /* All nodes of all shards may call at once, and must not displace a member that calls. */
+    bool is_sharded = net->shards.conns_count + net->shards.links_count > 0;
+    uint32_t unidentified_max = PEER_UNIDENTIFIED_MAX + (is_sharded ? net->shards.count_max : 0);
+    if (net->unidentified_count >= unidentified_max) {
         close_oldest_unidentified(net);
     }
     while (!descriptor_ranges_move(DESCRIPTOR_RANGE_PEERS, &descriptor)) {

@@ -89,16 +89,15 @@ void peer_link_destroy(struct peer_link *link)
 
 /* ---- Down ---- */
 
-/* Half of the delay is chance, so that nodes that lost each other do not dial in step. */
-static uint32_t with_jitter(struct peer_link *link, uint32_t delay_ms)
+uint32_t peer_link_jitter(struct peer_link *link, uint32_t delay_ms)
 {
     return delay_ms / 2 + (uint32_t)prng_below(&link->net->prng, delay_ms / 2 + 1);
 }
 
-static void wait_to_dial(struct peer_link *link, uint32_t delay_ms)
+void peer_link_dial_after(struct peer_link *link, uint32_t delay_ms)
 {
     link->state = PEER_LINK_WAITING;
-    set_timer(link, with_jitter(link, delay_ms));
+    set_timer(link, delay_ms);
 }
 
 /* A link that was up is missed at once. One that never came up, as while the nodes of a cluster
@@ -135,13 +134,18 @@ void peer_link_fail(struct peer_link *link, const char *reason)
         return;
     }
     link->is_plain_next = false;
+    if (link->is_shard) {
+        peer_shard_on_failure(link, reason);
+        disconnect(link);
+        return;
+    }
     log_failure(link, was_up, reason);
     if (was_up) {
         owe_unreachable(link);
     }
     disconnect(link);
     take_turns(link);
-    wait_to_dial(link, link->backoff_ms);
+    peer_link_dial_after(link, peer_link_jitter(link, link->backoff_ms));
     link->backoff_ms =
         link->backoff_ms > net->backoff_ms_max / 2 ? net->backoff_ms_max : link->backoff_ms * 2;
 }
@@ -217,7 +221,7 @@ void peer_link_nudge(struct peer_link *link)
         return;
     }
     (void)evutil_gettimeofday(&now, NULL);
-    uint32_t delay_ms = with_jitter(link, link->net->backoff_ms_min);
+    uint32_t delay_ms = peer_link_jitter(link, link->net->backoff_ms_min);
     int64_t left_ms =
         (due.tv_sec - now.tv_sec) * INT64_C(1000) + (due.tv_usec - now.tv_usec) / 1000;
     if (left_ms > (int64_t)delay_ms) {
@@ -346,7 +350,11 @@ static void on_connected(struct connection *socket)
     }
     peer_socket_tune_dialled(socket);
     uint8_t hello[PEER_HELLO_BYTES];
-    peer_hello_make(link->net, link->id, hello);
+    if (link->is_shard) {
+        peer_hello_make_shard(link->net, link->address, hello);
+    } else {
+        peer_hello_make(link->net, link->id, hello);
+    }
     peer_proving_call(&link->proving, hello);
     if (!connection_greet(socket, slice_of(hello, sizeof(hello)))) {
         connect_next(link, "the hello message could not be sent");
@@ -373,6 +381,10 @@ static void come_up(struct peer_link *link)
     (void)event_del(&link->timer);
     link->state = PEER_LINK_UP;
     link->up_since_ms = link->net->loop->now_ms;
+    if (link->is_shard) {
+        peer_shard_on_up(link);
+        return;
+    }
     link->is_outage_logged = false;
     link->owes_connected = true;
     const struct tls_stream *tls = link->socket.tls;
@@ -395,8 +407,11 @@ static void greet(struct peer_link *link)
 {
     struct peer_net *net = link->net;
     struct peer_hello hello;
-    enum peer_verdict verdict = peer_secret_judge(
-        net, &link->proving, peer_hello_judge_answer(net, link->greeting.bytes, link->id, &hello));
+    const uint8_t *heard = link->greeting.bytes;
+    enum peer_verdict verdict = link->is_shard
+                                    ? peer_hello_judge_shard_answer(net, heard, &hello)
+                                    : peer_hello_judge_answer(net, heard, link->id, &hello);
+    verdict = peer_secret_judge(net, &link->proving, verdict);
     if (!net->is_secret_demanded || link->proving.secret != 0) {
         memcpy(link->answer, link->greeting.bytes, sizeof(link->answer));
     }
@@ -420,6 +435,7 @@ static void greet(struct peer_link *link)
     if (verdict != PEER_ACCEPTED) {
         struct peer_refusal refusal = {.verdict = verdict,
                                        .address = address_of(link),
+                                       .is_shard = link->is_shard,
                                        .expected_id = link->id,
                                        .hello = &hello,
                                        .detail = (const char *)buf_slice(&names).bytes};
@@ -435,7 +451,7 @@ static void greet(struct peer_link *link)
     /* Our own address, or that of a node that we are linked with by its id: now known, and one link
      * is enough. */
     bool is_second = link->id == RAFT_ID_NONE && peer_net_find(net, hello.from) != NULL;
-    if (hello.from == net->self_id || is_second) {
+    if (!link->is_shard && (hello.from == net->self_id || is_second)) {
         disconnect(link);
         return;
     }
@@ -475,6 +491,7 @@ static void refuse_stranger(struct peer_link *link)
     struct peer_hello hello = {.from = RAFT_ID_NONE};
     struct peer_refusal refusal = {.verdict = PEER_NOT_A_PEER,
                                    .address = address_of(link),
+                                   .is_shard = link->is_shard,
                                    .expected_id = link->id,
                                    .hello = &hello,
                                    .bytes = (const uint8_t *)bytes};

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/level.h"
 #include "net/peer/peer_internal.h"
 
@@ -45,6 +46,27 @@ void peer_hello_make(const struct peer_net *net, uint64_t to, uint8_t *at)
     make(net, to, capabilities, at);
 }
 
+void peer_hello_make_shard(const struct peer_net *net, const char *address, uint8_t *at)
+{
+    uint32_t capabilities = PEER_CAPABILITY_SHARD | peer_hello_level_bits(LEVEL_LATEST);
+    capabilities |= net->secrets.count > 0 ? PEER_CAPABILITY_SECRET : 0;
+    /* Nodes of different shards may share an ID and an incarnation, but not an address. */
+    uint64_t caller = hash_bytes(hash_mix(net->self_id, net->incarnation),
+                                 slice_of_string(net->self.raft_address));
+    struct peer_hello hello = {.version = PEER_PROTOCOL_VERSION,
+                               .capabilities = capabilities,
+                               .from = PEER_SHARD_CALLER,
+                               .to = PEER_SHARD_ACCEPTOR,
+                               .incarnation = hash_bytes(caller, slice_of_string(address))};
+    memcpy(hello.name, net->self.name, sizeof(hello.name));
+    peer_hello_encode(&hello, at);
+}
+
+bool peer_hello_is_shard(const struct peer_hello *hello)
+{
+    return (hello->capabilities & PEER_CAPABILITY_SHARD) != 0 && hello->from == PEER_SHARD_CALLER;
+}
+
 void peer_hello_make_answer(const struct peer_net *net, enum peer_verdict verdict, uint64_t caller,
                             uint8_t *at)
 {
@@ -52,6 +74,7 @@ void peer_hello_make_answer(const struct peer_net *net, enum peer_verdict verdic
     bool wants_secret = verdict == PEER_NO_SECRET || verdict == PEER_OTHER_SECRET;
     capabilities |= verdict == PEER_STRANGER ? PEER_CAPABILITY_DISOWNS : 0;
     capabilities |= wants_secret ? PEER_CAPABILITY_SECRET : 0;
+    capabilities |= caller == PEER_SHARD_CALLER ? PEER_CAPABILITY_SHARD : 0;
     make(net, verdict == PEER_ACCEPTED ? caller : RAFT_ID_NONE, capabilities, at);
 }
 
@@ -61,17 +84,23 @@ bool peer_hello_is_own(const struct peer_net *net, const struct peer_hello *hell
            strncmp(hello->name, net->self.name, sizeof(hello->name)) == 0;
 }
 
-/* What both directions check, in order. */
-static enum peer_verdict judge(const struct peer_net *net, const uint8_t *at,
-                               struct peer_hello *hello)
+static enum peer_verdict decode(const uint8_t *at, struct peer_hello *hello)
 {
     memset(hello, 0, sizeof(*hello));
     enum result result = peer_hello_decode(at, hello);
     if (result == RESULT_VERSION) {
         return PEER_OTHER_VERSION;
     }
-    if (result != RESULT_OK || hello->from == RAFT_ID_NONE) {
-        return PEER_NOT_A_PEER;
+    return result != RESULT_OK || hello->from == RAFT_ID_NONE ? PEER_NOT_A_PEER : PEER_ACCEPTED;
+}
+
+/* What both directions check, in order. */
+static enum peer_verdict judge(const struct peer_net *net, const uint8_t *at,
+                               struct peer_hello *hello)
+{
+    enum peer_verdict verdict = decode(at, hello);
+    if (verdict != PEER_ACCEPTED) {
+        return verdict;
     }
     const uint8_t *own = peer_cluster_own(net);
     if (peer_cluster_is_named(own) && peer_cluster_is_named(hello->cluster_id) &&
@@ -98,6 +127,9 @@ enum peer_verdict peer_hello_judge_caller(const struct peer_net *net, const uint
                                           struct peer_hello *hello)
 {
     enum peer_verdict verdict = judge(net, at, hello);
+    if (peer_hello_is_shard(hello)) {
+        return PEER_ACCEPTED; /* This shard's ID, level and members do not apply to the caller. */
+    }
     if (verdict != PEER_ACCEPTED) {
         return verdict;
     }
@@ -149,6 +181,25 @@ enum peer_verdict peer_hello_judge_answer(const struct peer_net *net, const uint
     }
     bool is_disowned = (hello->capabilities & PEER_CAPABILITY_DISOWNS) != 0;
     return is_disowned ? PEER_DISOWNS_US : PEER_REFUSES_US;
+}
+
+enum peer_verdict peer_hello_judge_shard_answer(const struct peer_net *net, const uint8_t *at,
+                                                struct peer_hello *hello)
+{
+    enum peer_verdict verdict = decode(at, hello);
+    if (verdict != PEER_ACCEPTED) {
+        return verdict;
+    }
+    if ((hello->capabilities & PEER_CAPABILITY_SHARD) == 0) {
+        return PEER_NO_SHARDS;
+    }
+    if (hello->to == PEER_SHARD_CALLER) {
+        return PEER_ACCEPTED;
+    }
+    if ((hello->capabilities & PEER_CAPABILITY_SECRET) != 0) {
+        return net->secrets.count > 0 ? PEER_OTHER_SECRET : PEER_WANTS_SECRET;
+    }
+    return PEER_REFUSES_US;
 }
 
 void peer_hello_plain_name(const struct peer_hello *hello, char *name)

@@ -9,6 +9,7 @@
  *   peer_join.c     nodes that are not in each other's list: who joins, and who is behind
  *   peer_standing.c what the others say of their clusters
  *   peer_cluster.c  the cluster's name: which one is ours, and what follows when it changes
+ *   peer_shard.c    links to the nodes of other shards
  *   peer_resolve.c  names to addresses without blocking
  *   peer_socket.c   socket options
  *   peer_tls.c      which links have TLS, and whose certificate is whose
@@ -39,6 +40,7 @@
 #include "net/loop.h"
 #include "net/peer/peer_net.h"
 #include "net/peer/peer_proving.h"
+#include "net/peer/peer_shard.h"
 #include "net/peer_resolve.h"
 #include "wire/peer_frame.h"
 #include "wire/peer_message.h"
@@ -127,6 +129,8 @@ struct peer_net {
     struct event report;
     struct peer_frame_scratch scratch;
     struct peer_refusals refusals;
+    struct peer_refusals shard_refusals;
+    struct peer_shards shards;
     struct peer_net_tls tls; /* names: owned, or NULL */
     struct peer_secrets secrets;
     bool is_secret_demanded;
@@ -154,6 +158,8 @@ struct peer_greeting {
  *   any -------> WAITING          dial_fail
  *   UP --------> gone             on_timer: it was no peer any more, see peer_link_leave
  *   WAITING, GREETING, UP -> WAITING   peer_link_redial: our name has changed
+ *
+ * A shard link that fails becomes IDLE instead, until there is another message for it.
  */
 enum peer_link_state {
     PEER_LINK_IDLE,
@@ -185,6 +191,9 @@ struct peer_link {
     bool is_wanted;    /* scratch of peer_net_set_peers */
     bool is_leaving; /* the node is no peer any more: on the timer, or a failure, that is the end */
     bool is_callback; /* the node is none of our list, it has called us: see peer_join.c */
+
+    bool is_shard; /* it is in net->shards instead of net->links */
+    struct peer_shard_link shard;
 
     /* Dialling. */
     enum peer_link_state state;
@@ -249,6 +258,12 @@ struct peer_conn {
 struct peer_link *peer_link_create(struct peer_net *net, uint64_t id, const char *address);
 void peer_link_destroy(struct peer_link *link);
 
+/* Makes an IDLE link dial after the delay. */
+void peer_link_dial_after(struct peer_link *link, uint32_t delay_ms);
+
+/* A random time between half of the delay and all of it, so that nodes do not dial in step. */
+uint32_t peer_link_jitter(struct peer_link *link, uint32_t delay_ms);
+
 /* Closes the connection, if any, and dials again after a while. reason: half a sentence for the
  * log. Safe at any time, also outside a turn. */
 void peer_link_fail(struct peer_link *link, const char *reason);
@@ -280,6 +295,9 @@ void peer_link_nudge(struct peer_link *link);
 /* What struct connection_protocol says of them, for a link that is UP. */
 void peer_link_refill(struct connection *socket);
 void peer_link_on_sent(struct connection *socket);
+
+/* The unsent bytes that count toward the limit of the bulk queue. */
+uint64_t peer_link_bulk_bytes(const struct peer_link *link);
 
 /* Queues a message on a link that is UP, or drops it at the bound. */
 void peer_link_send(struct peer_link *link, const struct peer_message *message);
@@ -333,12 +351,20 @@ enum peer_verdict {
     PEER_OVERSTEPS,     /* a guest that wants more than to be made a member */
     PEER_UNNAMED,       /* has no cluster id yet, and we have one */
     PEER_NAMED,         /* has a cluster id, and we have none yet and do not adopt this one */
+    PEER_NO_SHARDS,     /* dialled: its version does not know shard links */
+    PEER_NO_DESCRIPTOR, /* accepted: no descriptor is left for a shard link */
     PEER_NEWCOMER_OF_LIVE, /* accepted: no cluster id yet, another process of its id is connected */
     PEER_DUPLICATE_OF_LIVE /* not refused but logged: two live connections, two incarnations */
 };
 
 /* Writes the hello that we dial with. to: whom we expect, RAFT_ID_NONE: unknown. */
 void peer_hello_make(const struct peer_net *net, uint64_t to, uint8_t *at);
+
+/* Writes the hello of a shard link to the address. */
+void peer_hello_make_shard(const struct peer_net *net, const char *address, uint8_t *at);
+
+/* Whether a caller's hello opens a shard link. */
+bool peer_hello_is_shard(const struct peer_hello *hello);
 
 /* Writes our answer to a hello. */
 void peer_hello_make_answer(const struct peer_net *net, enum peer_verdict verdict, uint64_t caller,
@@ -351,6 +377,10 @@ enum peer_verdict peer_hello_judge_caller(const struct peer_net *net, const uint
 /* Judges the answer to a hello that was sent to a node expected to be expected_id. */
 enum peer_verdict peer_hello_judge_answer(const struct peer_net *net, const uint8_t *at,
                                           uint64_t expected_id, struct peer_hello *hello);
+
+/* Judges the answer to the hello of a shard link. */
+enum peer_verdict peer_hello_judge_shard_answer(const struct peer_net *net, const uint8_t *at,
+                                                struct peer_hello *hello);
 
 /* Copies the sender's name (LIMIT_NODE_NAME_BYTES). It comes from outside: what is not plain text
  * becomes '?', so that it cannot reach a terminal through the log. */
@@ -367,6 +397,7 @@ struct peer_refusal {
     enum peer_verdict verdict;
     const char *address;
     bool is_accepted;
+    bool is_shard;
     uint64_t expected_id;
     const struct peer_hello *hello;
     const uint8_t *bytes; /* PEER_NOT_A_PEER: how its answer begins, NUL-terminated; or NULL */

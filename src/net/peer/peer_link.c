@@ -145,6 +145,12 @@ static void drop(struct peer_link *link)
     peer_net_report_soon(link->net);
 }
 
+uint64_t peer_link_bulk_bytes(const struct peer_link *link)
+{
+    return buf_size(&link->bulk) + link->payload_bytes + buf_size(&link->output) +
+           link->socket.rest.size;
+}
+
 void peer_link_send(struct peer_link *link, const struct peer_message *message)
 {
     ASSERT(link->state == PEER_LINK_UP);
@@ -154,8 +160,7 @@ void peer_link_send(struct peer_link *link, const struct peer_message *message)
     uint64_t bytes = peer_frame_bytes_most(message);
     bool bulk = !peer_frame_is_urgent(message);
     struct buf *queue = bulk ? &link->bulk : &link->urgent;
-    uint64_t queued = buf_size(&link->bulk) + link->payload_bytes + buf_size(&link->output) +
-                      link->socket.rest.size;
+    uint64_t queued = peer_link_bulk_bytes(link);
     /* Bulk waiting in line is no reason to drop a heartbeat: each kind has its own bound. */
     if (bulk ? queued + bytes > link->net->queue_bytes_max
              : buf_size(&link->urgent) + bytes > PEER_URGENT_BYTES_MAX) {

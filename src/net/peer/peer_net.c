@@ -119,6 +119,7 @@ enum result peer_net_open(struct loop *loop, const struct peer_net_options *opti
     net->backoff_ms_max = options->backoff_ms_max == 0 ? BACKOFF_MS_MAX : options->backoff_ms_max;
     list_init(&net->links);
     list_init(&net->conns);
+    peer_shards_init(net);
     prng_init(&net->prng, hash_mix(options->self_id, options->incarnation));
     net->resolver = peer_resolver_create(loop->base);
     (void)event_assign(&net->report, loop->base, -1, 0, on_report, net);
@@ -149,6 +150,7 @@ void peer_net_close(struct peer_net *net)
     while (!list_is_empty(&net->conns)) {
         peer_conn_close(CONN_OF(net->conns.next));
     }
+    peer_shards_deinit(net);
     (void)event_del(&net->report);
     peer_resolver_destroy(net->resolver);
     peer_frame_scratch_deinit(&net->scratch);
@@ -340,6 +342,7 @@ void peer_net_send(struct peer_net *net, const struct peer_message *message)
 void peer_net_flush(struct peer_net *net)
 {
     transport_flush(net->loop->transport, TRANSPORT_PEERS);
+    peer_shards_flush(net);
 }
 
 static void count_link(const struct connection *socket, const struct peer_proving *proving,
@@ -350,19 +353,26 @@ static void count_link(const struct connection *socket, const struct peer_provin
     out->links_without_secret += proving->secret == 0 ? 1 : 0;
 }
 
-void peer_net_get_stats(const struct peer_net *net, struct peer_net_stats *out)
+static void count_links(const struct list *links, const struct list *conns,
+                        struct peer_net_stats *out)
 {
-    *out = net->stats;
-    for (struct list *at = net->links.next; at != &net->links; at = at->next) {
+    for (struct list *at = links->next; at != links; at = at->next) {
         if (LINK_OF(at)->state == PEER_LINK_UP) {
             count_link(&LINK_OF(at)->socket, &LINK_OF(at)->proving, out);
         }
     }
-    for (struct list *at = net->conns.next; at != &net->conns; at = at->next) {
+    for (struct list *at = conns->next; at != conns; at = at->next) {
         if (CONN_OF(at)->is_identified) {
             count_link(&CONN_OF(at)->socket, &CONN_OF(at)->proving, out);
         }
     }
+}
+
+void peer_net_get_stats(const struct peer_net *net, struct peer_net_stats *out)
+{
+    *out = net->stats;
+    count_links(&net->links, &net->conns, out);
+    count_links(&net->shards.links, &net->shards.conns, out);
     out->input_bytes = net->traffic.input_bytes;
     out->output_bytes = net->traffic.output_bytes;
 }

@@ -162,6 +162,16 @@ void peer_net_set_self(struct peer_net *net, const struct peer_node_info *self);
  * Frames to one peer keep their order within their queue. */
 void peer_net_send(struct peer_net *net, const struct peer_message *message);
 
+/* Shard links (peer_shard.h) that a node dials, and as many that it accepts: one for each node of
+ * each shard, and some for nodes that are known under a second address. */
+enum { PEER_SHARD_LINKS_MAX = LIMIT_SHARDS * (LIMIT_MEMBERS + 1) };
+
+/* Queues a copy of a message for the node of any shard that has this Raft address, and dials it if
+ * necessary. The node may be this one, which then gets the message in a later turn. It arrives as
+ * PEER_MESSAGE_SHARD. Messages to one address stay in order. They are dropped when the queue is
+ * full, when a dial fails or when the connection breaks. */
+void peer_net_send_to_shard(struct peer_net *net, const char *address, struct slice message);
+
 /* Writes out what was queued during the turn: one system call a link where the socket takes it. */
 void peer_net_flush(struct peer_net *net);
 
@@ -170,7 +180,7 @@ struct peer_net_stats {
     uint64_t output_bytes;
     uint64_t frames_dropped;
     uint64_t links_refused;
-    /* Those that are up now, of both directions. */
+    /* Those that are up now, of both directions, shard links included. */
     uint32_t links_count;
     uint32_t links_without_tls;
     uint32_t links_without_secret;

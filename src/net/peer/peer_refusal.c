@@ -85,7 +85,14 @@ static void format_refused(const struct peer_net *net, const struct peer_refusal
     const struct peer_hello *hello = refusal->hello;
     char name[LIMIT_NODE_NAME_BYTES];
     peer_hello_plain_name(hello, name);
-    if (refusal->verdict == PEER_DISOWNS_US) {
+    if (refusal->is_shard) {
+        (void)snprintf(
+            text, REFUSAL_TEXT_BYTES,
+            "(node %s) refuses this node; see that node's log for the reason. Check that "
+            "tls-replication is the same on both, and that tls-peer-names there allows "
+            "this node's certificate",
+            name);
+    } else if (refusal->verdict == PEER_DISOWNS_US) {
         (void)snprintf(text, REFUSAL_TEXT_BYTES,
                        "(node %s, id %" PRIu64
                        ") reports that this node is not a member of its cluster. If this node was "
@@ -109,7 +116,7 @@ static void format_refused(const struct peer_net *net, const struct peer_refusal
 static enum logger_level level_of(const struct peer_net *net, const struct peer_refusal *refusal)
 {
     bool is_seeking = refusal->verdict == PEER_REFUSES_US && net->is_joining &&
-                      !peer_cluster_is_named(refusal->hello->cluster_id);
+                      !refusal->is_shard && !peer_cluster_is_named(refusal->hello->cluster_id);
     bool is_wait = refusal->verdict == PEER_UNNAMED || refusal->verdict == PEER_NAMED || is_seeking;
     enum logger_level wait_level = refusal->is_accepted ? LOGGER_VERBOSE : LOGGER_NOTICE;
     return is_wait ? wait_level : LOGGER_WARNING;
@@ -129,7 +136,10 @@ static void format_stranger(const struct peer_net *net, const struct peer_refusa
     (void)snprintf(text, REFUSAL_TEXT_BYTES,
                    "does not speak the peer protocol%s. Check that --%s lists Raft ports (--port, "
                    "9001 by default), not Redis or HTTP ports",
-                   who, net->is_joining ? "join" : "peers");
+                   who,
+                   refusal->is_shard ? "shard-of"
+                   : net->is_joining ? "join"
+                                     : "peers");
 }
 
 static void format_tls(const struct peer_refusal *refusal, char text[REFUSAL_TEXT_BYTES])
@@ -186,6 +196,26 @@ static void format_duplicate(const struct peer_hello *hello, const char *name,
         name, hello->from, hello->incarnation);
 }
 
+static void format_version(const struct peer_hello *hello, char text[REFUSAL_TEXT_BYTES])
+{
+    (void)snprintf(text, REFUSAL_TEXT_BYTES,
+                   "speaks version %" PRIu32
+                   " of the peer protocol, but this node speaks version %d. Run compatible "
+                   "releases on both nodes",
+                   hello->version, PEER_PROTOCOL_VERSION);
+}
+
+static void format_shard(const struct peer_refusal *refusal, const char *name,
+                         char text[REFUSAL_TEXT_BYTES])
+{
+    (void)snprintf(text, REFUSAL_TEXT_BYTES, "(node %s) %s", name,
+                   refusal->verdict == PEER_NO_SHARDS
+                       ? "runs an older version of Quorum. Upgrade every node of its cluster "
+                         "before that cluster can be sharded"
+                       : "cannot connect, because this process has too many open files. Raise "
+                         "ulimit -n, or lower maxclients");
+}
+
 static void format_refusal(const struct peer_net *net, const struct peer_refusal *refusal,
                            char text[REFUSAL_TEXT_BYTES])
 {
@@ -198,11 +228,7 @@ static void format_refusal(const struct peer_net *net, const struct peer_refusal
         format_stranger(net, refusal, text);
         break;
     case PEER_OTHER_VERSION:
-        (void)snprintf(text, REFUSAL_TEXT_BYTES,
-                       "speaks version %" PRIu32
-                       " of the peer protocol, but this node speaks version %d. Run compatible "
-                       "releases on both nodes",
-                       hello->version, PEER_PROTOCOL_VERSION);
+        format_version(hello, text);
         break;
     case PEER_OTHER_CLUSTER:
         (void)snprintf(text, REFUSAL_TEXT_BYTES,
@@ -248,6 +274,10 @@ static void format_refusal(const struct peer_net *net, const struct peer_refusal
     case PEER_NAMED:
         format_wait(refusal, text);
         break;
+    case PEER_NO_SHARDS:
+    case PEER_NO_DESCRIPTOR:
+        format_shard(refusal, name, text);
+        break;
     case PEER_NEWCOMER_OF_LIVE:
     case PEER_DUPLICATE_OF_LIVE:
         format_duplicate(hello, name, text);
@@ -260,11 +290,11 @@ static void format_refusal(const struct peer_net *net, const struct peer_refusal
 
 /* What makes two refusals the same. A node that said who it is is that node on either direction's
  * connections; of one that did not, there is the address, but for the port of an accepted
- * connection, which is new each time. */
+ * connection, which is new each time. IDs repeat across shards, so shard links go by address. */
 static uint64_t refusal_key(const struct peer_refusal *refusal)
 {
     const struct peer_hello *hello = refusal->hello;
-    if (hello->from != RAFT_ID_NONE) {
+    if (hello->from != RAFT_ID_NONE && !refusal->is_shard) {
         uint64_t to = refusal->verdict == PEER_MISTAKES_US ? hello->to : RAFT_ID_NONE;
         uint64_t key = hash_bytes(to, slice_of(hello->cluster_id, RAFT_CLUSTER_ID_BYTES));
         return hash_mix(hash_mix(key, hello->from), refusal->verdict);
@@ -278,7 +308,7 @@ static uint64_t refusal_key(const struct peer_refusal *refusal)
 /* Whether this refusal is news; then remembers it. */
 static bool is_news(struct peer_net *net, const struct peer_refusal *refusal)
 {
-    struct peer_refusals *refusals = &net->refusals;
+    struct peer_refusals *refusals = refusal->is_shard ? &net->shard_refusals : &net->refusals;
     uint64_t key = refusal_key(refusal);
     uint64_t now_ms = net->loop->now_ms;
     if (refusals->count == 0 || now_ms - refusals->since_ms > PEER_REFUSALS_KEPT_MS) {
@@ -307,6 +337,6 @@ void peer_refusal_log(struct peer_net *net, const struct peer_refusal *refusal)
     }
     char text[REFUSAL_TEXT_BYTES];
     format_refusal(net, refusal, text);
-    logger_log(level_of(net, refusal), "peer %s %s%s", refusal->address, text,
-               is_refused ? " (refused; retries are not logged)" : "");
+    logger_log(level_of(net, refusal), "%s %s %s%s", refusal->is_shard ? "shard node" : "peer",
+               refusal->address, text, is_refused ? " (refused; retries are not logged)" : "");
 }

@@ -44,6 +44,31 @@ const char *peer_secret_describe(const struct peer_link *link)
                : ", without the cluster-secret: the peer has a different one";
 }
 
+static void renew_links(struct peer_net *net, struct list *links, const struct peer_secrets *former)
+{
+    for (struct list *at = links->next; at != links; at = at->next) {
+        struct peer_link *link = LIST_MEMBER(at, struct peer_link, in_net);
+        link->proving.secret = peer_secrets_find(&net->secrets, former, link->proving.secret);
+        if (link->state == PEER_LINK_GREETING) {
+            peer_link_redial(link); /* its hello said what was true before */
+        }
+        peer_secret_renew(link);
+    }
+}
+
+static void renew_conns(struct peer_net *net, struct list *conns, const struct peer_secrets *former,
+                        bool closes_unproven)
+{
+    for (struct list *at = conns->next, *next; at != conns; at = next) {
+        next = at->next;
+        struct peer_conn *conn = LIST_MEMBER(at, struct peer_conn, in_net);
+        conn->proving.secret = peer_secrets_find(&net->secrets, former, conn->proving.secret);
+        if (closes_unproven && conn->is_identified && conn->proving.secret == 0) {
+            peer_conn_close(conn); /* its node dials anew */
+        }
+    }
+}
+
 void peer_net_set_secret(struct peer_net *net, const struct peer_net_secret *secret)
 {
     struct peer_secrets former = net->secrets;
@@ -53,20 +78,10 @@ void peer_net_set_secret(struct peer_net *net, const struct peer_net_secret *sec
         return;
     }
     net->is_secret_demanded = secret->is_demanded;
-    for (struct list *at = net->links.next; at != &net->links; at = at->next) {
-        struct peer_link *link = LIST_MEMBER(at, struct peer_link, in_net);
-        link->proving.secret = peer_secrets_find(&net->secrets, &former, link->proving.secret);
-        if (link->state == PEER_LINK_GREETING) {
-            peer_link_redial(link); /* its hello said what was true before */
-        }
-        peer_secret_renew(link);
-    }
-    for (struct list *at = net->conns.next, *next; at != &net->conns; at = next) {
-        next = at->next;
-        struct peer_conn *conn = LIST_MEMBER(at, struct peer_conn, in_net);
-        conn->proving.secret = peer_secrets_find(&net->secrets, &former, conn->proving.secret);
-        if (net->is_secret_demanded && conn->is_identified && conn->proving.secret == 0) {
-            peer_conn_close(conn); /* its node dials anew */
-        }
-    }
+    renew_links(net, &net->links, &former);
+    renew_links(net, &net->shards.links, &former);
+    renew_conns(net, &net->conns, &former, net->is_secret_demanded);
+    /* As with TLS, only a closed connection makes the caller of a shard link try again. */
+    renew_conns(net, &net->shards.conns, &former,
+                net->is_secret_demanded || net->secrets.count > 0);
 }

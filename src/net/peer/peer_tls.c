@@ -40,21 +40,30 @@ bool peer_tls_answer(struct peer_conn *conn)
     return true;
 }
 
-void peer_net_set_tls(struct peer_net *net, const struct peer_net_tls *tls)
+static void secure_all(struct list *links, struct list *conns, bool closes_plain)
 {
-    mem_free((void *)(uintptr_t)net->tls.names);
-    net->tls = *tls;
-    net->tls.names = mem_copy_string(tls->names);
-    for (struct list *at = net->links.next; at != &net->links; at = at->next) {
+    for (struct list *at = links->next; at != links; at = at->next) {
         peer_link_secure(LIST_MEMBER(at, struct peer_link, in_net));
     }
-    for (struct list *at = net->conns.next, *next; at != &net->conns; at = next) {
+    for (struct list *at = conns->next, *next; at != conns; at = next) {
         next = at->next;
         struct peer_conn *conn = LIST_MEMBER(at, struct peer_conn, in_net);
-        if (tls->is_demanded && conn->is_identified && conn->socket.tls == NULL) {
+        if (closes_plain && conn->is_identified && conn->socket.tls == NULL) {
             peer_conn_close(conn); /* its node dials anew */
         }
     }
+}
+
+void peer_net_set_tls(struct peer_net *net, const struct peer_net_tls *tls)
+{
+    bool is_new = net->tls.accept == NULL && tls->accept != NULL;
+    mem_free((void *)(uintptr_t)net->tls.names);
+    net->tls = *tls;
+    net->tls.names = mem_copy_string(tls->names);
+    secure_all(&net->links, &net->conns, tls->is_demanded);
+    /* A member tries TLS again when this node calls it with TLS. The caller of a shard link may
+     * never be called, so only a closed connection makes it try. */
+    secure_all(&net->shards.links, &net->shards.conns, tls->is_demanded || is_new);
 }
 
 /* ---- Whose certificate ---- */

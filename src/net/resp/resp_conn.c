@@ -83,6 +83,15 @@ static void on_broken(struct connection *connection, int error)
     resp_conn_close(conn);
 }
 
+/* Whether the client is in the middle of a pipeline. */
+static bool has_more(struct connection *connection)
+{
+    const struct resp_conn *conn = resp_conn_of(connection);
+    return (buf_size(&connection->input) > 0 || connection->is_streaming ||
+            session_unanswered(conn->session) > 0) &&
+           !session_is_blocked(conn->session);
+}
+
 static const struct connection_protocol RESP_PROTOCOL = {
     .lane = TRANSPORT_CLIENTS,
     .kept_bytes = RESP_BUFFER_KEPT_BYTES,
@@ -92,6 +101,7 @@ static const struct connection_protocol RESP_PROTOCOL = {
     .on_read = resp_input_on_read,
     .on_sent = resp_output_on_sent,
     .on_broken = on_broken,
+    .has_more = has_more,
 };
 
 static void keep_alive(const struct resp_conn *conn)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "base/min_max.h"
 
 enum {
     /* Half of the output limits if that is less. High enough that a client may send a long
@@ -13,11 +14,6 @@ enum {
     RESP_STRANGER_OUTPUT_BYTES = 64 * 1024, /* unsent: closed beyond it */
     RESP_STRANGER_QUERY_BYTES = 1024 * 1024,
 };
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 struct resp_limits resp_guard_limits(const struct resp_server_options *options, bool is_stranger)
 {

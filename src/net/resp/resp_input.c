@@ -2,6 +2,7 @@
  * The design is in resp_conn.c. */
 #include <stdio.h>
 
+#include "base/min_max.h"
 #include "net/resp/resp_conn_internal.h"
 #include "net/resp/resp_guard.h"
 #include "tls/tls_stream.h"
@@ -16,16 +17,6 @@ enum {
     /* What a client in WAIT or CLIENT PAUSE may send ahead; a disconnect after more is not seen. */
     RESP_PUT_OFF_INPUT_BYTES_MAX = 1024 * 1024,
 };
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t max_u64(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* ---- Executing ---- */
 

@@ -204,6 +204,34 @@ bool config_check_join(struct slice value, struct buf *reason)
     return true;
 }
 
+bool config_check_shard_of(struct slice value, struct buf *reason)
+{
+    if (find(value, ',') != NULL) {
+        return refuse(reason, value,
+                      "is a list; give the Raft address of one node of the existing cluster");
+    }
+    return value.size == 0 ||
+           check_target(value,
+                        "is a wildcard address, usable only for listening; give the Raft address "
+                        "of a node of the existing cluster",
+                        reason);
+}
+
+bool config_check_shard_target(const struct config *config, struct buf *reason)
+{
+    for (uint32_t i = 0; config->shard_of[0] != '\0' && i < config->members_count; i++) {
+        if (strcasecmp(config->shard_of, config->members[i].raft_address) == 0) {
+            buf_append_format(reason,
+                              "shard-of names %s, a node of this node's own cluster; give the Raft "
+                              "address of a node of the existing cluster, and list only the new "
+                              "shard's nodes in peers. The first shard needs no shard-of",
+                              config->shard_of);
+            return false;
+        }
+    }
+    return true;
+}
+
 bool config_check_bind(struct slice value, struct buf *reason)
 {
     if (value.size > 0 && value.bytes[0] == '-') {

@@ -140,7 +140,8 @@ static enum config_source source_of(const struct config *config, const char *nam
 /* A file that also says which node of a cluster this is was written for us. */
 static bool says_which_node(const struct config *config)
 {
-    static const char *const ours[] = {"id", "http", "redis", "raft-bind", "peers", "join"};
+    static const char *const ours[] = {"id",    "http", "redis",   "raft-bind",
+                                       "peers", "join", "shard-of"};
     for (size_t i = 0; i < sizeof(ours) / sizeof(ours[0]); i++) {
         if (source_of(config, ours[i]) == CONFIG_FROM_FILE) {
             return true;
@@ -498,7 +499,7 @@ bool config_resolve_members(struct config *config, struct buf *warnings, struct 
 bool config_check_together(const struct config *config, struct buf *reason)
 {
     if (!config_has_ports_apart(config, reason) || !config_has_files_apart(config, reason) ||
-        !config_check_guard(config, reason)) {
+        !config_check_guard(config, reason) || !config_check_shard_target(config, reason)) {
         return false;
     }
     if (config->election_timeout_ms_min >= config->election_timeout_ms_max) {

@@ -173,6 +173,9 @@ bool config_check_announced(struct slice value, struct buf *reason);
 /* The same, or "". */
 bool config_check_announced_if_any(struct slice value, struct buf *reason);
 bool config_check_join(struct slice value, struct buf *reason);
+bool config_check_shard_of(struct slice value, struct buf *reason);
+/* Checks shard-of against the members, once those are resolved. */
+bool config_check_shard_target(const struct config *config, struct buf *reason);
 bool config_check_bind(struct slice value, struct buf *reason);
 bool config_check_origins(struct slice value, struct buf *reason);
 bool config_check_not_empty(struct slice value, struct buf *reason);

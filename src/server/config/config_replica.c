@@ -1,4 +1,6 @@
 /* config_replica.c -- derives the options of the replica from those of the node. */
+#include <stdio.h>
+
 #include "base/assert.h"
 #include "base/redis_version.h"
 #include "server/config/config_internal.h"
@@ -22,6 +24,7 @@ struct replica_options config_replica_options(const struct config *config)
 {
     struct replica_options options = config->replica;
     options.password = buf_slice(&config->requirepass);
+    (void)snprintf(options.shard_of, sizeof(options.shard_of), "%s", config->shard_of);
     options.bulk_bytes_max = (uint32_t)config->proto_max_bulk_bytes;
     bool is_version =
         version_parse_redis(slice_of_string(config->redis_version), &options.redis_version);

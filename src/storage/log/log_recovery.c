@@ -231,9 +231,14 @@ static enum result keep_entry(const struct raft_entry *entry, void *context)
         keeping->capacity = keeping->capacity == 0 ? ENTRIES_CAPACITY_MIN : keeping->capacity * 2;
         out->entries = mem_realloc(out->entries, keeping->capacity * sizeof(out->entries[0]));
     }
-    out->entries[out->entries_count] = *entry;
-    (void)blob_retain(entry->payload);
-    out->entries_count++;
+    struct raft_entry *kept = &out->entries[out->entries_count++];
+    *kept = *entry;
+    if (entry->type == RAFT_ENTRY_COMMAND && entry->index <= keeping->options->covered_index &&
+        !keeping->options->is_needed(blob_slice(entry->payload))) {
+        kept->dropped_bytes = (uint32_t)blob_slice(entry->payload).size;
+        kept->payload = NULL;
+    }
+    (void)blob_retain(kept->payload);
     if (keeping->options->on_entry_read != NULL) {
         keeping->options->on_entry_read(keeping->options->context);
     }

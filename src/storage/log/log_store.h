@@ -52,6 +52,10 @@ struct log_store_options {
     struct disk_reserve *reserve; /* given up when there is no room; NULL: none */
     /* The log stays in raft.db, as version 0.1.0 reads it, until log_store_use_files. */
     bool is_in_one_file;
+    /* Commands up to this index are verified, and come without their payloads (dropped_bytes),
+     * unless is_needed says otherwise. That may be NULL if the index is 0. */
+    uint64_t covered_index;
+    bool (*is_needed)(struct slice payload);
     /* Called behind every entry read, for a log may take long: time to do something else. NULL: the
      * caller need not. */
     void (*on_entry_read)(void *context);

@@ -5,9 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/hash.h"
 #include "base/logger.h"
 #include "base/mem.h"
 #include "storage/file/file_copy.h"
+#include "storage/offline/backup_set.h"
 #include "storage/state/state_db.h"
 #include "storage/state/state_merge.h"
 
@@ -39,8 +41,25 @@ static uint64_t stamp_of(const struct state_meta *meta, const struct state_db_to
     return state_meta_stamp(&data);
 }
 
+static enum result read_set_head(struct held_file file, struct head *out)
+{
+    struct backup_set set;
+    enum result result = backup_set_read(file, &set);
+    *out = (struct head){.holds_changes = false};
+    for (uint32_t i = 0; result == RESULT_OK && i < set.count; i++) {
+        struct state_db db;
+        result = backup_set_open_part(&set, i, &db);
+        out->stamp = hash_mix(out->stamp, stamp_of(&db.meta, &db.totals));
+        state_db_close(&db, false);
+    }
+    return result;
+}
+
 static enum result read_held_head(struct held_file file, struct head *out)
 {
+    if (backup_set_is_held(file)) {
+        return read_set_head(file, out);
+    }
     struct state_db db;
     enum result result = state_db_open_held(&db, file);
     if (result == RESULT_OK) {
@@ -260,6 +279,22 @@ enum result backup_file_verify(const char *path, struct state_meta *meta, uint8_
     return result;
 }
 
+enum result backup_file_find_row(const char *path, const struct state_row *wanted,
+                                 struct buf *value)
+{
+    struct chain chain;
+    enum result result = find_chain(path, &chain);
+    result = result == RESULT_OK ? RESULT_NOT_FOUND : result;
+    for (uint32_t i = chain.count; i > 0 && result == RESULT_NOT_FOUND; i--) {
+        struct state_db db;
+        result = state_db_open_held(&db, chain.files[i - 1]);
+        result = result == RESULT_OK ? state_db_find_row(&db, wanted, value) : result;
+        state_db_close(&db, false);
+    }
+    chain_deinit(&chain);
+    return result;
+}
+
 static enum result take_copied(const struct state_row *row, const struct state_meta *meta,
                                void *context)
 {
@@ -428,6 +463,9 @@ enum result backup_file_shrink(const struct backup_series *series, uint32_t at)
     }
     backup_series_path(series, &series->names[at], old_path);
     backup_series_path(series, &series->names[at + 1], new_path);
+    if (backup_set_is_at(old_path) || backup_set_is_at(new_path)) {
+        return RESULT_OK;
+    }
     backup_series_part_path(series, part);
     result = write_difference(old_path, new_path, part, &is_worth_it);
     if (result == RESULT_OK && is_worth_it) {

@@ -6,6 +6,9 @@
  * and the oldest can be removed at any time, for nothing is built upon it. Every 24 backups one
  * stays whole, so that not all depend on one file.
  *
+ * A series may also have backups of sharded clusters (backup_set.h). They always stay whole, and
+ * only backup_file_is_same and backup_file_shrink accept them.
+ *
  * Errors are logged, with cause and remedy.
  */
 #ifndef QUORUM_STORAGE_OFFLINE_BACKUP_FILE_H
@@ -14,6 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/state_row.h"
 #include "storage/offline/backup_series.h"
 #include "storage/state/state_store.h"
 
@@ -24,6 +28,10 @@ MUST_CHECK enum result backup_file_verify(const char *path, struct state_meta *m
 /* Copies it, made whole, to a file that is made, or overwritten, and flushed. RESULT_FULL,
  * RESULT_IO, RESULT_CORRUPT; what was written stays. */
 MUST_CHECK enum result backup_file_copy(const char *from, const char *to);
+
+/* As state_db_find_row, for either. A row that a difference has removed is found, and is empty. */
+MUST_CHECK enum result backup_file_find_row(const char *path, const struct state_row *wanted,
+                                            struct buf *value);
 
 /* Whether two files hold the same data, by what they say of themselves, whatever index they are of.
  */

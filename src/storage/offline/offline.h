@@ -81,8 +81,11 @@ MUST_CHECK enum result offline_recover(const char *directory,
                                        struct offline_recovered *out);
 
 struct offline_restore {
-    const char *directory;     /* empty or missing: made */
-    const char *state_path;    /* the backup; stays as it is */
+    const char *directory;  /* empty or missing: made */
+    const char *state_path; /* the backup; stays as it is */
+    /* Makes the state file at a path, instead of a copy of the backup; NULL: it is copied. */
+    enum result (*write_state)(void *context, const char *path);
+    void *context;
     struct raft_member member; /* this node: id, name, addresses, and the disk_id it is to have */
     uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES]; /* new, not all zero */
     /* What happened since the backup, up to a later moment: offline_check_span (offline_past.h) has

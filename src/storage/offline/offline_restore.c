@@ -72,7 +72,8 @@ static enum result install_state(const struct offline_restore *options,
                                         .node_name = options->member.name,
                                         .node_id = options->member.id};
     (void)snprintf(path, sizeof(path), "%s/restored" STATE_FILE_TEMPORARY, options->directory);
-    enum result result = backup_file_copy(options->state_path, path);
+    enum result result = options->write_state != NULL ? options->write_state(options->context, path)
+                                                      : backup_file_copy(options->state_path, path);
     if (result == RESULT_OK) {
         result = state_file_verify(path, meta, replica_state);
     }

@@ -267,7 +267,11 @@ enum result state_db_settle(const struct state_store_options *options)
 static enum result read_connected(struct state_db *db, int version_max)
 {
     static const struct sqlite_file_pragma untrusting[] = {
-        {"mmap_size", "0", "0"}, {"cell_size_check", "ON", "1"}, {"trusted_schema", "OFF", "0"}};
+        {"mmap_size", "0", "0"},
+        {"cell_size_check", "ON", "1"},
+        {"trusted_schema", "OFF", "0"},
+        /* Rows are read once, in order, and a merge has very many files open. */
+        {"cache_size", "8", "8"}};
     enum result result = RESULT_OK;
     for (size_t i = 0; i < sizeof(untrusting) / sizeof(untrusting[0]); i++) {
         if (result == RESULT_OK) {
@@ -314,10 +318,16 @@ enum result state_db_open_per_read(struct state_db *db, const char *path, struct
 
 enum result state_db_open_held(struct state_db *db, struct held_file file)
 {
+    return state_db_open_held_span(db, file, (struct still_span){0, 0});
+}
+
+enum result state_db_open_held_span(struct state_db *db, struct held_file file,
+                                    struct still_span span)
+{
     *db = (struct state_db){.file = {0}};
     sqlite_file_init(&db->file, file.path, REMEDY_FOREIGN);
-    enum result result =
-        direct_vfs_connect(&db->file, (struct direct_source){.descriptor = file.descriptor});
+    enum result result = direct_vfs_connect(
+        &db->file, (struct direct_source){.descriptor = file.descriptor, .span = span});
     return result == RESULT_OK ? read_connected(db, STATE_DB_FORMAT_VERSION_DIFFERENCE) : result;
 }
 

@@ -83,6 +83,7 @@ MUST_CHECK enum result state_db_settle(const struct state_store_options *options
  *   state_db_open_per_read: as state_db_open_span, but no descriptor stays open; only for the
  *                           owner of the name (file_ownership.h)
  *   state_db_open_held: reads through the caller's descriptor; accepts a difference between backups
+ *   state_db_open_held_span: the same for a part of that file
  *   state_db_open_file: for the writer of a file that does not have its final name yet, which may
  *                       change meta and identity; accepts a difference between backups
  *   state_db_open_as_is: one with the write-ahead log it may have, which is scanned first */
@@ -92,6 +93,8 @@ MUST_CHECK enum result state_db_open_span(struct state_db *db, const char *path,
 MUST_CHECK enum result state_db_open_per_read(struct state_db *db, const char *path,
                                               struct still_span span);
 MUST_CHECK enum result state_db_open_held(struct state_db *db, struct held_file file);
+MUST_CHECK enum result state_db_open_held_span(struct state_db *db, struct held_file file,
+                                               struct still_span span);
 MUST_CHECK enum result state_db_open_file(struct state_db *db, const char *path);
 MUST_CHECK enum result state_db_open_as_is(struct state_db *db, const char *path);
 
@@ -170,6 +173,11 @@ struct state_cursor {
 MUST_CHECK enum result state_cursor_begin(struct state_cursor *cursor, struct state_db *db);
 MUST_CHECK enum result state_cursor_next(struct state_cursor *cursor);
 void state_cursor_end(struct state_cursor *cursor);
+
+/* Appends the verified value of the row that has the slot and key of wanted. RESULT_NOT_FOUND, not
+ * logged: the file has no such row. */
+MUST_CHECK enum result state_db_find_row(struct state_db *db, const struct state_row *wanted,
+                                         struct buf *value);
 
 /* Takes one row; anything but RESULT_OK ends the reading with that result. */
 typedef enum result state_db_on_row(const struct state_row *row, void *context);

@@ -140,17 +140,44 @@ enum result state_cursor_next(struct state_cursor *cursor)
     return check_totals(cursor);
 }
 
-enum result state_cursor_begin(struct state_cursor *cursor, struct state_db *db)
+#define SELECT_ROWS "SELECT slot, key, type, expiry, modified, checksum, value FROM rows "
+
+static enum result prepare(struct state_cursor *cursor, struct state_db *db, const char *rows_sql)
 {
-    static const char *const sql[] = {
-        "SELECT slot, key, type, expiry, modified, checksum, value FROM rows ORDER BY slot, key",
-        "SELECT part, value FROM parts WHERE slot = ?1 AND key = ?2 ORDER BY part"};
+    const char *const sql[] = {
+        rows_sql, "SELECT part, value FROM parts WHERE slot = ?1 AND key = ?2 ORDER BY part"};
     sqlite3_stmt *statements[2] = {NULL, NULL};
     *cursor = (struct state_cursor){.db = db};
     enum result result = sqlite_file_prepare(&db->file, sql, 2, statements);
     cursor->rows = statements[0];
     cursor->parts = statements[1];
+    return result;
+}
+
+enum result state_cursor_begin(struct state_cursor *cursor, struct state_db *db)
+{
+    enum result result = prepare(cursor, db, SELECT_ROWS "ORDER BY slot, key");
     return result == RESULT_OK ? state_cursor_next(cursor) : result;
+}
+
+enum result state_db_find_row(struct state_db *db, const struct state_row *wanted,
+                              struct buf *value)
+{
+    struct state_cursor cursor;
+    enum result result = prepare(&cursor, db, SELECT_ROWS "WHERE slot = ?1 AND key = ?2");
+    if (result == RESULT_OK) {
+        sqlite_file_bind_number(cursor.rows, 1, wanted->slot);
+        sqlite_file_bind_bytes(cursor.rows, 2, wanted->key);
+        int code = sqlite3_step(cursor.rows);
+        result = code == SQLITE_ROW    ? take_row(&cursor)
+                 : code == SQLITE_DONE ? RESULT_NOT_FOUND
+                                       : sqlite_file_failed(&db->file, "read a row of");
+    }
+    if (result == RESULT_OK) {
+        buf_append_slice(value, cursor.row.value);
+    }
+    state_cursor_end(&cursor);
+    return result;
 }
 
 void state_cursor_end(struct state_cursor *cursor)

@@ -170,8 +170,10 @@ static void commit(struct state_store *store, const struct state_job *job)
     let_go(store);
     /* Their memory has served; a large save's is not kept for the small ones behind it. */
     row_batch_deinit(&store->save.rows);
-    /* Reported behind that: whoever asked for a save to have room again has it then. */
-    while (state_tidy_is_urgent(&store->tidy) && state_tidy_step(&store->tidy)) {
+    /* Reported behind that: whoever asked for a save to have room again has it then, and saves that
+     * follow each other without a pause cannot put off merging for ever. */
+    while ((state_tidy_is_urgent(&store->tidy) || state_tidy_has_too_many_files(&store->tidy)) &&
+           state_tidy_step(&store->tidy)) {
     }
     worker_lock(store->worker);
     store->outcome.index = job->meta->index;

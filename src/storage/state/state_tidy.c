@@ -13,6 +13,8 @@ enum {
     CHANGES_MAX = 16,         /* before the newest are merged */
     STEP_BYTES = 1024 * 1024, /* of rows, in one step */
     ROW_OVERHEAD_BYTES = 40,  /* that SQLite's table needs beside key and value, about */
+    /* Reading a file takes about a fiftieth of this. */
+    MEMORY_BYTES_PER_FILE = 8 * 1024 * 1024,
 };
 
 #define MERGED_NAME "state.merged" STATE_FILE_TEMPORARY
@@ -94,6 +96,13 @@ void state_tidy_note_slots_gone(struct state_tidy *tidy, const uint32_t *slots, 
 bool state_tidy_is_urgent(const struct state_tidy *tidy)
 {
     return tidy->gone_bytes > slack_bytes_max(tidy) && tidy->gone_bytes > all_bytes(tidy) / 2;
+}
+
+bool state_tidy_has_too_many_files(const struct state_tidy *tidy)
+{
+    uint64_t memory_bytes = tidy->options->memory_bytes;
+    return memory_bytes != 0 &&
+           tidy->files->count > 1 + CHANGES_MAX + memory_bytes / MEMORY_BYTES_PER_FILE;
 }
 
 /* ---- One merge ---- */

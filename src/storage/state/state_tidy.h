@@ -52,6 +52,9 @@ bool state_tidy_step(struct state_tidy *tidy);
 /* Whether most of what the files hold is gone. */
 bool state_tidy_is_urgent(const struct state_tidy *tidy);
 
+/* Whether there are more files than this process has the memory to read side by side. */
+bool state_tidy_has_too_many_files(const struct state_tidy *tidy);
+
 /* Makes one base of everything, now. RESULT_FULL, RESULT_IO: logged; nothing has changed then. */
 MUST_CHECK enum result state_tidy_finish(struct state_tidy *tidy);
 

@@ -111,6 +111,22 @@ static void check_int64_text(int64_t value)
     CU_ASSERT_EQUAL(back, value);
 }
 
+/* Digits are computed in groups of four, so this passes every group through every place. */
+UNIT_TEST(number, formats_as_printf_does_and_writes_nothing_more)
+{
+    uint32_t wrong = 0;
+    for (uint64_t group = 0; group < 10000; group++) {
+        for (uint64_t value = group, place = 0; place < 5; value = value * 10000 + group, place++) {
+            char expected[NUMBER_INT64_BYTES] = {0};
+            char text[NUMBER_INT64_BYTES] = {0};
+            int size = snprintf(expected, sizeof(expected), "%llu", (unsigned long long)value);
+            wrong += number_format_uint64(value, text) != (size_t)size ||
+                     memcmp(text, expected, sizeof(text)) != 0;
+        }
+    }
+    CU_ASSERT_EQUAL(wrong, 0);
+}
+
 UNIT_TEST(number, formats_every_length_of_int64)
 {
     check_int64_text(0);

@@ -401,7 +401,7 @@ static int find_member(int redis_port, int tls_port)
                         redis_port, tls_port);
     (void)snprintf(reply, sizeof(reply), "$%d\r\n%s\r\n", size, info);
     node.text = slice_of_string(reply);
-    CU_ASSERT(ctl_survey_take(&target, 1, &survey));
+    CU_ASSERT(ctl_survey_take(&target, 1, &survey) == 0);
     int port = survey.nodes[0].is_reachable ? survey.nodes[0].at.port : 0;
     ctl_survey_release(&survey);
     node.text = SLICE_LITERAL("");

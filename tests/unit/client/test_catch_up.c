@@ -44,6 +44,29 @@ UNIT_TEST(client_catch_up, other_nodes_first_apply_a_write_that_a_follower_ackno
     }
 }
 
+UNIT_TEST(client_catch_up, config_get_in_a_pipeline_does_not_rely_on_an_earlier_request)
+{
+    static const char *const earlier[] = {"GET key", "SET other value"};
+    for (size_t i = 0; i < sizeof(earlier) / sizeof(earlier[0]); i++) {
+        uint32_t leader = open_three(1)->number;
+        uint32_t asked = (leader + 1) % 3;
+        lab_run_for(&lab, 1000);
+        lab_network_set_distance(&lab.network, leader, asked, 2 * DISTANCE_MS);
+        lab_client_say(&clients[asked], earlier[i]);
+        lab_run_for(&lab, 3 * DISTANCE_MS); /* the leader's answer is on its way */
+        run_until_taken(&clients[leader], "SET key value");
+        uint64_t index = lab.nodes[leader].replica->applied_index;
+        CU_ASSERT_EQUAL(session_unanswered(clients[asked].session), 1);
+        lab_client_say(&clients[asked], "CONFIG GET maxmemory");
+        for (uint32_t ms = 0; ms < 1000 && clients[asked].replies_count < 2; ms++) {
+            lab_run_for(&lab, 1);
+        }
+        CU_ASSERT_EQUAL(clients[asked].replies_count, 2);
+        CU_ASSERT(lab.nodes[asked].replica->applied_index >= index);
+        close_three();
+    }
+}
+
 UNIT_TEST(client_catch_up, a_node_that_is_alone_still_saves_and_reports_its_options)
 {
     uint32_t alone = (open_apart()->number + 1) % 3;

@@ -29,6 +29,7 @@ static const char *const groups[] = {
     "SCRIPT LOAD return(1); SCRIPT EXISTS 0; EVAL return(2) 0; EVAL_RO return(3) 0",
     "INCR x; NOSUCH; GET; CLIENT NOSUCH; EXEC 1",
     "GET x; INCR x",
+    "INCR x; CONFIG GET maxmemory; CONFIG GET port",
     "WATCH a; GET a; MULTI; INCR a; EXEC",
     "INCR x; WATCH a b; GET a; UNWATCH; INCR a; WATCH a; MULTI; DISCARD",
     "LPUSH l 1; BLPOP l 1",

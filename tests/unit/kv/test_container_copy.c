@@ -43,9 +43,11 @@ static void expect_same(const struct container *copy, const struct container *de
     container_encode(copy, &bytes);
     container_encode(decoded, &expected);
     CU_ASSERT(slice_equals(buf_slice(&bytes), buf_slice(&expected)));
-    CU_ASSERT_EQUAL(copy->digest, decoded->digest);
-    CU_ASSERT_EQUAL(copy->changes, decoded->changes);
-    CU_ASSERT_EQUAL(copy->count, decoded->count);
+    CU_ASSERT_EQUAL(container_as_full_const(copy)->digest,
+                    container_as_full_const(decoded)->digest);
+    CU_ASSERT_EQUAL(container_as_full_const(copy)->changes,
+                    container_as_full_const(decoded)->changes);
+    CU_ASSERT_EQUAL(container_count(copy), container_count(decoded));
     buf_deinit(&bytes);
     buf_deinit(&expected);
 }

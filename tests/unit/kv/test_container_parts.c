@@ -8,6 +8,7 @@
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_snapshot.h"
 #include "kv/stream/stream_group.h"
+#include "kv/types/container_types.h"
 #include "kv/types/dense_parts.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
@@ -101,6 +102,85 @@ static void deinit(struct world *world)
     buf_deinit(&world->rows);
 }
 
+/* Integers have more bytes in a row than in memory, and a long element's row is formed in place. */
+static void push_integers_and_long_texts(struct world *world)
+{
+    static uint8_t text[20000];
+    struct keyspace_change change;
+    struct list_value *list = list_value_of(begin(world, &change, VALUE_TYPE_LIST));
+    for (uint32_t i = 0; i < ELEMENTS; i++) {
+        struct element_scratch scratch;
+        list_value_push(list, i % 2 == 0,
+                        i % 1000 == 0 ? slice_of(text, 4095 + 3 * i)
+                        : i % 1000 < 600 && i % 3 == 0
+                            ? slice_of(text, 60 + i % 100)
+                            : element_format(INT64_MIN >> i % 64, &scratch));
+    }
+    (void)keyspace_change_end(&change);
+}
+
+UNIT_TEST(container_parts, a_list_is_stored_whole_while_its_chunks_move)
+{
+    struct world world;
+    struct keyspace_meta meta;
+    struct keyspace_change change;
+    init(&world);
+    push_integers_and_long_texts(&world);
+    uint64_t content_hash = keyspace_content_hash(world.keyspace);
+    struct container *list = begin(&world, &change, VALUE_TYPE_LIST);
+    (void)keyspace_change_end(&change);
+    keyspace_snapshot_begin(world.keyspace, &meta);
+    cell_force_moves(true);
+    uint32_t steps = 0;
+    while (!keyspace_snapshot_step(world.keyspace, &world.store.pending, 4096, 10)) {
+        CU_ASSERT_EQUAL(container_compact(list, 0, &(uint32_t){UINT32_MAX}), 0);
+        steps++;
+    }
+    cell_force_moves(false);
+    snapshot_store_commit(&world.store, &meta);
+    keyspace_snapshot_end(world.keyspace, true);
+    CU_ASSERT(steps > 10);
+    CU_ASSERT_EQUAL(keyspace_content_hash(world.keyspace), content_hash);
+    check_stored(&world);
+    deinit(&world);
+}
+
+/* Removes all but the given number of elements, and returns the list at rest. */
+static const struct container *trim(struct world *world, uint64_t count)
+{
+    struct keyspace_change change;
+    struct container *list = begin(world, &change, VALUE_TYPE_LIST);
+    list_value_remove(list_value_of(list), count, container_count(list) - count);
+    (void)keyspace_change_end(&change);
+    return keyspace_item_container(keyspace_lookup_write(world->keyspace, 0, KEY));
+}
+
+UNIT_TEST(container_parts, a_list_that_is_small_again_loses_them_when_no_snapshot_needs_them)
+{
+    struct world world;
+    struct keyspace_meta meta;
+    init(&world);
+    push(&world, ELEMENTS);
+    uint64_t content_hash = keyspace_content_hash(world.keyspace);
+    keyspace_snapshot_begin(world.keyspace, &meta);
+    CU_ASSERT_PTR_NOT_NULL(container_parts_of(trim(&world, 6)));
+    while (!keyspace_snapshot_step(world.keyspace, &world.store.pending, 4096, 10)) {
+    }
+    snapshot_store_commit(&world.store, &meta);
+    keyspace_snapshot_end(world.keyspace, true);
+    uint64_t refused = 0;
+    struct keyspace *loaded = snapshot_store_load(&world.store, 7, &refused);
+    CU_ASSERT_EQUAL(keyspace_content_hash(loaded), content_hash);
+    keyspace_destroy(loaded);
+    CU_ASSERT_TRUE(trim(&world, 5)->is_pack);
+    CU_ASSERT_EQUAL(save(&world), 2); /* the key, and the removal of the slot */
+    check_stored(&world);
+    push(&world, ELEMENTS);
+    CU_ASSERT(save(&world) > ELEMENTS / 128);
+    check_stored(&world);
+    deinit(&world);
+}
+
 UNIT_TEST(container_parts, only_what_changed_is_encoded)
 {
     struct world world;
@@ -126,6 +206,45 @@ UNIT_TEST(container_parts, a_list_grows_by_its_last_chunk)
     CU_ASSERT(rows > ELEMENTS / 200);
     push(&world, 1);
     CU_ASSERT_EQUAL(save(&world), 2);
+    check_stored(&world);
+    deinit(&world);
+}
+
+/* An integer takes less memory than its text does in a row, so the row fills before the chunk. */
+UNIT_TEST(container_parts, a_chunk_with_long_integers_stays_within_the_size_of_a_row)
+{
+    static const uint8_t text[52];
+    struct world world;
+    struct keyspace_change change;
+    init(&world);
+    struct list_value *list = list_value_of(begin(&world, &change, VALUE_TYPE_LIST));
+    for (uint32_t i = 0; i < ELEMENTS; i++) {
+        list_value_push(list, false,
+                        i % 2 == 0 ? SLICE_LITERAL("-9223372036854775807")
+                                   : slice_of(text, sizeof(text)));
+    }
+    (void)keyspace_change_end(&change);
+    CU_ASSERT(save(&world) > ELEMENTS / 128);
+    check_stored(&world);
+    deinit(&world);
+}
+
+UNIT_TEST(container_parts, chunks_that_join_after_a_replacement_are_stored_again)
+{
+    static const uint8_t text[5000];
+    struct world world;
+    init(&world);
+    push(&world, ELEMENTS);
+    for (size_t size = sizeof(text), round = 0; round < 2; size = 1, round++) {
+        struct keyspace_change change;
+        (void)save(&world);
+        struct list_value *list = list_value_of(begin(&world, &change, VALUE_TYPE_LIST));
+        for (uint32_t i = 0; i < 300; i += 3) {
+            list_value_set(list, i, slice_of(text, size));
+        }
+        (void)keyspace_change_end(&change);
+    }
+    CU_ASSERT(save(&world) > 100); /* the rows of the joined chunks are removed */
     check_stored(&world);
     deinit(&world);
 }

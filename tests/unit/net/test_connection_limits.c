@@ -356,6 +356,26 @@ UNIT_TEST(connection_limits, buffers_shrink_after_a_large_message)
     end();
 }
 
+static bool has_more(struct connection *socket)
+{
+    (void)socket;
+    return true;
+}
+
+UNIT_TEST(connection_limits, an_output_buffer_that_will_be_filled_again_is_kept_until_a_trim)
+{
+    begin(1, TRANSPORT_CLIENTS);
+    lab.protocol.has_more = has_more;
+    buf_append(&first->output, zeros, 50 * 1000);
+    connection_send(&first->socket);
+    turn();
+    CU_ASSERT_EQUAL(drain(first), 50 * 1000);
+    CU_ASSERT(first->output.capacity >= 50 * 1000);
+    connection_trim(&first->socket);
+    CU_ASSERT_EQUAL(first->output.capacity, 0);
+    end();
+}
+
 UNIT_TEST(connection_limits, only_a_large_input_buffer_that_is_mostly_empty_is_trimmed)
 {
     static const struct {

@@ -63,14 +63,15 @@ UNIT_TEST(memory_guard, leaves_room_for_two_states_and_keeps_small_nodes_usable)
 {
     for (uint64_t limit = 128 * MB; limit <= 1024 * 1024 * MB; limit *= 2) {
         const struct memory_measurement measurement = {PEER_MEMORY_RAM, limit, limit, limit};
-        uint64_t capacity = memory_guard_report_of(&measurement).capacity_bytes;
-        uint64_t safe = memory_guard_safe_bytes(capacity, 0);
+        const struct peer_memory memory = memory_guard_report_of(&measurement);
+        uint64_t capacity = memory.capacity_bytes;
+        uint64_t safe = memory_guard_safe_bytes(&memory, 0);
         CU_ASSERT(safe > limit / 5);
         CU_ASSERT(2 * safe < limit / 8 * 7);
         CU_ASSERT(limit < 512 * MB || safe + 256 * MB < limit / 8 * 7);
-        CU_ASSERT(memory_guard_safe_bytes(capacity, capacity) > capacity);
-        CU_ASSERT_EQUAL(memory_guard_safe_bytes(capacity, limit), safe);
-        CU_ASSERT_EQUAL(memory_guard_safe_bytes(capacity, MB), safe);
+        CU_ASSERT(memory_guard_safe_bytes(&memory, capacity) > capacity);
+        CU_ASSERT_EQUAL(memory_guard_safe_bytes(&memory, limit), safe);
+        CU_ASSERT_EQUAL(memory_guard_safe_bytes(&memory, MB), safe);
     }
 }
 
@@ -141,9 +142,9 @@ UNIT_TEST(memory_guard, counts_a_member_that_is_down_until_it_is_removed)
 UNIT_TEST(memory_guard, follows_the_free_memory_of_a_member_only_while_it_runs)
 {
     struct lab_node *small = open_with_small_member(5);
-    measure(small, 80 * MB, 80 * MB);
+    measure(small, 72 * MB, 72 * MB);
     CU_ASSERT_EQUAL(fill(), KEYS_MAX);
-    measure(small, 80 * MB, MB);
+    measure(small, 72 * MB, MB);
     CU_ASSERT_PTR_NOT_NULL(strstr(ask(leaders_client(), "SET a 1"), "little of it is free"));
     lab_crash(small);
     lab_run_for(&lab, 2 * REPLICA_SILENT_MS_MAX);
@@ -192,4 +193,182 @@ UNIT_TEST(memory_guard, a_small_learner_limits_the_cluster_too)
     lab_run_for(&lab, 100);
     CU_ASSERT(is_refused(&clients[small->number]));
     close_three();
+}
+
+UNIT_TEST(memory_guard, allows_a_maxmemory_of_70_percent_of_a_cgroup)
+{
+    for (uint64_t limit = 512 * MB; limit <= 64 * 1024 * MB; limit += limit / 2) {
+        struct memory_measurement measurement = {PEER_MEMORY_CGROUP, limit, limit, limit};
+        struct peer_memory memory = memory_guard_report_of(&measurement);
+        CU_ASSERT(memory_guard_safe_bytes(&memory, limit / 10 * 7) > limit / 10 * 7);
+        CU_ASSERT(memory_guard_safe_bytes(&memory, limit / 10 * 9) < limit / 2);
+        memory.source = PEER_MEMORY_RLIMIT_AS;
+        CU_ASSERT(limit > 2048 * MB ||
+                  memory_guard_safe_bytes(&memory, limit / 10 * 7) < limit / 2);
+    }
+}
+
+UNIT_TEST(memory_guard, leaves_room_above_a_maxmemory_of_70_percent)
+{
+    struct lab_node *leader = open_three(8);
+    expect(leaders_client(), "QUORUM SET maxmemory 375390208", "+OK\r\n"); /* 358 MB */
+    measure(leader, 512 * MB, 400 * MB); /* snapshots and buffers have taken 112 MB */
+    const struct memory_guard *guard = memory_guard_of(leader->replica);
+    CU_ASSERT(guard->safe_bytes > 375 * MB && guard->capacity_bytes > 375 * MB);
+    measure(leader, 512 * MB, 370 * MB);
+    CU_ASSERT(guard->is_short && guard->safe_bytes < 358 * MB);
+    close_three();
+}
+
+/* keyspace_lasting_bytes is 0 while a table is being freed, as at the end of most snapshots. */
+UNIT_TEST(memory_guard, a_table_that_is_being_freed_does_not_look_like_a_lack_of_memory)
+{
+    struct lab_node *leader = open_three(9);
+    struct keyspace *keyspace = leader->replica->keyspace;
+    CU_ASSERT_EQUAL(fill(), KEYS_MAX);
+    uint64_t data_bytes = keyspace_lasting_bytes(keyspace);
+    const struct memory_measurement measurement = {PEER_MEMORY_CGROUP, 32 * MB, 32 * MB, 4 * MB};
+    lab_begin_turn(leader);
+    keyspace_drop_data(keyspace);
+    CU_ASSERT_EQUAL(keyspace_lasting_bytes(keyspace), 0);
+    memory_guard_measured(leader->replica, &measurement);
+    CU_ASSERT(leader->replica->self_info.memory.available_bytes >= data_bytes / 10 * 9);
+    lab_crash(leader);
+    close_three();
+}
+
+/* Makes the keys s1 to s<copies>, each with the members 201 to 200 + count. */
+static void copy_containers(const char *command, int count, int copies)
+{
+    char words[200];
+    (void)snprintf(words, sizeof(words), "EVAL for\ti=201,%d\tdo\tredis.call('%s','s',i,i)end 0",
+                   200 + count, command);
+    CU_ASSERT_STRING_EQUAL_FATAL(ask(leaders_client(), words), "$-1\r\n");
+    for (int key = 1; key <= copies; key++) {
+        (void)snprintf(words, sizeof(words), "COPY s s%d", key);
+        CU_ASSERT_STRING_EQUAL_FATAL(ask(leaders_client(), words), ":1\r\n");
+    }
+}
+
+/* A set that leaves its pack takes twenty times the memory, and one with wider integers four times.
+ * One small entry can do either to many sets. */
+UNIT_TEST(memory_guard, small_writes_do_not_unpack_more_sets_than_there_is_room_for)
+{
+    static const char *const members[] = {"x", "9223372036854775807"};
+    for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
+        char words[200];
+        struct lab_node *small = open_with_small_member(40 + i);
+        copy_containers("sadd", 500, 500);
+        (void)snprintf(words, sizeof(words),
+                       "EVAL for\ti=1,500\tdo\tredis.call('sadd','s'..i,ARGV[1])end 0 %s",
+                       members[i]);
+        (void)ask(leaders_client(), words);
+        CU_ASSERT_STRING_EQUAL(ask(leaders_client(), "SCARD s500"), ":501\r\n");
+        lab_run_for(&lab, 100);
+        CU_ASSERT(keyspace_lasting_bytes(small->replica->keyspace) < SAFE_BYTES / 2 * 3);
+        close_three();
+    }
+}
+
+UNIT_TEST(memory_guard, small_writes_do_not_unpack_sets_beyond_maxmemory)
+{
+    (void)open_three(43);
+    copy_containers("sadd", 500, 200);
+    expect(leaders_client(), "QUORUM SET maxmemory 1000000", "+OK\r\n");
+    lab_run_for(&lab, 100);
+    (void)ask(leaders_client(), "EVAL for\ti=1,200\tdo\tredis.call('sadd','s'..i,'x')end 0");
+    CU_ASSERT_STRING_EQUAL(ask(leaders_client(), "SCARD s200"), ":501\r\n");
+    CU_ASSERT(keyspace_lasting_bytes(lab_leader(&lab)->replica->keyspace) < MB / 2 * 3);
+    close_three();
+}
+
+/* No pack can hold a long element, so no node can put that off. */
+UNIT_TEST(memory_guard, a_script_is_stopped_before_it_forces_too_many_values_out_of_their_packs)
+{
+    static const struct {
+        const char *command;
+        int count;
+        const char *call;
+    } cases[] = {
+        {"sadd", 500, "redis.call('sadd',k,long)"},
+        {"sadd", 500, "redis.call('sadd','t',long)redis.call('smove','t',k,long)"},
+        {"hset", 200, "redis.call('hset',k,long,1)"},
+        {"hset", 200, "redis.call('hset',k,201,long)"},
+        {"zadd", 120, "redis.call('zadd',k,1,long)"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char words[200];
+        struct lab_node *small = open_with_small_member(50 + i);
+        copy_containers(cases[i].command, cases[i].count, 300);
+        (void)snprintf(
+            words, sizeof(words),
+            "EVAL local\tlong=('x'):rep(250)for\ti=1,300\tdo\tlocal\tk='s'..i\t%s\tend 0",
+            cases[i].call);
+        CU_ASSERT(unit_begins(ask(leaders_client(), words), "-OOM"));
+        lab_run_for(&lab, 100);
+        CU_ASSERT(keyspace_lasting_bytes(small->replica->keyspace) < SAFE_BYTES / 2 * 3);
+        CU_ASSERT_STRING_EQUAL(ask(leaders_client(), "DEL s300"), ":1\r\n");
+        close_three();
+    }
+}
+
+UNIT_TEST(memory_guard, smove_is_allowed_at_the_safe_limit_but_not_far_beyond_it)
+{
+    char words[400];
+    struct lab_node *small = open_with_small_member(60);
+    copy_containers("sadd", 500, 300);
+    (void)ask(leaders_client(),
+              "EVAL for\ti=1,300\tdo\tredis.call('sadd','t',('0'):rep(247)..i+100)end 0");
+    bool was_full = false;
+    int moved = 0;
+    for (; moved < 300; moved++) {
+        bool is_full = memory_guard_of(lab_leader(&lab)->replica)->is_full;
+        (void)snprintf(words, sizeof(words), "SMOVE t s%d %0250d", moved + 1, moved + 101);
+        if (strcmp(ask(leaders_client(), words), ":1\r\n") != 0) {
+            break;
+        }
+        was_full = was_full || is_full;
+    }
+    CU_ASSERT(was_full);
+    CU_ASSERT(unit_begins(ask(leaders_client(), words), "-OOM"));
+    CU_ASSERT(keyspace_lasting_bytes(small->replica->keyspace) < SAFE_BYTES / 2 * 3);
+    close_three();
+}
+
+/* Sends one command for each set, before any of them is applied.
+ * Returns how many fail with OOM; the others must add their member. */
+static int add_long_members_at_once(const char *command, int count)
+{
+    struct lab_client *client = leaders_client();
+    char words[400];
+    int refused = 0;
+    for (int i = 1; i <= count; i++) {
+        (void)snprintf(words, sizeof(words), "%s s%d x%0250d", command, i, 0);
+        lab_client_say(client, words);
+    }
+    lab_run_for(&lab, 3000);
+    for (const char *reply = lab_client_hear(client, 100); *reply != '\0'; count--) {
+        refused += unit_begins(reply, "-OOM");
+        CU_ASSERT(unit_begins(reply, "-OOM") || unit_begins(reply, ":1\r\n"));
+        reply += strcspn(reply, "\n") + 1;
+    }
+    CU_ASSERT_EQUAL(count, 0);
+    return refused;
+}
+
+UNIT_TEST(memory_guard, writes_in_flight_do_not_all_unpack_into_the_same_room)
+{
+    static const char *const commands[] = {"SADD",
+                                           "EVAL return\tredis.call('sadd',KEYS[1],ARGV[1]) 1"};
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+        (void)open_with_small_member(70 + i);
+        copy_containers("sadd", 500, 300);
+        CU_ASSERT_EQUAL(add_long_members_at_once(commands[i], 20), 0);
+        close_three();
+        struct lab_node *small = open_with_small_member(72 + i);
+        copy_containers("sadd", 500, 300);
+        CU_ASSERT(add_long_members_at_once(commands[i], 300) > 200);
+        CU_ASSERT(keyspace_lasting_bytes(small->replica->keyspace) < SAFE_BYTES / 2 * 3);
+        close_three();
+    }
 }

@@ -51,7 +51,7 @@ UNIT_TEST(replica_memory_limits, free_memory_is_announced_only_while_it_is_short
     CU_ASSERT_FALSE(announces(1024 * MB, 1000 * MB, 700 * MB));
     CU_ASSERT_TRUE(announces(1025 * MB, 1000 * MB, 700 * MB));
     CU_ASSERT_TRUE(announces(1025 * MB, 1024 * MB, 700 * MB));
-    uint64_t safe = memory_guard_safe_bytes(lone->self_info.memory.capacity_bytes, 0);
+    uint64_t safe = memory_guard_safe_bytes(&lone->self_info.memory, 0);
     CU_ASSERT_FALSE(announces(1025 * MB, 1024 * MB, safe));
     CU_ASSERT_TRUE(announces(1025 * MB, 1024 * MB, 200 * MB));
     CU_ASSERT_FALSE(announces(1025 * MB, 1024 * MB, 201 * MB - 1));

@@ -95,6 +95,26 @@ UNIT_TEST(replica_snapshot_save, old_payloads_are_on_disk_only)
     close_all();
 }
 
+UNIT_TEST(replica_snapshot_save, a_follower_catches_up_from_the_disk_after_the_cache_has_shrunk)
+{
+    struct lab_node *leader = snapshot_lab_open(&lab, 3, 3, 100000);
+    struct replica_snapshot_options options = {.log_entries = 100000};
+    SET_OPTION(leader->replica, snapshot, options);
+    client = (struct lab_client){0};
+    lab_client_open(&client, leader, NULL);
+    struct lab_node *follower = lab_follower(&lab);
+    lab_crash(follower);
+    snapshot_lab_write(&client, 1, 1000);
+    uint64_t bytes = payload_bytes(leader);
+    snapshot_save_shrink_cache(leader->replica);
+    CU_ASSERT_TRUE(payload_bytes(leader) < bytes / 2);
+    snapshot_lab_restart(follower);
+    lab_run_for(&lab, 2000);
+    CU_ASSERT_TRUE(snapshot_save_state(leader->replica)->read_back > 0);
+    CU_ASSERT_EQUAL(snapshot_lab_digest(follower), snapshot_lab_digest(leader));
+    close_all();
+}
+
 /* However much is written, and though a member is away: what is held of the log is bounded. */
 UNIT_TEST(replica_snapshot_save, memory_of_the_log_is_bounded)
 {

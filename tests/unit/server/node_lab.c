@@ -108,7 +108,7 @@ static void create_replica(struct server *server, struct server_data *data)
     const struct config *config = server->config;
     const struct log_recovery *log = &data->log;
     server_founding_choose(server, data);
-    CU_ASSERT_EQUAL_FATAL(data->state.index, 0); /* The lab restarts no node from a snapshot. */
+    CU_ASSERT_EQUAL_FATAL(log->base_index, 0); /* The lab restarts no node from a compacted log. */
     struct replica_start start = {
         .raft = {.id = server->self_id,
                  .disk_id = log->disk_id,
@@ -123,12 +123,14 @@ static void create_replica(struct server *server, struct server_data *data)
         .incarnation = log->incarnation,
         .self = server->self_info,
         .host = &server->host,
+        .restore = data->restore,
         .options = config_replica_options(config)};
     server_fill_random(start.new_cluster_id, sizeof(start.new_cluster_id));
     struct executor *executor = NULL;
     loop_wake(&server->loop);
     CU_ASSERT_EQUAL_FATAL(
         executor_create(&start, server->loop.now_ms, server->loop.wall_ms, &executor), RESULT_OK);
+    data->restore = NULL;
     server->loop.replica = executor_replica(executor);
     struct buf users = {0};
     CU_ASSERT_EQUAL(server_read_users(config, &users), RESULT_OK);

@@ -1,12 +1,14 @@
 /* scene.c -- see scene.h. */
 #include "unit/server/scene.h"
 
+#include <dirent.h>
 #include <ftw.h>
 #include <netinet/in.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -116,6 +118,49 @@ const char *scene_read(const char *path)
     text[fread(text, 1, sizeof(text) - 1, file)] = '\0';
     (void)fclose(file);
     return keep(text);
+}
+
+/* ---- Forks ---- */
+
+static bool is_asleep(const char *thread)
+{
+    char path[sizeof("/proc/self/task//stat") + NAME_MAX];
+    char state = 'S'; /* a thread that has ended holds no lock either */
+    (void)snprintf(path, sizeof(path), "/proc/self/task/%s/stat", thread);
+    FILE *file = fopen(path, "re");
+    if (file != NULL) {
+        (void)!fscanf(file, "%*d (%*[^)]) %c", &state);
+        (void)fclose(file);
+    }
+    return state == 'S';
+}
+
+static bool are_other_threads_asleep(void)
+{
+    DIR *threads = opendir("/proc/self/task");
+    bool are_asleep = true;
+    for (const struct dirent *thread; threads != NULL && (thread = readdir(threads)) != NULL;) {
+        long id = strtol(thread->d_name, NULL, 10);
+        are_asleep = are_asleep && (id == 0 || id == gettid() || is_asleep(thread->d_name));
+    }
+    if (threads != NULL) {
+        (void)closedir(threads);
+    }
+    return are_asleep;
+}
+
+/* AddressSanitizer does not lock its allocator during fork. A child would wait forever for a lock
+ * that another thread held just then, such as the detached thread of an export that is ending. */
+static void wait_for_other_threads(void)
+{
+    while (!are_other_threads_asleep()) {
+        (void)usleep(1000);
+    }
+}
+
+__attribute__((constructor)) static void make_forks_safe(void)
+{
+    (void)pthread_atfork(wait_for_other_threads, NULL, NULL);
 }
 
 /* ---- Ports ---- */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -38,7 +39,7 @@ static const char *copy_state(struct state_store *store, const char *name)
 /* The state file of a node that has run these commands; the list ends with NULL. */
 static const char *save(const char *const *commands)
 {
-    struct node *node = node_start_alone("");
+    struct node *node = node_start_alone("enable-debug-command yes\n");
     for (; *commands != NULL; commands++) {
         EXPECT_NO_TEXT(node_call(node, *commands), "-...");
     }
@@ -66,6 +67,18 @@ loop_close(&loop);
 return state;
 }
 
+/* The memory that run_writer leaves to the writer; 0: all. */
+static uint64_t writer_free_bytes;
+
+static void limit_memory(void)
+{
+    const char *field = strstr(scene_read("/proc/self/status"), "VmData:");
+    uint64_t bytes = strtoull(field + strlen("VmData:"), NULL, 10) * 1024 + writer_free_bytes;
+    if (writer_free_bytes != 0 && setrlimit(RLIMIT_DATA, &(struct rlimit){bytes, bytes}) != 0) {
+        _exit(2);
+    }
+}
+
 /* Runs the writer in a forked child, and returns its exit code. */
 static int run_writer(const char *path, const char *content, const char *mark, struct buf *out)
 {
@@ -76,6 +89,7 @@ static int run_writer(const char *path, const char *content, const char *mark, s
         char *arguments[] = {NULL, NULL, strdup(path), strdup(content), strdup(mark)};
         (void)dup2(descriptor_passing_offer(file_ownership_open(path)), STDIN_FILENO);
         (void)dup2(output, STDOUT_FILENO);
+        limit_memory();
         _exit(rdb_writer_run(arguments));
     }
     CU_ASSERT_EQUAL(waitpid(child, &status, 0), child);
@@ -214,6 +228,55 @@ UNIT_TEST(rdb_writer, large_values_are_written_once_and_only_if_they_are_whole)
         CU_ASSERT_EQUAL(run_writer(damaged[i], "all", MARK, &file), 1);
         CU_ASSERT_FALSE(slice_ends_with(buf_slice(&file), MARK));
     }
+    buf_deinit(&file);
+    nodes_end();
+}
+
+UNIT_TEST(rdb_writer, a_large_hash_in_several_pieces_counts_only_its_living_fields)
+{
+    static const char *const commands[] = {"DEBUG SET-ACTIVE-EXPIRE 0",
+                                           FILL("'HSET', 'key-h', 'field' .. i, " ELEMENT),
+                                           FILL("'SADD', 'key-s', 'member' .. " ELEMENT),
+                                           "HPEXPIRE key-h 1 FIELDS 2 field1 field1100",
+                                           "DEBUG SLEEP 0.01",
+                                           "SET time-goes on",
+                                           NULL};
+    struct buf file = {0};
+    scene_begin();
+    const char *path = save(commands);
+    for (int i = 0; i < 2; i++) {
+        CU_ASSERT_EQUAL(run_writer(path, "all", i == 0 ? MARK : "", &file), 0);
+        CU_ASSERT_EQUAL(count_in(&file, "key-h\x44\x4a"), 1); /* 1,098 as an RDB length */
+        CU_ASSERT_EQUAL(count_in(&file, "field"), 1098);
+        CU_ASSERT_EQUAL(count_in(&file, "key-s\x44\x4c"), 1);
+        CU_ASSERT_EQUAL(count_in(&file, "member"), 1100);
+    }
+    buf_deinit(&file);
+    nodes_end();
+}
+
+UNIT_TEST(rdb_writer, only_a_value_that_is_held_whole_has_to_fit_into_memory)
+{
+    static const char *const string[] = {"SETRANGE key-long 10000000 x", NULL};
+    static const char *const list[] = {
+        "EVAL \"for i = 1, 500 do redis.call('RPUSH', 'l', string.rep('.', 20000)) end\" 0", NULL};
+    struct buf file = {0};
+    writer_free_bytes = 48 * 1000 * 1000;
+    scene_begin();
+    const char *path = save(string);
+    unit_capture_begin();
+    CU_ASSERT_EQUAL(run_writer(path, "all", MARK, &file), 1);
+    EXPECT_TEXT(unit_capture_end().errors, "...the value of 'key-long' is larger than ...");
+    nodes_end();
+#ifdef __SANITIZE_ADDRESS__
+    writer_free_bytes = 0; /* the sanitizer does not reuse freed memory */
+#else
+    writer_free_bytes = 12 * 1000 * 1000;
+#endif
+    scene_begin();
+    CU_ASSERT_EQUAL(run_writer(save(list), "all", MARK, &file), 0);
+    CU_ASSERT(slice_ends_with(buf_slice(&file), MARK));
+    writer_free_bytes = 0;
     buf_deinit(&file);
     nodes_end();
 }

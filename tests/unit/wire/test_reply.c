@@ -1,5 +1,6 @@
 /* test_reply.c -- every reply in both protocols, byte for byte. */
 #include <math.h>
+#include <stdio.h>
 
 #include "base/prng.h"
 #include "lib/unit.h"
@@ -72,6 +73,21 @@ UNIT_TEST(reply, bulks)
     CHECK_SAME(reply_bulk_string(w, "hello world"), "$11\r\nhello world\r\n");
     CHECK_BOTH(reply_verbatim(w, "txt", SLICE_LITERAL("hi")), "$2\r\nhi\r\n", "=6\r\ntxt:hi\r\n");
     CHECK_BOTH(reply_verbatim(w, "mkd", slice_of(NULL, 0)), "$0\r\n\r\n", "=4\r\nmkd:\r\n");
+}
+
+UNIT_TEST(reply, bulks_of_every_short_size_in_a_buffer_that_has_room)
+{
+    static const char text[] = "0123456789abcdefghijklmnopqrstuvwxyzABCD";
+    for (int size = 0; size < (int)sizeof(text); size++) {
+        char expected[64];
+        struct reply *reply = writer(REPLY_RESP2);
+        (void)buf_reserve(&out, 100);
+        reply_bulk(reply, slice_of(text, (size_t)size));
+        CU_ASSERT_EQUAL(reply->strings_count, 1);
+        CU_ASSERT_EQUAL(reply->longest, size);
+        (void)snprintf(expected, sizeof(expected), "$%d\r\n%.*s\r\n", size, size, text);
+        check_out(expected);
+    }
 }
 
 UNIT_TEST(reply, types_that_differ_by_protocol)

@@ -44,7 +44,7 @@ static void take(int first, const char *fields, const char *const lines[NODES])
         (void)snprintf(nodes[i].info, CANNED_INFO_BYTES, "%s", unit_text_take(&info));
     }
     struct ctl_target target = {.host = "127.0.0.1", .port = nodes[first].port};
-    CU_ASSERT(ctl_survey_take(&target, 1, &survey));
+    CU_ASSERT(ctl_survey_take(&target, 1, &survey) == 0);
     ctl_survey_release(&survey);
     for (int i = 0; i < NODES; i++) {
         canned_close(&nodes[i]);

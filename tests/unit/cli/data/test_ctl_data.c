@@ -258,7 +258,7 @@ UNIT_TEST(ctl_data, says_how_to_start_a_node_and_to_join_it)
                                  .raft_address = "10.0.0.1:9001",
                                  .redis_address = "[::1]:6380"};
     struct buf out = {0};
-    ctl_data_put_start(&out, "/var/my data", &member);
+    ctl_data_put_start(&out, "/var/my data", &member, "");
     ctl_data_put_join(&out, &member);
     buf_append_byte(&out, '\0');
     const char *text = (const char *)buf_slice(&out).bytes;

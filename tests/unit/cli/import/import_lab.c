@@ -63,6 +63,7 @@ static struct {
 static const struct import_rule usual[] = {
     ON(CLUSTER, "CONFIG GET...", "[]"),
     ON(CLUSTER, "INFO...", "$raft_nodes:1|"),
+    ON(CLUSTER, "QUORUM SHARDS", "-ERR unknown subcommand"),
     ON(CLUSTER, "QUORUM...", ":1"),
     ON(CLUSTER, "DBSIZE", ":0"),
     ON(CLUSTER, "GET MARKER", "nil"),
@@ -389,6 +390,7 @@ void import_lab_begin(void)
 {
     int ends[2];
     struct import_live *live = &import_lab.live;
+    struct import_feed *feed = &import_lab.feed;
     saved.input = dup(STDIN_FILENO);
     import_lab_pipe("");
     saved.directory = open(".", O_RDONLY | O_CLOEXEC);
@@ -398,8 +400,11 @@ void import_lab_begin(void)
         (void)sigaction(signals[i], NULL, &saved.actions[i]);
     }
     (void)signal(SIGPIPE, SIG_IGN);
+    *feed =
+        (struct import_feed){.source.report = &import_lab.report, .control.source = &feed->source};
     *live =
-        (struct import_live){.source = {.report = &import_lab.report},
+        (struct import_live){.feeds = feed,
+                             .feeds_count = 1,
                              .target = {.node = &import_lab.cluster, .report = &import_lab.report}};
     nodes = (struct nodes){.offset = 100, .dump = DUMP(""), .info = ""};
     for (int place = 0; place < CLIENTS_MAX; place++) {
@@ -409,8 +414,8 @@ void import_lab_begin(void)
     saved.down = open_port(&import_lab.down, false);
     nodes.polled[STOP].fd = ends[0];
     nodes.polled[CLUSTER_LISTENER].fd = open_port(&import_lab.cluster, true);
-    nodes.polled[SOURCE_LISTENER].fd = open_port(&live->source.node, true);
-    require(import_spool_open(&live->dump) && import_spool_open(&live->source.changes) &&
+    nodes.polled[SOURCE_LISTENER].fd = open_port(&feed->source.node, true);
+    require(import_spool_open(&feed->dump) && import_spool_open(&feed->source.changes) &&
             pthread_create(&nodes.thread, NULL, serve, NULL) == 0);
     import_clock_start();
 }
@@ -426,14 +431,16 @@ static int remove_entry(const char *path, const struct stat *status, int type, s
 void import_lab_end(void)
 {
     struct import_live *live = &import_lab.live;
-    import_source_close(&live->source);
+    struct import_feed *feed = &import_lab.feed;
+    import_control_close(&feed->control);
+    import_source_close(&feed->source);
     live->target.is_paused = false;
     live->target.has_marker = false;
     import_target_close(&live->target);
-    import_stream_end(&live->stream);
-    import_spool_close(&live->dump);
-    import_spool_close(&live->source.changes);
-    buf_deinit(&live->pending);
+    import_stream_end(&feed->stream);
+    import_spool_close(&feed->dump);
+    import_spool_close(&feed->source.changes);
+    buf_deinit(&feed->pending);
     import_report_clear(&import_lab.report);
     import_clock_stop();
     (void)close(saved.stop);
@@ -493,6 +500,30 @@ void import_lab_write(const char *path, const char *bytes)
             fclose(file) == 0);
 }
 
+/* Returns the other lines, which are valid until the next call. */
+static const char *take_memory_lines(const char *errors)
+{
+    static struct buf others;
+    char *lines = import_lab.memory_lines;
+    size_t used = 0;
+    lines[0] = '\0';
+    buf_clear(&others);
+    for (size_t size; *errors != '\0'; errors += size) {
+        size = strcspn(errors, "\n");
+        size += errors[size] == '\n';
+        if (strncmp(errors, "memory: ", 8) == 0) {
+            require(used + size < sizeof(import_lab.memory_lines));
+            memcpy(lines + used, errors, size);
+            used += size;
+            lines[used] = '\0';
+        } else {
+            buf_append(&others, errors, size);
+        }
+    }
+    buf_append_byte(&others, '\0');
+    return (const char *)buf_slice(&others).bytes;
+}
+
 enum ctl_exit import_lab_run(const char *arguments, struct unit_printed *printed)
 {
     static struct ctl_options options;
@@ -509,6 +540,7 @@ enum ctl_exit import_lab_run(const char *arguments, struct unit_printed *printed
     unit_capture_begin();
     enum ctl_exit status = ctl_command_import.run(&options);
     *printed = unit_capture_end();
+    printed->errors = take_memory_lines(printed->errors);
     return status;
 }
 

@@ -55,7 +55,9 @@ struct import_lab {
     struct ctl_target cluster;
     struct ctl_target down; /* refuses connections */
     struct import_report report;
-    struct import_live live; /* with the target and the source, neither connected */
+    struct import_live live; /* with the target and the feed, neither connected */
+    struct import_feed feed;
+    char memory_lines[512];
 };
 
 extern struct import_lab import_lab;
@@ -84,7 +86,8 @@ void import_lab_write(const char *path, const char *bytes);
 /* Makes standard input a pipe with these bytes, until import_lab_end. */
 void import_lab_pipe(const char *bytes);
 
-/* Runs "quorumctl import ARGUMENTS" against the cluster. */
+/* Runs "quorumctl import ARGUMENTS" against the cluster. The lines of standard error that begin
+ * with "memory: " are moved from printed->errors to import_lab.memory_lines. */
 enum ctl_exit import_lab_run(const char *arguments, struct unit_printed *printed);
 
 /* Runs a check in a process of its own, because an import never forgets a signal. */

@@ -178,8 +178,8 @@ UNIT_TEST(import_batches, a_cluster_that_is_down_or_foreign_is_reported_and_not_
     import_target_close(&down);
     EXPECT_TEXT(unit_capture_end().errors, "...Connection refused\n...not a Quorum node...-p\n");
     EXPECT_TEXT(import_lab_log(CLUSTER), "...INFO memory raft;");
-    CU_ASSERT_FALSE(
-        import_eviction_count(&import_lab.down, &(struct import_eviction){true, 0, "a"}, &evicted));
+    static const struct import_eviction before = {{{true, 0, "a"}}};
+    CU_ASSERT_FALSE(import_eviction_count(&down, &before, &evicted));
     CU_ASSERT_EQUAL(evicted, 0);
     import_lab_end();
 }

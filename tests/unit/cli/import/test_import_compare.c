@@ -32,12 +32,11 @@ static void check(const struct row *row)
     static const struct import_rule one_key[] = {ON(SOURCE, "0> SCAN 0...", "[0 [k]]"),
                                                  ON(CLUSTER, "0> DBSIZE", ":1")};
     struct import_live *live = &import_lab.live;
-    struct import_control control = {.source = &live->source};
     import_lab_begin();
     IMPORT_LAB_ADD(row->rules);
     IMPORT_LAB_ADD(one_key);
     import_lab_set_source("", row->info);
-    live->source.needs_full_sync = true; /* so that it opens no link */
+    import_lab.feed.source.needs_full_sync = true; /* so that it opens no link */
     live->verifies_all = row->verifies_all;
     if (row->prepare != NULL) {
         unit_capture_begin();
@@ -45,14 +44,13 @@ static void check(const struct row *row)
         (void)unit_capture_end();
     }
     unit_capture_begin();
-    bool is_equal = import_compare(live, &control);
+    bool is_equal = import_compare(live);
     const char *errors = unit_capture_end().errors;
     CU_ASSERT_EQUAL(is_equal, row->is_equal);
     EXPECT_TEXT(errors, row->errors == NULL ? "quorumctl: ...NOPERM no..." : row->errors);
     CU_ASSERT(row->errors != NULL || !unit_text_matches(errors, "...\n...\n"));
     EXPECT_TEXT(import_lab_log(SOURCE), row->source_log == NULL ? "..." : row->source_log);
     EXPECT_TEXT(import_lab_log(CLUSTER), row->cluster_log == NULL ? "..." : row->cluster_log);
-    import_control_close(&control);
     import_lab_end();
 }
 
@@ -79,7 +77,8 @@ static void lose_key(void)
 
 static void allow_eviction(void)
 {
-    import_lab.live.eviction = (struct import_eviction){.is_enabled = true, .keys = 1};
+    import_lab.live.eviction.nodes[0] =
+        (struct import_node_eviction){.is_enabled = true, .keys = 1};
 }
 
 static void want_database_0(void)
@@ -206,7 +205,7 @@ UNIT_TEST(import_compare, a_full_comparison_finds_extra_keys_and_changed_librari
 
 static void fail_source(void)
 {
-    import_lab.live.source.has_failed = true;
+    import_lab.feed.source.has_failed = true;
 }
 
 static void age_expiry_pause(void)

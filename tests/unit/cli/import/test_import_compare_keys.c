@@ -46,15 +46,14 @@ static void check(const struct row *row)
 {
     char expected[128] = "";
     redisReply key = {.type = REDIS_REPLY_STRING, .str = (char[]){"k"}, .len = 1};
-    struct import_control control = {.source = &import_lab.live.source};
     struct comparison comparison = {.live = &import_lab.live,
-                                    .control = &control,
+                                    .feed = &import_lab.feed,
                                     .is_full = !row->is_sample,
                                     .has_expiry_times = !row->is_old,
                                     .has_field_times = row->has_field_times};
     import_lab_begin();
     IMPORT_LAB_ADD(row->rules);
-    import_lab.live.source.needs_full_sync = true; /* so that it opens no link */
+    import_lab.feed.source.needs_full_sync = true; /* so that it opens no link */
     import_lab.live.synced_ms = import_now_ms() - 500;
     if (row->has_lost_keys) {
         unit_capture_begin();
@@ -73,7 +72,6 @@ static void check(const struct row *row)
     CU_ASSERT_EQUAL(comparison.different, row->why != NULL);
     check_log(SOURCE, row->source_log);
     check_log(CLUSTER, row->cluster_log);
-    import_control_close(&control);
     import_lab_end();
 }
 

@@ -142,24 +142,23 @@ UNIT_TEST(import_formats, a_value_that_contradicts_itself_is_malformed)
     }
 }
 
-UNIT_TEST(import_formats, the_least_memory_counts_only_what_a_node_must_keep)
+UNIT_TEST(import_formats, a_value_may_vanish_only_if_all_its_elements_expire)
 {
     static const struct row {
         uint8_t type;
         bool may_vanish;
         const char *value;
-        uint64_t memory_min;
     } rows[] = {
-        {RDB_LIST, false, "\2\50{40}\1x", 40},
-        {RDB_HASH, false, "\1\50{40}\51{41}", 41},
-        {RDB_HASH_TIMED, true, TIME("\5") "\2\1\1x\50{40}\2\1y\1v", 0},
-        {RDB_HASH_TIMED, false, TIME("\5") "\2~\1x\50{40}\2\1y\1v", 40},
+        {RDB_LIST, false, "\2\50{40}\1x"},
+        {RDB_HASH, false, "\1\50{40}\51{41}"},
+        {RDB_HASH_TIMED, true, TIME("\5") "\2\1\1x\50{40}\2\1y\1v"},
+        {RDB_HASH_TIMED, false, TIME("\5") "\2~\1x\50{40}\2\1y\1v"},
     };
     EACH_ROW(row, rows)
     {
         struct import_size size;
         CU_ASSERT(import_elements_measure(row->type, import_lab_bytes(row->value), &size));
-        CU_ASSERT(size.memory_min == row->memory_min && size.may_vanish == row->may_vanish);
+        CU_ASSERT(size.may_vanish == row->may_vanish);
     }
 }
 

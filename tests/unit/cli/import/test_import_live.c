@@ -71,7 +71,7 @@ static void check(const void *context)
     import_lab_set_source(or_else(row->dump, DUMP(KEY("k"))), "");
     int keyboard = row->typed == NULL ? -1 : type_at_terminal(row->typed);
     (void)snprintf(arguments, sizeof(arguments), "redis://%s127.0.0.1:%d%s",
-                   or_else(row->login, ""), import_lab.live.source.node.port, row->arguments);
+                   or_else(row->login, ""), import_lab.feed.source.node.port, row->arguments);
     CU_ASSERT_EQUAL(import_lab_run(arguments, &printed), row->status);
     EXPECT_TEXT(printed.errors, row->errors);
     EXPECT_TEXT(import_lab_log(SOURCE), or_else(row->source_log, "..."));
@@ -89,7 +89,7 @@ static const struct row successes[] = {
     {CUT " --verify sample",
      {WHEN_PAUSED(.changes = "<INCR a><PING><REPLCONF GETACK *>")},
      ENDS(CTL_OK, ALL_IN("1") COMPARED MOVE_PAUSED,
-          "INFO raft;INFO;" SENTINEL SYNC "INFO;INFO;" SENTINEL PAUSE "INFO;" COMPARE
+          "INFO raft;INFO cluster;INFO;" SENTINEL SYNC "INFO;INFO;" SENTINEL PAUSE "INFO;" COMPARE
           "INFO;" LONG_PAUSE "INFO;",
           "...INFO raft;DBSIZE;INFO;QUORUM PAUSE-EXPIRY 600000;SELECT 0;RESTORE k 0 {13} REPLACE "
           "ABSTTL;" BATCH("SELECT 0;INCR a;") "...QUORUM PAUSE-EXPIRY 0;SELECT 0;DEL MARKER;",
@@ -144,7 +144,7 @@ static const struct row successes[] = {
      .elapsed_ms_min = 10000},
     {"",
      ENDS(CTL_OK, ALL_IN("1") "Press Enter to cut over, or Ctrl-C to stop.\n" COMPARED MOVE_PAUSED,
-          "INFO raft;" SYNC "..."),
+          "INFO raft;INFO cluster;" SYNC "..."),
      .typed = "\n"},
     {"",
      {ON(SOURCE, "PUBSUB...", "[channel :1]", ONCE)},
@@ -179,7 +179,7 @@ static const struct row refusals[] = {
      ENDS(CTL_NO, "...Sentinel monitors it...", "..." SENTINEL)},
     {CUT,
      {NO(SOURCE, "INFO", ALWAYS)},
-     ENDS(CTL_NO, "...the user needs the ACL permissions...", "INFO raft;INFO;")},
+     ENDS(CTL_NO, "...the user needs the ACL permissions...", "INFO raft;INFO cluster;INFO;")},
     {CUT,
      {NO(SOURCE, "PSYNC...", ALWAYS)},
      ENDS(CTL_NO, "quorumctl: the source...+@read\n", "..." SYNC, UNTOUCHED, "")},
@@ -224,7 +224,7 @@ static const struct row failures[] = {
     {"",
      {WHEN_LOADING(.changes = "junk|")},
      ENDS(CTL_NO, "...Ctrl-C to stop.\nThe import continues.\n...invalid data...",
-          "INFO raft;" SYNC),
+          "INFO raft;INFO cluster;" SYNC),
      .typed = "\4"},
     {CUT,
      {ON(SOURCE, "PEXPIRETIME", .changes = "<INCR a>")},
@@ -341,7 +341,7 @@ static const struct row signals[] = {
     {"",
      {WHEN_LOADING(.changes = "<INCR a>"), SIGNAL_AT(CLUSTER, "EXEC")},
      ENDS(CTL_OK, ALL_IN("1") "The import runs until it is interrupted (SIGINT).\n" ENDED,
-          "INFO raft;" SYNC,
+          "INFO raft;INFO cluster;" SYNC,
           "...EXEC;QUORUM PAUSE-EXPIRY 600000;QUORUM PAUSE-EXPIRY 0;SELECT 0;DEL MARKER;")},
     {"",
      {WHEN_LOADING(.changes = "<MULTI><INCR a>", .breaks_link = true),
@@ -372,15 +372,15 @@ UNIT_TEST(import_live, a_key_stays_if_a_member_or_a_library_of_its_name_is_not_t
     static const struct row rows[] = {
         {CUT,
          ENDS(CTL_NO, "not taken: \"k\"...the member is kept\n...", NULL,
-              "...ABSTTL;SELECT 0;EXISTS..."),
+              "...ABSTTL;SELECT 0;DBSIZE..."),
          .dump = DUMP(KEY("k") "\xfa\23keydb-subexpire-key\1k")},
         {CUT,
          {ON(CLUSTER, "FUNCTION LOAD...", "-ERR syntax")},
-         ENDS(CTL_NO, "not taken: \"LOAD\"...", NULL, "...ok;SELECT 0;EXISTS..."),
+         ENDS(CTL_NO, "not taken: \"LOAD\"...", NULL, "...ok;SELECT 0;DBSIZE..."),
          .dump = DUMP("~\4LOAD\1v" LIBRARY)},
         {CUT,
          {ON(CLUSTER, "SCRIPT LOAD...", "-ERR syntax")},
-         ENDS(CTL_NO, "not taken: \"LOAD\"...", NULL, "...one;SELECT 0;EXISTS..."),
+         ENDS(CTL_NO, "not taken: \"LOAD\"...", NULL, "...one;SELECT 0;DBSIZE..."),
          .dump = DUMP("~\4LOAD\1v" SCRIPT)},
     };
     EACH_ROW(row, rows)

@@ -223,6 +223,16 @@ UNIT_TEST(import_load, the_first_failure_ends_the_import)
     }
 }
 
+UNIT_TEST(import_load, a_failure_after_some_keys_says_that_the_data_is_partial)
+{
+    static const struct row row = {
+        "f g",
+        DUMP(KEY("k")),
+        {ON(CLUSTER, "RESTORE g...", "-OOM full")},
+        ENDS(CTL_NO, "...Stopped early: the cluster has only a part of the data.\n", "...")};
+    check(&row);
+}
+
 UNIT_TEST(import_load, a_signal_ends_the_import_with_status_1)
 {
     static const struct row rows[] = {
@@ -251,7 +261,7 @@ UNIT_TEST(import_load, a_signal_ends_the_import_with_status_1)
     "\nend)() quorumctl_checks_this_library();"
 #define EMPTY LIMITS "SELECT 0;FLUSHALL;"
 #define WOULD_REFUSE(count) "quorumctl: the cluster would refuse " count " keys or commands..."
-#define LONG_KEY(letter) "~\1" letter "\x40\x63{99}" /* needs 100 bytes */
+#define LONG_KEY(letter) "~\1" letter "\x40\x63{99}" /* needs about 140 bytes */
 
 static const struct row replacements[] = {
     {"f --force", DUMP(KEY("k")), ENDS(CTL_OK, "...", OPEN LOOK EVICTION "SELECT 0;RESTORE...")},
@@ -301,7 +311,7 @@ static const struct row replacements[] = {
                           "MULTI;RESTORE k 0  REPLACE;" CHECK TRY_KEY TRY("FLUSHALL") EMPTY "...")},
     {"f --force",
      DUMP(LONG_KEY("k") IN_1970 LONG_KEY("l")),
-     {HAS_KEYS, INFO("maxmemory:100|")},
+     {HAS_KEYS, INFO("maxmemory:200|")},
      ENDS(CTL_OK, "...", "..." EMPTY "...")},
 };
 
@@ -369,9 +379,7 @@ static const struct row refusals[] = {
     {"f --force",
      DUMP(LONG_KEY("k") IN_2100 LONG_KEY("l")),
      {HAS_KEYS, INFO("maxmemory:199|")},
-     ENDS(CTL_NO,
-          "quorumctl: the data needs at least 200 bytes, but the cluster can hold only 199 ...",
-          "...DISCARD;", "")},
+     ENDS(CTL_NO, "quorumctl: the data will not fit: ...", OPEN LOOK, "")},
 };
 
 UNIT_TEST(import_force, nothing_is_removed_if_something_would_be_refused)

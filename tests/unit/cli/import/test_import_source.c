@@ -14,7 +14,7 @@
 #define AGAIN "The full sync was interrupted; trying again.\n"
 #define COMPLAINT(text) "quorumctl: the source, 127.0.0.1:...: " text "..."
 
-static struct import_source *const source = &import_lab.live.source;
+static struct import_source *const source = &import_lab.feed.source;
 
 static const char *take_spooled(struct import_spool *spool)
 {
@@ -94,11 +94,11 @@ UNIT_TEST(import_source, a_full_sync_is_repeated_until_it_is_whole_or_refused)
     {
         uint64_t offset = 0;
         begin(row);
-        enum ctl_exit status = import_source_fetch(source, &import_lab.live.dump, &offset);
+        enum ctl_exit status = import_source_fetch(source, &import_lab.feed.dump, &offset);
         CU_ASSERT_EQUAL(status, row->data == NULL ? CTL_NO : CTL_OK);
         if (row->data != NULL) {
             CU_ASSERT(offset == 100 && strcmp(source->history, "one") == 0);
-            CU_ASSERT_STRING_EQUAL(take_spooled(&import_lab.live.dump), row->data);
+            CU_ASSERT_STRING_EQUAL(take_spooled(&import_lab.feed.dump), row->data);
         }
         end(row);
     }
@@ -110,8 +110,8 @@ UNIT_TEST(import_source, bytes_after_the_data_are_changes_and_old_syncs_do_not_c
     uint64_t offset = 0;
     begin(&row);
     import_clock_advance(1);
-    CU_ASSERT_EQUAL(import_source_fetch(source, &import_lab.live.dump, &offset), CTL_OK);
-    CU_ASSERT_STRING_EQUAL(take_spooled(&import_lab.live.dump), "data");
+    CU_ASSERT_EQUAL(import_source_fetch(source, &import_lab.feed.dump, &offset), CTL_OK);
+    CU_ASSERT_STRING_EQUAL(take_spooled(&import_lab.feed.dump), "data");
     CU_ASSERT_STRING_EQUAL(take_spooled(&source->changes), "more");
     CU_ASSERT_EQUAL(source->received, 104);
     end(&row);
@@ -122,8 +122,8 @@ UNIT_TEST(import_source, a_temporary_file_that_cannot_be_written_fails_the_impor
     static const struct row row = {GIVES("quorumctl: cannot write a temporary file: ...", SYNC)};
     uint64_t offset = 0;
     begin(&row);
-    import_spool_close(&import_lab.live.dump);
-    CU_ASSERT_EQUAL(import_source_fetch(source, &import_lab.live.dump, &offset), CTL_FAILED);
+    import_spool_close(&import_lab.feed.dump);
+    CU_ASSERT_EQUAL(import_source_fetch(source, &import_lab.feed.dump, &offset), CTL_FAILED);
     end(&row);
 }
 
@@ -350,7 +350,7 @@ UNIT_TEST(import_changes, a_batch_ends_when_it_is_full_but_never_within_a_transa
     struct import_position position = {.history = "one"};
     import_lab_begin();
     int server = open_link();
-    import_stream_begin(&live->stream, 0);
+    import_stream_begin(&import_lab.feed.stream, 0);
     import_report_begin(&import_lab.report, 0);
     live->target.is_once = true;
     live->target.bulk_max = 99;
@@ -367,11 +367,11 @@ UNIT_TEST(import_changes, a_batch_ends_when_it_is_full_but_never_within_a_transa
     EXPECT_TEXT(answer, "...ACK\r\n$3\r\n186\r\n");
     IMPORT_LAB_ON(CLUSTER, "DEL a", "-OOM full", .times = 1);
     unit_capture_begin();
-    CU_ASSERT(import_live_has_applied(live, &position));
+    CU_ASSERT(import_feed_has_applied(&import_lab.feed, &position));
     apply(server, "<DEL a><DEL b><DEL c>");
     EXPECT_TEXT(unit_capture_end().errors, "...OOM full\n");
     EXPECT_TEXT(import_lab_log(CLUSTER), BATCH("SELECT 0;DEL a;DEL b;"));
-    CU_ASSERT(source->applied == 186 && !import_live_has_applied(live, &position));
+    CU_ASSERT(source->applied == 186 && !import_feed_has_applied(&import_lab.feed, &position));
     (void)close(server);
     import_lab_end();
 }
@@ -386,7 +386,8 @@ UNIT_TEST(import_changes, nothing_is_applied_after_a_gap_or_a_failure)
         CU_ASSERT(import_spool_put(&source->changes, import_lab_bytes("<DEL a>")));
         import_live_take_changes(live, 100);
         CU_ASSERT(import_spool_size(&source->changes) > 0 && import_clock_elapsed_ms() == 0);
-        CU_ASSERT_FALSE(import_live_has_applied(live, &(struct import_position){.offset = 0}));
+        CU_ASSERT_FALSE(
+            import_feed_has_applied(&import_lab.feed, &(struct import_position){.offset = 0}));
         import_lab_end();
     }
 }

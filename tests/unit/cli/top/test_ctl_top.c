@@ -21,6 +21,9 @@ static void answer(int node, const char *words, struct buf *reply)
         buf_append_format(reply, "*1\r\n*3\r\n+set\r\n:3\r\n*1\r\n+write\r\n");
         return;
     }
+    if (!unit_begins(words, "INFO")) {
+        return;
+    }
     int count = ++asked[node];
     int steps = (int)strlen(plans[node]);
     if (plans[node][(count < steps ? count : steps) - 1] == '-') {

@@ -80,6 +80,25 @@ UNIT_TEST(client_blocked_return, a_write_that_is_sent_after_unknown_keeps_the_po
     four_close();
 }
 
+/* HOME applies the pop while the write is still on its way to the leader. */
+UNIT_TEST(client_blocked_return, a_write_that_commits_later_keeps_the_pop_done)
+{
+    node_states_open_following();
+    fill();
+    uint64_t release_ms = four.lab.now_ms + 7000;
+    lab_network_clog(&four.lab.network, 1, 0, release_ms);
+    node_states_say(0, "BLPOP l 0");
+    EXPECT_LATER(0, 6900, "-UNKNOWN ...");
+    lab_network_clog(&four.lab.network, 0, 1, release_ms + 50);
+    node_states_say(0, "DEL l");
+    lab_run_until(&four.lab, release_ms + 20);
+    EXPECT_TEXT(lab_client_ask(CLIENT(3), "READONLY", 1), OK);
+    EXPECT_TEXT(lab_client_ask(CLIENT(3), "LRANGE l 0 -1", 1), WITHOUT_FIRST);
+    EXPECT_LATER(0, 1000, ":1\r\n");
+    EXPECT(1, "EXISTS l", ":0\r\n");
+    four_close();
+}
+
 UNIT_TEST(client_blocked_return, the_pops_of_two_clients_are_put_back_despite_a_write_of_a_third)
 {
     node_states_open_following();

@@ -37,6 +37,58 @@ UNIT_TEST(client_followers, run_after_a_timeout_and_each_timeout_counts_from_its
     four_close();
 }
 
+/* HOME hears nothing of the acknowledged write until after the blocking command has ended. */
+static void read_after_blocking(const char *pipeline, const char *unblock)
+{
+    node_states_open_following();
+    EXPECT_PIPELINE(pipeline, OK);
+    lab_network_clog(&four.lab.network, 1, 0, four.lab.now_ms + 100);
+    EXPECT_TEXT(lab_client_ask(CLIENT(1), "SET g 2", 20), OK);
+    if (unblock != NULL) {
+        node_states_say(3, "CLIENT UNBLOCK %u %s", (uint32_t)CLIENT(0)->session->id, unblock);
+    }
+    EXPECT_LATER(0, 60, "*-1\r\n");
+    EXPECT_LATER(0, 60, "$1\r\n2\r\n+PONG\r\n$1\r\n2\r\n");
+    four_close();
+}
+
+UNIT_TEST(client_followers, that_read_see_the_writes_from_before_the_wait_ended)
+{
+    read_after_blocking("SET g 1; BLPOP l 0.35; GET g; PING; GET g", NULL);
+    read_after_blocking("SET g 1; XREAD BLOCK 350 STREAMS s $; GET g; PING; GET g", NULL);
+    read_after_blocking("SET g 1; BLPOP l 0; GET g; PING; GET g", "TIMEOUT");
+}
+
+UNIT_TEST(client_followers, that_read_do_not_use_a_round_from_before_the_wait_ended)
+{
+    node_states_open_following();
+    pipelines_send(0, "SET g 1; BLPOP l 1", 1);
+    lab_run_for(&four.lab, 1); /* the batch has left, so GET joins a round */
+    pipelines_send(0, "GET g", 1);
+    CU_ASSERT_FALSE(CLIENT(0)->is_stalled);
+    EXPECT_LATER(0, 300, OK);
+    lab_isolate(HOME);
+    EXPECT(1, "SET g 2", OK);
+    EXPECT_LATER(0, 7000, "*-1\r\n-CLUSTERDOWN ...\r\n");
+    four_close();
+}
+
+UNIT_TEST(client_followers, that_read_do_not_use_a_round_from_before_a_failed_pop)
+{
+    node_states_open_following();
+    pipelines_send(0, "SET g 1; BLPOP l 0", 1);
+    lab_run_for(&four.lab, 1);
+    pipelines_send(0, "GET g", 1);
+    EXPECT_LATER(0, 300, OK);
+    node_states_say(1, "RPUSH l a");
+    while (CLIENT(0)->session->executor->blocked.tries == 0) {
+        lab_run_for(&four.lab, 1);
+    }
+    lab_isolate(HOME);
+    EXPECT_LATER(0, 12000, "-UNKNOWN ...\r\n-CLUSTERDOWN ...\r\n");
+    four_close();
+}
+
 UNIT_TEST(client_followers, of_xread_wait_too)
 {
     node_states_open_following();
@@ -51,6 +103,19 @@ UNIT_TEST(client_followers, of_xread_wait_too)
     EXPECT_LATER(0, 100, "*1\r\n...3-1...$1\r\n2\r\n:3\r\n");
     /* An error does not block. */
     EXPECT_PIPELINE("INCR n; XREAD BLOCK 0 STREAMS n 0; INCR n", ":4\r\n-WRONGTYPE ...\r\n:5\r\n");
+    four_close();
+}
+
+UNIT_TEST(client_followers, of_xread_wait_although_the_node_expected_data)
+{
+    node_states_open_following();
+    EXPECT(0, "XADD s 1-1 f v", "$3\r\n1-1\r\n");
+    lab_network_clog(&four.lab.network, 1, 0, four.lab.now_ms + 50);
+    EXPECT_TEXT(lab_client_ask(CLIENT(1), "DEL s", 20), ":1\r\n");
+    EXPECT_PIPELINE("XREAD BLOCK 0 STREAMS s 0; INCR n", "");
+    EXPECT(1, "GET n", NIL);
+    EXPECT(1, "XADD s 2-1 f v", "$3\r\n2-1\r\n");
+    EXPECT_LATER(0, 100, "*1\r\n...2-1...:1\r\n");
     four_close();
 }
 

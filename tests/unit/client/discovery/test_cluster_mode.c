@@ -6,8 +6,10 @@
 
 #include "base/hash_slot.h"
 #include "client/executor.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "lib/unit_text.h"
 #include "replica/replica.h"
+#include "replica/service.h"
 #include "unit/client/four_clients.h"
 
 static void set_options(bool redirects)
@@ -133,12 +135,10 @@ UNIT_TEST(client_cluster_mode, all_nodes_are_of_one_shard_and_tell_their_links)
     four_close();
 }
 
-UNIT_TEST(client_cluster_mode, keys_of_a_slot_are_counted_and_listed)
+static void add_many_keys(void)
 {
     enum { OTHERS = 20000 }; /* more than one turn looks at */
     char words[96];
-    (void)four_open(6);
-    set_options(false);
     for (int i = 0; i < OTHERS; i += 2) {
         (void)snprintf(words, sizeof(words), "MSET {b}%d 1 {b}%d 1", i, i + 1);
         lab_client_say(&four.clients[3], words);
@@ -146,6 +146,13 @@ UNIT_TEST(client_cluster_mode, keys_of_a_slot_are_counted_and_listed)
     }
     lab_run_for(&four.lab, 100);
     EXPECT(0, "MSET foo 1 {foo}2 2 x{foo} 3", "+OK\r\n");
+}
+
+UNIT_TEST(client_cluster_mode, keys_of_a_slot_are_counted_and_listed)
+{
+    (void)four_open(6);
+    set_options(false);
+    add_many_keys();
     for (uint32_t i = 0; i < 3; i++) {
         EXPECT(i, "CLUSTER COUNTKEYSINSLOT 12182", ":3\r\n");
         EXPECT(i, "CLUSTER COUNTKEYSINSLOT 3300", ":20000\r\n");
@@ -163,6 +170,59 @@ UNIT_TEST(client_cluster_mode, keys_of_a_slot_are_counted_and_listed)
     EXPECT(1, "CLUSTER COUNTKEYSINSLOT 16384", "-ERR Invalid slot\r\n");
     EXPECT(1, "CLUSTER COUNTKEYSINSLOT x", "-ERR value is not an integer or out of range\r\n");
     EXPECT(1, "CLUSTER GETKEYSINSLOT 1 -1", "-ERR Invalid slot or number of keys\r\n");
+    four_close();
+}
+
+#define ROW(slot, keys) "*2\r\n:" #slot "\r\n*2\r\n$9\r\nkey-count\r\n:" #keys "\r\n"
+
+UNIT_TEST(client_cluster_mode, slot_stats_count_the_keys_of_all_databases)
+{
+    (void)four_open(7);
+    set_options(false);
+    add_many_keys();
+    EXPECT(0, "COPY foo foo DB 5", ":1\r\n");
+    EXPECT(0, "CLUSTER COUNTKEYSINSLOT 12182", ":3\r\n");
+    CU_ASSERT(!keyspace_has_slot_counts(replica_keyspace(four.lab.nodes[0].replica)));
+    EXPECT(2, "MULTI", "+OK\r\n");
+    EXPECT(2, "CLUSTER SLOT-STATS ORDERBY key-count LIMIT 1", "+QUEUED\r\n");
+    EXPECT(2, "EXEC", "*1\r\n*1\r\n" ROW(3300, 20000));
+    for (uint32_t i = 0; i < 3; i++) {
+        EXPECT(i, "CLUSTER SLOT-STATS ORDERBY KEY-COUNT LIMIT 3",
+               "*3\r\n" ROW(3300, 20000) ROW(12182, 4) ROW(0, 0));
+        EXPECT(i, "CLUSTER SLOT-STATS ORDERBY key-count ASC LIMIT 2", "*2\r\n" ROW(0, 0) ROW(1, 0));
+        EXPECT(i, "CLUSTER SLOT-STATS SLOTSRANGE 12181 12182",
+               "*2\r\n" ROW(12181, 0) ROW(12182, 4));
+    }
+    EXPECT(0, "DEL foo", ":1\r\n");
+    EXPECT(1, "CLUSTER SLOT-STATS SLOTSRANGE 12182 12182", "*1\r\n" ROW(12182, 3));
+    EXPECT(1, "CLUSTER COUNTKEYSINSLOT 12182", ":2\r\n");
+    EXPECT(1, "CLUSTER GETKEYSINSLOT 0 10", "*0\r\n");
+    EXPECT_TEXT(four_ask(1, "CLUSTER GETKEYSINSLOT 12182 10"), "*2\r\n...x{foo}...");
+    four_close();
+}
+
+UNIT_TEST(client_cluster_mode, slot_stats_refuse_what_redis_refuses)
+{
+    static const char *const cases[][2] = {
+        {"SLOTSRANGE 0 16384", "-ERR Invalid or out of range slot\r\n"},
+        {"SLOTSRANGE -1 5", "-ERR Invalid or out of range slot\r\n"},
+        {"SLOTSRANGE 9 3", "-ERR Start slot number 9 is greater than end slot number 3\r\n"},
+        {"SLOTSRANGE 1",
+         "-ERR unknown subcommand or wrong number of arguments for 'SLOT-STATS'..."},
+        {"ORDERBY", "-ERR wrong number of arguments for 'cluster|slot-stats' command\r\n"},
+        {"ORDERBY cpu-usec", "-ERR Unrecognized sort metric for ORDERBY.\r\n"},
+        {"ORDERBY key-count LIMIT 0", "-ERR Limit has to lie in between 1 and 16384 ..."},
+        {"ORDERBY key-count LIMIT", "-ERR syntax error\r\n"},
+        {"ORDERBY key-count ASC DESC", "-ERR Multiple filters of the same type ..."},
+        {"ORDERBY key-count LIMIT 1 LIMIT 1", "-ERR Multiple filters of the same type ..."},
+    };
+    char words[96];
+    (void)four_open(8);
+    set_options(false);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        (void)snprintf(words, sizeof(words), "CLUSTER SLOT-STATS %s", cases[i][0]);
+        EXPECT_TEXT(four_ask(0, words), cases[i][1]);
+    }
     four_close();
 }
 

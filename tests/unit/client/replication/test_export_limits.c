@@ -4,7 +4,7 @@
 #include "client/replication/export.h"
 #include "client/session_internal.h"
 #include "lib/unit_log.h"
-#include "replica/service.h"
+#include "replica/replica_internal.h"
 #include "unit/client/node_states.h"
 
 #define REFUSED "-ERR Unrecognized REPLCONF option..."
@@ -368,6 +368,37 @@ UNIT_TEST(client_export_limits, nothing_is_kept_for_a_client_that_wants_only_the
     EXPECT(1, exchanges_padded("SET big ", 'x', 600000, ""), OK);
     CU_ASSERT_EQUAL(session_owed_bytes(follower.session), 0);
     CU_ASSERT(info_number("export_backlog_bytes:") < 100000);
+    close_cluster();
+}
+
+UNIT_TEST(client_export_limits, no_writes_are_kept_for_a_client_that_waits_for_the_file_alone)
+{
+    open_cluster();
+    EXPECT(1, "SET a 1", OK);
+    NODE->state.delay_ms_max = 3000;
+    (void)start("REPLCONF rdb-only 1", "SYNC");
+    EXPECT(1, exchanges_padded("SET big ", 'x', 600000, ""), OK);
+    CU_ASSERT_EQUAL(info_number("export_full_syncs:"), 0);
+    CU_ASSERT(info_number("export_backlog_bytes:") < 100000);
+    EXPECT_TEXT(received(30000), FILE_TEXT);
+    CU_ASSERT_EQUAL(NODE->state.copies, 1);
+    close_cluster();
+}
+
+UNIT_TEST(client_export_limits, a_follower_is_closed_when_its_backlog_does_not_fit_into_memory)
+{
+    open_cluster();
+    file.state = RDB_STREAM_GOES_ON;
+    NODE->replica->self_info.memory.capacity_bytes = 1000000;
+    (void)start(NULL, "SYNC");
+    unit_log_keep(LOGGER_WARNING);
+    for (int i = 0; i < 8; i++) {
+        CU_ASSERT_PTR_NOT_NULL(follower.session);
+        EXPECT(1, exchanges_padded("SET big ", 'x', 100000, ""), OK);
+    }
+    (void)received(100);
+    CU_ASSERT_PTR_NULL(follower.session);
+    CU_ASSERT_EQUAL(unit_log_count_kept("closed, this node has no memory for the"), 1);
     close_cluster();
 }
 

@@ -34,6 +34,10 @@ UNIT_TEST(client_info_figures, memory_is_what_keys_take_and_its_peak_stays)
     CU_ASSERT_EQUAL(figure(client, "used_memory_peak"), used);
     double ratio = figure(client, "used_memory_rss") / used;
     CU_ASSERT_DOUBLE_EQUAL(figure(client, "mem_fragmentation_ratio"), ratio, 0.01);
+    CU_ASSERT_EQUAL(figure(client, "mem_fragmentation_bytes"),
+                    figure(client, "used_memory_rss") - used);
+    CU_ASSERT_EQUAL(figure(client, "allocator_frag_bytes"),
+                    figure(client, "allocator_active") - figure(client, "allocator_allocated"));
     expect(client, "DEL key", ":1\r\n");
     CU_ASSERT_TRUE(figure(client, "used_memory") < used);
     CU_ASSERT_EQUAL(figure(client, "used_memory_peak"), used);

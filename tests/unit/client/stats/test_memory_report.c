@@ -37,13 +37,17 @@ static uint64_t open_with_data(void)
 
 #define NOTHING_ODD "$44\r\nNo memory problems were found on this node.\n\r\n"
 
-UNIT_TEST(memory_report, the_doctor_reports_a_process_over_140_percent_of_its_data)
+UNIT_TEST(memory_report, the_doctor_reports_a_process_40_percent_and_40_mb_above_its_data)
 {
-    (void)open_with_data();
-    resident_bytes = 28 * MIB;
-    EXPECT_REPLY(0, "MEMORY DOCTOR", NOTHING_ODD);
-    resident_bytes++;
-    EXPECT_REPLY(0, "MEMORY DOCTOR", "$...\r\nThe process uses...the fragmentation.\n\r\n");
+    static const uint64_t used_and_resident_mib[][2] = {{20, 60}, {200, 280}};
+    uint64_t bytes = open_with_data();
+    for (size_t i = 0; i < 2; i++) {
+        startup_bytes = used_and_resident_mib[i][0] * MIB - bytes;
+        resident_bytes = used_and_resident_mib[i][1] * MIB;
+        EXPECT_REPLY(0, "MEMORY DOCTOR", NOTHING_ODD);
+        resident_bytes++;
+        EXPECT_REPLY(0, "MEMORY DOCTOR", "$...\r\nThe process uses...the fragmentation.\n\r\n");
+    }
     four_close();
 }
 
@@ -78,6 +82,23 @@ UNIT_TEST(memory_report, stats_count_the_keys_of_all_client_databases_only)
     EXPECT(0, "SELECT 15", OK);
     EXPECT(0, "SET a 1", OK);
     CU_ASSERT_EQUAL(figure("keys.count\r\n:"), 1);
+    four_close();
+}
+
+UNIT_TEST(memory_report, purge_replies_when_the_host_has_finished_or_after_30_seconds)
+{
+    node_states_open_alone();
+    HOME->purges_unfinished = 1;
+    node_states_say(0, "MEMORY PURGE");
+    EXPECT_LATER(0, 1000, "");
+    EXPECT(1, "SET a 1", OK);
+    HOME->purges_unfinished = 0;
+    EXPECT_LATER(0, 1000, OK);
+    CU_ASSERT_EQUAL(HOME->purges, 1);
+    HOME->purges_unfinished = 1;
+    node_states_say(0, "MEMORY PURGE");
+    EXPECT_LATER(0, 29000, "");
+    EXPECT_LATER(0, 2000, OK);
     four_close();
 }
 

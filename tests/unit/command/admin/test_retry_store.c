@@ -39,7 +39,7 @@ static const char *states_of(const char *id, uint64_t count)
     struct retry_id key = {.id = slice_of_string(id)};
     struct retry_answer answer;
     for (uint64_t i = 0; i < count; i++) {
-        states[i] = letters[retry_store_find(keyspace, &key, i + 1, &answer)];
+        states[i] = letters[retry_store_find(keyspace, &key, i + 1, 0, &answer)];
     }
     states[count] = '\0';
     return states;

@@ -3,7 +3,9 @@
 
 #include <string.h>
 
+#include "base/cell.h"
 #include "base/mem.h"
+#include "kv/keyspace/keyspace_compact.h"
 
 struct slice model_key(uint32_t number)
 {
@@ -236,6 +238,14 @@ void model_step(struct model *model, struct keyspace *keyspace, struct prng *prn
         apply_to_databases(model, keyspace, &change);
     }
     (void)keyspace_do_housekeeping(keyspace);
+    model_compact(keyspace, 3);
+}
+
+void model_compact(struct keyspace *keyspace, uint32_t cells_max)
+{
+    cell_force_moves(true);
+    (void)keyspace_compact_step(keyspace, cells_max);
+    cell_force_moves(false);
 }
 
 static bool cell_equals(const struct model_cell *cell, const struct item *item)

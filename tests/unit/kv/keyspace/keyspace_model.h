@@ -31,6 +31,9 @@ void model_deinit(struct model *model);
 /* Makes one random change in both; model may be NULL. The same prng gives the same change. */
 void model_step(struct model *model, struct keyspace *keyspace, struct prng *prng);
 
+/* Does a step of compaction in which every cell moves, so that a stale pointer shows. */
+void model_compact(struct keyspace *keyspace, uint32_t cells_max);
+
 /* Counts the cells in which the keyspace differs. */
 uint32_t model_count_differences(struct model *model, struct keyspace *keyspace);
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "kv/container_parts.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/stream/stream_group.h"
 #include "kv/types/hash_table.h"
@@ -11,6 +12,7 @@
 #include "kv/types/set.h"
 #include "kv/types/sorted_set.h"
 #include "unit/kv/keyspace/keyspace_model.h"
+#include "unit/kv/stream/stream_moves.h"
 
 enum { KEYS = 10, NAMES = 4000, TEXT_BYTES = 128, LIST_ELEMENTS_MAX = 6000, TYPES = 5 };
 
@@ -53,7 +55,7 @@ static void change_list(struct list_value *list, struct prng *prng, bool grows)
 {
     struct text value = draw_value(prng);
     const struct container *container = (const struct container *)(const void *)list;
-    uint64_t count = container->count;
+    uint64_t count = container_count(container);
     uint64_t what = prng_below(prng, 100);
     if (count == 0 || (grows && what < 60 && count < LIST_ELEMENTS_MAX)) {
         list_value_push(list, what < 25, text_slice(&value));
@@ -94,6 +96,11 @@ static void change_group(struct stream *stream, struct prng *prng, struct slice 
         stream_pending_put(group, &pending);
         stream_group_set_last_id(group, id, STREAM_READ_UNKNOWN);
     }
+}
+
+static bool is_being_saved(const struct container *container)
+{
+    return container_parts_of(container) != NULL && container_parts_of(container)->is_walked;
 }
 
 static void change_stream(struct stream *stream, struct prng *prng, bool grows)
@@ -165,6 +172,9 @@ static void change_element(struct container *container, struct prng *prng, bool 
         break;
     case VALUE_TYPE_STREAM:
         change_stream(stream_of(container), prng, grows);
+        if (is_being_saved(container) && container_count(container) % 4 == 0) {
+            (void)move_some_cells(container, 0, UINT32_MAX);
+        }
         break;
     case VALUE_TYPE_STRING:
     case VALUE_TYPE_COUNT:
@@ -192,9 +202,9 @@ static void remove_range(struct keyspace *keyspace, struct prng *prng, uint32_t 
     struct keyspace_change change;
     struct container *container =
         keyspace_change_begin(&change, keyspace, database, key, VALUE_TYPE_ZSET);
-    uint64_t first = prng_below(prng, container->count);
-    uint64_t number = 1 + prng_below(prng, container->count - first);
-    change.is_emptied = number == container->count || prng_below(prng, 3) == 0;
+    uint64_t first = prng_below(prng, container_count(container));
+    uint64_t number = 1 + prng_below(prng, container_count(container) - first);
+    change.is_emptied = number == container_count(container) || prng_below(prng, 3) == 0;
     if (change.is_emptied) {
         sorted_set_note_removal_of_all(sorted_set_of(container));
     } else {
@@ -237,6 +247,7 @@ void large_step(struct keyspace *keyspace, struct prng *prng)
             keyspace_copy(keyspace, database, key, to_database, other);
         }
     }
+    model_compact(keyspace, 100);
 }
 
 uint32_t large_count(struct keyspace *keyspace)
@@ -247,7 +258,7 @@ uint32_t large_count(struct keyspace *keyspace)
             char name[16];
             const struct item *item = keyspace_lookup_read(
                 keyspace, database, key_name(number, name), KEYSPACE_UNTOUCHED);
-            count += item != NULL && keyspace_item_container(item)->parts != NULL;
+            count += item != NULL && container_parts_of(keyspace_item_container(item)) != NULL;
         }
     }
     return count;

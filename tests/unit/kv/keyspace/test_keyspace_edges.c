@@ -415,7 +415,7 @@ static struct hash_table *create_hash(uint32_t count, uint32_t listpack_fields_m
 
 static struct container *container_of_hash(struct hash_table *hash)
 {
-    return &hash->container;
+    return (struct container *)(void *)hash;
 }
 
 UNIT_TEST(keyspace_edges, only_a_listpack_of_bounded_size_keeps_its_order_when_a_field_goes)
@@ -430,7 +430,9 @@ UNIT_TEST(keyspace_edges, only_a_listpack_of_bounded_size_keeps_its_order_when_a
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct hash_table *hash = create_hash(cases[i][0], cases[i][1]);
         CU_ASSERT(hash_table_remove(hash, name_of(0), true));
-        CU_ASSERT(slice_equals(dense_entry_member(hash_table_at(hash, 0)), name_of(cases[i][2])));
+        struct element first;
+        CU_ASSERT(slice_equals(elements_at(container_of_hash(hash), 0, &first)->member,
+                               name_of(cases[i][2])));
         container_free(container_of_hash(hash));
     }
 }
@@ -440,9 +442,9 @@ UNIT_TEST(keyspace_edges, a_field_keeps_its_time_only_when_just_its_value_is_set
     int64_t time_ms = 0;
     struct hash_table *hash = create_hash(1, 10);
     hash_table_set_time(hash, name_of(0), 100);
-    uint64_t changes = container_of_hash(hash)->changes;
+    uint64_t changes = container_as_full(container_of_hash(hash))->changes;
     hash_table_set_time(hash, name_of(0), 100);
-    CU_ASSERT_EQUAL(container_of_hash(hash)->changes, changes);
+    CU_ASSERT_EQUAL(container_as_full(container_of_hash(hash))->changes, changes);
     CU_ASSERT_FALSE(hash_table_set_value(hash, name_of(0), KEY, &container_limits_default));
     CU_ASSERT(hash_table_get_time(hash, name_of(0), &time_ms) && time_ms == 100);
     CU_ASSERT_FALSE(hash_table_set(hash, name_of(0), KEY, &container_limits_default));
@@ -492,7 +494,7 @@ UNIT_TEST(keyspace_edges, fields_are_removed_by_time_and_then_by_database)
     keyspace_set_clock(keyspace, 101);
     CU_ASSERT_EQUAL(keyspace_remove_due(keyspace, 1), 1);
     for (size_t i = 0; i < 3; i++) {
-        CU_ASSERT_EQUAL(hashes[i]->count, i == 1 ? 1 : 2);
+        CU_ASSERT_EQUAL(container_count(hashes[i]), i == 1 ? 1 : 2);
     }
     keyspace_destroy(keyspace);
 }
@@ -503,7 +505,7 @@ UNIT_TEST(keyspace_edges, a_copy_of_a_hash_lacks_the_fields_that_are_due)
     const struct container *container = put_timed_hash(0, 100);
     keyspace_set_clock(keyspace, 100);
     struct container *copy = container_copy(container, 1);
-    CU_ASSERT_EQUAL(copy->count, 1);
+    CU_ASSERT_EQUAL(container_count(copy), 1);
     container_free(copy);
     keyspace_destroy(keyspace);
 }

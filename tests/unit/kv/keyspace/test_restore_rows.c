@@ -196,7 +196,7 @@ UNIT_TEST(restore_rows, new_parts_use_neither_the_slot_nor_the_numbers_of_restor
     CU_ASSERT(accepts_part(2 * first, SLICE_LITERAL("\1y")));
     CU_ASSERT_EQUAL(keyspace_restore_end(keyspace), RESULT_OK);
     keyspace_set_applied_index(keyspace, 6);
-    push("k", 200);
+    push("k", 600); /* with fewer, the list would lose its parts */
     push("new", 2000);
     keyspace_snapshot_begin(keyspace, &meta);
     CU_ASSERT(keyspace_snapshot_step(keyspace, &value, 1 << 20, 1 << 20));

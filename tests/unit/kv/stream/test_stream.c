@@ -6,6 +6,7 @@
 #include "kv/stream/stream_group.h"
 #include "kv/types/container_types.h"
 #include "lib/unit.h"
+#include "unit/kv/stream/stream_moves.h"
 
 enum { ENTRIES_MAX = 4000, TEXT_BYTES = 6000, PAIRS_MAX = 3, STEPS = 4000 };
 
@@ -90,7 +91,8 @@ static void check_equal(const struct container *container, const struct model *m
     const struct stream_head *head = stream_head(stream);
     struct stream_id first = model->count == 0 ? STREAM_ID_MIN : model->entries[0].id;
     CU_ASSERT_EQUAL_FATAL(head->length, model->count);
-    CU_ASSERT_EQUAL_FATAL(container->count, model->count + stream_nodes_count(stream) + 1);
+    CU_ASSERT_EQUAL_FATAL(container_count(container),
+                          model->count + stream_nodes_count(stream) + 1);
     CU_ASSERT_EQUAL(stream_id_compare(head->last_id, model->head.last_id), 0);
     CU_ASSERT_EQUAL(stream_id_compare(head->max_deleted_id, model->head.max_deleted_id), 0);
     CU_ASSERT_EQUAL(head->entries_added, model->head.entries_added);
@@ -204,6 +206,7 @@ static void step(struct container *container, struct model *model, struct prng *
 UNIT_TEST(stream, is_as_an_array_of_entries)
 {
     static struct model model;
+    uint64_t cursor = 0;
     for (uint64_t seed = 1; seed <= 10; seed++) {
         struct prng prng;
         prng_init(&prng, seed);
@@ -212,7 +215,8 @@ UNIT_TEST(stream, is_as_an_array_of_entries)
         step(container, &model, &prng, true);
         for (uint32_t i = 0; i < STEPS; i++) {
             step(container, &model, &prng, seed % 3 != 0);
-            if (i % 200 == 0 && container->count > 0) {
+            container = i % 23 == 0 ? move_stream(container, &cursor) : container;
+            if (i % 200 == 0 && container_count(container) > 0) {
                 check_equal(container, &model);
             }
             struct stream_id first = draw_id(&model, &prng);
@@ -256,7 +260,7 @@ UNIT_TEST(stream, trims_about_by_whole_nodes)
     CU_ASSERT_EQUAL(stream_head(stream)->length, 200);
     trim = (struct stream_trim){.length_max = 0};
     CU_ASSERT_EQUAL(stream_trim(stream, &trim), 200);
-    CU_ASSERT_EQUAL(container->count, 1); /* the stream stays */
+    CU_ASSERT_EQUAL(container_count(container), 1); /* the stream stays */
     container_free(container);
 }
 
@@ -278,6 +282,7 @@ UNIT_TEST(stream, takes_little_more_memory_than_its_values)
 {
     struct container *container = container_create(VALUE_TYPE_STREAM, 0);
     append_numbered(container, 1, 100001);
-    CU_ASSERT(container->bytes < 100000 * 16); /* size, ID, five letters with their size */
+    CU_ASSERT(container_memory(container) <
+              100000 * 16); /* size, ID, five letters with their size */
     container_free(container);
 }

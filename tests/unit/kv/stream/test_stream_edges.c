@@ -113,11 +113,11 @@ UNIT_TEST(stream_edges, trimming_nine_entries_in_three_nodes)
         if (row->last_read != 0) {
             add_group(row->last_read, row->pending);
         }
-        uint64_t changes = container->changes;
+        uint64_t changes = container_as_full_const(container)->changes;
         CU_ASSERT_EQUAL(stream_trim(stream, &row->trim), 9 - strlen(row->left));
         EXPECT_TEXT(entries(), row->left);
         CU_ASSERT_EQUAL(stream_head(stream)->max_deleted_id.seq, row->max_deleted);
-        CU_ASSERT_EQUAL(container->changes - changes, row->changes);
+        CU_ASSERT_EQUAL(container_as_full_const(container)->changes - changes, row->changes);
         end();
     }
 }
@@ -174,10 +174,10 @@ UNIT_TEST(stream_edges, an_empty_node_bounds_no_later_node_and_goes_only_with_a_
     CU_ASSERT_EQUAL(stream_nodes_count(stream), 2);
     end();
     begin_with_empty_node(3);
-    uint64_t changes = container->changes;
+    uint64_t changes = container_as_full_const(container)->changes;
     CU_ASSERT_EQUAL(stream_trim(stream, &(struct stream_trim){MINID(8)}), 0);
     CU_ASSERT_EQUAL(stream_nodes_count(stream), 0);
-    CU_ASSERT_EQUAL(container->changes, changes + 1);
+    CU_ASSERT_EQUAL(container_as_full_const(container)->changes, changes + 1);
     end();
 }
 
@@ -288,10 +288,10 @@ UNIT_TEST(stream_edges, each_time_of_a_consumer_is_kept_and_shows_in_the_digest)
     add_group(1, "");
     for (size_t i = 0; i < sizeof(times) / sizeof(times[0]); i++) {
         uint64_t before = digest_of(container);
-        uint64_t changes = container->changes;
+        uint64_t changes = container_as_full_const(container)->changes;
         stream_consumer_set_times(consumer, times[i][0], times[i][1]);
         stream_consumer_set_times(consumer, times[i][0], times[i][1]);
-        CU_ASSERT_EQUAL(container->changes, changes + 1);
+        CU_ASSERT_EQUAL(container_as_full_const(container)->changes, changes + 1);
         CU_ASSERT_NOT_EQUAL(digest_of(container), before);
         struct container *copy = container_copy(container, 2);
         const struct stream_consumer *copied =
@@ -309,10 +309,10 @@ UNIT_TEST(stream_edges, equal_times_of_a_consumer_enter_the_state_hash_as_one)
 {
     begin(3, "1");
     add_group(1, "");
-    struct container expected = {.digest = container->digest};
+    struct full_container expected = {.digest = container_as_full_const(container)->digest};
     container_mix(&expected, CONTAINER_SET_CONSUMER, 7, SLICE_LITERAL("g"), SLICE_LITERAL("c"));
     stream_consumer_set_times(consumer, 7, 7);
-    CU_ASSERT_EQUAL(container->digest, expected.digest);
+    CU_ASSERT_EQUAL(container_as_full_const(container)->digest, expected.digest);
     end();
 }
 

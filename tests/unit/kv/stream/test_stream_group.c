@@ -7,6 +7,7 @@
 #include "kv/stream/stream_group.h"
 #include "kv/types/container_types.h"
 #include "lib/unit.h"
+#include "unit/kv/stream/stream_moves.h"
 
 enum { GROUPS = 3, CONSUMERS = 5, IDS = 2000, STEPS = 20000 };
 
@@ -105,7 +106,7 @@ static void check_equal(const struct container *container, const struct model *m
         }
     }
     CU_ASSERT_EQUAL(stream_groups_count(stream), groups);
-    CU_ASSERT_EQUAL(container->count, elements);
+    CU_ASSERT_EQUAL(container_count(container), elements);
 }
 
 /* ---- Random steps ---- */
@@ -175,6 +176,7 @@ static void step(struct stream *stream, struct model *model, struct prng *prng)
 UNIT_TEST(stream_group, what_is_pending_is_as_in_a_table)
 {
     static struct model model;
+    uint64_t cursor = 0;
     for (uint64_t seed = 1; seed <= 5; seed++) {
         struct prng prng;
         prng_init(&prng, seed);
@@ -182,6 +184,7 @@ UNIT_TEST(stream_group, what_is_pending_is_as_in_a_table)
         struct container *container = container_create(VALUE_TYPE_STREAM, seed);
         for (uint32_t i = 0; i < STEPS; i++) {
             step(stream_of(container), &model, &prng);
+            container = i % 150 == 0 ? move_stream(container, &cursor) : container;
             if (i % 1000 == 0) {
                 check_equal(container, &model);
             }

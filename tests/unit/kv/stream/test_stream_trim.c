@@ -5,6 +5,7 @@
 #include "kv/stream/stream_group.h"
 #include "kv/types/container_types.h"
 #include "lib/unit.h"
+#include "unit/kv/stream/stream_moves.h"
 
 enum { STEPS = 20000, ENTRIES_MAX = 300, NODE_ENTRIES = 7, TIMES = 50 };
 
@@ -148,6 +149,7 @@ static void check_as_copy(struct container *container, const struct stream_trim 
 
 UNIT_TEST(stream_trim, takes_what_no_group_refers_to)
 {
+    uint64_t cursor = 0;
     for (uint64_t seed = 1; seed <= 5; seed++) {
         struct prng prng;
         prng_init(&prng, seed);
@@ -158,6 +160,7 @@ UNIT_TEST(stream_trim, takes_what_no_group_refers_to)
             if (i % 10 == 0) {
                 struct stream_trim trim = draw_trim(stream_of(container), &prng);
                 check_as_copy(container, &trim);
+                container = move_stream(container, &cursor);
             }
         }
         container_free(container);
@@ -237,6 +240,6 @@ UNIT_TEST(stream_trim, ends_what_is_pending_for_entries_that_went)
     trim = (struct stream_trim){.references = STREAM_REFERENCES_GO};
     CU_ASSERT_EQUAL(stream_trim(stream, &trim), 20 - NODE_ENTRIES);
     CU_ASSERT_EQUAL(stream_consumer_pending_count(consumer), 0);
-    CU_ASSERT_EQUAL(container->count, 3);
+    CU_ASSERT_EQUAL(container_count(container), 3);
     container_free(container);
 }

@@ -42,7 +42,7 @@ UNIT_TEST(field_expiry, few_go_at_once_and_none_is_there_meanwhile)
     for (uint32_t left = FIELDS; left > FIELDS / 2; left -= KEYS_MAX / KEYSPACE_FIELD_COST) {
         const struct item *item = keyspace_lookup_read(keyspace, 0, key, KEYSPACE_UNTOUCHED);
         const struct hash_table *hash = hash_table_of_const(keyspace_item_container(item));
-        CU_ASSERT_EQUAL(hash->table.count, left);
+        CU_ASSERT_EQUAL(hash_table_count(hash), left);
         CU_ASSERT_EQUAL(hash_table_living_count(hash), FIELDS / 2);
         CU_ASSERT_EQUAL(keyspace_remove_due(keyspace, KEYS_MAX), KEYS_MAX / KEYSPACE_FIELD_COST);
     }
@@ -68,12 +68,12 @@ UNIT_TEST(field_expiry, leaves_no_trace_when_the_last_time_is_taken_back)
         struct slice field = name_of(i, name);
         (void)hash_table_set(hash, field, field, &container_limits_default);
     }
-    uint64_t bytes = container->bytes;
+    uint64_t bytes = container_memory(container);
     container_encode(container, &before);
     for (uint32_t i = 0; i < 100; i++) {
         hash_table_set_time(hash, name_of(i, name), 1000 + i);
     }
-    CU_ASSERT(container->bytes > bytes);
+    CU_ASSERT(container_memory(container) > bytes);
     container_encode(container, &after);
     CU_ASSERT_FALSE(slice_equals(buf_slice(&before), buf_slice(&after)));
     struct container *decoded = NULL;
@@ -89,7 +89,7 @@ UNIT_TEST(field_expiry, leaves_no_trace_when_the_last_time_is_taken_back)
     buf_clear(&after);
     container_encode(container, &after);
     CU_ASSERT_TRUE(slice_equals(buf_slice(&before), buf_slice(&after)));
-    CU_ASSERT_EQUAL(container->bytes, bytes);
+    CU_ASSERT_EQUAL(container_memory(container), bytes);
     container_free(container);
     container_free(decoded);
     buf_deinit(&before);

@@ -1,4 +1,4 @@
-/* test_list.c -- lists in chunks, against a plain array of the same. */
+/* test_list.c -- lists against a plain array of the same. */
 #include <stdio.h>
 #include <string.h>
 
@@ -33,7 +33,7 @@ static void check_equal(const struct container *container, const struct model *m
     const struct list_value *list = list_value_of_const(container);
     struct list_walk walk;
     struct slice element;
-    CU_ASSERT_EQUAL_FATAL(container->count, model->count);
+    CU_ASSERT_EQUAL_FATAL(container_count(container), model->count);
     if (model->count == 0) {
         return;
     }
@@ -121,7 +121,7 @@ UNIT_TEST(list, equals_a_plain_array_whatever_is_done_to_it)
             }
         }
         check_equal(container, &model);
-        CU_ASSERT_EQUAL(container->changes > 3000, true);
+        CU_ASSERT_EQUAL(container_as_full_const(container)->changes > 3000, true);
         container_free(container);
     }
     list_set_lone_bytes(UINT32_MAX);
@@ -134,7 +134,8 @@ static uint64_t bytes_of_words(const char *first, const char *others)
     for (int i = 0; i < 20; i++) {
         list_value_push(list_value_of(container), i % 2 == 0, slice_of_string(others));
     }
-    uint64_t bytes = container->bytes;
+    container = container_close(container);
+    uint64_t bytes = container_memory(container);
     container_free(container);
     return bytes;
 }
@@ -143,7 +144,7 @@ UNIT_TEST(list, large_elements_lie_by_themselves_from_the_size_that_was_set)
 {
     uint64_t bytes = bytes_of_words("a", "hello");
     list_set_lone_bytes(6); /* one is for the size */
-    CU_ASSERT_TRUE(bytes_of_words("a", "hello") > bytes + 20 * (uint64_t)64);
+    CU_ASSERT_TRUE(bytes_of_words("a", "hello") > bytes + 20 * (uint64_t)48);
     CU_ASSERT_TRUE(bytes_of_words("a", "hell") <= bytes);
     CU_ASSERT_TRUE(bytes_of_words("hello", "a") > bytes_of_words("hell", "a"));
     list_set_lone_bytes(UINT32_MAX);
@@ -156,7 +157,7 @@ UNIT_TEST(list, small_elements_cost_little)
     for (int i = 0; i < 100000; i++) {
         list_value_push(list_value_of(container), i % 2 == 0, SLICE_LITERAL("element:10"));
     }
-    CU_ASSERT((double)container->bytes / 100000 < 20);
+    CU_ASSERT((double)container_memory(container) / 100000 < 20);
     uint64_t steps = 1;
     while (!container_free_some(container, 1000)) {
         steps++;
@@ -189,7 +190,30 @@ UNIT_TEST(list, takes_little_more_memory_than_its_elements)
         for (int i = 0; i < ELEMENTS; i++) {
             list_value_push(list_value_of(container), at_head, SLICE_LITERAL("0123456789"));
         }
-        CU_ASSERT_TRUE(container->bytes < ELEMENTS * PACKED_BYTES * 11 / 10);
+        CU_ASSERT_TRUE(container_memory(container) < ELEMENTS * PACKED_BYTES * 11 / 10);
+        container_free(container);
+    }
+}
+
+UNIT_TEST(list, chunks_that_a_walk_has_thinned_out_are_joined)
+{
+    enum { ELEMENTS = 20000, KEPT = 200 };
+    for (int is_backward = 0; is_backward < 2; is_backward++) {
+        struct container *container = container_create(VALUE_TYPE_LIST, 0);
+        struct list_value *list = list_value_of(container);
+        for (int i = 0; i < ELEMENTS; i++) {
+            list_value_push(list, false, SLICE_LITERAL("x"));
+        }
+        struct list_walk walk;
+        struct slice element;
+        list_walk_begin(&walk, list, is_backward ? ELEMENTS - 1 : 0, is_backward);
+        for (int i = 0; list_walk_next(&walk, &element); i++) {
+            if (i % (ELEMENTS / KEPT) != 0) {
+                list_walk_remove(&walk, list);
+            }
+        }
+        CU_ASSERT_EQUAL(container_count(container), KEPT);
+        CU_ASSERT_TRUE(container_memory(container) < KEPT * 10);
         container_free(container);
     }
 }

@@ -49,36 +49,41 @@ static uint64_t model_below(const struct model *model, double score, bool is_pas
     return below;
 }
 
-static bool is_same(struct sorted_place a, struct sorted_place b)
+static bool is_pair(const struct element *element, struct slice member, double score)
 {
-    return a.leaf == b.leaf && a.at == b.at;
+    return element != NULL && slice_equals(element->member, member) && element->score == score;
 }
 
 static void check_equal(const struct container *container, struct model *model)
 {
     const struct sorted_set *set = sorted_set_of_const(container);
-    struct sorted_place place = sorted_set_at(set, 0);
-    struct sorted_place before = {.leaf = NULL};
+    struct sorted_walk up;
+    struct sorted_walk down;
+    struct element element;
+    sorted_walk_begin(&up, set, 0, false);
+    sorted_walk_begin(&down, set, container_count(container) - 1, true);
     qsort(model->pairs, model->count, sizeof(model->pairs[0]), compare);
-    CU_ASSERT_EQUAL_FATAL(container->count, model->count);
+    CU_ASSERT_EQUAL_FATAL(container_count(container), model->count);
     for (uint64_t i = 0; i < model->count; i++) {
         struct slice member = slice_of_string(model->pairs[i].member);
         uint64_t rank = 0;
         double score = 0;
-        CU_ASSERT_TRUE_FATAL(sorted_place_exists(place));
-        CU_ASSERT_TRUE_FATAL(slice_equals(sorted_place_member(place), member));
-        CU_ASSERT_TRUE_FATAL(sorted_place_score(place) == model->pairs[i].score);
-        CU_ASSERT_TRUE_FATAL(is_same(sorted_place_previous(place), before));
-        CU_ASSERT_TRUE_FATAL(is_same(sorted_set_at(set, i), place));
+        uint64_t opposite = model->count - 1 - i;
+        CU_ASSERT_TRUE_FATAL(is_pair(sorted_walk_next(&up), member, model->pairs[i].score));
+        CU_ASSERT_TRUE_FATAL(is_pair(sorted_walk_next(&down),
+                                     slice_of_string(model->pairs[opposite].member),
+                                     model->pairs[opposite].score));
+        CU_ASSERT_TRUE_FATAL(
+            is_pair(sorted_set_at(set, i, &element), member, model->pairs[i].score));
         CU_ASSERT_TRUE_FATAL(sorted_set_rank(set, member, &rank));
         CU_ASSERT_EQUAL_FATAL(rank, i);
         CU_ASSERT_TRUE_FATAL(sorted_set_score(set, member, &score));
         CU_ASSERT_TRUE_FATAL(score == model->pairs[i].score);
-        before = place;
-        place = sorted_place_next(place);
     }
-    CU_ASSERT_FALSE_FATAL(sorted_place_exists(place));
-    CU_ASSERT_FALSE_FATAL(sorted_place_exists(sorted_set_at(set, model->count)));
+    CU_ASSERT_PTR_NULL_FATAL(sorted_walk_next(&up));
+    CU_ASSERT_PTR_NULL_FATAL(sorted_walk_next(&down));
+    sorted_walk_begin(&up, set, model->count, false);
+    CU_ASSERT_PTR_NULL_FATAL(sorted_walk_next(&up));
     for (int i = -1; i <= 20; i++) {
         double score = i;
         CU_ASSERT_EQUAL_FATAL(sorted_set_below_score(set, score, false),
@@ -138,11 +143,14 @@ UNIT_TEST(sorted_set, equals_a_plain_sorted_array_while_it_grows_and_shrinks)
 static void check_ascending(const struct sorted_set *set, uint32_t first, uint32_t end)
 {
     uint32_t rank = 0;
-    for (struct sorted_place place = sorted_set_at(set, 0); sorted_place_exists(place);
-         place = sorted_place_next(place)) {
-        CU_ASSERT_TRUE_FATAL(sorted_place_score(place) == first + rank);
+    struct sorted_walk walk;
+    struct element at;
+    sorted_walk_begin(&walk, set, 0, false);
+    for (const struct element *element; (element = sorted_walk_next(&walk)) != NULL;) {
+        CU_ASSERT_TRUE_FATAL(element->score == first + rank);
         CU_ASSERT_EQUAL_FATAL(sorted_set_below_score(set, first + rank, false), rank);
-        CU_ASSERT_TRUE_FATAL(is_same(sorted_set_at(set, rank), place));
+        CU_ASSERT_TRUE_FATAL(
+            is_pair(sorted_set_at(set, rank, &at), element->member, element->score));
         rank++;
     }
     CU_ASSERT_EQUAL_FATAL(rank, end - first);
@@ -166,7 +174,7 @@ UNIT_TEST(sorted_set, orders_many_that_come_in_order_or_against_it)
                 check_ascending(set, i + 1, COUNT);
             }
         }
-        CU_ASSERT_FALSE(sorted_place_exists(sorted_set_at(set, 0)));
+        check_ascending(set, COUNT, COUNT);
         container_free(container);
     }
 }
@@ -224,21 +232,22 @@ UNIT_TEST(sorted_set, cuts_by_member_do_not_depend_on_the_history)
  * node, however it removes a range. */
 static void check_same_state(const struct container *a, const struct container *b)
 {
-    const struct dense_table *table_a = sorted_set_table(sorted_set_of_const(a));
-    const struct dense_table *table_b = sorted_set_table(sorted_set_of_const(b));
-    CU_ASSERT_EQUAL_FATAL(a->digest, b->digest);
-    CU_ASSERT_EQUAL_FATAL(a->changes, b->changes);
-    CU_ASSERT_EQUAL_FATAL(a->count, b->count);
-    for (uint64_t i = 0; i < a->count; i++) {
-        CU_ASSERT_TRUE_FATAL(slice_equals(dense_entry_member(dense_table_at(table_a, i)),
-                                          dense_entry_member(dense_table_at(table_b, i))));
+    struct element of_a;
+    struct element of_b;
+    CU_ASSERT_EQUAL_FATAL(container_as_full_const(a)->digest, container_as_full_const(b)->digest);
+    CU_ASSERT_EQUAL_FATAL(container_as_full_const(a)->changes, container_as_full_const(b)->changes);
+    CU_ASSERT_EQUAL_FATAL(container_count(a), container_count(b));
+    for (uint64_t i = 0; i < container_count(a); i++) {
+        CU_ASSERT_TRUE_FATAL(
+            slice_equals(elements_at(a, i, &of_a)->member, elements_at(b, i, &of_b)->member));
     }
 }
 
 static void remove_one_by_one(struct sorted_set *set, uint64_t first, uint64_t number)
 {
     for (; number > 0; number--) {
-        (void)sorted_set_remove(set, sorted_place_member(sorted_set_at(set, first)));
+        struct element element;
+        (void)sorted_set_remove(set, sorted_set_at(set, first, &element)->member);
     }
 }
 
@@ -254,11 +263,11 @@ UNIT_TEST(sorted_set, a_range_goes_as_its_elements_would_one_by_one)
             change(container, &model, &prng, true);
         }
         struct container *other = container_copy(container, 4);
-        container->digest = other->digest;
-        container->changes = other->changes;
-        while (container->count > 0) {
-            uint64_t first = prng_below(&prng, container->count);
-            uint64_t number = 1 + prng_below(&prng, container->count - first);
+        container_as_full(container)->digest = container_as_full_const(other)->digest;
+        container_as_full(container)->changes = container_as_full_const(other)->changes;
+        while (container_count(container) > 0) {
+            uint64_t first = prng_below(&prng, container_count(container));
+            uint64_t number = 1 + prng_below(&prng, container_count(container) - first);
             qsort(model.pairs, model.count, sizeof(model.pairs[0]), compare);
             sorted_set_remove_ranks(sorted_set_of(container), first, number);
             remove_one_by_one(sorted_set_of(other), first, number);
@@ -279,8 +288,10 @@ UNIT_TEST(sorted_set, all_are_noted_as_if_they_went_one_by_one)
     struct container *other = create_bytes(true, 4);
     sorted_set_note_removal_of_all(sorted_set_of(container));
     remove_one_by_one(sorted_set_of(other), 0, 256);
-    CU_ASSERT_EQUAL(container->digest, other->digest);
-    CU_ASSERT_EQUAL(container->changes, other->changes);
+    CU_ASSERT_EQUAL(container_as_full_const(container)->digest,
+                    container_as_full_const(other)->digest);
+    CU_ASSERT_EQUAL(container_as_full_const(container)->changes,
+                    container_as_full_const(other)->changes);
     container_free(container);
     container_free(other);
 }
@@ -294,9 +305,9 @@ UNIT_TEST(sorted_set, is_freed_in_steps)
         (void)sorted_set_put(sorted_set_of(container), slice_of(member, (size_t)size), i,
                              &container_limits_default);
     }
-    uint64_t bytes = container->bytes;
+    uint64_t bytes = container_memory(container);
     CU_ASSERT_FALSE(container_free_some(container, 400));
-    CU_ASSERT(container->bytes < bytes);
+    CU_ASSERT(container_memory(container) < bytes);
     uint32_t steps = 1;
     while (!container_free_some(container, 400)) {
         steps++;

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "client/executor_internal.h"
 #include "lib/unit_log.h"
 #include "lib/unit_text.h"
 #include "net/descriptor_ranges.h"
@@ -235,6 +236,29 @@ UNIT_TEST(resp_admission, a_blocked_client_gets_its_replies_before_a_protocol_er
     }
     CU_ASSERT_EQUAL(clients_count(), 1);
     (void)close(pusher);
+    resp_lab_end(&lab);
+}
+
+/* Otherwise idle clients would count against maxmemory-clients with their last pipeline. */
+UNIT_TEST(resp_admission, a_client_that_has_read_all_replies_holds_no_large_buffer)
+{
+    enum { READS = 400, REPLY_BYTES = 1000 + sizeof("$1000\r\n\r\n") - 1 };
+    struct buf commands = {0};
+    struct buf heard = {0};
+    resp_lab_begin(&lab, &resp_lab_plain, NULL);
+    int client = connect_at(DOOR_PLAIN);
+    expect_reply(client, "SETRANGE key 999 x\r\n", ":1000\r\n");
+    for (int i = 0; i < READS; i++) {
+        buf_append_slice(&commands, SLICE_LITERAL("GET key\r\n"));
+    }
+    resp_lab_say_bytes(&lab, client, buf_slice(&commands));
+    (void)resp_lab_hear_bytes(&lab, client, (size_t)READS * REPLY_BYTES, &heard);
+    CU_ASSERT_EQUAL(buf_size(&heard), READS * REPLY_BYTES);
+    run_turns();
+    CU_ASSERT(executor_of(lab.replica)->client_memory.bytes < 100 * 1000);
+    buf_deinit(&commands);
+    buf_deinit(&heard);
+    (void)close(client);
     resp_lab_end(&lab);
 }
 

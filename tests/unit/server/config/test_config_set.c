@@ -355,7 +355,7 @@ UNIT_TEST(config_get, shows_hidden_options_only_by_name)
     load_default(&config);
     expect_get(&config, "key-load*", "*-load-delay", "");
     expect_get(&config, "Key-Load-Delay", "", "key-load-delay=0;");
-    expect_get(&config, "*of", "", "replicaof=;slaveof=;");
+    expect_get(&config, "*of", "", "shard-of=;replicaof=;slaveof=;");
     config_deinit(&config);
 }
 
@@ -474,4 +474,17 @@ UNIT_TEST(config_set, clients_get_most_of_the_files_that_may_be_open)
     expect_fit(128, 10000, 1000, 30, 2);
     expect_fit(20, 10000, 1000, 9, 1);
     expect_fit(100000, 10000, 1000, 10000, 1000);
+}
+
+UNIT_TEST(config_set, shard_of_reaches_the_replica_and_leaves_descriptors_for_shard_links)
+{
+    struct config config;
+    load_default(&config);
+    CU_ASSERT_EQUAL(config_replica_options(&config).shard_of[0], '\0');
+    config_string_set(&config.shard_of, SLICE_LITERAL("localhost:9004"));
+    struct replica_options options = config_replica_options(&config);
+    CU_ASSERT_STRING_EQUAL(options.shard_of, "localhost:9004");
+    descriptors_fit_clients(&config, 1024);
+    CU_ASSERT_EQUAL(config.maxclients + config.http_max_connections, 864 - 864 / 4);
+    config_deinit(&config);
 }

@@ -189,7 +189,7 @@ UNIT_TEST(state_tidy_choice, a_save_gathers_a_small_share_of_the_memory)
     state_save_begin(&save);
     state_save_put(&save, buf_slice(&rows));
     CU_ASSERT_FALSE(state_save_is_full(&save));
-    options.memory_bytes = 48 * (buf_size(&rows) + 1);
+    options.memory_bytes = 48 * (buf_size(&rows) + 2 * sizeof(struct row_place) + 1);
     CU_ASSERT_FALSE(state_save_is_full(&save));
     options.memory_bytes--;
     CU_ASSERT(state_save_is_full(&save));
@@ -218,5 +218,20 @@ UNIT_TEST(state_tidy_choice, a_save_that_removes_a_slot_makes_its_rows_count_as_
     CU_ASSERT_EQUAL(call_faults_report()->calls, 1); /* the directory; SQLite flushes the file */
     state_save_deinit(&save);
     buf_deinit(&rows);
+    end();
+}
+
+UNIT_TEST(state_tidy_choice, a_small_process_has_too_many_files_once_they_can_be_merged)
+{
+    begin(MANY);
+    CU_ASSERT_FALSE(state_tidy_has_too_many_files(&tidy));
+    options.memory_bytes = 512 * 1024 * 1024;
+    CU_ASSERT_FALSE(state_tidy_has_too_many_files(&tidy));
+    options.memory_bytes = 1;
+    CU_ASSERT(state_tidy_has_too_many_files(&tidy));
+    state_tidy_wake(&tidy);
+    while (state_tidy_has_too_many_files(&tidy) && state_tidy_step(&tidy)) {
+    }
+    CU_ASSERT(files.count <= MANY);
     end();
 }

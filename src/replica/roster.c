@@ -1,14 +1,12 @@
 /* roster.c -- see roster.h. */
-#include "client/discovery/roster.h"
+#include "replica/roster.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "replica/service.h"
 
-/* A node's number is made of its name, and so never changes; the rest of the digits is filled by
- * what the cluster is called, which tells two clusters apart. */
-static void write_id(uint64_t id, const uint8_t *cluster_id, char out[ROSTER_ID_BYTES])
+void roster_write_id(uint64_t id, const uint8_t *cluster_id, char out[ROSTER_ID_BYTES])
 {
     int size = snprintf(out, ROSTER_ID_BYTES, "%016llx", (unsigned long long)id);
     for (int i = 0; size + 2 < ROSTER_ID_BYTES; i++, size += 2) {
@@ -50,7 +48,6 @@ void roster_look(const struct replica *replica, bool has_tls, struct roster *out
     const struct raft_member *members[LIMIT_MEMBERS];
     *out =
         (struct roster){.count = replica_members_by_name(replica, members), .term = status->term};
-    write_id(RAFT_ID_NONE, configuration->cluster_id, out->shard_id);
     for (uint32_t i = 0; i < out->count; i++) {
         struct roster_node *node = &out->nodes[i];
         uint64_t id = members[i]->id;
@@ -58,7 +55,7 @@ void roster_look(const struct replica *replica, bool has_tls, struct roster *out
         node->member = members[i];
         node->is_self = id == status->id;
         node->silent_ms = replica_silent_ms(replica, id);
-        write_id(id, configuration->cluster_id, node->id);
+        roster_write_id(id, configuration->cluster_id, node->id);
         roster_redis_address(replica, id, has_tls, &node->redis);
         if (told != NULL) {
             (void)address_split(told->sentinel_address, &node->sentinel);
@@ -88,7 +85,7 @@ void roster_reply_own_id(const struct roster *roster, struct reply *reply)
 {
     const struct roster_node *self = roster_self(roster);
     if (self == NULL) {
-        reply_error(reply, "ERR This node is not a member of a cluster");
+        reply_error(reply, ROSTER_ERROR_NO_MEMBER);
     } else {
         reply_bulk_string(reply, self->id);
     }

@@ -1,12 +1,12 @@
-/* roster.h -- private: the nodes as clients look for them: where each one is, whether it serves,
+/* roster.h -- the nodes as clients look for them: where each one is, whether it serves,
  * and which one leads.
  *
  * What the Sentinel port and CLUSTER tell comes from here. Clients go where they are told, so a
  * node is only said to serve if this one is connected with it, has heard from it lately, and was
  * not told by it that clients should go elsewhere.
  */
-#ifndef QUORUM_CLIENT_DISCOVERY_ROSTER_H
-#define QUORUM_CLIENT_DISCOVERY_ROSTER_H
+#ifndef QUORUM_REPLICA_ROSTER_H
+#define QUORUM_REPLICA_ROSTER_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,6 +17,8 @@
 #include "wire/reply.h"
 
 enum { ROSTER_ID_BYTES = 41 };
+
+#define ROSTER_ERROR_NO_MEMBER "ERR This node is not a member of a cluster"
 
 struct roster_node {
     const struct raft_member *member;
@@ -35,12 +37,15 @@ struct roster {
     /* It has committed an entry of its term, and clients can reach it. NULL: there is none. */
     const struct roster_node *leader;
     uint64_t term;
-    char shard_id[ROSTER_ID_BYTES]; /* of the cluster, in the form of a node's */
 };
 
 /* As of now. has_tls: who asks speaks TLS, and is told where others do. Borrows the replica's
  * members until the next turn. */
 void roster_look(const struct replica *replica, bool has_tls, struct roster *out);
+
+/* A node's number is made of its name, and so never changes. The other digits come from the ID of
+ * its cluster or shard. */
+void roster_write_id(uint64_t id, const uint8_t *cluster_id, char out[ROSTER_ID_BYTES]);
 
 /* Where a Redis client reaches a node. A client that uses TLS gets the node's announced TLS port.
  */

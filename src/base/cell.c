@@ -1,0 +1,67 @@
+/* cell.c -- see cell.h. */
+#include "base/cell.h"
+
+enum { POISON = 0xdb, SPARE_BYTES_MAX = 32 * 1024 * 1024 };
+
+static bool moves_every_cell;
+static size_t spare_bytes; /* freed into the heap with their pages, and not allocated again */
+
+static void note_taken(size_t size)
+{
+    spare_bytes -= size < spare_bytes ? size : spare_bytes;
+}
+
+static void note_unused(void *memory, size_t size)
+{
+    if (spare_bytes < SPARE_BYTES_MAX) {
+        spare_bytes += size;
+    } else {
+        mem_discard(memory, size);
+    }
+}
+
+void *cell_alloc_in_heap(size_t size)
+{
+    note_taken(size);
+    return mem_alloc(size);
+}
+
+void cell_free_in_heap(void *memory, size_t size)
+{
+    note_unused(memory, size);
+    mem_free(memory);
+}
+
+void *cell_resize(void *memory, size_t size, size_t new_size)
+{
+    if (!cell_is_in_slab(size) && !cell_is_in_slab(new_size)) {
+        if (new_size < size) {
+            note_unused((uint8_t *)memory + new_size, size - new_size);
+        } else {
+            note_taken(new_size - size);
+        }
+        return mem_realloc(memory, new_size);
+    }
+    if (cell_size(size) == cell_size(new_size)) {
+        return memory;
+    }
+    void *resized = memcpy(cell_alloc(new_size), memory, size < new_size ? size : new_size);
+    cell_free(memory, size);
+    return resized;
+}
+
+void *cell_compact(void *memory, size_t size)
+{
+    if (!moves_every_cell) {
+        return cell_is_in_slab(size) ? slab_compact(memory, size) : memory;
+    }
+    void *moved = memcpy(cell_alloc(size), memory, size);
+    memset(memory, POISON, size);
+    cell_free(memory, size);
+    return moved;
+}
+
+void cell_force_moves(bool is_forced)
+{
+    moves_every_cell = is_forced;
+}

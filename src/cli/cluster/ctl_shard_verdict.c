@@ -1,0 +1,169 @@
+/* ctl_shard_verdict.c -- see ctl_shard_verdict.h. */
+#include "cli/cluster/ctl_shard_verdict.h"
+
+#include <string.h>
+
+#include "base/mem.h"
+#include "cli/ctl_text.h"
+
+/* Smaller differences between shards are not worth a line. */
+enum { UNEVEN_SLOTS_PERCENT = 10, UNEVEN_MEMORY_BYTES = 64 * 1024 * 1024 };
+
+static void judge_shard(const struct ctl_shards *shards, const struct ctl_shard *shard,
+                        struct ctl_findings *out)
+{
+    uint32_t slots = slot_set_count(&shard->slots);
+    if (!shard->is_online) {
+        ctl_findings_add(out, CTL_PROBLEM, "shard %u, which owns %u slots, is offline",
+                         shard->number, slots);
+        ctl_findings_remedy(
+            out, "start its nodes; if they run, ask one of them with quorumctl doctor, and "
+                 "check that all shards reach each other's Raft ports");
+    }
+    if (shard->has_conflict) {
+        ctl_findings_add(out, CTL_PROBLEM, CTL_SHARD_CONFLICT, shard->number);
+        ctl_findings_remedy(out, CTL_SHARD_CONFLICT_REMEDY);
+        return;
+    }
+    if (slots > 0 || ctl_shards_move_of(shards, shard->number) != NULL) {
+        return;
+    }
+    if (shard->number == 0) {
+        ctl_findings_add(out, CTL_HINT, "shard 0 owns no slots, and only keeps the catalog");
+        ctl_findings_remedy(out, "to keep it empty, use --exclude 0 when you rebalance or drain");
+    } else {
+        ctl_findings_add(out, CTL_WARNING, "shard %u owns no slots", shard->number);
+        ctl_findings_remedy(out, "run quorumctl rebalance, or quorumctl shard remove %u",
+                            shard->number);
+    }
+}
+
+static uint64_t slots_of(const struct ctl_shard *shard)
+{
+    return slot_set_count(&shard->slots);
+}
+
+static uint64_t memory_of(const struct ctl_shard *shard)
+{
+    return shard->memory_bytes;
+}
+
+struct extremes {
+    const struct ctl_shard *least;
+    const struct ctl_shard *most;
+};
+
+/* Among the shards that own slots and whose figures are settled. NULL: there is none. */
+static struct extremes find_extremes(const struct ctl_shards *shards,
+                                     uint64_t (*measure)(const struct ctl_shard *))
+{
+    struct extremes found = {NULL, NULL};
+    for (const struct ctl_shard *shard = shards->shards; shard < shards->shards + shards->count;
+         shard++) {
+        if (slots_of(shard) == 0 || !shard->is_online || shard->is_purging) {
+            continue;
+        }
+        if (found.least == NULL) {
+            found = (struct extremes){shard, shard};
+        }
+        found.least = measure(shard) < measure(found.least) ? shard : found.least;
+        found.most = measure(shard) > measure(found.most) ? shard : found.most;
+    }
+    return found;
+}
+
+/* Both are only hints, because an operator may have moved slots on purpose. */
+static void judge_balance(const struct ctl_shards *shards, struct ctl_findings *out)
+{
+    struct extremes slots = find_extremes(shards, slots_of);
+    struct extremes memory = find_extremes(shards, memory_of);
+    if (slots.least == NULL || memory.least == NULL) {
+        return;
+    }
+    if (100 * slots_of(slots.most) > (100 + UNEVEN_SLOTS_PERCENT) * slots_of(slots.least)) {
+        ctl_findings_add(out, CTL_HINT, "the slots are uneven: shard %u has %u, shard %u has %u",
+                         slots.most->number, slot_set_count(&slots.most->slots),
+                         slots.least->number, slot_set_count(&slots.least->slots));
+        ctl_findings_remedy(out, "run quorumctl rebalance");
+    } else if (memory.most->memory_bytes > 2 * memory.least->memory_bytes + UNEVEN_MEMORY_BYTES) {
+        char sizes[2][CTL_SIZE_BYTES];
+        ctl_text_size(sizes[0], memory.most->memory_bytes);
+        ctl_text_size(sizes[1], memory.least->memory_bytes);
+        ctl_findings_add(out, CTL_HINT, "the data is uneven: shard %u holds %s, shard %u holds %s",
+                         memory.most->number, sizes[0], memory.least->number, sizes[1]);
+        ctl_findings_remedy(out, "look for large keys or a common hash tag (CLUSTER SLOT-STATS), "
+                                 "and move slots with quorumctl shard move");
+    }
+}
+
+void ctl_shard_verdict(const struct ctl_shards *shards, struct ctl_findings *out)
+{
+    char why[CTL_SHARD_COMPLAINT_BYTES];
+    if (shards->standing != CTL_STANDING_UNKNOWN && !ctl_shards_are_current(shards, why)) {
+        ctl_findings_add(out, CTL_PROBLEM, "%s", why);
+    } else if (shards->standing != CTL_STANDING_UNKNOWN && shards->count == 1 &&
+               shards->problem[0] != '\0') {
+        ctl_findings_add(out, CTL_WARNING, "the option shard-of is wrong: %s", shards->problem);
+    }
+    if (!ctl_shards_are_several(shards)) {
+        return;
+    }
+    bool is_moving = false;
+    for (uint32_t i = 0; i < shards->count; i++) {
+        judge_shard(shards, &shards->shards[i], out);
+        is_moving = is_moving || ctl_shards_move_of(shards, shards->shards[i].number) != NULL;
+    }
+    if (!is_moving) {
+        judge_balance(shards, out);
+    }
+}
+
+void ctl_shard_verdict_moves(const struct ctl_shards *before, const struct ctl_shards *after,
+                             struct ctl_findings *out)
+{
+    for (const struct ctl_move *move = after->moves; move < after->moves + after->moves_count;
+         move++) {
+        const struct ctl_move *former = ctl_shards_move_of(before, move->from);
+        unsigned long long number = move->number;
+        if (former == NULL || former->number != move->number || former->keys != move->keys ||
+            former->keys_sent != move->keys_sent || strcmp(former->phase, move->phase) != 0) {
+            continue;
+        }
+        if (strcmp(move->phase, "frozen") == 0) {
+            ctl_findings_add(out, CTL_PROBLEM,
+                             "move %llu keeps %u slots frozen, so commands for them wait or fail",
+                             number, slot_set_count(&move->slots));
+            ctl_findings_remedy(out,
+                                "the move ends by itself once shards %u and %u have leaders that "
+                                "reach each other's Raft ports",
+                                move->from, move->to);
+        } else {
+            ctl_findings_add(out, CTL_WARNING,
+                             "move %llu from shard %u to shard %u is not advancing (%s)", number,
+                             move->from, move->to, move->phase);
+            ctl_findings_remedy(out,
+                                "check that both shards and shard 0 have leaders; QUORUM "
+                                "CANCEL-MOVE %llu cancels the move",
+                                number);
+        }
+    }
+}
+
+void ctl_shard_verdict_address(const struct ctl_survey *survey, struct ctl_findings *findings)
+{
+    const struct ctl_target *at = NULL;
+    for (int i = 0; i < survey->nodes_count && at == NULL; i++) {
+        at = survey->nodes[i].is_reachable ? &survey->nodes[i].at : NULL;
+    }
+    for (int i = 0; i < findings->count && at != NULL; i++) {
+        char **remedy = &findings->items[i].remedy;
+        if (strstr(*remedy, "quorumctl ") != NULL) {
+            struct buf text = {0};
+            buf_append_format(&text, "%s (for this shard, use -h %s -p %d)", *remedy, at->host,
+                              at->port);
+            mem_free(*remedy);
+            *remedy = mem_copy_bytes(buf_slice(&text).bytes, buf_size(&text));
+            buf_deinit(&text);
+        }
+    }
+}

@@ -1,0 +1,20 @@
+/* ctl_shard_verdict.h -- what is wrong with the shards as a whole, by one node's list of them. */
+#ifndef QUORUM_CLI_CLUSTER_CTL_SHARD_VERDICT_H
+#define QUORUM_CLI_CLUSTER_CTL_SHARD_VERDICT_H
+
+#include "cli/cluster/ctl_findings.h"
+#include "cli/cluster/ctl_survey.h"
+
+/* Adds a line if the asked node's shard has not registered, or was removed. Of a sharded cluster,
+ * it adds one for each shard that is offline or has no slots, and for uneven slots or memory. */
+void ctl_shard_verdict(const struct ctl_shards *shards, struct ctl_findings *out);
+
+/* Adds a line for each move that has not advanced between two lists. */
+void ctl_shard_verdict_moves(const struct ctl_shards *before, const struct ctl_shards *after,
+                             struct ctl_findings *out);
+
+/* Node names repeat among shards, so a command must go to the right one. This adds the address of a
+ * surveyed node to each remedy that names a command of quorumctl. */
+void ctl_shard_verdict_address(const struct ctl_survey *survey, struct ctl_findings *findings);
+
+#endif

@@ -1,0 +1,183 @@
+/* ctl_cut.c -- see ctl_cut.h. */
+#include "cli/data/ctl_cut.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/mem.h"
+#include "cli/ctl_reply.h"
+#include "cli/ctl_shards.h"
+#include "cli/data/shard_owners.h"
+
+enum {
+    PREPARE_SECONDS = 600, /* the node finishes a snapshot first */
+    HOLD_SECONDS = 30,
+    PAUSE_MS = 500,
+    ATTEMPTS_MAX = 12, /* enough for an election */
+    BUSY_ATTEMPTS_MAX = PREPARE_SECONDS * 1000 / PAUSE_MS,
+};
+
+static void disconnect(struct ctl_cut *cut)
+{
+    while (cut->count > 0) {
+        redisFree(cut->shards[--cut->count].context);
+    }
+}
+
+static bool connect_all(const struct ctl_shards *shards, struct ctl_cut *cut, char *error)
+{
+    for (uint32_t i = 0; i < shards->count && i < LIMIT_SHARDS; i++) {
+        struct ctl_cut_shard *shard = &cut->shards[i];
+        shard->number = shards->shards[i].number;
+        shard->context =
+            ctl_shards_connect_leader(shards, &shards->shards[i], &shard->leader, error);
+        if (shard->context == NULL) {
+            return false;
+        }
+        cut->count++;
+    }
+    return true;
+}
+
+/* All leaders get the step before any answer is read, so that the holds overlap from the start. A
+ * failure shows when the answer is read. */
+static void send_to_all(const struct ctl_cut *cut, const char *step, int timeout_seconds)
+{
+    for (uint32_t i = 0; i < cut->count; i++) {
+        redisContext *context = cut->shards[i].context;
+        int is_sent = 0;
+        (void)redisSetTimeout(context, (struct timeval){timeout_seconds, 0});
+        (void)redisAppendCommand(context, "QUORUM BACKUP %s", step);
+        (void)redisBufferWrite(context, &is_sent);
+    }
+}
+
+static redisReply *take_answer(const struct ctl_cut_shard *shard, char *error)
+{
+    void *taken = NULL;
+    (void)redisGetReply(shard->context, &taken);
+    redisReply *reply = taken;
+    if (reply != NULL && reply->type != REDIS_REPLY_ERROR) {
+        return reply;
+    }
+    (void)snprintf(error, CTL_ERROR_BYTES, "shard %u: %.200s", shard->number,
+                   reply == NULL ? shard->context->errstr : reply->str);
+    freeReplyObject(reply);
+    return NULL;
+}
+
+static bool take_confirmation(const struct ctl_cut_shard *shard, char *error)
+{
+    redisReply *reply = take_answer(shard, error);
+    bool is_confirmed = reply != NULL;
+    freeReplyObject(reply);
+    return is_confirmed;
+}
+
+static bool take_state(struct ctl_cut_shard *shard, struct shard_state *state, char *error)
+{
+    redisReply *reply = take_answer(shard, error);
+    if (reply == NULL) {
+        return false;
+    }
+    const redisReply *bytes = ctl_reply_field(reply, "state");
+    bool is_read = ctl_reply_number(reply, "index", &shard->index) && bytes != NULL &&
+                   bytes->type == REDIS_REPLY_STRING &&
+                   shard_state_decode(slice_of(bytes->str, bytes->len), state) == RESULT_OK;
+    if (!is_read) {
+        (void)snprintf(error, CTL_ERROR_BYTES,
+                       "shard %u: unexpected reply to BACKUP HOLD; use a quorumctl of the node's "
+                       "version",
+                       shard->number);
+    }
+    freeReplyObject(reply);
+    return is_read;
+}
+
+static bool hold_all(struct ctl_cut *cut, struct shard_state *states, char *error)
+{
+    static const char *prepare[] = {"QUORUM", "BACKUP", "PREPARE"};
+    /* One after the other, so that of two backups one gets all leaders. */
+    for (uint32_t i = 0; i < cut->count; i++) {
+        redisReply *reply = ctl_call(cut->shards[i].context, PREPARE_SECONDS, 3, prepare, error);
+        if (reply == NULL) {
+            return false;
+        }
+        freeReplyObject(reply);
+    }
+    bool is_held = true;
+    send_to_all(cut, "HOLD", HOLD_SECONDS);
+    for (uint32_t i = 0; i < cut->count && is_held; i++) {
+        is_held = take_state(&cut->shards[i], &states[i], error);
+    }
+    if (is_held) {
+        send_to_all(cut, "RESUME", HOLD_SECONDS);
+    }
+    for (uint32_t i = 0; i < cut->count && is_held; i++) {
+        is_held = take_confirmation(&cut->shards[i], error);
+    }
+    return is_held;
+}
+
+static bool attempt(const struct ctl_shards *shards, struct ctl_cut *cut, char *error)
+{
+    struct shard_state *states = mem_alloc_zeroed(LIMIT_SHARDS, sizeof(*states));
+    bool is_cut = connect_all(shards, cut, error) && hold_all(cut, states, error) &&
+                  shard_owners_settle(states, cut->count, error);
+    mem_free(states);
+    if (!is_cut) {
+        disconnect(cut); /* which ends the holds */
+    }
+    return is_cut;
+}
+
+static bool list_shards(const struct ctl_target *asked, struct ctl_shards *shards, char *error)
+{
+    if (!ctl_shards_read(asked, shards, error)) {
+        return false;
+    }
+    if (shards->standing == CTL_STANDING_UNKNOWN) {
+        (void)snprintf(error, CTL_ERROR_BYTES,
+                       "a backup of all shards needs the command QUORUM SHARDS: %.190s",
+                       shards->problem);
+    } else {
+        (void)snprintf(error, CTL_ERROR_BYTES,
+                       "the node's shard has not joined its cluster yet, or was removed from it; "
+                       "name a node of another shard");
+    }
+    return shards->standing == CTL_STANDING_MEMBER;
+}
+
+enum ctl_exit ctl_cut_take(const struct ctl_target *asked, bool is_patient, struct ctl_cut *out)
+{
+    static const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000000L};
+    char error[CTL_ERROR_BYTES];
+    bool has_conflict = false;
+    out->count = 0;
+    for (int attempts = 1;; attempts++) {
+        struct ctl_shards shards;
+        bool is_listed = list_shards(asked, &shards, error);
+        bool is_cut = is_listed && attempt(&shards, out, error);
+        for (uint32_t i = 0; i < shards.count; i++) {
+            has_conflict = has_conflict || shards.shards[i].has_conflict;
+        }
+        ctl_shards_release(&shards);
+        if (is_cut || !is_listed) {
+            return is_cut ? CTL_OK : ctl_complain(asked, error);
+        }
+        bool waits = is_patient && strstr(error, CTL_BACKUP_BUSY) != NULL;
+        if (attempts >= (waits ? BUSY_ATTEMPTS_MAX : ATTEMPTS_MAX)) {
+            break;
+        }
+        (void)nanosleep(&pause, NULL);
+    }
+    (void)fprintf(stderr, "quorumctl: cannot back up all shards at one instant: %s. %s\n", error,
+                  has_conflict
+                      ? "A recovery has lost part of a move. Try a node of each other shard, which "
+                        "may know more shards, or else restore an earlier backup; see "
+                        "docs/recovery.md"
+                      : "Every shard needs a leader that this machine can reach; check with "
+                        "quorumctl shards, and try again");
+    return CTL_NO;
+}

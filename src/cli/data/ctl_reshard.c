@@ -1,0 +1,363 @@
+/* ctl_reshard.c -- see ctl_reshard.h.
+ *
+ * The shards are merged in the order of the new rows, which SQLite writes fastest. Only the stored
+ * replies depend on that order: every shard reaches them after its keys.
+ */
+#include "cli/data/ctl_reshard.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "storage/file/file_copy.h"
+#include "wire/shard/shard_catalog.h"
+
+/* A value that is restored, and whose parts have a slot of their own. */
+struct large_value {
+    uint32_t old_slot;
+    uint32_t new_slot;
+    bool is_hash;
+};
+
+struct source {
+    struct state_cursor cursor;
+    struct state_row row;  /* the next one to restore, in its new slot; see is_at_key */
+    struct slot_set slots; /* that it gives to the new shard */
+    int64_t shift_ms;
+    struct large_value *large;
+    uint32_t large_count;
+    uint32_t large_capacity;
+};
+
+struct resharding {
+    struct ctl_parts *parts;
+    struct state_meta meta;
+    struct state_db out;
+    struct buf value; /* of the row that is being rewritten */
+    uint32_t next_parts_slot;
+    bool is_first_shard;
+    struct source sources[LIMIT_SHARDS];
+};
+
+struct shard_id ctl_reshard_cluster(const struct ctl_parts *parts, uint32_t count)
+{
+    struct shard_id id;
+    for (size_t half = 0; half < sizeof(id.bytes) / sizeof(uint64_t); half++) {
+        uint64_t hash = hash_mix(half, count);
+        for (uint32_t i = 0; i < parts->count; i++) {
+            hash = hash_mix(hash, parts->dbs[i].stamp);
+        }
+        bytes_set_u64(id.bytes + half * sizeof(hash), hash);
+    }
+    return id;
+}
+
+static enum result malformed(const struct resharding *resharding, const char *what)
+{
+    (void)fprintf(stderr,
+                  "quorumctl: %s in %s cannot be read; use the quorumctl of the version that wrote "
+                  "the backup\n",
+                  what, resharding->parts->file.path);
+    return RESULT_VERSION;
+}
+
+/* ---- Which rows are restored ---- */
+
+/* These rows describe the old shard: its slots, the catalog, an unfinished import, the keys that
+ * were removed lately (for WATCH), and its exchange of definitions with other shards. */
+static bool is_of_old_shard(struct slice key)
+{
+    return slice_equals(key, SHARD_STATE_ROW) || slice_equals(key, SHARD_CATALOG_ROW) ||
+           slice_equals(key, SLICE_LITERAL("I")) || slice_equals(key, SLICE_LITERAL("w")) ||
+           (key.size > 1 && key.bytes[0] == 'D');
+}
+
+/* Whether the source has a row left that is no part of a large value. */
+static bool is_at_key(const struct source *source)
+{
+    return source->cursor.is_at_row && source->cursor.row.slot < STATE_ROW_PARTS_SLOT_MIN;
+}
+
+/* Takes the cursor's row, and returns whether it is restored. */
+static bool take_row(const struct resharding *resharding, struct source *source)
+{
+    struct state_row *row = &source->row;
+    *row = source->cursor.row;
+    if (row->slot == STATE_ROW_LIBRARY_SLOT) {
+        return source == &resharding->sources[0] && !is_of_old_shard(row->key);
+    }
+    if (row->slot == STATE_ROW_RETRIES_SLOT) {
+        return true;
+    }
+    uint32_t database = 0;
+    while (source->cursor.db->meta.slots[database] != row->slot) { /* the cursor has found it */
+        database++;
+    }
+    row->slot = resharding->meta.slots[database];
+    return slot_set_has(&source->slots, hash_slot(row->key));
+}
+
+static enum result find_row(const struct resharding *resharding, struct source *source)
+{
+    enum result result = RESULT_OK;
+    while (result == RESULT_OK && is_at_key(source) && !take_row(resharding, source)) {
+        result = state_cursor_next(&source->cursor);
+    }
+    return result;
+}
+
+static enum result advance(const struct resharding *resharding, struct source *source)
+{
+    enum result result = state_cursor_next(&source->cursor);
+    return result == RESULT_OK ? find_row(resharding, source) : result;
+}
+
+/* NULL: only parts of large values are left. */
+static struct source *find_lowest(struct resharding *resharding)
+{
+    struct source *lowest = NULL;
+    for (uint32_t i = 0; i < resharding->parts->count; i++) {
+        struct source *source = &resharding->sources[i];
+        if (is_at_key(source) &&
+            (lowest == NULL || state_row_compare(&source->row, &lowest->row) < 0)) {
+            lowest = source;
+        }
+    }
+    return lowest;
+}
+
+/* ---- Keys ---- */
+
+static bool is_large(enum state_row_type type)
+{
+    return (type >= STATE_ROW_LARGE_LIST && type <= STATE_ROW_LARGE_ZSET) ||
+           type == STATE_ROW_LARGE_STREAM;
+}
+
+static bool move_parts(struct resharding *resharding, struct source *source)
+{
+    source->large = mem_grow(source->large, source->large_count, &source->large_capacity,
+                             sizeof(*source->large));
+    struct large_value *large = &source->large[source->large_count++];
+    large->new_slot = resharding->next_parts_slot++;
+    large->is_hash = source->row.type == STATE_ROW_LARGE_HASH;
+    return reshard_move_parts(source->row.value, large->new_slot, &large->old_slot,
+                              &resharding->value);
+}
+
+static bool is_user(const struct state_row *row)
+{
+    return row->slot == STATE_ROW_LIBRARY_SLOT && row->key.size > 0 && row->key.bytes[0] == 'u' &&
+           row->value.size >= sizeof(uint64_t);
+}
+
+/* As replica/shard/definitions_apply.c marks it. Otherwise the user's next change would look like
+ * a new user, and end its logins. */
+static void put_copied_user(struct slice value, struct buf *out)
+{
+    bytes_put_u64(out, bytes_read_u64(value.bytes) | UINT64_C(1) << 63);
+    buf_append(out, value.bytes + sizeof(uint64_t), value.size - sizeof(uint64_t));
+}
+
+static enum result add_key(struct resharding *resharding, struct source *source)
+{
+    struct state_row row = source->row;
+    bool is_sound = true;
+    buf_clear(&resharding->value);
+    if (is_large(row.type)) {
+        is_sound = move_parts(resharding, source);
+        row.value = buf_slice(&resharding->value);
+    } else if (row.type == STATE_ROW_HASH && source->shift_ms != 0) {
+        is_sound = reshard_shift_fields(&row, source->shift_ms, &resharding->value);
+        row.value = buf_slice(&resharding->value);
+    } else if (is_user(&row) && !resharding->is_first_shard) {
+        put_copied_user(row.value, &resharding->value);
+        row.value = buf_slice(&resharding->value);
+    }
+    row.expiry_ms = reshard_shift_time(row.expiry_ms, source->shift_ms);
+    enum result result =
+        is_sound ? state_db_add_row(&resharding->out, &row) : malformed(resharding, "a value");
+    return result == RESULT_OK ? advance(resharding, source) : result;
+}
+
+/* A reply does not name its keys, so every new shard gets the replies of all, as after a move. */
+static enum result add_replies(struct resharding *resharding, const struct source *first)
+{
+    struct buf key = {0};
+    struct state_row row = first->row;
+    enum result result = RESULT_OK;
+    buf_append_slice(&key, row.key);
+    buf_clear(&resharding->value);
+    row.key = buf_slice(&key);
+    row.type = STATE_ROW_STRING;
+    row.expiry_ms = 0;
+    for (uint32_t i = 0; i < resharding->parts->count && result == RESULT_OK; i++) {
+        struct source *source = &resharding->sources[i];
+        if (is_at_key(source) && state_row_compare(&source->row, &row) == 0) {
+            int64_t expiry_ms = reshard_shift_time(source->row.expiry_ms, source->shift_ms);
+            row.expiry_ms = expiry_ms > row.expiry_ms ? expiry_ms : row.expiry_ms;
+            result = reshard_merge_replies(&resharding->value, source->row.value)
+                         ? advance(resharding, source)
+                         : malformed(resharding, "a stored reply");
+        }
+    }
+    row.value = buf_slice(&resharding->value);
+    result = result == RESULT_OK ? state_db_add_row(&resharding->out, &row) : result;
+    buf_deinit(&key);
+    return result;
+}
+
+/* ---- Parts of large values ---- */
+
+static int compare_large(const void *a, const void *b)
+{
+    uint32_t left = ((const struct large_value *)a)->old_slot;
+    uint32_t right = ((const struct large_value *)b)->old_slot;
+    return left < right ? -1 : left > right;
+}
+
+static enum result add_part(struct resharding *resharding, const struct source *source,
+                            const struct large_value *large)
+{
+    struct state_row row = source->cursor.row;
+    row.slot = large->new_slot;
+    if (large->is_hash && source->shift_ms != 0) {
+        buf_clear(&resharding->value);
+        if (!reshard_shift_fields(&row, source->shift_ms, &resharding->value)) {
+            return malformed(resharding, "a hash");
+        }
+        row.value = buf_slice(&resharding->value);
+    }
+    return state_db_add_row(&resharding->out, &row);
+}
+
+/* Reads to the end in any case, where the cursor checks that no row was missing. */
+static enum result add_parts(struct resharding *resharding, struct source *source)
+{
+    enum result result = RESULT_OK;
+    uint32_t at = 0;
+    if (source->large_count > 0) {
+        qsort(source->large, source->large_count, sizeof(*source->large), compare_large);
+    }
+    while (result == RESULT_OK && source->cursor.is_at_row) {
+        uint32_t slot = source->cursor.row.slot;
+        while (at < source->large_count && source->large[at].old_slot < slot) {
+            at++;
+        }
+        if (at < source->large_count && source->large[at].old_slot == slot) {
+            result = add_part(resharding, source, &source->large[at]);
+        }
+        result = result == RESULT_OK ? state_cursor_next(&source->cursor) : result;
+    }
+    return result;
+}
+
+/* ---- The new shard ---- */
+
+static enum result add_library_row(struct resharding *resharding, struct slice key)
+{
+    const struct state_row row = {.slot = STATE_ROW_LIBRARY_SLOT,
+                                  .type = STATE_ROW_STRING,
+                                  .expiry_ms = STATE_ROW_NEVER,
+                                  .modified_index = resharding->meta.index,
+                                  .key = key,
+                                  .value = buf_slice(&resharding->value)};
+    return state_db_add_row(&resharding->out, &row);
+}
+
+/* The catalog has no IDs and no nodes. Each shard claims its number when it first reports. */
+static enum result add_shard_rows(struct resharding *resharding, struct reshard_place place)
+{
+    struct shard_catalog *catalog = shard_catalog_create();
+    catalog->version = 1;
+    for (uint32_t i = 0; i < place.count; i++) {
+        catalog->shards[i].exists = true;
+        slot_set_add_range(&catalog->shards[i].slots,
+                           reshard_place_slots((struct reshard_place){i, place.count}));
+    }
+    const struct shard_state state = {.cluster =
+                                          ctl_reshard_cluster(resharding->parts, place.count),
+                                      .standing = SHARD_MEMBER,
+                                      .number = place.shard,
+                                      .owned = catalog->shards[place.shard].slots,
+                                      .definitions = resharding->meta.index};
+    buf_clear(&resharding->value);
+    shard_catalog_encode(catalog, &resharding->value);
+    shard_catalog_destroy(catalog);
+    enum result result = add_library_row(resharding, SHARD_CATALOG_ROW);
+    buf_clear(&resharding->value);
+    shard_state_encode(&state, &resharding->value);
+    return result == RESULT_OK ? add_library_row(resharding, SHARD_STATE_ROW) : result;
+}
+
+/* A time keeps its time of day. The clock is the latest of all, so no expired key returns. */
+static enum result begin_source(struct resharding *resharding, uint32_t at, struct slot_range range)
+{
+    struct state_meta *meta = &resharding->meta;
+    struct source *source = &resharding->sources[at];
+    struct state_db *db = &resharding->parts->dbs[at];
+    const struct shard_state *state = &resharding->parts->states[at];
+    int64_t new_epoch_ms = 0;
+    int64_t epoch_ms = 0;
+    if (!reshard_read_epoch(meta->replica_state, &new_epoch_ms) ||
+        !reshard_read_epoch(db->meta.replica_state, &epoch_ms)) {
+        return malformed(resharding, "the clock of a shard");
+    }
+    source->shift_ms = new_epoch_ms - epoch_ms;
+    int64_t clock_ms = db->meta.clock_ms + source->shift_ms;
+    meta->clock_ms = clock_ms > meta->clock_ms ? clock_ms : meta->clock_ms;
+    meta->index = max_u64(meta->index, db->meta.index + state->token_offset);
+    for (uint32_t slot = range.first; slot <= range.last; slot++) {
+        if (slot_set_has(&state->owned, slot)) {
+            slot_set_add_range(&source->slots, (struct slot_range){slot, slot});
+        }
+    }
+    enum result result = state_cursor_begin(&source->cursor, db);
+    return result == RESULT_OK ? find_row(resharding, source) : result;
+}
+
+static enum result write_rows(struct resharding *resharding, struct reshard_place place)
+{
+    enum result result = RESULT_OK;
+    for (uint32_t i = 0; i < resharding->parts->count && result == RESULT_OK; i++) {
+        result = begin_source(resharding, i, reshard_place_slots(place));
+    }
+    for (struct source *source;
+         result == RESULT_OK && (source = find_lowest(resharding)) != NULL;) {
+        result = source->row.slot == STATE_ROW_RETRIES_SLOT ? add_replies(resharding, source)
+                                                            : add_key(resharding, source);
+    }
+    if (result == RESULT_OK && place.count > 1) {
+        result = add_shard_rows(resharding, place);
+    }
+    for (uint32_t i = 0; i < resharding->parts->count && result == RESULT_OK; i++) {
+        result = add_parts(resharding, &resharding->sources[i]);
+    }
+    return result;
+}
+
+enum result ctl_reshard_write(struct ctl_parts *parts, struct reshard_place place, const char *path)
+{
+    static const struct state_store_options owner = {.node_name = "backup"};
+    struct resharding *resharding = mem_alloc_zeroed(1, sizeof(*resharding));
+    resharding->parts = parts;
+    resharding->is_first_shard = place.shard == SHARD_FIRST;
+    resharding->meta = parts->dbs[0].meta;
+    resharding->next_parts_slot = STATE_ROW_PARTS_SLOT_MIN;
+    enum result result =
+        state_db_create(&resharding->out, path, &owner, file_bytes(parts->file.path) / place.count);
+    result = result == RESULT_OK ? write_rows(resharding, place) : result;
+    if (result == RESULT_OK) {
+        result = state_db_finish(&resharding->out, &resharding->meta, NULL);
+    }
+    state_db_close(&resharding->out, false);
+    for (uint32_t i = 0; i < parts->count; i++) {
+        state_cursor_end(&resharding->sources[i].cursor);
+        mem_free(resharding->sources[i].large);
+    }
+    buf_deinit(&resharding->value);
+    mem_free(resharding);
+    return result;
+}

@@ -1,0 +1,23 @@
+/* ctl_reshard.h -- makes the state of one shard of a new cluster from the shards of a backup.
+ *
+ * The state has the keys of its share of the slots, shard 0's users, functions, scripts and
+ * options, and the stored replies of all shards. It uses shard 0's log clock. Its index is the
+ * highest fencing token of the backup, so later tokens are higher. Rows are streamed: memory grows
+ * only with the largest row, and by a few bytes for each value that is stored in parts.
+ */
+#ifndef QUORUM_CLI_DATA_CTL_RESHARD_H
+#define QUORUM_CLI_DATA_CTL_RESHARD_H
+
+#include "cli/data/ctl_parts.h"
+#include "cli/data/reshard_values.h"
+
+/* The ID of the new sharded cluster. It depends only on the backup and on the number of shards, so
+ * shards that are restored on different machines recognize each other, and no other cluster. */
+struct shard_id ctl_reshard_cluster(const struct ctl_parts *parts, uint32_t count);
+
+/* Writes a state file. With a count of 1, it is that of an unsharded cluster. A failure is reported
+ * on standard error, and the caller removes the file. */
+MUST_CHECK enum result ctl_reshard_write(struct ctl_parts *parts, struct reshard_place place,
+                                         const char *path);
+
+#endif

@@ -1,0 +1,48 @@
+/* reshard_values.h -- what a restore into other shards has to compute or rewrite. It uses no I/O.
+ *
+ * quorumctl does not link the layers that write these bytes; each function names their format.
+ */
+#ifndef QUORUM_CLI_DATA_RESHARD_VALUES_H
+#define QUORUM_CLI_DATA_RESHARD_VALUES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/slot_set.h"
+#include "base/state_row.h"
+
+/* One of the shards that a restore makes. */
+struct reshard_place {
+    uint32_t shard;
+    uint32_t count;
+};
+
+/* Reads "I/N". False: it is not a shard 0 to N-1 of at most LIMIT_SHARDS. */
+MUST_CHECK bool reshard_place_parse(const char *text, struct reshard_place *out);
+
+/* Its even share of the slots. */
+struct slot_range reshard_place_slots(struct reshard_place place);
+
+/* What the log clock of a snapshot shows at Unix time 0 (replica/replicated_state.h). */
+MUST_CHECK bool reshard_read_epoch(struct slice replica_state, int64_t *epoch_ms);
+
+/* Moves an expiry time to another log clock. STATE_ROW_NEVER stays. */
+int64_t reshard_shift_time(int64_t time_ms, int64_t shift_ms);
+
+/* Appends the value of a hash's row, or of one of its parts, with the expiry times of its fields
+ * shifted (kv/types/hash_table.c). False: it is malformed. */
+MUST_CHECK bool reshard_shift_fields(const struct state_row *row, int64_t shift_ms,
+                                     struct buf *out);
+
+/* Reads where the parts of a large value are, and appends the value of its row with another slot
+ * for them (base/state_row.h). False: it is malformed. */
+MUST_CHECK bool reshard_move_parts(struct slice value, uint32_t new_slot, uint32_t *old_slot,
+                                   struct buf *out);
+
+/* Merges another shard's stored replies of one session into record, which may be empty
+ * (command/admin/retry_store.c). A write whose reply no longer fits counts as forgotten, so it
+ * never runs again. False: the bytes are malformed. */
+MUST_CHECK bool reshard_merge_replies(struct buf *record, struct slice other);
+
+#endif

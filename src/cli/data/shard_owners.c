@@ -1,0 +1,50 @@
+/* shard_owners.c -- see shard_owners.h. */
+#include "cli/data/shard_owners.h"
+
+#include <stdio.h>
+
+#include "cli/ctl.h"
+
+static bool is_accepted(const struct shard_state *source, const struct shard_state *states,
+                        uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (states[i].number == source->move_partner) {
+            return states[i].move.number == source->move.number &&
+                   states[i].move.phase == MOVE_ACCEPTED;
+        }
+    }
+    return false;
+}
+
+bool shard_owners_settle(struct shard_state *states, uint32_t count, char *error)
+{
+    struct slot_set all = {{0}};
+    for (uint32_t i = 0; i < count; i++) {
+        struct shard_state *state = &states[i];
+        if (state->move.phase == MOVE_FROZEN && is_accepted(state, states, count)) {
+            slot_set_remove(&state->owned, &state->move_slots);
+        }
+        if (!shard_id_equals(&state->cluster, &states[0].cluster)) {
+            (void)snprintf(error, CTL_ERROR_BYTES, "shard %u belongs to another cluster",
+                           state->number);
+            return false;
+        }
+        if (slot_set_overlaps(&all, &state->owned)) {
+            (void)snprintf(error, CTL_ERROR_BYTES,
+                           "shard %u owns slots that another shard owns too", state->number);
+            return false;
+        }
+        slot_set_add(&all, &state->owned);
+    }
+    if (slot_set_count(&all) < HASH_SLOTS) {
+        (void)snprintf(error, CTL_ERROR_BYTES, "only %u of the %u slots are present",
+                       slot_set_count(&all), (unsigned)HASH_SLOTS);
+        return false;
+    }
+    if (states[0].number != SHARD_FIRST) {
+        (void)snprintf(error, CTL_ERROR_BYTES, "shard 0 is missing");
+        return false;
+    }
+    return true;
+}

@@ -1,0 +1,140 @@
+/* doctor_shards.c -- see doctor_shards.h. */
+#include "cli/doctor/doctor_shards.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "cli/cluster/ctl_shard_verdict.h"
+#include "cli/ctl_reply.h"
+
+enum { WATCH_LOOKS = 12, WATCH_PAUSE_US = 250000, TEXT_BYTES = 128, ANSWER_SECONDS = 2 };
+
+/* A property that all nodes should share: its first value, and the first other one. */
+struct comparison {
+    char nodes[2][TEXT_BYTES]; /* "": there is none */
+    char values[2][TEXT_BYTES];
+};
+
+struct comparisons {
+    struct comparison version;
+    struct comparison cluster_enabled;
+    struct comparison password;
+};
+
+static void compare(struct comparison *comparison, uint32_t shard, const struct ctl_node *node,
+                    const char *value)
+{
+    int at = comparison->nodes[0][0] == '\0' ? 0 : 1;
+    if (at == 0 || (comparison->nodes[1][0] == '\0' && strcmp(value, comparison->values[0]) != 0)) {
+        (void)snprintf(comparison->nodes[at], TEXT_BYTES, "%s of shard %u", node->member.id, shard);
+        (void)snprintf(comparison->values[at], TEXT_BYTES, "%s", value);
+    }
+}
+
+static void judge_comparison(const struct comparison *comparison, const char *verb,
+                             const char *remedy, struct ctl_findings *out)
+{
+    if (comparison->nodes[1][0] != '\0') {
+        ctl_findings_add(out, CTL_WARNING, "%s %s %s, but %s %s %s", comparison->nodes[0], verb,
+                         comparison->values[0], comparison->nodes[1], verb, comparison->values[1]);
+        ctl_findings_remedy(out, "%s", remedy);
+    }
+}
+
+static void ask_for_problem(const struct ctl_node *node, struct ctl_findings *out)
+{
+    char error[CTL_ERROR_BYTES];
+    struct ctl_shards view;
+    if (ctl_shards_read(&node->at, &view, error) && view.standing != CTL_STANDING_UNKNOWN &&
+        view.problem[0] != '\0') {
+        ctl_findings_add(out, CTL_WARNING, "the option shard-of of %s is wrong: %s",
+                         node->member.id, view.problem);
+    }
+    ctl_shards_release(&view);
+}
+
+/* A node that does not tell is left out. */
+static void compare_password(struct comparison *comparison, uint32_t shard,
+                             const struct ctl_node *node)
+{
+    static const char *words[] = {"CONFIG", "GET", "requirepass"};
+    char error[CTL_ERROR_BYTES];
+    redisContext *context = ctl_connect(&node->at, error, sizeof(error));
+    redisReply *reply = context == NULL ? NULL : ctl_call(context, ANSWER_SECONDS, 3, words, error);
+    const redisReply *value = reply == NULL ? NULL : ctl_reply_field(reply, words[2]);
+    if (value != NULL) {
+        compare(comparison, shard, node, value->len > 0 ? "requirepass" : "none");
+    }
+    freeReplyObject(reply);
+    redisFree(context);
+}
+
+static void examine_shard(uint32_t shard, const struct ctl_survey *survey, doctor_examine *examine,
+                          struct comparisons *comparisons, struct ctl_findings *out)
+{
+    struct ctl_findings findings = {0};
+    examine(survey, &findings);
+    for (const struct ctl_node *node = survey->nodes; node < survey->nodes + survey->nodes_count;
+         node++) {
+        char version[TEXT_BYTES];
+        if (!node->is_reachable) {
+            continue;
+        }
+        (void)snprintf(version, sizeof(version), "%s+%s", node->version, node->commit);
+        compare(&comparisons->version, shard, node, version);
+        compare(&comparisons->cluster_enabled, shard, node,
+                ctl_survey_is_cluster_enabled(node) ? "yes" : "no");
+        compare_password(&comparisons->password, shard, node);
+        ask_for_problem(node, &findings);
+    }
+    ctl_shard_verdict_address(survey, &findings);
+    for (int i = 0; i < findings.count; i++) {
+        ctl_findings_add(out, findings.items[i].grade, "shard %u: %s", shard,
+                         findings.items[i].text);
+        ctl_findings_remedy(out, "%s", findings.items[i].remedy);
+    }
+    ctl_findings_clear(&findings);
+}
+
+/* Reports the moves that stand still for three seconds. */
+static void watch_moves(const struct ctl_shards *shards, struct ctl_findings *out)
+{
+    struct ctl_findings still = {0};
+    ctl_shard_verdict_moves(shards, shards, &still);
+    for (int look = 1; look <= WATCH_LOOKS && still.count > 0; look++) {
+        char error[CTL_ERROR_BYTES];
+        struct ctl_shards later;
+        ctl_findings_clear(&still);
+        (void)usleep(WATCH_PAUSE_US);
+        if (ctl_shards_read(&shards->asked, &later, error)) {
+            ctl_shard_verdict_moves(shards, &later, look == WATCH_LOOKS ? out : &still);
+        }
+        ctl_shards_release(&later);
+    }
+}
+
+void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *examine,
+                           struct ctl_findings *out)
+{
+    struct comparisons comparisons = {.version.nodes = {""}};
+    struct ctl_survey *survey = mem_alloc(sizeof(*survey));
+    for (uint32_t i = 0; i < shards->count; i++) {
+        char error[CTL_ERROR_BYTES];
+        if (ctl_survey_take_shard(shards, &shards->shards[i], survey, error)) {
+            examine_shard(shards->shards[i].number, survey, examine, &comparisons, out);
+        } else {
+            ctl_findings_add(out, CTL_PROBLEM, "%s", error);
+            ctl_findings_remedy(out, "start its nodes, or check the addresses that they announce");
+        }
+        ctl_survey_release(survey);
+    }
+    mem_free(survey);
+    judge_comparison(&comparisons.version, "runs", "finish the upgrade in all shards", out);
+    judge_comparison(&comparisons.cluster_enabled, "has cluster-enabled",
+                     "set it to yes on all nodes, because cluster clients need that", out);
+    judge_comparison(&comparisons.password, "has", "set requirepass on all nodes of all shards",
+                     out);
+    watch_moves(shards, out);
+}

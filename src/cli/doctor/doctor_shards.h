@@ -1,0 +1,16 @@
+/* doctor_shards.h -- quorumctl doctor: every shard of a sharded cluster, and how they differ. */
+#ifndef QUORUM_CLI_DOCTOR_DOCTOR_SHARDS_H
+#define QUORUM_CLI_DOCTOR_DOCTOR_SHARDS_H
+
+#include "cli/cluster/ctl_findings.h"
+#include "cli/cluster/ctl_survey.h"
+
+/* The checks of an unsharded cluster, or of one shard. */
+typedef void doctor_examine(const struct ctl_survey *survey, struct ctl_findings *out);
+
+/* Examines each shard, whose lines then begin with its number, and compares the shards' nodes. If
+ * moves are running, it watches them for a few seconds. */
+void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *examine,
+                           struct ctl_findings *out);
+
+#endif

@@ -1,0 +1,225 @@
+/* import_memory.c -- see import_memory.h. */
+#include "cli/import/import_memory.h"
+
+#include <stdio.h>
+#include <time.h>
+
+#include "base/mem.h"
+#include "cli/ctl_text.h"
+#include "cli/import/import_footprint.h"
+#include "cli/import/import_shards.h"
+
+enum {
+    SERVE_ITEMS = 1024, /* a live source is served after this many items */
+    QUERY_COMMANDS = 1000,
+    QUERY_BYTES = 1 << 20,
+    MS_PER_SECOND = 1000,
+};
+
+/* For one shard. */
+struct estimate {
+    struct import_target *target;
+    struct import_target *shard;
+    char name[24]; /* "shard 1: ", or "" if the cluster is not sharded */
+    const struct import_content *contents;
+    uint32_t count;
+    uint64_t keys;
+    uint64_t needed; /* bytes for those keys */
+    uint64_t kept;   /* bytes of the cluster's own keys that are not known to be replaced */
+    struct import_pipeline query;
+    uint64_t database; /* that the query has selected */
+    bool has_failed;   /* the cluster did not answer a query */
+};
+
+/* Returns false to stop. */
+typedef bool key_visitor(struct estimate *estimate, const struct import_rdb_item *item);
+
+/* Visits the keys that the cluster will hold after the import. */
+static void visit_keys(struct estimate *estimate, key_visitor *visit)
+{
+    const struct import_other *other = estimate->target->other;
+    int64_t now_ms = (int64_t)time(NULL) * MS_PER_SECOND;
+    uint64_t items = 0;
+    bool goes_on = true;
+    for (uint32_t i = 0; i < estimate->count && goes_on; i++) {
+        struct import_rdb rdb;
+        struct import_rdb_item item;
+        bool is_begun = import_rdb_begin(&rdb, estimate->contents[i].dump);
+        while (is_begun && goes_on && import_rdb_next(&rdb, &item) < IMPORT_RDB_END) {
+            if (item.kind == IMPORT_RDB_KEY && item.database < LIMIT_DATABASES &&
+                import_target_wants(estimate->target, item.database) &&
+                (item.expiry_ms == 0 || item.expiry_ms > now_ms)) {
+                goes_on = visit(estimate, &item);
+            }
+            if (other != NULL && ++items % SERVE_ITEMS == 0) {
+                other->serve(other->context);
+            }
+        }
+        import_rdb_end(&rdb);
+    }
+}
+
+/* all: the estimates of all shards. */
+static bool add_key(struct estimate *all, const struct import_rdb_item *item)
+{
+    struct estimate *estimate = &all[import_target_index(all->target, item->key)];
+    uint64_t bytes = import_footprint(item);
+    estimate->keys += bytes > 0;
+    estimate->needed += bytes;
+    return true;
+}
+
+static bool fits(const struct estimate *estimate)
+{
+    return estimate->needed + estimate->kept <= estimate->shard->limits.data_max;
+}
+
+/* ---- Keys that the import replaces ---- */
+
+static void send_query(struct estimate *estimate)
+{
+    struct import_pipeline *query = &estimate->query;
+    if (query->count > 0 && import_target_query(estimate->shard, query) != CTL_OK) {
+        estimate->has_failed = true;
+    }
+    for (uint32_t i = 0; i < query->count && !estimate->has_failed; i++) {
+        if (query->replies[i]->type == REDIS_REPLY_INTEGER) {
+            uint64_t bytes = (uint64_t)query->replies[i]->integer;
+            estimate->kept -= bytes < estimate->kept ? bytes : estimate->kept;
+        }
+    }
+    import_pipeline_clear(query);
+}
+
+static bool subtract_replaced(struct estimate *estimate, const struct import_rdb_item *item)
+{
+    struct import_pipeline *query = &estimate->query;
+    if (import_target_for(estimate->target, item->key) != estimate->shard) {
+        return true;
+    }
+    if (query->count == 0 || estimate->database != item->database) {
+        estimate->database = item->database;
+        import_pipeline_select(query, item->database);
+    }
+    (void)import_pipeline_begin(query, "MEMORY", 2);
+    import_pipeline_add_text(query, "USAGE");
+    import_pipeline_add(query, item->key);
+    if (query->count >= QUERY_COMMANDS || buf_size(&query->request) >= QUERY_BYTES) {
+        send_query(estimate);
+    }
+    return !estimate->has_failed && !fits(estimate);
+}
+
+/* ---- The verdict ---- */
+
+static void print_estimate(const struct estimate *estimate)
+{
+    const struct import_limits *limits = &estimate->shard->limits;
+    struct buf text = {0};
+    buf_append_format(&text, "%llu keys need about ", (unsigned long long)estimate->keys);
+    ctl_text_bytes(&text, estimate->needed);
+    buf_append_format(&text, " on each node; ");
+    if (!limits->has_info) {
+        buf_append_format(&text, "the limit is not checked, because the cluster refused INFO");
+    } else if (limits->memory_max == 0) {
+        buf_append_format(&text, "the cluster reports no limit, so check the nodes' free memory");
+    } else {
+        buf_append_format(&text, "%s allows ",
+                          limits->is_maxmemory ? "maxmemory" : "the cluster's safe limit");
+        ctl_text_bytes(&text, limits->data_max);
+        buf_append_format(&text, " of data");
+    }
+    if (limits->memory_max != 0 && estimate->kept > 0) {
+        buf_append_format(&text, ", and the cluster holds ");
+        ctl_text_bytes(&text, estimate->kept);
+    }
+    import_report_say(estimate->target->report, "memory: %s%.*s", estimate->name,
+                      (int)buf_size(&text), (const char *)buf_slice(&text).bytes);
+    buf_deinit(&text);
+}
+
+static void print_refusal(const struct estimate *estimate)
+{
+    const struct import_limits *limits = &estimate->shard->limits;
+    char missing[CTL_SIZE_BYTES];
+    ctl_text_size(missing, estimate->needed + estimate->kept - limits->data_max);
+    import_report_say(
+        estimate->target->report,
+        "quorumctl: %sthe data will not fit: about %s more are needed; %s%s. The "
+        "cluster is unchanged. To import anyway, add --ignore-memory.",
+        estimate->name, missing,
+        limits->is_maxmemory ? "raise maxmemory"
+                             : "give the nodes more memory, or set maxmemory (see docs/memory.md)",
+        estimate->needed <= limits->data_max ? ", or delete keys in the cluster" : "");
+}
+
+static enum ctl_exit judge(struct estimate *estimate)
+{
+    const struct import_limits *limits = &estimate->shard->limits;
+    struct import_report *report = estimate->target->report;
+    if (estimate->keys == 0 || limits->memory_max == 0 || fits(estimate)) {
+        return CTL_OK;
+    }
+    if (estimate->target->ignores_memory) {
+        import_report_say(report, "memory: %sthe data may not fit; importing it anyway",
+                          estimate->name);
+        return CTL_OK;
+    }
+    if (estimate->needed <= limits->data_max) {
+        visit_keys(estimate, subtract_replaced);
+        send_query(estimate);
+    }
+    if (estimate->has_failed) {
+        import_report_say(report,
+                          "memory: %sthe data fits only if it replaces existing keys, which MEMORY "
+                          "USAGE could not confirm; importing it anyway",
+                          estimate->name);
+    } else if (fits(estimate)) {
+        import_report_say(report, "memory: %sthe data fits, because it replaces existing keys",
+                          estimate->name);
+    } else {
+        print_refusal(estimate);
+        return CTL_NO;
+    }
+    return CTL_OK;
+}
+
+enum ctl_exit import_memory_check(struct import_target *target,
+                                  const struct import_content *contents, uint32_t count,
+                                  bool replaces)
+{
+    uint32_t shards = import_target_count(target);
+    struct estimate *all = mem_alloc_zeroed(shards, sizeof(*all));
+    for (uint32_t i = 0; i < shards; i++) {
+        struct import_target *shard = import_target_at(target, i);
+        all[i] = (struct estimate){.target = target,
+                                   .shard = shard,
+                                   .contents = contents,
+                                   .count = count,
+                                   .kept = replaces ? 0 : shard->limits.data_used};
+        if (shard->shard != NULL) {
+            (void)snprintf(all[i].name, sizeof(all[i].name),
+                           "shard %u: ", shard->shard->view->number);
+        }
+    }
+    bool has_commands = false;
+    for (uint32_t i = 0; i < count; i++) {
+        has_commands = has_commands || contents[i].commands.size > 0;
+    }
+    visit_keys(all, add_key);
+    for (uint32_t i = 0; i < shards; i++) {
+        if (all[i].keys > 0) {
+            print_estimate(&all[i]);
+        }
+    }
+    if (has_commands) {
+        import_report_say(target->report,
+                          "memory: what the commands of an append-only file need is not estimated");
+    }
+    enum ctl_exit answer = CTL_OK;
+    for (uint32_t i = 0; i < shards && answer == CTL_OK; i++) {
+        answer = judge(&all[i]);
+    }
+    mem_free(all);
+    return answer;
+}

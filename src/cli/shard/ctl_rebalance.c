@@ -1,0 +1,371 @@
+/* ctl_rebalance.c -- quorumctl rebalance, and quorumctl shard drain, move and remove. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/number.h"
+#include "cli/ctl_clock.h"
+#include "cli/ctl_commands.h"
+#include "cli/ctl_interrupt.h"
+#include "cli/shard/shard_mover.h"
+#include "cli/shard/shard_review.h"
+
+enum goal { GOAL_EVEN, GOAL_DRAIN, GOAL_MOVE, GOAL_REMOVE };
+
+static const char *const goal_commands[] = {[GOAL_EVEN] = "rebalance",
+                                            [GOAL_DRAIN] = "shard drain",
+                                            [GOAL_MOVE] = "shard move",
+                                            [GOAL_REMOVE] = "shard remove"};
+
+struct job {
+    const struct ctl_options *options;
+    enum goal goal;
+    uint32_t shard;        /* to drain, to move to, or to remove */
+    struct slot_set slots; /* to move */
+    uint64_t named;        /* a bit for each shard that the command line names */
+    uint64_t excluded;
+    struct shard_link link;
+    struct shard_plan plan;
+};
+
+/* ---- Reaching the cluster ---- */
+
+/* False, with the cause in why: the shards that --wait-for-shards asks for are not all there. */
+static bool has_shards(struct job *job, char why[CTL_SHARD_TEXT_BYTES])
+{
+    const struct ctl_shards *view = &job->link.view;
+    if (shard_link_refresh(&job->link) != LINK_OK) {
+        (void)snprintf(why, CTL_SHARD_TEXT_BYTES, "no node responds (%s)", job->link.error);
+        return false;
+    }
+    uint32_t online = 0;
+    for (uint32_t i = 0; i < view->count && view->standing != CTL_STANDING_JOINING; i++) {
+        online += view->shards[i].is_online;
+    }
+    (void)snprintf(why, CTL_SHARD_TEXT_BYTES, "%u online%s%.400s", online,
+                   view->problem[0] == '\0' ? "" : "; ", view->problem);
+    return online >= job->options->awaited_shards || view->standing == CTL_STANDING_UNKNOWN ||
+           view->standing == CTL_STANDING_REMOVED;
+}
+
+static void await_shards(struct job *job)
+{
+    char said[CTL_SHARD_TEXT_BYTES] = "";
+    char why[CTL_SHARD_TEXT_BYTES];
+    while (!has_shards(job, why) && ctl_remedy(job->link.error)[0] == '\0' &&
+           !ctl_is_interrupted()) {
+        if (strcmp(why, said) != 0) {
+            printf("Waiting for %llu shards: %s.\n",
+                   (unsigned long long)job->options->awaited_shards, why);
+            (void)fflush(stdout);
+            memcpy(said, why, sizeof(said));
+        }
+        shard_link_pause();
+    }
+}
+
+static enum ctl_exit check_shards(const struct job *job)
+{
+    const struct ctl_shards *view = &job->link.view;
+    uint32_t receivers = 0;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        bool exists = ctl_shards_find(view, i) != NULL;
+        if (!exists && (job->named >> i & 1) != 0) {
+            return shard_complain("there is no shard %u; quorumctl shards lists the shards", i);
+        }
+        if (exists && ctl_shards_find(view, i)->has_conflict) {
+            return shard_complain(CTL_SHARD_CONFLICT "; " CTL_SHARD_CONFLICT_REMEDY, i);
+        }
+        receivers += exists && (job->excluded >> i & 1) == 0;
+    }
+    if (receivers == 0) {
+        return shard_complain(
+            "no shard is left to take slots. Exclude fewer shards, or add one with --shard-of");
+    }
+    return CTL_OK;
+}
+
+static enum ctl_exit reach_cluster(struct job *job)
+{
+    if (ctl_options_has(job->options, CTL_OPTION_WAIT_FOR_SHARDS)) {
+        await_shards(job);
+    }
+    if (ctl_is_interrupted()) {
+        return CTL_NO;
+    }
+    if (shard_link_refresh(&job->link) != LINK_OK) {
+        return ctl_complain(&job->link.at, job->link.error);
+    }
+    char why[CTL_SHARD_COMPLAINT_BYTES];
+    if (!ctl_shards_are_current(&job->link.view, why)) {
+        return ctl_complain(&job->link.at, why);
+    }
+    if (job->link.view.standing == CTL_STANDING_ALONE && job->goal != GOAL_EVEN) {
+        return shard_complain(
+            "the cluster is not sharded. To add a shard, start its nodes with --shard-of");
+    }
+    return check_shards(job);
+}
+
+/* ---- Moving slots ---- */
+
+static void make_plan(struct job *job)
+{
+    shard_plan_release(&job->plan);
+    if (job->goal == GOAL_EVEN) {
+        shard_plan_even(&job->link.view, job->excluded, &job->plan);
+    } else if (job->goal == GOAL_DRAIN) {
+        shard_plan_drain(&job->link.view, job->shard, job->excluded, &job->plan);
+    } else {
+        shard_plan_move(&job->link.view, &job->slots, job->shard, &job->plan);
+    }
+}
+
+static void print_result(const struct job *job)
+{
+    if (job->link.view.standing == CTL_STANDING_ALONE) {
+        puts("The cluster is not sharded, so there is nothing to move.");
+    } else if (job->goal == GOAL_EVEN) {
+        puts("The slots are spread evenly.");
+    } else if (job->goal == GOAL_MOVE) {
+        printf("Shard %u owns these slots.\n", job->shard);
+    } else if (job->shard == 0) {
+        puts("Shard 0 owns no slots. It keeps the catalog of the cluster, so its nodes must keep "
+             "running.\nTo keep it empty, always use --exclude 0 when you rebalance or drain.");
+    } else {
+        printf("Shard %u owns no slots. Remove it before the next rebalance fills it again: "
+               "quorumctl shard remove %u\n",
+               job->shard, job->shard);
+    }
+}
+
+/* Prints the plan. False: it must not run. */
+static bool review(struct job *job)
+{
+    const struct ctl_shards *view = &job->link.view;
+    shard_review_print(view, &job->plan);
+    if (!shard_review_online(view, &job->plan) ||
+        (!ctl_options_has(job->options, CTL_OPTION_IGNORE_MEMORY) &&
+         !shard_review_memory(view, &job->plan))) {
+        return false;
+    }
+    /* The operator may take longer than the lease. After this, the link locks again. */
+    shard_link_disconnect(&job->link);
+    if (shard_review_warn_of_plain_clients(view, &job->plan) &&
+        !ctl_options_has(job->options, CTL_OPTION_YES) &&
+        !ctl_options_has(job->options, CTL_OPTION_DRY_RUN) &&
+        !ctl_confirm("Type yes to move the slots anyway: ", "yes")) {
+        (void)shard_complain("nothing was moved; --yes moves the slots without asking");
+        return false;
+    }
+    return true;
+}
+
+static enum ctl_exit show_plan(struct job *job)
+{
+    for (uint32_t i = 0; i < job->link.view.moves_count; i++) {
+        if (ctl_move_is_running(&job->link.view.moves[i])) {
+            puts("Moves are running. This plan does not count them.");
+            break;
+        }
+    }
+    make_plan(job);
+    if (job->plan.count == 0) {
+        print_result(job);
+        return CTL_OK;
+    }
+    bool is_possible = review(job);
+    puts("This was a dry run: nothing was moved.");
+    return is_possible ? CTL_OK : CTL_NO;
+}
+
+/* A shard may register, or somebody may move slots, while a plan runs. So it plans again, until
+ * nothing is left to do. */
+static enum ctl_exit move_slots(struct job *job)
+{
+    enum { PLANS_MAX = 5 };
+    bool is_unattended = ctl_options_has(job->options, CTL_OPTION_WAIT_FOR_SHARDS);
+    if (!shard_link_lock(&job->link, goal_commands[job->goal], is_unattended)) {
+        return CTL_NO;
+    }
+    for (int plans = 0; plans < PLANS_MAX; plans++) {
+        if (!shard_mover_await_others(&job->link) || check_shards(job) != CTL_OK) {
+            return CTL_NO;
+        }
+        make_plan(job);
+        if (job->plan.count == 0) {
+            print_result(job);
+            return CTL_OK;
+        }
+        double begun_ms = ctl_clock_ms(CLOCK_MONOTONIC);
+        if (!review(job) || !shard_mover_run(&job->link, &job->plan)) {
+            return CTL_NO;
+        }
+        printf("Finished the plan in %.1f s.\n", (ctl_clock_ms(CLOCK_MONOTONIC) - begun_ms) / 1000);
+    }
+    return shard_complain("the slot map keeps changing. Stop whatever else moves slots or adds "
+                          "shards, and run this command again");
+}
+
+/* ---- Removing a shard ---- */
+
+static enum ctl_exit remove_shard(struct job *job)
+{
+    const struct ctl_shard *shard = ctl_shards_find(&job->link.view, job->shard);
+    struct buf nodes = {0};
+    for (uint32_t i = 0; i < shard->nodes_count; i++) {
+        buf_append_format(&nodes, "  %s at %s\n", shard->nodes[i].id, shard->nodes[i].raft);
+    }
+    buf_append_byte(&nodes, '\0');
+    enum link_result result =
+        shard_link_request(&job->link, "REMOVE-SHARD", NULL, job->shard, NULL);
+    if (result == LINK_OK) {
+        printf("Shard %u was removed. Stop its nodes, and delete their data directories:\n%s",
+               job->shard, (const char *)buf_slice(&nodes).bytes);
+    }
+    buf_deinit(&nodes);
+    return result == LINK_OK ? CTL_OK : ctl_complain(&job->link.at, job->link.error);
+}
+
+/* ---- Command lines ---- */
+
+static enum ctl_exit run_job(struct job *job)
+{
+    job->link.named = job->options->target;
+    job->named |= job->options->excluded_shards;
+    job->excluded |= job->options->excluded_shards;
+    ctl_interrupt_catch();
+    enum ctl_exit status = reach_cluster(job);
+    if (status == CTL_OK && job->goal == GOAL_REMOVE) {
+        status = remove_shard(job);
+    } else if (status == CTL_OK) {
+        bool only_shows = ctl_options_has(job->options, CTL_OPTION_DRY_RUN) ||
+                          job->link.view.standing == CTL_STANDING_ALONE;
+        status = only_shows ? show_plan(job) : move_slots(job);
+    }
+    shard_link_close(&job->link);
+    shard_plan_release(&job->plan);
+    if (status != CTL_OK && ctl_is_interrupted()) {
+        (void)shard_complain(
+            "interrupted. Finished moves remain; run the command again to continue");
+    }
+    return status;
+}
+
+static enum ctl_exit run_rebalance(const struct ctl_options *options)
+{
+    if (options->awaited_shards > LIMIT_SHARDS) {
+        return ctl_usage("rebalance", "a cluster has at most 64 shards (--wait-for-shards)");
+    }
+    return run_job(&(struct job){.options = options, .goal = GOAL_EVEN});
+}
+
+#define OPTIONS_OF_MOVES                                                                           \
+    (CTL_BIT(CTL_OPTION_DRY_RUN) | CTL_BIT(CTL_OPTION_YES) | CTL_BIT(CTL_OPTION_IGNORE_MEMORY))
+#define OPTIONS_OF_DRAIN (CTL_BIT(CTL_OPTION_TO) | CTL_BIT(CTL_OPTION_EXCLUDE))
+
+/* These return what is wrong with the command line, or NULL. */
+
+static const char *read_action(const struct ctl_options *options, struct job *job)
+{
+    const char *action = options->arguments[0];
+    int count = options->arguments_count;
+    if (strcmp(action, "drain") == 0 && count == 2) {
+        job->goal = GOAL_DRAIN;
+        return NULL;
+    }
+    if (strcmp(action, "remove") == 0 && count == 2) {
+        job->goal = GOAL_REMOVE;
+        return (options->given & (OPTIONS_OF_MOVES | OPTIONS_OF_DRAIN)) == 0
+                   ? NULL
+                   : "remove takes only the options of the connection";
+    }
+    if (strcmp(action, "move") != 0 || count != 3) {
+        return "the arguments must be drain N, move SLOTS N, or remove N";
+    }
+    job->goal = GOAL_MOVE;
+    if (!slot_set_parse(slice_of_string(options->arguments[1]), &job->slots)) {
+        return "SLOTS are numbers from 0 to 16383, or ranges of them, such as 0-99,105";
+    }
+    return (options->given & OPTIONS_OF_DRAIN) == 0 ? NULL : "only drain takes --to and --exclude";
+}
+
+static const char *read_shards(const struct ctl_options *options, struct job *job)
+{
+    uint64_t number = 0;
+    const char *text = options->arguments[options->arguments_count - 1];
+    if (!number_parse_uint64(slice_of_string(text), &number) || number >= LIMIT_SHARDS ||
+        options->to >= LIMIT_SHARDS) {
+        return "a shard is a number from 0 to 63, as quorumctl shards lists it";
+    }
+    job->shard = (uint32_t)number;
+    job->named = UINT64_C(1) << number;
+    job->excluded = job->goal == GOAL_DRAIN ? job->named : 0;
+    if (!ctl_options_has(options, CTL_OPTION_TO)) {
+        return NULL;
+    }
+    job->named |= UINT64_C(1) << options->to;
+    job->excluded = ~(UINT64_C(1) << options->to);
+    return options->to == number ? "--to must name another shard than the drained one" : NULL;
+}
+
+static enum ctl_exit run_shard(const struct ctl_options *options)
+{
+    struct job job = {.options = options};
+    const char *mistake = read_action(options, &job);
+    mistake = mistake != NULL ? mistake : read_shards(options, &job);
+    return mistake != NULL ? ctl_usage("shard", mistake) : run_job(&job);
+}
+
+static const char exits[] = "0 success, or nothing to do; 1 refused, failed or interrupted, as\n"
+                            "the message explains; 2 invalid command line.";
+
+#define HELP_OF_MOVES                                                                              \
+    "  --dry-run            print and check the plan, but move nothing\n"                          \
+    "  --ignore-memory      start even if a target seems to lack memory. The\n"                    \
+    "                       estimate assumes that all slots of a shard hold equally\n"             \
+    "                       much. A target still refuses keys that do not fit\n"                   \
+    "  -y, --yes            do not ask before the first slots leave a cluster whose\n"             \
+    "                       nodes have cluster-enabled no\n"
+
+const struct ctl_command ctl_command_rebalance = {
+    .name = "rebalance",
+    .summary = "spread the slots evenly over the shards",
+    .usage = "[--dry-run] [--exclude N] [--wait-for-shards N]\n"
+             "       [--ignore-memory] [--yes] [-h HOST] [-p PORT] [-a PASSWORD]",
+    .help = "Gives every shard the same number of slots, and moves as few as possible. The\n"
+            "cluster keeps serving. A move that is rolled back for a passing cause, such as\n"
+            "an election, is repeated. Only one rebalance or drain runs at a time.\n\n"
+            "Ctrl-C cancels the running moves. Run the command again to continue, also if it\n"
+            "was killed. See docs/sharding.md.\n\n"
+            "  --exclude N          leave shard N as it is, for example a drained shard 0.\n"
+            "                       N may be a list, such as 0,4-5\n"
+            "  --wait-for-shards N  first wait, without a time limit, until a node responds\n"
+            "                       and N shards are online\n" HELP_OF_MOVES,
+    .exits = exits,
+    .options = CTL_OPTIONS_NODE | OPTIONS_OF_MOVES | CTL_BIT(CTL_OPTION_EXCLUDE) |
+               CTL_BIT(CTL_OPTION_WAIT_FOR_SHARDS),
+    .run = run_rebalance,
+};
+
+const struct ctl_command ctl_command_shard = {
+    .name = "shard",
+    .summary = "drain a shard, move slots to it, or remove it",
+    .usage = "drain N | move SLOTS N | remove N\n"
+             "       [--to N] [--exclude N] [--dry-run] [--ignore-memory] [--yes]\n"
+             "       [-h HOST] [-p PORT] [-a PASSWORD]",
+    .help = "  drain N       move all slots of shard N to the shards that have the fewest\n"
+            "  move SLOTS N  move slots, such as 0-99,105, to shard N\n"
+            "  remove N      remove shard N, which must own no slots. Then stop its nodes and\n"
+            "                delete their data. Shard 0 can be drained, but not removed\n\n"
+            "Slots move as with quorumctl rebalance: the cluster keeps serving, Ctrl-C cancels\n"
+            "the running moves, and running the command again continues. See\n"
+            "docs/sharding.md.\n\n"
+            "  --to N               drain to shard N only\n"
+            "  --exclude N          do not drain to shard N, which may be a list: "
+            "0,4-5\n" HELP_OF_MOVES,
+    .exits = exits,
+    .options = CTL_OPTIONS_NODE | OPTIONS_OF_MOVES | OPTIONS_OF_DRAIN,
+    .arguments_min = 2,
+    .arguments_max = 3,
+    .run = run_shard,
+};

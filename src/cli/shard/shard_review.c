@@ -1,0 +1,132 @@
+/* shard_review.c -- see shard_review.h. */
+#include "cli/shard/shard_review.h"
+
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "cli/cluster/ctl_survey.h"
+#include "cli/ctl_table.h"
+#include "cli/ctl_text.h"
+#include "cli/shard/shard_link.h"
+
+static const struct ctl_column columns[] = {{"FROM", true}, {"TO", true},     {"SLOTS", true},
+                                            {"KEYS", true}, {"MEMORY", true}, {"RANGES", false}};
+enum { COLUMNS_COUNT = sizeof(columns) / sizeof(columns[0]) };
+
+static void add_move(const struct planned_move *move, struct ctl_table *table)
+{
+    char cells[COLUMNS_COUNT][CTL_SLOTS_BYTES];
+    (void)snprintf(cells[0], sizeof(cells[0]), "%u", move->from);
+    (void)snprintf(cells[1], sizeof(cells[1]), "%u", move->to);
+    (void)snprintf(cells[2], sizeof(cells[2]), "%u", slot_set_count(&move->slots));
+    (void)snprintf(cells[3], sizeof(cells[3]), "%llu", (unsigned long long)move->keys);
+    ctl_text_size(cells[4], move->bytes);
+    ctl_table_add(table, (const char *const[]){cells[0], cells[1], cells[2], cells[3], cells[4],
+                                               ctl_text_slots(cells[5], &move->slots)});
+}
+
+void shard_review_print(const struct ctl_shards *shards, const struct shard_plan *plan)
+{
+    struct shard_plan_totals totals = shard_plan_totals(plan);
+    struct ctl_table *table = ctl_table_create(columns, COLUMNS_COUNT);
+    struct buf out = {0};
+    uint32_t gained[LIMIT_SHARDS] = {0};
+    uint32_t lost[LIMIT_SHARDS] = {0};
+    for (uint32_t i = 0; i < plan->count; i++) {
+        const struct planned_move *move = &plan->moves[i];
+        add_move(move, table);
+        gained[move->to] += slot_set_count(&move->slots);
+        lost[move->from] += slot_set_count(&move->slots);
+    }
+    buf_append_format(&out, "Plan: %u slot%s in %u move%s, with about %llu keys (", totals.slots,
+                      totals.slots == 1 ? "" : "s", plan->count, plan->count == 1 ? "" : "s",
+                      (unsigned long long)totals.keys);
+    ctl_text_bytes(&out, totals.bytes);
+    buf_append_format(&out, ").\n");
+    ctl_table_write(table, &out);
+    buf_append_format(&out, "Slots afterwards:");
+    for (uint32_t i = 0; i < shards->count; i++) {
+        uint32_t number = shards->shards[i].number;
+        buf_append_format(&out, "%s shard %u has %u", i == 0 ? "" : ",", number,
+                          slot_set_count(&shards->shards[i].slots) + gained[number] - lost[number]);
+    }
+    buf_append_format(&out, ".\n");
+    ctl_text_flush(&out);
+    (void)fflush(stdout);
+    buf_deinit(&out);
+    ctl_table_destroy(table);
+}
+
+bool shard_review_online(const struct ctl_shards *shards, const struct shard_plan *plan)
+{
+    for (uint32_t i = 0; i < 2 * plan->count; i++) {
+        uint32_t number = i % 2 == 0 ? plan->moves[i / 2].from : plan->moves[i / 2].to;
+        if (!ctl_shards_find(shards, number)->is_online) {
+            (void)shard_complain("shard %u is offline, so nothing was moved. Start its nodes "
+                                 "(quorumctl doctor shows the cause)%s",
+                                 number, i % 2 == 0 ? "" : ", or leave it out with --exclude");
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A purging shard's figures include keys that it is about to delete, so they prove nothing. */
+bool shard_review_memory(const struct ctl_shards *shards, const struct shard_plan *plan)
+{
+    for (uint32_t i = 0; i < shards->count; i++) {
+        const struct ctl_shard *target = &shards->shards[i];
+        uint64_t room = minus_u64(target->memory_limit_bytes, target->memory_bytes);
+        uint64_t needed = 0;
+        for (const struct planned_move *move = plan->moves; move < plan->moves + plan->count;
+             move++) {
+            bool counts =
+                move->to == target->number && !ctl_shards_find(shards, move->from)->is_purging;
+            needed += counts ? move->bytes : 0;
+        }
+        if (target->memory_limit_bytes != 0 && !target->is_purging && needed > room) {
+            char texts[2][CTL_SIZE_BYTES];
+            ctl_text_size(texts[0], needed);
+            ctl_text_size(texts[1], room);
+            (void)shard_complain(
+                "shard %u would receive about %s, but has room for %s, so nothing was moved. Give "
+                "its nodes more memory (maxmemory), or add a shard. If these slots hold less than "
+                "the average, use --ignore-memory",
+                target->number, texts[0], texts[1]);
+            return false;
+        }
+    }
+    return true;
+}
+
+bool shard_review_warn_of_plain_clients(const struct ctl_shards *shards,
+                                        const struct shard_plan *plan)
+{
+    const struct ctl_shard *source = ctl_shards_find(shards, plan->moves[0].from);
+    if (slot_set_count(&source->slots) < HASH_SLOTS) {
+        return false;
+    }
+    char error[CTL_ERROR_BYTES];
+    struct ctl_survey *survey = mem_alloc(sizeof(*survey));
+    const struct ctl_node *plain = NULL;
+    bool is_surveyed = ctl_survey_take_shard(shards, source, survey, error);
+    for (int i = 0; i < survey->nodes_count && plain == NULL; i++) {
+        const struct ctl_node *node = &survey->nodes[i];
+        plain = node->is_reachable && !ctl_survey_is_cluster_enabled(node) ? node : NULL;
+    }
+    if (plain != NULL) {
+        (void)shard_complain(
+            "warning: %s of shard %u has cluster-enabled no. Once these slots have moved, its "
+            "clients get WRONGSHARD errors for their keys. First set cluster-enabled yes on all "
+            "nodes, and use cluster clients; see docs/sharding.md",
+            plain->member.id, source->number);
+    } else if (!is_surveyed) {
+        (void)shard_complain("warning: %s. If its nodes have cluster-enabled no, their clients get "
+                             "WRONGSHARD errors once these slots have moved",
+                             error);
+    }
+    ctl_survey_release(survey);
+    mem_free(survey);
+    return plain != NULL || !is_surveyed;
+}

@@ -1,0 +1,19 @@
+/* shard_review.h -- shows a plan to the operator, and checks it before anything moves. */
+#ifndef QUORUM_CLI_SHARD_SHARD_REVIEW_H
+#define QUORUM_CLI_SHARD_SHARD_REVIEW_H
+
+#include "cli/shard/shard_plan.h"
+
+/* Prints the moves, and how many slots each shard will have. */
+void shard_review_print(const struct ctl_shards *shards, const struct shard_plan *plan);
+
+/* These return false after printing cause and remedy. */
+bool shard_review_online(const struct ctl_shards *shards, const struct shard_plan *plan);
+bool shard_review_memory(const struct ctl_shards *shards, const struct shard_plan *plan);
+
+/* Prints a warning and returns true if the plan takes the first slots from a shard whose clients
+ * cannot be cluster clients. It connects to that shard's nodes. */
+bool shard_review_warn_of_plain_clients(const struct ctl_shards *shards,
+                                        const struct shard_plan *plan);
+
+#endif

@@ -1,0 +1,31 @@
+/* slot_stats.h -- private: the arguments and the reply of CLUSTER SLOT-STATS.
+ *
+ * The only metric is key-count, as in Redis 8 and Valkey with cluster-slot-stats-enabled no.
+ */
+#ifndef QUORUM_CLIENT_DISCOVERY_SLOT_STATS_H
+#define QUORUM_CLIENT_DISCOVERY_SLOT_STATS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slot_set.h"
+
+struct session;
+
+enum slot_stats_order { SLOT_STATS_BY_SLOT, SLOT_STATS_ASCENDING, SLOT_STATS_DESCENDING };
+
+struct slot_stats_query {
+    struct slot_range range;
+    enum slot_stats_order order;
+    uint32_t limit;
+};
+
+/* False: the arguments are invalid, and the session has got the error. */
+bool slot_stats_parse(struct session *session, const struct slice *arguments,
+                      uint32_t arguments_count, struct slot_stats_query *out);
+
+/* Replies for the slots that this shard owns, with their keys in all databases. If the keyspace has
+ * no counts yet (keyspace_has_slot_counts), this walks all keys at once. */
+void slot_stats_reply(struct session *session, const struct slot_stats_query *query);
+
+#endif

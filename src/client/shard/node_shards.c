@@ -1,0 +1,266 @@
+/* node_shards.c -- QUORUM SHARDS, and the commands that change the catalog of a sharded cluster. */
+#include "client/node_commands.h"
+
+#include "base/number.h"
+#include "client/executor_internal.h"
+#include "replica/shard/shards.h"
+
+/* ---- QUORUM SHARDS ---- */
+
+static void put_number(struct reply *reply, const char *name, uint64_t number)
+{
+    reply_bulk_string(reply, name);
+    reply_integer(reply, (int64_t)number);
+}
+
+/* Without a text, the value is nil. */
+static void put_text(struct reply *reply, const char *name, const char *text)
+{
+    reply_bulk_string(reply, name);
+    if (text == NULL || text[0] == '\0') {
+        reply_null(reply);
+    } else {
+        reply_bulk_string(reply, text);
+    }
+}
+
+/* Two fields. */
+static void put_slots(struct reply *reply, const struct slot_set *slots)
+{
+    struct buf text = {0};
+    slot_set_format(slots, ',', &text);
+    reply_bulk_string(reply, "slots");
+    reply_bulk(reply, buf_slice(&text));
+    put_number(reply, "slots-count", slot_set_count(slots));
+    buf_deinit(&text);
+}
+
+static void put_nodes(struct reply *reply, const struct shard_status *status)
+{
+    reply_bulk_string(reply, "nodes");
+    reply_array(reply, status->roster.count);
+    for (uint32_t i = 0; i < status->roster.count; i++) {
+        const struct shard_node *node = &status->roster.nodes[i];
+        reply_map(reply, 8);
+        put_text(reply, "id", node->name);
+        put_text(reply, "role",
+                 node->id == status->leader ? "leader"
+                 : node->role == RAFT_VOTER ? "follower"
+                                            : "learner");
+        put_number(reply, "serving", status->serving >> i & 1);
+        put_text(reply, "raft", node->raft_address);
+        put_text(reply, "redis", node->redis_address);
+        put_number(reply, "tls-port", node->tls_port);
+        put_text(reply, "http", node->http_address);
+        put_text(reply, "zone", node->zone);
+    }
+}
+
+/* own: the status of this node's shard, or NULL for another one. */
+static void put_shard(struct session *session, uint32_t number, const struct shard_status *own)
+{
+    const struct replica *replica = session->executor->replica;
+    struct reply *reply = &session->reply;
+    const struct shard_status *status = own != NULL ? own : shards_status(replica, number);
+    struct shard_status unheard = {.term = 0};
+    struct slot_set slots;
+    if (status == NULL) {
+        unheard.roster = *shards_roster(replica, number);
+        status = &unheard;
+    }
+    shards_slots_of(replica, number, &slots);
+    reply_map(reply, 13);
+    put_number(reply, "shard", number);
+    put_number(reply, "online",
+               own != NULL ? own->leader != RAFT_ID_NONE
+                           : shards_silent_ms(replica, number) <= SHARD_SILENT_MS_MAX);
+    put_slots(reply, &slots);
+    put_number(reply, "keys", status->keys);
+    put_number(reply, "memory", status->memory_bytes);
+    put_number(reply, "memory-limit", status->memory_limit_bytes);
+    put_number(reply, "operations", status->operations);
+    put_number(reply, "purging", status->is_purging);
+    put_number(reply, "conflict", status->has_conflict);
+    put_number(reply, "term", status->term);
+    put_number(reply, "catalog-version", status->catalog_version);
+    put_nodes(reply, status);
+}
+
+/* source: its last status, or NULL. */
+static void put_move(struct reply *reply, const struct catalog_move *move,
+                     const struct shard_status *source)
+{
+    bool has_begun = !move->has_ended && source != NULL && source->move.number == move->number;
+    reply_map(reply, 10);
+    put_number(reply, "move", move->number);
+    put_number(reply, "from", move->from);
+    put_number(reply, "to", move->to);
+    put_slots(reply, &move->slots);
+    put_text(reply, "phase",
+             move->has_ended ? "ended"
+                             : move_phase_name(has_begun ? source->move.phase : MOVE_NONE));
+    put_number(reply, "keys", has_begun ? source->move_keys : 0);
+    put_number(reply, "keys-sent", has_begun ? source->move_keys_sent : 0);
+    put_text(reply, "outcome", move->has_ended ? move_outcome_name(move->outcome) : NULL);
+    put_text(reply, "detail", move->has_ended ? move_outcome_text(move->outcome) : NULL);
+}
+
+static void put_catalog(struct session *session, const struct shard_status *own)
+{
+    const struct replica *replica = session->executor->replica;
+    const struct shard_catalog *catalog = shards_catalog(replica);
+    const struct shard_state *state = shards_state(replica);
+    uint32_t self = state->standing == SHARD_REMOVED ? SHARD_NONE : state->number;
+    struct reply *reply = &session->reply;
+    reply_bulk_string(reply, "shards");
+    reply_array(reply, catalog == NULL ? 1 : shard_catalog_count(catalog));
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        if (catalog == NULL ? i == self : catalog->shards[i].exists) {
+            put_shard(session, i, i == self ? own : NULL);
+        }
+    }
+    reply_bulk_string(reply, "moves");
+    reply_array(reply, catalog == NULL ? 0 : catalog->moves_count);
+    for (uint32_t i = 0; catalog != NULL && i < catalog->moves_count; i++) {
+        uint32_t from = catalog->moves[i].from;
+        put_move(reply, &catalog->moves[i], from == self ? own : shards_status(replica, from));
+    }
+}
+
+enum execute_result node_quorum_shards(struct session *session, const struct slice *arguments,
+                                       uint32_t arguments_count)
+{
+    (void)arguments;
+    (void)arguments_count;
+    const struct replica *replica = session->executor->replica;
+    const struct shard_catalog *catalog = shards_catalog(replica);
+    struct shard_status own;
+    shards_own_status(replica, &own);
+    reply_map(&session->reply, 6);
+    put_number(&session->reply, "shard", shards_state(replica)->number);
+    put_text(&session->reply, "standing", shards_standing_name(replica));
+    put_text(&session->reply, "problem", shards_join_problem(replica));
+    put_text(&session->reply, "lock-holder", catalog == NULL ? NULL : catalog->lock_holder);
+    put_catalog(session, &own);
+    shard_roster_deinit(&own.roster);
+    return EXECUTE_TAKEN;
+}
+
+/* ---- Requests to shard 0 ---- */
+
+static enum execute_result refuse(struct session *session, const char *error)
+{
+    session_wait_end(session);
+    reply_error(&session->reply, error);
+    return EXECUTE_TAKEN;
+}
+
+/* The answer comes with the catalog, so this node then shows the request's effect. */
+static enum execute_result request(struct session *session, struct shard_step step)
+{
+    enum { RESEND_MS = 200 };
+    struct replica *replica = session->executor->replica;
+    const struct shard_catalog *catalog = shards_catalog(replica);
+    struct shard_request *wait = &session->wait.shard_request;
+    uint64_t now_ms = executor_now_ms(session->executor);
+    if (catalog == NULL) {
+        return refuse(session, "ERR this cluster is not sharded. To add a shard, start its nodes "
+                               "with --shard-of");
+    }
+    if (session_wait_begin(session, WAIT_SHARD_REQUEST,
+                           now_ms + replica_options(replica)->request_timeout_ms)) {
+        wait->id = shards_new_request(replica);
+    }
+    const struct catalog_answer *answer = shard_catalog_answer(catalog, wait->id);
+    if (answer != NULL && answer->error[0] != '\0') {
+        return refuse(session, answer->error);
+    }
+    if (answer != NULL) {
+        session_wait_end(session);
+        if (step.type == STEP_PLAN) {
+            reply_integer(&session->reply, (int64_t)answer->move);
+        } else {
+            reply_ok(&session->reply);
+        }
+        return EXECUTE_TAKEN;
+    }
+    if (shards_state(replica)->standing == SHARD_REMOVED) {
+        return refuse(session, "ERR this shard was removed. Ask a node of another shard");
+    }
+    if (now_ms >= session->wait.until_ms) {
+        return refuse(session, "UNKNOWN no answer came from shard 0; it and this shard both need a "
+                               "leader. QUORUM SHARDS shows whether the request took effect");
+    }
+    if (now_ms >= wait->resend_ms) {
+        wait->resend_ms = now_ms + RESEND_MS;
+        step.request = wait->id;
+        shards_send_request(replica, &step, wait->attempts++);
+    }
+    return EXECUTE_STALLED;
+}
+
+#define ERROR_SHARD "ERR that is not the number of a shard. QUORUM SHARDS lists the shards"
+
+static bool parse_shard(struct slice text, uint32_t *out)
+{
+    uint64_t number = 0;
+    bool is_shard = number_parse_uint64(text, &number) && number < LIMIT_SHARDS;
+    *out = (uint32_t)number;
+    return is_shard;
+}
+
+enum execute_result node_quorum_move_slots(struct session *session, const struct slice *arguments,
+                                           uint32_t arguments_count)
+{
+    (void)arguments_count;
+    struct shard_step step = {.type = STEP_PLAN};
+    struct slot_set slots = {{0}};
+    if (!slot_set_parse(arguments[2], &slots)) {
+        return refuse(session, "ERR slots are numbers from 0 to 16383, or ranges of them, such as "
+                               "0-99,105");
+    }
+    if (!parse_shard(arguments[3], &step.shard)) {
+        return refuse(session, ERROR_SHARD);
+    }
+    struct buf bytes = {0};
+    slot_set_encode(&slots, &bytes);
+    step.bytes = buf_slice(&bytes);
+    enum execute_result result = request(session, step);
+    buf_deinit(&bytes);
+    return result;
+}
+
+enum execute_result node_quorum_cancel_move(struct session *session, const struct slice *arguments,
+                                            uint32_t arguments_count)
+{
+    (void)arguments_count;
+    struct shard_step step = {.type = STEP_CANCEL};
+    return number_parse_uint64(arguments[2], &step.move)
+               ? request(session, step)
+               : refuse(session, "ERR that is not the number of a move. QUORUM SHARDS lists them");
+}
+
+enum execute_result node_quorum_remove_shard(struct session *session, const struct slice *arguments,
+                                             uint32_t arguments_count)
+{
+    (void)arguments_count;
+    struct shard_step step = {.type = STEP_REMOVE};
+    return parse_shard(arguments[2], &step.shard) ? request(session, step)
+                                                  : refuse(session, ERROR_SHARD);
+}
+
+enum execute_result node_quorum_rebalance_lock(struct session *session,
+                                               const struct slice *arguments,
+                                               uint32_t arguments_count)
+{
+    enum { LOCK_MS_MAX = 3600 * 1000 };
+    (void)arguments_count;
+    struct shard_step step = {.type = STEP_LOCK, .bytes = arguments[2]};
+    if (!number_parse_int64(arguments[3], &step.time_ms) || step.time_ms < 0 ||
+        step.time_ms > LOCK_MS_MAX) {
+        return refuse(session, "ERR the time must be from 0 to 3600000 milliseconds");
+    }
+    return step.bytes.size < CATALOG_HOLDER_BYTES
+               ? request(session, step)
+               : refuse(session, "ERR the name of the holder is too long");
+}

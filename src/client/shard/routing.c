@@ -1,0 +1,188 @@
+/* routing.c -- see routing.h. */
+#include "client/shard/routing.h"
+
+#include <stdio.h>
+
+#include "base/address.h"
+#include "client/executor_internal.h"
+#include "client/node_commands.h"
+#include "command/command_slots.h"
+#include "replica/shard/shards.h"
+
+static bool speaks_cluster(const struct session *session)
+{
+    return session != NULL && session->kind == SESSION_RESP && node_is_in_cluster_mode(session);
+}
+
+void routing_describe(const struct executor *executor, const struct session *session, uint32_t slot,
+                      char error[ROUTING_ERROR_BYTES])
+{
+    const struct shard_state *state = shards_state(executor->replica);
+    uint32_t shard = shards_owner(executor->replica, slot);
+    if (shard == state->number && state->standing == SHARD_MEMBER) {
+        shard = SHARD_NONE; /* the catalog is wrong, as after a forced recovery */
+    }
+    const struct shard_node *node =
+        shard == SHARD_NONE ? NULL : shards_master(executor->replica, shard);
+    struct address address = {.port = 0};
+    if (node != NULL) {
+        (void)address_split(node->redis_address, &address);
+        bool has_tls = session != NULL && session->has_tls && node->tls_port != 0;
+        address.port = has_tls ? node->tls_port : address.port;
+    }
+    if (speaks_cluster(session) && address.port != 0) {
+        (void)snprintf(error, ROUTING_ERROR_BYTES, "MOVED %u %s:%u", slot, address.host,
+                       address.port);
+    } else if (shard == SHARD_NONE || speaks_cluster(session)) {
+        (void)snprintf(error, ROUTING_ERROR_BYTES, "CLUSTERDOWN Hash slot not served");
+    } else if (session != NULL && session->kind == SESSION_HTTP) {
+        bool has_http = node != NULL && node->http_address[0] != '\0';
+        (void)snprintf(error, ROUTING_ERROR_BYTES,
+                       "WRONGSHARD slot %u belongs to shard %u%s%s. Send the request there", slot,
+                       shard, has_http ? " at " : "", has_http ? node->http_address : "");
+    } else {
+        char text[LIMIT_ADDRESS_BYTES + 8];
+        address_write(&address, text);
+        (void)snprintf(error, ROUTING_ERROR_BYTES,
+                       "WRONGSHARD slot %u belongs to shard %u%s%s. Send the command there, or "
+                       "set cluster-enabled and use a cluster client",
+                       slot, shard, node != NULL ? " at " : "", node != NULL ? text : "");
+    }
+}
+
+/* ---- Commands that arrive ---- */
+
+/* Whether the command waits on. */
+static bool waits(struct session *session, uint64_t limit_ms)
+{
+    uint64_t now_ms = executor_now_ms(session->executor);
+    (void)session_wait_begin(session, WAIT_SLOT, now_ms + limit_ms);
+    return now_ms < session->wait.until_ms;
+}
+
+/* The source may have sent the client here just before the slot was accepted. It may also have an
+ * old map, so it waits only briefly, and only once in a move. */
+static bool waits_for_import(struct session *session)
+{
+    enum { IMPORT_WAIT_MS = 250 };
+    uint64_t move = shards_state(session->executor->replica)->move.number;
+    if (session->awaited_import != move && speaks_cluster(session) &&
+        waits(session, IMPORT_WAIT_MS)) {
+        return true;
+    }
+    session->awaited_import = move;
+    return false;
+}
+
+/* The clients of frozen slots need not wait until this shard has released them too. */
+static bool has_target_accepted(const struct replica *replica)
+{
+    const struct shard_state *state = shards_state(replica);
+    const struct shard_status *target = shards_status(replica, state->move_partner);
+    return target != NULL && target->move.number == state->move.number &&
+           target->move.phase == MOVE_ACCEPTED;
+}
+
+static enum routing_verdict judge(struct session *session, enum slot_route route, uint32_t slot,
+                                  char error[ROUTING_ERROR_BYTES])
+{
+    const struct replica *replica = session->executor->replica;
+    const struct replica_options *options = replica_options(replica);
+    route = route == SLOT_FROZEN && has_target_accepted(replica) ? SLOT_FOREIGN : route;
+    if (route == SLOT_FROZEN || route == SLOT_UNREGISTERED) {
+        if (shards_join_problem(replica) == NULL && waits(session, options->request_timeout_ms)) {
+            return ROUTING_HOLD;
+        }
+    } else if (route == SLOT_IMPORTING && waits_for_import(session)) {
+        return ROUTING_HOLD;
+    }
+    if (route == SLOT_FROZEN) {
+        (void)snprintf(error, ROUTING_ERROR_BYTES,
+                       "CLUSTERDOWN slot %u is being handed over to shard %u, and that cannot be "
+                       "completed until both shards have a leader. The command was not run",
+                       slot, shards_owner(replica, slot));
+    } else if (route == SLOT_UNREGISTERED && shards_catalog(replica) != NULL) {
+        (void)snprintf(error, ROUTING_ERROR_BYTES,
+                       "CLUSTERDOWN this shard was restored, and takes no keys until shard 0 has "
+                       "admitted all restored shards. Start them, or run quorumctl doctor");
+    } else if (route == SLOT_UNREGISTERED && options->shard_of[0] == '\0') {
+        (void)snprintf(error, ROUTING_ERROR_BYTES,
+                       "CLUSTERDOWN this node's shard has lost its data, and takes no keys. "
+                       "quorumctl doctor says what to do");
+    } else if (route == SLOT_UNREGISTERED) {
+        (void)snprintf(error, ROUTING_ERROR_BYTES,
+                       "CLUSTERDOWN this cluster has not become a shard of %s yet (shard-of), and "
+                       "takes no keys. The node's log says why",
+                       options->shard_of);
+    } else {
+        routing_describe(session->executor, session, slot, error);
+    }
+    return ROUTING_REFUSE;
+}
+
+/* Whether a command with a foreign slot also has a key of another shard than that slot's. */
+static bool spans_shards(const struct replica *replica, struct command_slots *walk, uint32_t slot)
+{
+    for (struct slice key; command_slots_next(walk, &key);) {
+        uint32_t other = hash_slot(key);
+        if (shards_route(replica, other) == SLOT_SERVED ||
+            shards_owner(replica, other) != shards_owner(replica, slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum routing_verdict routing_check(struct session *session, const struct command *command,
+                                   const struct slice *arguments, uint32_t arguments_count,
+                                   char error[ROUTING_ERROR_BYTES])
+{
+    const struct replica *replica = session->executor->replica;
+    enum slot_route route = SLOT_SERVED;
+    uint32_t slot = HASH_SLOTS;
+    /* A command that waits for something else has passed already. */
+    bool has_passed = session_waits(session) && !session_waits_for(session, WAIT_SLOT);
+    if (shards_need_routing(replica) && !has_passed) {
+        struct command_slots walk;
+        struct slice key;
+        command_slots_begin(&walk, command, arguments, arguments_count);
+        while (command_slots_next(&walk, &key)) {
+            uint32_t next = hash_slot(key);
+            if (slot != HASH_SLOTS && next != slot && speaks_cluster(session)) {
+                (void)snprintf(error, ROUTING_ERROR_BYTES,
+                               "CROSSSLOT Keys in request don't hash to the same slot");
+                return ROUTING_REFUSE;
+            }
+            if (route == SLOT_SERVED) {
+                slot = next;
+                route = shards_route(replica, slot);
+            }
+        }
+        /* Each owner would redirect such a request to the other one. */
+        command_slots_begin(&walk, command, arguments, arguments_count);
+        if ((route == SLOT_FOREIGN || route == SLOT_IMPORTING) &&
+            spans_shards(replica, &walk, slot)) {
+            (void)snprintf(error, ROUTING_ERROR_BYTES,
+                           "CROSSSLOT the keys belong to different shards. Send a request to each "
+                           "shard, or give the keys the same hash tag");
+            return ROUTING_REFUSE;
+        }
+    }
+    if (route != SLOT_SERVED) {
+        return judge(session, route, slot, error);
+    }
+    if (session_waits_for(session, WAIT_SLOT)) {
+        session_wait_end(session);
+    }
+    return ROUTING_PASS;
+}
+
+/* ---- Messages ---- */
+
+void routing_note_message(struct executor *executor, const struct command_context *run)
+{
+    if (run->command->id == COMMAND_PUBLISH && executor->applies_own_command &&
+        run->denial.reason == ACL_ALLOWED) {
+        shards_publish(executor->replica, run->arguments[1], run->arguments[2]);
+    }
+}

@@ -1,0 +1,40 @@
+/* shard_news.c -- see shard_news.h. */
+#include "client/shard/shard_news.h"
+
+#include "client/absences.h"
+#include "client/executor_internal.h"
+#include "client/log_gap.h"
+#include "client/node_commands.h"
+#include "replica/shard/shards.h"
+
+static void deliver(void *context, struct slice channel, struct slice message)
+{
+    struct executor *executor = context;
+    fanout_renew(&executor->fanout);
+    pubsub_publish(&executor->pubsub, &executor->fanout, false, channel, message);
+}
+
+static bool has_left(const struct executor *executor, struct slice key)
+{
+    return !slot_set_has(&shards_state(executor->replica)->owned, hash_slot(key));
+}
+
+void shard_news_turn(struct executor *executor)
+{
+    shards_take_published(executor->replica, deliver, executor);
+    if (executor->slot_losses_seen == shards_losses(executor->replica)) {
+        return;
+    }
+    executor->slot_losses_seen = shards_losses(executor->replica);
+    tracking_note_all_changed(executor);
+    if (shards_state(executor->replica)->standing == SHARD_REMOVED) {
+        log_gap_close_listeners(executor, "this shard was removed");
+    }
+    for (struct list *link = executor->sessions.next; link != &executor->sessions;
+         link = link->next) {
+        struct session *session = LIST_MEMBER(link, struct session, link);
+        absences_note_gap(&session->transaction);
+        node_sunsubscribe_where(session, has_left);
+        blocked_redirect_where(session, has_left);
+    }
+}

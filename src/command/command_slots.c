@@ -1,0 +1,50 @@
+/* command_slots.c -- see command_slots.h. */
+#include "command/command_slots.h"
+
+#include "kv/keyspace/keyspace_slots.h"
+
+void command_slots_begin(struct command_slots *walk, const struct command *command,
+                         const struct slice *arguments, uint32_t count)
+{
+    walk->is_searched = (command->flags & COMMAND_FLAG_MOVABLEKEYS) != 0;
+    if (walk->is_searched) {
+        command_keys_begin_exact(&walk->keys, command, arguments, count);
+        return;
+    }
+    /* A client may always unsubscribe. */
+    bool has_keys = command->first_key > 0 && command->id != COMMAND_SUNSUBSCRIBE;
+    int64_t last = command->last_key < 0 ? (int64_t)count + command->last_key : command->last_key;
+    walk->keys.arguments = arguments;
+    walk->keys.next = command->first_key;
+    walk->keys.last = !has_keys ? -1 : last < count ? last : (int64_t)count - 1;
+    walk->keys.step = command->key_step;
+}
+
+bool command_slots_next(struct command_slots *walk, struct slice *key)
+{
+    struct command_keys *keys = &walk->keys;
+    struct command_key found = {.argument = (uint32_t)keys->next};
+    if (walk->is_searched ? !command_keys_next(keys, &found) : keys->next > keys->last) {
+        return false;
+    }
+    keys->next += walk->is_searched ? 0 : keys->step;
+    *key = keys->arguments[found.argument];
+    return true;
+}
+
+bool command_slots_find_unserved(const struct command_context *context, uint32_t *slot)
+{
+    struct command_slots walk;
+    struct slice key;
+    if (keyspace_serves_all(context->keyspace)) {
+        return false;
+    }
+    command_slots_begin(&walk, context->command, context->arguments, context->arguments_count);
+    while (command_slots_next(&walk, &key)) {
+        if (!keyspace_serves(context->keyspace, key)) {
+            *slot = hash_slot(key);
+            return true;
+        }
+    }
+    return false;
+}

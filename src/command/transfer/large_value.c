@@ -1,0 +1,204 @@
+/* large_value.c -- see large_value.h. Streams are in large_stream.c. */
+#include "command/transfer/large_value.h"
+
+#include "kv/types/hash_table.h"
+#include "kv/types/list.h"
+
+enum {
+    RANGE_BYTES_MAX = 16 * 1024,
+    TOUCHED_KEPT_BYTES = 256,
+    SEEK_STEPS_PER_WORK = 32,
+};
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* ---- Strings ---- */
+
+/* Returns how many of the bytes it has put into one record. */
+static size_t put_range(struct large_value *large, uint64_t offset, struct slice bytes)
+{
+    size_t size = smaller(bytes.size, smaller(RANGE_BYTES_MAX, large->queue->step_bytes));
+    bytes_put_varint(&large->queue->body, offset);
+    buf_append(&large->queue->body, bytes.bytes, size);
+    record_queue_add(large->queue, RECORD_RANGE, large->database, large->key);
+    return size;
+}
+
+static bool send_string(struct large_value *large, struct slice text)
+{
+    while (large->position < text.size && !record_queue_is_full(large->queue)) {
+        uint64_t at = large->position;
+        large->position += put_range(large, at, slice_of(text.bytes + at, text.size - at));
+    }
+    return large->position == text.size;
+}
+
+static bool follow_string(struct large_value *large, const struct mutation *mutation)
+{
+    struct slice bytes = mutation->bytes;
+    uint64_t offset =
+        (uint64_t)mutation->number - (mutation->kind == MUTATION_APPEND ? bytes.size : 0);
+    uint64_t end = smaller(offset + bytes.size, large->position);
+    for (uint64_t at = offset; at < end;) {
+        at += put_range(large, at, slice_of(bytes.bytes + (at - offset), end - at));
+    }
+    return offset + bytes.size > large->position;
+}
+
+/* ---- Lists ---- */
+
+static bool send_list(struct large_value *large, const struct container *container)
+{
+    if (large->position < container_count(container)) {
+        struct list_walk walk;
+        struct slice element;
+        list_walk_begin(&walk, list_value_of_const(container), large->position, false);
+        while (!record_queue_is_full(large->queue) && list_walk_next(&walk, &element)) {
+            struct buf *out = large_value_operation(large, OPERATION_INSERT);
+            bytes_put_varint(out, large->position++);
+            bytes_put_slice(out, element);
+        }
+    }
+    return large->position == container_count(container);
+}
+
+/* The target has to walk to the index, which takes long in the middle of a list. */
+static struct buf *list_operation(struct large_value *large, const struct element_change *change,
+                                  enum record_operation operation, uint64_t index)
+{
+    struct buf *out = large_value_operation(large, operation);
+    bytes_put_varint(out, index);
+    large->queue->body_work +=
+        list_value_seek_steps(list_value_of_const(change->container), index) / SEEK_STEPS_PER_WORK;
+    return out;
+}
+
+static void follow_list(struct large_value *large, const struct element_change *change)
+{
+    uint64_t index =
+        change->kind == CONTAINER_ADD ? container_count(change->container) : change->index;
+    bool is_insertion = change->kind != CONTAINER_SET && change->kind != CONTAINER_REMOVE_AT;
+    if (index >= large->position + is_insertion) {
+        return;
+    }
+    if (is_insertion) {
+        bytes_put_slice(list_operation(large, change, OPERATION_INSERT, index), change->element);
+        large->position++;
+    } else if (change->kind == CONTAINER_SET) {
+        bytes_put_slice(list_operation(large, change, OPERATION_REPLACE, index), change->element);
+    } else {
+        uint64_t count = smaller(bytes_read_u64(change->value.bytes), large->position - index);
+        bytes_put_varint(list_operation(large, change, OPERATION_CUT, index), count);
+        large->position -= count;
+    }
+}
+
+/* ---- Hashes, sets and sorted sets ---- */
+
+static void put_element(struct large_value *large, const struct container *container,
+                        const struct element *element)
+{
+    struct buf *out = large_value_operation(large, OPERATION_PUT);
+    bytes_put_slice(out, element->member);
+    if (large->type == VALUE_TYPE_HASH) {
+        const struct field_expiry *times = hash_table_expiry(hash_table_of_const(container));
+        int64_t time_ms = times == NULL ? FIELD_NEVER : field_expiry_get(times, element->member);
+        bytes_put_slice(out, element->value);
+        record_put_time(out, time_ms);
+        large->queue->body_work +=
+            time_ms == FIELD_NEVER ? 0 : record_element_work(VALUE_TYPE_ZSET);
+    } else if (large->type == VALUE_TYPE_ZSET) {
+        uint64_t bits = 0;
+        memcpy(&bits, &element->score, sizeof(bits));
+        bytes_put_u64(out, bits);
+    }
+}
+
+static bool send_members(struct large_value *large, const struct container *container)
+{
+    struct element element;
+    large->position = smaller(large->position, container_count(container));
+    while (large->position > 0 && !record_queue_is_full(large->queue)) {
+        put_element(large, container, elements_at(container, --large->position, &element));
+    }
+    return large->position == 0;
+}
+
+/* A note does not say whether a field keeps its time, so members are read after the change. */
+static void send_touched_members(struct large_value *large, const struct container *container)
+{
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&large->touched));
+    while (bytes_left(&reader) > 0) {
+        struct element element;
+        struct slice member = bytes_get_slice(&reader);
+        if (elements_find(container, member, &element) != NULL) {
+            put_element(large, container, &element);
+        } else {
+            bytes_put_slice(large_value_operation(large, OPERATION_REMOVE), member);
+        }
+    }
+}
+
+/* ---- All types ---- */
+
+static bool has_members(enum value_type type)
+{
+    return type == VALUE_TYPE_HASH || type == VALUE_TYPE_SET || type == VALUE_TYPE_ZSET;
+}
+
+void large_value_begin(struct large_value *large, const struct value *value)
+{
+    large->type = value->type;
+    large->position = has_members(value->type) ? container_count(value->container) : 0;
+    record_queue_add(large->queue, RECORD_DELETE, large->database, large->key);
+}
+
+void large_value_deinit(struct large_value *large)
+{
+    buf_deinit(&large->touched);
+    buf_deinit(&large->stream.group);
+    buf_deinit(&large->stream.consumer);
+}
+
+bool large_value_send(struct large_value *large, const struct value *value)
+{
+    if (large->type == VALUE_TYPE_STRING) {
+        return send_string(large, value->string);
+    }
+    bool is_done = has_members(large->type)         ? send_members(large, value->container)
+                   : large->type == VALUE_TYPE_LIST ? send_list(large, value->container)
+                                                    : large_stream_send(large, value->container);
+    large_value_end_record(large);
+    return is_done;
+}
+
+bool large_value_on_element(struct large_value *large, const struct element_change *change)
+{
+    if (large->type == VALUE_TYPE_STREAM) {
+        return large_stream_on_element(large, change);
+    }
+    if (large->type == VALUE_TYPE_LIST) {
+        follow_list(large, change);
+    } else {
+        bytes_put_slice(&large->touched, change->element);
+    }
+    return true;
+}
+
+bool large_value_on_mutation(struct large_value *large, const struct mutation *mutation)
+{
+    if (large->type == VALUE_TYPE_STRING) {
+        return follow_string(large, mutation);
+    }
+    if (large->type == VALUE_TYPE_STREAM) {
+        large_stream_send_touched(large, mutation->value->container);
+    } else {
+        send_touched_members(large, mutation->value->container);
+    }
+    buf_clear_and_shrink(&large->touched, TOUCHED_KEPT_BYTES);
+    large_value_end_record(large);
+    return large->type == VALUE_TYPE_STREAM;
+}

@@ -1,0 +1,83 @@
+/* large_value.h -- sends one large value in pieces, and follows the changes to what was sent.
+ *
+ * Pieces and changes go into one queue, in the order in which they happened. The target has
+ *
+ *   - of a string or a list, a prefix, to which changes are clipped;
+ *   - of a hash, a set or a sorted set, the elements from a position upward, and all that changed.
+ *     A removal moves the last element down, so no unsent element can pass that position;
+ *   - of a stream, the entries up to an ID, and the groups, consumers and pending entries that were
+ *     walked or changed.
+ */
+#ifndef QUORUM_COMMAND_TRANSFER_LARGE_VALUE_H
+#define QUORUM_COMMAND_TRANSFER_LARGE_VALUE_H
+
+#include "command/transfer/record_queue.h"
+#include "kv/container.h"
+#include "kv/state_hash.h"
+
+enum stream_stage {
+    STREAM_STAGE_NEXT_GROUP,
+    STREAM_STAGE_CONSUMERS,
+    STREAM_STAGE_PENDING,
+    STREAM_STAGE_DONE,
+};
+
+struct stream_cursor {
+    struct stream_id sent_id; /* the last entry that was sent */
+    enum stream_stage stage;
+    bool has_group; /* else the walk is before the first one */
+    bool has_consumer;
+    struct buf group; /* the names that were sent last */
+    struct buf consumer;
+    struct stream_id pending_id; /* the next one to send */
+};
+
+struct large_value {
+    struct record_queue *queue;
+    uint32_t database;
+    struct slice key;
+    enum value_type type;
+    uint64_t position;  /* the length of the prefix, or the lowest position that was sent */
+    struct buf touched; /* names of members or consumers that the running change has altered */
+    struct stream_cursor stream;
+};
+
+/* The caller has set the queue, the database and the key, and zeroed the rest. */
+void large_value_begin(struct large_value *large, const struct value *value);
+void large_value_deinit(struct large_value *large);
+
+/* Adds pieces until the queue is full. Returns true if nothing is left to send. */
+bool large_value_send(struct large_value *large, const struct value *value);
+
+/* Follows a change of an element. False: it cannot, and the value must be sent again. */
+bool large_value_on_element(struct large_value *large, const struct element_change *change);
+
+/* Follows MUTATION_APPEND, MUTATION_SET_RANGE, or a MUTATION_ELEMENTS that leaves the key in place.
+ * Returns true if large_value_send has more to send because of it. */
+bool large_value_on_mutation(struct large_value *large, const struct mutation *mutation);
+
+/* ---- For large_value.c and large_stream.c ---- */
+
+/* Ends the ELEMENTS record that is being written, if there is one. */
+static inline void large_value_end_record(struct large_value *large)
+{
+    if (buf_size(&large->queue->body) > 0) {
+        record_queue_add(large->queue, RECORD_ELEMENTS, large->database, large->key);
+    }
+}
+
+/* Begins an operation, and returns the buffer for its arguments. */
+static inline struct buf *large_value_operation(struct large_value *large,
+                                                enum record_operation operation)
+{
+    if (record_queue_is_body_full(large->queue)) {
+        large_value_end_record(large);
+    }
+    return record_queue_operation(large->queue, large->type, operation);
+}
+
+bool large_stream_send(struct large_value *large, const struct container *container);
+bool large_stream_on_element(struct large_value *large, const struct element_change *change);
+void large_stream_send_touched(struct large_value *large, const struct container *container);
+
+#endif

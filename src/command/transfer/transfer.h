@@ -1,0 +1,71 @@
+/* transfer.h -- copies the keys of some hash slots into another keyspace while they keep changing.
+ *
+ * A sender walks the source keyspace in bounded steps, and follows every change through the
+ * keyspace's recorder. It produces records, which the target applies in the same order. Whenever
+ * the sender is level, a target that has applied all records holds exactly the source's keys in
+ * those slots, in all 16 databases: values, encodings, expiry times, field expiry times, and
+ * streams with their groups, consumers and pending entries. It also has the source's stored replies
+ * (command/admin/retry_store.h), merged into its own.
+ *
+ * No step and no record grows with the size of a value: a large value travels in pieces, followed
+ * by the changes to its elements. An element is never split, nor is a listpack or an intset. A
+ * hash, set or sorted set that travels in pieces gets another internal order.
+ *
+ * The target may let keys and fields expire before the source does. If the source then extends
+ * their life, the target gets them again.
+ */
+#ifndef QUORUM_COMMAND_TRANSFER_TRANSFER_H
+#define QUORUM_COMMAND_TRANSFER_TRANSFER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/result.h"
+#include "base/slot_set.h"
+
+struct keyspace;
+struct transfer_sender;
+
+/* Begins between two entries. It takes the keyspace's recorder, and returns NULL if somebody else
+ * has that. The slots are copied. The sender must be destroyed before the keyspace. */
+struct transfer_sender *transfer_sender_create(struct keyspace *keyspace,
+                                               const struct slot_set *slots);
+void transfer_sender_destroy(struct transfer_sender *sender);
+
+/* Between two entries: appends whole records to out, about bytes_max of them at most, and works for
+ * about a millisecond at most. It may append nothing and still have made progress. */
+void transfer_sender_step(struct transfer_sender *sender, struct buf *out, size_t bytes_max);
+
+/* Call it once, when the slots are frozen. The expiry times of large values are held back until
+ * then. From now on, the sender is level only when it has sent them too. */
+void transfer_sender_finish(struct transfer_sender *sender);
+
+/* For tests: values above this size travel in pieces. */
+void transfer_sender_set_large_bytes(struct transfer_sender *sender, uint64_t bytes);
+
+struct transfer_progress {
+    /* Everything was sent once, large values too. Only changes since then are left. */
+    bool is_copied;
+    /* Nothing is left. It stays so until the next change. */
+    bool is_level;
+    /* A database was flushed or swapped, or somebody took the recorder. The transfer is useless,
+     * and makes no more records. */
+    bool is_spoiled;
+    uint64_t backlog_bytes; /* an estimate of the records for changes that are not sent yet */
+    uint64_t held_bytes;    /* the memory that the sender holds for those changes */
+    uint64_t keys;          /* sent by the walk so far */
+};
+struct transfer_progress transfer_sender_progress(const struct transfer_sender *sender);
+
+struct transfer_target {
+    struct keyspace *keyspace;
+    const struct slot_set *slots; /* a record for any other slot is malformed */
+    int64_t shift_ms;             /* added to every time on the source's log clock */
+};
+
+/* Applies whole records as part of a log entry, with the same result on every node. The bytes are
+ * untrusted. RESULT_CORRUPT: one is malformed or does not fit the state; those before it stay. */
+MUST_CHECK enum result transfer_apply(const struct transfer_target *target, struct slice records);
+
+#endif

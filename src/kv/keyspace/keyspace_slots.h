@@ -1,0 +1,76 @@
+/* keyspace_slots.h -- the keys of a shard by hash slot: how many there are, and which are hidden.
+ *
+ * A key is hidden while its slot is being imported, and after its slot has moved away, until it is
+ * purged. Hidden keys stay in the ordinary tables and in snapshots, so that a slot changes its
+ * owner in constant time. The caller keeps commands that name such a key away from the keyspace.
+ * The keyspace keeps hidden keys out of everything else:
+ *
+ *   - keyspace_scan and its relatives, keyspace_for_each, keyspace_random_item and
+ *     keyspace_sample_more pass over them;
+ *   - keyspace_keys_count and keyspace_expiring_count leave them out;
+ *   - the listener, the change log and the statistics of expired keys do not hear of them.
+ *
+ * Hidden keys do expire, and they do count as memory and as data bytes. A flush removes them, and
+ * the recorder hears of them. To bound their work, keyspace_sample_more counts them towards
+ * count_min, and keyspace_random_item may find nothing if they outnumber the others by thousands to
+ * one.
+ *
+ * All of this concerns the databases of clients only. A keyspace that was never asked to count
+ * pays nothing for it.
+ */
+#ifndef QUORUM_KV_KEYSPACE_KEYSPACE_SLOTS_H
+#define QUORUM_KV_KEYSPACE_KEYSPACE_SLOTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slot_set.h"
+#include "kv/keyspace/keyspace.h"
+
+/* Counts keys by slot from now on; a second call does nothing. keyspace_do_housekeeping counts the
+ * existing keys in steps. A function that needs the counts earlier finishes that walk at once, so
+ * all results are equal on all nodes. */
+void keyspace_count_slots(struct keyspace *keyspace);
+
+/* Whether the counts are there without such a walk. */
+bool keyspace_has_slot_counts(const struct keyspace *keyspace);
+
+/* Hidden keys count here, and so do due keys that are not removed yet. */
+struct slot_keys {
+    uint64_t all;
+    uint64_t lasting; /* those without an expiry time, and without fields that have one */
+};
+
+/* Of some slots in all databases, and of one slot in one database. Both call keyspace_count_slots.
+ */
+struct slot_keys keyspace_slot_keys(struct keyspace *keyspace, const struct slot_set *slots);
+uint64_t keyspace_keys_in_slot(struct keyspace *keyspace, uint32_t database, uint32_t slot);
+
+/* Hides the keys of exactly these slots; the set is copied. This is no mutation: the caller keeps
+ * the set in replicated state, and calls this function again after a restore. */
+void keyspace_hide_slots(struct keyspace *keyspace, const struct slot_set *slots);
+
+/* As keyspace_content_hash, but with the hidden keys, which a snapshot has too. */
+uint64_t keyspace_stored_hash(const struct keyspace *keyspace);
+
+/* The slots whose keys commands may use, copied; NULL: all of them, as at first. The keyspace only
+ * stores the set, for checks in handlers and for eviction. */
+void keyspace_serve_slots(struct keyspace *keyspace, const struct slot_set *slots);
+bool keyspace_serves_all(const struct keyspace *keyspace);
+bool keyspace_serves(const struct keyspace *keyspace, struct slice key);
+
+/* As keyspace_scan, but visits only the keys of these slots, hidden and due ones included. It
+ * looks at about buckets_max buckets, and visits no key twice. */
+struct slots_scan {
+    const struct slot_set *slots; /* NULL: all */
+    uint32_t buckets_max;
+    keyspace_visitor *visit;
+    void *context;
+};
+uint64_t keyspace_scan_slots(struct keyspace *keyspace, uint32_t database, uint64_t cursor,
+                             const struct slots_scan *scan);
+
+/* Whether a scan that continues at this cursor has passed the place of a key. */
+bool keyspace_scan_is_past(const struct keyspace *keyspace, uint64_t cursor, struct slice key);
+
+#endif

@@ -1,0 +1,40 @@
+/* definitions.c -- the life of a node's part in sharing definitions, and its turn. */
+#include "replica/shard/definitions_internal.h"
+
+#include "base/mem.h"
+
+struct definitions *definitions_create(void)
+{
+    struct definitions *definitions = mem_alloc_zeroed(1, sizeof(*definitions));
+    list_init(&definitions->requests);
+    list_init(&definitions->callers);
+    return definitions;
+}
+
+void definitions_destroy(struct definitions *definitions)
+{
+    definitions_end_request(definitions->offer);
+    while (list_pop_front(&definitions->requests) != NULL) {
+        /* Their owners end them later. */
+    }
+    definitions_forget_callers(definitions);
+    mem_free(definitions);
+}
+
+void definitions_note_snapshot(struct replica *replica, uint64_t version_before)
+{
+    const struct shard_state *state = &replica->shards->state;
+    replica->shards->definitions->has_new_default |=
+        version_before == 0 && state->number != SHARD_FIRST && state->definitions != 0;
+}
+
+void definitions_turn(struct replica *replica)
+{
+    definitions_request_turn(replica);
+    if (replica->shards->state.number == SHARD_FIRST && shards_is_leading(replica)) {
+        definitions_copy_turn(replica);
+        definitions_serve_turn(replica);
+    } else {
+        definitions_forget_callers(replica->shards->definitions);
+    }
+}

@@ -1,0 +1,150 @@
+/* definitions_copy.c -- the leader of shard 0 sends each shard the definitions that it lacks.
+ *
+ * A copy has the rows that have changed since the shard's version, oldest first. A large one takes
+ * several steps, and the shard reports how far it is. definitions_apply.c describes the bytes.
+ */
+#include "replica/shard/definitions_internal.h"
+
+#include <stdlib.h>
+
+#include "base/hash.h"
+#include "base/min_max.h"
+#include "command/scripting/script_store.h"
+#include "kv/value.h"
+
+/* A step ends after so many bytes, but not among the rows of one entry. */
+enum { STEP_BYTES = 512 * 1024 };
+
+struct selection {
+    uint64_t from;
+    struct buf items; /* pointers to those that have changed since */
+    struct buf names; /* of all but the scripts, as slices */
+};
+
+/* quorumctl recover changes the ID of the Raft group. */
+static uint64_t own_history(const struct replica *replica)
+{
+    const uint8_t *id = replica->applied_configuration.cluster_id;
+    return hash_bytes(0, slice_of(id, RAFT_CLUSTER_ID_BYTES)) | 1;
+}
+
+void definitions_check_history(const struct replica *replica, struct shard_status *status)
+{
+    if (replica->shards->state.number == SHARD_FIRST && status->definitions_history != 0 &&
+        status->definitions_history != own_history(replica)) {
+        status->definitions = 0;
+        status->definitions_staged = 0;
+    }
+}
+
+static void select_row(const struct item *item, void *context)
+{
+    struct selection *selection = context;
+    struct slice key = keyspace_item_key(item);
+    enum definition_kind kind = definitions_kind_of(key);
+    if (kind == DEFINITION_SCRIPT) {
+        struct slice value = keyspace_item_value(item).string;
+        if (!script_store_is_loaded(value) || value.size > DEFINITIONS_COMMAND_BYTES_MAX) {
+            return;
+        }
+    } else if (kind != DEFINITION_NONE) {
+        bytes_put_slice(&selection->names, key);
+    } else {
+        return;
+    }
+    if (selection->from == 0 || keyspace_item_modified_index(item) > selection->from) {
+        buf_append(&selection->items, &item, sizeof(const struct item *));
+    }
+}
+
+static int compare_ages(const void *a, const void *b)
+{
+    uint64_t first = keyspace_item_modified_index(*(const struct item *const *)a);
+    uint64_t second = keyspace_item_modified_index(*(const struct item *const *)b);
+    return (first > second) - (first < second);
+}
+
+/* Returns the index up to which the rows are complete. */
+static uint64_t put_rows(struct selection *selection, uint64_t version, struct buf *out)
+{
+    const struct item **items = (const struct item **)(void *)selection->items.bytes;
+    size_t count = buf_size(&selection->items) / sizeof(const struct item *);
+    if (count > 0) {
+        qsort(items, count, sizeof(const struct item *), compare_ages);
+    }
+    uint64_t last = 0;
+    for (size_t i = 0; i < count; i++) {
+        uint64_t index = keyspace_item_modified_index(items[i]);
+        if (buf_size(out) >= STEP_BYTES && index > last && last > 0 && last < version) {
+            return last;
+        }
+        struct value value = keyspace_item_value(items[i]);
+        char scratch[NUMBER_INT64_BYTES];
+        bytes_put_slice(out, keyspace_item_key(items[i]));
+        bytes_put_varint(out, index);
+        bytes_put_slice(out, value_text(&value, scratch));
+        last = index;
+    }
+    return version;
+}
+
+/* Returns the size of the message. */
+static size_t begin_copy(struct replica *replica, uint32_t shard, uint64_t base, uint64_t from)
+{
+    struct selection selection = {.from = from};
+    struct shard_step step = {.type = STEP_DEFINITIONS,
+                              .request = own_history(replica),
+                              .move = base,
+                              .token = from,
+                              .definitions = replica->shards->state.definitions};
+    struct buf rows = {0};
+    struct buf bytes = {0};
+    keyspace_for_each(replica->keyspace, KEYSPACE_LIBRARY, select_row, &selection);
+    step.chunk = put_rows(&selection, step.definitions, &rows);
+    bool has_names =
+        step.chunk == step.definitions &&
+        (base == 0 || definitions_read_number(replica, DEFINITIONS_REMOVAL_ROW) > base);
+    bytes_put_varint(&bytes, keyspace_level(replica->keyspace));
+    bytes_put_varint(&bytes, definitions_read_number(replica, DEFINITIONS_FLUSH_ROW));
+    bytes_put_u8(&bytes, has_names);
+    bytes_put_slice(&bytes, has_names ? buf_slice(&selection.names) : slice_of(NULL, 0));
+    bytes_put_slice(&bytes, buf_slice(&rows));
+    step.bytes = buf_slice(&bytes);
+    shard_send_begin_step(replica, shard, &step);
+    buf_deinit(&bytes);
+    buf_deinit(&rows);
+    buf_deinit(&selection.items);
+    buf_deinit(&selection.names);
+    return buf_size(&replica->shards->message);
+}
+
+static void spread(struct replica *replica, uint32_t shard, const struct shard_status *status)
+{
+    enum { EAGER_ATTEMPTS = 20, BYTES_PER_MS = 16 * 1024 };
+    struct definitions_sent *sent = &replica->shards->definitions->sent[shard];
+    uint64_t version = replica->shards->state.definitions;
+    uint64_t from = max_u64(status->definitions, status->definitions_staged);
+    /* A newer version waits for the answer to the last step, so that steps do not pile up. */
+    if (sent->from != from || status->definitions >= sent->version) {
+        *sent = (struct definitions_sent){.from = from};
+    }
+    if (replica->now_ms >= sent->due_ms) {
+        size_t size = begin_copy(replica, shard, status->definitions, from);
+        sent->version = version;
+        sent->due_ms = replica->now_ms + size / BYTES_PER_MS +
+                       (sent->attempts < EAGER_ATTEMPTS ? SHARD_RESEND_MS : SHARD_RETRY_MS);
+        shard_send_to_leader(replica, shard, sent->attempts++);
+    }
+    shards_wake_at(replica, sent->due_ms);
+}
+
+void definitions_copy_turn(struct replica *replica)
+{
+    for (uint32_t i = SHARD_FIRST + 1; i < LIMIT_SHARDS; i++) {
+        const struct shard_status *status = shards_status(replica, i);
+        if (status != NULL && status->definitions < replica->shards->state.definitions &&
+            shards_silent_ms(replica, i) <= SHARD_SILENT_MS_MAX) {
+            spread(replica, i, status);
+        }
+    }
+}

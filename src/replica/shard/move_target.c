@@ -1,0 +1,131 @@
+/* move_target.c -- the leader of a move's target puts the source's steps into its log. */
+#include "replica/shard/shards_internal.h"
+
+#include <stdio.h>
+
+/* How much later this shard's log clock is than the source's, including the time that the message
+ * took. Times stay exactly as they are if the clocks agree within the limits below. Keys can then
+ * expire up to AHEAD_MS early, and the handover can wait up to BEHIND_MS for the clock. */
+static int64_t find_shift_ms(const struct replica *replica, int64_t source_ms)
+{
+    enum { AHEAD_MS = 100, BEHIND_MS = 10 };
+    int64_t shift_ms = log_clock_estimate(&replica->clock, replica->now_ms) - source_ms;
+    return shift_ms >= -BEHIND_MS && shift_ms <= AHEAD_MS ? 0 : shift_ms;
+}
+
+static void enqueue(struct replica *replica, const struct shard_message *message,
+                    const struct shard_step *step)
+{
+    const struct move_report *move = &replica->shards->state.move;
+    struct move_target *target = &replica->shards->target;
+    if (target->move != move->number || target->term != replica->status.term) {
+        target->move = move->number;
+        target->term = replica->status.term;
+        target->chunks_taken = move->chunks;
+        buf_clear(&target->queue);
+    }
+    (void)snprintf(target->sender, sizeof(target->sender), "%s", message->address);
+    if (step->chunk == target->chunks_taken + 1 && step->chunk <= move->chunks + MOVE_WINDOW) {
+        target->chunks_taken++;
+        bytes_put_slice(&target->queue, message->body);
+    } else if (step->chunk <= move->chunks) {
+        shard_status_send_to(replica, message->address);
+    }
+}
+
+void move_target_receive(struct replica *replica, const struct shard_message *message,
+                         const struct shard_step *step)
+{
+    const struct shard_state *state = &replica->shards->state;
+    const struct catalog_move *awaited = move_apply_awaited(replica, step->move);
+    bool is_importing = state->move.number == step->move && state->move.phase == MOVE_IMPORTING;
+    /* A negative clock would give a shift that no step can hold. */
+    if (step->type == STEP_IMPORT && awaited != NULL && step->time_ms >= 0 &&
+        !slot_set_overlaps(&state->purging, &awaited->slots)) {
+        int64_t shift_ms = find_shift_ms(replica, step->time_ms);
+        (void)shards_propose(
+            replica,
+            &(struct shard_step){.type = STEP_IMPORT, .move = step->move, .time_ms = shift_ms});
+    } else if (step->type == STEP_REJECT && (awaited != NULL || is_importing)) {
+        (void)shards_propose(replica, step);
+    } else if (step->type != STEP_IMPORT && is_importing) {
+        enqueue(replica, message, step);
+    } else if (state->standing == SHARD_MEMBER) {
+        shard_status_send_to(replica, message->address);
+    }
+}
+
+/* An import stops short of the limit, so that this shard's own keys keep their room. */
+static bool rejects_for_memory(struct replica *replica, uint64_t more_bytes)
+{
+    enum { RESERVED_PART = 20, GROWTH = 4 };
+    const struct move_report *move = &replica->shards->state.move;
+    uint64_t limit = shard_status_memory_limit(replica);
+    if (limit == 0 || (more_bytes == 0 && move->chunks == 0) ||
+        memory_guard_kept_bytes(replica->keyspace) + GROWTH * more_bytes <=
+            limit - limit / RESERVED_PART) {
+        return false;
+    }
+    shards_decide(
+        replica,
+        &(struct shard_step){.type = STEP_REJECT, .move = move->number, .outcome = MOVE_NO_MEMORY});
+    return true;
+}
+
+/* Whether ACCEPT would pass the checks that only need time. */
+static bool may_accept(struct replica *replica, const struct shard_step *step)
+{
+    const struct shard_state *state = &replica->shards->state;
+    int64_t stamp_ms =
+        log_clock_stamp(&replica->clock, replica->now_ms, settings_clock_now(replica));
+    return stamp_ms >= step->time_ms + state->move_shift_ms &&
+           state->definitions >= step->definitions;
+}
+
+/* Returns whether the first chunk of the queue was proposed. */
+static bool propose_first(struct replica *replica)
+{
+    struct move_target *target = &replica->shards->target;
+    struct bytes_reader queue = bytes_reader_of(buf_slice(&target->queue));
+    struct bytes_reader reader = bytes_reader_of(bytes_get_slice(&queue));
+    struct shard_step step;
+    if (shard_step_decode(&reader, &step) != RESULT_OK) {
+        return false;
+    }
+    if (rejects_for_memory(replica, step.bytes.size)) {
+        return false;
+    }
+    if ((step.type == STEP_ACCEPT && !may_accept(replica, &step)) ||
+        !shards_propose(replica, &step)) {
+        return false;
+    }
+    throttle_note_cut(replica, step.bytes.size);
+    buf_consume(&target->queue, buf_size(&target->queue) - bytes_left(&queue));
+    return true;
+}
+
+/* Chunks take turns with the clients' writes: one for each write to the disk. The last ones do not
+ * wait, because clients wait for them. */
+void move_target_turn(struct replica *replica)
+{
+    enum { LAST_BYTES = 32 * 1024, LOOK_MS = 2 };
+    struct shards *shards = replica->shards;
+    struct move_target *target = &shards->target;
+    if (shards->state.move.phase == MOVE_IMPORTING && rejects_for_memory(replica, 0)) {
+        return;
+    }
+    if (shards->state.move.phase != MOVE_IMPORTING || target->move != shards->state.move.number ||
+        target->term != replica->status.term) {
+        buf_deinit(&target->queue);
+        return;
+    }
+    bool has_turn = replica->status.persisted_index >= shards->turn_index &&
+                    !throttle_holds(replica) && !replica->debt.holds_writes;
+    while (buf_size(&target->queue) > 0 && (has_turn || buf_size(&target->queue) <= LAST_BYTES) &&
+           propose_first(replica)) {
+        has_turn = false;
+    }
+    if (buf_size(&target->queue) > 0) {
+        shards_wake_at(replica, replica->now_ms + LOOK_MS);
+    }
+}

@@ -1,0 +1,60 @@
+/* shard_cut.h -- a leader's part in the consistent cut of a backup of all shards.
+ *
+ * The client asks every shard's leader to hold its log. When all have answered, it lets them
+ * resume, and each confirms that it has appended nothing meanwhile and still leads. All shards then
+ * stood still at one instant, and each has begun a snapshot of exactly that state. A hold is not
+ * replicated and may break at any time; the client then tries again.
+ *
+ *     PREPARED --> DRAINING --> HELD --> RESUMED --> FIXED
+ *
+ * The cut belongs to the backup of replica/snapshot.h, and must be ended with it.
+ */
+#ifndef QUORUM_REPLICA_SHARD_SHARD_CUT_H
+#define QUORUM_REPLICA_SHARD_SHARD_CUT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct replica;
+
+enum cut_phase {
+    CUT_NONE,
+    CUT_PREPARED, /* no new snapshot begins */
+    CUT_DRAINING, /* the leader appends nothing, and waits until its log is applied */
+    CUT_HELD,     /* the snapshot has begun */
+    CUT_RESUMED,  /* a read round is confirming the leadership */
+    CUT_FIXED,
+    CUT_BROKEN,
+};
+
+struct shard_cut {
+    enum cut_phase phase;
+    uint64_t term;
+    uint64_t index;
+    uint64_t round;
+    uint64_t until_ms; /* of the hold; later, of the wait for the client to fetch the copy */
+};
+
+/* ---- For the client's commands ---- */
+
+enum cut_answer { CUT_ANSWER_WAIT, CUT_ANSWER_DONE, CUT_ANSWER_BROKEN };
+
+/* Call each of these three after every turn, for as long as it answers CUT_ANSWER_WAIT. */
+
+/* Gets a running snapshot out of the way, so that the hold is short. */
+enum cut_answer shard_cut_prepare(struct replica *replica);
+/* Prepares if need be. Once it is done, the applied state is that of the cut. */
+enum cut_answer shard_cut_hold(struct replica *replica);
+/* Once it is done, the backup gets a copy of the cut, unless the phase becomes CUT_BROKEN. */
+enum cut_answer shard_cut_resume(struct replica *replica);
+
+enum cut_phase shard_cut_phase(const struct replica *replica);
+void shard_cut_end(struct replica *replica);
+
+/* ---- For the replica ---- */
+
+bool shard_cut_holds_log(const struct replica *replica);
+bool shard_cut_delays_snapshot(const struct replica *replica);
+void shard_cut_turn(struct replica *replica);
+
+#endif

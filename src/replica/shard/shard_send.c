@@ -1,0 +1,97 @@
+/* shard_send.c -- addressing messages to other shards. */
+#include "replica/shard/shards_internal.h"
+
+#include <stdio.h>
+
+enum {
+    HOPS_MAX = 4, /* through the leader of one shard to that of another, and two to spare */
+    KEEP_BYTES = 256 * 1024,
+};
+
+static void encode(struct shards *shards, const struct shard_message *message)
+{
+    buf_clear_and_shrink(&shards->message, KEEP_BYTES);
+    shard_message_encode(message, &shards->message);
+}
+
+static const char *raft_address_of(const struct replica *replica, uint64_t id)
+{
+    const struct raft_configuration *configuration = replica_configuration(replica);
+    for (uint32_t i = 0; i < configuration->members_count; i++) {
+        if (configuration->members[i].id == id) {
+            return configuration->members[i].raft_address;
+        }
+    }
+    return "";
+}
+
+void shard_send_begin(struct replica *replica, enum shard_message_type type, uint32_t to,
+                      struct slice body)
+{
+    struct shards *shards = replica->shards;
+    struct shard_message message = {.type = type,
+                                    .cluster = shards->state.cluster,
+                                    .sender = shards_own_id(replica),
+                                    .first = shards_first_id(replica),
+                                    .has_password = replica->options.password.size > 0,
+                                    .from = shards->state.number,
+                                    .to = to,
+                                    .body = body};
+    (void)snprintf(message.address, sizeof(message.address), "%s",
+                   raft_address_of(replica, replica->self));
+    encode(shards, &message);
+}
+
+void shard_send_begin_step(struct replica *replica, uint32_t to, const struct shard_step *step)
+{
+    struct buf *body = &replica->shards->body;
+    buf_clear_and_shrink(body, KEEP_BYTES);
+    shard_step_encode(step, body);
+    shard_send_begin(replica, SHARD_MESSAGE_STEP, to, buf_slice(body));
+}
+
+bool shard_send_begin_relay(struct replica *replica, const struct shard_message *message)
+{
+    struct shard_message relayed = *message;
+    relayed.hops++;
+    encode(replica->shards, &relayed);
+    return relayed.hops <= HOPS_MAX;
+}
+
+void shard_send_to(struct replica *replica, const char *address)
+{
+    if (address[0] != '\0') {
+        replica->host.send_to_shard(replica->host.context, address,
+                                    buf_slice(&replica->shards->message));
+    }
+}
+
+void shard_send_to_nodes(struct replica *replica, uint32_t shard)
+{
+    const struct shard_roster *roster = shards_roster(replica, shard);
+    bool is_own = shard == replica->shards->state.number;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        if (!is_own || roster->nodes[i].id != replica->self) {
+            shard_send_to(replica, roster->nodes[i].raft_address);
+        }
+    }
+}
+
+void shard_send_to_leader(struct replica *replica, uint32_t shard, uint32_t attempt)
+{
+    if (shard == replica->shards->state.number) {
+        shard_send_to(replica, raft_address_of(replica, replica->status.leader));
+        return;
+    }
+    const struct shard_status *status = shards_status(replica, shard);
+    const struct shard_roster *roster = shards_roster(replica, shard);
+    if (roster->count == 0) {
+        return;
+    }
+    bool trusts_status = status != NULL && attempt % 2 == 0;
+    uint32_t chosen = (status == NULL ? attempt : attempt / 2) % roster->count;
+    for (uint32_t i = 0; trusts_status && i < roster->count; i++) {
+        chosen = roster->nodes[i].id == status->leader ? i : chosen;
+    }
+    shard_send_to(replica, roster->nodes[chosen].raft_address);
+}

@@ -1,0 +1,267 @@
+/* shard_status.c -- the reports by which shards know each other's leaders, figures and moves.
+ *
+ * Each leader reports to all nodes of all shards: at once when something has changed, and otherwise
+ * every few seconds. Clients are therefore sent to the right leader even while shard 0 is down.
+ */
+#include "replica/shard/shards_internal.h"
+
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "replica/leader_priority.h"
+#include "replica/roster.h"
+
+enum {
+    IDLE_EVERY_MS = 3000,
+    MOVING_EVERY_MS = 250,
+    LOOK_EVERY_MS = 500,
+};
+_Static_assert(2 * IDLE_EVERY_MS < SHARD_SILENT_MS_MAX, "one report may be lost");
+
+/* ---- The own status ---- */
+
+uint64_t shard_status_memory_limit(const struct replica *replica)
+{
+    const struct memory_guard *guard = memory_guard_of(replica);
+    uint64_t maxmemory = replica->self_info.memory_bytes_max;
+    uint64_t limit = guard->is_known ? guard->safe_bytes : UINT64_MAX;
+    if (maxmemory != 0) {
+        limit = min_u64(limit, minus_u64(maxmemory, replica->options.memory.startup_bytes));
+    }
+    return limit == UINT64_MAX ? 0 : max_u64(limit, 1);
+}
+
+static void describe_node(const struct replica *replica, const struct raft_member *member,
+                          struct shard_node *out)
+{
+    const struct peer_node_info *told = replica_peer_info(replica, member->id);
+    *out = (struct shard_node){
+        .id = member->id, .role = member->role, .tls_port = told == NULL ? 0 : told->tls_port};
+    (void)snprintf(out->name, sizeof(out->name), "%s", replica_node_name(replica, member->id));
+    (void)snprintf(out->zone, sizeof(out->zone), "%s",
+                   replica_placement(replica, member->id)->zone);
+    (void)snprintf(out->raft_address, sizeof(out->raft_address), "%s", member->raft_address);
+    (void)snprintf(out->redis_address, sizeof(out->redis_address), "%s",
+                   replica_node_redis_address(replica, member->id));
+    (void)snprintf(out->http_address, sizeof(out->http_address), "%s",
+                   replica_node_http_address(replica, member->id));
+}
+
+static void describe_nodes(const struct replica *replica, struct shard_status *out)
+{
+    struct roster roster;
+    roster_look(replica, false, &roster);
+    out->leader = replica->status.leader;
+    out->roster.count = roster.count;
+    out->roster.nodes = mem_alloc_zeroed(roster.count + 1, sizeof(*out->roster.nodes));
+    for (uint32_t i = 0; i < roster.count; i++) {
+        describe_node(replica, roster.nodes[i].member, &out->roster.nodes[i]);
+        out->serving |= (uint32_t)roster.nodes[i].serves << i;
+    }
+}
+
+void shards_own_status(const struct replica *replica, struct shard_status *out)
+{
+    const struct shards *shards = replica->shards;
+    const struct shard_state *state = &shards->state;
+    const struct shard_status *reported = &shards->contacts[state->number].status;
+    bool is_sending = shards->source.move == state->move.number && shards_is_leading(replica);
+    *out = (struct shard_status){.term = replica->status.term,
+                                 .index = replica->applied_index,
+                                 .catalog_version =
+                                     shards->catalog == NULL ? 0 : shards->catalog->version,
+                                 .definitions = state->definitions,
+                                 .definitions_staged = state->definitions_staged,
+                                 .definitions_history = state->definitions_history,
+                                 .move = state->move,
+                                 .is_purging = shards->is_purging,
+                                 .has_conflict = catalog_has_conflict(replica),
+                                 .memory_bytes = memory_guard_kept_bytes(replica->keyspace),
+                                 .memory_limit_bytes = shard_status_memory_limit(replica),
+                                 .operations = reported->operations};
+    if (is_sending || reported->move.number == state->move.number) {
+        out->move_keys = is_sending ? shards->source.keys : reported->move_keys;
+        out->move_keys_sent = is_sending ? shards->source.keys_sent : reported->move_keys_sent;
+    }
+    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
+        out->keys += keyspace_keys_count(replica->keyspace, i);
+    }
+    describe_nodes(replica, out);
+}
+
+struct move_report shard_status_move(const struct replica *replica, uint32_t shard)
+{
+    const struct shard_status *status = shards_status(replica, shard);
+    if (shard == replica->shards->state.number) {
+        return replica->shards->state.move;
+    }
+    return status == NULL ? (struct move_report){.number = 0} : status->move;
+}
+
+/* ---- Receiving ---- */
+
+/* Takes the status over. */
+static void keep(struct replica *replica, uint32_t shard, const struct shard_id *id,
+                 const struct shard_status *status)
+{
+    struct shard_contact *contact = &replica->shards->contacts[shard];
+    shard_roster_deinit(&contact->status.roster);
+    contact->status = *status;
+    contact->id = *id;
+    contact->is_heard = true;
+    contact->is_unchecked = true;
+    contact->heard_ms = replica->now_ms;
+}
+
+void shard_status_receive(struct replica *replica, const struct shard_message *message)
+{
+    const struct shard_status *last = shards_status(replica, message->from);
+    struct shard_status status;
+    if (!shard_status_decode(message->body, &status)) {
+        return;
+    }
+    definitions_check_history(replica, &status);
+    bool is_outdated = last != NULL && (status.term < last->term || status.index < last->index) &&
+                       shards_silent_ms(replica, message->from) < SHARD_SILENT_MS_MAX;
+    if (is_outdated) {
+        shard_roster_deinit(&status.roster);
+    } else {
+        keep(replica, message->from, &message->sender, &status);
+    }
+}
+
+/* ---- Sending ---- */
+
+static void begin(struct replica *replica, const struct shard_status *status)
+{
+    struct buf *body = &replica->shards->body;
+    buf_clear(body);
+    shard_status_encode(status, body);
+    shard_send_begin(replica, SHARD_MESSAGE_STATUS, 0, buf_slice(body));
+}
+
+void shard_status_send_to(struct replica *replica, const char *address)
+{
+    struct shard_status status;
+    shards_own_status(replica, &status);
+    begin(replica, &status);
+    shard_send_to(replica, address);
+    shard_roster_deinit(&status.roster);
+}
+
+static void measure_load(struct replica *replica, struct shard_status *status)
+{
+    enum { INTERVAL_MS_MIN = 1000 };
+    struct shard_reports *reports = &replica->shards->reports;
+    struct keyspace_stats stats;
+    keyspace_get_stats(replica->keyspace, &stats);
+    uint64_t count = stats.hits + stats.misses + stats.mutations;
+    uint64_t elapsed_ms = replica->now_ms - reports->operations_ms;
+    if (reports->term == status->term && elapsed_ms < INTERVAL_MS_MIN) {
+        return;
+    }
+    if (reports->term == status->term) {
+        status->operations = minus_u64(count, reports->operations_count) * 1000 / elapsed_ms;
+    }
+    reports->operations_count = count;
+    reports->operations_ms = replica->now_ms;
+}
+
+static void send_to_all(struct replica *replica)
+{
+    const struct shards *shards = replica->shards;
+    uint32_t partner = shards->state.move_partner; /* first, because its clients may be waiting */
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        uint32_t shard = (partner + i) % LIMIT_SHARDS;
+        if (shards->catalog->shards[shard].exists) {
+            shard_send_to_nodes(replica, shard);
+        }
+    }
+}
+
+/* Whether all nodes should know at once. */
+static bool is_news(const struct shard_status *status, const struct shard_status *last)
+{
+    return status->term != last->term || status->move.number != last->move.number ||
+           status->move.phase != last->move.phase || status->is_purging != last->is_purging ||
+           status->serving != last->serving || !shard_roster_equals(&status->roster, &last->roster);
+}
+
+static void report(struct replica *replica, bool is_due)
+{
+    struct shards *shards = replica->shards;
+    const struct shard_status *last = &shards->contacts[shards->state.number].status;
+    struct shard_id id = shards_own_id(replica);
+    struct shard_status status;
+    shards_own_status(replica, &status);
+    measure_load(replica, &status);
+    bool is_for_all = is_due || is_news(&status, last);
+    bool has_more_chunks = status.move.chunks != last->move.chunks;
+    bool is_for_first = status.catalog_version != last->catalog_version ||
+                        status.definitions != last->definitions ||
+                        status.definitions_history != last->definitions_history ||
+                        status.definitions_staged != last->definitions_staged;
+    begin(replica, &status);
+    keep(replica, shards->state.number, &id, &status);
+    shards->reports.term = status.term;
+    shards->reports.look_at_ms = replica->now_ms + LOOK_EVERY_MS;
+    if (is_for_all) {
+        shards->reports.sent_ms = replica->now_ms;
+        send_to_all(replica);
+        return;
+    }
+    if (has_more_chunks) {
+        shard_send_to(replica, shards->target.sender);
+    }
+    if (is_for_first && shards->state.number != SHARD_FIRST) {
+        shard_send_to_nodes(replica, SHARD_FIRST);
+    }
+}
+
+static void report_if_due(struct replica *replica)
+{
+    const struct shards *shards = replica->shards;
+    const struct shard_state *state = &shards->state;
+    const struct shard_status *last = &shards->contacts[state->number].status;
+    bool is_moving = last->is_purging || shard_catalog_move_of(shards->catalog, state->number);
+    uint64_t every_ms = is_moving ? MOVING_EVERY_MS : IDLE_EVERY_MS;
+    bool is_due = replica->now_ms >= shards->reports.sent_ms + every_ms;
+    if (is_due || replica->now_ms >= shards->reports.look_at_ms ||
+        shards->reports.term != replica->status.term || last->move.number != state->move.number ||
+        last->move.phase != state->move.phase || last->move.chunks != state->move.chunks ||
+        last->is_purging != shards->is_purging ||
+        last->catalog_version != shards->catalog->version ||
+        last->definitions != state->definitions ||
+        last->definitions_staged != state->definitions_staged) {
+        report(replica, is_due);
+    }
+    shards_wake_at(replica, shards->reports.sent_ms + every_ms);
+}
+
+/* A node that has just started, or that knows a new shard, does not wait for the next report. */
+static void ask_silent_shards(struct replica *replica)
+{
+    struct shards *shards = replica->shards;
+    if (replica->now_ms < shards->reports.ask_at_ms &&
+        shards->reports.asked_version == shards->catalog->version) {
+        return;
+    }
+    shards->reports.ask_at_ms = replica->now_ms + SHARD_RETRY_MS;
+    shards->reports.asked_version = shards->catalog->version;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        if (i != shards->state.number && shards->catalog->shards[i].exists &&
+            shards_silent_ms(replica, i) > SHARD_SILENT_MS_MAX) {
+            shard_send_begin(replica, SHARD_MESSAGE_ASK, i, slice_of(NULL, 0));
+            shard_send_to_leader(replica, i, shards->contacts[i].asks++);
+        }
+    }
+}
+
+void shard_status_turn(struct replica *replica)
+{
+    if (shards_is_leading(replica)) {
+        report_if_due(replica);
+    }
+    ask_silent_shards(replica);
+}

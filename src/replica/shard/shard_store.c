@@ -1,0 +1,90 @@
+/* shard_store.c -- the shard state and the catalog as rows of the keyspace. */
+#include "replica/shard/shards_internal.h"
+
+#include "base/assert.h"
+#include "kv/keyspace/keyspace_peek.h"
+#include "kv/keyspace/keyspace_slots.h"
+#include "kv/value.h"
+
+static void put_in_force(struct replica *replica)
+{
+    const struct shard_state *state = &replica->shards->state;
+    struct slot_set served = state->owned;
+    struct slot_set hidden = state->purging;
+    if (state->move.phase == MOVE_FROZEN) {
+        slot_set_remove(&served, &state->move_slots);
+    } else if (state->move.phase == MOVE_IMPORTING) {
+        slot_set_add(&hidden, &state->move_slots);
+    }
+    replica->shards->is_purging = slot_set_count(&state->purging) > 0;
+    replica->lacks_slots = slot_set_count(&served) < HASH_SLOTS;
+    if (state->standing != SHARD_ALONE) {
+        keyspace_count_slots(replica->keyspace);
+        keyspace_serve_slots(replica->keyspace, replica->lacks_slots ? &served : NULL);
+        keyspace_hide_slots(replica->keyspace, &hidden);
+    }
+}
+
+static void note_claims(struct shards *shards)
+{
+    shards->is_restoring = false;
+    for (uint32_t i = 0; shards->catalog != NULL && i < LIMIT_SHARDS; i++) {
+        const struct catalog_shard *shard = &shards->catalog->shards[i];
+        shards->is_restoring |= shard->exists && shard_id_is_zero(&shard->id);
+    }
+}
+
+static void store_row(struct replica *replica, struct slice key, struct buf *bytes)
+{
+    struct value value = value_of_bytes(buf_slice(bytes));
+    keyspace_set(replica->keyspace, KEYSPACE_LIBRARY, key, &value, KEYSPACE_NEVER);
+    buf_deinit(bytes);
+}
+
+void shard_store_state(struct replica *replica)
+{
+    struct buf bytes = {0};
+    shard_state_encode(&replica->shards->state, &bytes);
+    store_row(replica, SHARD_STATE_ROW, &bytes);
+    put_in_force(replica);
+}
+
+void shard_store_catalog(struct replica *replica)
+{
+    struct buf bytes = {0};
+    shard_catalog_encode(replica->shards->catalog, &bytes);
+    store_row(replica, SHARD_CATALOG_ROW, &bytes);
+    note_claims(replica->shards);
+}
+
+void shards_unload(struct replica *replica)
+{
+    struct move_source *source = &replica->shards->source;
+    uint64_t move = source->move;
+    move_source_end(source);
+    /* A second sender would number other chunks alike. */
+    source->move = move;
+    source->failure = MOVE_LEADER_CHANGED;
+}
+
+void shards_load(struct replica *replica)
+{
+    struct shards *shards = replica->shards;
+    const struct item *state = keyspace_peek(replica->keyspace, KEYSPACE_LIBRARY, SHARD_STATE_ROW);
+    const struct item *catalog =
+        keyspace_peek(replica->keyspace, KEYSPACE_LIBRARY, SHARD_CATALOG_ROW);
+    uint64_t definitions = shards->state.definitions;
+    shard_state_init(&shards->state);
+    shard_catalog_destroy(shards->catalog);
+    shards->catalog = NULL;
+    if (state != NULL && catalog != NULL) {
+        enum result result = shard_state_decode(keyspace_item_value(state).string, &shards->state);
+        shards->catalog = shard_catalog_decode(keyspace_item_value(catalog).string);
+        /* Snapshots have checksums, and a later format needs a later feature level. */
+        ASSERT(result == RESULT_OK && shards->catalog != NULL);
+        shards->losses++;
+        definitions_note_snapshot(replica, definitions);
+    }
+    note_claims(shards);
+    put_in_force(replica);
+}

@@ -1,0 +1,240 @@
+/* shards_internal.h -- what the files of this directory share. */
+#ifndef QUORUM_REPLICA_SHARD_SHARDS_INTERNAL_H
+#define QUORUM_REPLICA_SHARD_SHARDS_INTERNAL_H
+
+#include "replica/replica_internal.h"
+#include "replica/shard/shard_cut.h"
+#include "replica/shard/shards.h"
+#include "replica/shard/shards_turn.h"
+
+struct definitions;
+struct transfer_sender;
+
+enum {
+    /* A message without an answer is sent again after this time. */
+    SHARD_RESEND_MS = 200,
+    /* The same for a shard that is unreachable. */
+    SHARD_RETRY_MS = 2000,
+    /* Chunks that the source has sent and the target has not applied. */
+    MOVE_WINDOW = 8,
+};
+
+/* What this node knows about another shard, besides the catalog. */
+struct shard_contact {
+    bool is_heard;
+    uint64_t heard_ms;
+    struct shard_id id; /* of the shard that has sent the status */
+    struct shard_status status;
+    uint32_t asks;
+    /* On the leader of shard 0. */
+    bool is_unchecked; /* the status may have another roster than the catalog */
+    uint64_t catalog_sent_version;
+    uint64_t catalog_due_ms;
+    uint32_t catalog_attempts;
+};
+
+/* What the leader has last told the other shards. */
+struct shard_reports {
+    uint64_t term;
+    uint64_t sent_ms;
+    uint64_t look_at_ms; /* for changes of the roster */
+    uint64_t operations_count;
+    uint64_t operations_ms;
+    /* Any node asks for the reports that it lacks. */
+    uint64_t ask_at_ms;
+    uint64_t asked_version; /* of the catalog */
+};
+
+struct shard_join {
+    enum shard_refusal refusal;
+    bool is_confirmed; /* the cluster at shard-of has this shard in its catalog */
+    uint64_t due_ms;
+    bool is_disowned; /* other shards take this node for one whose data it does not have */
+    uint32_t relays;  /* of other clusters' requests */
+};
+
+/* The leader of a move's source. */
+struct move_source {
+    uint64_t move;             /* 0: none */
+    enum move_outcome failure; /* MOVE_DONE: none */
+    struct transfer_sender *sender;
+    uint64_t keys;
+    uint64_t keys_sent;
+    struct buf records;             /* of the next chunk */
+    struct buf chunks[MOVE_WINDOW]; /* encoded steps, by their number modulo the window */
+    uint64_t chunks_sent;
+    uint64_t chunks_applied;
+    bool is_complete; /* the last chunk is the ACCEPT */
+    uint64_t progress_ms;
+    uint64_t copied_ms; /* when everything had been sent once; 0: not yet */
+    uint64_t frozen_ms; /* 0: not yet */
+    uint64_t resend_ms;
+    uint32_t attempts; /* without an answer */
+};
+
+/* The leader of a move's target. */
+struct move_target {
+    uint64_t move;
+    uint64_t term;
+    uint64_t chunks_taken; /* proposed or queued */
+    struct buf queue;      /* encoded steps, each as a slice */
+    char sender[LIMIT_ADDRESS_BYTES];
+};
+
+struct shard_purge {
+    uint32_t database;
+    uint64_t cursor;
+    struct buf names;
+    uint64_t index; /* of the last entry that this node has proposed */
+};
+
+struct shards {
+    struct shard_state state;
+    struct shard_catalog *catalog;
+    bool is_purging;   /* state.purging has slots */
+    bool is_restoring; /* the catalog has restored shards that have not claimed their numbers */
+    uint64_t losses;
+    uint64_t ended_moves[MOVE_OUTCOMES];
+    uint64_t decision_index; /* of the last step that this node proposed by shards_decide */
+    uint64_t decision_term;
+    uint64_t walked_ms;
+    uint64_t turn_index; /* the end of the log after the last turn */
+    uint64_t due_ms;
+    struct shard_contact contacts[LIMIT_SHARDS];
+    struct shard_reports reports;
+    struct shard_join join;
+    struct move_source source;
+    struct move_target target;
+    struct shard_purge purge;
+    struct definitions *definitions;
+    struct shard_cut cut;
+    struct buf published; /* for other shards */
+    struct buf received;  /* from them */
+    struct buf message;   /* the one being sent */
+    struct buf body;      /* and its body */
+};
+
+/* ---- shards.c ---- */
+
+/* This shard's ID: the one in the catalog, or else that of its Raft group. quorumctl recover
+ * changes the latter throughout the log, so applying a step must not use this function. */
+struct shard_id shards_own_id(const struct replica *replica);
+
+/* The same for shard 0; zero: this node knows none. Two copies of shard 0 that were restored from
+ * one backup differ in nothing else. */
+struct shard_id shards_first_id(const struct replica *replica);
+
+/* Whether this node leads, and has applied all entries of earlier terms. */
+bool shards_is_leading(const struct replica *replica);
+
+/* Appends a step to the log of a leader. */
+bool shards_propose(struct replica *replica, const struct shard_step *step);
+/* The same for a step that follows from the applied state: only once that has caught up with the
+ * last such step. */
+void shards_decide(struct replica *replica, const struct shard_step *step);
+
+/* Asks for a turn at that time. It holds until the next shards_turn. */
+void shards_wake_at(struct replica *replica, uint64_t time_ms);
+
+/* Whether a walk over the keys may take a step now. While clients wait for answers, it takes one a
+ * millisecond. */
+bool shards_may_walk(struct replica *replica);
+
+/* ---- shard_store.c ---- */
+
+/* Write what an applied step has changed into the keyspace, and put it in force. */
+void shard_store_state(struct replica *replica);
+void shard_store_catalog(struct replica *replica);
+
+/* ---- shard_send.c ---- */
+
+/* Prepares a message of this node. Each function below then sends it. */
+void shard_send_begin(struct replica *replica, enum shard_message_type type, uint32_t to,
+                      struct slice body);
+void shard_send_begin_step(struct replica *replica, uint32_t to, const struct shard_step *step);
+/* The same for one that is passed on. False: it has travelled too far. */
+bool shard_send_begin_relay(struct replica *replica, const struct shard_message *message);
+
+void shard_send_to(struct replica *replica, const char *address);
+void shard_send_to_nodes(struct replica *replica, uint32_t shard);
+/* Later attempts go through the shard's other nodes, in case the leader is not the known one. */
+void shard_send_to_leader(struct replica *replica, uint32_t shard, uint32_t attempt);
+
+/* ---- shard_status.c ---- */
+
+void shard_status_receive(struct replica *replica, const struct shard_message *message);
+void shard_status_send_to(struct replica *replica, const char *address);
+void shard_status_turn(struct replica *replica);
+/* A shard's part in its last move, as far as this node knows. */
+struct move_report shard_status_move(const struct replica *replica, uint32_t shard);
+/* What keys and values may take on this shard; 0: no limit is known. */
+uint64_t shard_status_memory_limit(const struct replica *replica);
+
+/* ---- shard_join.c ---- */
+
+/* Whether this node waits for its cluster to become a shard. */
+bool shard_join_is_pending(const struct replica *replica);
+/* Whether this node takes no keys for that reason, or because it may not be the shard that it or
+ * others take it for. */
+bool shard_join_refuses_keys(const struct replica *replica);
+/* Looks at a message of another shard. False: its sender follows another copy of shard 0. */
+bool shard_join_check_sender(struct replica *replica, const struct shard_message *message);
+bool shard_join_has_keys(const struct replica *replica);
+void shard_join_turn(struct replica *replica);
+void shard_join_receive(struct replica *replica, const struct shard_message *message);
+void shard_join_refused(struct replica *replica, const struct shard_message *message);
+
+/* ---- catalog_apply.c, catalog_drive.c ---- */
+
+void catalog_apply(struct replica *replica, const struct shard_step *step);
+/* Whether this shard owns other slots than the catalog lists for it, outside a move. That happens
+ * only if quorumctl recover has lost steps of a move. */
+bool catalog_has_conflict(const struct replica *replica);
+void catalog_drive_turn(struct replica *replica);
+void catalog_drive_receive(struct replica *replica, const struct shard_step *step);
+void catalog_drive_send_to(struct replica *replica, uint32_t shard, const char *address);
+/* Proposes a STEP_REGISTER or STEP_ROSTER. */
+void catalog_drive_record(struct replica *replica, struct shard_step step,
+                          const struct shard_id *id, const struct shard_roster *roster);
+
+/* ---- move_apply.c, move_source.c, move_target.c ---- */
+
+void move_apply(struct replica *replica, uint64_t term, const struct shard_step *step);
+/* The catalog has changed: an import that it no longer lists is over. */
+void move_apply_catalog(struct replica *replica);
+/* The catalog's move with this number, if this shard is to be its target and has not begun. */
+const struct catalog_move *move_apply_awaited(const struct replica *replica, uint64_t move);
+
+bool move_source_turn(struct replica *replica);
+void move_source_end(struct move_source *source);
+
+void move_target_receive(struct replica *replica, const struct shard_message *message,
+                         const struct shard_step *step);
+void move_target_turn(struct replica *replica);
+
+/* ---- definitions*.c ---- */
+
+struct definitions *definitions_create(void);
+void definitions_destroy(struct definitions *definitions);
+void definitions_turn(struct replica *replica);
+/* A snapshot has replaced the state, which had that version. */
+void definitions_note_snapshot(struct replica *replica, uint64_t version_before);
+
+/* On shard 0: a shard whose definitions are of another history counts as having none. */
+void definitions_check_history(const struct replica *replica, struct shard_status *status);
+
+void definitions_receive_call(struct replica *replica, const struct shard_message *message);
+void definitions_receive_answer(struct replica *replica, struct slice body);
+void definitions_receive_copy(struct replica *replica, const struct shard_step *step);
+void definitions_apply_copy(struct replica *replica, const struct shard_step *step);
+
+/* ---- shard_purge.c ---- */
+
+void shard_purge_apply(struct replica *replica, struct slice names);
+bool shard_purge_turn(struct replica *replica);
+
+/* ---- shard_relay.c ---- */
+
+void shard_relay_receive(struct replica *replica, struct slice body);
+
+#endif

@@ -1,0 +1,43 @@
+/* shards_turn.h -- private: what the rest of the replica calls in this directory. */
+#ifndef QUORUM_REPLICA_SHARD_SHARDS_TURN_H
+#define QUORUM_REPLICA_SHARD_SHARDS_TURN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/bytes.h"
+
+struct command;
+struct command_context;
+struct replica;
+
+void shards_create(struct replica *replica);
+void shards_destroy(struct replica *replica);
+
+/* The keyspace is about to be replaced, and it has been. */
+void shards_unload(struct replica *replica);
+void shards_load(struct replica *replica);
+
+/* Applies what follows the header of an ENTRY_SHARD of that term. */
+void shards_apply(struct replica *replica, uint64_t term, struct bytes_reader *reader);
+
+/* Whether the command in replica->arguments, or a command of its transaction, names a key whose
+ * slot is not served here. The result is the same on every node. */
+bool shard_gate_refuses(struct replica *replica, const struct command *command, uint32_t *slot);
+
+/* Runs or refuses a command that changes definitions (definitions.h) in a shard. False: the cluster
+ * is not sharded, or this is another command. */
+bool definitions_run(struct replica *replica, struct command_context *run);
+
+/* If replica->arguments hold a forwarded command that is due, makes them those of that command, and
+ * returns it. Otherwise returns NULL. After the command, the second function stores its reply. */
+const struct command *definitions_begin_forwarded(struct replica *replica);
+void definitions_end_forwarded(struct replica *replica);
+
+/* Once a turn, after the clients' writes were proposed. True: there is more to do at once. */
+bool shards_turn(struct replica *replica);
+/* At the very end of a turn. */
+void shards_flush(struct replica *replica);
+uint64_t shards_deadline_ms(const struct replica *replica);
+
+#endif

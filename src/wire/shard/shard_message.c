@@ -1,0 +1,83 @@
+/* shard_message.c -- see shard_message.h. */
+#include "wire/shard/shard_message.h"
+
+enum { FORMAT = 1, HOPS_END = 256 };
+
+void shard_message_encode(const struct shard_message *message, struct buf *out)
+{
+    bytes_put_u8(out, FORMAT);
+    bytes_put_varint(out, message->type);
+    bytes_put_varint(out, message->hops);
+    shard_id_encode(&message->cluster, out);
+    shard_id_encode(&message->sender, out);
+    shard_id_encode(&message->first, out);
+    bytes_put_varint(out, message->has_password);
+    bytes_put_varint(out, message->from);
+    bytes_put_varint(out, message->to);
+    bytes_put_slice(out, slice_of_string(message->address));
+    buf_append_slice(out, message->body);
+}
+
+bool shard_message_decode(struct slice bytes, struct shard_message *out)
+{
+    struct bytes_reader reader = bytes_reader_of(bytes);
+    bool is_known = bytes_get_u8(&reader) == FORMAT;
+    out->type = (enum shard_message_type)shard_number_decode(&reader, SHARD_MESSAGE_TYPES);
+    out->hops = shard_number_decode(&reader, HOPS_END);
+    shard_id_decode(&reader, &out->cluster);
+    shard_id_decode(&reader, &out->sender);
+    shard_id_decode(&reader, &out->first);
+    out->has_password = shard_number_decode(&reader, 2) == 1;
+    out->from = shard_number_decode(&reader, LIMIT_SHARDS);
+    out->to = shard_number_decode(&reader, LIMIT_SHARDS);
+    shard_text_decode(&reader, out->address, sizeof(out->address));
+    out->body = bytes_get_bytes(&reader, bytes_left(&reader));
+    return is_known && !reader.bad;
+}
+
+void shard_status_encode(const struct shard_status *status, struct buf *out)
+{
+    bytes_put_varint(out, status->term);
+    bytes_put_varint(out, status->index);
+    bytes_put_varint(out, status->catalog_version);
+    bytes_put_varint(out, status->definitions);
+    bytes_put_varint(out, status->definitions_staged);
+    bytes_put_varint(out, status->definitions_history);
+    move_report_encode(&status->move, out);
+    bytes_put_varint(out, status->is_purging);
+    bytes_put_varint(out, status->has_conflict);
+    bytes_put_varint(out, status->keys);
+    bytes_put_varint(out, status->memory_bytes);
+    bytes_put_varint(out, status->memory_limit_bytes);
+    bytes_put_varint(out, status->operations);
+    bytes_put_varint(out, status->move_keys);
+    bytes_put_varint(out, status->move_keys_sent);
+    bytes_put_varint(out, status->leader);
+    bytes_put_varint(out, status->serving);
+    shard_roster_encode(&status->roster, out);
+}
+
+/* A later version may append fields. */
+bool shard_status_decode(struct slice bytes, struct shard_status *out)
+{
+    struct bytes_reader reader = bytes_reader_of(bytes);
+    *out = (struct shard_status){.term = bytes_get_varint(&reader)};
+    out->index = bytes_get_varint(&reader);
+    out->catalog_version = bytes_get_varint(&reader);
+    out->definitions = bytes_get_varint(&reader);
+    out->definitions_staged = bytes_get_varint(&reader);
+    out->definitions_history = bytes_get_varint(&reader);
+    move_report_decode(&reader, &out->move);
+    out->is_purging = shard_number_decode(&reader, 2) == 1;
+    out->has_conflict = shard_number_decode(&reader, 2) == 1;
+    out->keys = bytes_get_varint(&reader);
+    out->memory_bytes = bytes_get_varint(&reader);
+    out->memory_limit_bytes = bytes_get_varint(&reader);
+    out->operations = bytes_get_varint(&reader);
+    out->move_keys = bytes_get_varint(&reader);
+    out->move_keys_sent = bytes_get_varint(&reader);
+    out->leader = bytes_get_varint(&reader);
+    out->serving = shard_number_decode(&reader, 1u << LIMIT_MEMBERS);
+    shard_roster_decode(&reader, &out->roster);
+    return !reader.bad;
+}

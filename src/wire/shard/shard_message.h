@@ -1,0 +1,89 @@
+/* shard_message.h -- what nodes of different shards send to each other.
+ *
+ * Bytes: u8 format 1, the fields of struct shard_message in their order, and the body up to the
+ * end. Numbers are varints, and the address is a slice. A node ignores types that it does not know.
+ */
+#ifndef QUORUM_WIRE_SHARD_SHARD_MESSAGE_H
+#define QUORUM_WIRE_SHARD_SHARD_MESSAGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "wire/shard/shard_roster.h"
+#include "wire/shard/shard_state.h"
+
+/* Append only. */
+enum shard_message_type {
+    /* For any node. */
+    SHARD_MESSAGE_STATUS,  /* struct shard_status */
+    SHARD_MESSAGE_REFUSAL, /* a varint enum shard_refusal */
+    SHARD_MESSAGE_PUBLISH, /* pairs of slices: a channel and a message */
+    /* For the leader. Another node passes them on. */
+    SHARD_MESSAGE_JOIN, /* the roster; no body from a follower, which only wants the refusal */
+    SHARD_MESSAGE_ASK,  /* for a status; no body */
+    SHARD_MESSAGE_STEP, /* shard_step.h */
+    /* shard_definitions.h */
+    SHARD_MESSAGE_DEFINE,  /* a call, for the leader of shard 0 */
+    SHARD_MESSAGE_DEFINED, /* its answer, for the node that has called */
+    SHARD_MESSAGE_TYPES,
+};
+
+/* Why a cluster does not take the sender for one of its shards. Append only. */
+enum shard_refusal {
+    SHARD_REFUSAL_NONE,
+    SHARD_REFUSAL_SELF,
+    SHARD_REFUSAL_OTHER_CLUSTER,
+    SHARD_REFUSAL_LEVEL,
+    SHARD_REFUSAL_FULL,
+    SHARD_REFUSAL_HAS_DATA, /* the sender finds this out by itself */
+    SHARD_REFUSAL_TAKEN,
+    SHARD_REFUSAL_ADDRESS,
+    SHARD_REFUSAL_PASSWORD,
+    SHARD_REFUSALS,
+};
+
+struct shard_message {
+    enum shard_message_type type;
+    uint32_t hops;           /* how often it was passed on */
+    struct shard_id cluster; /* of the whole; zero: the sender is no shard */
+    struct shard_id sender;  /* of the sender's shard */
+    struct shard_id first;   /* of shard 0 as the sender knows it; zero: it knows none */
+    bool has_password;       /* the node that wrote it has requirepass */
+    uint32_t from;
+    uint32_t to;
+    char address[LIMIT_ADDRESS_BYTES]; /* the Raft address of the node that wrote it */
+    struct slice body;                 /* borrowed */
+};
+
+void shard_message_encode(const struct shard_message *message, struct buf *out);
+MUST_CHECK bool shard_message_decode(struct slice bytes, struct shard_message *out);
+
+/* What a leader reports about its shard. Only committed facts decide anything. */
+struct shard_status {
+    uint64_t term;
+    uint64_t index; /* applied */
+    uint64_t catalog_version;
+    uint64_t definitions;
+    uint64_t definitions_staged;
+    uint64_t definitions_history;
+    struct move_report move;
+    bool is_purging;
+    bool has_conflict; /* it owns other slots than the catalog lists for it */
+    /* For people. */
+    uint64_t keys;
+    uint64_t memory_bytes;       /* of keys and values */
+    uint64_t memory_limit_bytes; /* what they may take; 0: no limit is known */
+    uint64_t operations;         /* lookups and changes of keys a second, on the leader */
+    uint64_t move_keys;          /* in the slots that it is exporting */
+    uint64_t move_keys_sent;
+    /* For clients. */
+    uint64_t leader;  /* the ID of the node; RAFT_ID_NONE: there is none */
+    uint32_t serving; /* a bit for each node of the roster that clients may use */
+    struct shard_roster roster;
+};
+
+void shard_status_encode(const struct shard_status *status, struct buf *out);
+/* The caller frees the roster of the result, unless the bytes are malformed. */
+MUST_CHECK bool shard_status_decode(struct slice bytes, struct shard_status *out);
+
+#endif

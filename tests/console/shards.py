@@ -1,0 +1,99 @@
+#!/usr/bin/python3
+"""shards.py -- the console of a cluster of two shards, in headless Chromium.
+
+    tests/console/shards.py BUILD PICTURES      the directory with quorum; one for screenshots
+
+Ends in "N passed, N failed".
+"""
+
+import sys
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shards"))
+from browser import Browser, enter_own_network, run_steps  # noqa: E402
+from shard_cluster import Shards  # noqa: E402
+
+
+class Visit:
+    def __init__(self, cluster: Shards, browser: Browser, pictures: Path) -> None:
+        self.cluster = cluster
+        self.browser = browser
+        self.pictures = pictures
+
+    def keep(self, name: str) -> None:
+        self.browser.look(390, 1500)
+        self.browser.comes_true("document.documentElement.scrollWidth <= 390")
+        self.browser.picture(self.pictures / f"{name}-phone.png")
+        self.browser.look(dark=True)
+        self.browser.picture(self.pictures / f"{name}-dark.png")
+        self.browser.look()
+        self.browser.picture(self.pictures / f"{name}.png")
+
+    def the_view_appears_with_the_second_shard(self) -> None:
+        node, = self.cluster.add(1)
+        self.browser.open(f"http://127.0.0.1:{node.http}/")
+        self.browser.reads("node-1 (this node)")
+        assert "shard" not in self.browser.text().lower(), self.browser.text()
+        self.cluster.add(1)
+        self.browser.click("Shards")
+        self.browser.reads("16,384 (0-16383)")
+
+    def the_map_follows_a_move(self) -> None:
+        self.cluster.running(0).ask("SET", "foo", "on the second shard")  # slot 12182
+        self.cluster.move("100,10000-16383", 1)
+        self.browser.reads("shard 0 to 1\t6,385 (100, 10000-16383)\tcompleted")
+        self.browser.comes_true("document.querySelector('.map').ariaLabel === "
+                                "'Of 16,384 slots, shard 0 has 9,999, shard 1 has 6,385.'")
+        assert self.browser.evaluate("""document.querySelector('[title="Slots 10000-16383: shard 1"]')
+            .style.width""").startswith("55.8")  # 2,288 of the row's 4,096 slots
+
+    def a_foreign_key_leads_to_its_console(self) -> None:
+        self.browser.click("Commands")
+        self.browser.reads("Commands run on shard 0")
+        for reply in ("WRONGSHARD slot 12182", "on the second shard"):
+            self.browser.write("Command", "GET foo")
+            self.browser.enter()
+            self.browser.reads(reply)
+            if reply.startswith("WRONGSHARD"):
+                self.browser.click("Open the console of shard 1")
+                self.browser.reads("Commands run on shard 1")
+        self.browser.click("Keys")
+        self.browser.reads("only the keys of shard 1")
+        self.browser.click("See all shards")
+        self.browser.click("node-1 of shard 0")
+        self.browser.reads("the nodes of shard 0")
+
+    def a_lost_shard_and_its_move_are_shown(self) -> None:
+        self.cluster.running(1).kill()
+        self.browser.click("Shards")
+        self.browser.reads("Shard 1 is unreachable: its keys may be unavailable.")
+        self.browser.reads("\tunreachable\t")
+        # Its source is down, so this move cannot end.
+        self.cluster.running(0).ask("QUORUM", "MOVE-SLOTS", "15000-16383", 0)
+        self.browser.reads("shard 1 to 0\t1,384 (15000-16383)\twaiting to start")
+        self.keep("shards")
+
+    def the_page_has_no_faults(self) -> None:
+        assert not self.browser.complaints, self.browser.complaints
+
+
+STEPS = [
+    Visit.the_view_appears_with_the_second_shard,
+    Visit.the_map_follows_a_move,
+    Visit.a_foreign_key_leads_to_its_console,
+    Visit.a_lost_shard_and_its_move_are_shown,
+    Visit.the_page_has_no_faults,
+]
+
+
+def main() -> int:
+    build, pictures = map(Path, sys.argv[1:])
+    enter_own_network()
+    pictures.mkdir(parents=True, exist_ok=True)
+    with Shards(build) as cluster, Browser() as browser:
+        return run_steps(Visit(cluster, browser, pictures), STEPS)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,92 @@
+/* lab_shards.c -- see lab_shards.h. */
+#include "sim/lab_shards.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/min_max.h"
+
+void lab_shards_open(struct lab_shards *shards, struct lab *lab, const struct lab_options *options,
+                     const struct lab_node *joins)
+{
+    ASSERT(shards->count < LAB_SITES_MAX);
+    struct lab_options own = *options;
+    own.shards = shards;
+    own.site = shards->count;
+    if (joins != NULL) {
+        lab_address(joins->lab, joins->number, LAB_RAFT_PORT, own.shard_of);
+    }
+    lab_open(lab, &own);
+    shards->labs[shards->count++] = lab;
+}
+
+struct lab_node *lab_shards_find(const struct lab_shards *shards, const char *address)
+{
+    static const char network[] = "10.0.";
+    if (strncmp(address, network, strlen(network)) != 0) {
+        return NULL;
+    }
+    char *end = NULL;
+    unsigned long site = strtoul(address + strlen(network), &end, 10);
+    unsigned long host = *end == '.' ? strtoul(end + 1, NULL, 10) : 0;
+    bool exists = site < shards->count && host > 0 && host <= shards->labs[site]->nodes_count;
+    return exists ? &shards->labs[site]->nodes[host - 1] : NULL;
+}
+
+static uint32_t link_of(const struct lab *from)
+{
+    return from->options.site % LAB_NODES_MAX;
+}
+
+void lab_shards_cut(const struct lab *from, struct lab *to, bool is_cut)
+{
+    for (uint32_t i = 0; i < to->nodes_count; i++) {
+        lab_network_cut(&to->inbound, link_of(from), i, is_cut);
+    }
+}
+
+uint32_t lab_shards_failures(const struct lab_shards *shards)
+{
+    uint32_t failures = 0;
+    for (uint32_t i = 0; i < shards->count; i++) {
+        failures += shards->labs[i]->failures;
+    }
+    return failures;
+}
+
+void lab_shards_run_until(struct lab_shards *shards, uint64_t until_ms)
+{
+    for (;;) {
+        uint64_t due_ms[LAB_SITES_MAX];
+        uint64_t next_ms = UINT64_MAX;
+        uint32_t count = shards->count;
+        for (uint32_t i = 0; i < count; i++) {
+            due_ms[i] = lab_due_ms(shards->labs[i]);
+            next_ms = min_u64(next_ms, due_ms[i]);
+        }
+        for (uint32_t i = 0; i < count; i++) {
+            shards->labs[i]->now_ms = max_u64(shards->labs[i]->now_ms, min_u64(next_ms, until_ms));
+        }
+        if (next_ms > until_ms) {
+            return;
+        }
+        for (uint32_t i = 0; i < count; i++) {
+            if (due_ms[i] <= shards->labs[i]->now_ms) {
+                lab_run_alone_until(shards->labs[i], shards->labs[i]->now_ms);
+            }
+        }
+    }
+}
+
+void lab_shards_send(struct lab_node *from, const char *address, struct slice message)
+{
+    struct lab_shards *shards = from->lab->options.shards;
+    struct lab_node *to = shards == NULL ? NULL : lab_shards_find(shards, address);
+    if (to == NULL || (shards->filter != NULL && !shards->filter(from, to, message)) ||
+        to->replica == NULL || lab_is_isolated(from)) {
+        return;
+    }
+    const struct peer_message frame = {.type = PEER_MESSAGE_SHARD, .shard = message};
+    lab_network_send(&to->lab->inbound, link_of(from->lab), to->number, &frame,
+                     max_u64(from->lab->now_ms, from->busy_until_ms), &to->lab->prng);
+}

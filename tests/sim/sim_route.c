@@ -1,0 +1,75 @@
+/* sim_route.c -- see sim_route.h. */
+#include "sim/sim_route.h"
+
+#include <stdio.h>
+
+#include "replica/shard/shards.h"
+#include "sim/lab_shards.h"
+
+const char *sim_route_tag(const struct sim *sim, uint32_t tag)
+{
+    static const char *const tags[SIM_TAGS] = {"{a}", "{b}", "{c}"};
+    return sim->lab.options.shards == NULL ? "" : tags[tag];
+}
+
+bool sim_route_is_moved(struct sim *sim, struct slice reply, struct lab_node **moved_to)
+{
+    const struct lab_shards *shards = sim->lab.options.shards;
+    char text[128];
+    if (shards == NULL || reply.bytes[0] != '-') {
+        return false;
+    }
+    (void)snprintf(text, sizeof(text), "%.*s", (int)reply.size, (const char *)reply.bytes);
+    if (strstr(text, "-MOVED ") != text) {
+        bool is_of_fault =
+            strstr(text, "-CLUSTERDOWN ") == text || strstr(text, "-UNKNOWN ") == text;
+        if (sim->is_faultless && is_of_fault) {
+            lab_fail(&sim->lab, "without any fault, a client gets %s", text);
+        }
+        return false;
+    }
+    sim->redirects++;
+    *moved_to = lab_shards_find(shards, strrchr(text, ' ') + 1);
+    if (*moved_to == NULL) {
+        lab_fail(&sim->lab, "a client is sent to no node: %s", text);
+    }
+    return true;
+}
+
+bool sim_route_follow(struct lab_client *client, const struct lab_node *moved_to,
+                      uint32_t unanswered)
+{
+    if (moved_to != NULL && unanswered == 0) {
+        lab_client_close(client);
+    }
+    return moved_to == NULL || unanswered == 0;
+}
+
+struct lab_node *sim_route_draw(struct sim *sim, struct lab_node **moved_to)
+{
+    const struct lab_shards *shards = sim->lab.options.shards;
+    struct lab_node *told = *moved_to;
+    struct lab *lab = &sim->lab;
+    *moved_to = NULL;
+    if (told != NULL && prng_below(&sim->prng, 2) == 0) {
+        return told;
+    }
+    if (shards != NULL) {
+        lab = told != NULL ? told->lab : shards->labs[prng_below(&sim->prng, shards->count)];
+    }
+    struct lab_node *node = &lab->nodes[prng_below(&sim->prng, lab->nodes_count)];
+    /* No client has been told of a shard that has yet to register. */
+    bool is_unknown =
+        sim->is_faultless && lab_is_live(node) && shards_catalog(node->replica) == NULL;
+    return is_unknown && told == NULL ? &sim->lab.nodes[0] : node;
+}
+
+const char *sim_route_ask(struct lab_client *client, const char *words, uint64_t ms)
+{
+    uint32_t before = client->replies_count;
+    lab_client_say(client, words);
+    for (uint64_t i = 0; i < ms && client->replies_count == before; i++) {
+        lab_run_for(client->node->lab, 1);
+    }
+    return lab_client_hear(client, 0);
+}

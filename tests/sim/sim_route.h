@@ -1,0 +1,30 @@
+/* sim_route.h -- how the simulation's clients find a node, and follow MOVED if there are shards.
+ *
+ * With shards, every key has one of a few hash tags. A client remembers the node of the last MOVED
+ * in a field moved_to, sends nothing more, and goes there once all its commands are answered.
+ */
+#ifndef QUORUM_TESTS_SIM_SIM_ROUTE_H
+#define QUORUM_TESTS_SIM_SIM_ROUTE_H
+
+#include "sim/sim_client.h"
+
+/* Recorders and tenants use all of them. */
+enum sim_tag { SIM_TAG_CLIENTS, SIM_TAG_TYPED, SIM_TAG_RETRIER, SIM_TAGS };
+
+/* What is appended to a key; "" without shards. */
+const char *sim_route_tag(const struct sim *sim, uint32_t tag);
+
+/* Whether the reply is MOVED. In a faultless run, this also fails on the errors of faults. */
+bool sim_route_is_moved(struct sim *sim, struct slice reply, struct lab_node **moved_to);
+
+/* Closes the connection of a redirected client. False: it must wait for its answers first. */
+bool sim_route_follow(struct lab_client *client, const struct lab_node *moved_to,
+                      uint32_t unanswered);
+
+/* The node for the next connection, which may be down. It clears moved_to. */
+struct lab_node *sim_route_draw(struct sim *sim, struct lab_node **moved_to);
+
+/* As lab_client_ask, but returns as soon as there is a reply. */
+const char *sim_route_ask(struct lab_client *client, const char *words, uint64_t ms);
+
+#endif

@@ -1,0 +1,25 @@
+/* sim_shards.h -- one run of the simulator with two to four shards, whose slots move all the time.
+ *
+ * Each shard is a lab with the faults of sim_chaos.h, except for altered states. The network
+ * between the shards has faults of its own, and some faults are aimed at the steps of a move. One
+ * run in eight has no faults: its clients may then get no error but MOVED.
+ *
+ *     sim_shards.c         the run, and the faults between shards
+ *     sim_shards_mover.c   the operator, who adds, drains and removes shards, and moves slots
+ *     sim_shards_oracle.c  who serves each slot, and what must hold in the end
+ *     sim_tenant.c         clients for fencing tokens and blocking pops
+ *
+ * The other clients are those of a run with one shard, and follow MOVED (sim_route.h).
+ */
+#ifndef QUORUM_TESTS_SIM_SIM_SHARDS_H
+#define QUORUM_TESTS_SIM_SIM_SHARDS_H
+
+#include "sim/sim_run.h"
+
+/* As sim_run. */
+uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *history);
+
+/* Prints what the runs have exercised, and returns how many of the counts are too low. */
+uint32_t sim_shards_print(const struct sim_totals *totals);
+
+#endif

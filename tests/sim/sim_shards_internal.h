@@ -1,0 +1,75 @@
+/* sim_shards_internal.h -- what the files of a run with shards (sim_shards.h) share. */
+#ifndef QUORUM_TESTS_SIM_SIM_SHARDS_INTERNAL_H
+#define QUORUM_TESTS_SIM_SIM_SHARDS_INTERNAL_H
+
+#include "replica/shard/shards.h"
+#include "sim/lab_shards.h"
+#include "sim/sim_route.h"
+#include "sim/sim_shards.h"
+
+/* So that each site has links of its own (lab_shards.h). */
+enum { SIM_SITES_MAX = LAB_NODES_MAX };
+
+struct sim_site {
+    struct sim sim; /* that of site 0 also has the clients */
+    struct sim_chaos chaos;
+    bool is_stopped; /* for good, after its removal */
+    /* The newest state that any of its nodes has applied. */
+    uint64_t seen_index;
+    struct shard_state seen;
+    bool has_new_phase;
+};
+
+struct sim_mover {
+    struct sim_line line;
+    uint64_t pace_ms; /* between requests, on average half of it */
+    uint64_t next_ms;
+    uint32_t shards_wanted;
+    uint64_t next_site_ms;
+    uint32_t drained; /* the shard that is being emptied; 0: none */
+};
+
+struct sim_world {
+    uint64_t seed;
+    struct lab_shards labs;
+    struct sim_site sites[SIM_SITES_MAX];
+    struct sim_mover mover;
+    uint64_t counts[SIM_SHARD_COUNTS];
+};
+
+static inline uint64_t sim_world_below(struct sim_world *world, uint64_t bound)
+{
+    return prng_below(&world->sites[0].sim.prng, bound);
+}
+
+/* ---- sim_shards.c ---- */
+
+/* joins: the node for shard-of; NULL for the first site. */
+void sim_world_open_site(struct sim_world *world, const struct lab_node *joins);
+
+/* ---- sim_shards_mover.c ---- */
+
+void sim_mover_init(struct sim_world *world);
+void sim_mover_act(struct sim_world *world);
+
+/* ---- sim_shards_oracle.c ---- */
+
+/* The catalog of shard 0's leader, or NULL. */
+const struct shard_catalog *sim_world_catalog(struct sim_world *world);
+/* A site's number in that catalog, or SHARD_NONE. */
+uint32_t sim_site_number(const struct sim_site *site, const struct shard_catalog *catalog);
+
+/* Notes what a node has applied, and checks the owners of all slots. It must see every node that
+ * sends a message to another shard, so that it knows each cause before its effect. */
+void sim_world_observe(struct sim_world *world, const struct lab_node *node);
+
+/* After the faults: why the cluster has not come to rest yet; NULL: it has. */
+const char *sim_world_unrest(struct sim_world *world);
+/* Prints the state of every node, after a failure. */
+void sim_world_print(struct sim_world *world);
+/* At rest: the catalogs agree with the shards' states, and no hidden key is left. */
+void sim_world_check_end(struct sim_world *world);
+/* At rest: a node of the shard that owns the keys with this tag. */
+struct lab_node *sim_world_owner(struct sim_world *world, uint32_t tag);
+
+#endif
