@@ -4,19 +4,8 @@
 # time, the package mirror of this machine; without an engine it counts as skipped.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
-# shellcheck source=tests/lib/shell.sh
-. tests/lib/shell.sh
-# shellcheck source=tests/lib/debian_image.sh
-. tests/lib/debian_image.sh
-
-docker info >/dev/null 2>&1 || skip 'no Docker engine runs here'
-if docker compose version >/dev/null 2>&1; then
-    compose=(docker compose)
-elif command -v docker-compose >/dev/null 2>&1; then
-    compose=(docker-compose)
-else
-    skip 'neither docker compose nor docker-compose is here'
-fi
+# shellcheck source=tests/compose/compose.sh
+. tests/compose/compose.sh
 
 debian_base_image || give_up 'there is no base image'
 export BASE=$base_image

@@ -22,20 +22,24 @@ def environment(container: dict[str, Any], password: str) -> Iterator[str]:
     yield "QUORUM_PORT_8001_TCP_ADDR=10.96.0.7"
 
 
+def privileges(pod: dict[str, Any]) -> Iterator[str]:
+    yield f"--user={pod['securityContext']['runAsUser']}:{pod['securityContext']['runAsGroup']}"
+    rights = pod["containers"][0]["securityContext"]
+    if rights["readOnlyRootFilesystem"]:
+        yield "--read-only"
+    if not rights["allowPrivilegeEscalation"]:
+        yield "--security-opt=no-new-privileges"
+    yield from (f"--cap-drop={name}" for name in rights["capabilities"]["drop"])
+
+
 def options(number: str, password: str) -> Iterator[str]:
     pods = read_all()["StatefulSet", "quorum"]
     pod = pods["spec"]["template"]["spec"]
     container = pod["containers"][0]
     yield f"--hostname={pods['metadata']['name']}-{number}"
     yield f"--domainname={pods['spec']['serviceName']}.default.svc.cluster.local"
-    yield f"--user={pod['securityContext']['runAsUser']}:{pod['securityContext']['runAsGroup']}"
     yield f"--stop-timeout={pod['terminationGracePeriodSeconds']}"
-    rights = container["securityContext"]
-    if rights["readOnlyRootFilesystem"]:
-        yield "--read-only"
-    if not rights["allowPrivilegeEscalation"]:
-        yield "--security-opt=no-new-privileges"
-    yield from (f"--cap-drop={name}" for name in rights["capabilities"]["drop"])
+    yield from privileges(pod)
     yield from (f"--env={setting}" for setting in environment(container, password))
 
 

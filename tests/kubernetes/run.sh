@@ -6,73 +6,22 @@
 #     tests/kubernetes/run.sh build/release        the directory with quorum
 #
 # IMAGE names one that is there; without it one is built.
-#
-# The names are told by a resolver of the test's own, in a network that leads nowhere else.
 set -uo pipefail
 build=$(cd "${1:?the directory with quorum is missing}" && pwd) || exit 1
 cd "$(dirname "$0")/../.." || exit 1
-# shellcheck source=tests/lib/shell.sh
-. tests/lib/shell.sh
-# shellcheck source=tests/lib/debian_image.sh
-. tests/lib/debian_image.sh
+# shellcheck source=tests/kubernetes/containers.sh
+. tests/kubernetes/containers.sh
 
 counted 200 tests/kubernetes/check.py "$build"
-docker info >/dev/null 2>&1 || skip 'no Docker engine runs here'
-command -v dnsmasq >/dev/null || deps/install.sh tool || give_up 'no dnsmasq'
-image=${IMAGE:-}
-if [ -z "$image" ]; then
-    debian_base_image || give_up 'there is no base image'
-    echo "== building the image on $base_image"
-    image=quorum-test
-    COMMIT=$(src/base/version.sh)
-    build_image "$image" docker build -q -f conf/Dockerfile --build-arg "BASE=$base_image" \
-        --build-arg "COMMIT=$COMMIT" -t "$image" . || give_up 'the image does not build'
-fi
+prepare_image
 
-# ---- A network and its names ----
-
-tag=quorum-pods-$$
 domain=quorum-nodes.default.svc.cluster.local
 password=secret
-directory=$(mktemp -d) || exit 1
-chmod 755 "$directory"
-
-clean_up() {
-    docker rm -f -v "${tag}-"{0..3} >/dev/null 2>&1
-    docker volume rm "${tag}-"{0..3} >/dev/null 2>&1
-    [ -z "${resolver:-}" ] || kill "$resolver" 2>/dev/null
-    docker network rm "$tag" >/dev/null 2>&1
-    rm -rf "$directory"
-}
-trap clean_up EXIT
-trap 'exit 130' INT TERM
-
-# Of the range that is set aside for tests of networks.
-for _ in {1..20}; do
-    net=198.18.$((RANDOM % 256))
-    docker network create --internal --subnet "$net.0/24" "$tag" >/dev/null 2>&1 && break
-done
-docker network inspect "$tag" >/dev/null 2>&1 || give_up 'no network'
-next_address=10
-
-cat >"$directory/resolv.conf" <<END
-nameserver $net.1
-search default.svc.cluster.local svc.cluster.local cluster.local
-options ndots:5
-END
-: >"$directory/names"
-dnsmasq --keep-in-foreground --no-resolv --no-hosts --addn-hosts="$directory/names" --pid-file= \
-    --listen-address="$net.1" --bind-interfaces --local=/local/ --log-queries --log-facility=- \
-    2>"$directory/asked" &
-resolver=$!
+start_network
 
 publish() { # pod...: their names lead to where they are now
     local pod
-    for pod in "$@"; do
-        sed -i "/ quorum-$pod\./d" "$directory/names"
-        echo "${address[pod]} quorum-$pod.$domain" >>"$directory/names"
-    done
-    kill -HUP "$resolver"
+    for pod in "$@"; do publish_name "quorum-$pod.$domain" "${address[pod]}"; done
 }
 
 # ---- Pods ----

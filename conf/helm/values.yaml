@@ -1,0 +1,88 @@
+# values.yaml -- the settings of the chart, with their defaults. See docs/kubernetes.md.
+
+# The image that you built from conf/Dockerfile. An empty tag means the chart's appVersion.
+image:
+  repository: quorum
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The number of shards, from 1 to 64. Before you lower it, drain and remove the highest shards.
+shards: 3
+
+# The number of nodes in each shard. Before you lower it, remove the highest nodes of every shard.
+replicas: 3
+
+# How many nodes bootstrap each shard; the others join them. Never change it after the installation.
+# Lower it only for a shard of fewer than three nodes: a sole founder that loses its volume starts
+# a new, empty cluster.
+founders: 3
+
+# A Secret that you create before the installation, and the keys to read from it.
+auth:
+  secretName: quorum
+  # The password of the user 'default'. With "", clients need no password.
+  passwordKey: password
+  # The cluster secret, of 16 to 128 characters. With "", nodes do not ask each other for one.
+  clusterSecretKey: cluster-secret
+
+# TLS for Redis clients, for HTTP, and between nodes. The plain ports are then closed, except for the
+# probes. Decide this before the installation.
+tls:
+  enabled: false
+  # A Secret with the keys tls.crt, tls.key and ca.crt. All nodes use this certificate.
+  secretName: quorum-tls
+  # Whether clients need a certificate too.
+  authClients: false
+  # Patterns of which a node's certificate must match one. Default: the names of this release's pods.
+  peerNames: []
+
+# How the nodes of each shard are spread. 'required' leaves a pod pending rather than place it badly.
+# Each is required, preferred or none.
+spread:
+  zones: preferred
+  machines: preferred
+
+# A node detects its memory limit, and refuses writes before the data outgrows it (docs/memory.md).
+resources:
+  requests: {cpu: 250m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+# The volume of each node. Kubernetes does not allow a change of these in an existing StatefulSet.
+storage:
+  size: 10Gi
+  className: "" # "" means the default class
+
+# Options of conf/quorum.conf for every node, for example 'maxmemory: 700mb'.
+options:
+  cluster-enabled: "yes"
+
+# A Job that spreads the slots evenly after the installation, and whenever 'shards' changes.
+rebalance:
+  enabled: true
+
+# A hook that stops an upgrade or a rollback if it would delete a pod that is still a member.
+scaleDownCheck:
+  enabled: true
+
+# Resources of the Job and the hook.
+jobResources:
+  requests: {cpu: 50m, memory: 64Mi}
+
+# Keeps other pods off the Raft port.
+networkPolicy:
+  enabled: true
+
+# Needs the Prometheus Operator.
+serviceMonitor:
+  enabled: false
+  interval: 15s
+  labels: {} # those by which your Prometheus selects its ServiceMonitors
+
+# The DNS domain of the Kubernetes cluster.
+clusterDomain: cluster.local
+
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""

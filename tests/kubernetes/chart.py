@@ -1,0 +1,213 @@
+#!/usr/bin/python3
+"""chart.py -- lints and renders conf/helm with several sets of values, and checks the result.
+
+    tests/kubernetes/chart.py HELM build/release
+"""
+
+import functools
+import json
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+from typing import Any
+
+import yaml
+from chart_pod import environment as pod_environment
+from manifests import ROOT, complaints, model_of
+
+sys.path.insert(0, str(ROOT / "tests/contract"))
+from entrypoint import run_entrypoint  # noqa: E402
+from nodes import environment  # noqa: E402
+
+HELM, BUILD = sys.argv[1], Path(sys.argv[2]).resolve()
+CHART = ROOT / "conf/helm"
+Objects = dict[tuple[str, str], dict[str, Any]]
+
+VALUES: dict[str, dict[str, Any]] = {
+    "default": {},
+    "smallest": {
+        "shards": 1, "replicas": 1, "founders": 1, "resources": None, "options": None,
+        "auth": {"passwordKey": "", "clusterSecretKey": ""},
+        "spread": {"zones": "none", "machines": "none"},
+        "networkPolicy": {"enabled": False}, "scaleDownCheck": {"enabled": False},
+    },
+    "largest": {"shards": 64, "replicas": 16, "founders": 5},
+    "everything": {
+        "replicas": 5, "tls": {"enabled": True, "authClients": True},
+        "serviceMonitor": {"enabled": True, "labels": {"release": "monitoring"}},
+        "spread": {"zones": "required", "machines": "none"},
+        "storage": {"size": "1Ti", "className": "fast"},
+        "image": {"repository": "registry.example/quorum", "tag": "1"},
+        "imagePullSecrets": [{"name": "registry"}], "priorityClassName": "high",
+        "nodeSelector": {"disk": "ssd"}, "tolerations": [{"key": "database", "operator": "Exists"}],
+        "podAnnotations": {"team": "a"},
+        "options": {"maxmemory": 700_000_000, "console": False, "loglevel": "verbose"},
+    },
+}
+
+
+def helm(values: dict[str, Any], *arguments: str | Path) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([HELM, *arguments, "--kube-version", "1.25.0", "--values", "-"],
+                          input=json.dumps(values), capture_output=True, text=True, check=False)
+
+
+def render(values: dict[str, Any], release: str = "quorum") -> Objects:
+    done = helm(values, "template", release, CHART, "--namespace", "default")
+    assert done.returncode == 0, done.stderr
+    documents = [each for each in yaml.load_all(done.stdout, yaml.CSafeLoader) if each]
+    objects = {(each["kind"], each["metadata"]["name"]): each for each in documents}
+    assert len(objects) == len(documents), "two objects have the same name"
+    return objects
+
+
+@functools.cache
+def rendered(name: str) -> Objects:
+    return render(VALUES[name])
+
+
+def of_kind(objects: Objects, *kinds: str) -> dict[str, dict[str, Any]]:
+    """The specs of these kinds, by name."""
+    return {name: each["spec"] for (kind, name), each in objects.items() if kind in kinds}
+
+
+def selected(objects: Objects, selector: dict[str, str]) -> set[str]:
+    """The StatefulSets and Jobs whose pods have these labels."""
+    return {name for name, spec in of_kind(objects, "StatefulSet", "Job").items()
+            if selector.items() <= spec["template"]["metadata"]["labels"].items()}
+
+
+def container(objects: Objects, name: str) -> dict[str, Any]:
+    return objects["StatefulSet", name]["spec"]["template"]["spec"]["containers"][0]
+
+
+def variables(objects: Objects, name: str) -> dict[str, str | None]:
+    return {item["name"]: item.get("value") for item in container(objects, name)["env"]}
+
+
+class Rendering(unittest.TestCase):
+    def test_lint_finds_nothing(self) -> None:
+        for name, values in VALUES.items():
+            done = helm(values, "lint", "--strict", CHART)
+            self.assertEqual(done.returncode, 0, name + done.stdout + done.stderr)
+
+    def test_the_api_knows_every_field(self) -> None:
+        for values in ("default", "smallest", "everything"):
+            for (kind, name), document in rendered(values).items():
+                if kind != "ServiceMonitor":  # the client library has no model of it
+                    self.assertEqual(complaints(document, model_of(document), name), [], values)
+
+    def test_the_chart_has_the_version_of_the_server(self) -> None:
+        version = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
+        self.assertIn(f'QUORUM_VERSION "{version}"', (ROOT / "src/base/version.h").read_text())
+
+    def test_each_shard_has_its_own_budget_and_spread(self) -> None:
+        objects = rendered("default")
+        sets = of_kind(objects, "StatefulSet")
+        self.assertEqual(set(sets), {"quorum-0", "quorum-1", "quorum-2"})
+        for name, spec in sets.items():
+            spread = spec["template"]["spec"]["topologySpreadConstraints"]
+            selectors = [spec["selector"], objects["PodDisruptionBudget", name]["spec"]["selector"],
+                         *(item["labelSelector"] for item in spread)]
+            self.assertEqual([selected(objects, each["matchLabels"]) for each in selectors], [{name}] * 4)
+
+    def test_spreading_can_be_required(self) -> None:
+        pod = of_kind(rendered("everything"), "StatefulSet")["quorum-1"]["template"]["spec"]
+        spread = {item["topologyKey"]: item["whenUnsatisfiable"] for item in pod["topologySpreadConstraints"]}
+        self.assertEqual(spread, {"topology.kubernetes.io/zone": "DoNotSchedule"})
+
+    def test_services_and_the_policy_select_all_nodes_and_no_job(self) -> None:
+        for objects in map(rendered, ("default", "everything")):
+            nodes = set(of_kind(objects, "StatefulSet"))
+            ports = {port["name"]: port["containerPort"] for port in container(objects, "quorum-0")["ports"]}
+            for spec in of_kind(objects, "Service").values():
+                self.assertEqual(selected(objects, spec["selector"]), nodes)
+                for port in spec["ports"]:
+                    self.assertEqual(port["port"], ports[port["targetPort"]])
+            policy = objects["NetworkPolicy", "quorum"]["spec"]
+            anyone, peers = policy["ingress"]
+            self.assertEqual({port["port"] for port in anyone["ports"]}, set(ports) - {"raft"})
+            for selector in (policy["podSelector"], peers["from"][0]["podSelector"]):
+                self.assertEqual(selected(objects, selector["matchLabels"]), nodes)
+
+    def test_the_monitor_scrapes_each_node_once_even_if_it_is_not_ready(self) -> None:
+        objects = rendered("everything")
+        monitor = objects["ServiceMonitor", "quorum"]["spec"]
+        [service] = [each["spec"] for (kind, _), each in objects.items() if kind == "Service"
+                     and monitor["selector"]["matchLabels"].items() <= each["metadata"]["labels"].items()]
+        self.assertTrue(service["publishNotReadyAddresses"])
+        self.assertIn(monitor["endpoints"][0]["port"], [port["name"] for port in service["ports"]])
+
+    def test_scaling_restarts_no_node_and_rebalances_again(self) -> None:
+        before, after = rendered("default"), render({"shards": 4, "replicas": 5})
+        for name, spec in of_kind(before, "StatefulSet").items():
+            self.assertEqual(spec["template"], after["StatefulSet", name]["spec"]["template"])
+        self.assertEqual(of_kind(before, "Job").keys() & of_kind(after, "Job"), {"quorum-scale-down-check"})
+
+    def test_the_longest_names_fit_into_labels(self) -> None:
+        objects = render(VALUES["largest"], "x" * 33)
+        self.assertLessEqual(max(len(name) for _, name in objects), 63)
+        # Kubernetes labels the pods with this name and a hash of 11 characters.
+        self.assertLessEqual(max(map(len, of_kind(objects, "StatefulSet"))), 52)
+
+
+class Options(unittest.TestCase):
+    def test_a_node_accepts_them(self) -> None:
+        with tempfile.TemporaryDirectory() as secrets:
+            Path(secrets, "quorum").mkdir()
+            for key in ("password", "cluster-secret"):
+                Path(secrets, "quorum", key).write_text("0123456789abcdef")
+            for values, shard, node in (("default", 2, 0), ("smallest", 0, 0), ("largest", 63, 15)):
+                given = pod_environment(container(rendered(values), f"quorum-{shard}"), Path(secrets), {})
+                host = f"quorum-{shard}-{node}.quorum-nodes.default.svc.cluster.local"
+                lines = run_entrypoint(ROOT, host=host, **given).stdout.splitlines()[1:]
+                options = dict(line.split("=", 1) for line in lines)
+                self.assertEqual(options["QUORUM_ID"], f"quorum-{shard}-{node}")
+                done = subprocess.run([BUILD / "quorum", "--check-config", "--data", f"{secrets}/data"],
+                                      env=environment(**options), capture_output=True, text=True, check=False)
+                self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_only_later_shards_have_shard_of(self) -> None:
+        objects = rendered("default")
+        self.assertNotIn("QUORUM_SHARD_OF", variables(objects, "quorum-0"))
+        self.assertEqual(variables(objects, "quorum-2")["QUORUM_SHARD_OF"],
+                         "quorum-1-0.quorum-nodes.default.svc.cluster.local:9001")
+
+    def test_numbers_and_booleans_become_text(self) -> None:
+        given = variables(rendered("everything"), "quorum-0")
+        self.assertEqual((given["QUORUM_MAXMEMORY"], given["QUORUM_CONSOLE"]), ("700000000", "no"))
+
+    def test_no_option_can_be_set_twice(self) -> None:
+        for name in variables(render({"tls": {"enabled": True}, "options": None}), "quorum-1"):
+            if name.startswith("QUORUM_"):
+                option = name.removeprefix("QUORUM_").lower().replace("_", "-")
+                self.assertIn("sets the option", helm({"options": {option: "1"}}, "template", CHART).stderr)
+
+
+class BadInput(unittest.TestCase):
+    def test_the_error_names_the_value(self) -> None:
+        cases: list[tuple[dict[str, Any], str]] = [
+            ({"shards": 0}, "shards"), ({"shards": 65}, "shards"), ({"shards": "three"}, "shards"),
+            ({"shards": 1.5}, "shards"), ({"shards": None}, "shards"), ({"shard": 2}, r"shard\b"),
+            ({"replicas": 17}, "replicas"), ({"replicas": 2}, "less than founders"),
+            ({"tls": {"enable": True}}, "enable"), ({"tls": {"authClients": True}}, "tls.enabled"),
+            ({"auth": {"secretName": ""}}, "secretName"), ({"spread": {"zones": True}}, "zones"),
+            ({"storage": {"size": "10GB"}}, "size"), ({"resources": {"limits": {"memory": "1GB"}}}, "memory"),
+            ({"options": {"MAX_MEMORY": "1"}}, "MAX_MEMORY"), ({"options": {"bind": ["a"]}}, "bind"),
+        ]
+        for values, named in cases:
+            done = helm(values, "template", CHART)
+            self.assertNotEqual(done.returncode, 0, values)
+            self.assertRegex(done.stderr, named)
+
+    def test_a_release_name_that_makes_no_dns_name_is_refused(self) -> None:
+        for release in ("x" * 34, "1quorum", "a.b"):
+            self.assertIn("another release name", helm({}, "template", release, CHART).stderr)
+
+
+if __name__ == "__main__":
+    result = unittest.main(argv=sys.argv[:1], exit=False, verbosity=0).result
+    failed = len(result.failures) + len(result.errors)
+    print(f"{result.testsRun - failed} passed, {failed} failed")
+    sys.exit(failed != 0)

@@ -1,0 +1,173 @@
+#!/usr/bin/env bash
+# helm.sh -- checks the Helm chart, and runs its pods and Jobs as containers, with TLS and a
+# password. The script does by hand what Helm and Kubernetes would do with the rendered objects.
+#
+#     tests/kubernetes/helm.sh build/release        the directory with quorum
+#
+# HELM names the program. Without it and without helm on the PATH, Go builds it into build/helm;
+# without Go the test counts as skipped. IMAGE names an existing image; without it one is built.
+set -uo pipefail
+build=$(cd "${1:?the directory with quorum is missing}" && pwd) || exit 1
+cd "$(dirname "$0")/../.." || exit 1
+# shellcheck source=tests/kubernetes/containers.sh
+. tests/kubernetes/containers.sh
+
+helm_version=v3.22.1
+helm=${HELM:-$(command -v helm || echo "$PWD/build/helm/$helm_version/helm")}
+if [ -z "${HELM:-}" ] && [ ! -x "$helm" ]; then
+    command -v go >/dev/null || skip 'neither helm nor Go is installed'
+    echo "== building Helm $helm_version, which takes minutes"
+    GOBIN=${helm%/*} CGO_ENABLED=0 go install -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' \
+        "helm.sh/helm/v3/cmd/helm@$helm_version" || give_up 'Helm does not build'
+fi
+
+counted 600 tests/kubernetes/chart.py "$helm" "$build"
+prepare_image
+start_network
+
+# ---- The Secrets, as docs/kubernetes.md describes them ----
+
+domain=quorum-nodes.default.svc.cluster.local
+password=example-password
+secrets=$directory/secrets
+tls=$secrets/quorum-tls
+mkdir -p "$secrets/quorum" "$tls"
+printf %s "$password" >"$secrets/quorum/password"
+printf %s example-cluster-secret >"$secrets/quorum/cluster-secret"
+certify() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 "$@"; }
+check 'a CA is made' certify -subj /CN=ca -keyout "$directory/ca.key" -out "$tls/ca.crt"
+check 'and a certificate without ids or addresses' certify -subj /CN=quorum -CA "$tls/ca.crt" \
+    -CAkey "$directory/ca.key" -keyout "$tls/tls.key" -out "$tls/tls.crt" \
+    -addext basicConstraints=CA:false -addext extendedKeyUsage=serverAuth,clientAuth \
+    -addext "subjectAltName=DNS:*.$domain,DNS:quorum.default.svc.cluster.local,DNS:localhost"
+chmod -R a+rX "$secrets"
+
+# ---- Pods and Jobs ----
+
+render() { # values, as for --set
+    "$helm" template quorum conf/helm --namespace default --kube-version 1.25.0 \
+        --set "tls.enabled=true,tls.authClients=true,$1" >"$directory/rendered"
+}
+
+run_pod() { # name, options of docker run...
+    local arguments
+    mapfile -d '' arguments < <(tests/kubernetes/chart_pod.py "$secrets" "$image" "$1" <"$directory/rendered")
+    [ ${#arguments[@]} -gt 0 ] && timeout 300 docker run --name "$tag-$1" --network "$tag" \
+        -v "$directory/resolv.conf:/etc/resolv.conf:ro" "${@:2}" "${arguments[@]}"
+}
+
+start_shard() { # number
+    local pod address
+    for pod in "quorum-$1-"{0,1,2}; do
+        address=$net.$((next_address++))
+        run_pod "$pod" -d --ip "$address" -v "$tag-$pod:/data" >/dev/null || give_up "$pod does not start"
+        publish_name "$pod.$domain" "$address"
+    done
+}
+
+delete_shard() { # number; its volumes are deleted too
+    docker rm -f "$tag-quorum-$1-"{0,1,2} && docker volume rm "$tag-quorum-$1-"{0,1,2}
+}
+
+# Kubernetes starts a failed Job again.
+run_rebalance() { wait_until 180 run_pod quorum-rebalance --rm --ip "$net.250"; }
+
+run_hook() { render "$1" && run_pod quorum-scale-down-check --rm --ip "$net.251"; }
+
+hook_refuses() { # values, pattern
+    local output
+    output=$(run_hook "$1" 2>&1) && echo 'the hook succeeded' && return 1
+    has "$2" echo "$output"
+}
+
+control() { docker exec "$tag-quorum-0-0" quorumctl "$@"; }
+
+# ---- Clients, which use the pods' resolver ----
+
+as_client() {
+    # shellcheck disable=SC2016 # for the inner shell
+    timeout 60 unshare --mount sh -c 'mount --bind "$0" /etc/resolv.conf && exec "$@"' \
+        "$directory/resolv.conf" "$@"
+}
+certificate=(--cacert "$tls/ca.crt" --cert "$tls/tls.crt" --key "$tls/tls.key")
+rcli() { REDISCLI_AUTH=$password as_client redis-cli --tls "${certificate[@]}" "$@"; }
+is_ready() { as_client curl -fsS --noproxy '*' "http://$1.$domain:8001/readyz"; }
+fails() { ! "$@"; }
+
+all_ready() { # shard...
+    local shard pod
+    for shard in "$@"; do
+        for pod in "quorum-$shard-"{0,1,2}; do check "$pod gets ready" wait_until 90 is_ready "$pod"; done
+    done
+}
+
+number_of() { rcli -h "$1.$domain" QUORUM SHARDS | sed -n 2p; }
+
+slot_counts() { # through pod
+    rcli -h "$1.$domain" QUORUM SHARDS | sed '/^moves$/,$d' | sed -n '/^slots-count$/{n;p}' | sort | xargs
+}
+
+for_keys() { # pod, the command with & for the number of the key
+    seq 100 | sed "s/.*/$2/" | rcli -c -h "$1.$domain" | grep -v '^-> Redirected'
+}
+has_all_keys() { prints "$(seq 100)" for_keys "$1" 'GET key-&'; }
+
+echo '== an installation in which shard 1 starts last'
+render shards=3 || give_up 'the chart does not render'
+start_shard 2
+start_shard 0
+all_ready 0
+start_shard 1
+check 'the rebalance Job succeeds' run_rebalance
+all_ready 1 2
+for shard in 0 1 2; do
+    check "the StatefulSet quorum-$shard is shard $shard" prints $shard number_of "quorum-$shard-1"
+done
+check 'the slots are spread evenly' wait_until 60 prints '5461 5461 5462' slot_counts quorum-2-2
+check 'redis-cli finds all slots covered' wait_until 60 has 'All 16384 slots covered' \
+    rcli --cluster check "quorum-1-0.$domain:6379"
+check 'a cluster client writes' prints "$(yes OK | head -n 100)" for_keys quorum-1-1 'SET key-& &'
+check 'and reads through another shard' has_all_keys quorum-2-0
+for shard in 0 1 2; do
+    node=quorum-$shard-0.$domain
+    check "shard $shard has some of the keys" has '^[1-9][0-9]$' rcli -h "$node" DBSIZE
+    check 'and needs the password' has NOAUTH as_client redis-cli --tls "${certificate[@]}" -h "$node" PING
+done
+check 'a client without TLS is refused' fails has 'PONG|NOAUTH' as_client redis-cli -h "$node" PING
+check 'so is one without a certificate' fails has 'PONG|NOAUTH' \
+    as_client redis-cli --tls --cacert "$tls/ca.crt" -h "$node" PING
+check 'a node knows the zone of its pod' has '^availability_zone:zone-0$' rcli -h "$node" INFO
+check 'the metrics can be read as the ServiceMonitor does' has '^quorum_raft_has_leader.* 1$' as_client \
+    curl -sS --noproxy '*' "${certificate[@]}" -H "Authorization: Bearer $password" "https://$node:8443/metrics"
+
+echo '== fewer shards'
+check 'the hook allows more shards and nodes' run_hook shards=4,replicas=5
+check 'it refuses to delete a shard with slots' hook_refuses shards=2 'would delete quorum-2-0.*shard drain'
+check 'or a member of a shard' hook_refuses replicas=2,founders=2 'quorumctl remove quorum-1-2'
+check 'shard 2 is drained' control shard drain 2
+check 'the hook refuses to delete a registered shard' hook_refuses shards=2 'would delete quorum-2-0'
+check 'shard 2 is removed' control shard remove 2
+check 'the hook allows two shards' run_hook shards=2
+check 'the pods and volumes of shard 2 are deleted' delete_shard 2
+check 'the rebalance Job succeeds' run_rebalance
+check 'the slots are spread evenly' wait_until 60 prints '8192 8192' slot_counts quorum-1-0
+check 'all keys are there' has_all_keys quorum-0-1
+
+echo '== three shards again'
+render shards=3
+start_shard 2
+check 'the rebalance Job succeeds' run_rebalance
+all_ready 2
+check 'the new shard has the number 2' prints 2 number_of quorum-2-0
+check 'the slots are spread evenly' wait_until 60 prints '5461 5461 5462' slot_counts quorum-2-1
+check 'all keys are there' has_all_keys quorum-2-1
+
+if [ "$checks_failed" -gt 0 ]; then
+    for shard in 0 1 2; do docker logs --tail 20 "$tag-quorum-$shard-0"; done
+fi
+
+echo '== shard 0 is down'
+docker kill "$tag-quorum-0-"{0,1,2} >/dev/null
+sed -i '/ quorum-0-/d' "$directory/names" && kill -HUP "$resolver"
+check 'the hook refuses, and names the way around it' hook_refuses shards=2 'repeat it with --no-hooks'
+checks_end
