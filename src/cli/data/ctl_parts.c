@@ -68,7 +68,9 @@ enum result ctl_parts_open(const char *path, struct ctl_parts **out)
 {
     struct ctl_parts *parts = mem_alloc_zeroed(1, sizeof(*parts));
     enum result result = state_file_hold(path, &parts->file);
-    if (result == RESULT_OK && backup_set_is_held(parts->file)) {
+    bool is_set = false;
+    result = result == RESULT_OK ? backup_set_recognize(parts->file, &is_set) : result;
+    if (is_set) {
         result = backup_set_read(parts->file, &parts->set);
         result = result == RESULT_OK ? backup_set_verify(&parts->set) : result;
     }

@@ -28,6 +28,7 @@ struct head {
     uint64_t stamp; /* of its data */
     uint64_t built_on;
     bool holds_changes;
+    bool is_set;                  /* of several shards */
     struct state_db_totals whole; /* of the state's rows, whatever the file holds */
 };
 
@@ -45,7 +46,7 @@ static enum result read_set_head(struct held_file file, struct head *out)
 {
     struct backup_set set;
     enum result result = backup_set_read(file, &set);
-    *out = (struct head){.holds_changes = false};
+    *out = (struct head){.is_set = true};
     for (uint32_t i = 0; result == RESULT_OK && i < set.count; i++) {
         struct state_db db;
         result = backup_set_open_part(&set, i, &db);
@@ -57,11 +58,15 @@ static enum result read_set_head(struct held_file file, struct head *out)
 
 static enum result read_held_head(struct held_file file, struct head *out)
 {
-    if (backup_set_is_held(file)) {
+    enum result result = backup_set_recognize(file, &out->is_set);
+    if (result != RESULT_OK) {
+        return result;
+    }
+    if (out->is_set) {
         return read_set_head(file, out);
     }
     struct state_db db;
-    enum result result = state_db_open_held(&db, file);
+    result = state_db_open_held(&db, file);
     if (result == RESULT_OK) {
         out->holds_changes = db.holds_changes;
         out->built_on = db.built_on;
@@ -438,7 +443,12 @@ static enum result is_to_stay(const struct backup_series *series, uint32_t at, b
     struct head head = {.holds_changes = true};
     backup_series_path(series, &series->names[at], path);
     enum result result = read_head(path, &head);
-    *stays = head.holds_changes;
+    *stays = head.holds_changes || head.is_set;
+    if (result == RESULT_OK && !*stays) {
+        backup_series_path(series, &series->names[at + 1], path);
+        result = read_head(path, &head);
+        *stays = head.is_set;
+    }
     uint32_t before = 0;
     while (result == RESULT_OK && !*stays && before < at) {
         backup_series_path(series, &series->names[at - before - 1], path);
@@ -463,9 +473,6 @@ enum result backup_file_shrink(const struct backup_series *series, uint32_t at)
     }
     backup_series_path(series, &series->names[at], old_path);
     backup_series_path(series, &series->names[at + 1], new_path);
-    if (backup_set_is_at(old_path) || backup_set_is_at(new_path)) {
-        return RESULT_OK;
-    }
     backup_series_part_path(series, part);
     result = write_difference(old_path, new_path, part, &is_worth_it);
     if (result == RESULT_OK && is_worth_it) {

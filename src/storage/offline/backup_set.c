@@ -55,28 +55,35 @@ void backup_set_encode_header(struct backup_set *set, struct buf *out)
     bytes_put_u64(out, set->hash);
 }
 
-bool backup_set_is_held(struct held_file file)
-{
-    uint8_t first[sizeof(magic)];
-    return file_read_at(file.descriptor, 0, first, sizeof(first)) &&
-           memcmp(first, magic, sizeof(magic)) == 0;
-}
-
-bool backup_set_is_at(const char *path)
-{
-    struct held_file file = {open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), path};
-    if (file.descriptor < 0) {
-        return false;
-    }
-    bool is_set = backup_set_is_held(file);
-    (void)close(file.descriptor);
-    return is_set;
-}
-
 static enum result unreadable(struct held_file file)
 {
     logger_log(LOGGER_ERROR, "cannot read %s: %s", file.path, strerror(errno));
     return RESULT_IO;
+}
+
+/* Fails, with errno, if the file cannot be read. A file that is too short is not a set. */
+static bool read_magic(int descriptor, bool *is_set)
+{
+    uint8_t first[sizeof(magic)];
+    bool was_read = file_read_at(descriptor, 0, first, sizeof(first));
+    *is_set = was_read && memcmp(first, magic, sizeof(magic)) == 0;
+    return was_read || errno == ENODATA;
+}
+
+enum result backup_set_recognize(struct held_file file, bool *is_set)
+{
+    return read_magic(file.descriptor, is_set) ? RESULT_OK : unreadable(file);
+}
+
+bool backup_set_is_at(const char *path)
+{
+    bool is_set = false;
+    int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (descriptor >= 0) {
+        (void)read_magic(descriptor, &is_set);
+        (void)close(descriptor);
+    }
+    return is_set;
 }
 
 static enum result decode_header(struct slice bytes, struct backup_set *set)

@@ -36,8 +36,11 @@ struct backup_set {
 /* Appends the header for count and parts, and sets bytes and hash. */
 void backup_set_encode_header(struct backup_set *set, struct buf *out);
 
-/* Whether a file begins as a set. Nothing is logged. */
-bool backup_set_is_held(struct held_file file);
+/* Finds out whether a file begins as a set. */
+MUST_CHECK enum result backup_set_recognize(struct held_file file, bool *is_set);
+
+/* The same for a caller that reads the file next and reports errors then. A file that cannot be
+ * read is not a set, and nothing is logged. */
 bool backup_set_is_at(const char *path);
 
 /* Reads the header, and compares the size of the file with it. The set borrows the file. */

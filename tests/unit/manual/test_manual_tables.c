@@ -42,7 +42,8 @@ UNIT_TEST(manual_tables, commands_have_their_usage_on_one_line)
 {
     const char *page = written_by(manual_commands);
     EXPECT_TEXT(page, "...\n.Nm Cm restore\nFILE|\\- DIR \\-\\-id NAME ...[\\-\\-redis ADDRESS] "
-                      "[\\-\\-until TIME|INDEX \\-\\-log DATA]\n.Pp\n...Exit status: 0 success...");
+                      "[\\-\\-shard I/N | \\-\\-until TIME|INDEX \\-\\-log DATA]\n.Pp\n"
+                      "...Exit status: 0 success...");
 }
 
 UNIT_TEST(manual_tables, completion_offers_flags_values_and_options)
