@@ -35,9 +35,8 @@ static bool divides(const void *argument)
 {
     const struct division *division = argument;
     const struct rlimit limit = {division->files / 2, division->files};
-    struct config config = {.maxclients = division->clients,
-                            .http_max_connections = division->http,
-                            .shard_of = ""};
+    struct config config = {
+        .maxclients = division->clients, .http_max_connections = division->http, .shard_of = ""};
     bool is_lowered =
         division->clients != division->clients_left || division->http != division->http_left;
     if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
