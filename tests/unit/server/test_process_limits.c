@@ -35,8 +35,10 @@ static bool divides(const void *argument)
 {
     const struct division *division = argument;
     const struct rlimit limit = {division->files / 2, division->files};
-    struct config config = {
-        .maxclients = division->clients, .http_max_connections = division->http, .shard_of = ""};
+    char no_address[] = "";
+    struct config config = {.maxclients = division->clients,
+                            .http_max_connections = division->http,
+                            .shard_of = no_address};
     bool is_lowered =
         division->clients != division->clients_left || division->http != division->http_left;
     if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
