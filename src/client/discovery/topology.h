@@ -1,4 +1,4 @@
-/* topology.h -- private: the shards and their nodes, as Redis Cluster clients are told of them.
+/* topology.h -- private: the shards and their nodes, as Redis Cluster clients see them.
  *
  * The master of a shard is its leader. A cluster that is not sharded has one shard with all slots.
  */

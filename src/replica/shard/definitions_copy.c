@@ -12,7 +12,7 @@
 #include "command/scripting/script_store.h"
 #include "kv/value.h"
 
-/* A step ends after so many bytes, but not among the rows of one entry. */
+/* A step ends at this size, but never splits the rows of one entry. */
 enum { STEP_BYTES = 512 * 1024 };
 
 struct selection {

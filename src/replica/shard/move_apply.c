@@ -39,8 +39,8 @@ static void begin(struct shard_state *state, const struct catalog_move *move, en
     state->move_slots = move->slots;
 }
 
-/* The feed shows neither imported nor purged keys. Its readers are told, as after SWAPDB, that any
- * key may have changed. */
+/* The feed shows neither imported nor purged keys, so it sends an event that means any key may have
+ * changed, as it does after SWAPDB. */
 static void tell_change_feeds(struct replica *replica, uint16_t cause)
 {
     uint64_t index = keyspace_applied_index(replica->keyspace);

@@ -142,7 +142,7 @@ bool shards_may_walk(struct replica *replica);
 
 /* ---- shard_store.c ---- */
 
-/* Write what an applied step has changed into the keyspace, and put it in force. */
+/* These store the changes of an applied step in the keyspace, and activate them. */
 void shard_store_state(struct replica *replica);
 void shard_store_catalog(struct replica *replica);
 
