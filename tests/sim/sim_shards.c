@@ -321,6 +321,13 @@ static const char *find_unrest(void)
         unanswered += i < SIM_CLIENTS_MAX ? sim->clients[i].operations_count : 0;
         unanswered += i < TENANTS ? run.tenants[i].line.commands_count : 0;
     }
+    for (uint32_t i = 0; i < run.world.labs.count; i++) {
+        const struct lab *lab = run.world.labs.labs[i];
+        if (lab_network_is_late(&lab->network, lab->now_ms) ||
+            lab_network_is_late(&lab->inbound, lab->now_ms)) {
+            return "a link is clogged";
+        }
+    }
     const char *unrest = sim_world_unrest(&run.world);
     return unrest == NULL && unanswered > 0 ? "requests are not answered" : unrest;
 }
