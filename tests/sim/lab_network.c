@@ -235,19 +235,22 @@ void lab_network_clog(struct lab_network *network, uint32_t from, uint32_t to, u
     queue_settle(queue);
 }
 
-bool lab_network_is_late(const struct lab_network *network, uint64_t now_ms)
-{
-    bool is_late = false;
-    for (uint32_t from = 0; from < LAB_NODES_MAX; from++) {
-        for (uint32_t to = 0; to < LAB_NODES_MAX; to++) {
-            is_late |= network->last_due_ms[from][to] >
-                       now_ms + network->delay_ms_max + network->distance_ms[from][to];
-        }
-    }
-    return is_late;
-}
-
 void lab_network_heal(struct lab_network *network)
 {
     memset(network->is_cut, 0, sizeof(network->is_cut));
+}
+
+bool lab_network_has_fault(const struct lab_network *network, uint64_t now_ms)
+{
+    bool has_fault = false;
+    for (uint32_t to = 0; to < LAB_NODES_MAX; to++) {
+        for (uint32_t from = 0; from < LAB_NODES_MAX; from++) {
+            has_fault |= network->last_due_ms[from][to] >
+                         now_ms + network->delay_ms_max + network->distance_ms[from][to];
+        }
+        for (uint32_t i = 0; i < network->queues[to].count; i++) {
+            has_fault |= network->queues[to].packets[i].is_damaged;
+        }
+    }
+    return has_fault;
 }

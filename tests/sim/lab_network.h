@@ -75,8 +75,10 @@ void lab_network_reset(struct lab_network *network, uint32_t from, uint32_t to);
 void lab_network_cut(struct lab_network *network, uint32_t from, uint32_t to, bool is_cut);
 /* Holds everything of one direction until a time, and then delivers it. */
 void lab_network_clog(struct lab_network *network, uint32_t from, uint32_t to, uint64_t until_ms);
-/* Whether a link still delays its packets beyond the present settings, as after a clog. */
-bool lab_network_is_late(const struct lab_network *network, uint64_t now_ms);
 void lab_network_heal(struct lab_network *network);
+
+/* Whether an earlier fault has yet to end: a link is still clogged, or a damaged packet is on its
+ * way and will break its connection. */
+bool lab_network_has_fault(const struct lab_network *network, uint64_t now_ms);
 
 #endif

@@ -323,9 +323,9 @@ static const char *find_unrest(void)
     }
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         const struct lab *lab = run.world.labs.labs[i];
-        if (lab_network_is_late(&lab->network, lab->now_ms) ||
-            lab_network_is_late(&lab->inbound, lab->now_ms)) {
-            return "a link is clogged";
+        if (lab_network_has_fault(&lab->network, lab->now_ms) ||
+            lab_network_has_fault(&lab->inbound, lab->now_ms)) {
+            return "a link is clogged, or carries a damaged packet";
         }
     }
     const char *unrest = sim_world_unrest(&run.world);
