@@ -1,0 +1,79 @@
+/* calls.h -- runs commands on any shard, this node's own included: what the layers above may ask.
+ *
+ * A call (wire/shard/shard_call.h) goes to one shard, and is sent again to its nodes until one of
+ * them answers. The shard's log applies it at most once.
+ *
+ *     call_links.c      the origin sends calls, and takes their answers
+ *     call_serve.c      a node of the called shard proposes them, and sends the answers
+ *     call_read.c       it answers reads, and granted locks, from its state
+ *     call_apply.c      a call at its place in the log
+ *     call_origins.c    which calls of each origin were applied, and their answers
+ *     locks.h           the locks of transactions
+ *     decisions.h       the records of committed transactions
+ *     call_recovery.c   a leader ends the transactions whose origin is gone
+ *     lend.h            commands that need the values of several shards
+ */
+#ifndef QUORUM_REPLICA_CALL_CALLS_H
+#define QUORUM_REPLICA_CALL_CALLS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "wire/shard/shard_call.h"
+
+struct open_call;
+struct replica;
+
+/* Whether this node belongs to a cluster of several shards, so that clients' commands need calls. */
+bool calls_are_needed(const struct replica *replica);
+
+/* The shard that probably owns a slot; SHARD_NONE: none is known. */
+uint32_t calls_find_owner(const struct replica *replica, uint32_t slot);
+
+/* This node as the subject of a call. */
+struct call_origin calls_origin(const struct replica *replica);
+
+/* ---- One call ---- */
+
+/* Takes the next number for a call that is logged, or for a CALL_READ. The call stays open, and its
+ * number valid, until calls_close. owner is what calls_take_answered returns for it. */
+struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_read, void *owner);
+uint64_t calls_number(const struct open_call *open);
+
+/* Sends it, once. Its number and catalog are filled in, and it is copied. Unless an answer comes
+ * before the monotonic deadline, the outcome is CALL_UNSENT or CALL_UNKNOWN. */
+void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
+                uint64_t deadline_ms);
+
+/* NULL until it is answered. Borrowed until calls_close. */
+const struct call_answer *calls_answer(const struct open_call *open);
+
+/* Frees it. A call without an answer may still take effect. NULL is allowed. */
+void calls_close(struct replica *replica, struct open_call *open);
+
+/* Sends a call whose answer nobody needs. A lazy one waits a little for other calls to share its
+ * log entry. */
+void calls_send_unheard(struct replica *replica, uint32_t shard, const struct call *call,
+                        bool is_lazy);
+
+/* The owner of the next call that has been answered, once for each call; NULL: there is none. Calls
+ * that were opened without an owner are left out, and calls_answer has to be asked for them. */
+void *calls_take_answered(struct replica *replica);
+
+/* ---- This shard's part in transactions ---- */
+
+/* Whether a transaction has locked a key. An empty slice without bytes stands for any key. */
+bool calls_is_locked(const struct replica *replica, struct slice key);
+
+struct call_figures {
+    uint64_t locks;          /* granted */
+    uint64_t queued_locks;   /* waiting for earlier ones */
+    uint64_t oldest_lock_ms; /* since this node has applied it; 0: there is none */
+    uint64_t decisions;      /* committed here, and not yet known to be finished everywhere */
+    /* Since this node has started. */
+    uint64_t served;    /* calls that it has answered */
+    uint64_t recovered; /* transactions that it has ended for their origin */
+};
+void calls_get_figures(const struct replica *replica, struct call_figures *out);
+
+#endif

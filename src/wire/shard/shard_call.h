@@ -1,0 +1,201 @@
+/* shard_call.h -- a request that one node, its origin, sends to a shard, and the answer to it.
+ *
+ * docs/architecture.md explains how calls make up forwarded commands and transactions. Calls that
+ * write are stored in log entries and in snapshots, so a change needs a new feature level.
+ *
+ * Bytes: the numbers of a struct in their order as varints, then its slices (base/bytes.h).
+ */
+#ifndef QUORUM_WIRE_SHARD_SHARD_CALL_H
+#define QUORUM_WIRE_SHARD_SHARD_CALL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/bytes.h"
+#include "base/hash_slot.h"
+
+/* Of one call, and of one answer. */
+#define CALL_BYTES_MAX (128u * 1024 * 1024)
+
+/* ---- Claims ----
+ *
+ * A claim stands for a key in all databases: its slot, and some bits of a hash of its name. Keys
+ * that collide only conflict needlessly. A list of claims has a u32 for each.
+ */
+
+enum { CLAIM_HASH_BITS = 18, CLAIM_BYTES = 4 };
+
+uint32_t claim_of_key(struct slice key);
+
+/* The claim of all keys in a slot. */
+static inline uint32_t claim_of_slot(uint32_t slot)
+{
+    return slot << CLAIM_HASH_BITS;
+}
+
+static inline uint32_t claim_slot(uint32_t claim)
+{
+    return claim >> CLAIM_HASH_BITS;
+}
+
+static inline bool claims_overlap(uint32_t a, uint32_t b)
+{
+    return a == b || a == claim_of_slot(claim_slot(b)) || b == claim_of_slot(claim_slot(a));
+}
+
+/* ---- Lists of keys ---- */
+
+struct call_key {
+    uint32_t database;
+    bool is_overwritten; /* the command needs to know only whether the key exists */
+    struct slice name;
+};
+
+void call_key_put(struct buf *keys, const struct call_key *key);
+/* False at the end of the list, and if it is malformed. */
+MUST_CHECK bool call_key_next(struct bytes_reader *keys, struct call_key *out);
+
+/* ---- Calls ---- */
+
+/* One run of one node. A later run has a higher incarnation. */
+struct call_origin {
+    uint64_t node; /* a hash of the IDs of the node and of its shard */
+    uint64_t incarnation;
+};
+
+static inline bool call_origin_equals(const struct call_origin *a, const struct call_origin *b)
+{
+    return a->node == b->node && a->incarnation == b->incarnation;
+}
+
+/* Append only. */
+enum call_kind {
+    /* Runs commands that only read, after a read round. It is not logged. */
+    CALL_READ,
+    /* Runs commands in one log entry. With participants, this commits a transaction. */
+    CALL_RUN,
+    /* Locks the claims. Once the lock is granted, the rest is answered as a CALL_READ. */
+    CALL_LOCK,
+    /* Runs the share of a committed transaction, if the lock is still there, and unlocks. */
+    CALL_FINISH,
+    /* Unlocks, or keeps a CALL_LOCK that is still under way from taking effect. */
+    CALL_UNLOCK,
+    /* Asks a transaction's home whether it has committed. If it has not, it never will. */
+    CALL_RESOLVE,
+    /* Drops the record of a transaction that all its participants have finished. */
+    CALL_FORGET,
+    /* Stores the reply of a numbered write, which was not known when it committed. */
+    CALL_KEEP,
+    CALL_KINDS,
+};
+
+/* Bits of call.flags. */
+enum {
+    CALL_RESP3 = 1 << 0,
+    CALL_CLAIMS_ALL = 1 << 1,   /* every key of the shard; the answer lists its slots */
+    CALL_QUEUES = 1 << 2,       /* LOCK: waits for earlier locks instead of being refused */
+    CALL_WATCHES_KEYS = 1 << 3, /* the answer has a watch for each of keys */
+    CALL_LENDS_KEYS = 1 << 4,   /* the answer has the values of keys (replica/call/lend.h) */
+    CALL_MAY_STOP = 1 << 5,     /* READ: may leave out the commands after a large reply */
+    CALL_IS_UNMETERED = 1 << 6, /* the commands are pieces of one, and must not fail separately */
+    CALL_HOLDS_LOCK = 1 << 7,   /* RUN: its transaction has a lock here, which ends with it */
+    CALL_NO_TOUCH = 1 << 8,     /* CLIENT NO-TOUCH */
+};
+
+struct call {
+    enum call_kind kind;
+    uint32_t flags;
+    /* From 1 for each origin and shard. Reads are counted apart from the logged kinds. */
+    uint64_t number;
+    /* FINISH, UNLOCK, RESOLVE and FORGET: the origin of the transaction. */
+    struct call_origin subject;
+    uint64_t lock;     /* the number of the transaction's LOCK at this shard */
+    uint64_t decision; /* LOCK, RESOLVE, FORGET: the number of its RUN at home */
+    uint32_t home;     /* LOCK */
+    uint64_t catalog;  /* the version of the origin's catalog */
+    /* The version of the users by which the origin has checked permissions, plus 1. A shard with
+     * newer ones refuses the call. 0: the commands name their user. */
+    uint64_t definitions;
+    uint64_t token;           /* the entry's fencing token is to be at least this */
+    uint32_t command_flags;   /* COMMAND_FLAG_*, by which the shard admits writes */
+    uint64_t reply_bytes_max; /* READ; 0: no limit */
+    uint64_t request;         /* with retry: the hash of the write (replica/retries.h) */
+
+    struct slice claims;
+    struct slice watches;  /* replica/watches.h; the call is refused if one has changed */
+    struct slice keys;     /* struct call_key */
+    struct slice commands; /* as batch_put_command writes them */
+    struct slice effects;  /* replica/call/lend.h; applied before the commands */
+    /* RUN: for each other shard of the transaction, a varint shard and a slice with its FINISH. */
+    struct slice participants;
+    /* RUN and KEEP of a numbered write whose commands do not have the number themselves. */
+    struct slice retry; /* as command_number_put writes it */
+    struct slice user;
+    struct slice reply; /* to be stored; without bytes: it is not known yet */
+};
+
+void call_encode(const struct call *call, struct buf *out);
+/* The slices of the result borrow from the bytes. */
+MUST_CHECK bool call_decode(struct slice bytes, struct call *out);
+
+/* ---- Answers ---- */
+
+/* Append only. Every outcome from CALL_MOVED to CALL_REFUSED proves that the call has changed
+ * nothing, and never will. */
+enum call_outcome {
+    CALL_DONE,     /* of a RESOLVE: the transaction has committed */
+    CALL_REPEATED, /* the numbered write was not run now; replies has its answer */
+    CALL_MOVED,    /* the shard does not own slot; owner is its guess, or SHARD_NONE */
+    CALL_FROZEN,   /* slot is being handed over */
+    CALL_LOCKED,   /* another transaction has one of the claims */
+    CALL_CHANGED,  /* a watched key has changed */
+    CALL_ABORTED,  /* recovery has ended the transaction */
+    CALL_LATER,    /* the origin's users are out of date, or a backup holds transactions back */
+    CALL_REFUSED,  /* replies has the error, such as OOM */
+    CALL_LOST,     /* it may have taken effect, but its answer is not kept */
+    /* Set by the origin. */
+    CALL_UNSENT,  /* no node of the shard has got it */
+    CALL_UNKNOWN, /* it may still take effect */
+    CALL_OUTCOMES,
+};
+
+struct call_answer {
+    enum call_outcome outcome;
+    bool is_read; /* of a CALL_READ, whose numbers are counted apart */
+    bool is_cut;  /* replies exceeded reply_bytes_max, and has no bytes */
+    bool found_nothing; /* the last command is one that blocks, and had nothing to take */
+    uint64_t number;
+    uint64_t index; /* of the last entry of the shard's log that the answer reflects */
+    uint64_t token; /* the fencing token of the reply */
+    int64_t clock_ms; /* LOCK, READ: the shard's log clock, less its epoch: about Unix time */
+    uint32_t slot;
+    uint32_t owner;
+    uint64_t took_us;
+
+    struct slice replies; /* one for each command, one after the other */
+    struct slice watches;
+    struct slice lent;
+    struct slice slots; /* as slot_set_encode writes them */
+};
+
+void call_answer_encode(const struct call_answer *answer, struct buf *out);
+MUST_CHECK bool call_answer_decode(struct slice bytes, struct call_answer *out);
+
+/* ---- Messages ----
+ *
+ * SHARD_MESSAGE_CALLS and SHARD_MESSAGE_ANSWERS have a header, and then a slice for each call or
+ * answer. Without any, they are a heartbeat and its echo.
+ */
+
+struct call_header {
+    struct call_origin origin;
+    uint64_t target; /* a hash of the ID of the shard that is called */
+    /* Calls: the origin is done with all logged calls below this number, and those that have not
+     * taken effect never may. Answers: the origin's highest incarnation that the shard knows. */
+    uint64_t mark;
+};
+
+void call_header_put(struct buf *out, const struct call_header *header);
+void call_header_get(struct bytes_reader *reader, struct call_header *out);
+
+#endif
