@@ -3,7 +3,8 @@
  * docs/architecture.md explains how calls make up forwarded commands and transactions. Calls that
  * write are stored in log entries and in snapshots, so a change needs a new feature level.
  *
- * Bytes: the numbers of a struct in their order as varints, then its slices (base/bytes.h).
+ * Bytes: a varint with a bit for each field that is not 0 or empty, then those fields in their
+ * order, as varints and slices (base/bytes.h). The booleans of an answer count as one field.
  */
 #ifndef QUORUM_WIRE_SHARD_SHARD_CALL_H
 #define QUORUM_WIRE_SHARD_SHARD_CALL_H
@@ -189,7 +190,7 @@ MUST_CHECK bool call_answer_decode(struct slice bytes, struct call_answer *out);
 
 struct call_header {
     struct call_origin origin;
-    uint64_t target; /* a hash of the ID of the shard that is called */
+    uint32_t target; /* a hash of the ID of the shard that is called */
     /* Calls: the origin is done with all logged calls below this number, and those that have not
      * taken effect never may. Answers: the origin's highest incarnation that the shard knows. */
     uint64_t mark;

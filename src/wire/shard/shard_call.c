@@ -1,0 +1,194 @@
+/* shard_call.c -- see shard_call.h. */
+#include "wire/shard/shard_call.h"
+
+#include "base/hash.h"
+#include "wire/shard/shard_state.h"
+
+enum { ANSWER_IS_READ = 1, ANSWER_IS_CUT = 2, ANSWER_FOUND_NOTHING = 4 };
+
+uint32_t claim_of_key(struct slice key)
+{
+    uint32_t hash = (uint32_t)hash_bytes(0, key) & ((1u << CLAIM_HASH_BITS) - 1);
+    return claim_of_slot(hash_slot(key)) | (hash == 0 ? 1 : hash);
+}
+
+void call_key_put(struct buf *keys, const struct call_key *key)
+{
+    bytes_put_varint(keys, key->database * 2 + key->is_overwritten);
+    bytes_put_slice(keys, key->name);
+}
+
+bool call_key_next(struct bytes_reader *keys, struct call_key *out)
+{
+    if (bytes_left(keys) == 0) {
+        return false;
+    }
+    uint32_t number = shard_number_decode(keys, 2 * LIMIT_DATABASES);
+    *out = (struct call_key){number / 2, number % 2 == 1, bytes_get_slice(keys)};
+    return !keys->bad;
+}
+
+/* Most fields are 0 or empty, so a varint in front has a bit for each one that is there. */
+static void put_fields(struct buf *out, const uint64_t *numbers, uint32_t numbers_count,
+                       const struct slice *slices, uint32_t slices_count)
+{
+    uint64_t present = 0;
+    for (uint32_t i = 0; i < numbers_count; i++) {
+        present |= (uint64_t)(numbers[i] != 0) << i;
+    }
+    for (uint32_t i = 0; i < slices_count; i++) {
+        present |= (uint64_t)(slices[i].size > 0) << (numbers_count + i);
+    }
+    bytes_put_varint(out, present);
+    for (uint32_t i = 0; i < numbers_count; i++) {
+        if (numbers[i] != 0) {
+            bytes_put_varint(out, numbers[i]);
+        }
+    }
+    for (uint32_t i = 0; i < slices_count; i++) {
+        if (slices[i].size > 0) {
+            bytes_put_slice(out, slices[i]);
+        }
+    }
+}
+
+struct field_reader {
+    struct bytes_reader bytes;
+    uint64_t present;
+};
+
+static struct field_reader read_fields(struct slice bytes)
+{
+    struct field_reader reader = {.bytes = bytes_reader_of(bytes)};
+    reader.present = bytes_get_varint(&reader.bytes);
+    return reader;
+}
+
+static inline bool has_field(struct field_reader *reader)
+{
+    bool is_present = (reader->present & 1) != 0;
+    reader->present >>= 1;
+    return is_present;
+}
+
+static inline uint64_t get_number(struct field_reader *reader)
+{
+    return has_field(reader) ? bytes_get_varint(&reader->bytes) : 0;
+}
+
+static inline uint32_t get_below(struct field_reader *reader, uint32_t end)
+{
+    return has_field(reader) ? shard_number_decode(&reader->bytes, end) : 0;
+}
+
+static inline struct slice get_slice(struct field_reader *reader)
+{
+    return has_field(reader) ? bytes_get_slice(&reader->bytes) : slice_of(NULL, 0);
+}
+
+static bool is_whole(const struct field_reader *reader)
+{
+    return !reader->bytes.bad && bytes_left(&reader->bytes) == 0 && reader->present == 0;
+}
+
+void call_encode(const struct call *call, struct buf *out)
+{
+    const uint64_t numbers[] = {call->kind,
+                                call->flags,
+                                call->number,
+                                call->subject.node,
+                                call->subject.incarnation,
+                                call->lock,
+                                call->decision,
+                                call->home,
+                                call->catalog,
+                                call->definitions,
+                                call->token,
+                                call->command_flags,
+                                call->reply_bytes_max,
+                                call->request};
+    const struct slice slices[] = {call->claims,   call->watches, call->keys,
+                                   call->commands, call->effects, call->participants,
+                                   call->retry,    call->user,    call->reply};
+    put_fields(out, numbers, sizeof(numbers) / sizeof(numbers[0]), slices,
+               sizeof(slices) / sizeof(slices[0]));
+}
+
+bool call_decode(struct slice bytes, struct call *out)
+{
+    struct field_reader reader = read_fields(bytes);
+    out->kind = (enum call_kind)get_below(&reader, CALL_KINDS);
+    out->flags = get_below(&reader, UINT32_MAX);
+    out->number = get_number(&reader);
+    out->subject.node = get_number(&reader);
+    out->subject.incarnation = get_number(&reader);
+    out->lock = get_number(&reader);
+    out->decision = get_number(&reader);
+    out->home = get_below(&reader, LIMIT_SHARDS);
+    out->catalog = get_number(&reader);
+    out->definitions = get_number(&reader);
+    out->token = get_number(&reader);
+    out->command_flags = get_below(&reader, UINT32_MAX);
+    out->reply_bytes_max = get_number(&reader);
+    out->request = get_number(&reader);
+    out->claims = get_slice(&reader);
+    out->watches = get_slice(&reader);
+    out->keys = get_slice(&reader);
+    out->commands = get_slice(&reader);
+    out->effects = get_slice(&reader);
+    out->participants = get_slice(&reader);
+    out->retry = get_slice(&reader);
+    out->user = get_slice(&reader);
+    out->reply = get_slice(&reader);
+    return is_whole(&reader) && out->claims.size % CLAIM_BYTES == 0;
+}
+
+void call_answer_encode(const struct call_answer *answer, struct buf *out)
+{
+    uint64_t bits = (answer->is_read ? ANSWER_IS_READ : 0) | (answer->is_cut ? ANSWER_IS_CUT : 0) |
+                    (answer->found_nothing ? ANSWER_FOUND_NOTHING : 0);
+    const uint64_t numbers[] = {answer->outcome, bits,          answer->number,
+                                answer->index,   answer->token, (uint64_t)answer->clock_ms,
+                                answer->slot,    answer->owner, answer->took_us};
+    const struct slice slices[] = {answer->replies, answer->watches, answer->lent, answer->slots};
+    put_fields(out, numbers, sizeof(numbers) / sizeof(numbers[0]), slices,
+               sizeof(slices) / sizeof(slices[0]));
+}
+
+bool call_answer_decode(struct slice bytes, struct call_answer *out)
+{
+    struct field_reader reader = read_fields(bytes);
+    out->outcome = (enum call_outcome)get_below(&reader, CALL_OUTCOMES);
+    uint64_t bits = get_number(&reader);
+    out->is_read = (bits & ANSWER_IS_READ) != 0;
+    out->is_cut = (bits & ANSWER_IS_CUT) != 0;
+    out->found_nothing = (bits & ANSWER_FOUND_NOTHING) != 0;
+    out->number = get_number(&reader);
+    out->index = get_number(&reader);
+    out->token = get_number(&reader);
+    out->clock_ms = (int64_t)get_number(&reader);
+    out->slot = get_below(&reader, HASH_SLOTS);
+    out->owner = get_below(&reader, SHARD_NONE + 1);
+    out->took_us = get_number(&reader);
+    out->replies = get_slice(&reader);
+    out->watches = get_slice(&reader);
+    out->lent = get_slice(&reader);
+    out->slots = get_slice(&reader);
+    return is_whole(&reader);
+}
+
+void call_header_put(struct buf *out, const struct call_header *header)
+{
+    bytes_put_u64(out, header->origin.node);
+    bytes_put_varint(out, header->origin.incarnation);
+    bytes_put_u32(out, header->target);
+    bytes_put_varint(out, header->mark);
+}
+
+void call_header_get(struct bytes_reader *reader, struct call_header *out)
+{
+    out->origin.node = bytes_get_u64(reader);
+    out->origin.incarnation = bytes_get_varint(reader);
+    out->target = bytes_get_u32(reader);
+    out->mark = bytes_get_varint(reader);
+}
