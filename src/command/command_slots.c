@@ -36,7 +36,7 @@ bool command_slots_find_unserved(const struct command_context *context, uint32_t
 {
     struct command_slots walk;
     struct slice key;
-    if (keyspace_serves_all(context->keyspace)) {
+    if (keyspace_serves_all(context->keyspace) && !keyspace_has_guard(context->keyspace)) {
         return false;
     }
     command_slots_begin(&walk, context->command, context->arguments, context->arguments_count);

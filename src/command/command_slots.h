@@ -16,7 +16,7 @@ void command_slots_begin(struct command_slots *walk, const struct command *comma
                          const struct slice *arguments, uint32_t count);
 MUST_CHECK bool command_slots_next(struct command_slots *walk, struct slice *key);
 
-/* Whether a command names a key whose slot the keyspace does not serve, and which slot. */
+/* Whether a command names a key that the keyspace does not serve, and in which slot. */
 bool command_slots_find_unserved(const struct command_context *context, uint32_t *slot);
 
 #endif

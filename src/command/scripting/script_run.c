@@ -210,9 +210,19 @@ static const char *find_denial(const struct running *running, struct command_con
                : acl_script_refusal(&inner->denial);
 }
 
+static bool replaces_database(const struct command *command)
+{
+    return command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB ||
+           command->id == COMMAND_SWAPDB;
+}
+
 static const char *find_foreign_key(const struct command_context *inner)
 {
     uint32_t slot;
+    if (replaces_database(inner->command) && keyspace_has_guard(inner->keyspace)) {
+        return "TRYAGAIN A script cannot flush or swap databases while a transaction across shards "
+               "holds keys: try again, or send that command outside of the script";
+    }
     return command_slots_find_unserved(inner, &slot)
                ? "ERR Script attempted to access a non local key in a cluster node"
                : NULL;

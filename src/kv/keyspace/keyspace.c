@@ -82,6 +82,12 @@ void keyspace_set_clock(struct keyspace *keyspace, int64_t now_ms)
     }
 }
 
+void keyspace_rewind_clock(struct keyspace *keyspace, int64_t clock_ms)
+{
+    keyspace->clock_ms = clock_ms;
+    find_due(keyspace);
+}
+
 void keyspace_pause_expiry(struct keyspace *keyspace, int64_t until_ms)
 {
     keyspace->paused_until_ms = until_ms;

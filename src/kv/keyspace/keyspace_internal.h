@@ -16,6 +16,7 @@
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_compact.h"
 #include "kv/keyspace/keyspace_retries.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/large_containers.h"
 #include "kv/keyspace/recorder.h"
 #include "kv/keyspace/removals.h"
@@ -49,6 +50,8 @@ struct slot_state {
     bool has_unserved;
     struct slot_set hidden;
     struct slot_set served;
+    keyspace_guard *guard; /* NULL: none */
+    const void *guard_context;
 };
 
 struct database {

@@ -234,5 +234,18 @@ bool keyspace_serves_all(const struct keyspace *keyspace)
 
 bool keyspace_serves(const struct keyspace *keyspace, struct slice key)
 {
-    return !keyspace->slots.has_unserved || slot_set_has(&keyspace->slots.served, hash_slot(key));
+    const struct slot_state *slots = &keyspace->slots;
+    bool is_served = !slots->has_unserved || slot_set_has(&slots->served, hash_slot(key));
+    return slots->guard == NULL ? is_served : slots->guard(slots->guard_context, key, is_served);
+}
+
+void keyspace_set_guard(struct keyspace *keyspace, keyspace_guard *guard, const void *context)
+{
+    keyspace->slots.guard = guard;
+    keyspace->slots.guard_context = context;
+}
+
+bool keyspace_has_guard(const struct keyspace *keyspace)
+{
+    return keyspace->slots.guard != NULL;
 }

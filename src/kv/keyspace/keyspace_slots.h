@@ -59,6 +59,15 @@ void keyspace_serve_slots(struct keyspace *keyspace, const struct slot_set *slot
 bool keyspace_serves_all(const struct keyspace *keyspace);
 bool keyspace_serves(const struct keyspace *keyspace, struct slice key);
 
+/* While a guard is set, keyspace_serves returns its verdict; is_served is the verdict by slots.
+ * keyspace_serves_all ignores it. NULL: there is none, as at first. */
+typedef bool keyspace_guard(const void *context, struct slice key, bool is_served);
+void keyspace_set_guard(struct keyspace *keyspace, keyspace_guard *guard, const void *context);
+bool keyspace_has_guard(const struct keyspace *keyspace);
+
+/* Sets the clock, even backwards. The caller sets it forward again with keyspace_set_clock. */
+void keyspace_rewind_clock(struct keyspace *keyspace, int64_t clock_ms);
+
 /* As keyspace_scan, but visits only the keys of these slots, hidden and due ones included. It
  * looks at about buckets_max buckets, and visits no key twice. */
 struct slots_scan {
