@@ -1,8 +1,10 @@
-/* main.c -- judges histories: linear FILE...
+/* main.c -- judges histories: linear [--serial] FILE...
  *
  * Prints one line a file and, for one that is not linearizable, where the search got stuck. Exits 0
  * when all are linearizable, 1 when one is not or could not be decided, 2 for a file that cannot be
  * read. CONFIGURATIONS in the environment bounds the search of each part (default 20,000,000).
+ *
+ * With --serial, the files have the format of serial.h, and must be strictly serializable.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -11,6 +13,7 @@
 
 #include "linear/checker.h"
 #include "linear/history.h"
+#include "linear/serial.h"
 
 enum { CONFIGURATIONS_MAX = 20 * 1000 * 1000 };
 
@@ -46,7 +49,17 @@ static const char *text_of(enum checker_verdict verdict)
     return "?";
 }
 
-static int judge(const char *path, uint64_t configurations_max)
+static int judge_serial(const char *path, struct slice text)
+{
+    struct buf explanation = {0};
+    bool is_good = serial_check(text, &explanation);
+    printf("%s: %sstrictly serializable\n%.*s", path, is_good ? "" : "NOT ",
+           (int)buf_size(&explanation), (const char *)buf_slice(&explanation).bytes);
+    buf_deinit(&explanation);
+    return is_good ? 0 : 1;
+}
+
+static int judge(const char *path, bool is_serial, uint64_t configurations_max)
 {
     struct buf text = {0};
     struct history history = {0};
@@ -56,7 +69,9 @@ static int judge(const char *path, uint64_t configurations_max)
         return 2;
     }
     int status = 2;
-    if (history_parse(&history, buf_slice(&text), &line) != RESULT_OK) {
+    if (is_serial) {
+        status = judge_serial(path, buf_slice(&text));
+    } else if (history_parse(&history, buf_slice(&text), &line) != RESULT_OK) {
         (void)fprintf(stderr, "linear: %s: line %u is not an operation\n", path, line);
     } else {
         struct checker_report report;
@@ -77,9 +92,10 @@ int main(int argc, char **argv)
 {
     const char *bound = getenv("CONFIGURATIONS");
     uint64_t configurations_max = bound == NULL ? CONFIGURATIONS_MAX : strtoull(bound, NULL, 10);
-    int status = argc < 2 ? 2 : 0;
-    for (int i = 1; i < argc; i++) {
-        int one = judge(argv[i], configurations_max);
+    bool is_serial = argc > 1 && strcmp(argv[1], "--serial") == 0;
+    int status = argc < 2 + is_serial ? 2 : 0;
+    for (int i = 1 + is_serial; i < argc; i++) {
+        int one = judge(argv[i], is_serial, configurations_max);
         status = one > status ? one : status;
     }
     return status;
