@@ -21,8 +21,11 @@ static void refused(struct executor *executor, const struct command_context *cal
 
 static void ended(struct executor *executor, const struct command_context *call)
 {
-    export_note_message(&executor->export, call);
-    routing_note_message(executor, call);
+    /* A script that runs on lent values may yet be thrown away (replica/call/lend.h). */
+    if (call->keyspace == replica_keyspace(executor->replica)) {
+        export_note_message(&executor->export, call);
+        routing_note_message(executor, call);
+    }
     tracking_note_call(executor, call);
     executor_count_command(executor, call->command, call->reply->out, 0, executor->call_begin_us);
     executor->call_end_steps = script_engine_steps(call->scripts);

@@ -36,11 +36,11 @@ static bool find(struct keyspace *keyspace, char letter, struct slice name, stru
     return true;
 }
 
-static void keep(struct keyspace *keyspace, char letter, struct slice name, const struct buf *kept)
+static void keep(struct keyspace *keyspace, char letter, struct slice name, struct slice kept)
 {
     struct buf key = {0};
     key_of(letter, name, &key);
-    struct value value = value_of_bytes(buf_slice(kept));
+    struct value value = value_of_bytes(kept);
     keyspace_set(keyspace, KEYSPACE_LIBRARY, buf_slice(&key), &value, KEYSPACE_NEVER);
     buf_deinit(&key);
 }
@@ -179,6 +179,25 @@ bool function_store_find(struct keyspace *keyspace, struct slice function, uint3
                         &functions, code);
 }
 
+static bool copy_row(struct keyspace *from, struct keyspace *to, char letter, struct slice name,
+                     struct slice *kept)
+{
+    if (!find(from, letter, name, kept)) {
+        return false;
+    }
+    keep(to, letter, name, *kept);
+    return true;
+}
+
+void function_store_copy(struct keyspace *from, struct keyspace *to, struct slice function)
+{
+    struct slice kept;
+    if (function.size > 0 && copy_row(from, to, 'f', function, &kept)) {
+        struct slice name = slice_of(kept.bytes + sizeof(uint32_t), kept.size - sizeof(uint32_t));
+        (void)copy_row(from, to, 'l', name, &kept);
+    }
+}
+
 /* ---- Adding ---- */
 
 struct adding {
@@ -209,7 +228,7 @@ static void keep_library(struct adding *adding, struct slice code)
     buf_append_slice(&kept, buf_slice(&adding->names));
     buf_append_byte(&kept, '\n');
     buf_append_slice(&kept, code);
-    keep(adding->keyspace, 'l', adding->library, &kept);
+    keep(adding->keyspace, 'l', adding->library, buf_slice(&kept));
     struct slice names = buf_slice(&adding->names);
     const uint8_t *flags = buf_slice(&adding->flags).bytes;
     for (struct slice name = slice_take_word(&names); name.size > 0;
@@ -217,7 +236,7 @@ static void keep_library(struct adding *adding, struct slice code)
         buf_clear(&kept);
         buf_append(&kept, flags, sizeof(uint32_t));
         buf_append_slice(&kept, adding->library);
-        keep(adding->keyspace, 'f', name, &kept);
+        keep(adding->keyspace, 'f', name, buf_slice(&kept));
         flags += sizeof(uint32_t);
     }
     buf_deinit(&kept);

@@ -32,6 +32,9 @@ void function_store_flush(struct keyspace *keyspace);
 MUST_CHECK bool function_store_find(struct keyspace *keyspace, struct slice function,
                                     uint32_t *flags, struct slice *code);
 
+/* Makes one function, if there is such a one, callable in another keyspace. */
+void function_store_copy(struct keyspace *from, struct keyspace *to, struct slice function);
+
 /* Of a key of KEYSPACE_LIBRARY and what it holds: the library that they are; false: they are
  * something else. value is only read when is_there. */
 MUST_CHECK bool function_store_read_row(struct slice key, struct slice value, bool is_there,

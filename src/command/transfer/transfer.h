@@ -26,6 +26,7 @@
 
 struct keyspace;
 struct transfer_sender;
+struct value;
 
 /* Begins between two entries. It takes the keyspace's recorder, and returns NULL if somebody else
  * has that. The slots are copied. The sender must be destroyed before the keyspace. */
@@ -58,10 +59,15 @@ struct transfer_progress {
 };
 struct transfer_progress transfer_sender_progress(const struct transfer_sender *sender);
 
+/* Appends the one record that makes a key hold a value of any size; NULL: that deletes the key. */
+void transfer_put_key(struct buf *out, uint32_t database, struct slice key,
+                      const struct value *value, int64_t expiry_ms);
+
 struct transfer_target {
     struct keyspace *keyspace;
-    const struct slot_set *slots; /* a record for any other slot is malformed */
+    const struct slot_set *slots; /* a record for any other slot is malformed; NULL: all slots */
     int64_t shift_ms;             /* added to every time on the source's log clock */
+    bool is_visible;              /* clients see these keys, so one that is due expires first */
 };
 
 /* Applies whole records as part of a log entry, with the same result on every node. The bytes are

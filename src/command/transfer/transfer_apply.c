@@ -288,8 +288,11 @@ static bool apply_record(const struct transfer_target *target, const struct tran
         return record->database == KEYSPACE_RETRIES && merge_replies(target, record, &reader);
     }
     if (record->database >= LIMIT_DATABASES ||
-        !slot_set_has(target->slots, hash_slot(record->key))) {
+        (target->slots != NULL && !slot_set_has(target->slots, hash_slot(record->key)))) {
         return false;
+    }
+    if (target->is_visible) {
+        (void)keyspace_lookup_write(target->keyspace, record->database, record->key);
     }
     switch (record->kind) {
     case RECORD_STRING:

@@ -120,6 +120,9 @@ static inline int64_t record_get_time(struct bytes_reader *reader, int64_t shift
                                        : record_shift_time((int64_t)time_ms, shift_ms, max_ms);
 }
 
+/* Appends the body of a STRING or CONTAINER record, and returns which of them it is. */
+enum record_kind record_put_value(struct buf *body, const struct value *value, int64_t expiry_ms);
+
 static inline void record_put_id(struct buf *out, struct stream_id id)
 {
     bytes_put_varint(out, id.ms);

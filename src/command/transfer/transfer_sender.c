@@ -267,23 +267,16 @@ static void send_key(struct transfer_sender *sender, uint32_t database, const st
         follow(sender, database, key, &value);
         return;
     }
-    enum record_kind kind = RECORD_STRING;
-    record_put_time(&queue->body, keyspace_item_expiry(item));
+    enum record_kind kind = RECORD_REPLIES;
     if (database == KEYSPACE_RETRIES) {
-        kind = RECORD_REPLIES;
+        record_put_time(&queue->body, keyspace_item_expiry(item));
         buf_append_slice(&queue->body, value.string);
         queue->body_work = 1 + value.string.size / REPLY_BYTES_PER_WORK;
-    } else if (value.container != NULL) {
-        kind = RECORD_CONTAINER;
-        buf_append_byte(&queue->body, (uint8_t)value.type);
-        container_encode(value.container, &queue->body);
-        queue->body_work = container_count(value.container) * record_element_work(value.type);
-    } else if (value.encoding == VALUE_ENCODING_INT) {
-        buf_append_byte(&queue->body, VALUE_ENCODING_INT);
-        bytes_put_u64(&queue->body, (uint64_t)value.integer);
     } else {
-        buf_append_byte(&queue->body, (uint8_t)value.encoding);
-        buf_append_slice(&queue->body, value.string);
+        kind = record_put_value(&queue->body, &value, keyspace_item_expiry(item));
+    }
+    if (kind == RECORD_CONTAINER) {
+        queue->body_work = container_count(value.container) * record_element_work(value.type);
     }
     sender->whole_count++;
     sender->whole_bytes += key.size + buf_size(&queue->body);

@@ -29,7 +29,7 @@ enum { LEND_BYTES_MAX = 1024 * 1024 };
 MUST_CHECK bool lend_values(struct keyspace *keyspace, struct slice keys, struct buf *out);
 
 /* Applies what lend_effects has written, as part of a log entry and alike on every node. The
- * audience hears the command's events. */
+ * audience hears the command's events, and the leader sends its messages to the other shards. */
 void lend_apply(struct replica *replica, struct slice effects);
 
 /* ---- On the origin ---- */
@@ -50,9 +50,20 @@ MUST_CHECK bool lend_take(struct lend_scratch *scratch, const struct lent_values
 
 /* Runs one data command, which may be a script, and appends exactly one reply. The caller sets
  * command, database, arguments, reply, user and the conditions such as is_full, and may set what
- * script_calls_listen does. A command that would use a key that was not lent fails there. It never
- * pauses. Without lend_take, this shows what a command replies when none of its keys exist. */
+ * script_calls_listen does. It gets miss, denial, repeats_error and needs_renewal back. This never
+ * pauses, and must not be called while the replica is paused. Without lend_take, it shows what a
+ * command replies when none of its keys exist. */
 void lend_run(struct lend_scratch *scratch, struct command_context *context);
+
+/* Why the whole try must change nothing, as an error for the client; NULL: it may commit. Its
+ * commands took too many steps, wrote too much, or used a key that was not lent. The command at
+ * fault and all later ones have replied with this error, and there are no effects. */
+const char *lend_refusal(const struct lend_scratch *scratch);
+
+static inline bool lend_is_too_large(const struct lend_scratch *scratch)
+{
+    return lend_refusal(scratch) != NULL;
+}
 
 /* Appends what the commands have done to the keys of a shard, with their events. The home also gets
  * the published messages. Nothing is appended if there is nothing to apply. */

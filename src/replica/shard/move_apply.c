@@ -152,8 +152,9 @@ static void accept(struct replica *replica, const struct shard_step *step)
 static void take_chunk(struct replica *replica, const struct shard_step *step)
 {
     struct shard_state *state = &replica->shards->state;
-    const struct transfer_target target = {replica->keyspace, &state->move_slots,
-                                           state->move_shift_ms};
+    const struct transfer_target target = {.keyspace = replica->keyspace,
+                                           .slots = &state->move_slots,
+                                           .shift_ms = state->move_shift_ms};
     enum move_outcome outcome = MOVE_FLUSHED;
     state->move.chunks++;
     if (import_mark_is_set(replica->keyspace)) {

@@ -216,7 +216,8 @@ void transfer_lab_run_random(struct transfer_lab *lab)
 
 void transfer_lab_deliver(struct transfer_lab *lab)
 {
-    struct transfer_target target = {lab->target, &lab->slots, lab->shift_ms};
+    struct transfer_target target = {
+        .keyspace = lab->target, .slots = &lab->slots, .shift_ms = lab->shift_ms};
     next_entry(lab->target);
     lab->refusals += transfer_apply(&target, buf_slice(&lab->records)) != RESULT_OK;
     buf_clear(&lab->records);

@@ -1,0 +1,33 @@
+/* transfer_record.c -- the records of whole values: see transfer_record.h. */
+#include "command/transfer/transfer_record.h"
+
+#include "command/transfer/transfer.h"
+#include "kv/types/container_types.h"
+
+enum record_kind record_put_value(struct buf *body, const struct value *value, int64_t expiry_ms)
+{
+    record_put_time(body, expiry_ms);
+    if (value->container != NULL) {
+        buf_append_byte(body, (uint8_t)value->type);
+        container_encode(value->container, body);
+        return RECORD_CONTAINER;
+    }
+    buf_append_byte(body, (uint8_t)value->encoding);
+    if (value->encoding == VALUE_ENCODING_INT) {
+        bytes_put_u64(body, (uint64_t)value->integer);
+    } else {
+        buf_append_slice(body, value->string);
+    }
+    return RECORD_STRING;
+}
+
+void transfer_put_key(struct buf *out, uint32_t database, struct slice key,
+                      const struct value *value, int64_t expiry_ms)
+{
+    struct buf body = {0};
+    enum record_kind kind =
+        value == NULL ? RECORD_DELETE : record_put_value(&body, value, expiry_ms);
+    record_put(out,
+               &(struct transfer_record){(uint8_t)kind, (uint8_t)database, key, buf_slice(&body)});
+    buf_deinit(&body);
+}
