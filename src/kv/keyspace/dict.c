@@ -206,6 +206,22 @@ void dict_insert(struct dict *dict, struct item *item, uint64_t hash)
     resize_if_needed(dict);
 }
 
+void dict_set_hash_seed(struct dict *dict, uint64_t hash_seed)
+{
+    struct dict old = *dict;
+    dict_init(dict, hash_seed, old.garbage);
+    for (int i = 0; i < 2; i++) {
+        for (uint64_t bucket = 0; bucket < buckets_count(&old.tables[i]); bucket++) {
+            for (struct item *item = old.tables[i].buckets[bucket], *next; item != NULL;
+                 item = next) {
+                next = item->next;
+                dict_insert(dict, item, dict_hash(dict, item_key(item)));
+            }
+        }
+        mem_free(old.tables[i].buckets);
+    }
+}
+
 struct item *dict_remove(struct dict *dict, struct item **link)
 {
     struct item *item = *link;

@@ -35,6 +35,9 @@ void dict_init(struct dict *dict, uint64_t hash_seed, struct garbage *garbage);
 /* Hands all items and tables to the garbage; the dict is empty and usable again. */
 void dict_clear(struct dict *dict);
 
+/* Moves all items to where the new seed puts them, in one step. */
+void dict_set_hash_seed(struct dict *dict, uint64_t hash_seed);
+
 uint64_t dict_hash(const struct dict *dict, struct slice key);
 
 /* Returns the link to the key's item, or NULL. */

@@ -7,6 +7,7 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "kv/keyspace/keyspace_seed.h"
 
 static void publish(struct replica *replica)
 {
@@ -16,6 +17,14 @@ static void publish(struct replica *replica)
 }
 
 /* ---- Shards ---- */
+
+/* All shards hash keys with one seed, so that a SCAN cursor is valid on each of them. Even shard 0
+ * takes it from the log: quorumctl recover changes the ID from which its first seed was derived. */
+static void adopt_hash_seed(struct replica *replica, uint64_t hash_seed)
+{
+    replica->hash_seed = hash_seed;
+    keyspace_set_hash_seed(replica->keyspace, hash_seed);
+}
 
 /* The first catalog may be the only one that a new shard gets, and must lead it to shard 0. */
 static struct shard_roster list_members(const struct raft_configuration *configuration)
@@ -77,7 +86,9 @@ static void record_shard(struct replica *replica, const struct shard_step *step)
     shard_id_decode(&reader, &id);
     shard_roster_decode(&reader, &roster);
     shard_id_decode(&reader, &first);
+    uint64_t hash_seed = bytes_get_u64(&reader);
     if (!reader.bad && shards->catalog == NULL && step->type == STEP_REGISTER) {
+        adopt_hash_seed(replica, hash_seed);
         become_first_shard(replica, &first);
     }
     uint32_t number =
@@ -332,11 +343,15 @@ static void take_copy(struct replica *replica, const struct shard_step *step)
     struct bytes_reader reader = bytes_reader_of(step->bytes);
     struct shard_id cluster;
     shard_id_decode(&reader, &cluster);
+    uint64_t hash_seed = bytes_get_u64(&reader);
     struct shard_catalog *catalog =
         shard_catalog_decode(bytes_get_bytes(&reader, bytes_left(&reader)));
     if (catalog == NULL || !follow(replica, &cluster, catalog, step->shard)) {
         shard_catalog_destroy(catalog);
         return;
+    }
+    if (shards->catalog == NULL) {
+        adopt_hash_seed(replica, hash_seed);
     }
     shard_catalog_destroy(shards->catalog);
     shards->catalog = catalog;

@@ -20,7 +20,7 @@ static void propose_copy(struct replica *replica, struct slice bytes)
     const struct shard_catalog *own = replica->shards->catalog;
     struct shard_id id = shards_own_id(replica);
     struct bytes_reader reader = bytes_reader_of(bytes);
-    (void)bytes_get_bytes(&reader, sizeof(id.bytes));
+    (void)bytes_get_bytes(&reader, sizeof(id.bytes) + sizeof(replica->hash_seed));
     struct shard_catalog *catalog =
         shard_catalog_decode(bytes_get_bytes(&reader, bytes_left(&reader)));
     uint32_t number = catalog == NULL ? SHARD_NONE : shard_catalog_find(catalog, &id);
@@ -57,6 +57,7 @@ void catalog_drive_record(struct replica *replica, struct shard_step step,
     shard_id_encode(id, &bytes);
     shard_roster_encode(roster, &bytes);
     shard_id_encode(&own, &bytes);
+    bytes_put_u64(&bytes, replica->hash_seed);
     step.bytes = buf_slice(&bytes);
     shards_decide(replica, &step);
     buf_deinit(&bytes);
@@ -68,6 +69,7 @@ static void begin_copy(struct replica *replica, uint32_t shard)
 {
     struct buf bytes = {0};
     shard_id_encode(&replica->shards->state.cluster, &bytes);
+    bytes_put_u64(&bytes, replica->hash_seed);
     shard_catalog_encode(replica->shards->catalog, &bytes);
     shard_send_begin_step(replica, shard,
                           &(struct shard_step){.type = STEP_CATALOG, .bytes = buf_slice(&bytes)});

@@ -18,7 +18,8 @@
 /* The numbers are stored: append only. */
 enum shard_step_type {
     /* In the log of shard 0. */
-    STEP_REGISTER, /* bytes: the ID and the roster of a new shard, and the ID of shard 0 */
+    STEP_REGISTER, /* bytes: the ID and the roster of a new shard, and the ID of shard 0; then a
+                    * u64, the hash seed of shard 0 */
     STEP_ROSTER,   /* shard, and bytes as before: it has other nodes or addresses now. token: a
                     * version that the catalog is to exceed */
     STEP_END,      /* move, outcome: the source has released or thawed the slots */
@@ -28,8 +29,8 @@ enum shard_step_type {
     STEP_REMOVE, /* shard */
     STEP_LOCK,   /* bytes: who rebalances; time_ms: for how long, or 0 to unlock */
     /* In the log of another shard. */
-    STEP_CATALOG, /* bytes: the ID of the whole cluster, and its catalog. In the log, shard: the
-                   * number under which that lists this shard, or 0 if it does not */
+    STEP_CATALOG, /* bytes: the ID of the whole cluster, its hash seed as a u64, and its catalog. In
+                   * the log, shard: the number under which that lists this shard, or else 0 */
     /* In the log of a move's source. All have a move. */
     STEP_EXPORT,
     STEP_FREEZE,

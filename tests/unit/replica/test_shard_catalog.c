@@ -1,4 +1,5 @@
 /* test_shard_catalog.c -- shards that join and leave, and the requests of an operator. */
+#include "kv/keyspace/keyspace_slots.h"
 #include "lib/unit.h"
 #include "replica/shard/shards_internal.h"
 #include "unit/replica/shard_lab.h"
@@ -167,5 +168,53 @@ UNIT_TEST(shard_catalog, a_registration_that_a_leader_lost_does_not_hold_up_the_
     /* As after a term in which its long log, with a REGISTER at the end, was overwritten. */
     shard_lab_leader(0)->replica->shards->decision_index = 1000;
     (void)shard_lab_grow(1);
+    shard_lab_close();
+}
+
+/* For 64 keys, whether a scan that is half done has passed them. */
+static uint64_t scan_order(const struct lab_node *node)
+{
+    uint64_t bits = 0;
+    for (uint8_t i = 0; i < 64; i++) {
+        bits = bits << 1 | keyspace_scan_is_past(node->replica->keyspace, 1, slice_of(&i, 1));
+    }
+    return bits;
+}
+
+static void expect_scan_order(const struct lab *site, uint64_t order)
+{
+    for (uint32_t i = 0; i < site->options.nodes_count; i++) {
+        CU_ASSERT_EQUAL(scan_order(&site->nodes[i]), order);
+    }
+}
+
+UNIT_TEST(shard_catalog, a_shard_keeps_the_hash_seed_of_shard_0)
+{
+    shard_lab_open(1, 1);
+    uint64_t order = scan_order(shard_lab_leader(0));
+    struct lab *alone = shard_lab_add(&one_node, NULL);
+    shard_lab_expect(1, "SET a 1", "+OK\r\n");
+    shard_lab_expect(1, "DEL a", ":1\r\n");
+    shard_lab_expect(1, "SAVE", "+OK\r\n");
+    CU_ASSERT_NOT_EQUAL(scan_order(shard_lab_leader(1)), order);
+    join_later(alone, shard_lab_leader(0));
+    struct lab *site = shard_lab_grow(3);
+    shard_lab_run(3000);
+    CU_ASSERT_EQUAL(shard_lab_state(1)->standing, SHARD_MEMBER);
+    for (int has_snapshot = 0; has_snapshot < 2; has_snapshot++) {
+        for (uint32_t i = 0; i < shard_lab.count; i++) {
+            expect_scan_order(shard_lab.labs[i], order);
+            if (has_snapshot) {
+                shard_lab_expect(i, "SAVE", "+OK\r\n");
+            }
+            struct lab_node *leader = shard_lab_leader(i);
+            lab_crash(leader);
+            lab_start(leader);
+        }
+        shard_lab_run(3000);
+    }
+    expect_scan_order(shard_lab.labs[0], order);
+    expect_scan_order(alone, order);
+    expect_scan_order(site, order);
     shard_lab_close();
 }
