@@ -60,6 +60,10 @@ static enum execute_result take(struct offer *offer)
     struct session *session = offer->session;
     const struct command *command = offer->command;
     uint32_t arguments_count = offer->arguments_count;
+    if (command->class == COMMAND_CLASS_NODE &&
+        forward_events_hold(session, command, offer->arguments, arguments_count)) {
+        return executor_stall(session);
+    }
     const struct slice *arguments =
         hide_passwords(session->executor, command, offer->arguments, &arguments_count);
     if (transaction_takes(session, command)) {

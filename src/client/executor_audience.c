@@ -331,6 +331,7 @@ static bool follow_up(void *context)
 {
     login_turn(context);
     blocked_give_back(context);
+    forward_events_take(context);
     bool has_more = blocked_turn(context);
     executor_resume(context);
     return has_more;
@@ -342,6 +343,7 @@ static bool end_turn(void *context)
     if (replica_is_paused(executor->replica)) {
         readers_give_up(executor);
         long_reads_give_up(executor);
+        (void)forward_events_turn(executor);
         (void)blocked_turn(executor);    /* for those whose time is over */
         executor_wake_stalled(executor); /* to be told that a script is at work */
         executor_resume(executor);       /* so that their requests fail in time */
@@ -354,6 +356,7 @@ static bool end_turn(void *context)
     executor->has_more_reads = false;
     has_more = long_reads_end_turn(executor) || has_more;
     executor->resting.busy_since_ms = 0;
+    has_more = forward_events_turn(executor) || has_more;
     has_more = tracking_turn(executor) || has_more;
     has_more = change_feeds_turn(executor) || has_more;
     has_more = script_renewals_turn(&executor->renewals, executor->replica) || has_more;
@@ -378,6 +381,7 @@ static uint64_t deadline_ms(const void *context)
     uint64_t now_ms = executor_now_ms(executor);
     uint64_t due_ms = earlier(blocked_due_ms(executor), blocked_release_ms(executor));
     due_ms = earlier(due_ms, change_feeds_due_ms(executor));
+    due_ms = earlier(due_ms, forward_events_due_ms(executor));
     if (replica_waits_for_log(executor->replica)) {
         due_ms = earlier(due_ms, readers_overdue_ms(executor));
     }

@@ -11,6 +11,7 @@
 #include "client/client_memory.h"
 #include "client/discovery/sentinel.h"
 #include "client/executor.h"
+#include "client/forward/forward_events.h"
 #include "client/long_reads.h"
 #include "client/pubsub/change_feed.h"
 #include "client/pubsub/fanout.h"
@@ -58,6 +59,7 @@ struct executor {
     struct pubsub pubsub;
     struct sentinel sentinel;
     struct tracking tracking;
+    struct forward_events forward_events;
     struct change_feeds feeds;
     struct export export;
     struct script_renewals renewals;

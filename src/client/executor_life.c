@@ -34,6 +34,7 @@ static void deinit(struct executor *executor)
     blocked_deinit(&executor->blocked);
     blocked_key_table_deinit(&executor->absent);
     tracking_deinit(&executor->tracking);
+    forward_events_deinit(&executor->forward_events);
     pubsub_deinit(&executor->pubsub);
     sentinel_deinit(&executor->sentinel);
     export_deinit(&executor->export);
@@ -49,6 +50,7 @@ static void deinit(struct executor *executor)
 static void react_to_options(struct executor *executor)
 {
     notify_options_changed(executor);
+    executor->forward_events.look_ms = 0;
     slow_log_options_changed(executor);
 }
 

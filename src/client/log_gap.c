@@ -18,7 +18,7 @@ static bool misses_messages(const struct session *session)
 
 /* The client still receives the messages from before the gap, and none from after it. A client that
  * waits for a reply is closed at once, because its wait may have no end. */
-static void close_listener(struct session *session)
+void log_gap_close_listener(struct session *session)
 {
     tracking_stop(session);
     pubsub_leave(session);
@@ -38,10 +38,15 @@ void log_gap_close_listeners(struct executor *executor, const char *reason)
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
         if (session->kind != SESSION_SENTINEL && misses_messages(session)) {
-            close_listener(session);
+            log_gap_close_listener(session);
             closed++;
         }
     }
+    log_gap_report(closed, reason);
+}
+
+void log_gap_report(uint32_t closed, const char *reason)
+{
     if (closed > 0) {
         logger_log(LOGGER_NOTICE,
                    "closing the connections of subscribers and monitors (%u): %s, so they have "

@@ -13,10 +13,17 @@
 #ifndef QUORUM_CLIENT_LOG_GAP_H
 #define QUORUM_CLIENT_LOG_GAP_H
 
+#include <stdint.h>
+
 struct executor;
+struct session;
 
 /* Closes the subscribers and monitors, which have missed messages, and logs the reason. */
 void log_gap_close_listeners(struct executor *executor, const char *reason);
+
+/* The two halves of that, for a caller that knows which sessions have missed messages. */
+void log_gap_close_listener(struct session *session);
+void log_gap_report(uint32_t closed, const char *reason);
 
 /* The audience's skip_entries. context is the executor. */
 void log_gap_notify(void *context);

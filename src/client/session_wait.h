@@ -34,6 +34,7 @@ enum wait_kind {
     WAIT_MIGRATION,     /* MIGRATE */
     WAIT_PURGE,         /* MEMORY PURGE */
     WAIT_SLOT,          /* the end of a move: shard/routing.h */
+    WAIT_EVENTS,        /* the other shards to send their events: forward/forward_events.h */
     WAIT_SHARD_REQUEST, /* QUORUM MOVE-SLOTS and the other requests to shard 0 */
     WAIT_DEFINITIONS,   /* shard/definition_commands.h */
 };

@@ -34,6 +34,8 @@
 /* Nor are these: messages of PUBLISH and SPUBLISH. */
 #define NOTIFY_MESSAGE (1u << 28)
 #define NOTIFY_SHARD_MESSAGE (1u << 29)
+/* Nor is this: a key has changed. It is on no tape, and only travels between shards. */
+#define NOTIFY_CHANGED (1u << 27)
 /* What A stands for. */
 #define NOTIFY_ALL                                                                                 \
     (NOTIFY_GENERIC | NOTIFY_STRING | NOTIFY_LIST | NOTIFY_SET | NOTIFY_HASH | NOTIFY_ZSET |       \

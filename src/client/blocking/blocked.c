@@ -18,6 +18,7 @@ static const char *const ending_errors[] = {
     [BLOCKED_STAYS] = NULL,
     [BLOCKED_TIMED_OUT] = NULL,
     [BLOCKED_UNBLOCKED] = "UNBLOCKED client unblocked via CLIENT UNBLOCK",
+    [BLOCKED_WITHOUT_ROOM] = BLOCKED_NO_ROOM,
     [BLOCKED_KEY_GONE] = "UNBLOCKED the stream key no longer exists",
     [BLOCKED_GROUP_GONE] = "NOGROUP the consumer group this client was blocked on no longer exists",
 };
@@ -28,6 +29,7 @@ void blocked_init(struct blocked *blocked, uint64_t hash_seed)
     list_init(&blocked->held);
     list_init(&blocked->lost_pops);
     blocked->keys.hash_seed = hash_seed;
+    blocked->forwarded.keys.hash_seed = hash_seed;
 }
 
 void blocked_deinit(struct blocked *blocked)
@@ -35,6 +37,8 @@ void blocked_deinit(struct blocked *blocked)
     ASSERT(blocked->bytes == 0);
     blocked_forget_pops(blocked);
     blocked_key_table_deinit(&blocked->keys);
+    blocked_key_table_deinit(&blocked->forwarded.keys);
+    mem_free(blocked->forwarded.ready_ms);
     mem_free((void *)blocked->timers);
 }
 
@@ -43,7 +47,12 @@ static struct blocked *blocked_of(const struct session *session)
     return &session->executor->blocked;
 }
 
-static void look_at(struct blocked *blocked, struct blocked_key *key)
+static struct blocked_key_table *table_of(struct blocked *blocked, bool is_forwarded)
+{
+    return is_forwarded ? &blocked->forwarded.keys : &blocked->keys;
+}
+
+void blocked_look_at(struct blocked *blocked, struct blocked_key *key)
 {
     if (list_is_empty(&key->ready_link)) {
         list_push_back(&blocked->ready, &key->ready_link);
@@ -70,8 +79,8 @@ bool blocked_has_room(const struct blocked *blocked, const struct slice *argumen
     return blocked->bytes + size_of(arguments, arguments_count) <= LIMIT_BLOCKED_BYTES;
 }
 
-static struct blocked_client *create(struct session *session, const struct command_context *run,
-                                     bool is_silent)
+struct blocked_client *blocked_create(struct session *session, const struct command_context *run,
+                                      bool is_silent)
 {
     const struct slice *arguments = run->arguments;
     const uint32_t arguments_count = run->arguments_count;
@@ -101,6 +110,9 @@ static struct blocked_client *create(struct session *session, const struct comma
     client->since_ms = session->followers.since_ms;
     client->timer_position = BLOCKED_NO_TIMER;
     blocked->bytes += client->bytes;
+    session->blocked = client;
+    session->last_command = run->command; /* for CLIENT LIST: later ones may have been taken */
+    client_memory_note(session);
     return client;
 }
 
@@ -112,7 +124,7 @@ static bool has_place(const struct blocked_client *client, const struct blocked_
            LIST_MEMBER(key->places.previous, struct blocked_place, link)->client == client;
 }
 
-static void park(struct blocked_client *client)
+void blocked_park(struct blocked_client *client)
 {
     struct blocked *blocked = blocked_of(client->session);
     struct command_wait *wait = &client->wait;
@@ -122,8 +134,10 @@ static void park(struct blocked_client *client)
     client->state = BLOCKED_PARKED;
     client->places = mem_alloc_zeroed(wait->keys_count, sizeof(*client->places));
     for (uint32_t i = 0; i < wait->keys_count; i++) {
-        struct blocked_key *key = blocked_key_table_add(&blocked->keys, client->database,
-                                                        client->arguments[wait->keys_first + i]);
+        struct blocked_key *key =
+            blocked_key_table_add(table_of(blocked, client->is_forwarded), client->database,
+                                  client->arguments[wait->keys_first + i]);
+        key->is_forwarded = client->is_forwarded;
         if (!has_place(client, key)) {
             struct blocked_place *place = &client->places[client->places_count++];
             place->client = client;
@@ -138,7 +152,8 @@ static void park(struct blocked_client *client)
     uint64_t timeout_ms = (uint64_t)wait->timeout_ms;
     client->deadline_ms = timeout_ms == 0 ? UINT64_MAX : client->since_ms + timeout_ms;
     client->due_ms = client->deadline_ms;
-    if (wait->type == VALUE_TYPE_STREAM) {
+    blocked->groups_count += wait->group != 0;
+    if (wait->type == VALUE_TYPE_STREAM && !client->is_forwarded) {
         blocked_streams_park(client);
     }
     if (client->due_ms != UINT64_MAX) {
@@ -163,22 +178,27 @@ bool blocked_begin(struct session *session, const struct command_context *run, b
         executor_count_error(session->executor, SLICE_LITERAL(BLOCKED_NO_ROOM));
         return false;
     }
-    session->blocked = create(session, run, is_silent);
-    session->last_command = run->command; /* for CLIENT LIST: later ones may have been taken */
-    park(session->blocked);
-    client_memory_note(session);
+    blocked_park(blocked_create(session, run, is_silent));
     return true;
 }
 
-/* The try under way is over. */
-static void end_try(struct blocked_client *client)
+void blocked_note_try(struct blocked_client *client, struct blocked_key *key)
+{
+    client->state = BLOCKED_TRYING_AGAIN;
+    client->tried = key;
+    key->tries++;
+    blocked_of(client->session)->tries++;
+}
+
+void blocked_end_try(struct blocked_client *client)
 {
     ASSERT(client->state == BLOCKED_TRYING_AGAIN);
     client->state = BLOCKED_PARKED;
     ASSERT(client->tried->tries > 0);
     client->tried->tries--;
     blocked_of(client->session)->tries--;
-    look_at(blocked_of(client->session), client->tried);
+    blocked_look_at(blocked_of(client->session), client->tried);
+    blocked_of(client->session)->forwarded.has_news |= client->is_forwarded;
     client->tried = NULL;
 }
 
@@ -190,17 +210,18 @@ void blocked_leave(struct session *session)
     }
     struct blocked *blocked = blocked_of(session);
     if (client->state == BLOCKED_TRYING_AGAIN) {
-        end_try(client);
+        blocked_end_try(client);
     }
     for (uint32_t i = 0; i < client->places_count; i++) {
         list_remove(&client->places[i].link);
         if (client->wait.group != 0 && --client->places[i].key->groups_count == 0) {
             blocked->group_keys--;
         }
-        blocked_key_table_settle(&blocked->keys, client->places[i].key);
+        blocked_key_table_settle(table_of(blocked, client->is_forwarded), client->places[i].key);
     }
     blocked_timers_remove(blocked, client);
     blocked->clients_count--;
+    blocked->settling_count -= client->is_settling;
     blocked->groups_count -= client->wait.group != 0;
     blocked->bytes -= client->bytes;
     session->blocked = NULL;
@@ -218,6 +239,11 @@ void blocked_leave(struct session *session)
 bool blocked_is_parked(const struct session *session)
 {
     return session->blocked != NULL;
+}
+
+bool blocked_is_shown(const struct session *session)
+{
+    return session->blocked != NULL && !session->blocked->is_settling;
 }
 
 void blocked_finish(struct blocked_client *client)
@@ -247,20 +273,31 @@ static void answer(struct blocked_client *client)
         executor_count_error(session->executor, slice_of_string(error));
         session->executor->stats.commands[client->command->id].failed_calls++;
     }
-    if (!client->is_silent && error != NULL) {
-        reply_error(&session->reply, error);
-    } else if (!client->is_silent) {
-        reply_null_array(&session->reply);
+    struct buf bytes = {0};
+    struct reply reply = {.out = &bytes, .protocol = session->reply.protocol};
+    if (error != NULL) {
+        reply_error(&reply, error);
+    } else {
+        reply_null_array(&reply);
     }
-    blocked_finish(client);
-    followers_renew_reads(session);
+    if (client->is_forwarded) {
+        blocked_leave(session);
+        forward_end_wait(session, buf_slice(&bytes));
+    } else {
+        if (!client->is_silent) {
+            buf_append_slice(&session->output, buf_slice(&bytes));
+        }
+        blocked_finish(client);
+        followers_renew_reads(session);
+    }
+    buf_deinit(&bytes);
 }
 
 void blocked_end(struct blocked_client *client, enum blocked_ending ending)
 {
     client->ending = ending;
     blocked_timers_remove(blocked_of(client->session), client);
-    if (client->state == BLOCKED_PARKED) {
+    if (client->state != BLOCKED_TRYING_AGAIN) {
         answer(client);
     }
 }
@@ -268,13 +305,13 @@ void blocked_end(struct blocked_client *client, enum blocked_ending ending)
 /* A try popped nothing: another client was faster at its key, but others may have elements. */
 static void go_on(struct blocked_client *client)
 {
-    end_try(client);
+    blocked_end_try(client);
     if (client->ending != BLOCKED_STAYS) {
         answer(client);
         return;
     }
     for (uint32_t i = 0; i < client->places_count; i++) {
-        look_at(blocked_of(client->session), client->places[i].key);
+        blocked_look_at(blocked_of(client->session), client->places[i].key);
     }
 }
 
@@ -338,7 +375,7 @@ void blocked_redirect_where(struct session *session,
     struct blocked_client *client = session->blocked;
     struct command_slots walk;
     struct slice key;
-    if (client == NULL) {
+    if (client == NULL || client->is_forwarded) {
         return;
     }
     command_slots_begin(&walk, client->command, client->arguments, client->arguments_count);
@@ -364,7 +401,7 @@ static void serve_once(struct executor *executor, struct blocked_key *key)
     struct blocked *blocked = &executor->blocked;
     if (key->served_in != blocked->hearings) {
         key->served_in = blocked->hearings;
-        look_at(blocked, key); /* which also keeps the key */
+        blocked_look_at(blocked, key); /* which also keeps the key */
         if (keyspace_serves(replica_keyspace(executor->replica), key->name)) {
             blocked_streams_serve(executor, key);
         } else { /* a snapshot has brought the move, and the key only seems to be gone */
@@ -442,10 +479,7 @@ void blocked_try(struct executor *executor, struct blocked_client *client, struc
                                         .user = login_given(session)};
     session->write_batch = replica_write(executor->replica, &waiter, &given);
     mem_free(arguments);
-    client->state = BLOCKED_TRYING_AGAIN;
-    client->tried = key;
-    key->tries++;
-    executor->blocked.tries++;
+    blocked_note_try(client, key);
 }
 
 void blocked_let_go_first(struct session *session, const struct command *command,
@@ -503,6 +537,23 @@ static void try_key(struct executor *executor, struct blocked_key *key)
     }
 }
 
+static void look_at_client(struct blocked_client *client, bool is_held)
+{
+    if (client->state == BLOCKED_RESTING) {
+        client->state = BLOCKED_PARKED;
+        for (uint32_t i = 0; i < client->places_count; i++) {
+            blocked_look_at(blocked_of(client->session), client->places[i].key);
+        }
+    }
+    if (client->is_forwarded) {
+        blocked_forwarded_look(client, is_held);
+    } else if (client->wait.group != 0 && client->wait.claim_ms >= 0) {
+        blocked_streams_look(client, is_held);
+    } else {
+        blocked_wake_in(client, UINT64_MAX);
+    }
+}
+
 static void look_at_due(struct executor *executor, bool is_held)
 {
     struct blocked *blocked = &executor->blocked;
@@ -510,10 +561,12 @@ static void look_at_due(struct executor *executor, bool is_held)
     uint32_t looks = 0;
     while (blocked_due_ms(executor) <= now_ms && looks < LOOKS_A_TURN) {
         struct blocked_client *client = blocked->timers[0];
-        if (client->deadline_ms <= now_ms) {
+        if (client->ending != BLOCKED_STAYS) {
+            blocked_end(client, client->ending);
+        } else if (client->deadline_ms <= now_ms) {
             blocked_end(client, BLOCKED_TIMED_OUT);
         } else {
-            blocked_streams_look(client, is_held);
+            look_at_client(client, is_held);
             looks++;
         }
     }
@@ -526,6 +579,7 @@ bool blocked_turn(struct executor *executor)
                    replica_is_paused(executor->replica) ||
                    executor->pause_until_ms > executor_now_ms(executor);
     look_at_due(executor, is_held);
+    blocked->forwarded.has_news = false;
     if (is_held) {
         return false;
     }
@@ -534,8 +588,12 @@ bool blocked_turn(struct executor *executor)
     while (replica_unanswered_bytes(executor->replica) < LIMIT_UNANSWERED_BYTES &&
            (link = list_pop_front(&blocked->ready)) != NULL) {
         struct blocked_key *key = LIST_MEMBER(link, struct blocked_key, ready_link);
-        try_key(executor, key);
-        blocked_key_table_settle(&blocked->keys, key);
+        if (key->is_forwarded) {
+            blocked_forwarded_try(key);
+        } else {
+            try_key(executor, key);
+        }
+        blocked_key_table_settle(table_of(blocked, key->is_forwarded), key);
         if (++looks == TRIES_A_TURN) {
             return !list_is_empty(&blocked->ready);
         }

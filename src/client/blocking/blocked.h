@@ -39,6 +39,14 @@ struct executor;
 struct session;
 struct blocked_client;
 
+/* The clients whose commands are forwarded. */
+struct blocked_forwarded {
+    struct blocked_key_table keys;
+    uint64_t *ready_ms; /* when a key last had an event, by a hash of its name; NULL: none has */
+    uint64_t doubt_ms;  /* when events may last have been missed */
+    bool has_news;      /* for blocked_turn */
+};
+
 /* Zeroed memory, then blocked_init. */
 struct blocked {
     struct blocked_key_table keys;
@@ -46,17 +54,19 @@ struct blocked {
     struct blocked_client **timers; /* a heap: who is due earliest comes first */
     uint32_t timers_count;
     uint32_t timers_capacity;
-    uint32_t tries;         /* under way */
-    uint64_t stir_index;    /* the entry that set them off */
-    uint64_t stir_ms;       /* and when it was applied */
-    struct list held;       /* sessions whose reads wait for their end */
-    struct list lost_pops;  /* oldest first: blocked_return.c */
-    uint32_t clients_count; /* parked ones, those with a try under way included */
-    uint64_t bytes;         /* of the arguments held */
-    uint32_t groups_count;  /* clients that wait in XREADGROUP, among clients_count */
-    uint32_t group_keys;    /* keys for which those clients wait */
-    uint64_t hearings;      /* calls of blocked_hear that had events */
-    uint64_t announced_to;  /* the leader that knows of those who wait in XREAD */
+    uint32_t tries;          /* under way */
+    uint64_t stir_index;     /* the entry that set them off */
+    uint64_t stir_ms;        /* and when it was applied */
+    struct list held;        /* sessions whose reads wait for their end */
+    struct list lost_pops;   /* oldest first: blocked_return.c */
+    uint32_t clients_count;  /* parked ones, those with a try under way included */
+    uint64_t bytes;          /* of the arguments held */
+    uint32_t groups_count;   /* clients that wait in XREADGROUP, among clients_count */
+    uint32_t group_keys;     /* keys for which those clients wait */
+    uint64_t hearings;       /* calls of blocked_hear that had events */
+    uint64_t announced_to;   /* the leader that knows of those who wait in XREAD */
+    uint32_t settling_count; /* forwarded clients that do not know yet what "$" stands for */
+    struct blocked_forwarded forwarded;
 };
 
 void blocked_init(struct blocked *blocked, uint64_t hash_seed);
@@ -100,6 +110,9 @@ void blocked_leave(struct session *session);
 /* Whether the client waits for an element, not only for the first try. */
 bool blocked_is_parked(const struct session *session);
 
+/* Whether CLIENT LIST shows it as blocked. From then on it gets every new entry of its streams. */
+bool blocked_is_shown(const struct session *session);
+
 /* CLIENT UNBLOCK: the client is answered as after its time, or with an error. False: it is not
  * parked. */
 bool blocked_unblock(struct session *session, bool is_error);
@@ -116,6 +129,22 @@ void blocked_hear(struct executor *executor);
 bool blocked_turn(struct executor *executor);
 /* When it is to be called for the next one, or UINT64_MAX. */
 uint64_t blocked_due_ms(const struct executor *executor);
+
+/* Has the leader tell this node of every commit at once, because its clients wait. */
+void blocked_announce(struct executor *executor);
+
+/* ---- Forwarded clients: blocked_forwarded.c ---- */
+
+#define BLOCKED_FORWARDED_CLASSES (NOTIFY_READY | NOTIFY_ALL_READY)
+
+/* Makes the name of a NOTIFY_READY of this shard say what the key holds. It borrows from text. */
+void blocked_forwarded_describe(struct executor *executor, struct command_event *event,
+                                struct buf *text);
+/* Takes such an event of any shard. */
+void blocked_forwarded_hear(struct executor *executor, uint32_t shard,
+                            const struct command_event *event);
+/* Any key of a database may have changed. LIMIT_DATABASES stands for all databases. */
+void blocked_forwarded_doubt(struct executor *executor, uint32_t database);
 
 /* ---- Pops whose reply reaches no client: blocked_return.c ---- */
 

@@ -7,13 +7,18 @@
 #include "client/blocking/blocked.h"
 #include "command/command_wait.h"
 
-enum blocked_state { BLOCKED_PARKED, BLOCKED_TRYING_AGAIN };
+enum blocked_state {
+    BLOCKED_PARKED,
+    BLOCKED_TRYING_AGAIN,
+    BLOCKED_RESTING, /* its last try was refused, so it makes none until it is due */
+};
 
 /* What a client is answered if the try under way pops nothing. */
 enum blocked_ending {
     BLOCKED_STAYS,
     BLOCKED_TIMED_OUT,
     BLOCKED_UNBLOCKED,
+    BLOCKED_WITHOUT_ROOM,
     BLOCKED_MOVED,    /* one of its keys is in another shard now */
     BLOCKED_KEY_GONE, /* XREADGROUP alone */
     BLOCKED_GROUP_GONE
@@ -39,9 +44,24 @@ struct blocked_client {
     struct blocked_place *places; /* NULL until it is parked */
     uint32_t places_count;
     struct blocked_key *tried; /* BLOCKED_TRYING_AGAIN */
+    bool is_forwarded;
+    bool is_settling;     /* blocked.settling_count */
+    uint64_t tried_stirs; /* of that key, when a forwarded try began */
 };
 
 #define BLOCKED_NO_TIMER UINT32_MAX
+
+/* Makes the session's blocked client, and then puts it into the queues of its keys. */
+struct blocked_client *blocked_create(struct session *session, const struct command_context *run,
+                                      bool is_silent);
+void blocked_park(struct blocked_client *client);
+
+/* Has blocked_turn see whether a key's clients can try. */
+void blocked_look_at(struct blocked *blocked, struct blocked_key *key);
+
+/* A try begins, and is over. */
+void blocked_note_try(struct blocked_client *client, struct blocked_key *key);
+void blocked_end_try(struct blocked_client *client);
 
 /* Answers a client as its time was over, or another ending came; at once if no try is under way. */
 void blocked_end(struct blocked_client *client, enum blocked_ending ending);
@@ -72,6 +92,17 @@ void blocked_streams_look(struct blocked_client *client, bool is_held);
 enum blocked_ending blocked_streams_judge(struct executor *executor,
                                           const struct blocked_client *client,
                                           const struct blocked_key *key);
+
+/* ---- Forwarded clients: blocked_forwarded.c ---- */
+
+void blocked_forwarded_try(struct blocked_key *key);
+/* The client is due before its time is over. is_held: it may not try now. */
+void blocked_forwarded_look(struct blocked_client *client, bool is_held);
+
+/* ---- blocked_timers.c ---- */
+
+/* Has the client be due after this time, or when its own is over. UINT64_MAX: only then. */
+void blocked_wake_in(struct blocked_client *client, uint64_t wait_ms);
 
 void blocked_timers_add(struct blocked *blocked, struct blocked_client *client);
 /* No effect on a client that is not there. */

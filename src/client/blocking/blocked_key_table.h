@@ -17,6 +17,13 @@
 
 struct blocked_client;
 
+/* What a key of forwarded clients may have for them: blocked_forwarded.c. */
+struct blocked_supply {
+    uint64_t count; /* at most, unless it is unsure */
+    uint32_t shard; /* that has told it */
+    bool is_unsure;
+};
+
 struct blocked_key {
     struct blocked_key *next; /* in its bucket */
     uint64_t hash;
@@ -27,6 +34,13 @@ struct blocked_key {
     uint32_t database;
     uint64_t served_in; /* the call of blocked_hear that served its clients last */
     struct slice name;  /* in the same allocation */
+    /* Of forwarded clients. */
+    bool is_forwarded;
+    bool has_readers; /* a client has waited for a stream here */
+    bool is_gone;     /* the last event left no stream here */
+    uint64_t stirs;   /* grows with every event */
+    uint64_t added_ms;
+    struct blocked_supply supplies[2]; /* as a list, and as a sorted set */
 };
 
 /* A client's place in the queue of one of its keys. */
@@ -34,7 +48,8 @@ struct blocked_place {
     struct list link;
     struct blocked_client *client;
     struct blocked_key *key;
-    uint32_t argument; /* the first of the client's arguments that names the key */
+    uint32_t argument;   /* the first of the client's arguments that names the key */
+    uint64_t seen_stirs; /* a forwarded reader of a stream has found nothing after so many */
 };
 
 struct blocked_key_table {

@@ -15,7 +15,7 @@
 
 /* Has all nodes know, by an entry that does nothing else, that clients of this one wait: a leader
  * then tells it of every commit at once (propose_note_waiting_node). */
-static void announce(struct executor *executor)
+void blocked_announce(struct executor *executor)
 {
     struct blocked *blocked = &executor->blocked;
     uint64_t leader = replica_last_leader(executor->replica);
@@ -79,7 +79,6 @@ void blocked_streams_park(struct blocked_client *client)
 {
     struct executor *executor = client->session->executor;
     if (client->wait.group != 0) {
-        executor->blocked.groups_count++;
         if (client->wait.claim_ms >= 0) {
             set_due(client, 0); /* looks for itself then */
         }
@@ -88,7 +87,7 @@ void blocked_streams_park(struct blocked_client *client)
     /* The copies of the arguments are the client's own. */
     stream_wait_settle(replica_keyspace(executor->replica), client->database, &client->wait,
                        (struct slice *)(client + 1), &client->settled);
-    announce(executor);
+    blocked_announce(executor);
 }
 
 enum blocked_ending blocked_streams_judge(struct executor *executor,

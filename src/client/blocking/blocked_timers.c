@@ -1,6 +1,8 @@
 /* blocked_timers.c -- when to look at waiting clients: a binary heap, the earliest time on top. */
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "client/blocking/blocked_client.h"
+#include "client/executor_internal.h"
 
 enum { TIMERS_CAPACITY_MIN = 64 };
 
@@ -62,5 +64,16 @@ void blocked_timers_remove(struct blocked *blocked, struct blocked_client *clien
         put(blocked, at, last);
         rise(blocked, last);
         sink(blocked, last);
+    }
+}
+
+void blocked_wake_in(struct blocked_client *client, uint64_t wait_ms)
+{
+    struct executor *executor = client->session->executor;
+    uint64_t due_ms = wait_ms == UINT64_MAX ? UINT64_MAX : executor_now_ms(executor) + wait_ms;
+    blocked_timers_remove(&executor->blocked, client);
+    client->due_ms = min_u64(due_ms, client->deadline_ms);
+    if (client->due_ms != UINT64_MAX) {
+        blocked_timers_add(&executor->blocked, client);
     }
 }

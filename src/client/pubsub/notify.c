@@ -4,6 +4,7 @@
 #include "client/absences.h"
 #include "client/executor_internal.h"
 #include "client/log_gap.h"
+#include "replica/shard/shard_events.h"
 
 enum { TAPE_KEEP_BYTES = 64 * 1024 };
 
@@ -47,6 +48,9 @@ static void on_keyspace_event(void *context, enum keyspace_event event, uint32_t
     if (executor->tracking.clients_count > 0) {
         tell_tracking(executor, event, key);
     }
+    if (event == KEYSPACE_CHANGED || event == KEYSPACE_EXPIRED) {
+        forward_events_give_change(executor, key);
+    }
     if (event == KEYSPACE_FOUND || event == KEYSPACE_CHANGED) {
         return; /* these have no class */
     }
@@ -62,7 +66,10 @@ static void on_keyspace_event(void *context, enum keyspace_event event, uint32_t
 struct command_events *notify_listen(struct executor *executor)
 {
     struct command_events *events = &executor->events;
-    events->wanted = 0;
+    /* A forwarded command that will block needs the events from its first try on. */
+    const uint32_t forwarded = shard_events_asked(executor->replica) |
+                               (shard_events_wanted(executor->replica) & BLOCKED_FORWARDED_CLASSES);
+    events->wanted = forwarded;
     if (executor->blocked.clients_count > 0) {
         events->wanted |= NOTIFY_READY | NOTIFY_ALL_READY;
     }
@@ -78,6 +85,7 @@ struct command_events *notify_listen(struct executor *executor)
     events->context = executor;
     bool is_keyspace_heard =
         are_absences_watched || are_caches_told || executor->blocked.groups_count > 0 ||
+        (forwarded & (NOTIFY_READY | NOTIFY_CHANGED)) != 0 ||
         (events->wanted &
          (NOTIFY_EXPIRED | NOTIFY_NEW | NOTIFY_KEY_MISS | NOTIFY_HASH | NOTIFY_GENERIC)) != 0;
     keyspace_set_listener(replica_keyspace(executor->replica),
@@ -107,26 +115,36 @@ static void publish_event(struct executor *executor, const char *prefix,
     buf_deinit(&channel);
 }
 
+void notify_publish(struct executor *executor, const struct command_event *event)
+{
+    uint32_t classes = replica_options(executor->replica)->notify_classes;
+    if ((event->class & (NOTIFY_MESSAGE | NOTIFY_SHARD_MESSAGE)) != 0) {
+        pubsub_publish(&executor->pubsub, &executor->fanout, event->class == NOTIFY_SHARD_MESSAGE,
+                       event->key, event->name);
+    } else if ((event->class & executor->notify_classes) != 0 &&
+               executor->pubsub.subscriptions_count > 0) {
+        if ((classes & NOTIFY_KEYSPACE) != 0) {
+            publish_event(executor, "space", event);
+        }
+        if ((classes & NOTIFY_KEYEVENT) != 0) {
+            publish_event(executor, "event", event);
+        }
+    }
+}
+
 void notify_hand_out(struct executor *executor)
 {
     struct command_events *events = &executor->events;
     struct bytes_reader tape = bytes_reader_of(buf_slice(&events->tape));
     struct command_event event;
-    uint32_t classes = replica_options(executor->replica)->notify_classes;
+    if (bytes_left(&tape) > 0) {
+        forward_events_give(executor);
+    }
     while (command_events_next(&tape, &event)) {
-        if ((event.class & (NOTIFY_MESSAGE | NOTIFY_SHARD_MESSAGE)) != 0) {
-            pubsub_publish(&executor->pubsub, &executor->fanout,
-                           event.class == NOTIFY_SHARD_MESSAGE, event.key, event.name);
-        } else if (event.class == NOTIFY_ALL_READY) {
+        if (event.class == NOTIFY_ALL_READY) {
             tracking_note_all_changed(executor);
-        } else if ((event.class & executor->notify_classes) != 0 &&
-                   executor->pubsub.subscriptions_count > 0) {
-            if ((classes & NOTIFY_KEYSPACE) != 0) {
-                publish_event(executor, "space", &event);
-            }
-            if ((classes & NOTIFY_KEYEVENT) != 0) {
-                publish_event(executor, "event", &event);
-            }
+        } else {
+            notify_publish(executor, &event);
         }
     }
     if (events->has_overflowed) {

@@ -20,6 +20,9 @@ struct command_events *notify_listen(struct executor *executor);
 /* notify-keyspace-events: NOTIFY_ classes. */
 void notify_options_changed(struct executor *executor);
 
+/* Tells subscribers of one published message or keyspace event. */
+void notify_publish(struct executor *executor, const struct command_event *event);
+
 /* Tells subscribers, and clients that have caches, what was gathered, and empties the tape. */
 void notify_hand_out(struct executor *executor);
 

@@ -259,6 +259,20 @@ void pubsub_get_names(const struct session *session, enum pubsub_kind kind, stru
     }
 }
 
+bool pubsub_has_channel(const struct session *session,
+                        bool (*passes)(enum pubsub_kind kind, struct slice name))
+{
+    for (enum pubsub_kind kind = PUBSUB_CHANNEL; kind <= PUBSUB_PATTERN; kind++) {
+        const struct list *all = &session->subscriptions.lists[kind];
+        for (struct list *link = all->next; link != all; link = link->next) {
+            if (passes(kind, LIST_MEMBER(link, struct subscription, session_link)->topic->name)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 void pubsub_leave(struct session *session)
 {
     for (uint32_t kind = 0; kind < PUBSUB_KINDS; kind++) {
@@ -365,7 +379,8 @@ static void hand_out(const struct pubsub_topic *topic, struct fanout *fanout, co
     for (struct list *link = all->next; link != all; link = link->next) {
         struct session *session = LIST_MEMBER(link, struct subscription, topic_link)->session;
         struct reply *reply = &session->reply;
-        if (!login_may_receive(session)) {
+        const struct pubsub *pubsub = session->subscriptions.pubsub;
+        if (!login_may_receive(session) || (pubsub->admits != NULL && !pubsub->admits(session))) {
             continue;
         }
         if (fanout_is_used_up(fanout, FANOUT_MESSAGES) || reply->is_cut ||

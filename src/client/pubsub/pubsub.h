@@ -58,6 +58,7 @@ struct pubsub {
     uint64_t subscriptions_count;
     uint64_t bytes;     /* of topics and subscriptions */
     struct list missed; /* sessions that did not get the message being handed out */
+    bool (*admits)(const struct session *session); /* to that message; NULL: every session */
 };
 
 /* What a session listens to. */
@@ -94,6 +95,10 @@ bool pubsub_first(const struct session *session, enum pubsub_kind kind, struct s
 /* The names of all of the session's subscriptions of a kind: as many as it has. Borrowed likewise.
  */
 void pubsub_get_names(const struct session *session, enum pubsub_kind kind, struct slice *names);
+
+/* Whether the name of one of the session's channels or patterns passes a test. */
+bool pubsub_has_channel(const struct session *session,
+                        bool (*passes)(enum pubsub_kind kind, struct slice name));
 
 /* Whether a connection may not send a command because it is subscribed, in RESP2; error: why, in at
  * most PUBSUB_REFUSAL_BYTES. */

@@ -7,6 +7,7 @@
 #include "base/number.h"
 #include "client/executor_internal.h"
 #include "command/command_keys.h"
+#include "replica/shard/shards.h"
 
 void tracking_init(struct tracking *tracking, uint64_t hash_seed)
 {
@@ -197,10 +198,9 @@ long long tracking_redirect_shown(const struct session *session)
 
 /* ---- Keys ---- */
 
-static bool remembers_reads(const struct session *session)
+static bool remembers_reads(const struct session *session, bool is_said)
 {
     const struct session_tracking *own = &session->tracking;
-    bool is_said = own->running_has_caching;
     return own->is_on && !own->is_broadcast && (!own->is_opt_in || is_said) &&
            (!own->is_opt_out || !is_said);
 }
@@ -215,7 +215,8 @@ void tracking_begin_command(struct executor *executor, struct session *session,
     bool is_script = command_runs_script(run->command);
     bool is_read = is_script || (run->command->flags & COMMAND_FLAG_READONLY) != 0;
     tracking->changer = session->tracking.number;
-    tracking->reader = is_read && remembers_reads(session) ? session : NULL;
+    tracking->reader =
+        is_read && remembers_reads(session, session->tracking.running_has_caching) ? session : NULL;
     tracking->script = is_script ? run : NULL;
     tracking->logged_read = !is_script && run->command->class == COMMAND_CLASS_WRITE ? run : NULL;
     tracking->script_state = TRACKING_SCRIPT_UNREAD;
@@ -225,6 +226,7 @@ static void remember(struct tracking *tracking, struct slice name)
 {
     struct tracked_key *key = tracking_table_add(&tracking->remembered, name);
     tracking_table_add_client(&tracking->remembered, key, tracking->reader->tracking.number);
+    tracking->reader->tracking.emptied_shards = 0;
 }
 
 static void remember_declared(struct tracking *tracking)
@@ -308,13 +310,8 @@ void tracking_tell_later(struct tracking *tracking, struct tracked_key *key)
     tracking->last = key;
 }
 
-void tracking_note_change(struct executor *executor, struct slice name, bool has_expired)
+static void note_change(struct tracking *tracking, struct slice name, uint64_t changer)
 {
-    struct tracking *tracking = &executor->tracking;
-    uint64_t changer = has_expired ? 0 : tracking->changer;
-    if (tracking->script_state == TRACKING_SCRIPT_REMEMBERED) {
-        tracking->script_state = TRACKING_SCRIPT_CHANGED;
-    }
     if (tracking->broadcasts_count > 0 &&
         buf_size(&tracking->changed) <= TRACKING_CHANGED_BYTES_MAX) {
         bytes_put_u64(&tracking->changed, changer);
@@ -325,14 +322,64 @@ void tracking_note_change(struct executor *executor, struct slice name, bool has
         return;
     }
     tracking_table_take(&tracking->remembered, key);
-    const struct session *session = changer == 0 ? NULL : tracking_find(tracking, changer);
+    const struct session *session =
+        changer == TRACKING_FOREIGN_CHANGER ? NULL : tracking_find(tracking, changer);
     if (session != NULL && session->tracking.is_no_loop) {
         tracked_key_drop_client(key, changer);
     }
     tracking_tell_later(tracking, key);
 }
 
+void tracking_note_change(struct executor *executor, struct slice name, bool has_expired)
+{
+    struct tracking *tracking = &executor->tracking;
+    if (tracking->script_state == TRACKING_SCRIPT_REMEMBERED) {
+        tracking->script_state = TRACKING_SCRIPT_CHANGED;
+    }
+    note_change(tracking, name, has_expired ? 0 : tracking->changer);
+}
+
 void tracking_note_all_changed(struct executor *executor)
 {
+    const struct replica *replica = executor->replica;
     executor->tracking.has_all_changed = executor->tracking.clients_count > 0;
+    if (executor->tracking.has_all_changed && shards_catalog(replica) != NULL) {
+        forward_note_floor(executor, shards_state(replica)->number, replica_shown_index(replica));
+    }
+}
+
+/* ---- Forwarded sessions ---- */
+
+static bool is_broadcast_to(const struct session *session, struct slice name)
+{
+    struct slice prefixes[TRACKING_PREFIXES_MAX];
+    pubsub_get_names(session, PUBSUB_PREFIX, prefixes);
+    for (uint32_t i = 0; i < session->subscriptions.counts[PUBSUB_PREFIX]; i++) {
+        if (prefixes[i].size <= name.size &&
+            slice_equals(prefixes[i], slice_of(name.bytes, prefixes[i].size))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void tracking_note_forwarded_read(struct session *session, struct slice name, bool has_caching,
+                                  bool may_be_stale)
+{
+    struct tracking *tracking = &session->executor->tracking;
+    session->tracking.emptied_shards = 0;
+    if (may_be_stale) {
+        if (session->tracking.is_broadcast ? is_broadcast_to(session, name)
+                                           : remembers_reads(session, has_caching)) {
+            tracking_tell(session, name);
+        }
+    } else if (remembers_reads(session, has_caching)) {
+        struct tracked_key *key = tracking_table_add(&tracking->remembered, name);
+        tracking_table_add_client(&tracking->remembered, key, session->tracking.number);
+    }
+}
+
+void tracking_note_foreign_change(struct executor *executor, struct slice name)
+{
+    note_change(&executor->tracking, name, TRACKING_FOREIGN_CHANGER);
 }

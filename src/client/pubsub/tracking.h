@@ -53,6 +53,9 @@ struct session_tracking {
     bool running_has_caching; /* to the command that runs now */
     uint64_t redirect_id;     /* ID of the client that receives the invalidations; 0: none */
     uint64_t redirect;        /* its number */
+    /* A bit for each shard that was covered by an invalidation of all keys, since which the client
+     * has read nothing. */
+    uint64_t emptied_shards;
 };
 
 /* Who has a number: its lower half is the position here, from 1 on. */
@@ -144,7 +147,23 @@ void tracking_note_change(struct executor *executor, struct slice name, bool has
 /* All keys may be other ones. */
 void tracking_note_all_changed(struct executor *executor);
 
+/* ---- Forwarded sessions: forward/forward_events.h ---- */
+
+/* The changer of a key of another shard. No client has this number. */
+#define TRACKING_FOREIGN_CHANGER UINT64_MAX
+
+/* Remembers a key. may_be_stale: the client is told at once that the key has changed. */
+void tracking_note_forwarded_read(struct session *session, struct slice name, bool has_caching,
+                                  bool may_be_stale);
+/* A key of another shard has changed. */
+void tracking_note_foreign_change(struct executor *executor, struct slice name);
+/* Tells the forwarded sessions that all keys of another shard may have changed. */
+void tracking_tell_shard_changed(struct executor *executor, uint32_t shard);
+
 /* ---- Telling ---- */
+
+/* Tells one client that a key has changed. */
+void tracking_tell(struct session *session, struct slice name);
 
 /* Takes over a key that was taken out of the remembered ones, for its clients to be told. */
 void tracking_tell_later(struct tracking *tracking, struct tracked_key *key);

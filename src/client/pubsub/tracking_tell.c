@@ -7,6 +7,7 @@
 #include "client/executor_internal.h"
 #include "client/pubsub/tracking.h"
 #include "command/acl/acl_user.h"
+#include "replica/shard/shards.h"
 
 enum {
     /* Of messages in one turn: about a millisecond. The last one may exceed it. */
@@ -74,12 +75,28 @@ static struct reply *begin_message(const struct tracking *tracking, struct sessi
     return &to->reply;
 }
 
-static void tell_all_changed(struct tracking *tracking, bool only_broadcasts)
+/* A FLUSHALL of a forwarded session empties every shard, and one message is enough for that. */
+static bool needs_null(struct session *session, uint32_t shard)
 {
+    struct session_tracking *own = &session->tracking;
+    uint64_t bit = UINT64_C(1) << shard;
+    bool is_needed =
+        own->is_broadcast || own->emptied_shards == 0 || (own->emptied_shards & bit) != 0;
+    own->emptied_shards = is_needed ? bit : own->emptied_shards | bit;
+    return is_needed;
+}
+
+static void tell_all_changed(struct executor *executor, uint32_t shard, bool only_broadcasts)
+{
+    struct tracking *tracking = &executor->tracking;
+    bool is_own = shard == shards_state(executor->replica)->number;
     for (uint32_t i = 1; i < tracking->places_count; i++) {
         struct session *session = tracking->places[i].session;
-        if (session != NULL && session->tracking.is_on &&
-            (session->tracking.is_broadcast || !only_broadcasts)) {
+        if (session == NULL || !session->tracking.is_on ||
+            (only_broadcasts && !session->tracking.is_broadcast)) {
+            continue;
+        }
+        if (forward_is_on != NULL && forward_is_on(session) ? needs_null(session, shard) : is_own) {
             struct reply *reply = begin_message(tracking, session, 0);
             if (reply != NULL) {
                 reply_null(reply);
@@ -88,20 +105,31 @@ static void tell_all_changed(struct tracking *tracking, bool only_broadcasts)
     }
 }
 
+void tracking_tell_shard_changed(struct executor *executor, uint32_t shard)
+{
+    tracking_hand_out(executor);
+    tell_all_changed(executor, shard, false);
+}
+
 /* ---- Keys that clients have read ---- */
 
-/* Tells one client, if it is still there to be told. */
-static void tell(struct tracking *tracking, uint64_t client, struct slice name)
+void tracking_tell(struct session *session, struct slice name)
 {
-    struct session *session = tracking_find(tracking, client);
-    if (session == NULL || !session->tracking.is_on || session->tracking.is_broadcast) {
-        return;
-    }
+    struct tracking *tracking = &session->executor->tracking;
     tracking->room_bytes -= MESSAGE_BYTES + (int64_t)name.size;
     struct reply *reply = begin_message(tracking, session, name.size);
     if (reply != NULL) {
         reply_array(reply, 1);
         reply_bulk(reply, name);
+    }
+}
+
+/* Tells one client, if it is still there to be told. */
+static void tell(struct tracking *tracking, uint64_t client, struct slice name)
+{
+    struct session *session = tracking_find(tracking, client);
+    if (session != NULL && session->tracking.is_on && !session->tracking.is_broadcast) {
+        tracking_tell(session, name);
     }
 }
 
@@ -112,7 +140,7 @@ void tracking_hand_out(struct executor *executor)
         tracking->has_all_changed = false;
         tracking_table_discard(&tracking->remembered, &tracking->garbage);
         buf_deinit(&tracking->changed);
-        tell_all_changed(tracking, false);
+        tell_all_changed(executor, shards_state(executor->replica)->number, false);
     }
     while (tracking->first != NULL && tracking->room_bytes > 0) {
         struct tracked_key *key = tracking->first;
@@ -260,6 +288,9 @@ static size_t gather(const struct executor *executor, struct changes *changes)
 static bool concerns(const struct session *session, const struct match *match)
 {
     const struct session_tracking *own = &session->tracking;
+    if (match->key->changer == TRACKING_FOREIGN_CHANGER) {
+        return forward_is_on(session);
+    }
     return !own->is_no_loop || match->key->changer != own->number;
 }
 
@@ -336,7 +367,7 @@ bool tracking_turn(struct executor *executor)
     tracking_hand_out(executor);
     if (buf_size(&tracking->changed) > TRACKING_CHANGED_BYTES_MAX) {
         buf_deinit(&tracking->changed);
-        tell_all_changed(tracking, true);
+        tell_all_changed(executor, shards_state(executor->replica)->number, true);
     } else if (buf_size(&tracking->changed) > 0) {
         broadcast(executor);
     } else {

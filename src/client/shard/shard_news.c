@@ -27,6 +27,7 @@ void shard_news_turn(struct executor *executor)
     }
     executor->slot_losses_seen = shards_losses(executor->replica);
     tracking_note_all_changed(executor);
+    blocked_forwarded_doubt(executor, LIMIT_DATABASES);
     if (shards_state(executor->replica)->standing == SHARD_REMOVED) {
         log_gap_close_listeners(executor, "this shard was removed");
     }
@@ -34,7 +35,9 @@ void shard_news_turn(struct executor *executor)
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
         absences_note_gap(&session->transaction);
-        node_sunsubscribe_where(session, has_left);
+        if (forward_is_on == NULL || !forward_is_on(session)) {
+            node_sunsubscribe_where(session, has_left);
+        }
         blocked_redirect_where(session, has_left);
     }
 }

@@ -84,8 +84,8 @@ static void clients(struct info *info)
     LINE("connected_clients:%u\r\ncluster_connections:%u\r\nmaxclients:%u\r\n",
          info->executor->clients_count, info->figures.peers_count, info->facts->clients_max);
     LINE("blocked_clients:%u\r\ntracking_clients:%u\r\nclients_in_timeout_table:%u\r\n",
-         info->executor->waiting_count + info->executor->blocked.clients_count +
-             client_pause_count(info->executor),
+         info->executor->waiting_count + info->executor->blocked.clients_count -
+             info->executor->blocked.settling_count + client_pause_count(info->executor),
          info->executor->tracking.clients_count, info->executor->blocked.timers_count);
     node_count_clients(info->executor, info->out);
     const struct change_log *changes = replica_changes(info->replica);

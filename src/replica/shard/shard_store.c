@@ -83,6 +83,7 @@ void shards_load(struct replica *replica)
         /* Snapshots have checksums, and a later format needs a later feature level. */
         ASSERT(result == RESULT_OK && shards->catalog != NULL);
         shards->losses++;
+        shard_events_note_gap(replica);
         definitions_note_snapshot(replica, definitions);
     }
     note_claims(shards);

@@ -4,6 +4,7 @@
 
 #include "replica/replica_internal.h"
 #include "replica/shard/shard_cut.h"
+#include "replica/shard/shard_events_internal.h"
 #include "replica/shard/shards.h"
 #include "replica/shard/shards_turn.h"
 
@@ -108,6 +109,8 @@ struct shards {
     struct shard_purge purge;
     struct definitions *definitions;
     struct shard_cut cut;
+    struct event_source events;
+    struct event_follower follower;
     struct buf published; /* for other shards */
     struct buf received;  /* from them */
     struct buf message;   /* the one being sent */

@@ -25,6 +25,9 @@ enum shard_message_type {
     /* shard_definitions.h */
     SHARD_MESSAGE_DEFINE,  /* a call, for the leader of shard 0 */
     SHARD_MESSAGE_DEFINED, /* its answer, for the node that has called */
+    /* replica/shard/shard_events.h; for any node */
+    SHARD_MESSAGE_FOLLOW,
+    SHARD_MESSAGE_EVENTS,
     SHARD_MESSAGE_TYPES,
 };
 

@@ -1,0 +1,113 @@
+/* forward_events.h -- private: forwarded sessions wait and listen, whichever shard has the keys.
+ *
+ * DESIGN. While such sessions listen, their node follows the events of all other shards
+ * (replica/shard/shard_events.h). The events of its own shard come from the entries that it
+ * applies. Events and answers travel apart, so an event can overtake the answer of a read or of a
+ * try. The node therefore remembers, by a hash of the name, when each key last had an event. Keys
+ * that collide cost a needless invalidation or try.
+ *
+ *     forward_events.c               what this node needs, gives and hears
+ *     forward_tracking.c             CLIENT TRACKING
+ *     blocking/blocked_forwarded.c   BLPOP and the other commands that block
+ */
+#ifndef QUORUM_CLIENT_FORWARD_FORWARD_EVENTS_H
+#define QUORUM_CLIENT_FORWARD_FORWARD_EVENTS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/limits.h"
+#include "client/forward/forward.h"
+#include "command/command_events.h"
+#include "replica/call/calls.h"
+
+/* Until forwarding is linked in. */
+#pragma weak forward_is_on
+#pragma weak forward_try_again
+#pragma weak forward_end_wait
+#pragma weak calls_are_needed
+#pragma weak calls_find_owner
+#pragma weak calls_is_locked
+
+/* Cells of a table of recent events; a power of two. */
+enum { FORWARD_RECENT_CELLS = 2048 };
+
+/* What a node knows about the changes of one shard. */
+struct forward_changes {
+    uint64_t floor;    /* any key may have changed up to this index */
+    uint64_t *indexes; /* of the last change, for each cell; NULL: there was none */
+};
+
+/* Of an executor. Zeroed memory is valid. */
+struct forward_events {
+    uint64_t look_ms;         /* when to look again at what the sessions listen to */
+    uint64_t catalog_version; /* at the last look */
+    struct forward_changes changes[LIMIT_SHARDS];
+};
+
+void forward_events_deinit(struct forward_events *events);
+
+/* ---- Commands that block ---- */
+
+struct forward_wait {
+    uint32_t database;
+    const struct slice *arguments; /* the client's original ones */
+    uint32_t arguments_count;
+    struct slice reply; /* the nil reply of the try */
+    bool is_silent;
+    uint64_t since_ms; /* the timeout counts from here; not later than the first try began */
+};
+
+/* The oldest forwarded command of an open RESP session may block, and a try found nothing. True:
+ * the client waits until forward_try_again or forward_end_wait is called, which happens in a later
+ * step of the turn. False: the caller answers with the reply of the try. */
+bool forward_blocked_park(struct session *session, const struct command *command,
+                          const struct forward_wait *wait);
+
+/* A try has ended with another reply, which may be an error. True: that reply is void, and the
+ * client waits as after forward_blocked_park. Always false if the client is not parked. */
+bool forward_blocked_stays(struct session *session, struct slice reply);
+
+/* The command was answered otherwise, or the session closed. No effect if it is not parked. */
+void forward_blocked_leave(struct session *session);
+
+/* ---- CLIENT TRACKING ---- */
+
+struct forward_read {
+    uint32_t shard;
+    uint64_t index; /* the last entry of that shard's log whose changes the reply reflects fully */
+    bool has_caching;
+};
+
+/* For each key that a session with tracking has read, right after the reply is in the output. */
+void forward_note_read(struct session *session, struct slice key, const struct forward_read *read);
+
+/* An entry of a shard has changed a key. */
+void forward_note_change(struct executor *executor, uint32_t shard, uint64_t index,
+                         struct slice key);
+
+/* Any key of a shard may have changed up to that index. */
+void forward_note_floor(struct executor *executor, uint32_t shard, uint64_t index);
+
+/* ---- The executor's part ---- */
+
+/* Whether a command that begins to listen has to stall until the other shards send their events. */
+bool forward_events_hold(struct session *session, const struct command *command,
+                         const struct slice *arguments, uint32_t arguments_count);
+
+/* Has the node follow these NOTIFY_ classes, from now on and for some seconds. */
+void forward_events_want(struct executor *executor, uint32_t classes);
+
+/* The entry that is being applied has changed a key. */
+void forward_events_give_change(struct executor *executor, struct slice key);
+/* A command has ended, and its events are on the executor's tape. */
+void forward_events_give(struct executor *executor);
+
+/* Hands out the events that have come from other shards. Call it between two entries. */
+void forward_events_take(struct executor *executor);
+
+/* At the end of every turn. True: there is more to do at once. */
+bool forward_events_turn(struct executor *executor);
+uint64_t forward_events_due_ms(const struct executor *executor);
+
+#endif

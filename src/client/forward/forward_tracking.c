@@ -1,0 +1,57 @@
+/* forward_tracking.c -- CLIENT TRACKING for reads that were forwarded: see forward_events.h. */
+#include "base/hash.h"
+#include "base/mem.h"
+#include "client/executor_internal.h"
+#include "client/forward/forward_events.h"
+#include "replica/shard/shard_events.h"
+#include "replica/shard/shards.h"
+
+void forward_events_deinit(struct forward_events *events)
+{
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        mem_free(events->changes[shard].indexes);
+    }
+}
+
+static uint32_t cell_of(const struct executor *executor, struct slice key)
+{
+    return hash_bytes(executor->tracking.remembered.hash_seed, key) & (FORWARD_RECENT_CELLS - 1);
+}
+
+void forward_note_change(struct executor *executor, uint32_t shard, uint64_t index,
+                         struct slice key)
+{
+    struct forward_changes *changes = &executor->forward_events.changes[shard];
+    if (changes->indexes == NULL) {
+        changes->indexes = mem_alloc_zeroed(FORWARD_RECENT_CELLS, sizeof(*changes->indexes));
+    }
+    changes->indexes[cell_of(executor, key)] = index;
+}
+
+void forward_note_floor(struct executor *executor, uint32_t shard, uint64_t index)
+{
+    struct forward_changes *changes = &executor->forward_events.changes[shard];
+    mem_free(changes->indexes);
+    *changes = (struct forward_changes){.floor = index};
+}
+
+/* Whether a change after the read may have been handed out already, or may never be. */
+static bool may_be_stale(const struct executor *executor, struct slice key,
+                         const struct forward_read *read)
+{
+    const struct replica *replica = executor->replica;
+    const struct forward_changes *changes = &executor->forward_events.changes[read->shard];
+    bool is_heard = read->shard == shards_state(replica)->number
+                        ? (shard_events_wanted(replica) & NOTIFY_CHANGED) != 0
+                        : shard_events_are_heard(replica, read->shard, NOTIFY_CHANGED);
+    return !is_heard || changes->floor > read->index ||
+           (changes->indexes != NULL && changes->indexes[cell_of(executor, key)] > read->index);
+}
+
+void forward_note_read(struct session *session, struct slice key, const struct forward_read *read)
+{
+    if (session->is_open && session->tracking.is_on) {
+        tracking_note_forwarded_read(session, key, read->has_caching,
+                                     may_be_stale(session->executor, key, read));
+    }
+}
