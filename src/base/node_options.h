@@ -154,6 +154,9 @@ OPTION(server, sentinel_name, STRING, "sentinel-master-name", "mymaster", client
 OPTION(replica, is_cluster, BOOLEAN, "cluster-enabled", "no", clients, "yes|no",
        "present the cluster to clients as a Redis Cluster",
        .flags = CONFIG_FIXED)
+OPTION(server, plain_port, PORT, "plain-port", "0", clients, "PORT",
+       "second Redis port, which behaves as with cluster-enabled no; 0: disabled",
+       RANGE(0, 65535), .flags = CONFIG_MUTABLE)
 OPTION(replica, redirects, BOOLEAN, "cluster-redirect", "no", clients, "yes|no",
        "followers redirect Redis Cluster clients to the leader with MOVED",
        .flags = CONFIG_MUTABLE)

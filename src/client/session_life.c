@@ -29,6 +29,7 @@ struct session *session_open(struct executor *executor, const struct session_opt
     session->is_open = true;
     session->is_local_reader = options->is_local_reader;
     session->has_tls = options->has_tls;
+    session->is_on_plain_port = options->is_on_plain_port;
     session->least_index = options->least_index;
     if (options->retry_id.size > 0) {
         numbering_begin(&session->numbering, options->retry_id, 1);

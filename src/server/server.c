@@ -204,6 +204,8 @@ static bool open_clients(struct server *server)
     server_starting_close(server);
     struct resp_server_options sentinel = server_sentinel_options(server->config);
     server->resp = resp_server_create(&server->loop, &resp);
+    struct resp_server_options plain = server_plain_options(server->config);
+    server->plain = resp_server_create(&server->loop, &plain);
     server->sentinel = resp_server_create(&server->loop, &sentinel);
     executor_set_sentinel_name(executor_of(server->loop.replica), server->config->sentinel_name);
     if (http_server_open(&server->loop, &http, &server->http) != RESULT_OK ||
@@ -299,6 +301,7 @@ static void stop(struct server *server)
     server_loop_close(server);
     server_host_deinit(server);
     resp_server_close(server->resp);
+    resp_server_close(server->plain);
     resp_server_close(server->sentinel);
     if (server->http != NULL) {
         http_server_close(server->http);

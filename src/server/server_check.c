@@ -72,8 +72,9 @@ static bool check_addresses(struct loop *loop, const struct config_list *address
 static bool check_binds(const struct config *config, struct findings *findings)
 {
     struct loop loop = {.base = NULL};
-    bool has_clients = (config->redis | config->tls_port | config->sentinel_port | config->http |
-                        config->https | config->health_port) != 0;
+    bool has_clients =
+        (config->redis | config->tls_port | config->plain_port | config->sentinel_port |
+         config->http | config->https | config->health_port) != 0;
     bool is_good = loop_open(&loop);
     if (!is_good) {
         logger_log(LOGGER_ERROR, "cannot create the event loop");

@@ -162,6 +162,7 @@ static void host_config_resetstat(void *context)
 {
     struct server *server = context;
     resp_server_reset_stats(server->resp);
+    resp_server_reset_stats(server->plain);
 }
 
 static void merge_changes(struct slice content, void *context, struct buf *out)

@@ -86,14 +86,15 @@ static void fill_process(struct host_facts *facts)
 
 static void fill_network(struct server *server, struct host_facts *facts)
 {
-    struct resp_server_stats clients;
-    resp_server_get_stats(server->resp, &clients);
-    facts->connections_received = clients.connections_received;
-    facts->connections_rejected = clients.connections_rejected;
-    facts->query_limit_closes = clients.query_limit_closes;
-    facts->output_limit_closes = clients.output_limit_closes;
-    facts->net_input_bytes = clients.input_bytes;
-    facts->net_output_bytes = clients.output_bytes;
+    struct resp_server_stats redis, plain;
+    resp_server_get_stats(server->resp, &redis);
+    resp_server_get_stats(server->plain, &plain);
+    facts->connections_received = redis.connections_received + plain.connections_received;
+    facts->connections_rejected = redis.connections_rejected + plain.connections_rejected;
+    facts->query_limit_closes = redis.query_limit_closes + plain.query_limit_closes;
+    facts->output_limit_closes = redis.output_limit_closes + plain.output_limit_closes;
+    facts->net_input_bytes = redis.input_bytes + plain.input_bytes;
+    facts->net_output_bytes = redis.output_bytes + plain.output_bytes;
     facts->net_has_io_uring = transport_has_io_uring(server->loop.transport);
     struct peer_net_stats peers;
     peer_net_get_stats(server->peers, &peers);
@@ -190,7 +191,8 @@ static const char *host_debug(void *context, int descriptor, host_debugged *run,
 {
     struct server *server = context;
     struct host_facts facts;
-    if (resp_server_has_tls(server->resp, descriptor)) {
+    if (resp_server_has_tls(server->resp, descriptor) ||
+        resp_server_has_tls(server->plain, descriptor)) {
         return "scripts can be debugged only over connections without TLS";
     }
     server_host_fill_memory(&facts);
@@ -327,16 +329,30 @@ struct resp_server_options server_resp_options(const struct config *config)
     };
 }
 
+/* A further port has no counterpart for TLS. It accepts what the two main ports accept. */
+static struct resp_server_options further_port_options(const struct config *config, uint16_t port)
+{
+    struct resp_server_options options = server_resp_options(config);
+    options.ports[DOOR_PLAIN] = port;
+    options.ports[DOOR_TLS] = 0;
+    options.is_tls_alone = config->redis == 0 && config->tls_port != 0;
+    options.detects_tls = config->redis != 0 && config->tls_port != 0;
+    return options;
+}
+
+struct resp_server_options server_plain_options(const struct config *config)
+{
+    struct resp_server_options options = further_port_options(config, config->plain_port);
+    options.is_on_plain_port = true;
+    return options;
+}
+
 /* Whoever can connect may ask, so all are held to what strangers may send. */
 struct resp_server_options server_sentinel_options(const struct config *config)
 {
     enum { QUERY_BYTES = 64 * 1024, OUTPUT_BYTES = 1024 * 1024 };
-    struct resp_server_options options = server_resp_options(config);
+    struct resp_server_options options = further_port_options(config, config->sentinel_port);
     options.kind = SESSION_SENTINEL;
-    options.ports[DOOR_PLAIN] = config->sentinel_port;
-    options.ports[DOOR_TLS] = 0;
-    options.is_tls_alone = config->redis == 0 && config->tls_port != 0;
-    options.detects_tls = config->redis != 0 && config->tls_port != 0;
     options.bulk_bytes_max = LIMIT_UNAUTHENTICATED_BULK_BYTES;
     options.query_buffer_bytes_max = QUERY_BYTES;
     options.output_bytes_hard = OUTPUT_BYTES;

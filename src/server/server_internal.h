@@ -105,6 +105,7 @@ struct server {
     struct snapshot_files *snapshots;
     struct peer_net *peers;
     struct resp_server *resp;
+    struct resp_server *plain;    /* clients of plain-port */
     struct resp_server *sentinel; /* clients of the Sentinel port */
     struct server_tls tls;
     struct http_server *http;
@@ -254,6 +255,7 @@ bool server_open_health(struct loop *loop, const struct config *config, struct h
 void server_host_init(struct server *server);
 void server_host_deinit(struct server *server);
 struct resp_server_options server_resp_options(const struct config *config); /* borrowed */
+struct resp_server_options server_plain_options(const struct config *config);
 struct resp_server_options server_sentinel_options(const struct config *config);
 
 /* server_listen.c: opens the ports for clients, at the start. False when one cannot be had

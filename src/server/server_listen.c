@@ -13,12 +13,13 @@ struct entrance {
     const char *name;   /* for the log */
     enum session_kind kind;
     enum door door;
-    bool is_for_health;
+    bool is_second; /* health-port for HTTP, plain-port for Redis clients */
 };
 
 static const struct entrance entrances[] = {
     {"port", "redis", SESSION_RESP, DOOR_PLAIN, false},
     {"tls-port", "redis with TLS", SESSION_RESP, DOOR_TLS, false},
+    {"plain-port", "redis without cluster mode", SESSION_RESP, DOOR_PLAIN, true},
     {"sentinel-port", "sentinel", SESSION_SENTINEL, DOOR_PLAIN, false},
     {"http", "http", SESSION_HTTP, DOOR_PLAIN, false},
     {"https", "https", SESSION_HTTP, DOOR_TLS, false},
@@ -36,13 +37,13 @@ static uint16_t port_of(const struct entrance *entrance, const struct config *co
     bool is_plain = entrance->door == DOOR_PLAIN;
     switch (entrance->kind) {
     case SESSION_RESP:
-        return is_plain ? config->redis : config->tls_port;
+        return entrance->is_second ? config->plain_port
+               : is_plain          ? config->redis
+                                   : config->tls_port;
     case SESSION_SENTINEL:
         return config->sentinel_port;
     case SESSION_HTTP:
-        return entrance->is_for_health ? config->health_port
-               : is_plain              ? config->http
-                                       : config->https;
+        return entrance->is_second ? config->health_port : is_plain ? config->http : config->https;
     }
     return 0;
 }
@@ -62,27 +63,35 @@ static bool is_moving(const struct entrance *entrance, const struct config *from
 static struct resp_server *resp_server_of(const struct server *server,
                                           const struct entrance *entrance)
 {
-    return entrance->kind == SESSION_SENTINEL ? server->sentinel : server->resp;
+    return entrance->kind == SESSION_SENTINEL ? server->sentinel
+           : entrance->is_second              ? server->plain
+                                              : server->resp;
+}
+
+static struct resp_server_options resp_options_of(const struct entrance *entrance,
+                                                  const struct config *config)
+{
+    return entrance->kind == SESSION_SENTINEL ? server_sentinel_options(config)
+           : entrance->is_second              ? server_plain_options(config)
+                                              : server_resp_options(config);
 }
 
 static struct http_server *http_server_of(const struct server *server,
                                           const struct entrance *entrance)
 {
-    return entrance->is_for_health ? server->health : server->http;
+    return entrance->is_second ? server->health : server->http;
 }
 
 static struct http_server_options http_options_of(const struct entrance *entrance,
                                                   const struct config *config)
 {
-    return entrance->is_for_health ? server_health_options(config) : server_http_options(config);
+    return entrance->is_second ? server_health_options(config) : server_http_options(config);
 }
 
 static bool open_entrance(struct server *server, const struct entrance *entrance,
                           const struct config *config, bool is_running, struct listener **out)
 {
-    struct resp_server_options resp = entrance->kind == SESSION_SENTINEL
-                                          ? server_sentinel_options(config)
-                                          : server_resp_options(config);
+    struct resp_server_options resp = resp_options_of(entrance, config);
     struct http_server_options http = http_options_of(entrance, config);
     resp.is_running = is_running;
     http.is_running = is_running;
@@ -129,7 +138,7 @@ static const struct entrance *open_moving(struct server *server, const struct co
 
 static bool has_redis_port(const struct config *config)
 {
-    return config->redis != 0 || config->tls_port != 0;
+    return config->redis != 0 || config->tls_port != 0 || config->plain_port != 0;
 }
 
 static void move_all(struct server *server, const struct config *next,

@@ -282,6 +282,7 @@ static void on_second(evutil_socket_t descriptor, short what, void *context)
     struct server *server = context;
     loop_wake(&server->loop);
     resp_server_tick(server->resp);
+    resp_server_tick(server->plain);
     resp_server_tick(server->sentinel);
     replica_review_service(server->loop.replica);
     queue_memory_trim();
@@ -317,6 +318,7 @@ void server_begin_stop(struct server *server, const char *why)
     replica_transfer_leadership(server->loop.replica);
     debug_children_end(&server->debugged);
     resp_server_drain(server->resp);
+    resp_server_drain(server->plain);
     resp_server_drain(server->sentinel);
     http_server_drain(server->http);
     if (server->health != NULL) {

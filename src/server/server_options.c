@@ -54,6 +54,8 @@ void server_apply_options(struct server *server)
     }
     struct resp_server_options options = server_resp_options(config);
     resp_server_set_options(server->resp, &options);
+    options = server_plain_options(config);
+    resp_server_set_options(server->plain, &options);
     options = server_sentinel_options(config);
     resp_server_set_options(server->sentinel, &options);
     executor_set_sentinel_name(executor_of(server->loop.replica), config->sentinel_name);

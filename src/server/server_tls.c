@@ -117,6 +117,7 @@ void server_tls_free(struct server_tls *tls)
 void server_tls_begin_clients(struct server *server)
 {
     resp_server_set_tls(server->resp, server->tls.clients);
+    resp_server_set_tls(server->plain, server->tls.clients);
     resp_server_set_tls(server->sentinel, server->tls.clients);
     http_server_set_tls(server->http, server->tls.clients);
 }

@@ -166,7 +166,7 @@ bool node_calls_itself_replica(const struct session *session)
     const struct raft_status *status = replica_raft_status(replica);
     const struct peer_node_info *self = replica_peer_info(replica, status->id);
     return (self->sentinel_address[0] != '\0' || node_is_in_cluster_mode(session)) &&
-           status->role != RAFT_LEADER;
+           !session->is_on_plain_port && status->role != RAFT_LEADER;
 }
 
 static void reply_hello(struct session *session)

@@ -257,10 +257,11 @@ static enum execute_result answer(struct session *session, const struct slice *a
         if ((arguments_count == subcommand->arguments_count || has_more) &&
             slice_is_word(arguments[1], subcommand->name)) {
             if (subcommand->lists_addresses && sentinel_is_partial(session->executor)) {
-                reply_error(&session->reply,
-                            "ERR This cluster is sharded, and a Sentinel client would reach only "
-                            "the keys of one shard. Set cluster-enabled, and use a Redis Cluster "
-                            "client");
+                reply_error(
+                    &session->reply,
+                    "ERR This cluster is sharded, so it has no single master. Connect to any "
+                    "node without Sentinel (to its plain-port if it has cluster-enabled), or use a "
+                    "Redis Cluster client");
             } else if (!subcommand->names_master || !refuses_name(&question)) {
                 roster_look(session->executor->replica, session->has_tls, &question.roster);
                 subcommand->answer(&question);

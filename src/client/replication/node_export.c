@@ -136,8 +136,8 @@ static const char *find_obstacle(const struct session *session)
         return "NOMASTERLINK Can't SYNC while this node has no data: it waits for its cluster";
     }
     if (!shards_hold_everything(replica)) {
-        return "ERR this shard has only a part of the cluster's keys. Use quorumctl backup, or "
-               "drain the other shards first";
+        return "ERR this cluster is sharded, and an export would have only the keys of this node's "
+               "shard. Use quorumctl backup, or drain the other shards first";
     }
     return NULL;
 }

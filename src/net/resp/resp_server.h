@@ -20,6 +20,7 @@ struct resp_server;
 
 struct resp_server_options {
     enum session_kind kind;            /* of its clients: SESSION_RESP, or SESSION_SENTINEL */
+    bool is_on_plain_port;             /* as in struct session_options */
     bool detects_tls;                  /* a client of the plain port may begin a TLS handshake */
     bool is_tls_alone;                 /* those who come by the plain port speak TLS, too */
     const char *const *bind_addresses; /* numeric or names; copied */

@@ -16,6 +16,7 @@ bool config_has_ports_apart(const struct config *config, struct buf *reason)
                  {"tls-port", config->tls_port},
                  {"https", config->https},
                  {"sentinel-port", config->sentinel_port},
+                 {"plain-port", config->plain_port},
                  {"health-port", config->health_port}};
     for (size_t j = 1; j < sizeof(ports) / sizeof(ports[0]); j++) {
         for (size_t i = 0; i < j; i++) {

@@ -195,3 +195,18 @@ UNIT_TEST(server_listen, the_replica_learns_of_each_client_port_that_opens)
     nodes_end();
     unit_certificates_end(&certificates);
 }
+
+UNIT_TEST(server_listen, the_plain_port_opens_moves_and_closes)
+{
+    scene_begin();
+    uint16_t first = scene_free_port();
+    struct node *node = node_start_alone(format("plain-port %u", first));
+    uint16_t second = scene_free_port();
+    CU_ASSERT(scene_is_listening(first));
+    EXPECT_TEXT(node_set(node, format("plain-port %u", node->redis_port)), "-ERR...plain-port...");
+    EXPECT_TEXT(node_set(node, format("plain-port %u", second)), "+OK\r\n");
+    CU_ASSERT(!scene_is_listening(first) && scene_is_listening(second));
+    EXPECT_TEXT(node_set(node, "plain-port 0"), "+OK\r\n");
+    CU_ASSERT(!scene_is_listening(second) && scene_is_listening(node->redis_port));
+    nodes_end();
+}

@@ -188,7 +188,7 @@ UNIT_TEST(shard_clients, commands_that_reach_beyond_the_shard_are_refused)
     shard_lab_expect(0, "SORT b GET {a}*", "-ERR GET option of SORT denied");
     shard_lab_expect(0, "SORT b BY {b}* GET #", "*1\r\n");
     shard_lab_expect(0, "SWAPDB 0 1", "-ERR SWAPDB is not allowed");
-    shard_lab_expect(0, "SYNC", "-ERR this shard has only a part");
+    shard_lab_expect(0, "SYNC", "-ERR this cluster is sharded, and an export");
     shard_lab_close();
 }
 
