@@ -144,6 +144,8 @@ static void open_clients(struct server *server)
     const struct resp_server_options sentinel = server_sentinel_options(server->config);
     const struct http_server_options http = server_http_options(server->config);
     server->resp = resp_server_create(&server->loop, &resp);
+    const struct resp_server_options plain = server_plain_options(server->config);
+    server->plain = resp_server_create(&server->loop, &plain);
     server->sentinel = resp_server_create(&server->loop, &sentinel);
     CU_ASSERT_EQUAL_FATAL(http_server_open(&server->loop, &http, &server->http), RESULT_OK);
     CU_ASSERT_FATAL(server_open_health(&server->loop, server->config, &server->health));
@@ -206,6 +208,7 @@ void node_stop(struct node *node)
     server_loop_close(server);
     server_host_deinit(server);
     resp_server_close(server->resp);
+    resp_server_close(server->plain);
     resp_server_close(server->sentinel);
     http_server_close(server->http);
     if (server->health != NULL) {
