@@ -54,7 +54,7 @@ static bool run_read(struct session *session, const struct request *request)
     if (request->notes_keys && !transaction_watch(session, request->database, context.arguments,
                                                   context.arguments_count)) {
         buf_truncate(&session->output, before);
-        reply_error(&session->reply, "ERR too many keys are watched");
+        reply_error(&session->reply, TRANSACTION_ERROR_WATCHES);
     }
     if (request->is_silent || !session->is_open) {
         buf_truncate(&session->output, before);

@@ -25,7 +25,9 @@ size_t client_memory_of(const struct session *session)
     return sizeof(*session) + session->input_capacity_bytes + session->output.capacity +
            session->requests.capacity + session->transaction.commands.capacity +
            session->transaction.watches.capacity + session->subscriptions.bytes +
-           session->followers.passed_over.capacity + session->followers.held.capacity +
+           session->transaction.shard_watches.capacity + session->forwarding.items.capacity +
+           session->forwarding.replies.capacity + session->followers.passed_over.capacity +
+           session->followers.held.capacity +
            (session->blocked == NULL ? 0 : session->blocked->bytes);
 }
 

@@ -32,6 +32,9 @@ static enum execute_result execute_write(struct session *session, const struct c
                                          uint32_t arguments_count);
 static enum execute_result execute_node(struct session *session, const struct command *command,
                                         const struct slice *arguments, uint32_t arguments_count);
+static enum execute_result execute_forwarded(struct session *session, const struct command *command,
+                                             uint32_t flags, const struct slice *arguments,
+                                             uint32_t arguments_count);
 
 /* The reply to a read of this many steps counts at once toward the memory of all clients. */
 enum { LARGE_READ_STEPS = 2000 };
@@ -78,6 +81,15 @@ static enum execute_result take(struct offer *offer)
         return offer->result;
     }
     command = command_read_form(command, arguments, arguments_count);
+    if (command->class != COMMAND_CLASS_NODE) {
+        bool is_forwarded = forward_takes(session, command, arguments, arguments_count);
+        if (forward_holds(session, is_forwarded)) {
+            return executor_stall(session);
+        }
+        if (is_forwarded) {
+            return execute_forwarded(session, command, offer->flags, arguments, arguments_count);
+        }
+    }
     switch (script_debug_takes(session, command) ? COMMAND_CLASS_READ : command->class) {
     case COMMAND_CLASS_READ:
         return execute_read(session, command, arguments, arguments_count);
@@ -277,10 +289,45 @@ static enum execute_result execute_write(struct session *session, const struct c
     return EXECUTE_TAKEN;
 }
 
+/* The shards that have the keys check their memory and their disks. */
+static enum execute_result execute_forwarded(struct session *session, const struct command *command,
+                                             uint32_t flags, const struct slice *arguments,
+                                             uint32_t arguments_count)
+{
+    char reason[NUMBERING_REFUSAL_BYTES];
+    const char *error = NULL;
+    bool is_blocking = may_block(session, command, arguments, arguments_count);
+    if (session->numbering.is_on && command->class == COMMAND_CLASS_WRITE) {
+        error = numbering_find_refusal(session, command, arguments, arguments_count, reason);
+    } else if (command->id == COMMAND_WATCH &&
+               !transaction_may_watch(session, arguments, arguments_count)) {
+        error = TRANSACTION_ERROR_WATCHES;
+    }
+    if (error != NULL) {
+        return executor_refuse_now(session, command, error);
+    }
+    if (is_blocking && !blocked_has_room(&session->executor->blocked, arguments, arguments_count)) {
+        return executor_refuse(session, command, BLOCKED_NO_ROOM);
+    }
+    if (command->id == COMMAND_EXEC) {
+        transaction_send(session, command);
+    } else {
+        forward_push(session, &(struct forwarded_command){command, flags, arguments,
+                                                          arguments_count, is_blocking});
+    }
+    return EXECUTE_TAKEN;
+}
+
 void executor_send_write(struct session *session, const struct command *command,
                          const struct slice *arguments, uint32_t arguments_count)
 {
-    send_to_log(session, command, arguments, arguments_count, false);
+    if (forward_takes(session, command, arguments, arguments_count)) {
+        forward_push(session, &(struct forwarded_command){
+                                  command, transaction_flags(session, command, arguments),
+                                  arguments, arguments_count, false});
+    } else {
+        send_to_log(session, command, arguments, arguments_count, false);
+    }
 }
 
 bool executor_run_node(struct session *session, const struct command *command,
@@ -396,8 +443,9 @@ void executor_run_again(struct executor *executor, struct command_context *conte
     context->prng = &executor->prng;
     replica_prepare_read(executor->replica, context);
     script_calls_listen(executor, context);
-    context->user =
-        context->client == NULL ? NULL : login_user((struct session *)(uintptr_t)context->client);
+    if (context->client != NULL) {
+        context->user = login_user((struct session *)(uintptr_t)context->client);
+    }
     uint32_t slot;
     if (command_slots_find_unserved(context, &slot)) {
         char error[ROUTING_ERROR_BYTES];
@@ -419,7 +467,9 @@ void executor_run_again(struct executor *executor, struct command_context *conte
         }
     } else { /* his rights changed since it was taken */
         acl_refuse(context->reply, &context->denial);
-        audit_note_run(context->client, context, before, NULL, 0);
+        if (context->client != NULL) {
+            audit_note_run(context->client, context, before, NULL, 0);
+        }
     }
     ASSERT(buf_size(context->reply->out) > before); /* every data command replies */
 }

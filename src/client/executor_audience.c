@@ -51,7 +51,7 @@ static void begin_command(void *context, struct applied_command *command)
         session_begin_lookups(session, command->run.command);
     }
     executor->audit.applied_index = command->index;
-    executor->applies_own_command = command->waiter != NULL;
+    executor->applies_own_command = command->waiter != NULL || command->is_own_call;
     script_calls_listen(executor, &command->run);
 }
 
@@ -86,6 +86,11 @@ static void show_to_monitors(const struct session *session, const struct command
 
 static void count(struct executor *executor, const struct applied_command *command)
 {
+    if (command->is_call) {
+        executor->ended_us =
+            command->begun_us; /* the origin counts it, and the call has its time */
+        return;
+    }
     executor_count_run(executor, &command->run, command->reply_start, command->begun_us);
 }
 
@@ -219,11 +224,29 @@ static void run_node_command(void *context, struct applied_command *part)
                   run->arguments_count);
 }
 
+static void run_read(void *context, struct command_context *read)
+{
+    struct executor *executor = context;
+    size_t reply_start = 0;
+    (void)notify_listen(executor);
+    resting_begin(executor, NULL, false, NULL);
+    executor->resting.run = read;
+    executor_run_again(executor, read);
+    (void)resting_end(executor, &reply_start);
+    if (buf_size(&executor->events.tape) > 0) { /* keymiss */
+        notify_hand_out(executor);
+    }
+}
+
 static void redirect(void *context, struct applied_command *command, uint32_t slot)
 {
     char error[ROUTING_ERROR_BYTES];
-    routing_describe(context, session_of(command), slot, error);
-    reply_error(command->run.reply, error);
+    const struct session *session = session_of(command);
+    routing_describe(context, session, slot, error);
+    reply_error(command->run.reply, session != NULL && forward_is_on(session)
+                                        ? "TRYAGAIN this command was taken just before the cluster "
+                                          "got another shard, and was not run"
+                                        : error);
 }
 
 static struct command_events *begin_changes(void *context)
@@ -333,6 +356,7 @@ static bool follow_up(void *context)
     blocked_give_back(context);
     forward_events_take(context);
     bool has_more = blocked_turn(context);
+    has_more = forward_turn(context) || has_more;
     executor_resume(context);
     return has_more;
 }
@@ -357,6 +381,7 @@ static bool end_turn(void *context)
     has_more = long_reads_end_turn(executor) || has_more;
     executor->resting.busy_since_ms = 0;
     has_more = forward_events_turn(executor) || has_more;
+    has_more = forward_turn(executor) || has_more;
     has_more = tracking_turn(executor) || has_more;
     has_more = change_feeds_turn(executor) || has_more;
     has_more = script_renewals_turn(&executor->renewals, executor->replica) || has_more;
@@ -381,6 +406,7 @@ static uint64_t deadline_ms(const void *context)
     uint64_t now_ms = executor_now_ms(executor);
     uint64_t due_ms = earlier(blocked_due_ms(executor), blocked_release_ms(executor));
     due_ms = earlier(due_ms, change_feeds_due_ms(executor));
+    due_ms = earlier(due_ms, forward_due_ms(executor));
     due_ms = earlier(due_ms, forward_events_due_ms(executor));
     if (replica_waits_for_log(executor->replica)) {
         due_ms = earlier(due_ms, readers_overdue_ms(executor));
@@ -397,6 +423,7 @@ struct audience executor_audience(struct executor *executor)
                              .begin_command = begin_command,
                              .end_command = end_command,
                              .run_node_command = run_node_command,
+                             .run_read = run_read,
                              .redirect = redirect,
                              .begin_changes = begin_changes,
                              .end_changes = end_changes,

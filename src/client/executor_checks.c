@@ -129,6 +129,11 @@ static struct replica *replica_of(const struct offer *offer)
     return offer->session->executor->replica;
 }
 
+static bool is_forwarded(const struct offer *offer)
+{
+    return forward_takes(offer->session, offer->command, offer->arguments, offer->arguments_count);
+}
+
 static bool check_queue(struct offer *offer)
 {
     return offer->session->requests_count == 0 ||
@@ -241,7 +246,7 @@ static bool check_size(struct offer *offer)
 static bool check_replicas(struct offer *offer)
 {
     const char *error = replicas_up_find_refusal(replica_of(offer), offer->command, offer->flags);
-    return error == NULL || refuse(offer, error);
+    return error == NULL || is_forwarded(offer) || refuse(offer, error);
 }
 
 static bool check_debugger(struct offer *offer)
@@ -259,7 +264,7 @@ static bool check_requirepass(struct offer *offer)
 
 static bool check_definitions(struct offer *offer)
 {
-    const char *error = offer->session->transaction.is_open
+    const char *error = offer->session->transaction.is_open && !forward_is_on(offer->session)
                             ? definitions_find_refusal(replica_of(offer), offer->command)
                             : NULL;
     return error == NULL || refuse(offer, error);

@@ -51,6 +51,7 @@ struct executor {
     uint32_t slot_walks_count;       /* of those, that look through keys in every turn */
     struct blocked blocked;          /* sessions in BLPOP and the like */
     struct blocked_key_table absent; /* keys that are watched and not there: absences.h */
+    struct forwarder forwarder;
     struct readers readers;
     struct resting resting;
     struct long_reads long_reads;

@@ -13,6 +13,7 @@ static void init(struct executor *executor, uint64_t seed)
     list_init(&executor->touched);
     list_init(&executor->resumed);
     list_init(&executor->monitors);
+    forwarder_init(&executor->forwarder);
     client_memory_init(&executor->client_memory);
     blocked_init(&executor->blocked, hash_mix(seed, 1));
     executor->absent.hash_seed = hash_mix(seed, 4);
@@ -81,6 +82,7 @@ void executor_destroy(struct executor *executor)
     long_reads_deinit(&executor->long_reads);
     readers_deinit(&executor->readers);
     script_renewals_deinit(&executor->renewals);
+    forwarder_deinit(executor);
     replica_destroy(executor->replica);
     deinit(executor);
     mem_free(executor);
@@ -104,5 +106,6 @@ void executor_note_turn(struct executor *executor, uint64_t us, uint64_t writing
 
 bool executor_owes_answers(const struct executor *executor)
 {
-    return buf_size(&executor->readers.queue) > 0 || replica_owes_answers(executor->replica);
+    return buf_size(&executor->readers.queue) > 0 || forward_owes_answers(executor) ||
+           replica_owes_answers(executor->replica);
 }

@@ -1,9 +1,6 @@
 /* executor_support.c -- small functions that every feature uses. This file calls no feature. */
 #include "base/level.h"
 #include "client/node_commands.h"
-#include "replica/disk_full.h"
-#include "replica/eviction.h"
-#include "replica/replicas_up.h"
 #include "wire/entry_payload.h"
 
 struct replica *executor_replica(const struct executor *executor)
@@ -26,25 +23,14 @@ uint32_t executor_bulk_bytes_max(const struct executor *executor)
     return replica_options(executor->replica)->bulk_bytes_max;
 }
 
-static uint32_t script_conditions(const struct replica *replica, const struct command *command)
-{
-    if (!command_runs_script(command)) {
-        return 0;
-    }
-    char text[EVICTION_REFUSAL_BYTES];
-    char disk[DISK_REFUSAL_BYTES];
-    return (disk_full_refuses(replica, COMMAND_FLAG_DENYOOM, disk) ? BATCH_DISK_IS_LOW : 0) |
-           (eviction_is_full(replica, text) ? BATCH_IS_FULL : 0) |
-           (replicas_up_are_few(replica) ? BATCH_LACKS_REPLICAS : 0);
-}
-
 uint32_t executor_conditions(const struct executor *executor, const struct command *command)
 {
     const struct replica *replica = executor->replica;
     /* Below that level every command runs as in Redis 7.0, and older nodes reject the bit. */
     bool is_redis_7_0 = replica_options(replica)->redis_version < REDIS_VERSION_7_2 &&
                         keyspace_level(replica_keyspace(replica)) >= LEVEL_REDIS_7_4;
-    return script_conditions(replica, command) | (is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0);
+    return (command_runs_script(command) ? replica_conditions(replica) : 0) |
+           (is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0);
 }
 
 void node_refuse_subcommand(struct session *session, const char *container, struct slice subcommand)

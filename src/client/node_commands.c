@@ -72,6 +72,7 @@ static node_command *const handlers[COMMAND_ID_COUNT] = {
     [COMMAND_CLIENT_LIST] = node_client_list,
     [COMMAND_CLIENT_NO_EVICT] = node_client_no_evict,
     [COMMAND_CLIENT_NO_TOUCH] = node_client_no_touch,
+    [COMMAND_CLIENT_ROUTING] = node_client_routing,
     [COMMAND_CLIENT_PAUSE] = node_client_pause,
     [COMMAND_CLIENT_REPLY] = node_client_reply,
     [COMMAND_CLIENT_SETINFO] = node_client_setinfo,

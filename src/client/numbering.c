@@ -61,6 +61,12 @@ void numbering_follow(struct session *session, const struct slice *arguments,
     }
 }
 
+void numbering_note_shards(struct numbering *numbering, uint64_t last, bool may_lack_record)
+{
+    numbering->known_last = last;
+    numbering->is_resuming = may_lack_record && last > 0;
+}
+
 void numbering_note_applied(struct numbering *numbering, uint64_t new_number)
 {
     /* The earlier connection sent its writes in order, and did not get as far as this one. */
@@ -92,6 +98,9 @@ static enum number_history find_history(const struct session *session)
     }
     if (numbering->is_resuming) {
         return NUMBER_RESUMES;
+    }
+    if (forward_is_on(session)) { /* the earlier writes may all have gone to other shards */
+        return NUMBER_BEGINS;
     }
     return numbering->known_last > 0 || numbering->sent_count > 0 ? NUMBER_CONTINUES
                                                                   : NUMBER_BEGINS;

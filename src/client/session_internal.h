@@ -20,6 +20,7 @@
 #include "client/auth/login.h"
 #include "client/blocking/followers.h"
 #include "client/client_memory.h"
+#include "client/forward/forward.h"
 #include "client/numbering.h"
 #include "client/pubsub/pubsub.h"
 #include "client/pubsub/tracking.h"
@@ -146,6 +147,7 @@ struct session {
     const struct command *last_command;
     struct transaction transaction;
     struct numbering numbering;
+    struct forwarding forwarding;
     struct session_subscriptions subscriptions;
     struct session_tracking tracking;
     struct change_feed *feed;       /* QUORUM CHANGES; NULL: none */

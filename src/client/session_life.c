@@ -48,6 +48,7 @@ struct session *session_open(struct executor *executor, const struct session_opt
     pubsub_session_init(&session->subscriptions, pubsub_of(session));
     list_init(&session->held_link);
     list_init(&session->resumed_link);
+    forwarding_init(&session->forwarding);
     followers_init(&session->followers);
     list_init(&session->monitor_link);
     login_begin(session);
@@ -82,6 +83,7 @@ void session_close(struct session *session)
                                                 .reply = SLICE_LITERAL("-UNKNOWN")});
     }
     blocked_leave(session);
+    forward_leave(session);
     tracking_leave(session);
     pubsub_leave(session);
     change_feed_end(session);
@@ -112,6 +114,8 @@ void session_release(struct session *session)
     transaction_reset(session);
     buf_deinit(&session->requests);
     buf_deinit(&session->output);
+    buf_deinit(&session->forwarding.items);
+    buf_deinit(&session->forwarding.replies);
     numbering_end(&session->numbering);
     login_end(session);
     mem_free(session->closing_error);

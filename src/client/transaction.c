@@ -54,6 +54,7 @@ static void unwatch(struct session *session)
     end_queued_watches(session, false);
     absences_forget(transaction);
     buf_deinit(&transaction->watches);
+    buf_deinit(&transaction->shard_watches);
     transaction->watches_count = 0;
     transaction->has_changed = false;
 }
@@ -170,8 +171,9 @@ static const char *gather(struct session *session, const struct command *command
     struct transaction *transaction = &session->transaction;
     struct replica *replica = session->executor->replica;
     uint32_t flags = transaction_flags(session, command, arguments);
-    /* Gathering takes memory, whatever the command is. */
-    if (disk_full_refuses(replica, flags, refusal) || eviction_is_full(replica, refusal)) {
+    /* Gathering takes memory, whatever the command is. Other shards judge their own at EXEC. */
+    if (!forward_is_on(session) &&
+        (disk_full_refuses(replica, flags, refusal) || eviction_is_full(replica, refusal))) {
         return refusal;
     }
     uint32_t database = transaction_database(session);
@@ -331,14 +333,16 @@ bool transaction_holds_write(const struct session *session, const struct command
 void transaction_send(struct session *session, const struct command *exec)
 {
     struct transaction *transaction = &session->transaction;
-    if (transaction->has_changed) {
+    bool is_forwarded = forward_is_on(session);
+    struct buf *watches = is_forwarded ? &transaction->shard_watches : &transaction->watches;
+    const struct buf *others = is_forwarded ? &transaction->watches : &transaction->shard_watches;
+    if (transaction->has_changed || buf_size(others) > 0) { /* from before a change of routing */
         /* A numbered write may have been done before. The log decides, with a damaged watch. */
-        buf_append_byte(&transaction->watches, 0);
+        buf_append_byte(watches, 0);
     } else if (transaction->absences != NULL) {
         watches_confirm_absent(&transaction->watches, replica_keyspace(session->executor->replica));
     }
-    const struct slice arguments[EXEC_ARGUMENTS] = {slice_of_string(exec->name),
-                                                    buf_slice(&transaction->watches),
+    const struct slice arguments[EXEC_ARGUMENTS] = {slice_of_string(exec->name), buf_slice(watches),
                                                     buf_slice(&transaction->commands)};
     end_queued_watches(session, true);
     session->is_unsettled = transaction->is_unsettling;
@@ -382,13 +386,21 @@ void transaction_note_failure(struct session *session, const struct command *com
         command->id == COMMAND_WATCH && !session->transaction.is_open;
 }
 
+bool transaction_may_watch(const struct session *session, const struct slice *arguments,
+                           uint32_t arguments_count)
+{
+    const struct transaction *transaction = &session->transaction;
+    return buf_size(&transaction->watches) + buf_size(&transaction->shard_watches) +
+               size_of_watches(arguments, arguments_count) <=
+           WATCHES_BYTES_MAX;
+}
+
 bool transaction_watch(struct session *session, uint32_t database, const struct slice *arguments,
                        uint32_t arguments_count)
 {
     struct transaction *transaction = &session->transaction;
     struct keyspace *keyspace = replica_keyspace(session->executor->replica);
-    if (buf_size(&transaction->watches) + size_of_watches(arguments, arguments_count) >
-        WATCHES_BYTES_MAX) {
+    if (!transaction_may_watch(session, arguments, arguments_count)) {
         return false;
     }
     for (uint32_t i = 1; i < arguments_count; i++) {

@@ -42,6 +42,8 @@ struct transaction {
     struct buf commands; /* as batch_put_command writes them */
     uint32_t watches_count;
     struct buf watches;       /* as watches_put writes them */
+    struct buf shard_watches; /* if forwarded: for each WATCH and shard, a varint shard, and slices
+                               * with the claims and the watches */
     struct absence *absences; /* those of them that are not there, as absences.h has them */
     bool has_changed;         /* one of these was created, or a WATCH failed */
     uint32_t queued_watches;  /* WATCH commands in the session's queue with notes_keys */
@@ -104,6 +106,12 @@ void transaction_note_watch(struct session *session, const struct slice *argumen
 /* A command is refused because of the state of the node. If it is WATCH, the next EXEC replies
  * nil, so that it cannot run without the watch. */
 void transaction_note_failure(struct session *session, const struct command *command);
+
+#define TRANSACTION_ERROR_WATCHES "ERR too many keys are watched"
+
+/* Whether there is room for the keys of a WATCH. */
+bool transaction_may_watch(const struct session *session, const struct slice *arguments,
+                           uint32_t arguments_count);
 
 /* WATCH was read: notes the keys of its arguments. False: they would be more than an entry has room
  * for beside commands, and none was noted. */

@@ -10,6 +10,8 @@
 #include "command/meter.h"
 #include "command/stream/stream_wait.h"
 #include "kv/keyspace/keyspace_prefetch.h"
+#include "replica/call/calls_turn.h"
+#include "replica/call/locks.h"
 #include "replica/exec.h"
 #include "replica/replica_internal.h"
 #include "replica/run.h"
@@ -26,6 +28,11 @@ enum {
 static bool is_own(const struct replica *replica, const struct batch_header *header)
 {
     return header->origin == replica->self && header->incarnation == replica->incarnation;
+}
+
+static bool is_gated(const struct replica *replica)
+{
+    return replica->lacks_slots | replica->has_locks;
 }
 
 /* What every node learns from applying a command. */
@@ -46,20 +53,12 @@ apply_command(struct replica *replica, const struct command *command, const stru
         return (struct outcome){0};
     }
     struct meter meter;
-    struct applied_command applied = {.run = {.command = command,
-                                              .meter = metering_begin(replica, &meter),
-                                              .database = replica->arguments.database,
-                                              .is_full = replica->arguments.is_full,
-                                              .lacks_replicas = replica->arguments.lacks_replicas,
-                                              .is_disk_low = replica->arguments.is_disk_low,
-                                              .is_redis_7_0 = replica->arguments.is_redis_7_0,
-                                              .arguments = replica->arguments.slices,
-                                              .arguments_count = replica->arguments.count,
-                                              .reply = &replica->nowhere},
-                                      .waiter = waiter,
-                                      .index = replica->applied_index + 1,
-                                      .done_index =
-                                          shards_token(replica, replica->applied_index + 1)};
+    struct applied_command applied = {
+        .run = run_context(command, &replica->arguments, metering_begin(replica, &meter),
+                           &replica->nowhere),
+        .waiter = waiter,
+        .index = replica->applied_index + 1,
+        .done_index = shards_token(replica, replica->applied_index + 1)};
     /* What a blocking command pops for a client that has left is put back from its reply. */
     run_discard_reply(replica, waiter != NULL && (command->flags & COMMAND_FLAG_BLOCKING) != 0);
     run_begin(replica, &applied, prng);
@@ -68,7 +67,7 @@ apply_command(struct replica *replica, const struct command *command, const stru
         replica_meter_read(replica, &meter);
     }
     uint32_t slot;
-    if (replica->lacks_slots && shard_gate_refuses(replica, command, &slot)) {
+    if (is_gated(replica) && shard_gate_refuses(replica, command, &slot)) {
         replica->audience.redirect(replica->audience.context, &applied, slot);
     } else if (replica->arguments.is_numbered) {
         retries_run(replica, &applied, prng);
@@ -92,7 +91,7 @@ static struct outcome apply_xread(struct replica *replica, const struct command 
     const struct command_arguments *arguments = &replica->arguments;
     uint32_t slot;
     bool is_refused = replica->quarantine.is_skipping ||
-                      (replica->lacks_slots && shard_gate_refuses(replica, command, &slot));
+                      (is_gated(replica) && shard_gate_refuses(replica, command, &slot));
     bool found_nothing =
         !arguments->may_block ||
         (!is_refused && !stream_wait_has_new(replica->keyspace, arguments->database,
@@ -200,7 +199,8 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         /* The leader validated the batch before it appended it, and every row has a checksum. */
         ASSERT(result == RESULT_OK);
         replica->arguments_applied += replica->arguments.count;
-        const struct command *command = resolve(replica);
+        bool is_call = calls_is_entry(&replica->arguments);
+        const struct command *command = is_call ? NULL : resolve(replica);
         bool is_forwarded =
             command == NULL && (command = definitions_begin_forwarded(replica)) != NULL;
         struct waiter *waiter = own == NULL ? NULL : &own->waiters[i];
@@ -213,6 +213,10 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
             quarantine_begin_command(replica, start);
             outcome = is_write ? apply_command(replica, command, waiter, prng)
                                : apply_xread(replica, command, waiter);
+            quarantine_end_command(&replica->quarantine);
+        } else if (is_call) {
+            quarantine_begin_command(replica, start);
+            outcome.steps = calls_apply(replica, own != NULL, prng);
             quarantine_end_command(&replica->quarantine);
         } else if (client != NULL) { /* replica_write_refusal */
             ASSERT(command != NULL && command->id == COMMAND_ECHO);
@@ -233,7 +237,7 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
             i += pass_over_followers(replica, &reader, waiter == NULL ? NULL : waiter + 1);
         }
         metering_note_steps(replica, outcome.steps);
-        if (is_write && fair_share_charge(replica, header, outcome.steps)) {
+        if ((is_write || is_call) && fair_share_charge(replica, header, outcome.steps)) {
             if (own != NULL) {
                 fair_share_requeue(replica, i + 1, client);
             }
@@ -293,6 +297,7 @@ static void apply_batches(struct replica *replica, struct bytes_reader *reader, 
             pass_over(replica, &batch, verdict);
         }
     }
+    calls_end_entry(replica);
 }
 
 static void apply_payload(struct replica *replica, const struct raft_entry *entry)
@@ -305,7 +310,9 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
     keyspace_set_clock(replica->keyspace, header.stamp_ms);
     (void)replica->audience.begin_changes(replica->audience.context);
     keyspace_set_cause(replica->keyspace, CHANGE_BY_NOBODY);
-    if (!header.keeps_due) {
+    if (!header.keeps_due && replica->has_locks) {
+        locks_remove_due(replica, APPLY_DUE_KEYS_MAX);
+    } else if (!header.keeps_due) {
         (void)keyspace_remove_due(replica->keyspace, APPLY_DUE_KEYS_MAX);
     }
     replica->audience.end_changes(replica->audience.context);

@@ -68,10 +68,17 @@ static void redirect(void *context, struct applied_command *command, uint32_t sl
     (void)slot;
 }
 
+static void run_read(void *context, struct command_context *read)
+{
+    (void)context;
+    reply_null(read->reply);
+}
+
 const struct audience audience_of_none = {
     .begin_command = hear_command,
     .end_command = hear_command,
     .run_node_command = hear_command,
+    .run_read = run_read,
     .redirect = redirect,
     .begin_changes = begin_changes,
     .end_changes = hear_nothing,

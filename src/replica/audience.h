@@ -66,6 +66,9 @@ struct applied_command {
     uint64_t new_number; /* of a numbered write that ran for the first time; else 0 */
     enum earlier_run earlier_run;
     bool is_part; /* of a transaction, whose EXEC has begun and not ended: that one is answered */
+    /* It came as a call (call/calls.h), so it has no waiter, and its origin counts and shows it. */
+    bool is_call;
+    bool is_own_call; /* which this node has proposed */
     /* The audience's own. */
     uint64_t begun_us;
     size_t reply_start;
@@ -95,8 +98,11 @@ struct audience {
     /* Instead of both, for a part that is about the client's connection or its node (SELECT). */
     void (*run_node_command)(void *context, struct applied_command *part);
 
+    /* Runs a read that came as a call. Its user is set, and it has no client. */
+    void (*run_read)(void *context, struct command_context *read);
+
     /* Between begin_command and end_command, instead of running it: this shard does not serve the
-     * slot. Writes the error reply. */
+     * slot, or a key in it is locked. Writes the error reply. */
     void (*redirect)(void *context, struct applied_command *command, uint32_t slot);
 
     /* Returns where to tell what happens to keys, or NULL. */

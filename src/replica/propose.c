@@ -222,8 +222,14 @@ void propose_note_waiting_node(struct replica *replica, uint64_t node)
 /* The next time at which the log's clock has to have moved on. */
 static int64_t next_due_ms(const struct replica *replica)
 {
-    return replica->keeps_due ? keyspace_next_expiry_ahead(replica->keyspace)
-                              : keyspace_next_expiry(replica->keyspace);
+    enum { LOCKED_EVERY_MS = 20 };
+    if (replica->keeps_due) {
+        return keyspace_next_expiry_ahead(replica->keyspace);
+    }
+    int64_t due_ms = keyspace_next_expiry(replica->keyspace);
+    int64_t clock_ms = keyspace_clock(replica->keyspace);
+    /* A lock keeps keys in memory that have expired since it was granted (call/locks.h). */
+    return replica->has_locks && due_ms <= clock_ms ? clock_ms + LOCKED_EVERY_MS : due_ms;
 }
 
 static bool is_clock_due(const struct replica *replica)

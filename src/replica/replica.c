@@ -12,6 +12,7 @@
 #include "base/logger.h"
 #include "base/mem.h"
 #include "command/acl/acl_users.h"
+#include "replica/call/calls_turn.h"
 #include "replica/replica_internal.h"
 #include "replica/role.h"
 #include "replica/shard/shards_turn.h"
@@ -275,6 +276,7 @@ static uint64_t next_deadline(const struct replica *replica)
     earlier(&deadline_ms, snapshot_send_deadline_ms(replica));
     earlier(&deadline_ms, snapshot_receive_deadline_ms(replica));
     earlier(&deadline_ms, shards_deadline_ms(replica));
+    earlier(&deadline_ms, calls_deadline_ms(replica));
     earlier(&deadline_ms, replica->audience.deadline_ms(replica->audience.context));
     return deadline_ms;
 }
@@ -295,7 +297,9 @@ static bool answer_and_apply(struct replica *replica)
 {
     const struct audience *audience = &replica->audience;
     bool has_more = !replica->divergence.has_diverged && audience->answer_reads(audience->context);
+    has_more = calls_answer_reads(replica) || has_more;
     has_more = apply_committed(replica) || has_more;
+    has_more = calls_answer_reads(replica) || has_more; /* locks that were just granted */
     return audience->follow_up(audience->context) || has_more;
 }
 
@@ -316,7 +320,8 @@ static bool work_on_log(struct replica *replica, bool (*job)(struct replica *rep
 
 static bool end_for_audience(struct replica *replica)
 {
-    return replica->audience.end_turn(replica->audience.context);
+    bool has_more = !replica_is_paused(replica) && calls_answer_reads(replica);
+    return replica->audience.end_turn(replica->audience.context) || has_more;
 }
 
 static bool is_gathering(const struct replica *replica)
@@ -356,6 +361,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
         has_more = snapshot_save_turn(replica) || has_more;
     }
     throttle_turn(replica);
+    (void)calls_turn(replica); /* the rest of this turn does what that leaves */
     propose_entries(replica);
     has_more = shards_turn(replica) || has_more;
     forward_batches(replica);
@@ -370,6 +376,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     if (!replica_is_paused(replica)) {
         has_more = keyspace_do_housekeeping(replica->keyspace) || has_more;
     }
+    has_more = calls_turn(replica) || has_more;
     shards_flush(replica);
     *ready = (struct replica_ready){.deadline_ms = next_deadline(replica),
                                     .has_more_work = has_more || replica->pace.is_answering,
@@ -529,6 +536,7 @@ enum result replica_create(const struct replica_start *start, uint64_t now_ms, i
     replica->wall_ms = wall_ms;
     work_init(replica);
     shards_create(replica);
+    calls_create(replica, start->incarnation);
     *out = replica; /* now, for the audience hears of what is applied below */
     init_parts(replica, start);
     raft_get_status(replica->raft, &replica->status);
@@ -555,6 +563,7 @@ enum result replica_create(const struct replica_start *start, uint64_t now_ms, i
 void replica_destroy(struct replica *replica)
 {
     work_give_up(replica);
+    calls_destroy(replica);
     shards_destroy(replica);
     outbox_deinit(&replica->outbox);
     orders_deinit(&replica->orders);

@@ -105,6 +105,8 @@ struct replica {
     struct change_log changes;
     struct shards *shards; /* shard/shards.h */
     bool lacks_slots;      /* some slots are foreign or frozen */
+    struct calls *calls;   /* call/calls.h */
+    bool has_locks;        /* transactions over several shards have locked some keys */
 
     /* Snapshots of it: snapshot.h. */
     bool is_state_missing; /* there is none of use: one has to be fetched */

@@ -8,6 +8,7 @@
 #include "command/acl/acl_users.h"
 #include "command/command_events.h"
 #include "kv/keyspace/keyspace_prefetch.h"
+#include "replica/call/calls_turn.h"
 #include "replica/replica_internal.h"
 #include "replica/shard/shards_turn.h"
 
@@ -158,6 +159,7 @@ void restore_take(struct replica *replica, struct replica_restore *restore)
     shared_options_changed(replica);
     acl_users_load(replica->users, replica->keyspace);
     shards_load(replica);
+    calls_load(replica);
     tell_all_changed(replica);
     replica_restore_destroy(restore);
 }

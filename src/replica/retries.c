@@ -40,17 +40,15 @@ static uint64_t mix_command(uint64_t hash, const struct command_arguments *argum
 
 /* A transaction is known by its commands: what it watches is another state of the keys when it is
  * sent again. */
-static uint64_t hash_request(struct replica *replica)
+uint64_t retries_hash(const struct command_arguments *arguments, struct command_arguments *parts)
 {
-    const struct command_arguments *arguments = &replica->arguments;
     if (!exec_is_entry(arguments)) {
         return mix_command(1, arguments);
     }
     uint64_t hash = 2;
     struct bytes_reader reader = bytes_reader_of(arguments->slices[2]);
-    while (bytes_left(&reader) > 0 &&
-           batch_get_command(&reader, &replica->inner_arguments) == RESULT_OK) {
-        hash = mix_command(hash, &replica->inner_arguments);
+    while (bytes_left(&reader) > 0 && batch_get_command(&reader, parts) == RESULT_OK) {
+        hash = mix_command(hash, parts);
     }
     return hash;
 }
@@ -213,21 +211,20 @@ static void run_new(struct replica *replica, struct applied_command *command, st
     }
 }
 
-void retries_run(struct replica *replica, struct applied_command *command, struct prng *prng)
+bool retries_repeat(struct keyspace *keyspace, const struct numbered_write *write,
+                    struct applied_command *command)
 {
     struct command_number number;
-    const struct command_arguments *arguments = &replica->arguments;
-    if (!command_number_read(arguments->number, &number)) {
+    if (!command_number_read(write->number, &number)) {
         reply_error(command->run.reply, "ERR this number of a write cannot be read");
-        return; /* a forged entry */
+        return true; /* a forged entry */
     }
-    const struct retry_id id = {.user = arguments->user, .id = number.id};
+    const struct retry_id id = {.user = write->user, .id = number.id};
     struct retry_answer answer;
-    uint64_t request = hash_request(replica);
-    switch (retry_store_find(replica->keyspace, &id, number.number, request, &answer)) {
+    switch (retry_store_find(keyspace, &id, number.number, write->request, &answer)) {
     case RETRY_IS_DONE:
-        answer_again(command, request, &answer);
-        return;
+        answer_again(command, write->request, &answer);
+        return true;
     case RETRY_IS_BEHIND:
         command->earlier_run = EARLIER_RUN_FORGOTTEN;
         reply_error_format(
@@ -235,7 +232,7 @@ void retries_run(struct replica *replica, struct applied_command *command, struc
             "FORGOTTEN write %llu is too far behind the newest ones, or its record was "
             "dropped: it was done, unless it was left out, and its reply is not kept",
             (unsigned long long)number.number);
-        return;
+        return true;
     case RETRY_HAS_NO_RECORD:
         if (number.history == NUMBER_RESUMES) {
             command->earlier_run = EARLIER_RUN_FORGOTTEN;
@@ -244,11 +241,54 @@ void retries_run(struct replica *replica, struct applied_command *command, struc
                                "before: the record of its session was dropped. Check your data, "
                                "and send CLIENT SESSION without a number",
                                (unsigned long long)number.number);
-            return;
+            return true;
         }
         break;
     case RETRY_IS_NEW:
         break;
     }
-    run_new(replica, command, prng, &number, request);
+    return false;
+}
+
+void retries_run(struct replica *replica, struct applied_command *command, struct prng *prng)
+{
+    const struct command_arguments *arguments = &replica->arguments;
+    const struct numbered_write write = {arguments->number, arguments->user,
+                                         retries_hash(arguments, &replica->inner_arguments)};
+    struct command_number number;
+    if (!retries_repeat(replica->keyspace, &write, command) &&
+        command_number_read(write.number, &number)) {
+        run_new(replica, command, prng, &number, write.request);
+    }
+}
+
+void retries_keep(struct keyspace *keyspace, const struct numbered_write *write, uint64_t token,
+                  struct slice reply)
+{
+    struct command_number number;
+    if (!command_number_read(write->number, &number)) {
+        return;
+    }
+    struct retry_answer answer = {.number = number.number,
+                                  .request = write->request,
+                                  .index = token,
+                                  .follows_others = number.history != NUMBER_BEGINS};
+    if (reply.size > 0 && reply.size <= RETRY_REPLY_BYTES_MAX) {
+        answer.protocol = number.protocol;
+        answer.reply = reply;
+    }
+    retry_store_keep(keyspace, &(struct retry_id){write->user, number.id}, &answer);
+}
+
+void retries_amend(struct keyspace *keyspace, const struct numbered_write *write,
+                   struct slice reply)
+{
+    struct command_number number;
+    struct retry_answer answer;
+    if (command_number_read(write->number, &number) &&
+        retry_store_find(keyspace, &(struct retry_id){write->user, number.id}, number.number,
+                         write->request, &answer) == RETRY_IS_DONE &&
+        answer.request == write->request && answer.protocol == 0) {
+        retries_keep(keyspace, write, answer.index, reply);
+    }
 }

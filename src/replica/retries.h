@@ -17,6 +17,8 @@
 #include "wire/reply.h"
 
 struct applied_command;
+struct command_arguments;
+struct keyspace;
 struct prng;
 struct replica;
 
@@ -34,5 +36,27 @@ void retries_run(struct replica *replica, struct applied_command *command, struc
 /* A command of a transaction is about to append to this reply. Discards the earlier replies of a
  * numbered transaction if they are too long to store and no client needs them. */
 void retries_begin_part(struct retries *retries, struct reply *reply);
+
+/* ---- A write over several shards, whose number is checked at its home (call/call_apply.c) ---- */
+
+struct numbered_write {
+    struct slice number; /* as command_number_put writes it */
+    struct slice user;
+    uint64_t request; /* retries_hash */
+};
+
+/* By which a write is told from another one with the same number. parts is used for EXEC. */
+uint64_t retries_hash(const struct command_arguments *arguments, struct command_arguments *parts);
+
+/* Whether the write must not run now. Its reply is then appended to that of the command. */
+bool retries_repeat(struct keyspace *keyspace, const struct numbered_write *write,
+                    struct applied_command *command);
+
+/* Notes that it has run, with that fencing token. An empty reply is not known yet. */
+void retries_keep(struct keyspace *keyspace, const struct numbered_write *write, uint64_t token,
+                  struct slice reply);
+/* Adds that reply afterwards. */
+void retries_amend(struct keyspace *keyspace, const struct numbered_write *write,
+                   struct slice reply);
 
 #endif

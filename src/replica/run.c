@@ -24,8 +24,7 @@ void run_discard_reply(struct replica *replica, bool is_whole)
     replica->nowhere.is_cut = false;
 }
 
-/* The user who gave the command that replica->arguments hold; NULL: a node itself. */
-static const struct acl_user *find_user(const struct replica *replica)
+const struct acl_user *run_find_user(const struct replica *replica)
 {
     const struct command_arguments *given = &replica->arguments;
     if (!given->names_user) {
@@ -49,7 +48,7 @@ void run_begin(struct replica *replica, struct applied_command *command, struct 
     run->clock = &replica->script_clock;
     script_engine_set_level(run->scripts, keyspace_level(run->keyspace));
     run->users = replica->users;
-    run->user = find_user(replica);
+    run->user = run_find_user(replica);
     replica->audience.begin_command(replica->audience.context, command);
 }
 
@@ -66,7 +65,7 @@ static void refuse(const struct applied_command *command)
 
 static bool has_client(const struct applied_command *command)
 {
-    return command->waiter != NULL && command->waiter->client != NULL;
+    return command->is_call || (command->waiter != NULL && command->waiter->client != NULL);
 }
 
 /* A script has asked for a fact of one node, and has not written. The client's node answers it as a
@@ -179,20 +178,19 @@ void run_part(struct replica *replica, const struct applied_command *whole,
     struct reply resolving = {.out = &errors, .protocol = reply->protocol};
     const struct command *command =
         command_resolve(arguments->slices, arguments->count, &resolving);
-    struct applied_command part = {.run = {.command = command,
-                                           .meter = whole->run.meter,
-                                           .database = arguments->database,
-                                           .is_full = arguments->is_full,
-                                           .lacks_replicas = arguments->lacks_replicas,
-                                           .is_disk_low = arguments->is_disk_low,
-                                           .is_redis_7_0 = arguments->is_redis_7_0,
-                                           .arguments = arguments->slices,
-                                           .arguments_count = arguments->count,
-                                           .reply = reply},
+    struct applied_command part = {.run = run_context(command, arguments, whole->run.meter, reply),
                                    .waiter = whole->waiter,
                                    .index = whole->index,
                                    .done_index = whole->index,
-                                   .is_part = true};
+                                   .is_part = true,
+                                   .is_call = whole->is_call,
+                                   .is_own_call = whole->is_own_call};
+    if (whole->is_call) { /* the origin does not know the conditions of this shard */
+        part.run.is_full |= whole->run.is_full;
+        part.run.lacks_replicas |= whole->run.lacks_replicas;
+        part.run.is_disk_low |= whole->run.is_disk_low;
+        part.run.locks_all_shards = whole->run.locks_all_shards;
+    }
     if (reply == &replica->nowhere) {
         run_discard_reply(replica, false);
     }

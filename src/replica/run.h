@@ -3,10 +3,30 @@
 #define QUORUM_REPLICA_RUN_H
 
 #include "replica/audience.h"
+#include "wire/entry_payload.h"
 
-struct command_arguments;
 struct prng;
 struct replica;
+
+/* The context for a command as a batch has it. */
+static inline struct command_context run_context(const struct command *command,
+                                                 const struct command_arguments *arguments,
+                                                 struct meter *meter, struct reply *reply)
+{
+    return (struct command_context){.command = command,
+                                    .meter = meter,
+                                    .database = arguments->database,
+                                    .is_full = arguments->is_full,
+                                    .lacks_replicas = arguments->lacks_replicas,
+                                    .is_disk_low = arguments->is_disk_low,
+                                    .is_redis_7_0 = arguments->is_redis_7_0,
+                                    .arguments = arguments->slices,
+                                    .arguments_count = arguments->count,
+                                    .reply = reply};
+}
+
+/* The user who gave the command that replica->arguments hold; NULL: a node itself. */
+const struct acl_user *run_find_user(const struct replica *replica);
 
 /* Empties replica->nowhere for the next command. It keeps only the beginning of a long reply,
  * unless is_whole. */

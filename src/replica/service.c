@@ -75,6 +75,15 @@ enum batch_outcome replica_write_outcome(const struct replica *replica, uint64_t
     return batches_outcome(&replica->batches, batch);
 }
 
+uint32_t replica_conditions(const struct replica *replica)
+{
+    char text[EVICTION_REFUSAL_BYTES];
+    char disk[DISK_REFUSAL_BYTES];
+    return (disk_full_refuses(replica, COMMAND_FLAG_DENYOOM, disk) ? BATCH_DISK_IS_LOW : 0) |
+           (eviction_is_full(replica, text) ? BATCH_IS_FULL : 0) |
+           (replicas_up_are_few(replica) ? BATCH_LACKS_REPLICAS : 0);
+}
+
 uint64_t replica_unanswered_bytes(const struct replica *replica)
 {
     return replica->batches.bytes;
@@ -157,6 +166,11 @@ bool replica_is_data_dropped(const struct replica *replica)
 struct acl_users *replica_users(const struct replica *replica)
 {
     return replica->users;
+}
+
+void replica_want_turn(struct replica *replica)
+{
+    replica->has_new_requests = true;
 }
 
 uint64_t replica_now_ms(const struct replica *replica)

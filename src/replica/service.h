@@ -60,6 +60,9 @@ uint64_t replica_write_watched(struct replica *replica, uint32_t database,
                                const struct slice *arguments, uint32_t arguments_count);
 enum batch_outcome replica_write_outcome(const struct replica *replica, uint64_t batch);
 
+/* BATCH_IS_FULL, BATCH_LACKS_REPLICAS and BATCH_DISK_IS_LOW, for a script that is taken now. */
+uint32_t replica_conditions(const struct replica *replica);
+
 /* What is taken and not applied; from LIMIT_UNANSWERED_BYTES on nothing more is to be given. Then
  * there may be no room for long: stuck, for want of a leader. */
 uint64_t replica_unanswered_bytes(const struct replica *replica);
@@ -128,6 +131,9 @@ enum script_kill replica_kill_script(struct replica *replica);
 uint64_t replica_looked_us(const struct replica *replica);
 
 /* ---- The rest ---- */
+
+/* The audience has taken something that needs another turn at once. */
+void replica_want_turn(struct replica *replica);
 
 /* Monotonic milliseconds of this turn, and microseconds read now. */
 uint64_t replica_now_ms(const struct replica *replica);

@@ -5,6 +5,7 @@
 #include "base/level.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_history.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 
 #define HAS_KNOWN_INDEX 0x80000000u
@@ -76,13 +77,15 @@ void watches_confirm_absent(struct buf *watches, const struct keyspace *keyspace
     }
 }
 
-static bool has_changed(const struct watch *watch, struct keyspace *keyspace)
+static bool has_changed(const struct watch *watch, struct keyspace *keyspace, bool is_applied)
 {
     if (!keyspace_serves(keyspace, watch->key)) {
         return true;
     }
     /* The lookup comes first: it removes a key that has expired, which the history then shows. */
-    const struct item *item = keyspace_lookup_write(keyspace, watch->database, watch->key);
+    const struct item *item = is_applied
+                                  ? keyspace_lookup_write(keyspace, watch->database, watch->key)
+                                  : keyspace_peek(keyspace, watch->database, watch->key);
     if (watch->modified_index != index_of(item)) {
         return true;
     }
@@ -94,14 +97,24 @@ static bool has_changed(const struct watch *watch, struct keyspace *keyspace)
                         : keyspace_was_swapped(keyspace, watch->database, watch->known_index);
 }
 
-bool watches_are_unchanged(struct slice watches, struct keyspace *keyspace)
+static bool are_unchanged(struct slice watches, struct keyspace *keyspace, bool is_applied)
 {
     struct bytes_reader reader = bytes_reader_of(watches);
     struct watch watch;
     while (bytes_left(&reader) > 0) {
-        if (!get_watch(&reader, keyspace, &watch) || has_changed(&watch, keyspace)) {
+        if (!get_watch(&reader, keyspace, &watch) || has_changed(&watch, keyspace, is_applied)) {
             return false;
         }
     }
     return true;
+}
+
+bool watches_are_unchanged(struct slice watches, struct keyspace *keyspace)
+{
+    return are_unchanged(watches, keyspace, true);
+}
+
+bool watches_look_unchanged(struct slice watches, struct keyspace *keyspace)
+{
+    return are_unchanged(watches, keyspace, false);
 }

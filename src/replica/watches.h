@@ -32,4 +32,7 @@ void watches_confirm_absent(struct buf *watches, const struct keyspace *keyspace
  * as changed. */
 bool watches_are_unchanged(struct slice watches, struct keyspace *keyspace);
 
+/* The same for a node by itself: it removes no key that has expired. */
+bool watches_look_unchanged(struct slice watches, struct keyspace *keyspace);
+
 #endif

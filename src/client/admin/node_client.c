@@ -101,6 +101,28 @@ enum execute_result node_client_no_touch(struct session *session, const struct s
     return EXECUTE_TAKEN;
 }
 
+enum execute_result node_client_routing(struct session *session, const struct slice *arguments,
+                                        uint32_t arguments_count)
+{
+    static const char *const names[] = {[FORWARD_ORDERED] = "ordered",
+                                        [FORWARD_UNORDERED] = "unordered",
+                                        [FORWARD_NEVER] = "shard"};
+    if (arguments_count == 2) {
+        reply_bulk_string(&session->reply, names[session->forwarding.mode]);
+        return EXECUTE_TAKEN;
+    }
+    for (enum forward_mode mode = 0; mode <= FORWARD_NEVER && arguments_count == 3; mode++) {
+        if (slice_is_word(arguments[2], names[mode])) {
+            session->forwarding.mode = mode;
+            reply_ok(&session->reply);
+            return EXECUTE_TAKEN;
+        }
+    }
+    reply_error(&session->reply,
+                "ERR syntax error: CLIENT ROUTING takes ORDERED, UNORDERED or SHARD");
+    return EXECUTE_TAKEN;
+}
+
 /* OFF and SKIP have no reply of their own. */
 enum execute_result node_client_reply(struct session *session, const struct slice *arguments,
                                       uint32_t arguments_count)
@@ -145,6 +167,8 @@ enum execute_result node_client_help(struct session *session, const struct slice
         "    Return information about each connection, one per line.",
         "NO-EVICT (ON|OFF)",
         "    Protect this connection from client eviction when memory is low.",
+        "ROUTING [ORDERED|UNORDERED|SHARD]",
+        "    Set or return how commands reach the shards of a cluster.",
         "NO-TOUCH (ON|OFF)",
         "    Keep this connection's reads from updating the LRU/LFU statistics of keys.",
         "PAUSE <timeout> [WRITE|ALL]",

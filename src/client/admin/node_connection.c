@@ -274,6 +274,7 @@ enum execute_result node_reset(struct session *session, const struct slice *argu
     transaction_select(session, 0);
     session->is_local_reader = false;
     session->is_no_touch = false;
+    session->forwarding.mode = FORWARD_ORDERED;
     session->least_index = 0;
     numbering_end(&session->numbering);
     session->reply_mode = SESSION_REPLY_ON;

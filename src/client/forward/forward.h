@@ -2,15 +2,18 @@
  *
  * DESIGN. Every data command of such a client joins its session's forward queue, whichever shard
  * has the keys. For the order of replies it counts as a write (session_internal.h). The queue is
- * cut into runs, of which one is under way at a time. A run becomes calls (replica/call/calls.h).
+ * cut into runs, of which one is under way at a time. A run is one try: it takes effect as a whole
+ * or is refused, and the queue is then cut again. A run becomes calls (replica/call/calls.h).
  *
  *     forward.c          which commands are taken, and the queue
- *     forward_turn.c     starts runs, and answers the client when they end
- *     run_plan.c         divides a run into a share for each shard
- *     run_drive.c        the calls of one try, and the next try after a refusal
- *     run_split.c        commands that fall into pieces, and how their replies are merged
+ *     forward_turn.c     starts runs, and decides what follows a refusal
+ *     forward_answer.c   gives the client its replies, and counts and shows its commands
+ *     run_plan.c         cuts a run from the queue, and divides it into a share for each shard
+ *     run_split.c        commands that fall into pieces
+ *     run_merge.c        makes one reply from the replies to such pieces
  *     run_compute.c      commands whose shares follow from a look at locked keys
- *     run_replies.c      makes the client's replies from those of the shards
+ *     run_lend.c         commands that run here, on the values that the shards lend
+ *     run_drive.c        the calls of a run
  */
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_H
 #define QUORUM_CLIENT_FORWARD_FORWARD_H
@@ -21,6 +24,7 @@
 #include "base/buf.h"
 #include "base/list.h"
 #include "command/command.h"
+#include "wire/entry_payload.h"
 
 struct executor;
 struct run;
@@ -33,8 +37,96 @@ enum forward_mode {
     FORWARD_NEVER,     /* the connection sees this node's shard alone */
 };
 
+/* What the tries of a session's oldest command have shown. */
+struct forward_tries {
+    uint64_t since_ms; /* of the first; 0: there was none */
+    uint64_t since_us;
+    uint32_t count;
+    uint32_t conflicts;
+    bool must_queue;      /* for locks */
+    bool is_alone;        /* a shard has refused a run, perhaps for another command's sake */
+    bool has_tried_first; /* a pop from several keys has found the first one empty */
+};
+
+/* Of a session. */
+struct forwarding {
+    enum forward_mode mode;
+    bool has_local; /* a data command may be under way that was not forwarded */
+    bool is_parked; /* the oldest command waits for an element */
+    uint32_t count;
+    uint32_t done_count; /* of them, those whose replies wait for an earlier one */
+    uint32_t run_limit;  /* commands in a run over several shards */
+    struct buf items;    /* struct forward_item */
+    struct buf replies;
+    struct buf again; /* what stands for the oldest command: forward_try_again */
+    struct run *run;
+    struct forward_tries tries;
+    uint64_t progress_ms; /* when a command last succeeded */
+    uint64_t wake_ms;
+    struct list link;      /* among the sessions whose queue is not empty */
+    struct list next_link; /* among those that are ready or delayed */
+};
+
+/* Counted on the node that has the client, since it started. */
+struct forward_figures {
+    uint64_t commands;
+    uint64_t transactions; /* that took locks, and committed */
+    uint64_t validated_reads;
+    uint64_t conflicts; /* tries that met a lock or a change */
+    uint64_t queued;    /* tries whose locks queued */
+    uint64_t redirections;
+    uint64_t timeouts;
+};
+
+/* Of a node. */
+struct forwarder {
+    struct list sessions;
+    struct list ready;
+    struct list delayed;
+    struct list spare_runs;
+    uint32_t spare_runs_count;
+    struct forward_figures figures;
+    struct command_arguments arguments; /* of an item */
+    struct command_arguments parts;     /* of its transaction */
+    struct buf words;                   /* struct slice, of a piece that is put together */
+    struct buf scratch;
+};
+
+void forwarder_init(struct forwarder *forwarder);
+/* Drops the commands of closed sessions. Call it before the replica is destroyed. */
+void forwarder_deinit(struct executor *executor);
+
+void forwarding_init(struct forwarding *forwarding);
+
 /* Whether the session's data commands are forwarded now. */
 bool forward_is_on(const struct session *session);
+
+/* Whether this one is. The others concern the definitions that all shards share, or this shard. */
+bool forward_takes(const struct session *session, const struct command *command,
+                   const struct slice *arguments, uint32_t arguments_count);
+
+/* Whether the next data command has to stall, because earlier ones have gone the other way, or
+ * because the queue is full. */
+bool forward_holds(struct session *session, bool is_forwarded);
+
+struct forwarded_command {
+    const struct command *command;
+    uint32_t flags; /* transaction_flags */
+    const struct slice *arguments;
+    uint32_t arguments_count;
+    bool may_block;
+};
+
+/* Queues a command that has passed all checks. EXEC has the arguments of replica/exec.h, with
+ * transaction.shard_watches as its watches. */
+void forward_push(struct session *session, const struct forwarded_command *given);
+
+/* Between entries: takes the answers to calls, and starts runs. True: there is more to do. */
+bool forward_turn(struct executor *executor);
+/* Whether commands are under way, other than those that wait for an element. */
+bool forward_owes_answers(const struct executor *executor);
+/* When forward_turn is due again, or UINT64_MAX. */
+uint64_t forward_due_ms(const struct executor *executor);
 
 /* ---- For a command that blocks ---- */
 
@@ -43,7 +135,10 @@ bool forward_is_on(const struct session *session);
 /* Tries the oldest command again with these arguments, which are copied. */
 void forward_try_again(struct session *session, const struct slice *arguments, uint32_t count);
 
-/* Answers it with this reply, and goes on with the next command. */
+/* The session is closed. Its commands go on without it, but none waits for an element. */
+void forward_leave(struct session *session);
+
+/* Answers it with this reply in the next forward_turn, and goes on with the next command. */
 void forward_end_wait(struct session *session, struct slice reply);
 
 #endif

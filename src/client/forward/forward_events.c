@@ -17,8 +17,7 @@ enum { LOOK_MS = 1000 };
 
 static bool is_sharded(const struct executor *executor)
 {
-    return shards_catalog(executor->replica) != NULL && calls_are_needed != NULL &&
-           calls_are_needed(executor->replica);
+    return shards_catalog(executor->replica) != NULL && calls_are_needed(executor->replica);
 }
 
 /* ---- What sessions listen to ---- */

@@ -21,14 +21,6 @@
 #include "command/command_events.h"
 #include "replica/call/calls.h"
 
-/* Until forwarding is linked in. */
-#pragma weak forward_is_on
-#pragma weak forward_try_again
-#pragma weak forward_end_wait
-#pragma weak calls_are_needed
-#pragma weak calls_find_owner
-#pragma weak calls_is_locked
-
 /* Cells of a table of recent events; a power of two. */
 enum { FORWARD_RECENT_CELLS = 2048 };
 

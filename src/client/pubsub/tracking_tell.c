@@ -96,7 +96,7 @@ static void tell_all_changed(struct executor *executor, uint32_t shard, bool onl
             (only_broadcasts && !session->tracking.is_broadcast)) {
             continue;
         }
-        if (forward_is_on != NULL && forward_is_on(session) ? needs_null(session, shard) : is_own) {
+        if (forward_is_on(session) ? needs_null(session, shard) : is_own) {
             struct reply *reply = begin_message(tracking, session, 0);
             if (reply != NULL) {
                 reply_null(reply);

@@ -7,6 +7,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "command/command_slots.h"
+#include "replica/call/calls.h"
 #include "replica/shard/shards.h"
 
 static bool speaks_cluster(const struct session *session)
@@ -17,6 +18,12 @@ static bool speaks_cluster(const struct session *session)
 void routing_describe(const struct executor *executor, const struct session *session, uint32_t slot,
                       char error[ROUTING_ERROR_BYTES])
 {
+    if (slot == HASH_SLOTS || shards_route(executor->replica, slot) == SLOT_SERVED) {
+        (void)snprintf(error, ROUTING_ERROR_BYTES,
+                       "TRYAGAIN a transaction over several shards has locked a key of this "
+                       "command, which was not run");
+        return;
+    }
     const struct shard_state *state = shards_state(executor->replica);
     uint32_t shard = shards_owner(executor->replica, slot);
     if (shard == state->number && state->standing == SHARD_MEMBER) {
@@ -142,12 +149,18 @@ enum routing_verdict routing_check(struct session *session, const struct command
     uint32_t slot = HASH_SLOTS;
     /* A command that waits for something else has passed already. */
     bool has_passed = session_waits(session) && !session_waits_for(session, WAIT_SLOT);
-    if (shards_need_routing(replica) && !has_passed) {
+    bool meets_lock = false;
+    if (shards_need_routing(replica) && !has_passed &&
+        !forward_takes(session, command, arguments, arguments_count)) {
+        meets_lock = (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) &&
+                     calls_is_locked(replica, slice_of(NULL, 0));
         struct command_slots walk;
         struct slice key;
         command_slots_begin(&walk, command, arguments, arguments_count);
         while (command_slots_next(&walk, &key)) {
             uint32_t next = hash_slot(key);
+            meets_lock |= command->class != COMMAND_CLASS_NODE && key.bytes != NULL &&
+                          calls_is_locked(replica, key);
             if (slot != HASH_SLOTS && next != slot && speaks_cluster(session)) {
                 (void)snprintf(error, ROUTING_ERROR_BYTES,
                                "CROSSSLOT Keys in request don't hash to the same slot");
@@ -170,6 +183,11 @@ enum routing_verdict routing_check(struct session *session, const struct command
     }
     if (route != SLOT_SERVED) {
         return judge(session, route, slot, error);
+    }
+    /* Once the wait is over, the command meets the lock where it runs, and gets TRYAGAIN. */
+    if (meets_lock && !session->transaction.is_open &&
+        waits(session, replica_options(replica)->request_timeout_ms)) {
+        return ROUTING_HOLD;
     }
     if (session_waits_for(session, WAIT_SLOT)) {
         session_wait_end(session);

@@ -1,9 +1,10 @@
 /* routing.h -- what clients of a sharded cluster see when a slot is not served by this shard.
  *
- * With cluster-enabled, a Redis client gets MOVED. Any other client gets WRONGSHARD, which names
- * the owner. Slots are checked when a command arrives, and again when it runs; only the second
- * check decides. A command for a frozen slot waits for the end of the move. One that was already
- * under way is sent to the target, where it waits for the same decision.
+ * With cluster-enabled, a Redis client gets MOVED. The commands of other clients are forwarded
+ * (forward/forward.h). Those that are not get WRONGSHARD, which names the owner. Slots are checked
+ * when a command arrives, and again when it runs; only the second check decides. A command for a
+ * frozen slot waits for the end of the move. One that was already under way is sent to the target,
+ * where it waits for the same decision.
  */
 #ifndef QUORUM_CLIENT_SHARD_ROUTING_H
 #define QUORUM_CLIENT_SHARD_ROUTING_H
@@ -26,7 +27,7 @@ enum routing_verdict routing_check(struct session *session, const struct command
                                    const struct slice *arguments, uint32_t arguments_count,
                                    char error[ROUTING_ERROR_BYTES]);
 
-/* The error for a slot that is not served here. session may be NULL. */
+/* The error for a slot that is not served here, or else for a locked key. session may be NULL. */
 void routing_describe(const struct executor *executor, const struct session *session, uint32_t slot,
                       char error[ROUTING_ERROR_BYTES]);
 

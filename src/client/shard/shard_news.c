@@ -35,7 +35,7 @@ void shard_news_turn(struct executor *executor)
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
         absences_note_gap(&session->transaction);
-        if (forward_is_on == NULL || !forward_is_on(session)) {
+        if (!forward_is_on(session)) {
             node_sunsubscribe_where(session, has_left);
         }
         blocked_redirect_where(session, has_left);

@@ -50,6 +50,10 @@ void executor_count_command(struct executor *executor, const struct command *com
 void executor_count_run(struct executor *executor, const struct command_context *run, size_t before,
                         uint64_t begin_us);
 
+/* The same for a command that has run elsewhere. */
+void executor_count_took(struct executor *executor, const struct command *command,
+                         struct slice reply, uint64_t took_us);
+
 /* Updates the command rate that INFO shows, at most once a second. Returns whether it did. */
 bool executor_sample(struct executor *executor);
 

@@ -160,6 +160,17 @@ uint64_t retry_store_clear(struct keyspace *keyspace)
     return count;
 }
 
+/* Returns the rows without an earlier answer to the same write. */
+static struct slice leave_out(struct slice rows, const struct retry_answer *answer, struct buf *out)
+{
+    for (struct retry_answer other; take_answer(&rows, &other);) {
+        if (other.number != answer->number || other.request != answer->request) {
+            put_answer(&other, out);
+        }
+    }
+    return buf_slice(out);
+}
+
 void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
                       const struct retry_answer *answer)
 {
@@ -173,6 +184,10 @@ void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
         answers.dropped = answer->number - 1;
     }
     put_answer(answer, &newest);
+    struct buf others = {0};
+    if (answer->number <= answers.last) {
+        answers.rows = leave_out(answers.rows, answer, &others);
+    }
     struct retry_answer oldest;
     while (answers.rows.size + buf_size(&newest) > RETRY_ANSWERS_BYTES_MAX &&
            take_answer(&answers.rows, &oldest)) {
@@ -185,6 +200,7 @@ void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
     make_room(keyspace, buf_slice(&key), buf_slice(&kept));
     keyspace_set_retry(keyspace, buf_slice(&key), buf_slice(&kept),
                        keyspace_clock(keyspace) + RETRY_KEPT_MS);
+    buf_deinit(&others);
     buf_deinit(&kept);
     buf_deinit(&newest);
     buf_deinit(&key);

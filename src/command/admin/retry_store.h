@@ -29,6 +29,10 @@ enum {
     RETRY_KEPT_MS = 24 * 60 * 60 * 1000,
 };
 
+#define RETRY_ERROR_UNKNOWN_SESSION                                                                \
+    "FORGOTTEN nothing is known of this session, so what it did before cannot be told: look at "   \
+    "your data, and begin with number 1"
+
 /* Each user has ids of his own. */
 struct retry_id {
     struct slice user; /* empty: "default" */
@@ -58,7 +62,7 @@ enum retry_state {
 enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_id *id,
                                   uint64_t number, uint64_t request, struct retry_answer *out);
 
-/* Keeps the answer to a write that was new. */
+/* Keeps the answer to a write that was new, or replaces an answer that had no reply. */
 void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
                       const struct retry_answer *answer);
 

@@ -37,9 +37,7 @@ void handle_client_session(struct command_context *context)
     bool may_be_new = !keyspace_serves_all(context->keyspace) &&
                       keyspace_retry_use(context->keyspace)->dropped == 0;
     if (number > 1 && last == 0 && !may_be_new) {
-        reply_error(context->reply,
-                    "FORGOTTEN nothing is known of this session, so what it did before cannot be "
-                    "told: look at your data, and begin with number 1");
+        reply_error(context->reply, RETRY_ERROR_UNKNOWN_SESSION);
         return;
     }
     reply_integer(context->reply, number == 0 ? (int64_t)last + 1 : number);

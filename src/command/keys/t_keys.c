@@ -220,11 +220,12 @@ void handle_swapdb(struct command_context *context)
         reply_error(context->reply, "ERR DB index is out of range");
         return;
     }
-    if (!keyspace_serves_all(context->keyspace)) {
+    if (!keyspace_serves_all(context->keyspace) && !context->locks_all_shards) {
         reply_error(context->reply, "ERR SWAPDB is not allowed in cluster mode");
         return;
     }
     if (numbers[0] != numbers[1]) {
+        import_mark_clear(context->keyspace);
         keyspace_swap_databases(context->keyspace, (uint32_t)numbers[0], (uint32_t)numbers[1]);
         for (uint32_t i = 0; i < 2; i++) {
             command_notify_in(context, NOTIFY_ALL_READY, "", (uint32_t)numbers[i],

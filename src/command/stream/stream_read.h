@@ -1,4 +1,4 @@
-/* stream_read.h -- the arguments of XREAD and XREADGROUP. Private to this directory. */
+/* stream_read.h -- the arguments of XREAD and XREADGROUP. */
 #ifndef QUORUM_COMMAND_STREAM_STREAM_READ_H
 #define QUORUM_COMMAND_STREAM_STREAM_READ_H
 

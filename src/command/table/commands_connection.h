@@ -81,6 +81,11 @@ SUBCOMMAND(CLIENT_REPLY, "client", "reply", NODE, NO_HANDLER, 3, 0, 0, 0, NOSCRI
         .categories = "connection",
         .syntax = "(on_off_skip=ON|OFF|SKIP)",
         .summary = "Turns replies to this connection off or on.")
+SUBCOMMAND(CLIENT_ROUTING, "client", "routing", NODE, NO_HANDLER, -2, 0, 0, 0, NOSCRIPT | ANYTIME,
+        .since = "7.0.15", .group = "connection", .complexity = "O(1)",
+        .categories = "connection",
+        .syntax = "[(mode=ORDERED|UNORDERED|SHARD)]",
+        .summary = "Sets or returns how this connection's commands reach the shards of a cluster.")
 SUBCOMMAND(CLIENT_SESSION, "client", "session", READ, handle_client_session, -3, 0, 0, 0,
         NOSCRIPT | NO_MULTI,
         .level = LEVEL_RETRIES, .since = "7.0.15", .group = "connection", .complexity = "O(1)",

@@ -1,4 +1,4 @@
-/* import_mark.h -- a replicated mark that a flush removes, so that the import of slots
+/* import_mark.h -- a replicated mark that a flush or SWAPDB removes, so that the import of slots
  * (replica/shard/move_apply.c) notices that it has lost keys.
  */
 #ifndef QUORUM_COMMAND_TRANSFER_IMPORT_MARK_H

@@ -38,7 +38,7 @@ void transfer_sender_destroy(struct transfer_sender *sender);
  * about a millisecond at most. It may append nothing and still have made progress. */
 void transfer_sender_step(struct transfer_sender *sender, struct buf *out, size_t bytes_max);
 
-/* Call it once, when the slots are frozen. The expiry times of large values are held back until
+/* Call it when the keys can no longer change. The expiry times of large values are held back until
  * then. From now on, the sender is level only when it has sent them too. */
 void transfer_sender_finish(struct transfer_sender *sender);
 

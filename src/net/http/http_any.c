@@ -158,6 +158,7 @@ static const char *find_refusal(enum command_id id)
         {COMMAND_SCRIPT_DEBUG, NO_CONNECTION "use redis-cli --ldb"},
         {COMMAND_CLIENT_CACHING, NO_CONNECTION "use a Redis client"},
         {COMMAND_CLIENT_NO_EVICT, NO_CONNECTION "use a Redis client"},
+        {COMMAND_CLIENT_ROUTING, NO_CONNECTION "use a Redis client"},
         {COMMAND_CLIENT_NO_TOUCH, NO_CONNECTION "use a Redis client"},
         {COMMAND_CLIENT_REPLY, NO_CONNECTION "use a Redis client"},
         {COMMAND_CLIENT_SETINFO, NO_CONNECTION "use a Redis client"},

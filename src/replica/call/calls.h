@@ -24,11 +24,18 @@
 struct open_call;
 struct replica;
 
-/* Whether this node belongs to a cluster of several shards, so that clients' commands need calls. */
+/* Whether this node belongs to a cluster of several shards, so that clients' commands need calls.
+ */
 bool calls_are_needed(const struct replica *replica);
 
 /* The shard that probably owns a slot; SHARD_NONE: none is known. */
-uint32_t calls_find_owner(const struct replica *replica, uint32_t slot);
+uint32_t calls_find_owner(struct replica *replica, uint32_t slot);
+
+/* Grows whenever that function may have changed its answers. */
+uint64_t calls_map_changes(struct replica *replica);
+
+/* False while none of a shard's nodes responds. Asking makes this node try to reach one. */
+bool calls_can_reach(struct replica *replica, uint32_t shard);
 
 /* This node as the subject of a call. */
 struct call_origin calls_origin(const struct replica *replica);
@@ -49,7 +56,7 @@ void calls_send(struct replica *replica, struct open_call *open, const struct ca
 const struct call_answer *calls_answer(const struct open_call *open);
 
 /* Frees it. A call without an answer may still take effect. NULL is allowed. */
-void calls_close(struct replica *replica, struct open_call *open);
+void calls_close(struct open_call *open);
 
 /* Sends a call whose answer nobody needs. A lazy one waits a little for other calls to share its
  * log entry. */

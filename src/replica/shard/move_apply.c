@@ -15,6 +15,7 @@
 #include "command/transfer/transfer.h"
 #include "kv/keyspace/keyspace_history.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/call/locks.h"
 
 static bool is_in(const struct shard_state *state, uint64_t move, enum move_phase phase)
 {
@@ -86,7 +87,8 @@ static bool apply_on_source(struct replica *replica, uint64_t term, const struct
         if (!slot_set_contains(&state->owned, &move->slots)) {
             end(replica, MOVE_THAWED, MOVE_MISMATCH);
         }
-    } else if (step->type == STEP_FREEZE && is_exporting && term == state->move_term) {
+    } else if (step->type == STEP_FREEZE && is_exporting && term == state->move_term &&
+               !locks_cover_all(replica)) {
         state->move.phase = MOVE_FROZEN;
         shards->losses++;
     } else if (step->type == STEP_RELEASE && is_frozen) {
@@ -157,7 +159,8 @@ static void take_chunk(struct replica *replica, const struct shard_step *step)
                                            .shift_ms = state->move_shift_ms};
     enum move_outcome outcome = MOVE_FLUSHED;
     state->move.chunks++;
-    if (import_mark_is_set(replica->keyspace)) {
+    /* The source may have been flushed or swapped already, and this shard is about to be. */
+    if (import_mark_is_set(replica->keyspace) && !locks_cover_all(replica)) {
         outcome = transfer_apply(&target, step->bytes) == RESULT_OK ? MOVE_DONE : MOVE_MISMATCH;
     }
     if (outcome == MOVE_DONE && step->type == STEP_ACCEPT) {

@@ -7,6 +7,8 @@
 
 #include "command/transfer/transfer.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/call/calls.h"
+#include "replica/call/locks.h"
 
 enum {
     CHUNK_BYTES = 64 * 1024,
@@ -141,9 +143,21 @@ static void consider_freezing(struct replica *replica, const struct transfer_pro
     bool is_close = count_lacking_bytes(source, progress->backlog_bytes) <= FREEZE_BYTES ||
                     replica->now_ms - source->copied_ms >= CATCH_UP_MS;
     bool is_responsive = source->attempts == 0;
-    if (is_close && is_responsive && target->definitions >= state->definitions) {
+    if (is_close && is_responsive && target->definitions >= state->definitions &&
+        !locks_cover_all(replica)) {
         decide(replica, STEP_FREEZE, MOVE_DONE);
     }
+}
+
+/* Frozen slots get no new locks, but the transactions that have some still change their keys. A
+ * shard that gives up its last slots may be removed, so it must not be needed as a home either. */
+static bool waits_for_transactions(const struct replica *replica)
+{
+    const struct shard_state *state = &replica->shards->state;
+    struct call_figures figures;
+    calls_get_figures(replica, &figures);
+    return locks_touch(replica, &state->move_slots) ||
+           (figures.decisions > 0 && slot_set_contains(&state->move_slots, &state->owned));
 }
 
 /* Returns whether there is more to do at once. */
@@ -151,8 +165,11 @@ static bool send_keys(struct replica *replica)
 {
     struct move_source *source = &replica->shards->source;
     bool is_frozen = replica->shards->state.move.phase == MOVE_FROZEN;
+    bool is_final = is_frozen && !waits_for_transactions(replica);
     if (is_frozen && source->frozen_ms == 0) {
         source->frozen_ms = replica->now_ms;
+    }
+    if (is_final) {
         transfer_sender_finish(source->sender);
     }
     if (source->chunks_sent - source->chunks_applied == MOVE_WINDOW ||
@@ -163,7 +180,7 @@ static bool send_keys(struct replica *replica)
                          CHUNK_BYTES - buf_size(&source->records) / 2);
     struct transfer_progress progress = transfer_sender_progress(source->sender);
     source->keys_sent = progress.keys;
-    if (is_frozen && progress.is_level && !progress.is_spoiled) {
+    if (is_final && progress.is_level && !progress.is_spoiled) {
         send_accept(replica);
         return false;
     }

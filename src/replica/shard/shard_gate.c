@@ -1,4 +1,4 @@
-/* shard_gate.c -- checks the slots of a command at its place in the log. */
+/* shard_gate.c -- checks the slots and the locks of a command at its place in the log. */
 #include "replica/shard/shards_internal.h"
 
 #include "command/command_slots.h"
@@ -11,6 +11,12 @@ static bool names_unserved(struct replica *replica, const struct command *comman
                                             .command = command,
                                             .arguments = arguments->slices,
                                             .arguments_count = arguments->count};
+    if (command != NULL && replica->has_locks &&
+        (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB ||
+         command->id == COMMAND_SWAPDB)) {
+        *slot = HASH_SLOTS;
+        return true;
+    }
     return command != NULL && command_slots_find_unserved(&context, slot);
 }
 

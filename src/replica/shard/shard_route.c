@@ -41,7 +41,7 @@ uint64_t shards_losses(const struct replica *replica)
 
 bool shards_need_routing(const struct replica *replica)
 {
-    return replica->lacks_slots || shard_join_refuses_keys(replica);
+    return replica->lacks_slots || replica->has_locks || shard_join_refuses_keys(replica);
 }
 
 bool shards_hold_everything(const struct replica *replica)

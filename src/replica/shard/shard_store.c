@@ -28,6 +28,7 @@ static void put_in_force(struct replica *replica)
 static void note_claims(struct shards *shards)
 {
     shards->is_restoring = false;
+    shards->shards_count = shards->catalog == NULL ? 0 : shard_catalog_count(shards->catalog);
     for (uint32_t i = 0; shards->catalog != NULL && i < LIMIT_SHARDS; i++) {
         const struct catalog_shard *shard = &shards->catalog->shards[i];
         shards->is_restoring |= shard->exists && shard_id_is_zero(&shard->id);
@@ -41,11 +42,16 @@ static void store_row(struct replica *replica, struct slice key, struct buf *byt
     buf_deinit(bytes);
 }
 
-void shard_store_state(struct replica *replica)
+void shard_store_token(struct replica *replica)
 {
     struct buf bytes = {0};
     shard_state_encode(&replica->shards->state, &bytes);
     store_row(replica, SHARD_STATE_ROW, &bytes);
+}
+
+void shard_store_state(struct replica *replica)
+{
+    shard_store_token(replica);
     put_in_force(replica);
 }
 

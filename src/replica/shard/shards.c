@@ -6,6 +6,7 @@
 #include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "replica/call/calls_turn.h"
 
 void shards_create(struct replica *replica)
 {
@@ -176,6 +177,8 @@ static void receive_from_cluster(struct replica *replica, const struct shard_mes
         shard_relay_receive(replica, message->body);
     } else if (message->type == SHARD_MESSAGE_DEFINED) {
         definitions_receive_answer(replica, message->body);
+    } else if (message->type == SHARD_MESSAGE_CALLS || message->type == SHARD_MESSAGE_ANSWERS) {
+        calls_receive(replica, message);
     } else if (message->to == shards->state.number) {
         receive_for_leader(replica, message);
     }

@@ -92,8 +92,9 @@ struct shard_purge {
 struct shards {
     struct shard_state state;
     struct shard_catalog *catalog;
-    bool is_purging;   /* state.purging has slots */
-    bool is_restoring; /* the catalog has restored shards that have not claimed their numbers */
+    uint32_t shards_count; /* in the catalog */
+    bool is_purging;       /* state.purging has slots */
+    bool is_restoring;     /* the catalog has restored shards that have not claimed their numbers */
     uint64_t losses;
     uint64_t ended_moves[MOVE_OUTCOMES];
     uint64_t decision_index; /* of the last step that this node proposed by shards_decide */
@@ -148,6 +149,8 @@ bool shards_may_walk(struct replica *replica);
 /* These store the changes of an applied step in the keyspace, and activate them. */
 void shard_store_state(struct replica *replica);
 void shard_store_catalog(struct replica *replica);
+/* The same if only token_offset has changed. */
+void shard_store_token(struct replica *replica);
 
 /* ---- shard_send.c ---- */
 

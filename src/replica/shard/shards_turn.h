@@ -22,7 +22,8 @@ void shards_load(struct replica *replica);
 void shards_apply(struct replica *replica, uint64_t term, struct bytes_reader *reader);
 
 /* Whether the command in replica->arguments, or a command of its transaction, names a key whose
- * slot is not served here. The result is the same on every node. */
+ * slot is not served here, or that is locked. slot is HASH_SLOTS if it concerns all keys. The
+ * result is the same on every node. */
 bool shard_gate_refuses(struct replica *replica, const struct command *command, uint32_t *slot);
 
 /* Runs or refuses a command that changes definitions (definitions.h) in a shard. False: the cluster

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "wire/shard/shard_state.h"
 
-enum { ANSWER_IS_READ = 1, ANSWER_IS_CUT = 2, ANSWER_FOUND_NOTHING = 4 };
+enum { ANSWER_IS_READ = 1, ANSWER_IS_CUT = 2 };
 
 uint32_t claim_of_key(struct slice key)
 {
@@ -100,7 +100,7 @@ void call_encode(const struct call *call, struct buf *out)
                                 call->subject.incarnation,
                                 call->lock,
                                 call->decision,
-                                call->home,
+                                call->shard,
                                 call->catalog,
                                 call->definitions,
                                 call->token,
@@ -124,7 +124,7 @@ bool call_decode(struct slice bytes, struct call *out)
     out->subject.incarnation = get_number(&reader);
     out->lock = get_number(&reader);
     out->decision = get_number(&reader);
-    out->home = get_below(&reader, LIMIT_SHARDS);
+    out->shard = get_below(&reader, LIMIT_SHARDS);
     out->catalog = get_number(&reader);
     out->definitions = get_number(&reader);
     out->token = get_number(&reader);
@@ -145,8 +145,7 @@ bool call_decode(struct slice bytes, struct call *out)
 
 void call_answer_encode(const struct call_answer *answer, struct buf *out)
 {
-    uint64_t bits = (answer->is_read ? ANSWER_IS_READ : 0) | (answer->is_cut ? ANSWER_IS_CUT : 0) |
-                    (answer->found_nothing ? ANSWER_FOUND_NOTHING : 0);
+    uint64_t bits = (answer->is_read ? ANSWER_IS_READ : 0) | (answer->is_cut ? ANSWER_IS_CUT : 0);
     const uint64_t numbers[] = {answer->outcome, bits,          answer->number,
                                 answer->index,   answer->token, (uint64_t)answer->clock_ms,
                                 answer->slot,    answer->owner, answer->took_us};
@@ -162,7 +161,6 @@ bool call_answer_decode(struct slice bytes, struct call_answer *out)
     uint64_t bits = get_number(&reader);
     out->is_read = (bits & ANSWER_IS_READ) != 0;
     out->is_cut = (bits & ANSWER_IS_CUT) != 0;
-    out->found_nothing = (bits & ANSWER_FOUND_NOTHING) != 0;
     out->number = get_number(&reader);
     out->index = get_number(&reader);
     out->token = get_number(&reader);

@@ -14,9 +14,14 @@
 
 #include "base/bytes.h"
 #include "base/hash_slot.h"
+#include "base/limits.h"
 
 /* Of one call, and of one answer. */
-#define CALL_BYTES_MAX (128u * 1024 * 1024)
+#define CALL_BYTES_MAX (LIMIT_SHARD_MESSAGE_BYTES - 2u * 1024 * 1024)
+
+/* The first byte, and the size, of the keys of the library rows that calls leave behind. */
+enum { CALL_ROW_LOCK = 'L', CALL_ROW_DECISION = 'R', CALL_ROW_ORIGIN = 'O' };
+enum { CALL_ROW_KEY_BYTES = 25 };
 
 /* ---- Claims ----
  *
@@ -101,6 +106,7 @@ enum {
     CALL_IS_UNMETERED = 1 << 6, /* the commands are pieces of one, and must not fail separately */
     CALL_HOLDS_LOCK = 1 << 7,   /* RUN: its transaction has a lock here, which ends with it */
     CALL_NO_TOUCH = 1 << 8,     /* CLIENT NO-TOUCH */
+    CALL_HAS_SCRIPT = 1 << 9,   /* its commands need the conditions of BATCH_IS_FULL and others */
 };
 
 struct call {
@@ -112,7 +118,7 @@ struct call {
     struct call_origin subject;
     uint64_t lock;     /* the number of the transaction's LOCK at this shard */
     uint64_t decision; /* LOCK, RESOLVE, FORGET: the number of its RUN at home */
-    uint32_t home;     /* LOCK */
+    uint32_t shard;    /* LOCK: the transaction's home. RESOLVE: the shard that asks */
     uint64_t catalog;  /* the version of the origin's catalog */
     /* The version of the users by which the origin has checked permissions, plus 1. A shard with
      * newer ones refuses the call. 0: the commands name their user. */
@@ -141,19 +147,21 @@ MUST_CHECK bool call_decode(struct slice bytes, struct call *out);
 
 /* ---- Answers ---- */
 
-/* Append only. Every outcome from CALL_MOVED to CALL_REFUSED proves that the call has changed
- * nothing, and never will. */
+/* Append only. Every outcome from CALL_MOVED to CALL_REFUSED proves that the call has run no
+ * command, and never will. A LOCK that is answered CALL_CHANGED or CALL_TOO_LARGE holds its lock.
+ */
 enum call_outcome {
-    CALL_DONE,     /* of a RESOLVE: the transaction has committed */
-    CALL_REPEATED, /* the numbered write was not run now; replies has its answer */
-    CALL_MOVED,    /* the shard does not own slot; owner is its guess, or SHARD_NONE */
-    CALL_FROZEN,   /* slot is being handed over */
-    CALL_LOCKED,   /* another transaction has one of the claims */
-    CALL_CHANGED,  /* a watched key has changed */
-    CALL_ABORTED,  /* recovery has ended the transaction */
-    CALL_LATER,    /* the origin's users are out of date, or a backup holds transactions back */
-    CALL_REFUSED,  /* replies has the error, such as OOM */
-    CALL_LOST,     /* it may have taken effect, but its answer is not kept */
+    CALL_DONE,      /* of a RESOLVE: the transaction has committed */
+    CALL_REPEATED,  /* the numbered write was not run now; replies has its answer */
+    CALL_MOVED,     /* the shard does not own slot; owner is its guess, or SHARD_NONE */
+    CALL_FROZEN,    /* slot is being handed over */
+    CALL_LOCKED,    /* another transaction has one of the claims */
+    CALL_CHANGED,   /* a watched key has changed */
+    CALL_ABORTED,   /* recovery has ended the transaction */
+    CALL_LATER,     /* the origin's users are out of date, or a backup holds transactions back */
+    CALL_TOO_LARGE, /* the values exceed LEND_BYTES_MAX */
+    CALL_REFUSED,   /* replies has the error, such as OOM */
+    CALL_LOST,      /* it may have taken effect, but its answer is not kept */
     /* Set by the origin. */
     CALL_UNSENT,  /* no node of the shard has got it */
     CALL_UNKNOWN, /* it may still take effect */
@@ -164,10 +172,9 @@ struct call_answer {
     enum call_outcome outcome;
     bool is_read; /* of a CALL_READ, whose numbers are counted apart */
     bool is_cut;  /* replies exceeded reply_bytes_max, and has no bytes */
-    bool found_nothing; /* the last command is one that blocks, and had nothing to take */
     uint64_t number;
-    uint64_t index; /* of the last entry of the shard's log that the answer reflects */
-    uint64_t token; /* the fencing token of the reply */
+    uint64_t index;   /* of the last entry of the shard's log that the answer reflects */
+    uint64_t token;   /* the fencing token of the reply */
     int64_t clock_ms; /* LOCK, READ: the shard's log clock, less its epoch: about Unix time */
     uint32_t slot;
     uint32_t owner;

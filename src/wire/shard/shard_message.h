@@ -28,6 +28,9 @@ enum shard_message_type {
     /* replica/shard/shard_events.h; for any node */
     SHARD_MESSAGE_FOLLOW,
     SHARD_MESSAGE_EVENTS,
+    /* shard_call.h; for any node. */
+    SHARD_MESSAGE_CALLS,
+    SHARD_MESSAGE_ANSWERS,
     SHARD_MESSAGE_TYPES,
 };
 

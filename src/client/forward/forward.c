@@ -1,0 +1,206 @@
+/* forward.c -- which commands are forwarded, and the queue in which they wait. */
+#include "client/forward/forward_internal.h"
+
+#include "base/assert.h"
+#include "client/node_commands.h"
+#include "client/scripting/script_debug.h"
+#include "command/command_slots.h"
+
+enum { QUEUE_BYTES_MAX = 16 * 1024 * 1024 };
+
+void forwarding_init(struct forwarding *forwarding)
+{
+    forwarding->run_limit = RUN_SPREAD_COMMANDS_MAX;
+    list_init(&forwarding->link);
+    list_init(&forwarding->next_link);
+}
+
+bool forward_is_on(const struct session *session)
+{
+    return calls_are_needed(session->executor->replica) &&
+           session->forwarding.mode != FORWARD_NEVER &&
+           (session->kind == SESSION_HTTP ||
+            (session->kind == SESSION_RESP && !node_is_in_cluster_mode(session)));
+}
+
+/* READONLY asks for this node's own state, which needs no leader, wherever that has the keys. */
+static bool reads_locally(const struct session *session, const struct command *command,
+                          const struct slice *arguments, uint32_t arguments_count)
+{
+    if (!session->is_local_reader || session->least_index != 0 || session->transaction.is_open ||
+        command->class != COMMAND_CLASS_READ || command->id == COMMAND_WATCH ||
+        (command->flags & COMMAND_FLAG_BLOCKING) != 0) {
+        return false;
+    }
+    const struct command_context context = {.keyspace =
+                                                replica_keyspace(session->executor->replica),
+                                            .command = command,
+                                            .arguments = arguments,
+                                            .arguments_count = arguments_count};
+    uint32_t slot;
+    return !command_slots_find_unserved(&context, &slot);
+}
+
+bool forward_takes(const struct session *session, const struct command *command,
+                   const struct slice *arguments, uint32_t arguments_count)
+{
+    if (command->class == COMMAND_CLASS_NODE || !forward_is_on(session) ||
+        script_debug_takes(session, command)) {
+        return false;
+    }
+    if (command->first_key > 0 || (command->flags & COMMAND_FLAG_MOVABLEKEYS) != 0) {
+        return !reads_locally(session, command, arguments, arguments_count);
+    }
+    return command->id == COMMAND_EXEC || command->id == COMMAND_PUBLISH ||
+           run_split_is_for_all(command);
+}
+
+bool forward_holds(struct session *session, bool is_forwarded)
+{
+    struct forwarding *forwarding = &session->forwarding;
+    if (!is_forwarded) {
+        forwarding->has_local |= forwarding->count == 0;
+        return forwarding->count > 0;
+    }
+    forwarding->has_local &= session->requests_count > 0;
+    return forwarding->has_local || buf_size(&forwarding->items) >= QUEUE_BYTES_MAX;
+}
+
+/* ---- The queue ---- */
+
+void forward_make_ready(struct session *session)
+{
+    list_remove(&session->forwarding.next_link);
+    list_push_back(&session->executor->forwarder.ready, &session->forwarding.next_link);
+    replica_want_turn(session->executor->replica);
+}
+
+static void put_command(struct session *session, const struct forwarded_command *given,
+                        struct buf *out)
+{
+    /* The shard that runs a script adds its own conditions. */
+    uint32_t conditions = executor_conditions(session->executor, given->command);
+    struct command_tail tail = {.user = login_given(session)};
+    if (given->command->class == COMMAND_CLASS_WRITE) {
+        tail.number = numbering_given(session);
+    }
+    batch_put_command_with(out, session->database | (conditions & BATCH_IS_REDIS_7_0),
+                           given->arguments, given->arguments_count, &tail);
+}
+
+void forward_push(struct session *session, const struct forwarded_command *given)
+{
+    struct forwarding *forwarding = &session->forwarding;
+    const struct command *command = given->command;
+    bool is_numbered = session->numbering.is_on && command->class == COMMAND_CLASS_WRITE;
+    struct forward_item item = {.command = command,
+                                .flags = given->flags,
+                                .taken_ms = executor_now_ms(session->executor),
+                                .number = is_numbered ? session->numbering.next : 0,
+                                .is_silent = session_take_silence(session),
+                                .has_caching = session->tracking.next_has_caching,
+                                .may_block = given->may_block,
+                                .is_no_touch = session->is_no_touch,
+                                .selects = session->selecting_write > session->writes_taken,
+                                .selected_database = (uint8_t)session->transaction.database};
+    size_t at = buf_size(&forwarding->items);
+    buf_append(&forwarding->items, &item, sizeof(item));
+    put_command(session, given, &forwarding->items);
+    item.bytes = (uint32_t)(buf_size(&forwarding->items) - at - sizeof(item));
+    buf_append(&forwarding->items, &(uint64_t){0},
+               forward_item_size(&item) - sizeof(item) - item.bytes);
+    forward_item_at(forwarding, at)->bytes = item.bytes;
+    session_push_write(session);
+    session->is_unsettled |=
+        given->may_block || command->id == COMMAND_WATCH || command->id == COMMAND_CLIENT_SESSION;
+    if (forwarding->count++ == 0) {
+        session_reference(session);
+        list_push_back(&session->executor->forwarder.sessions, &forwarding->link);
+        forward_make_ready(session);
+    }
+}
+
+struct slice forward_item_command(const struct forwarding *forwarding, size_t at)
+{
+    const struct forward_item *item = forward_item_at(forwarding, at);
+    return at == 0 && buf_size(&forwarding->again) > 0 ? buf_slice(&forwarding->again)
+                                                       : slice_of(item + 1, item->bytes);
+}
+
+const struct command_arguments *forward_decode(struct executor *executor, struct slice command)
+{
+    struct bytes_reader reader = bytes_reader_of(command);
+    enum result result = batch_get_command(&reader, &executor->forwarder.arguments);
+    ASSERT(result == RESULT_OK);
+    return &executor->forwarder.arguments;
+}
+
+const struct command *forward_next_part(struct executor *executor, struct bytes_reader *parts)
+{
+    struct command_arguments *part = &executor->forwarder.parts;
+    if (bytes_left(parts) == 0) {
+        return NULL;
+    }
+    enum result result = batch_get_command(parts, part);
+    ASSERT(result == RESULT_OK);
+    return command_read_form(command_lookup_words(part->slices, part->count), part->slices,
+                             part->count);
+}
+
+void forward_item_end(struct forwarding *forwarding, size_t at, enum item_state state,
+                      size_t reply_at)
+{
+    struct forward_item *item = forward_item_at(forwarding, at);
+    ASSERT(item->state == ITEM_WAITS);
+    item->state = state;
+    item->reply_at = reply_at;
+    item->reply_size = buf_size(&forwarding->replies) - reply_at;
+    forwarding->done_count++;
+}
+
+void forward_item_fail(struct forwarding *forwarding, size_t at, enum item_state state,
+                       const char *error)
+{
+    size_t reply_at = buf_size(&forwarding->replies);
+    reply_error(&(struct reply){.out = &forwarding->replies}, error);
+    forward_item_end(forwarding, at, state, reply_at);
+}
+
+/* ---- Commands that block ---- */
+
+static void end_parking(struct session *session)
+{
+    ASSERT(session->forwarding.is_parked);
+    session->forwarding.is_parked = false;
+    session->forwarding.progress_ms = executor_now_ms(session->executor);
+    session->forwarding.tries = (struct forward_tries){.count = 0};
+    forward_make_ready(session);
+}
+
+void forward_try_again(struct session *session, const struct slice *arguments, uint32_t count)
+{
+    struct forwarding *forwarding = &session->forwarding;
+    const struct forward_item *item = forward_item_at(forwarding, 0);
+    struct bytes_reader reader = bytes_reader_of(slice_of(item + 1, item->bytes));
+    uint32_t database = (uint32_t)bytes_get_varint(&reader) & ~(uint32_t)BATCH_NAMES_USER;
+    buf_clear(&forwarding->again);
+    batch_put_command_with(&forwarding->again, database, arguments, count,
+                           &(struct command_tail){.user = login_given(session)});
+    end_parking(session);
+}
+
+void forward_end_wait(struct session *session, struct slice reply)
+{
+    struct forwarding *forwarding = &session->forwarding;
+    size_t reply_at = buf_size(&forwarding->replies);
+    buf_append_slice(&forwarding->replies, reply);
+    forward_item_end(forwarding, 0, ITEM_WAITED, reply_at);
+    end_parking(session);
+}
+
+void forward_leave(struct session *session)
+{
+    if (session->forwarding.is_parked) {
+        forward_end_wait(session, SLICE_LITERAL("*-1\r\n"));
+    }
+}

@@ -1,0 +1,313 @@
+/* forward_internal.h -- what the files of this directory share: the queue, and a run. */
+#ifndef QUORUM_CLIENT_FORWARD_FORWARD_INTERNAL_H
+#define QUORUM_CLIENT_FORWARD_FORWARD_INTERNAL_H
+
+#include "client/executor_internal.h"
+#include "client/forward/forward.h"
+#include "command/stream/stream_read.h"
+#include "replica/call/calls.h"
+#include "replica/shard/shards.h"
+
+enum { RUN_SPREAD_COMMANDS_MAX = 32, FORWARD_KEEP_BYTES = 16 * 1024 };
+
+/* ---- The queue ---- */
+
+enum item_state {
+    ITEM_WAITS,
+    ITEM_RAN,
+    ITEM_REPEATED, /* a numbered write that has the answer of its earlier run */
+    ITEM_REFUSED,  /* it has not run, and never will */
+    ITEM_UNKNOWN,
+    ITEM_WAITED, /* forward_end_wait has given the reply */
+};
+
+/* It is followed by its command, as batch_put_command_with writes it. */
+struct forward_item {
+    const struct command *command;
+    uint32_t bytes; /* of that command */
+    uint32_t flags;
+    uint64_t taken_ms;
+    uint64_t number; /* of a numbered write; else 0 */
+    bool is_silent;
+    bool has_caching;
+    bool may_block;
+    bool is_no_touch;
+    bool was_shown; /* at the first try of a command that blocks */
+    bool selects;   /* an EXEC that may change the database */
+    uint8_t selected_database;
+
+    enum item_state state;
+    size_t reply_at; /* in forwarding.replies */
+    size_t reply_size;
+    uint64_t token;
+    uint64_t took_us;
+    /* For tracking: a shard that has answered, as of which entry, and by which map. */
+    uint32_t shard;
+    uint64_t index;
+    uint64_t map_changes;
+};
+
+static inline struct forward_item *forward_item_at(const struct forwarding *forwarding, size_t at)
+{
+    return (struct forward_item *)(void *)(forwarding->items.bytes + forwarding->items.head + at);
+}
+
+static inline size_t forward_item_size(const struct forward_item *item)
+{
+    return sizeof(*item) + ((size_t)item->bytes + 7) / 8 * 8;
+}
+
+/* The command that a try of an item sends. */
+struct slice forward_item_command(const struct forwarding *forwarding, size_t at);
+
+/* Decodes a command into forwarder.arguments. */
+const struct command_arguments *forward_decode(struct executor *executor, struct slice command);
+
+/* Takes the next command of a transaction into forwarder.parts, and returns the row by which it
+ * runs. NULL: there is none. */
+const struct command *forward_next_part(struct executor *executor, struct bytes_reader *parts);
+
+/* An item has ended. Its reply is what forwarding.replies has from reply_at on. */
+void forward_item_end(struct forwarding *forwarding, size_t at, enum item_state state,
+                      size_t reply_at);
+void forward_item_fail(struct forwarding *forwarding, size_t at, enum item_state state,
+                       const char *error);
+
+/* Has forward_turn look at the session's queue. */
+void forward_make_ready(struct session *session);
+
+/* ---- Runs ---- */
+
+/* What one shard does for a run. */
+struct share {
+    uint32_t shard;
+    uint32_t flags; /* CALL_* */
+    uint32_t command_flags;
+    uint32_t count; /* of commands */
+    struct buf claims;
+    struct buf watches;
+    struct buf keys;
+    struct buf looks; /* commands that only read, which run once the lock is granted */
+    struct buf commands;
+    struct buf effects;
+    struct open_call *first; /* its LOCK, or the first READ of a validated read */
+    struct open_call *call;
+    const struct call_answer *answer; /* that has the replies; NULL: there is none */
+    struct slice replies;             /* those that were not taken yet */
+};
+
+enum merge {
+    MERGE_LOCAL,   /* the reply is known without a shard */
+    MERGE_FIRST,   /* the first error, or else the first reply */
+    MERGE_SUM,     /* of integers */
+    MERGE_ARRAYS,  /* their elements, in order */
+    MERGE_STREAMS, /* the same for XREAD, whose reply may be a map, or nil */
+    MERGE_RANDOM,  /* any reply but nil */
+    MERGE_SCAN,
+    MERGE_SESSION, /* CLIENT SESSION */
+};
+
+/* How the reply to an item, or to a command of its transaction, is made. */
+struct step {
+    size_t item;
+    enum merge merge;
+    /* In run.tape: the position of a share for each piece, or the reply of MERGE_LOCAL. */
+    size_t tape_at;
+    size_t tape_size;
+    uint64_t number; /* SCAN's cursor, or the number in CLIENT SESSION */
+};
+
+enum run_form {
+    RUN_DIRECT,    /* one call for each share, which takes effect by itself */
+    RUN_VALIDATED, /* reads, and then a check that nothing has changed */
+    RUN_LOCKED,    /* two-phase commit */
+};
+
+enum run_phase {
+    PHASE_DIRECT,
+    PHASE_READ,
+    PHASE_RECHECK,
+    PHASE_LOCK,
+    PHASE_DECIDE,
+    PHASE_FINISH,
+    PHASE_RECORD, /* a numbered write that changes nothing gets its number all the same */
+    PHASE_KEEP,
+    PHASE_OVER,
+};
+
+struct run {
+    struct session *session;
+    struct replica *replica;
+    uint64_t deadline_ms;
+    uint64_t map_changes;
+
+    /* The plan. */
+    enum run_form form;
+    bool is_pipeline; /* its items succeed or fail separately; else it has one */
+    bool is_read;     /* the commands of its shares only read */
+    bool is_exec;     /* the steps are the commands of a transaction */
+    bool is_lent;
+    bool is_computed;
+    bool is_first_pop; /* nil does not answer the command */
+    bool queues;
+    bool claims_all;
+    bool checks_users; /* this node has checked permissions, and the shards do not */
+    bool needs_user;   /* its pieces name the user all the same, as for a script's commands */
+    bool is_unmetered;
+    bool has_number; /* the home checks it; else the commands have theirs */
+    bool has_node_parts;
+    bool has_reply;        /* reply is known before the shares run */
+    uint32_t shares_count; /* the first is the home */
+
+    /* The calls. */
+    enum run_phase phase;
+    uint32_t awaited;
+    struct call_origin origin;
+    struct open_call *decision;
+    uint64_t token;
+    enum call_outcome refusal; /* CALL_DONE: there was none */
+    uint32_t refusing_shard;
+    /* Of CLIENT SESSION: the highest number that is done, and whether a record may be missing. */
+    uint64_t session_last;
+    bool may_lack_session;
+
+    /* A spare run keeps the memory of these. */
+    struct list link;
+    struct buf reply;
+    struct buf tape;
+    struct buf steps;
+    struct share *shares[LIMIT_SHARDS];
+    uint8_t positions[LIMIT_SHARDS]; /* of each shard's share, plus 1 */
+};
+
+/* ---- run.c ---- */
+
+struct run *run_create(struct session *session);
+/* Closes its calls. */
+void run_destroy(struct run *run);
+void run_free_spares(struct forwarder *forwarder);
+
+/* Adds the share if it is new. */
+struct share *run_share(struct run *run, uint32_t shard);
+/* That of a key's shard, which now claims the key. If no shard is known, the run is refused, and
+ * some share is returned. */
+struct share *run_claim(struct run *run, struct slice key);
+
+void run_refuse(struct run *run, enum call_outcome outcome, uint32_t shard);
+
+/* The last entry of a shard whose changes an answer reflects fully. */
+static inline uint64_t run_shown_index(const struct run *run, const struct call_answer *answer)
+{
+    return run->is_read || answer->index == 0 ? answer->index : answer->index - 1;
+}
+
+static inline uint32_t run_steps_count(const struct run *run)
+{
+    return (uint32_t)(buf_size(&run->steps) / sizeof(struct step));
+}
+
+static inline struct step *run_step_at(const struct run *run, uint32_t position)
+{
+    return (struct step *)(void *)run->steps.bytes + position;
+}
+
+struct step *run_add_step(struct run *run, size_t item, enum merge merge);
+void run_add_local_step(struct run *run, struct slice reply);
+/* The newest step gets a reply from the command that was just added to a share. */
+void run_note_piece(struct run *run, struct share *share);
+
+/* A command of a plan, and who may run it. */
+struct piece {
+    const struct command_arguments *like; /* has its database and conditions */
+    const struct slice *words;
+    uint32_t count;
+};
+
+/* Appends a piece. */
+void run_put_piece(const struct run *run, struct buf *out, const struct piece *piece);
+/* The same into a share's commands, for the newest step. */
+void run_add_piece(struct run *run, struct share *share, const struct piece *piece);
+
+/* Room for the words of a piece, until the next call. */
+struct slice *run_words(const struct run *run, size_t count);
+
+/* Takes the next reply of a share. Without bytes: there is none. */
+struct slice run_take_reply(struct share *share);
+
+/* Writes to run.reply, which is then known. */
+struct reply run_begin_reply(struct run *run);
+
+/* ---- run_plan.c ---- */
+
+/* Plans a try of the oldest commands. It may refuse the run, or end the oldest item. */
+void run_plan(struct run *run);
+
+/* ---- run_split.c ---- */
+
+/* Whether a command without keys concerns all shards. */
+bool run_split_is_for_all(const struct command *command);
+/* Whether a command with keys in several shards is the sum of pieces that need no other's result.
+ */
+bool run_split_is_possible(const struct command *command);
+/* Checks what the pieces of a command would not notice, such as a missing value. False: the reply
+ * has the error. read is set for XREAD and XREADGROUP. */
+MUST_CHECK bool run_split_check(const struct command *command,
+                                const struct command_arguments *arguments, struct reply *reply,
+                                struct stream_read *read);
+/* Adds the step and the pieces of either kind of command. */
+void run_split(struct run *run, const struct command *command,
+               const struct command_arguments *arguments);
+
+/* ---- run_merge.c ---- */
+
+/* Appends the reply of a step. False: that of a piece is missing, and nothing was appended. */
+MUST_CHECK bool run_merge(struct run *run, const struct step *step, struct reply *reply);
+
+bool reply_is_null(struct slice reply);
+
+/* ---- run_compute.c ---- */
+
+/* False: the command is not of this kind. */
+bool run_compute_plan(struct run *run, const struct command *command,
+                      const struct command_arguments *arguments);
+/* The shares have the replies to their looks. */
+void run_compute(struct run *run);
+
+/* ---- run_lend.c ---- */
+
+/* Has the shards lend the keys of a command. */
+void run_lend_plan(struct run *run, const struct command *command,
+                   const struct command_arguments *arguments);
+/* The answers of the shares have the values. Sets the reply, and the effects if there are any. */
+void run_lend(struct run *run);
+/* Appends what the oldest command replies when none of its keys exist. */
+void run_lend_nothing(struct run *run, struct reply *reply);
+
+#define ERROR_LENT_TOO_LARGE                                                                       \
+    "CROSSSLOT the keys are in different shards, and their values exceed 1 MB. Nothing was "       \
+    "changed. Give the keys the same hash tag, as in {user1}.a and {user1}.b"
+
+/* ---- run_drive.c ---- */
+
+/* Both set PHASE_OVER once the run has ended its items, or is refused. */
+void run_start(struct run *run);
+/* One of its calls has been answered. */
+void run_note_answer(struct run *run);
+
+/* ---- run_end.c ---- */
+
+/* Ends the items of a pipeline whose shares have answered. */
+void run_end_pipeline(struct run *run);
+/* Makes run.reply from the steps, for the one item. False: replies are missing. */
+MUST_CHECK bool run_make_reply(struct run *run);
+/* Ends that item with run.reply. */
+void run_end_item(struct run *run, enum item_state state);
+/* Ends all items, or refuses the run, because a call has not succeeded. */
+void run_end_by(struct run *run, const struct call_answer *answer, uint32_t shard);
+
+/* ---- forward_answer.c ---- */
+
+/* Answers the oldest items that have ended. */
+void forward_answer(struct session *session);
+
+#endif

@@ -1,0 +1,272 @@
+/* forward_turn.c -- starts the runs of all sessions, and decides what follows a refusal. */
+#include "client/forward/forward_internal.h"
+
+#include <stdio.h>
+
+#include "base/min_max.h"
+
+enum {
+    /* Early queueing would make every other user of a hot key queue too. */
+    QUEUE_AFTER_MS = 100,
+    VALIDATED_TRIES = 2,
+    LOCKED_TRIES = 3,
+    DELAY_MS_MAX = 32,
+    TURN_RUNS_MAX = 4096,
+};
+
+void forwarder_init(struct forwarder *forwarder)
+{
+    list_init(&forwarder->sessions);
+    list_init(&forwarder->ready);
+    list_init(&forwarder->delayed);
+    list_init(&forwarder->spare_runs);
+}
+
+/* The session may be freed. */
+static void end_queue(struct session *session)
+{
+    struct forwarding *forwarding = &session->forwarding;
+    buf_clear_and_shrink(&forwarding->items, FORWARD_KEEP_BYTES);
+    buf_deinit(&forwarding->again);
+    list_remove(&forwarding->link);
+    list_remove(&forwarding->next_link);
+    session_release(session);
+}
+
+void forwarder_deinit(struct executor *executor)
+{
+    struct forwarder *forwarder = &executor->forwarder;
+    for (struct list *link; (link = list_pop_front(&forwarder->sessions)) != NULL;) {
+        struct session *session = LIST_MEMBER(link, struct session, forwarding.link);
+        if (session->forwarding.run != NULL) {
+            run_destroy(session->forwarding.run);
+        }
+        end_queue(session);
+    }
+    run_free_spares(forwarder);
+    command_arguments_deinit(&forwarder->arguments);
+    command_arguments_deinit(&forwarder->parts);
+    buf_deinit(&forwarder->words);
+    buf_deinit(&forwarder->scratch);
+}
+
+/* ---- Refusals ---- */
+
+static bool is_conflict(enum call_outcome outcome)
+{
+    return outcome == CALL_LOCKED || outcome == CALL_CHANGED || outcome == CALL_ABORTED;
+}
+
+/* Time in the queue counts only while no earlier command succeeds. */
+static uint64_t find_deadline_ms(const struct session *session)
+{
+    const struct forwarding *forwarding = &session->forwarding;
+    return max_u64(forward_item_at(forwarding, 0)->taken_ms, forwarding->progress_ms) +
+           replica_options(session->executor->replica)->request_timeout_ms;
+}
+
+static void time_out(const struct run *run)
+{
+    char error[256];
+    if (is_conflict(run->refusal) || run->refusal == CALL_LATER) {
+        (void)snprintf(error, sizeof(error),
+                       "TRYAGAIN %s on shard %u for longer than request-timeout. The command was "
+                       "not run",
+                       run->refusal == CALL_LATER
+                           ? "a backup or a change of users held up transactions"
+                           : "other transactions kept the keys locked",
+                       run->refusing_shard);
+    } else if (run->refusal == CALL_MOVED || run->refusal == CALL_FROZEN) {
+        (void)snprintf(error, sizeof(error),
+                       "CLUSTERDOWN a slot is being handed over to another shard, and that cannot "
+                       "be completed until both have a leader. The command was not run");
+    } else {
+        (void)snprintf(error, sizeof(error),
+                       "CLUSTERDOWN shard %u has no leader, or this node cannot reach it. The "
+                       "command was not run",
+                       run->refusing_shard);
+    }
+    run->session->executor->forwarder.figures.timeouts++;
+    forward_item_fail(&run->session->forwarding, 0, ITEM_REFUSED, error);
+}
+
+static void note_conflict(const struct run *run, uint64_t now_ms)
+{
+    struct forwarding *forwarding = &run->session->forwarding;
+    struct forward_tries *tries = &forwarding->tries;
+    if (run->is_pipeline && run->form != RUN_DIRECT && !run->queues) {
+        forwarding->run_limit = run_steps_count(run) / 2;
+    } else if (run->form == RUN_DIRECT) {
+        tries->must_queue |= now_ms - tries->since_ms >= QUEUE_AFTER_MS;
+    } else {
+        tries->conflicts++;
+        tries->must_queue |=
+            tries->conflicts >= (run->form == RUN_VALIDATED ? VALIDATED_TRIES : LOCKED_TRIES);
+    }
+}
+
+/* Returns how long the next try waits. */
+static uint64_t follow_refusal(const struct run *run)
+{
+    struct executor *executor = run->session->executor;
+    const struct forward_tries *tries = &run->session->forwarding.tries;
+    uint64_t now_ms = executor_now_ms(executor);
+    if (run->refusal == CALL_REFUSED) { /* it is tried again by itself */
+        return 0;
+    }
+    if (now_ms >= find_deadline_ms(run->session)) {
+        time_out(run);
+        return 0;
+    }
+    if (is_conflict(run->refusal)) {
+        note_conflict(run, now_ms);
+        return run->is_read && run->form != RUN_LOCKED &&
+               !tries->must_queue; /* it took no commit */
+    }
+    executor->forwarder.figures.redirections += run->refusal == CALL_MOVED;
+    return min_u64(tries->count - (run->refusal == CALL_MOVED), DELAY_MS_MAX);
+}
+
+/* ---- Runs ---- */
+
+static void go_on(struct session *session, uint64_t delay_ms)
+{
+    struct forwarding *forwarding = &session->forwarding;
+    if (forwarding->count == 0) {
+        end_queue(session);
+    } else if (delay_ms > 0) {
+        forwarding->wake_ms = executor_now_ms(session->executor) + delay_ms;
+        list_push_back(&session->executor->forwarder.delayed, &forwarding->next_link);
+    } else if (!forwarding->is_parked) {
+        forward_make_ready(session);
+    }
+}
+
+static void end_run(struct run *run)
+{
+    struct session *session = run->session;
+    struct forwarding *forwarding = &session->forwarding;
+    uint64_t delay_ms = 0;
+    session->executor->forwarder.figures.conflicts += is_conflict(run->refusal);
+    if (run->refusal != CALL_DONE && forward_item_at(forwarding, 0)->state == ITEM_WAITS) {
+        delay_ms = follow_refusal(run);
+    } else if (run->refusal == CALL_DONE && forwarding->tries.count == 1) {
+        forwarding->run_limit =
+            (uint32_t)min_u64(max_u64(forwarding->run_limit, 1) * 2, RUN_SPREAD_COMMANDS_MAX);
+    }
+    forward_answer(session);
+    forwarding->run = NULL;
+    run_destroy(run);
+    go_on(session, delay_ms);
+}
+
+static bool holds_large_reads(const struct session *session)
+{
+    const struct forwarding *forwarding = &session->forwarding;
+    if (buf_size(&session->output) < session->output_hold_bytes || !session->is_open) {
+        return false;
+    }
+    /* As on one shard, a write takes the reads before it along (answer.c). */
+    for (size_t at = 0; at < buf_size(&forwarding->items);
+         at += forward_item_size(forward_item_at(forwarding, at))) {
+        if (forward_item_at(forwarding, at)->command->class != COMMAND_CLASS_READ) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void start_run(struct session *session)
+{
+    enum { HELD_LOOK_MS = 2 };
+    struct forwarding *forwarding = &session->forwarding;
+    struct executor *executor = session->executor;
+    uint64_t now_ms = executor_now_ms(executor);
+    if (forward_item_at(forwarding, 0)->state != ITEM_WAITS) {
+        forward_answer(session);
+        go_on(session, 0);
+        return;
+    }
+    if (holds_large_reads(session)) {
+        forwarding->progress_ms = now_ms;
+        go_on(session, HELD_LOOK_MS);
+        return;
+    }
+    if (forwarding->tries.count++ == 0) {
+        forwarding->tries.since_ms = now_ms;
+    }
+    struct run *run = run_create(session);
+    uint64_t timeout_ms = replica_options(executor->replica)->request_timeout_ms;
+    run->deadline_ms = max_u64(find_deadline_ms(session), now_ms + timeout_ms / 4);
+    forwarding->run = run;
+    run_plan(run);
+    if (run->form != RUN_DIRECT && forwarding->tries.since_us == 0) {
+        forwarding->tries.since_us = executor_clock_us(executor);
+    }
+    if (run->refusal == CALL_DONE && forward_item_at(forwarding, 0)->state == ITEM_WAITS) {
+        executor->forwarder.figures.queued += run->queues;
+        run_start(run);
+    } else {
+        run->phase = PHASE_OVER;
+    }
+    if (run->phase == PHASE_OVER) {
+        end_run(run);
+    }
+}
+
+static void wake_delayed(struct executor *executor)
+{
+    struct list *delayed = &executor->forwarder.delayed;
+    for (struct list *link = delayed->next; link != delayed;) {
+        struct session *session = LIST_MEMBER(link, struct session, forwarding.next_link);
+        link = link->next;
+        if (session->forwarding.wake_ms <= executor_now_ms(executor)) {
+            forward_make_ready(session);
+        }
+    }
+}
+
+bool forward_turn(struct executor *executor)
+{
+    struct forwarder *forwarder = &executor->forwarder;
+    if (list_is_empty(&forwarder->sessions)) {
+        return false;
+    }
+    for (struct run *run; (run = calls_take_answered(executor->replica)) != NULL;) {
+        run_note_answer(run);
+        if (run->phase == PHASE_OVER) {
+            end_run(run);
+        }
+    }
+    wake_delayed(executor);
+    for (uint32_t i = 0; i < TURN_RUNS_MAX && !list_is_empty(&forwarder->ready); i++) {
+        start_run(
+            LIST_MEMBER(list_pop_front(&forwarder->ready), struct session, forwarding.next_link));
+    }
+    return !list_is_empty(&forwarder->ready);
+}
+
+uint64_t forward_due_ms(const struct executor *executor)
+{
+    const struct list *delayed = &executor->forwarder.delayed;
+    uint64_t due_ms = list_is_empty(&executor->forwarder.ready) ? UINT64_MAX : 0;
+    if (replica_is_paused(executor->replica)) {
+        return UINT64_MAX;
+    }
+    for (struct list *link = delayed->next; link != delayed; link = link->next) {
+        due_ms = min_u64(
+            due_ms, LIST_MEMBER(link, struct session, forwarding.next_link)->forwarding.wake_ms);
+    }
+    return due_ms;
+}
+
+bool forward_owes_answers(const struct executor *executor)
+{
+    const struct list *sessions = &executor->forwarder.sessions;
+    for (struct list *link = sessions->next; link != sessions; link = link->next) {
+        if (!LIST_MEMBER(link, struct session, forwarding.link)->forwarding.is_parked) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,178 @@
+/* run.c -- the life of a run, and the parts that plans are made of. */
+#include "client/forward/forward_internal.h"
+
+#include "base/mem.h"
+#include "wire/reply_reader.h"
+
+enum { SPARE_RUNS_MAX = 256 };
+
+struct run *run_create(struct session *session)
+{
+    struct forwarder *forwarder = &session->executor->forwarder;
+    struct list *spare = list_pop_front(&forwarder->spare_runs);
+    struct run *run =
+        spare == NULL ? mem_alloc_zeroed(1, sizeof(*run)) : LIST_MEMBER(spare, struct run, link);
+    forwarder->spare_runs_count -= spare != NULL;
+    memset(run, 0, offsetof(struct run, link));
+    run->session = session;
+    run->replica = session->executor->replica;
+    run->map_changes = calls_map_changes(run->replica);
+    run->origin = calls_origin(run->replica);
+    return run;
+}
+
+static void clear_share(struct share *share, size_t keep_bytes)
+{
+    struct buf *bufs[] = {&share->claims, &share->watches,  &share->keys,
+                          &share->looks,  &share->commands, &share->effects};
+    for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
+        if (bufs[i]->bytes != NULL) {
+            buf_clear_and_shrink(bufs[i], keep_bytes);
+        }
+    }
+    calls_close(share->first);
+    calls_close(share->call);
+    share->first = share->call = NULL;
+    share->answer = NULL;
+    share->replies = slice_of(NULL, 0);
+    share->flags = share->command_flags = share->count = 0;
+}
+
+static void free_run(struct run *run)
+{
+    for (uint32_t i = 0; i < LIMIT_SHARDS && run->shares[i] != NULL; i++) {
+        clear_share(run->shares[i], 0);
+        mem_free(run->shares[i]);
+    }
+    buf_deinit(&run->reply);
+    buf_deinit(&run->tape);
+    buf_deinit(&run->steps);
+    mem_free(run);
+}
+
+void run_destroy(struct run *run)
+{
+    struct forwarder *forwarder = &run->session->executor->forwarder;
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        run->positions[run->shares[i]->shard] = 0;
+        clear_share(run->shares[i], FORWARD_KEEP_BYTES);
+    }
+    calls_close(run->decision);
+    if (forwarder->spare_runs_count == SPARE_RUNS_MAX) {
+        free_run(run);
+        return;
+    }
+    buf_clear_and_shrink(&run->reply, FORWARD_KEEP_BYTES);
+    buf_clear_and_shrink(&run->tape, FORWARD_KEEP_BYTES);
+    buf_clear_and_shrink(&run->steps, FORWARD_KEEP_BYTES);
+    forwarder->spare_runs_count++;
+    list_push_back(&forwarder->spare_runs, &run->link);
+}
+
+void run_free_spares(struct forwarder *forwarder)
+{
+    for (struct list *link; (link = list_pop_front(&forwarder->spare_runs)) != NULL;) {
+        free_run(LIST_MEMBER(link, struct run, link));
+    }
+    forwarder->spare_runs_count = 0;
+}
+
+/* ---- Shares ---- */
+
+void run_refuse(struct run *run, enum call_outcome outcome, uint32_t shard)
+{
+    if (run->refusal == CALL_DONE) {
+        run->refusal = outcome;
+        run->refusing_shard = shard;
+    }
+}
+
+struct share *run_share(struct run *run, uint32_t shard)
+{
+    if (shard >= LIMIT_SHARDS) {
+        shard = shards_state(run->replica)->number;
+        run_refuse(run, CALL_MOVED, shard);
+    }
+    if (run->positions[shard] == 0) {
+        if (run->shares[run->shares_count] == NULL) {
+            run->shares[run->shares_count] = mem_alloc_zeroed(1, sizeof(struct share));
+        }
+        run->shares[run->shares_count]->shard = shard;
+        run->positions[shard] = (uint8_t)++run->shares_count;
+    }
+    return run->shares[run->positions[shard] - 1];
+}
+
+struct share *run_claim(struct run *run, struct slice key)
+{
+    uint32_t claim = claim_of_key(key);
+    struct share *share = run_share(run, calls_find_owner(run->replica, claim_slot(claim)));
+    bytes_put_u32(&share->claims, claim);
+    return share;
+}
+
+struct slice run_take_reply(struct share *share)
+{
+    size_t size = 0;
+    if (share->replies.size == 0 || reply_skip(share->replies, &size) != PARSE_DONE) {
+        return slice_of(NULL, 0);
+    }
+    struct slice reply = slice_of(share->replies.bytes, size);
+    share->replies = slice_of(reply.bytes + size, share->replies.size - size);
+    return reply;
+}
+
+/* ---- Steps and pieces ---- */
+
+struct step *run_add_step(struct run *run, size_t item, enum merge merge)
+{
+    const struct step step = {.item = item, .merge = merge, .tape_at = buf_size(&run->tape)};
+    buf_append(&run->steps, &step, sizeof(step));
+    return run_step_at(run, run_steps_count(run) - 1);
+}
+
+void run_add_local_step(struct run *run, struct slice reply)
+{
+    run_add_step(run, 0, MERGE_LOCAL)->tape_size = reply.size;
+    buf_append_slice(&run->tape, reply);
+}
+
+void run_note_piece(struct run *run, struct share *share)
+{
+    share->count++;
+    buf_append_byte(&run->tape, (uint8_t)(run->positions[share->shard] - 1));
+    run_step_at(run, run_steps_count(run) - 1)->tape_size++;
+}
+
+void run_put_piece(const struct run *run, struct buf *out, const struct piece *piece)
+{
+    const struct command_arguments *like = piece->like;
+    struct command_tail tail = {.user = SLICE_LITERAL("")};
+    if (run->is_exec && !run->is_read) {
+        tail.user = slice_of(NULL, 0); /* the EXEC around it names the user */
+    } else if (run->needs_user) {
+        tail.user = login_given(run->session);
+    }
+    batch_put_command_with(out, like->database | (like->is_redis_7_0 ? BATCH_IS_REDIS_7_0 : 0),
+                           piece->words, piece->count, &tail);
+}
+
+void run_add_piece(struct run *run, struct share *share, const struct piece *piece)
+{
+    run_put_piece(run, &share->commands, piece);
+    run_note_piece(run, share);
+}
+
+struct slice *run_words(const struct run *run, size_t count)
+{
+    struct buf *words = &run->session->executor->forwarder.words;
+    buf_clear_and_shrink(words, FORWARD_KEEP_BYTES);
+    return (struct slice *)(void *)buf_reserve(words, count * sizeof(struct slice));
+}
+
+struct reply run_begin_reply(struct run *run)
+{
+    buf_clear(&run->reply);
+    run->has_reply = true;
+    return (struct reply){.out = &run->reply, .protocol = run->session->reply.protocol};
+}

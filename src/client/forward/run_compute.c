@@ -1,0 +1,325 @@
+/* run_compute.c -- commands that need only a few facts about their keys in other shards.
+ *
+ * Each shard answers some reads once its lock is granted, and the shares follow from the replies.
+ * So these commands work on values of any size, such as the lists of a job queue.
+ */
+#include "client/forward/forward_internal.h"
+
+#include "base/assert.h"
+#include "command/command_keys.h"
+#include "command/stream/stream_support.h"
+#include "wire/reply_reader.h"
+
+#define WORDS(...)                                                                                 \
+    (const struct slice[]){__VA_ARGS__},                                                           \
+        sizeof((const struct slice[]){__VA_ARGS__}) / sizeof(struct slice)
+
+typedef void planner(struct run *run, const struct command *command,
+                     const struct command_arguments *arguments);
+
+/* The key is the second word. The tape notes the share, because the map may change meanwhile. */
+static void look(struct run *run, const struct command_arguments *arguments,
+                 const struct slice *words, uint32_t count)
+{
+    struct share *share = run_claim(run, words[1]);
+    run_put_piece(run, &share->looks, &(struct piece){arguments, words, count});
+    buf_append_byte(&run->tape, (uint8_t)(run->positions[share->shard] - 1));
+}
+
+/* The share that has answered the look at that position. */
+static struct share *share_of(const struct run *run, size_t position)
+{
+    return run->shares[run->tape.bytes[position]];
+}
+
+static struct slice seen(const struct run *run, size_t position)
+{
+    return run_take_reply(share_of(run, position));
+}
+
+static bool is_error(struct slice reply)
+{
+    return reply.bytes[0] == '-';
+}
+
+static bool is_zero(struct slice reply)
+{
+    return slice_equals(reply, SLICE_LITERAL(":0\r\n"));
+}
+
+static void reply_with(struct run *run, struct slice reply)
+{
+    buf_append_slice(run_begin_reply(run).out, reply);
+}
+
+/* For a piece whose reply is not needed. */
+static void write_to(struct run *run, struct share *share,
+                     const struct command_arguments *arguments, const struct slice *words,
+                     uint32_t count)
+{
+    run->is_unmetered = true;
+    run_put_piece(run, &share->commands, &(struct piece){arguments, words, count});
+}
+
+struct key_range {
+    uint32_t first;
+    uint32_t count;
+};
+
+static struct key_range find_keys(const struct command *command,
+                                  const struct command_arguments *arguments)
+{
+    struct key_range range = {0, 0};
+    struct command_keys keys;
+    command_keys_begin_exact(&keys, command, arguments->slices, arguments->count);
+    for (struct command_key key; command_keys_next(&keys, &key); range.count++) {
+        range.first = range.count == 0 ? key.argument : range.first;
+    }
+    return range;
+}
+
+/* ---- Pops from the first key that has elements ---- */
+
+static void pop_from(struct run *run, struct share *share,
+                     const struct command_arguments *arguments, struct key_range keys,
+                     uint32_t position)
+{
+    uint32_t rest = arguments->count - keys.first - keys.count;
+    struct slice *words = run_words(run, arguments->count);
+    memcpy(words, arguments->slices, keys.first * sizeof(*words));
+    if (keys.first > 1) {
+        words[keys.first - 1] = SLICE_LITERAL("1");
+    }
+    words[keys.first] = arguments->slices[keys.first + position];
+    memcpy(words + keys.first + 1, arguments->slices + keys.first + keys.count,
+           rest * sizeof(*words));
+    (void)run_add_step(run, 0, MERGE_FIRST);
+    run_add_piece(run, share, &(struct piece){arguments, words, keys.first + 1 + rest});
+}
+
+/* A busy queue usually has elements at the first key, and that needs no locks. */
+static void plan_pop(struct run *run, const struct command *command,
+                     const struct command_arguments *arguments)
+{
+    const struct key_range keys = find_keys(command, arguments);
+    if (!run->session->forwarding.tries.has_tried_first && !run->has_number && !run->queues) {
+        run->form = RUN_DIRECT;
+        run->is_computed = false;
+        run->is_first_pop = true;
+        pop_from(run, run_claim(run, arguments->slices[keys.first]), arguments, keys, 0);
+        return;
+    }
+    for (uint32_t i = 0; i < keys.count; i++) {
+        look(run, arguments, WORDS(SLICE_LITERAL("type"), arguments->slices[keys.first + i]));
+    }
+}
+
+static void compute_pop(struct run *run, const struct command *command,
+                        const struct command_arguments *arguments)
+{
+    const struct key_range keys = find_keys(command, arguments);
+    uint32_t position = 0;
+    while (position < keys.count && slice_equals(seen(run, position), SLICE_LITERAL("+none\r\n"))) {
+        position++;
+    }
+    position = position == keys.count ? 0 : position;
+    pop_from(run, share_of(run, position), arguments, keys, position);
+}
+
+/* ---- LMOVE and its relatives ---- */
+
+static bool is_left(const struct command *command, const struct command_arguments *arguments,
+                    uint32_t argument)
+{
+    bool names_sides = command->id == COMMAND_LMOVE || command->id == COMMAND_BLMOVE;
+    return names_sides ? slice_is_word(arguments->slices[argument], "left") : argument == 4;
+}
+
+static void plan_lmove(struct run *run, const struct command *command,
+                       const struct command_arguments *arguments)
+{
+    struct slice index = is_left(command, arguments, 3) ? SLICE_LITERAL("0") : SLICE_LITERAL("-1");
+    look(run, arguments, WORDS(SLICE_LITERAL("lindex"), arguments->slices[1], index));
+    look(run, arguments, WORDS(SLICE_LITERAL("llen"), arguments->slices[2]));
+}
+
+static void compute_lmove(struct run *run, const struct command *command,
+                          const struct command_arguments *arguments)
+{
+    struct slice element = seen(run, 0);
+    struct slice length = seen(run, 1);
+    struct reply reply = run_begin_reply(run);
+    run_lend_nothing(run, &reply);
+    if (is_error(buf_slice(reply.out)) || reply_is_null(element)) {
+        return;
+    }
+    reply_with(run, !is_error(element) && is_error(length) ? length : element);
+    if (!is_error(buf_slice(reply.out))) {
+        bool pops_left = is_left(command, arguments, 3);
+        bool pushes_left = is_left(command, arguments, 4);
+        write_to(run, share_of(run, 0), arguments,
+                 WORDS(slice_of_string(pops_left ? "lpop" : "rpop"), arguments->slices[1]));
+        struct slice text = reply_take(&element).text;
+        write_to(
+            run, share_of(run, 1), arguments,
+            WORDS(slice_of_string(pushes_left ? "lpush" : "rpush"), arguments->slices[2], text));
+    }
+}
+
+/* ---- SMOVE ---- */
+
+static void plan_smove(struct run *run, const struct command *command,
+                       const struct command_arguments *arguments)
+{
+    (void)command;
+    const struct slice *words = arguments->slices;
+    look(run, arguments, WORDS(SLICE_LITERAL("exists"), words[1]));
+    look(run, arguments, WORDS(SLICE_LITERAL("sismember"), words[1], words[3]));
+    look(run, arguments, WORDS(SLICE_LITERAL("scard"), words[2]));
+}
+
+static void compute_smove(struct run *run, const struct command *command,
+                          const struct command_arguments *arguments)
+{
+    (void)command;
+    const struct slice *words = arguments->slices;
+    struct slice exists = seen(run, 0);
+    struct slice is_member = seen(run, 1);
+    struct slice count = seen(run, 2);
+    bool has_wrong_target = !is_zero(exists) && !is_error(is_member) && is_error(count);
+    reply_with(run, has_wrong_target ? count : is_member);
+    if (slice_equals(buf_slice(&run->reply), SLICE_LITERAL(":1\r\n"))) {
+        write_to(run, share_of(run, 0), arguments,
+                 WORDS(SLICE_LITERAL("srem"), words[1], words[3]));
+        write_to(run, share_of(run, 2), arguments,
+                 WORDS(SLICE_LITERAL("sadd"), words[2], words[3]));
+    }
+}
+
+/* ---- MSETNX ---- */
+
+static void plan_msetnx(struct run *run, const struct command *command,
+                        const struct command_arguments *arguments)
+{
+    (void)command;
+    for (uint32_t i = 1; i < arguments->count; i += 2) {
+        look(run, arguments, WORDS(SLICE_LITERAL("exists"), arguments->slices[i]));
+    }
+}
+
+static void compute_msetnx(struct run *run, const struct command *command,
+                           const struct command_arguments *arguments)
+{
+    (void)command;
+    bool are_absent = true;
+    for (uint32_t i = 0; i < arguments->count / 2; i++) {
+        are_absent &= is_zero(seen(run, i));
+    }
+    reply_with(run, are_absent ? SLICE_LITERAL(":1\r\n") : SLICE_LITERAL(":0\r\n"));
+    for (uint32_t i = 0; i < arguments->count / 2 && are_absent; i++) {
+        const struct slice *pair = arguments->slices + 1 + (size_t)i * 2;
+        write_to(run, share_of(run, i), arguments, WORDS(SLICE_LITERAL("mset"), pair[0], pair[1]));
+    }
+}
+
+/* ---- XREADGROUP ---- */
+
+static uint32_t find_group(const struct command *command, const struct command_arguments *arguments)
+{
+    struct stream_read read;
+    bool is_valid = run_split_check(command, arguments, NULL, &read);
+    ASSERT(is_valid); /* run_compute_plan has checked */
+    return read.group;
+}
+
+static void plan_xreadgroup(struct run *run, const struct command *command,
+                            const struct command_arguments *arguments)
+{
+    const struct key_range keys = find_keys(command, arguments);
+    struct slice group = arguments->slices[find_group(command, arguments)];
+    for (uint32_t i = 0; i < keys.count; i++) {
+        look(run, arguments,
+             WORDS(SLICE_LITERAL("xpending"), arguments->slices[keys.first + i], group,
+                   SLICE_LITERAL("-"), SLICE_LITERAL("+"), SLICE_LITERAL("0")));
+    }
+}
+
+static bool is_group_id(struct slice text)
+{
+    struct stream_id id;
+    return slice_equals(text, SLICE_LITERAL(">")) || command_parse_stream_id(text, 0, NULL, &id);
+}
+
+/* If one stream would be refused, only that one is read, so nothing is delivered. */
+static void compute_xreadgroup(struct run *run, const struct command *command,
+                               const struct command_arguments *arguments)
+{
+    const struct key_range keys = find_keys(command, arguments);
+    const struct slice *ids = arguments->slices + keys.first + keys.count;
+    uint32_t bad = 0;
+    while (bad < keys.count && !is_error(seen(run, bad)) && is_group_id(ids[bad])) {
+        bad++;
+    }
+    (void)run_add_step(run, 0, MERGE_STREAMS);
+    for (uint32_t i = 0; i < keys.count; i++) {
+        struct slice *words = run_words(run, keys.first + 2);
+        memcpy(words, arguments->slices, keys.first * sizeof(*words));
+        words[keys.first] = arguments->slices[keys.first + i];
+        words[keys.first + 1] = ids[i];
+        if (bad == keys.count || i == bad) {
+            run_add_piece(run, share_of(run, i), &(struct piece){arguments, words, keys.first + 2});
+        }
+    }
+}
+
+/* ---- The commands ---- */
+
+static const struct {
+    planner *plan;
+    planner *compute;
+} kinds[COMMAND_ID_COUNT] = {
+    [COMMAND_BLMOVE] = {plan_lmove, compute_lmove},
+    [COMMAND_BLMPOP] = {plan_pop, compute_pop},
+    [COMMAND_BLPOP] = {plan_pop, compute_pop},
+    [COMMAND_BRPOP] = {plan_pop, compute_pop},
+    [COMMAND_BRPOPLPUSH] = {plan_lmove, compute_lmove},
+    [COMMAND_BZMPOP] = {plan_pop, compute_pop},
+    [COMMAND_BZPOPMAX] = {plan_pop, compute_pop},
+    [COMMAND_BZPOPMIN] = {plan_pop, compute_pop},
+    [COMMAND_LMOVE] = {plan_lmove, compute_lmove},
+    [COMMAND_LMPOP] = {plan_pop, compute_pop},
+    [COMMAND_MSETNX] = {plan_msetnx, compute_msetnx},
+    [COMMAND_RPOPLPUSH] = {plan_lmove, compute_lmove},
+    [COMMAND_SMOVE] = {plan_smove, compute_smove},
+    [COMMAND_XREADGROUP] = {plan_xreadgroup, compute_xreadgroup},
+    [COMMAND_ZMPOP] = {plan_pop, compute_pop},
+};
+
+bool run_compute_plan(struct run *run, const struct command *command,
+                      const struct command_arguments *arguments)
+{
+    if (kinds[command->id].plan == NULL) {
+        return false;
+    }
+    struct reply error = {.out = &run->reply};
+    struct stream_read read;
+    if (!run_split_check(command, arguments, &error, &read)) {
+        run->has_reply = true;
+        (void)run_claim(run, arguments->slices[find_keys(command, arguments).first]);
+        return true;
+    }
+    run->is_computed = true;
+    kinds[command->id].plan(run, command, arguments);
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        run->shares[i]->command_flags |= command->flags;
+    }
+    return true;
+}
+
+void run_compute(struct run *run)
+{
+    const struct forwarding *forwarding = &run->session->forwarding;
+    const struct command *command = forward_item_at(forwarding, 0)->command;
+    kinds[command->id].compute(
+        run, command, forward_decode(run->session->executor, forward_item_command(forwarding, 0)));
+}

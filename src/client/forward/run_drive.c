@@ -1,0 +1,508 @@
+/* run_drive.c -- the calls of a run, phase by phase.
+ *
+ *     RUN_DIRECT      DIRECT
+ *     RUN_VALIDATED   READ, RECHECK
+ *     RUN_LOCKED      LOCK, DECIDE, FINISH
+ *
+ * This node holds nothing that recovery needs. It unlocks only when it knows that the decision has
+ * not committed and never will. Otherwise it closes its calls, and the shards' leaders take over.
+ */
+#include "client/forward/forward_internal.h"
+
+#include "base/min_max.h"
+#include "command/admin/retry_store.h"
+#include "replica/retries.h"
+#include "wire/reply_reader.h"
+
+/* A lock that need not wait is given up after this time, so that the others are not held long. */
+enum { LOCK_MS = 1000 };
+
+static struct forward_item *head_of(const struct run *run)
+{
+    return forward_item_at(&run->session->forwarding, 0);
+}
+
+/* ---- Calls ---- */
+
+static struct call call_of(const struct run *run, const struct share *share, enum call_kind kind)
+{
+    const struct session *session = run->session;
+    uint32_t flags = share->flags | (session->reply.protocol == REPLY_RESP3 ? CALL_RESP3 : 0) |
+                     (head_of(run)->is_no_touch ? CALL_NO_TOUCH : 0) |
+                     (run->is_unmetered ? CALL_IS_UNMETERED : 0);
+    return (struct call){.kind = kind, .flags = flags};
+}
+
+/* The first call to a shard, which checks whether its share can run. */
+static struct call first_call_of(const struct run *run, const struct share *share,
+                                 enum call_kind kind)
+{
+    const uint32_t admitted = COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
+    struct call call = call_of(run, share, kind);
+    call.flags |= (run->claims_all ? CALL_CLAIMS_ALL : 0) | (run->is_lent ? CALL_LENDS_KEYS : 0);
+    call.definitions = run->checks_users ? shards_state(run->replica)->definitions + 1 : 0;
+    call.command_flags = run->is_read ? 0 : share->command_flags & admitted;
+    call.reply_bytes_max = kind == CALL_RUN ? 0 : run->session->reply.bytes_max;
+    call.claims = buf_slice(&share->claims);
+    call.watches = buf_slice(&share->watches);
+    call.keys = buf_slice(&share->keys);
+    call.commands = buf_slice(kind == CALL_RUN || run->is_read ? &share->commands : &share->looks);
+    return call;
+}
+
+static struct open_call *send_call(struct run *run, uint32_t shard, const struct call *call)
+{
+    struct open_call *open = calls_open(run->replica, shard, call->kind == CALL_READ, run);
+    uint64_t deadline_ms = run->deadline_ms;
+    if (call->kind == CALL_LOCK && !run->queues) {
+        deadline_ms = min_u64(deadline_ms, replica_now_ms(run->replica) + LOCK_MS);
+    }
+    calls_send(run->replica, open, call, deadline_ms);
+    run->awaited++;
+    return open;
+}
+
+static void add_number(const struct run *run, struct call *call)
+{
+    struct executor *executor = run->session->executor;
+    if (run->has_number) {
+        const struct command_arguments *arguments =
+            forward_decode(executor, forward_item_command(&run->session->forwarding, 0));
+        bool is_kept = run->has_reply && buf_size(&run->reply) <= RETRY_REPLY_BYTES_MAX &&
+                       !run->has_node_parts;
+        call->retry = arguments->number;
+        call->user = arguments->user;
+        call->request = retries_hash(arguments, &executor->forwarder.parts);
+        call->reply = is_kept ? buf_slice(&run->reply) : slice_of(NULL, 0);
+    }
+}
+
+static void take_replies(struct run *run, struct share *share, const struct call_answer *answer)
+{
+    share->answer = answer;
+    share->replies = answer->outcome == CALL_DONE ? answer->replies : slice_of(NULL, 0);
+    if (run->is_exec && !run->is_read && share->replies.size > 0) { /* wrap_shares */
+        bool has_run = reply_take(&share->replies).kind == REPLY_KIND_ARRAY;
+        share->replies = has_run ? share->replies : slice_of(NULL, 0);
+    }
+    run->token = max_u64(run->token, answer->token);
+}
+
+/* ---- Endings ---- */
+
+/* The command changes nothing, and its reply is known. */
+static void conclude(struct run *run)
+{
+    if (!run->has_number) {
+        run_end_item(run, ITEM_RAN);
+        return;
+    }
+    struct share *home = run->shares[0];
+    struct call call = call_of(run, home, CALL_RUN);
+    call.claims = slice_of(buf_slice(&home->claims).bytes,
+                           (size_t)min_u64(buf_size(&home->claims), CLAIM_BYTES));
+    add_number(run, &call);
+    calls_close(run->decision);
+    run->decision = send_call(run, home->shard, &call);
+    run->phase = PHASE_RECORD;
+}
+
+static void fail(struct run *run, const struct call_answer *answer, uint32_t shard)
+{
+    if (answer->outcome == CALL_CHANGED && run->phase != PHASE_RECHECK) {
+        struct reply reply = run_begin_reply(run);
+        reply_null_array(&reply);
+        conclude(run);
+    } else if (answer->outcome == CALL_TOO_LARGE) {
+        struct reply reply = run_begin_reply(run);
+        reply_error(&reply, ERROR_LENT_TOO_LARGE);
+        conclude(run);
+    } else {
+        run_end_by(run, answer, shard);
+    }
+}
+
+/* All shares have run. */
+static void complete(struct run *run)
+{
+    if (run->is_pipeline) {
+        run_end_pipeline(run);
+        return;
+    }
+    bool was_known = run->has_reply;
+    if (!was_known && !run_make_reply(run)) {
+        return;
+    }
+    if (run->has_number && !was_known) {
+        struct call call = {.kind = CALL_KEEP};
+        add_number(run, &call);
+        if (call.reply.size > 0) {
+            calls_close(run->decision);
+            run->decision = send_call(run, run->shares[0]->shard, &call);
+            run->phase = PHASE_KEEP;
+            return;
+        }
+    }
+    run_end_item(run, ITEM_RAN);
+}
+
+static bool cover_all_slots(const struct run *run)
+{
+    struct slot_set all = {{0}};
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        struct slot_set slots;
+        struct bytes_reader reader = bytes_reader_of(run->shares[i]->answer->slots);
+        slot_set_decode(&reader, &slots);
+        if (reader.bad || slot_set_overlaps(&all, &slots)) {
+            return false;
+        }
+        slot_set_add(&all, &slots);
+    }
+    return slot_set_count(&all) == HASH_SLOTS;
+}
+
+/* Takes the answers to the first calls. Returns the share of one that has not succeeded. */
+static const struct share *take_first_answers(struct run *run)
+{
+    const struct share *failed = NULL;
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        struct share *share = run->shares[i];
+        const struct call_answer *answer = share->first == NULL ? NULL : calls_answer(share->first);
+        if (answer == NULL) {
+            continue;
+        }
+        take_replies(run, share, answer);
+        if ((answer->outcome != CALL_DONE || answer->is_cut) &&
+            (failed == NULL || answer->outcome == CALL_CHANGED)) {
+            failed = share;
+        }
+    }
+    return failed;
+}
+
+static bool has_missed_slots(struct run *run)
+{
+    if (!run->claims_all || cover_all_slots(run)) {
+        return false;
+    }
+    run_refuse(run, CALL_MOVED, SHARD_FIRST);
+    run->phase = PHASE_OVER;
+    return true;
+}
+
+/* ---- Without locks ---- */
+
+static void start_unlocked(struct run *run)
+{
+    run->phase = run->form == RUN_DIRECT ? PHASE_DIRECT : PHASE_READ;
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        struct share *share = run->shares[i];
+        struct call call = first_call_of(run, share, run->is_read ? CALL_READ : CALL_RUN);
+        if (run->form == RUN_VALIDATED) {
+            call.flags |= CALL_WATCHES_KEYS;
+        } else if (run->is_pipeline && run->is_read) {
+            call.flags |= CALL_MAY_STOP;
+        }
+        add_number(run, &call);
+        share->first = send_call(run, share->shard, &call);
+    }
+}
+
+static void recheck(struct run *run)
+{
+    run->phase = PHASE_RECHECK;
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        struct share *share = run->shares[i];
+        buf_append_slice(&share->watches, share->answer->watches);
+        share->call = send_call(run, share->shard,
+                                &(struct call){.kind = CALL_READ,
+                                               .claims = buf_slice(&share->claims),
+                                               .watches = buf_slice(&share->watches)});
+    }
+}
+
+static void after_unlocked(struct run *run)
+{
+    const struct share *failed = take_first_answers(run);
+    if (run->is_pipeline && run->form == RUN_DIRECT) {
+        run_end_pipeline(run);
+    } else if (failed != NULL) {
+        fail(run, failed->answer, failed->shard);
+    } else if (run->form == RUN_VALIDATED) {
+        recheck(run);
+    } else if (!has_missed_slots(run)) {
+        complete(run);
+    }
+}
+
+static void after_recheck(struct run *run)
+{
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        const struct call_answer *answer = calls_answer(run->shares[i]->call);
+        if (answer->outcome != CALL_DONE) {
+            fail(run, answer, run->shares[i]->shard);
+            return;
+        }
+    }
+    run->session->executor->forwarder.figures.validated_reads++;
+    if (run->is_lent) {
+        run_lend(run);
+    }
+    complete(run);
+}
+
+/* ---- With locks ---- */
+
+static bool has_work(const struct run *run, const struct share *share)
+{
+    return !run->is_read && buf_size(&share->commands) + buf_size(&share->effects) > 0;
+}
+
+static void unlock(struct run *run, const struct share *share)
+{
+    const struct call_answer *answer = share->first == NULL ? NULL : calls_answer(share->first);
+    enum call_outcome outcome = answer == NULL ? CALL_UNSENT : answer->outcome;
+    if (outcome == CALL_DONE || outcome == CALL_CHANGED || outcome == CALL_TOO_LARGE ||
+        outcome == CALL_UNKNOWN) {
+        calls_send_unheard(run->replica, share->shard,
+                           &(struct call){.kind = CALL_UNLOCK,
+                                          .subject = run->origin,
+                                          .lock = calls_number(share->first)},
+                           false);
+    }
+}
+
+static void unlock_all(struct run *run)
+{
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        unlock(run, run->shares[i]);
+    }
+}
+
+static void lock(struct run *run, struct share *share)
+{
+    struct call call = first_call_of(run, share, CALL_LOCK);
+    call.flags |= run->queues ? CALL_QUEUES : 0;
+    call.shard = run->shares[0]->shard;
+    call.decision = calls_number(run->decision);
+    share->first = send_call(run, share->shard, &call);
+}
+
+/* Locks that queue are taken in the order of the shards, so no two transactions wait for each
+ * other. False: all are granted. */
+static bool lock_next(struct run *run)
+{
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        if (run->positions[shard] != 0 && run_share(run, shard)->first == NULL) {
+            lock(run, run_share(run, shard));
+            return true;
+        }
+    }
+    return false;
+}
+
+static void start_locked(struct run *run)
+{
+    /* The decision checks the home's keys itself, unless their values are needed before. */
+    bool locks_home = run->is_read || run->is_lent || run->is_computed;
+    run->phase = PHASE_LOCK;
+    run->decision = calls_open(run->replica, run->shares[0]->shard, false, run);
+    if (run->queues) {
+        (void)lock_next(run);
+        return;
+    }
+    for (uint32_t i = locks_home || run->shares_count == 1 ? 0 : 1; i < run->shares_count; i++) {
+        lock(run, run->shares[i]);
+    }
+}
+
+static struct call finish_call_of(const struct run *run, const struct share *share)
+{
+    struct call call = call_of(run, share, CALL_FINISH);
+    call.subject = run->origin;
+    call.lock = calls_number(share->first);
+    call.commands = buf_slice(&share->commands);
+    call.effects = buf_slice(&share->effects);
+    return call;
+}
+
+static void decide(struct run *run)
+{
+    const struct share *home = run->shares[0];
+    struct buf *finish = &run->session->executor->forwarder.scratch;
+    struct buf participants = {0};
+    for (uint32_t i = 1; i < run->shares_count; i++) {
+        if (has_work(run, run->shares[i])) {
+            const struct call call = finish_call_of(run, run->shares[i]);
+            buf_clear(finish);
+            call_encode(&call, finish);
+            bytes_put_varint(&participants, run->shares[i]->shard);
+            bytes_put_slice(&participants, buf_slice(finish));
+        }
+    }
+    buf_clear_and_shrink(finish, FORWARD_KEEP_BYTES);
+    struct call call = first_call_of(run, home, CALL_RUN);
+    if (home->first != NULL) {
+        call = call_of(run, home, CALL_RUN);
+        call.flags |= CALL_HOLDS_LOCK;
+        call.lock = calls_number(home->first);
+        call.commands = run->is_read ? slice_of(NULL, 0) : buf_slice(&home->commands);
+        call.effects = buf_slice(&home->effects);
+    }
+    call.participants = buf_slice(&participants);
+    call.token = run->is_read ? 0 : run->token + 1;
+    add_number(run, &call);
+    calls_send(run->replica, run->decision, &call, run->deadline_ms);
+    buf_deinit(&participants);
+    run->awaited++;
+    run->phase = PHASE_DECIDE;
+}
+
+/* The outcome of a LOCK alone decides nothing. */
+static struct call_answer as_refusal(const struct run *run, const struct share *share)
+{
+    struct call_answer answer = *share->answer;
+    if (answer.outcome == CALL_UNKNOWN) {
+        answer.outcome =
+            calls_can_reach(run->replica, share->shard) && run->queues ? CALL_LOCKED : CALL_UNSENT;
+    }
+    return answer;
+}
+
+static void after_locks(struct run *run)
+{
+    const struct share *failed = take_first_answers(run);
+    const struct call_origin origin = calls_origin(run->replica);
+    if (failed != NULL) {
+        const struct call_answer answer = as_refusal(run, failed);
+        unlock_all(run);
+        fail(run, &answer, failed->shard);
+    } else if (!call_origin_equals(&origin, &run->origin)) { /* the locks have another name */
+        unlock_all(run);
+        run_end_by(run, &(struct call_answer){.outcome = CALL_ABORTED}, run->shares[0]->shard);
+    } else if (run->queues && lock_next(run)) {
+        return;
+    } else if (has_missed_slots(run)) {
+        unlock_all(run);
+    } else {
+        if (run->is_lent) {
+            run_lend(run);
+        } else if (run->is_computed) {
+            run_compute(run);
+        }
+        uint64_t least_ms = replica_options(run->replica)->request_timeout_ms / 4;
+        run->deadline_ms = max_u64(run->deadline_ms, replica_now_ms(run->replica) + least_ms);
+        decide(run);
+    }
+}
+
+static void after_finish(struct run *run)
+{
+    bool has_participants = false;
+    bool are_finished = true;
+    for (uint32_t i = 1; i < run->shares_count; i++) {
+        struct share *share = run->shares[i];
+        if (share->call != NULL) {
+            take_replies(run, share, calls_answer(share->call));
+            has_participants = true;
+            are_finished &= share->answer->outcome == CALL_DONE;
+        }
+    }
+    if (has_participants && are_finished) {
+        calls_send_unheard(run->replica, run->shares[0]->shard,
+                           &(struct call){.kind = CALL_FORGET,
+                                          .subject = run->origin,
+                                          .decision = calls_number(run->decision)},
+                           true);
+    }
+    if (!run->is_read) { /* later commands on any of its keys have at least the decision's token */
+        run->token = calls_answer(run->decision)->token;
+    }
+    complete(run);
+}
+
+static void after_decision(struct run *run)
+{
+    const struct call_answer *answer = calls_answer(run->decision);
+    if (answer->outcome != CALL_DONE) {
+        if (answer->outcome != CALL_UNKNOWN && answer->outcome != CALL_LOST) {
+            unlock_all(run);
+        }
+        const struct call_answer copy = *answer;
+        fail(run, &copy, run->shares[0]->shard);
+        return;
+    }
+    run->session->executor->forwarder.figures.transactions++;
+    run->phase = PHASE_FINISH;
+    run->deadline_ms =
+        max_u64(run->deadline_ms, replica_now_ms(run->replica) +
+                                      replica_options(run->replica)->request_timeout_ms / 2);
+    if (!run->is_read) {
+        take_replies(run, run->shares[0], answer);
+    }
+    for (uint32_t i = 1; i < run->shares_count; i++) {
+        struct share *share = run->shares[i];
+        if (has_work(run, share)) {
+            struct call call = finish_call_of(run, share);
+            call.token = answer->token;
+            share->call = send_call(run, share->shard, &call);
+        } else {
+            unlock(run, share);
+        }
+    }
+    if (run->awaited == 0) {
+        after_finish(run);
+    }
+}
+
+/* ---- Any run ---- */
+
+void run_start(struct run *run)
+{
+    if (run->has_reply) {
+        run->phase = PHASE_RECORD;
+        conclude(run);
+    } else if (run->form == RUN_LOCKED) {
+        start_locked(run);
+    } else {
+        start_unlocked(run);
+    }
+}
+
+void run_note_answer(struct run *run)
+{
+    if (--run->awaited > 0) {
+        return;
+    }
+    switch (run->phase) {
+    case PHASE_DIRECT:
+    case PHASE_READ:
+        after_unlocked(run);
+        return;
+    case PHASE_RECHECK:
+        after_recheck(run);
+        return;
+    case PHASE_LOCK:
+        after_locks(run);
+        return;
+    case PHASE_DECIDE:
+        after_decision(run);
+        return;
+    case PHASE_FINISH:
+        after_finish(run);
+        return;
+    case PHASE_RECORD:
+        if (calls_answer(run->decision)->outcome != CALL_DONE) {
+            run_end_by(run, calls_answer(run->decision), run->shares[0]->shard);
+            return;
+        }
+        run->token = calls_answer(run->decision)->token;
+        run_end_item(run, ITEM_RAN);
+        return;
+    case PHASE_KEEP:
+        run_end_item(run, ITEM_RAN);
+        return;
+    case PHASE_OVER:
+        return;
+    }
+}

@@ -1,0 +1,195 @@
+/* run_end.c -- the answers of the shards become the outcomes of a run's commands. */
+#include "client/forward/forward_internal.h"
+
+#include <stdio.h>
+
+#include "base/min_max.h"
+
+#define ERROR_UNKNOWN                                                                              \
+    "UNKNOWN The outcome of this write is not known: it was sent to its shard and not confirmed "  \
+    "in time. Read before you write again"
+#define ERROR_NO_REPLY                                                                             \
+    "UNKNOWN This write has been committed, but a shard has not sent its reply in time, or has "   \
+    "not kept it. Do not send it again"
+#define ERROR_LARGE_REPLY                                                                          \
+    "ERR this reply is too large to be forwarded from its shard, or for the client's output "      \
+    "buffer limit. Ask for less at a time, or use a cluster client"
+
+static struct forwarding *forwarding_of(const struct run *run)
+{
+    return &run->session->forwarding;
+}
+
+static void end_item(const struct run *run, size_t at, enum item_state state, size_t reply_at,
+                     const struct share *share)
+{
+    struct forwarding *forwarding = forwarding_of(run);
+    struct forward_item *item = forward_item_at(forwarding, at);
+    const struct call_answer *answer = share == NULL ? NULL : share->answer;
+    forward_item_end(forwarding, at, state, reply_at);
+    item->token = run->token;
+    item->map_changes = run->map_changes;
+    item->shard = SHARD_NONE;
+    if (answer != NULL && run->form == RUN_DIRECT) {
+        item->token = run->is_pipeline ? answer->token : run->token;
+        item->took_us = answer->took_us / max_u64(share->count, 1);
+        item->shard = share->shard;
+        item->index = run_shown_index(run, answer);
+    } else if (at == 0 && forwarding->tries.since_us != 0) { /* the slow log shows the waiting */
+        item->took_us = executor_clock_us(run->session->executor) - forwarding->tries.since_us;
+    }
+}
+
+/* A read has no effect, whatever became of its call. */
+static void end_unknown(const struct run *run, size_t at, const char *error)
+{
+    struct forwarding *forwarding = forwarding_of(run);
+    if (forward_item_at(forwarding, at)->command->class == COMMAND_CLASS_READ) {
+        forward_item_fail(forwarding, at, ITEM_REFUSED,
+                          "CLUSTERDOWN a shard has not answered within request-timeout. Try again");
+    } else {
+        forward_item_fail(forwarding, at, ITEM_UNKNOWN, error);
+    }
+}
+
+static void refuse_item(const struct run *run, size_t at, struct slice error)
+{
+    struct forwarding *forwarding = forwarding_of(run);
+    size_t reply_at = buf_size(&forwarding->replies);
+    if (forward_item_at(forwarding, at)->command->id == COMMAND_EXEC) {
+        buf_append_slice(&forwarding->replies,
+                         SLICE_LITERAL("-EXECABORT Transaction discarded because of: "));
+        error = slice_of(error.bytes + 1, error.size - 1);
+    }
+    buf_append_slice(&forwarding->replies, error);
+    forward_item_end(forwarding, at, ITEM_REFUSED, reply_at);
+}
+
+/* A shard has refused the run, for example for lack of memory. That certainly holds for the oldest
+ * commands if they ask as much of the shard as all its share does. */
+static void end_refused(struct run *run, const struct call_answer *answer, uint32_t shard)
+{
+    const uint32_t admitted = COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
+    const struct share *share = run_share(run, shard);
+    struct forwarding *forwarding = forwarding_of(run);
+    if (!run->is_pipeline || run_steps_count(run) == 1) {
+        refuse_item(run, 0, answer->replies);
+        return;
+    }
+    for (uint32_t i = 0; i < run_steps_count(run) && run->shares_count == 1; i++) {
+        const struct forward_item *item = forward_item_at(forwarding, run_step_at(run, i)->item);
+        if ((item->flags & admitted) != (share->command_flags & admitted)) {
+            break;
+        }
+        refuse_item(run, run_step_at(run, i)->item, answer->replies);
+    }
+    forwarding->tries.is_alone = true;
+    run_refuse(run, CALL_REFUSED, shard);
+}
+
+static bool is_in_doubt(const struct run *run, const struct call_answer *answer)
+{
+    return !run->is_read && (answer->outcome == CALL_UNKNOWN || answer->outcome == CALL_LOST);
+}
+
+static void refuse_run(struct run *run, const struct call_answer *answer, uint32_t shard)
+{
+    if (answer->outcome == CALL_REFUSED) {
+        end_refused(run, answer, shard);
+    } else if (answer->outcome == CALL_DONE && run_steps_count(run) > 1 && run->is_pipeline) {
+        forwarding_of(run)->tries.is_alone = true; /* its replies were too large together */
+        run_refuse(run, CALL_REFUSED, shard);
+    } else if (answer->outcome == CALL_DONE) {
+        forward_item_fail(forwarding_of(run), 0, ITEM_REFUSED, ERROR_LARGE_REPLY);
+    } else {
+        run_refuse(run, answer->outcome, shard);
+    }
+}
+
+void run_end_by(struct run *run, const struct call_answer *answer, uint32_t shard)
+{
+    run->phase = PHASE_OVER;
+    if (answer->outcome == CALL_REPEATED) {
+        buf_append_slice(run_begin_reply(run).out, answer->replies);
+        run->token = answer->token;
+        run_end_item(run, ITEM_REPEATED);
+    } else if (is_in_doubt(run, answer)) {
+        for (uint32_t i = 0; i < (run->is_pipeline ? run_steps_count(run) : 1); i++) {
+            end_unknown(run, run->is_pipeline ? run_step_at(run, i)->item : 0, ERROR_UNKNOWN);
+        }
+    } else if (answer->outcome == CALL_DONE && run->form == RUN_DIRECT && !run->is_read) {
+        end_unknown(run, 0, ERROR_NO_REPLY);
+    } else {
+        refuse_run(run, answer, shard);
+    }
+}
+
+void run_end_pipeline(struct run *run)
+{
+    struct forwarding *forwarding = forwarding_of(run);
+    struct reply reply = {.out = &forwarding->replies, .protocol = run->session->reply.protocol};
+    const struct share *refusing = NULL;
+    run->phase = PHASE_OVER;
+    for (uint32_t i = 0; i < run_steps_count(run); i++) {
+        const struct step *step = run_step_at(run, i);
+        const struct share *share = run->shares[run->tape.bytes[step->tape_at]];
+        size_t reply_at = buf_size(&forwarding->replies);
+        if (run_merge(run, step, &reply)) {
+            end_item(run, step->item, ITEM_RAN, reply_at, share);
+        } else if (run->form == RUN_LOCKED ||
+                   (share->answer->outcome == CALL_DONE && !run->is_read)) {
+            end_unknown(run, step->item, ERROR_NO_REPLY);
+        } else if (is_in_doubt(run, share->answer)) {
+            end_unknown(run, step->item, ERROR_UNKNOWN);
+        } else if (i == 0) { /* later ones are refused again when they are the oldest */
+            refusing = share;
+        }
+    }
+    if (refusing != NULL) {
+        refuse_run(run, refusing->answer, refusing->shard);
+    }
+}
+
+bool run_make_reply(struct run *run)
+{
+    struct reply reply = run_begin_reply(run);
+    if (run->is_exec) {
+        reply_array(&reply, run_steps_count(run));
+    }
+    for (uint32_t i = 0; i < run_steps_count(run); i++) {
+        if (!run_merge(run, run_step_at(run, i), &reply)) {
+            run->phase = PHASE_OVER;
+            end_unknown(run, 0, ERROR_NO_REPLY);
+            return false;
+        }
+    }
+    return true;
+}
+
+static void keep_watches(const struct run *run)
+{
+    struct transaction *transaction = &run->session->transaction;
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        const struct share *share = run->shares[i];
+        bytes_put_varint(&transaction->shard_watches, share->shard);
+        bytes_put_slice(&transaction->shard_watches, buf_slice(&share->claims));
+        bytes_put_slice(&transaction->shard_watches, share->answer->watches);
+        transaction->watches_count += (uint32_t)(buf_size(&share->claims) / CLAIM_BYTES);
+    }
+}
+
+void run_end_item(struct run *run, enum item_state state)
+{
+    struct forwarding *forwarding = forwarding_of(run);
+    run->phase = PHASE_OVER;
+    if (run->is_first_pop && reply_is_null(buf_slice(&run->reply))) {
+        forwarding->tries.has_tried_first = true;
+        return;
+    }
+    if (forward_item_at(forwarding, 0)->command->id == COMMAND_WATCH) {
+        keep_watches(run);
+    }
+    size_t reply_at = buf_size(&forwarding->replies);
+    buf_append_slice(&forwarding->replies, buf_slice(&run->reply));
+    end_item(run, 0, state, reply_at, run->shares_count == 1 ? run->shares[0] : NULL);
+}

@@ -1,0 +1,125 @@
+/* run_lend.c -- commands that this node runs on the values that the shards lend (lend.h). */
+#include "client/forward/forward_internal.h"
+
+#include "base/number.h"
+#include "command/command_slots.h"
+#include "command/scripting/script_demands.h"
+#include "replica/call/lend.h"
+#include "replica/run.h"
+
+/* The database into which COPY or MOVE writes. */
+static uint32_t find_target_database(const struct command *command,
+                                     const struct command_arguments *arguments)
+{
+    uint32_t at = command->id == COMMAND_MOVE ? 2 : 0;
+    for (uint32_t i = 3; command->id == COMMAND_COPY && i + 1 < arguments->count; i++) {
+        at = slice_is_word(arguments->slices[i], "db") ? i + 1 : at;
+    }
+    uint64_t database = LIMIT_DATABASES;
+    bool is_valid = at != 0 && number_parse_uint64(arguments->slices[at], &database) &&
+                    database < LIMIT_DATABASES;
+    return is_valid ? (uint32_t)database : arguments->database;
+}
+
+void run_lend_plan(struct run *run, const struct command *command,
+                   const struct command_arguments *arguments)
+{
+    uint32_t flags =
+        script_demands_flags(replica_keyspace(run->replica), command, arguments->slices);
+    uint32_t target = find_target_database(command, arguments);
+    if (command_runs_script(command) && !run->is_read) {
+        /* Its effects cannot be refused later, when it is known whether they need memory. */
+        flags |=
+            (flags & COMMAND_FLAG_READONLY) != 0 ? 0 : COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
+    }
+    run->is_lent = true;
+    struct command_keys keys;
+    command_keys_begin_exact(&keys, command, arguments->slices, arguments->count);
+    for (struct command_key found; command_keys_next(&keys, &found);) {
+        struct call_key key = {arguments->database,
+                               !run->is_exec && found.flags.size >= 2 &&
+                                   memcmp(found.flags.bytes, "OW", 2) == 0,
+                               arguments->slices[found.argument]};
+        struct share *share = run_claim(run, key.name);
+        share->command_flags |= flags;
+        if (target != key.database && (command->id == COMMAND_MOVE || found.argument == 2)) {
+            call_key_put(&share->keys, &(struct call_key){target, key.is_overwritten, key.name});
+        }
+        call_key_put(&share->keys, &key);
+    }
+}
+
+static void run_one(struct run *run, struct lend_scratch *scratch, const struct command *command,
+                    const struct command_arguments *arguments, struct reply *reply)
+{
+    struct command_context context = run_context(command, arguments, NULL, reply);
+    context.is_full = context.lacks_replicas = context.is_disk_low = false; /* LOCK has checked */
+    context.user = login_user(run->session);
+    lend_run(scratch, &context);
+    if (context.needs_renewal) {
+        script_renewals_add(&run->session->executor->renewals, &context);
+    }
+}
+
+static void run_item(struct run *run, struct lend_scratch *scratch, struct reply *reply)
+{
+    struct executor *executor = run->session->executor;
+    const struct forwarding *forwarding = &run->session->forwarding;
+    const struct command_arguments *arguments =
+        forward_decode(executor, forward_item_command(forwarding, 0));
+    if (!run->is_exec) {
+        run_one(run, scratch, forward_item_at(forwarding, 0)->command, arguments, reply);
+        return;
+    }
+    struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
+    reply_array(reply, run_steps_count(run));
+    for (uint32_t i = 0; i < run_steps_count(run); i++) {
+        const struct command *part = forward_next_part(executor, &parts);
+        if (run_step_at(run, i)->merge != MERGE_LOCAL ||
+            !run_merge(run, run_step_at(run, i), reply)) {
+            run_one(run, scratch, part, &executor->forwarder.parts, reply);
+        }
+    }
+}
+
+/* False: the values are too large, or malformed. */
+static bool take_values(const struct run *run, struct lend_scratch *scratch)
+{
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        const struct share *share = run->shares[i];
+        const struct lent_values lent = {share->shard, share->answer->clock_ms,
+                                         buf_slice(&share->keys), share->answer->lent};
+        bytes += lent.values.size;
+        if (bytes > LEND_BYTES_MAX || !lend_take(scratch, &lent)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void run_lend(struct run *run)
+{
+    struct lend_scratch *scratch = lend_begin(run->replica, run->shares[0]->answer->clock_ms);
+    struct reply reply = run_begin_reply(run);
+    const char *refusal = ERROR_LENT_TOO_LARGE;
+    if (take_values(run, scratch)) {
+        run_item(run, scratch, &reply);
+        refusal = lend_refusal(scratch);
+    }
+    if (refusal != NULL) {
+        reply = run_begin_reply(run);
+        reply_error(&reply, refusal);
+    }
+    for (uint32_t i = 0; i < run->shares_count && refusal == NULL && !run->is_read; i++) {
+        lend_effects(scratch, run->shares[i]->shard, &run->shares[i]->effects);
+    }
+    lend_end(scratch);
+}
+
+void run_lend_nothing(struct run *run, struct reply *reply)
+{
+    struct lend_scratch *scratch = lend_begin(run->replica, run->shares[0]->answer->clock_ms);
+    run_item(run, scratch, reply);
+    lend_end(scratch);
+}

@@ -1,0 +1,162 @@
+/* run_split.c -- commands that fall into pieces, each of which one shard runs by itself. */
+#include "client/forward/forward_internal.h"
+
+#include "base/number.h"
+#include "command/scan_options.h"
+#include "replica/run.h"
+
+/* MERGE_LOCAL: the command is not of the kind. */
+static const enum merge merges_of_all[COMMAND_ID_COUNT] = {
+    [COMMAND_CLIENT_SESSION] = MERGE_SESSION,
+    [COMMAND_DBSIZE] = MERGE_SUM,
+    [COMMAND_FLUSHALL] = MERGE_FIRST,
+    [COMMAND_FLUSHDB] = MERGE_FIRST,
+    [COMMAND_KEYS] = MERGE_ARRAYS,
+    [COMMAND_QUORUM_FORGET_SESSIONS] = MERGE_SUM,
+    [COMMAND_QUORUM_PAUSE_EXPIRY] = MERGE_FIRST,
+    [COMMAND_RANDOMKEY] = MERGE_RANDOM,
+    [COMMAND_SCAN] = MERGE_SCAN,
+    [COMMAND_SWAPDB] = MERGE_FIRST,
+};
+
+static const enum merge merges_of_keys[COMMAND_ID_COUNT] = {
+    [COMMAND_DEL] = MERGE_SUM,       [COMMAND_EXISTS] = MERGE_SUM, [COMMAND_MGET] = MERGE_ARRAYS,
+    [COMMAND_MSET] = MERGE_FIRST,    [COMMAND_TOUCH] = MERGE_SUM,  [COMMAND_UNLINK] = MERGE_SUM,
+    [COMMAND_XREAD] = MERGE_STREAMS,
+};
+
+bool run_split_is_for_all(const struct command *command)
+{
+    return merges_of_all[command->id] != MERGE_LOCAL;
+}
+
+bool run_split_is_possible(const struct command *command)
+{
+    return merges_of_keys[command->id] != MERGE_LOCAL;
+}
+
+/* ---- For all shards ---- */
+
+/* An invalid number is left to the shards, which reply with the error. */
+static uint64_t find_number(const struct command *command,
+                            const struct command_arguments *arguments)
+{
+    struct scan_options options = {.cursor = 0};
+    if (command->id == COMMAND_SCAN) {
+        struct buf error = {0};
+        struct command_context context = {.arguments = arguments->slices,
+                                          .arguments_count = arguments->count,
+                                          .reply = &(struct reply){.out = &error}};
+        bool is_valid = scan_read_cursor(&context, 1, &options);
+        buf_deinit(&error);
+        return is_valid ? options.cursor : 0;
+    }
+    uint64_t number = 0;
+    bool has_number = command->id == COMMAND_CLIENT_SESSION && arguments->count > 3 &&
+                      number_parse_uint64(arguments->slices[3], &number);
+    return has_number ? number : 0;
+}
+
+static void split_for_all(struct run *run, const struct command *command,
+                          const struct command_arguments *arguments)
+{
+    const struct shard_catalog *catalog = shards_catalog(run->replica);
+    run_add_step(run, 0, merges_of_all[command->id])->number = find_number(command, arguments);
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        if (!catalog->shards[shard].exists) {
+            continue;
+        }
+        struct share *share = run_share(run, shard);
+        share->command_flags |= command->flags;
+        run_add_piece(run, share, &(struct piece){arguments, arguments->slices, arguments->count});
+        if (command->id == COMMAND_CLIENT_SESSION) { /* without its number, it tells the last */
+            run_add_piece(run, share, &(struct piece){arguments, arguments->slices, 3});
+        }
+    }
+}
+
+/* ---- By keys ---- */
+
+/* Where the keys are among the arguments. */
+struct layout {
+    uint32_t first;
+    uint32_t count;
+    uint32_t step;
+    bool has_ids; /* one for each key follows the keys */
+};
+
+static struct piece cut_piece(const struct run *run, const struct command_arguments *arguments,
+                              const struct layout *layout, uint32_t from, uint32_t to)
+{
+    size_t count = (size_t)(to - from) * layout->step;
+    struct slice *words = run_words(run, layout->first + 2 * count);
+    const struct slice *keys = arguments->slices + layout->first + (size_t)from * layout->step;
+    memcpy(words, arguments->slices, layout->first * sizeof(*words));
+    memcpy(words + layout->first, keys, count * sizeof(*words));
+    if (layout->has_ids) {
+        memcpy(words + layout->first + count, keys + layout->count, count * sizeof(*words));
+    }
+    return (struct piece){arguments, words,
+                          layout->first + (uint32_t)count * (layout->has_ids ? 2 : 1)};
+}
+
+/* Consecutive keys of one shard make a piece, so the replies come in the order of the keys. */
+static void split_by_keys(struct run *run, const struct command *command,
+                          const struct command_arguments *arguments, const struct layout *layout)
+{
+    (void)run_add_step(run, 0, merges_of_keys[command->id]);
+    struct share *share = NULL;
+    for (uint32_t from = 0, to = 0; to <= layout->count; to++) {
+        struct share *next = NULL;
+        if (to < layout->count) {
+            struct slice key = arguments->slices[layout->first + (size_t)to * layout->step];
+            next = run_claim(run, key);
+            next->command_flags |= command->flags;
+            if (run->form == RUN_VALIDATED) {
+                call_key_put(&next->keys,
+                             &(struct call_key){.database = arguments->database, .name = key});
+            }
+        }
+        if (next != share && share != NULL) {
+            const struct piece piece = cut_piece(run, arguments, layout, from, to);
+            run_add_piece(run, share, &piece);
+            from = to;
+        }
+        share = next;
+    }
+}
+
+bool run_split_check(const struct command *command, const struct command_arguments *arguments,
+                     struct reply *reply, struct stream_read *read)
+{
+    if (command->id == COMMAND_XREAD || command->id == COMMAND_XREADGROUP) {
+        struct command_context context = run_context(command, arguments, NULL, reply);
+        return command_read_stream_options(&context, read);
+    }
+    if (command->key_step == 2 && arguments->count % 2 == 0) {
+        reply_error_format(reply, "ERR wrong number of arguments for '%s' command", command->name);
+        return false;
+    }
+    return true;
+}
+
+void run_split(struct run *run, const struct command *command,
+               const struct command_arguments *arguments)
+{
+    struct buf error = {0};
+    struct stream_read read = {.keys_count = 0};
+    if (run_split_is_for_all(command)) {
+        split_for_all(run, command, arguments);
+    } else if (!run_split_check(command, arguments, &(struct reply){.out = &error}, &read)) {
+        (void)run_share(run, run->shares_count > 0 ? run->shares[0]->shard : SHARD_FIRST);
+        run_add_local_step(run, buf_slice(&error));
+        buf_deinit(&error);
+    } else if (command->id == COMMAND_XREAD) {
+        split_by_keys(run, command, arguments,
+                      &(struct layout){read.streams, read.keys_count, 1, true});
+    } else {
+        uint32_t step = (uint32_t)command->key_step;
+        split_by_keys(run, command, arguments,
+                      &(struct layout){1, (arguments->count - 1) / step, step, false});
+    }
+}

@@ -1,0 +1,349 @@
+/* call_apply.c -- a call at its place in the log. All but the answer is the same on every node.
+ *
+ *     participant   LOCK ------------------------------> FINISH, or UNLOCK
+ *                            |  RESOLVE                    ^
+ *     home                   '---------> RUN (the decision) '--> FORGET
+ *
+ * RESOLVE uses up the number of the decision. So whichever of the two comes first decides.
+ */
+#include "replica/call/calls_internal.h"
+
+#include "base/min_max.h"
+#include "command/meter.h"
+#include "replica/call/decisions.h"
+#include "replica/call/lend.h"
+#include "replica/exec.h"
+#include "replica/run.h"
+#include "replica/watches.h"
+
+struct applied_call {
+    struct call_name name;
+    struct call call;
+    struct slice bytes;
+    uint32_t conditions;
+    struct slice refusal;
+    bool is_own;
+    struct prng *prng;
+    struct reply reply;
+    struct call_answer answer;
+    uint64_t steps;
+};
+
+/* ---- Commands ---- */
+
+static void run_command(struct replica *replica, struct applied_call *applied,
+                        const struct command *command)
+{
+    struct meter meter;
+    bool is_read = command->class == COMMAND_CLASS_READ;
+    bool is_metered = (applied->call.flags & CALL_IS_UNMETERED) == 0;
+    struct applied_command run = {
+        .run = run_context(command, &replica->arguments,
+                           is_metered ? metering_begin(replica, &meter) : NULL, &applied->reply),
+        .index = applied->answer.index,
+        .done_index = shards_token(replica, applied->answer.index),
+        .is_call = true,
+        .is_own_call = applied->is_own};
+    const struct lock *holder = replica->calls->locks.holder;
+    run.run.locks_all_shards = holder != NULL && (holder->call.flags & CALL_CLAIMS_ALL) != 0;
+    run.run.is_full |= (applied->conditions & BATCH_IS_FULL) != 0;
+    run.run.lacks_replicas |= (applied->conditions & BATCH_LACKS_REPLICAS) != 0;
+    run.run.is_disk_low |= (applied->conditions & BATCH_DISK_IS_LOW) != 0;
+    run_begin(replica, &run, is_read ? &replica->prng : applied->prng);
+    keyspace_set_unnoted(replica->keyspace, (applied->call.flags & CALL_NO_TOUCH) != 0 &&
+                                                command->id != COMMAND_TOUCH);
+    if (is_read) {
+        run.run.is_applied = false;
+        run.run.meter = &meter;
+        replica_meter_read(replica, &meter);
+    }
+    if (replica->arguments.is_numbered && !is_read) {
+        retries_run(replica, &run, applied->prng);
+    } else if (!is_read || !applied->reply.is_cut) {
+        run_whole(replica, &run, applied->prng);
+    }
+    keyspace_set_unnoted(replica->keyspace, false);
+    run_end(replica, &run);
+    applied->steps += is_read || run.run.meter == NULL ? 0 : meter.steps;
+    applied->answer.token = run.done_index;
+}
+
+/* NULL: the reply says why it cannot run. */
+static const struct command *resolve(const struct command_arguments *arguments, struct reply *reply)
+{
+    if (exec_is_entry(arguments)) {
+        return command_by_id(COMMAND_EXEC);
+    }
+    const struct command *command = command_resolve(arguments->slices, arguments->count, reply);
+    if (command == NULL) {
+        return NULL;
+    }
+    command = command_read_form(command, arguments->slices, arguments->count);
+    if (command->class == COMMAND_CLASS_NODE || command->handler == NULL ||
+        (command->class == COMMAND_CLASS_READ && command_runs_script(command))) {
+        reply_error(reply, "ERR this command cannot be forwarded as a write");
+        return NULL;
+    }
+    return command;
+}
+
+static void raise_token(struct replica *replica, const struct applied_call *applied)
+{
+    struct shard_state *state = &replica->shards->state;
+    uint64_t offset = minus_u64(applied->call.token, applied->answer.index);
+    if (offset > state->token_offset) {
+        state->token_offset = offset;
+        replica->calls->has_new_token = true;
+    }
+}
+
+static void run_share(struct replica *replica, struct applied_call *applied)
+{
+    struct bytes_reader reader = bytes_reader_of(applied->call.commands);
+    uint64_t begin_us = applied->is_own ? replica_monotonic_us(replica) : 0;
+    raise_token(replica, applied);
+    applied->answer.token = shards_token(replica, applied->answer.index);
+    if (applied->call.effects.size > 0 && !replica->quarantine.is_skipping) {
+        lend_apply(replica, applied->call.effects);
+    }
+    while (bytes_left(&reader) > 0 && !replica->work.is_ending &&
+           batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
+        const struct command *command = resolve(&replica->arguments, &applied->reply);
+        replica->arguments_applied += replica->arguments.count;
+        if (command != NULL) {
+            run_command(replica, applied, command);
+        }
+    }
+    applied->answer.took_us = applied->is_own ? replica_monotonic_us(replica) - begin_us : 0;
+}
+
+/* ---- The kinds ---- */
+
+static struct numbered_write write_of(const struct call *call)
+{
+    return (struct numbered_write){call->retry, call->user, call->request};
+}
+
+static bool is_repeated(struct replica *replica, struct applied_call *applied)
+{
+    struct applied_command command = {.run.reply = &applied->reply};
+    const struct numbered_write write = write_of(&applied->call);
+    if (write.number.size == 0 || !retries_repeat(replica->keyspace, &write, &command)) {
+        return false;
+    }
+    applied->answer.outcome = CALL_REPEATED;
+    applied->answer.token = command.done_index;
+    return true;
+}
+
+static void commit(struct replica *replica, struct applied_call *applied)
+{
+    const struct call *call = &applied->call;
+    if (is_repeated(replica, applied)) {
+        return;
+    }
+    if (!watches_are_unchanged(call->watches, replica->keyspace)) {
+        applied->answer.outcome = CALL_CHANGED;
+        return;
+    }
+    run_share(replica, applied);
+    uint64_t token = shards_token(replica, applied->answer.index);
+    if (call->participants.size > 0) {
+        applied->answer.token = token;
+        decisions_add(replica, &applied->name,
+                      &(struct decision){token, call->catalog, call->participants});
+    }
+    if (call->retry.size > 0) {
+        const struct numbered_write write = write_of(call);
+        retries_keep(replica->keyspace, &write, token, call->reply);
+    }
+}
+
+static void apply_run(struct replica *replica, struct applied_call *applied)
+{
+    if ((applied->call.flags & CALL_HOLDS_LOCK) == 0) {
+        if (call_gate_admits(replica, &applied->call, &applied->answer)) {
+            commit(replica, applied);
+        }
+        return;
+    }
+    struct lock *lock =
+        locks_find(replica, &(struct call_name){applied->name.origin, applied->call.lock});
+    if (lock == NULL || lock->granted_ms == 0) {
+        applied->answer.outcome = CALL_ABORTED;
+        return;
+    }
+    locks_enter(replica, lock);
+    commit(replica, applied);
+    locks_leave(replica);
+    locks_release(replica, lock);
+}
+
+static struct slice encode_answer(struct replica *replica, struct applied_call *applied)
+{
+    struct buf *bytes = &replica->calls->answer;
+    struct slice replies = buf_slice(applied->reply.out);
+    applied->answer.is_cut = applied->reply.is_cut || replies.size > CALL_BYTES_MAX;
+    applied->answer.replies = applied->answer.is_cut ? slice_of(NULL, 0) : replies;
+    buf_clear_and_shrink(bytes, CALL_KEEP_BYTES);
+    call_answer_encode(&applied->answer, bytes);
+    return buf_slice(bytes);
+}
+
+/* Keeps the answer under that name unless it is NULL, and sends it if this node was called. */
+static void give_answer(struct replica *replica, struct applied_call *applied,
+                        const struct call_name *name)
+{
+    if (replica->work.is_ending || (name == NULL && !applied->is_own)) {
+        return;
+    }
+    struct slice bytes = encode_answer(replica, applied);
+    if (name != NULL && !applied->answer.is_cut) {
+        call_origins_keep(replica, name, applied->call.kind == CALL_FINISH, bytes);
+    }
+    if (applied->is_own && applied->call.kind != CALL_LOCK) { /* call_read.c answers those */
+        call_serve_encoded(replica, &applied->name.origin, bytes);
+    }
+}
+
+static void apply_finish(struct replica *replica, struct applied_call *applied)
+{
+    const struct call_name name = {applied->call.subject, applied->call.lock};
+    struct lock *lock = locks_find(replica, &name);
+    if (lock != NULL && lock->granted_ms != 0) {
+        locks_enter(replica, lock);
+        run_share(replica, applied);
+        locks_leave(replica);
+        locks_release(replica, lock);
+        give_answer(replica, applied, &name);
+        return;
+    }
+    struct call_answer kept;
+    if (applied->is_own && call_origin_equals(&name.origin, &applied->name.origin)) {
+        if (call_answer_decode(call_origins_find(replica, &name, true), &kept)) {
+            kept.number = applied->name.number;
+            call_serve_answer(replica, &name.origin, &kept);
+            return;
+        }
+    }
+    give_answer(replica, applied, NULL); /* it was applied before, and its replies are missing */
+}
+
+static void apply_unlock(struct replica *replica, const struct call *call)
+{
+    const struct call_name name = {call->subject, call->lock};
+    struct lock *lock = locks_find(replica, &name);
+    (void)call_origins_use(replica, &name, 0);
+    if (lock != NULL) {
+        locks_release(replica, lock);
+    }
+}
+
+/* A shard that has no share may unlock whether the transaction has committed or not. */
+static enum call_outcome resolve_transaction(struct replica *replica, const struct call *call)
+{
+    const struct call_name name = {call->subject, call->decision};
+    struct decision decision;
+    if (decisions_find(replica, &name, &decision)) {
+        struct bytes_reader participants = bytes_reader_of(decision.participants);
+        struct slice finish;
+        for (uint32_t shard; decisions_next_participant(&participants, &shard, &finish);) {
+            if (shard == call->shard) {
+                return CALL_DONE;
+            }
+        }
+    } else if (call_origins_use(replica, &name, 0)) {
+        struct buf *bytes = call_scratch(replica);
+        call_answer_encode(&(struct call_answer){.outcome = CALL_ABORTED, .number = name.number},
+                           bytes);
+        call_origins_keep(replica, &name, false, buf_slice(bytes));
+    }
+    return CALL_ABORTED;
+}
+
+/* CALL_RUN and CALL_LOCK, which must not take effect twice. */
+static void apply_once(struct replica *replica, struct applied_call *applied, bool is_new)
+{
+    if (!is_new) {
+        if (applied->is_own && applied->call.kind == CALL_RUN) {
+            call_serve_answer_again(replica, &applied->name);
+        }
+        return;
+    }
+    if (applied->refusal.size > 0) {
+        applied->answer.outcome = CALL_REFUSED;
+        reply_error_format(&applied->reply, "%.*s", (int)applied->refusal.size,
+                           (const char *)applied->refusal.bytes);
+    } else if (applied->call.kind == CALL_RUN) {
+        apply_run(replica, applied);
+    } else if (call_gate_admits(replica, &applied->call, &applied->answer)) {
+        locks_add(replica, &applied->name, applied->bytes);
+        return;
+    }
+    give_answer(replica, applied, &applied->name);
+}
+
+static void dispatch(struct replica *replica, struct applied_call *applied, bool is_new)
+{
+    const struct call *call = &applied->call;
+    const struct numbered_write write = write_of(call);
+    switch (call->kind) {
+    case CALL_RUN:
+    case CALL_LOCK:
+        apply_once(replica, applied, is_new);
+        return;
+    case CALL_FINISH:
+        apply_finish(replica, applied);
+        return;
+    case CALL_UNLOCK:
+        apply_unlock(replica, call);
+        break;
+    case CALL_RESOLVE:
+        applied->answer.outcome = resolve_transaction(replica, call);
+        break;
+    case CALL_FORGET:
+        decisions_forget(replica, &(struct call_name){call->subject, call->decision});
+        break;
+    case CALL_KEEP:
+        retries_amend(replica->keyspace, &write, call->reply);
+        break;
+    case CALL_READ:
+    case CALL_KINDS:
+        return;
+    }
+    give_answer(replica, applied, NULL);
+}
+
+uint64_t calls_apply(struct replica *replica, bool is_own, struct prng *prng)
+{
+    struct bytes_reader reader = bytes_reader_of(replica->arguments.slices[1]);
+    struct applied_call applied = {
+        .bytes = replica->arguments.slices[2], .is_own = is_own, .prng = prng};
+    struct call_header header;
+    call_header_get(&reader, &header);
+    applied.conditions = (uint32_t)bytes_get_varint(&reader);
+    applied.refusal = bytes_get_bytes(&reader, bytes_left(&reader));
+    if (reader.bad || !call_decode(applied.bytes, &applied.call) || replica->work.is_ending ||
+        replica->shards->catalog == NULL) {
+        return 0;
+    }
+    applied.name = (struct call_name){header.origin, applied.call.number};
+    applied.answer =
+        (struct call_answer){.number = applied.call.number, .index = replica->applied_index + 1};
+    buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);
+    applied.reply = (struct reply){.out = &replica->calls->replies,
+                                   .protocol = (applied.call.flags & CALL_RESP3) != 0 ? REPLY_RESP3
+                                                                                      : REPLY_RESP2,
+                                   .bytes_max = is_own ? CALL_BYTES_MAX : CALL_KEPT_BYTES_MAX};
+    dispatch(replica, &applied, call_origins_use(replica, &applied.name, header.mark));
+    return applied.steps;
+}
+
+void calls_end_entry(struct replica *replica)
+{
+    call_origins_store(replica);
+    if (replica->calls->has_new_token) {
+        replica->calls->has_new_token = false;
+        shard_store_token(replica);
+    }
+}

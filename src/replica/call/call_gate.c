@@ -1,0 +1,53 @@
+/* call_gate.c -- checks a call against the shard's slots and locks, alike on every node. */
+#include "replica/call/calls_internal.h"
+
+static bool refuse(struct call_answer *answer, enum call_outcome outcome)
+{
+    answer->outcome = outcome;
+    return false;
+}
+
+static bool admits_slots(struct replica *replica, const struct call *call,
+                         struct call_answer *answer)
+{
+    const struct shard_state *state = &replica->shards->state;
+    bool is_frozen = state->move.phase == MOVE_FROZEN;
+    if ((call->flags & CALL_CLAIMS_ALL) != 0 && is_frozen) {
+        return refuse(answer, CALL_FROZEN);
+    }
+    for (size_t at = 0; at < call->claims.size; at += CLAIM_BYTES) {
+        uint32_t slot = claim_slot(bytes_read_u32(call->claims.bytes + at));
+        if (!slot_set_has(&state->owned, slot)) {
+            answer->slot = slot;
+            answer->owner = shards_owner(replica, slot);
+            return refuse(answer, CALL_MOVED);
+        }
+        if (is_frozen && slot_set_has(&state->move_slots, slot)) {
+            answer->slot = slot;
+            return refuse(answer, CALL_FROZEN);
+        }
+    }
+    return true;
+}
+
+static bool meets_lock(const struct replica *replica, const struct call *call)
+{
+    if (call->kind == CALL_LOCK) { /* it may not overtake those that wait */
+        return (call->flags & CALL_QUEUES) == 0 && locks_conflict(replica, call, true);
+    }
+    if (call->kind == CALL_READ && (call->flags & CALL_CLAIMS_ALL) != 0) {
+        return locks_cover_all(replica); /* DBSIZE and its relatives are not atomic */
+    }
+    return locks_conflict(replica, call, false);
+}
+
+bool call_gate_admits(struct replica *replica, const struct call *call, struct call_answer *answer)
+{
+    if (!admits_slots(replica, call, answer)) {
+        return false;
+    }
+    if (call->definitions != 0 && replica->shards->state.definitions >= call->definitions) {
+        return refuse(answer, CALL_LATER);
+    }
+    return !meets_lock(replica, call) || refuse(answer, CALL_LOCKED);
+}

@@ -1,0 +1,242 @@
+/* call_read.c -- answers calls from this node's state: a read after its round, and a lock once it
+ * is granted. Nothing here changes the state.
+ */
+#include "replica/call/calls_internal.h"
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "kv/keyspace/keyspace_peek.h"
+#include "replica/call/lend.h"
+#include "replica/run.h"
+#include "replica/watches.h"
+
+enum {
+    READS_BYTES_MAX = 256 * 1024 * 1024,
+    STOP_BYTES = 256 * 1024, /* CALL_MAY_STOP */
+    TURN_US = 2000,
+    FORGET_MS = 60 * 1000,
+};
+
+struct waiting_read {
+    struct list link;
+    struct call_origin origin;
+    uint64_t round;
+    uint64_t since_ms;
+    size_t size;
+    struct call call; /* borrows from the bytes that follow */
+};
+
+void call_read_add(struct replica *replica, const struct call_origin *origin,
+                   const struct call *call, struct slice bytes)
+{
+    struct calls *calls = replica->calls;
+    if (calls->reads_bytes > READS_BYTES_MAX) {
+        return; /* the origin sends it again */
+    }
+    struct waiting_read *read = mem_alloc(sizeof(*read) + bytes.size);
+    read->origin = *origin;
+    read->since_ms = replica->now_ms;
+    read->size = sizeof(*read) + bytes.size;
+    memcpy(read + 1, bytes.bytes, bytes.size);
+    bool is_same = call_decode(slice_of(read + 1, bytes.size), &read->call);
+    ASSERT(is_same);
+    calls->reads_bytes += read->size;
+    if (call->kind == CALL_READ) {
+        read->round = replica_join_round(replica);
+        list_push_back(&calls->reads, &read->link);
+    } else {
+        calls->lock_reads_index = 0;
+        list_push_back(&calls->lock_reads, &read->link);
+    }
+}
+
+static void free_read(struct calls *calls, struct waiting_read *read)
+{
+    calls->reads_bytes -= read->size;
+    list_remove(&read->link);
+    mem_free(read);
+}
+
+void call_read_destroy(struct calls *calls)
+{
+    for (struct list *link; (link = list_pop_front(&calls->reads)) != NULL ||
+                            (link = list_pop_front(&calls->lock_reads)) != NULL;) {
+        free_read(calls, LIST_MEMBER(link, struct waiting_read, link));
+    }
+}
+
+/* ---- Answering ---- */
+
+static void run_command(struct replica *replica, const struct call *call, struct reply *reply)
+{
+    const struct command_arguments *arguments = &replica->arguments;
+    const struct command *command = command_resolve(arguments->slices, arguments->count, reply);
+    if (command == NULL) {
+        return;
+    }
+    command = command_read_form(command, arguments->slices, arguments->count);
+    if (command->class != COMMAND_CLASS_READ || command->handler == NULL) {
+        reply_error(reply, "ERR this command cannot be forwarded as a read");
+        return;
+    }
+    struct command_context context = run_context(command, arguments, NULL, reply);
+    context.user = run_find_user(replica);
+    keyspace_set_unnoted(replica->keyspace,
+                         (call->flags & CALL_NO_TOUCH) != 0 && command->id != COMMAND_TOUCH);
+    replica->audience.run_read(replica->audience.context, &context);
+    keyspace_set_unnoted(replica->keyspace, false);
+}
+
+static void run_commands(struct replica *replica, const struct call *call, struct reply *reply)
+{
+    struct bytes_reader reader = bytes_reader_of(call->commands);
+    while (bytes_left(&reader) > 0 && !reply->is_cut && !replica->work.is_ending &&
+           ((call->flags & CALL_MAY_STOP) == 0 || buf_size(reply->out) < STOP_BYTES) &&
+           batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
+        run_command(replica, call, reply);
+    }
+}
+
+static void put_watches(struct keyspace *keyspace, struct slice keys, struct buf *out)
+{
+    struct bytes_reader reader = bytes_reader_of(keys);
+    for (struct call_key key; call_key_next(&reader, &key);) {
+        watches_put(out, keyspace, key.database, key.name,
+                    keyspace_peek(keyspace, key.database, key.name));
+    }
+}
+
+/* The slices of the answer lie in calls->replies, one after the other. */
+static void look(struct replica *replica, const struct call *call, struct call_answer *answer)
+{
+    struct buf *out = &replica->calls->replies;
+    if (!watches_look_unchanged(call->watches, replica->keyspace)) {
+        answer->outcome = CALL_CHANGED;
+        return;
+    }
+    bool has_limit = call->reply_bytes_max != 0 && call->reply_bytes_max < CALL_BYTES_MAX;
+    struct reply reply = {.out = out,
+                          .protocol = (call->flags & CALL_RESP3) != 0 ? REPLY_RESP3 : REPLY_RESP2,
+                          .bytes_max = has_limit ? call->reply_bytes_max : CALL_BYTES_MAX};
+    uint64_t begin_us = replica_monotonic_us(replica);
+    buf_clear_and_shrink(out, CALL_KEEP_BYTES);
+    run_commands(replica, call, &reply);
+    answer->took_us = replica_monotonic_us(replica) - begin_us;
+    answer->is_cut = reply.is_cut || buf_size(out) > CALL_BYTES_MAX;
+    size_t replies_end = answer->is_cut ? 0 : buf_size(out);
+    buf_truncate(out, replies_end);
+    if ((call->flags & CALL_WATCHES_KEYS) != 0) {
+        put_watches(replica->keyspace, call->keys, out);
+    }
+    size_t watches_end = buf_size(out);
+    if ((call->flags & CALL_LENDS_KEYS) != 0 && !lend_values(replica->keyspace, call->keys, out)) {
+        answer->outcome = CALL_TOO_LARGE;
+        return;
+    }
+    size_t lent_end = buf_size(out);
+    if ((call->flags & CALL_CLAIMS_ALL) != 0) {
+        slot_set_encode(&replica->shards->state.owned, out);
+    }
+    struct bytes_reader reader = bytes_reader_of(buf_slice(out));
+    if (bytes_left(&reader) > 0) {
+        answer->replies = bytes_get_bytes(&reader, replies_end);
+        answer->watches = bytes_get_bytes(&reader, watches_end - replies_end);
+        answer->lent = bytes_get_bytes(&reader, lent_end - watches_end);
+        answer->slots = bytes_get_bytes(&reader, bytes_left(&reader));
+    }
+    answer->clock_ms = keyspace_clock(replica->keyspace) - keyspace_epoch(replica->keyspace);
+}
+
+/* lock is NULL for a CALL_READ. */
+static void answer_read(struct replica *replica, const struct waiting_read *read,
+                        const struct lock *lock)
+{
+    struct call_answer answer = {.is_read = lock == NULL,
+                                 .number = read->call.number,
+                                 .index = replica->applied_index,
+                                 .token = shards_token(replica, replica->applied_index)};
+    if (lock != NULL) {
+        locks_enter(replica, lock);
+        look(replica, &read->call, &answer);
+        locks_leave(replica);
+    } else if (call_gate_admits(replica, &read->call, &answer)) {
+        look(replica, &read->call, &answer);
+    }
+    if (!replica->work.is_ending) {
+        call_serve_answer(replica, &read->origin, &answer);
+    }
+}
+
+/* Returns whether it needs no further answer. */
+static bool serve_lock(struct replica *replica, const struct waiting_read *read)
+{
+    const struct call_name name = {read->origin, read->call.number};
+    const struct lock *lock = locks_find(replica, &name);
+    if (lock != NULL && lock->granted_ms != 0) {
+        answer_read(replica, read, lock);
+        return true;
+    }
+    if (lock != NULL || !call_origins_is_used(replica, &name)) {
+        return replica->now_ms - read->since_ms > FORGET_MS;
+    }
+    struct slice refusal = call_origins_find(replica, &name, false);
+    if (refusal.size > 0) {
+        call_serve_encoded(replica, &name.origin, refusal);
+    } else {
+        call_serve_answer(replica, &name.origin,
+                          &(struct call_answer){.outcome = CALL_ABORTED, .number = name.number});
+    }
+    return true;
+}
+
+static void serve_locks(struct replica *replica)
+{
+    struct calls *calls = replica->calls;
+    calls->lock_reads_index = replica->applied_index;
+    for (struct list *link = calls->lock_reads.next;
+         link != &calls->lock_reads && !replica->work.is_ending;) {
+        struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
+        bool is_done = serve_lock(replica, read);
+        link = link->next;
+        if (is_done) {
+            free_read(calls, read);
+        }
+    }
+}
+
+static bool serve_reads(struct replica *replica)
+{
+    struct calls *calls = replica->calls;
+    uint64_t begin_us = replica_monotonic_us(replica);
+    for (uint32_t count = 1; !list_is_empty(&calls->reads) && !replica->work.is_ending; count++) {
+        struct waiting_read *read = LIST_MEMBER(calls->reads.next, struct waiting_read, link);
+        enum replica_round_state state = replica_round_state(replica, read->round);
+        if (state == REPLICA_ROUND_WAITS) {
+            break;
+        }
+        if (state == REPLICA_ROUND_DONE) {
+            answer_read(replica, read, NULL);
+        }
+        (void)list_pop_front(&calls->reads);
+        free_read(calls, read);
+        if (count % 16 == 0 && replica_monotonic_us(replica) - begin_us > TURN_US) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool calls_answer_reads(struct replica *replica)
+{
+    struct calls *calls = replica->calls;
+    if (list_is_empty(&calls->callers) || replica->is_state_missing || replica->is_data_dropped ||
+        replica->divergence.has_diverged) {
+        return false;
+    }
+    if (calls->lock_reads_index != replica->applied_index) {
+        serve_locks(replica);
+    }
+    bool has_more = !list_is_empty(&calls->reads) && serve_reads(replica);
+    call_serve_flush(replica, false);
+    return has_more;
+}

@@ -1,0 +1,105 @@
+/* call_rows.c -- see call_rows.h. */
+#include "replica/call/call_rows.h"
+
+#include "kv/keyspace/keyspace_peek.h"
+#include "kv/value.h"
+
+static struct slice key_of(uint8_t letter, const struct call_name *name,
+                           uint8_t key[CALL_ROW_KEY_BYTES])
+{
+    key[0] = letter;
+    bytes_set_u64(key + 1, name->origin.node);
+    bytes_set_u64(key + 9, name->origin.incarnation);
+    bytes_set_u64(key + 17, name->number);
+    return slice_of(key, CALL_ROW_KEY_BYTES);
+}
+
+void call_row_store(struct keyspace *keyspace, uint8_t letter, const struct call_name *name,
+                    struct slice value)
+{
+    uint8_t key[CALL_ROW_KEY_BYTES];
+    struct value bytes = value_of_bytes(value);
+    keyspace_set(keyspace, KEYSPACE_LIBRARY, key_of(letter, name, key), &bytes, KEYSPACE_NEVER);
+}
+
+void call_row_delete(struct keyspace *keyspace, uint8_t letter, const struct call_name *name)
+{
+    uint8_t key[CALL_ROW_KEY_BYTES];
+    (void)keyspace_delete(keyspace, KEYSPACE_LIBRARY, key_of(letter, name, key));
+}
+
+struct slice call_row_read(struct keyspace *keyspace, uint8_t letter, const struct call_name *name)
+{
+    uint8_t key[CALL_ROW_KEY_BYTES];
+    const struct item *item = keyspace_peek(keyspace, KEYSPACE_LIBRARY, key_of(letter, name, key));
+    return item == NULL ? slice_of(NULL, 0) : keyspace_item_value(item).string;
+}
+
+struct row_walk {
+    uint8_t letter;
+    call_row_visitor *visit;
+    void *context;
+};
+
+static void visit_item(const struct item *item, void *context)
+{
+    const struct row_walk *walk = context;
+    struct slice key = keyspace_item_key(item);
+    if (key.size == CALL_ROW_KEY_BYTES && key.bytes[0] == walk->letter) {
+        const struct call_name name = {
+            {bytes_read_u64(key.bytes + 1), bytes_read_u64(key.bytes + 9)},
+            bytes_read_u64(key.bytes + 17)};
+        walk->visit(walk->context, &name, keyspace_item_value(item).string);
+    }
+}
+
+void call_rows_visit(struct keyspace *keyspace, uint8_t letter, call_row_visitor *visit,
+                     void *context)
+{
+    struct row_walk walk = {letter, visit, context};
+    keyspace_for_each(keyspace, KEYSPACE_LIBRARY, visit_item, &walk);
+}
+
+/* ---- Tables ---- */
+
+static uint32_t bucket_of(const struct call_name *name)
+{
+    return (uint32_t)((name->origin.node + name->number) % CALL_TABLE_BUCKETS);
+}
+
+void call_table_add(struct call_table *table, struct call_record *record)
+{
+    struct call_record **bucket = &table->buckets[bucket_of(&record->name)];
+    record->next = *bucket;
+    *bucket = record;
+    list_push_back(&table->records, &record->link);
+    table->count++;
+}
+
+void call_table_remove(struct call_table *table, struct call_record *record)
+{
+    struct call_record **at = &table->buckets[bucket_of(&record->name)];
+    while (*at != record) {
+        at = &(*at)->next;
+    }
+    *at = record->next;
+    list_remove(&record->link);
+    table->count--;
+}
+
+struct call_record *call_table_find(const struct call_table *table, const struct call_name *name)
+{
+    struct call_record *record = table->buckets[bucket_of(name)];
+    while (record != NULL && (record->name.number != name->number ||
+                              !call_origin_equals(&record->name.origin, &name->origin))) {
+        record = record->next;
+    }
+    return record;
+}
+
+struct call_record *call_table_next(const struct call_table *table,
+                                    const struct call_record *record)
+{
+    struct list *link = record == NULL ? table->records.next : record->link.next;
+    return link == &table->records ? NULL : LIST_MEMBER(link, struct call_record, link);
+}

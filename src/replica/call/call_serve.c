@@ -1,0 +1,250 @@
+/* call_serve.c -- a node of the called shard proposes calls as its own writes, and answers them.
+ *
+ * Any node can do so, and none needs anything from the one that the origin has called before.
+ */
+#include "replica/call/calls_internal.h"
+
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "replica/call/number_set.h"
+#include "replica/memory_guard.h"
+
+enum { AWAITED_MS = 1000, FORGET_MS = 60 * 1000, REFUSAL_BYTES = 512 };
+_Static_assert((int)DISK_REFUSAL_BYTES <= REFUSAL_BYTES &&
+                   (int)EVICTION_REFUSAL_BYTES <= REFUSAL_BYTES,
+               "every refusal fits");
+
+/* An origin that has called this node. */
+struct caller {
+    struct list link;
+    struct call_origin origin;
+    char address[LIMIT_ADDRESS_BYTES];
+    uint64_t heard_ms;
+    uint64_t floor;
+    struct number_set proposed;
+    uint64_t proposed_term;
+    struct buf message; /* the answers that are not sent yet, after their header */
+};
+
+static void free_caller(struct caller *caller)
+{
+    list_remove(&caller->link);
+    number_set_deinit(&caller->proposed);
+    buf_deinit(&caller->message);
+    mem_free(caller);
+}
+
+void call_serve_destroy(struct calls *calls)
+{
+    for (struct list *link = calls->callers.next; link != &calls->callers;) {
+        link = link->next;
+        free_caller(LIST_MEMBER(link->previous, struct caller, link));
+    }
+}
+
+static struct caller *find_caller(const struct calls *calls, const struct call_origin *origin)
+{
+    for (struct list *link = calls->callers.next; link != &calls->callers; link = link->next) {
+        struct caller *caller = LIST_MEMBER(link, struct caller, link);
+        if (call_origin_equals(&caller->origin, origin)) {
+            return caller;
+        }
+    }
+    return NULL;
+}
+
+bool call_serve_is_awaited(const struct replica *replica, const struct call_name *name)
+{
+    const struct caller *caller = find_caller(replica->calls, &name->origin);
+    return caller != NULL && replica->now_ms - caller->heard_ms < AWAITED_MS &&
+           caller->floor <= name->number;
+}
+
+bool call_serve_is_ready(const struct replica *replica)
+{
+    return replica->status.leader != RAFT_ID_NONE && !replica->is_state_missing &&
+           !replica->is_data_dropped && !shard_join_refuses_keys(replica);
+}
+
+/* ---- Answers ---- */
+
+static void begin_message(struct replica *replica, struct caller *caller)
+{
+    if (buf_size(&caller->message) == 0) {
+        const struct call_header header = {
+            .origin = caller->origin,
+            .target = call_map_target(replica, replica->shards->state.number),
+            .mark = call_origins_incarnation(replica, caller->origin.node)};
+        call_header_put(&caller->message, &header);
+    }
+}
+
+static void send_message(struct replica *replica, struct caller *caller)
+{
+    struct slice body = buf_slice(&caller->message);
+    if (caller->address[0] == '\0') {
+        call_links_receive(replica, replica->shards->state.number, "", body);
+    } else {
+        shard_send_begin(replica, SHARD_MESSAGE_ANSWERS, 0, body);
+        shard_send_to(replica, caller->address);
+    }
+    buf_clear_and_shrink(&caller->message, CALL_KEEP_BYTES);
+}
+
+void call_serve_encoded(struct replica *replica, const struct call_origin *origin,
+                        struct slice answer)
+{
+    struct caller *caller = find_caller(replica->calls, origin);
+    if (caller == NULL) {
+        return;
+    }
+    begin_message(replica, caller);
+    bytes_put_slice(&caller->message, answer);
+    replica->calls->served++;
+    if (buf_size(&caller->message) >= CALL_MESSAGE_BYTES_SOFT && caller->address[0] != '\0') {
+        send_message(replica, caller);
+    }
+}
+
+void call_serve_answer(struct replica *replica, const struct call_origin *origin,
+                       const struct call_answer *answer)
+{
+    struct buf *bytes = call_scratch(replica);
+    call_answer_encode(answer, bytes);
+    call_serve_encoded(replica, origin, buf_slice(bytes));
+}
+
+void call_serve_flush(struct replica *replica, bool is_all)
+{
+    struct list *callers = &replica->calls->callers;
+    for (struct list *link = callers->next; link != callers;) {
+        struct caller *caller = LIST_MEMBER(link, struct caller, link);
+        link = link->next;
+        if (buf_size(&caller->message) > 0 && (is_all || caller->address[0] == '\0')) {
+            send_message(replica, caller);
+        } else if (replica->now_ms - caller->heard_ms > FORGET_MS) {
+            free_caller(caller);
+        }
+    }
+}
+
+/* ---- Proposing ---- */
+
+static const char *find_refusal(struct replica *replica, const struct call *call,
+                                char text[REFUSAL_BYTES])
+{
+    const struct command *any = command_by_id(COMMAND_SET);
+    bool is_checked =
+        call->kind == CALL_LOCK || (call->kind == CALL_RUN && (call->flags & CALL_HOLDS_LOCK) == 0);
+    if (!is_checked) {
+        return NULL;
+    }
+    if (disk_full_refuses(replica, call->command_flags, text) ||
+        eviction_refuses(replica, any, call->command_flags, text)) {
+        return text;
+    }
+    const char *error = replicas_up_find_refusal(replica, any, call->command_flags);
+    return error != NULL || call->kind == CALL_LOCK
+               ? error
+               : memory_guard_find_size_refusal(replica, call->commands.size);
+}
+
+/* A refusal is logged too, because the origin may have sent the same call to another node. */
+static void propose(struct replica *replica, const struct call_header *header,
+                    const struct call *call, struct slice bytes)
+{
+    char text[REFUSAL_BYTES];
+    const char *refusal = find_refusal(replica, call, text);
+    struct buf *out = call_scratch(replica);
+    call_header_put(out, header);
+    bytes_put_varint(out, (call->flags & CALL_HAS_SCRIPT) != 0 ? replica_conditions(replica) : 0);
+    buf_append_slice(out, slice_of_string(refusal == NULL ? "" : refusal));
+    size_t header_size = buf_size(out);
+    if (refusal != NULL) {
+        call_encode(&(struct call){.kind = call->kind, .number = call->number}, out);
+    } else if (call->kind == CALL_LOCK) { /* the rest is for call_read.c */
+        struct call lock = *call;
+        lock.watches = lock.keys = lock.commands = slice_of(NULL, 0);
+        call_encode(&lock, out);
+    }
+    struct slice all = buf_slice(out);
+    const struct slice arguments[] = {
+        CALL_COMMAND, slice_of(all.bytes, header_size),
+        all.size > header_size ? slice_of(all.bytes + header_size, all.size - header_size) : bytes};
+    (void)replica_write(replica, &(struct waiter){.client = NULL},
+                        &(struct given_command){.arguments_count = 3, .arguments = arguments});
+}
+
+void call_serve_answer_again(struct replica *replica, const struct call_name *name)
+{
+    struct slice kept = call_origins_find(replica, name, false);
+    if (kept.size > 0) {
+        call_serve_encoded(replica, &name->origin, kept);
+    } else if (!replica_is_paused(replica)) { /* else it may be running */
+        call_serve_answer(replica, &name->origin,
+                          &(struct call_answer){.outcome = CALL_LOST, .number = name->number});
+    }
+}
+
+static void take_call(struct replica *replica, struct caller *caller,
+                      const struct call_header *header, struct slice bytes)
+{
+    struct call call;
+    if (!call_decode(bytes, &call)) {
+        return;
+    }
+    if (call.kind == CALL_READ || call.kind == CALL_LOCK) {
+        call_read_add(replica, &caller->origin, &call, bytes);
+    }
+    if (call.kind == CALL_READ) {
+        return;
+    }
+    const struct call_name name = {caller->origin, call.number};
+    if (!call_origins_is_used(replica, &name)) {
+        if (replica_unanswered_bytes(replica) < memory_guard_pending_bytes_max(replica) &&
+            number_set_add(&caller->proposed, call.number)) {
+            propose(replica, header, &call, bytes);
+        }
+    } else if (call.kind == CALL_RUN) {
+        call_serve_answer_again(replica, &name);
+    } else if (call.kind != CALL_LOCK) { /* the other kinds may be repeated */
+        propose(replica, header, &call, bytes);
+    }
+}
+
+void call_serve_receive(struct replica *replica, const char *address, struct slice body)
+{
+    struct bytes_reader reader = bytes_reader_of(body);
+    struct call_header header;
+    call_header_get(&reader, &header);
+    if (reader.bad || !call_serve_is_ready(replica) ||
+        header.target != call_map_target(replica, replica->shards->state.number)) {
+        return;
+    }
+    struct caller *caller = find_caller(replica->calls, &header.origin);
+    if (caller == NULL) {
+        caller = mem_alloc_zeroed(1, sizeof(*caller));
+        caller->origin = header.origin;
+        list_push_back(&replica->calls->callers, &caller->link);
+    }
+    if (strcmp(caller->address, address) != 0) {
+        (void)snprintf(caller->address, sizeof(caller->address), "%s", address);
+    }
+    if (caller->proposed_term != replica->status.term) { /* a batch may have been dropped */
+        caller->proposed_term = replica->status.term;
+        number_set_deinit(&caller->proposed);
+    }
+    caller->heard_ms = replica->now_ms;
+    caller->floor = header.mark > caller->floor ? header.mark : caller->floor;
+    number_set_add_below(&caller->proposed, caller->floor);
+    bool is_outdated =
+        call_origins_incarnation(replica, header.origin.node) > header.origin.incarnation;
+    if (bytes_left(&reader) == 0 || is_outdated) {
+        begin_message(replica, caller);
+        return;
+    }
+    while (bytes_left(&reader) > 0 && !reader.bad) {
+        take_call(replica, caller, &header, bytes_get_slice(&reader));
+    }
+}

@@ -1,0 +1,105 @@
+/* calls.c -- the life of a node's calls, their turn, and their figures. */
+#include "replica/call/calls_internal.h"
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "replica/call/decisions.h"
+
+void calls_create(struct replica *replica, uint64_t incarnation)
+{
+    struct calls *calls = mem_alloc_zeroed(1, sizeof(*calls));
+    calls->incarnation = incarnation;
+    calls->due_ms = UINT64_MAX;
+    list_init(&calls->answered);
+    list_init(&calls->callers);
+    list_init(&calls->reads);
+    list_init(&calls->lock_reads);
+    list_init(&calls->recoveries);
+    list_init(&calls->locks.table.records);
+    list_init(&calls->decisions.records);
+    replica->calls = calls;
+}
+
+void calls_destroy(struct replica *replica)
+{
+    struct calls *calls = replica->calls;
+    call_recovery_end(replica);
+    call_links_destroy(replica);
+    call_read_destroy(calls);
+    call_serve_destroy(calls);
+    call_origins_deinit(&calls->origins);
+    locks_deinit(&calls->locks);
+    decisions_deinit(&calls->decisions);
+    buf_deinit(&calls->replies);
+    buf_deinit(&calls->answer);
+    buf_deinit(&calls->scratch);
+    buf_deinit(&calls->message);
+    mem_free(calls->owners);
+    mem_free(calls);
+}
+
+void calls_load(struct replica *replica)
+{
+    replica->calls->has_new_token = false;
+    call_origins_load(replica);
+    locks_load(replica);
+    decisions_load(replica);
+}
+
+bool calls_are_needed(const struct replica *replica)
+{
+    const struct shards *shards = replica->shards;
+    return shards->state.standing == SHARD_MEMBER && shards->shards_count > 1 &&
+           !shard_join_refuses_keys(replica);
+}
+
+struct call_origin calls_origin(const struct replica *replica)
+{
+    const struct shard_id id = shards_own_id(replica);
+    return (struct call_origin){hash_bytes(replica->self, slice_of(id.bytes, sizeof(id.bytes))),
+                                replica->calls->incarnation};
+}
+
+void calls_receive(struct replica *replica, const struct shard_message *message)
+{
+    if (message->address[0] == '\0') {
+        return; /* its sender is no member any more */
+    }
+    if (message->type == SHARD_MESSAGE_CALLS) {
+        call_serve_receive(replica, message->address, message->body);
+    } else {
+        call_links_receive(replica, message->from, message->address, message->body);
+    }
+}
+
+bool calls_turn(struct replica *replica)
+{
+    struct calls *calls = replica->calls;
+    if (replica->shards->catalog == NULL) {
+        return false;
+    }
+    calls->due_ms = UINT64_MAX;
+    calls->has_news = false;
+    call_recovery_turn(replica);
+    call_links_turn(replica);
+    call_serve_flush(replica, true);
+    return calls->has_news;
+}
+
+uint64_t calls_deadline_ms(const struct replica *replica)
+{
+    return replica->calls->due_ms;
+}
+
+void calls_get_figures(const struct replica *replica, struct call_figures *out)
+{
+    const struct calls *calls = replica->calls;
+    const struct call_record *oldest = call_table_next(&calls->locks.table, NULL);
+    *out = (struct call_figures){
+        .locks = calls->locks.granted_count,
+        .queued_locks = calls->locks.table.count - calls->locks.granted_count,
+        .oldest_lock_ms = oldest == NULL ? 0 : replica->now_ms - oldest->seen_ms,
+        .decisions = calls->decisions.count,
+        .served = calls->served,
+        .recovered = calls->recovered};
+}

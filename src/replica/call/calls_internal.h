@@ -1,0 +1,112 @@
+/* calls_internal.h -- what the files of this directory share. */
+#ifndef QUORUM_REPLICA_CALL_CALLS_INTERNAL_H
+#define QUORUM_REPLICA_CALL_CALLS_INTERNAL_H
+
+#include "replica/call/call_origins.h"
+#include "replica/call/calls.h"
+#include "replica/call/calls_turn.h"
+#include "replica/call/locks.h"
+#include "replica/shard/shards_internal.h"
+
+struct call_link;
+
+enum {
+    /* A message takes no further call or answer once it has this size. */
+    CALL_MESSAGE_BYTES_SOFT = 1024 * 1024,
+    CALL_KEEP_BYTES = 256 * 1024,
+};
+
+struct calls {
+    /* As an origin. */
+    uint64_t incarnation;
+    struct call_link *links[LIMIT_SHARDS];
+    uint32_t links_end;   /* above the highest shard with a link */
+    struct list answered; /* open calls that calls_take_answered has yet to return */
+    uint8_t *owners;      /* of all slots, as of catalog version owners_version */
+    uint64_t owners_version;
+    uint64_t owners_changes;
+
+    /* As a node of the called shard. */
+    struct list callers;
+    struct list reads;         /* that wait for a round, oldest first */
+    struct list lock_reads;    /* that wait for their lock */
+    uint64_t reads_bytes;      /* of both */
+    uint64_t lock_reads_index; /* the applied index at the last look at them; 0: look again */
+    struct list recoveries;
+    uint64_t recover_at_ms;
+
+    /* Replicated. */
+    struct call_origins origins;
+    struct locks locks;
+    struct call_table decisions;
+    bool has_new_token; /* the entry has raised the shard's token_offset */
+
+    uint64_t served;
+    uint64_t recovered;
+    uint64_t due_ms;
+    bool has_news;      /* for the same node, since calls_turn began */
+    struct buf replies; /* of the call that runs */
+    struct buf answer;  /* to it */
+    struct buf scratch;
+    struct buf message;
+};
+
+/* An empty buffer, until the next call. */
+static inline struct buf *call_scratch(struct replica *replica)
+{
+    buf_clear_and_shrink(&replica->calls->scratch, CALL_KEEP_BYTES);
+    return &replica->calls->scratch;
+}
+
+/* ---- call_map.c ---- */
+
+/* call_header.target for a shard of the catalog; 0: there is no such shard. */
+uint32_t call_map_target(const struct replica *replica, uint32_t shard);
+/* A shard has answered CALL_MOVED. */
+void call_map_correct(struct replica *replica, const struct call_answer *answer);
+
+/* ---- call_links.c ---- */
+
+/* address is that of the node that has answered; "": this node. */
+void call_links_receive(struct replica *replica, uint32_t shard, const char *address,
+                        struct slice body);
+void call_links_turn(struct replica *replica);
+void call_links_destroy(struct replica *replica);
+
+/* ---- call_serve.c ---- */
+
+/* Whether this node can propose calls and answer reads now. */
+bool call_serve_is_ready(const struct replica *replica);
+/* address is that of the origin; "": this node. */
+void call_serve_receive(struct replica *replica, const char *address, struct slice body);
+/* Queues an answer for an origin, if that has called this node. */
+void call_serve_answer(struct replica *replica, const struct call_origin *origin,
+                       const struct call_answer *answer);
+void call_serve_encoded(struct replica *replica, const struct call_origin *origin,
+                        struct slice answer);
+/* The same for a CALL_RUN that was applied before. */
+void call_serve_answer_again(struct replica *replica, const struct call_name *name);
+/* Hands out the queued answers: those for this node, or those for the others too. */
+void call_serve_flush(struct replica *replica, bool is_all);
+/* Whether an origin has lately told this node that the call is still open. */
+bool call_serve_is_awaited(const struct replica *replica, const struct call_name *name);
+void call_serve_destroy(struct calls *calls);
+
+/* ---- call_gate.c ---- */
+
+/* Whether the shard's slots, locks and users allow a call now. If not, fills in the answer. */
+bool call_gate_admits(struct replica *replica, const struct call *call, struct call_answer *answer);
+
+/* ---- call_read.c ---- */
+
+/* Copies a CALL_READ or CALL_LOCK, to answer it when its round is done or its lock is granted. */
+void call_read_add(struct replica *replica, const struct call_origin *origin,
+                   const struct call *call, struct slice bytes);
+void call_read_destroy(struct calls *calls);
+
+/* ---- call_recovery.c ---- */
+
+void call_recovery_turn(struct replica *replica);
+void call_recovery_end(struct replica *replica);
+
+#endif

@@ -1,0 +1,37 @@
+/* decisions.h -- the records of transactions that have committed with this shard as their home.
+ *
+ * A record stays until every participant has applied its share. It has those shares, so any leader
+ * of the home can complete the transaction.
+ *
+ * Row CALL_ROW_DECISION: u64 fencing token, u64 catalog version, and call.participants.
+ */
+#ifndef QUORUM_REPLICA_CALL_DECISIONS_H
+#define QUORUM_REPLICA_CALL_DECISIONS_H
+
+#include "replica/call/call_rows.h"
+
+struct replica;
+
+struct decision {
+    uint64_t token;
+    uint64_t catalog;
+    struct slice participants; /* borrowed until the keyspace changes */
+};
+
+/* Forgets all records, and takes those of the keyspace. */
+void decisions_load(struct replica *replica);
+void decisions_deinit(struct call_table *decisions);
+
+void decisions_add(struct replica *replica, const struct call_name *name,
+                   const struct decision *decision);
+/* No effect if there is no such record. */
+void decisions_forget(struct replica *replica, const struct call_name *name);
+
+MUST_CHECK bool decisions_find(struct replica *replica, const struct call_name *name,
+                               struct decision *out);
+
+/* Reads the next of the participants. False at their end. */
+MUST_CHECK bool decisions_next_participant(struct bytes_reader *participants, uint32_t *shard,
+                                           struct slice *finish);
+
+#endif

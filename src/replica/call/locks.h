@@ -1,0 +1,63 @@
+/* locks.h -- the keys that transactions over several shards have locked here.
+ *
+ * Locks are replicated: only log entries add, grant and release them, and no timer does. A lock is
+ * granted once no earlier lock overlaps it. No other command then uses its keys, and they are not
+ * evicted. For the lock's own transaction, time stands still at the moment of the grant.
+ *
+ * Row CALL_ROW_LOCK: u64 place in the order, u64 log clock at the grant or 0, and the CALL_LOCK.
+ */
+#ifndef QUORUM_REPLICA_CALL_LOCKS_H
+#define QUORUM_REPLICA_CALL_LOCKS_H
+
+#include "base/slot_set.h"
+#include "replica/call/call_rows.h"
+
+struct lock_claim;
+struct replica;
+
+struct lock {
+    struct call_record record;
+    uint64_t place;
+    int64_t granted_ms; /* 0: it waits */
+    struct call call;   /* borrows from bytes */
+    struct slice bytes;
+    struct lock_claim *claims;
+};
+
+struct locks {
+    struct call_table table;
+    uint64_t granted_count;
+    uint64_t claims_all_count;
+    struct lock_claim **slots; /* the claims in each slot; NULL until the first lock */
+    const struct lock *holder; /* between locks_enter and locks_leave */
+    int64_t clock_ms;          /* the log's clock meanwhile */
+};
+
+/* Forgets all locks, and takes those of the keyspace. */
+void locks_load(struct replica *replica);
+void locks_deinit(struct locks *locks);
+
+struct lock *locks_find(const struct replica *replica, const struct call_name *name);
+
+/* Whether a lock overlaps the claims of a call: any lock, or one that is granted. */
+bool locks_conflict(const struct replica *replica, const struct call *call, bool counts_queued);
+
+/* Whether a lock, granted or not, has a key in these slots. */
+bool locks_touch(const struct replica *replica, const struct slot_set *slots);
+
+/* Whether a granted lock covers all keys. */
+bool locks_cover_all(const struct replica *replica);
+
+/* Adds the lock of an encoded CALL_LOCK, and grants it if it need not wait. */
+void locks_add(struct replica *replica, const struct call_name *name, struct slice call);
+/* Frees it, and grants those that have waited for it. */
+void locks_release(struct replica *replica, struct lock *lock);
+
+/* Between these two calls, commands may use the lock's keys, also in frozen slots. */
+void locks_enter(struct replica *replica, const struct lock *lock);
+void locks_leave(struct replica *replica);
+
+/* As keyspace_remove_due, but keeps the keys that were alive when a lock was granted. */
+void locks_remove_due(struct replica *replica, uint32_t count_max);
+
+#endif
