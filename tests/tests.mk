@@ -20,7 +20,7 @@ UNIT_DIRS     := $(notdir $(wildcard tests/unit/*))
 LAYERS_linear := base
 # What the tests of a directory need besides: a cluster of nodes in one thread, with clients.
 WITH_replica  := $(wildcard tests/sim/lab*.c) tests/sim/sim_client.c tests/sim/sim_route.c
-WITH_client   := $(WITH_replica) $(wildcard tests/unit/replica/*_lab.c) tests/unit/replica/three_nodes.c
+WITH_client   := $(WITH_replica) $(addprefix tests/unit/replica/,shard_lab.c snapshot_lab.c three_nodes.c)
 WITH_cli      := $(addprefix tests/unit/storage/,fixture.c call_faults.c state/state_fixture.c)
 WITH_command  := tests/unit/kv/keyspace/snapshot_store.c
 LDLIBS_manual := $(LDLIBS_cli)
@@ -222,6 +222,9 @@ test-upgrade-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## upgrade 0.2.0, gro
 .PHONY: test-shard-definitions
 test-shard-definitions: $(BUILD)/quorum  ## check that shards share users, functions, scripts and options
 	tests/shards/definitions.py $(BUILD)
+.PHONY: test-whole-cluster
+test-whole-cluster: $(BUILD)/quorum      ## test the plain port, INFO keyspace and the change feed of shards
+	tests/shards/whole_cluster.py $(BUILD)
 .PHONY: test-backup-shards
 test-backup-shards: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test backups, restores and recovery of shards
 	tests/shards/backup.py $(BUILD)

@@ -377,3 +377,12 @@ redisContext *ctl_shards_connect_leader(const struct ctl_shards *shards,
 {
     return connect_first(shards, shard, true, at, error);
 }
+
+bool ctl_shards_stop_forwarding(redisContext *context, char *error)
+{
+    static const char *arguments[] = {"CLIENT", "ROUTING", "SHARD"};
+    redisReply *reply = ctl_call(context, ANSWER_SECONDS, 3, arguments, error);
+    bool is_done = reply != NULL || strncmp(error, "ERR unknown ", 12) == 0;
+    freeReplyObject(reply);
+    return is_done;
+}

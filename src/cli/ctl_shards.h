@@ -127,4 +127,8 @@ redisContext *ctl_shards_connect_leader(const struct ctl_shards *shards,
                                         const struct ctl_shard *shard, struct ctl_target *at,
                                         char *error);
 
+/* Keeps a connection's commands on the shard of its node, also those without keys. A server that
+ * does not know the request forwards nothing, which counts as success. */
+bool ctl_shards_stop_forwarding(redisContext *context, char *error);
+
 #endif

@@ -383,6 +383,7 @@ static bool end_turn(void *context)
     has_more = forward_events_turn(executor) || has_more;
     has_more = forward_turn(executor) || has_more;
     has_more = tracking_turn(executor) || has_more;
+    questions_turn(executor);
     has_more = change_feeds_turn(executor) || has_more;
     has_more = script_renewals_turn(&executor->renewals, executor->replica) || has_more;
     executor_wake_stalled(executor);
@@ -407,6 +408,7 @@ static uint64_t deadline_ms(const void *context)
     uint64_t due_ms = earlier(blocked_due_ms(executor), blocked_release_ms(executor));
     due_ms = earlier(due_ms, change_feeds_due_ms(executor));
     due_ms = earlier(due_ms, forward_due_ms(executor));
+    due_ms = earlier(due_ms, questions_due_ms(executor));
     due_ms = earlier(due_ms, forward_events_due_ms(executor));
     if (replica_waits_for_log(executor->replica)) {
         due_ms = earlier(due_ms, readers_overdue_ms(executor));

@@ -24,6 +24,7 @@
 #include "client/scripting/resting.h"
 #include "client/scripting/script_renewals.h"
 #include "client/session_internal.h"
+#include "client/shard/questions.h"
 #include "client/stats/client_stats.h"
 #include "client/stats/latency.h"
 #include "client/stats/slow_log.h"
@@ -62,6 +63,7 @@ struct executor {
     struct tracking tracking;
     struct forward_events forward_events;
     struct change_feeds feeds;
+    struct questions questions;
     struct export export;
     struct script_renewals renewals;
     struct slow_log slow_log;

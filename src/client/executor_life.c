@@ -21,6 +21,7 @@ static void init(struct executor *executor, uint64_t seed)
     sentinel_init(&executor->sentinel, hash_mix(seed, 6));
     tracking_init(&executor->tracking, hash_mix(seed, 5));
     change_feeds_init(&executor->feeds);
+    questions_init(&executor->questions, hash_mix(seed, 9));
     export_init(&executor->export);
     slow_log_init(&executor->slow_log);
     acl_log_init(&executor->acl_log);
@@ -38,6 +39,7 @@ static void deinit(struct executor *executor)
     forward_events_deinit(&executor->forward_events);
     pubsub_deinit(&executor->pubsub);
     sentinel_deinit(&executor->sentinel);
+    questions_deinit(&executor->questions);
     export_deinit(&executor->export);
     slow_log_deinit(&executor->slow_log);
     acl_log_deinit(&executor->acl_log);

@@ -124,6 +124,8 @@ void node_backup_leave(struct session *session);
 /* info.c: the text of INFO for the sections named (none: the default ones). */
 void info_write(struct session *session, const struct slice *sections, uint32_t sections_count,
                 struct buf *out);
+/* Whether INFO with these sections has to stall first: stats/info_keyspace.h. */
+bool info_holds(struct session *session, const struct slice *sections, uint32_t sections_count);
 
 /* What the node's process does for the commands. */
 static inline const struct replica_host *node_host(const struct session *session)

@@ -2,6 +2,7 @@
 #include "client/pipeline.h"
 
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 
 /* A client is held back while its queue takes this many bytes. */
 enum { QUEUE_BYTES_MAX = 16 * 1024 * 1024 };
@@ -84,6 +85,9 @@ enum pipeline_rule pipeline_rule(const struct session *session, const struct com
     }
     if (command->id == COMMAND_CLIENT_INDEX) {
         return arguments_count == 2 ? PIPELINE_IN_TURN : PIPELINE_AHEAD;
+    }
+    if (command->id == COMMAND_INFO && forward_is_on(session)) { /* it asks the other shards */
+        return PIPELINE_WAITS;
     }
     if (changes_subscriptions(command->id)) { /* a RESP2 subscriber may send few commands */
         return session->reply.protocol == REPLY_RESP3 ? PIPELINE_IN_TURN : PIPELINE_WAITS;

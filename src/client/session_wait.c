@@ -6,7 +6,9 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "client/executor_internal.h"
+#include "client/pubsub/change_merge.h"
 #include "client/replication/migration.h"
+#include "client/shard/survey.h"
 #include "replica/membership.h"
 #include "replica/shard/definitions.h"
 
@@ -57,6 +59,10 @@ void session_wait_end(struct session *session)
     } else if (wait->kind == WAIT_SLOT_WALK) {
         executor->slot_walks_count -= wait->slot_walk.has_begun;
         buf_deinit(&wait->slot_walk.keys);
+    } else if (wait->kind == WAIT_MERGE) {
+        change_merge_destroy(wait->merge);
+    } else if (wait->kind == WAIT_SURVEY) {
+        survey_destroy(wait->survey);
     } else if (wait->kind == WAIT_MIGRATION) {
         free_migration(replica_host(executor->replica), wait->migration);
     }

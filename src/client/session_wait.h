@@ -12,9 +12,11 @@
 
 #include "base/buf.h"
 
+struct change_merge;
 struct definition_request;
 struct migration;
 struct session;
+struct survey;
 
 enum wait_kind {
     WAIT_NONE,
@@ -29,6 +31,8 @@ enum wait_kind {
     WAIT_SCRIPT_KILL,   /* SCRIPT KILL, FUNCTION KILL */
     WAIT_SKIP,          /* QUORUM SKIP */
     WAIT_CHANGES,       /* QUORUM CHANGES from a position that this node has not applied */
+    WAIT_MERGE,         /* QUORUM CHANGES, for the first changes of all shards */
+    WAIT_SURVEY,        /* INFO and QUORUM CHANGES, for the answers of all shards */
     WAIT_MEMBERSHIP,    /* QUORUM ADD and the other membership commands */
     WAIT_SLOT_WALK,     /* CLUSTER COUNTKEYSINSLOT, GETKEYSINSLOT and SLOT-STATS */
     WAIT_MIGRATION,     /* MIGRATE */
@@ -85,6 +89,8 @@ struct session_wait {
         uint64_t purge;                     /* WAIT_PURGE: the ticket of the host */
         struct slot_walk slot_walk;         /* WAIT_SLOT_WALK */
         struct shard_request shard_request; /* WAIT_SHARD_REQUEST */
+        struct change_merge *merge;         /* WAIT_MERGE; owned; NULL: the catalog is awaited */
+        struct survey *survey;              /* WAIT_SURVEY; owned */
         struct migration *migration;        /* WAIT_MIGRATION; owned */
     };
 };

@@ -21,8 +21,7 @@ let leave = null;
 /** What a view covers in a sharded cluster, unless its heading says that. */
 const SCOPES = {
   cluster: 'This view shows the nodes of shard N.',
-  keys: 'This view shows only the keys of shard N.',
-  command: 'Commands run on shard N, and see only its keys.',
+  command: 'Data commands reach all shards. Other commands run on this node of shard N.',
   backup: 'The download contains only shard N.',
 };
 

@@ -48,18 +48,17 @@ class Visit:
         assert self.browser.evaluate("""document.querySelector('[title="Slots 10000-16383: shard 1"]')
             .style.width""").startswith("55.8")  # 2,288 of the row's 4,096 slots
 
-    def a_foreign_key_leads_to_its_console(self) -> None:
-        self.browser.click("Commands")
-        self.browser.reads("Commands run on shard 0")
-        for reply in ("WRONGSHARD slot 12182", "on the second shard"):
-            self.browser.write("Command", "GET foo")
-            self.browser.enter()
-            self.browser.reads(reply)
-            if reply.startswith("WRONGSHARD"):
-                self.browser.click("Open the console of shard 1")
-                self.browser.reads("Commands run on shard 1")
+    def a_foreign_key_is_forwarded(self) -> None:
         self.browser.click("Keys")
-        self.browser.reads("only the keys of shard 1")
+        self.browser.reads("1 key")
+        self.browser.click("Commands")
+        self.browser.reads("Other commands run on this node of shard 0")
+        self.browser.write("Command", "GET foo")
+        self.browser.enter()
+        self.browser.reads("on the second shard")
+        self.browser.click("See all shards")
+        self.browser.click("node-1 of shard 1")
+        self.browser.reads("the nodes of shard 1")
         self.browser.click("See all shards")
         self.browser.click("node-1 of shard 0")
         self.browser.reads("the nodes of shard 0")
@@ -81,7 +80,7 @@ class Visit:
 STEPS = [
     Visit.the_view_appears_with_the_second_shard,
     Visit.the_map_follows_a_move,
-    Visit.a_foreign_key_leads_to_its_console,
+    Visit.a_foreign_key_is_forwarded,
     Visit.a_lost_shard_and_its_move_are_shown,
     Visit.the_page_has_no_faults,
 ]

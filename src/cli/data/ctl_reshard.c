@@ -277,12 +277,13 @@ static enum result add_shard_rows(struct resharding *resharding, struct reshard_
         slot_set_add_range(&catalog->shards[i].slots,
                            reshard_place_slots((struct reshard_place){i, place.count}));
     }
-    const struct shard_state state = {.cluster =
-                                          ctl_reshard_cluster(resharding->parts, place.count),
-                                      .standing = SHARD_MEMBER,
-                                      .number = place.shard,
-                                      .owned = catalog->shards[place.shard].slots,
-                                      .definitions = resharding->meta.index};
+    const struct shard_state state = {
+        .cluster = ctl_reshard_cluster(resharding->parts, place.count),
+        .standing = SHARD_MEMBER,
+        .number = place.shard,
+        .owned = catalog->shards[place.shard].slots,
+        .first_accept = place.shard == SHARD_FIRST ? 0 : resharding->meta.index,
+        .definitions = resharding->meta.index};
     buf_clear(&resharding->value);
     shard_catalog_encode(catalog, &resharding->value);
     shard_catalog_destroy(catalog);

@@ -132,8 +132,10 @@ void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *exam
     }
     mem_free(survey);
     judge_comparison(&comparisons.version, "runs", "finish the upgrade in all shards", out);
-    judge_comparison(&comparisons.cluster_enabled, "has cluster-enabled",
-                     "set it to yes on all nodes, because cluster clients need that", out);
+    judge_comparison(
+        &comparisons.cluster_enabled, "has cluster-enabled",
+        "use one value on all nodes; plain-port serves ordinary clients beside cluster clients",
+        out);
     judge_comparison(&comparisons.password, "has", "set requirepass on all nodes of all shards",
                      out);
     watch_moves(shards, out);

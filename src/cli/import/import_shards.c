@@ -72,6 +72,13 @@ enum outcome import_shard_connect(struct import_shard *shard, char *error)
     if (target->context == NULL) {
         return target->limits.part_max == 0 ? OUTCOME_END : OUTCOME_AGAIN; /* never reached yet */
     }
+    /* Otherwise each shard's FLUSHALL would also remove what the others have imported. */
+    if (!ctl_shards_stop_forwarding(target->context, error)) {
+        bool is_refused = strncmp(error, "NOPERM", 6) == 0;
+        redisFree(target->context);
+        target->context = NULL;
+        return is_refused ? OUTCOME_END : OUTCOME_AGAIN;
+    }
     return check_map(shard, false, error);
 }
 
@@ -119,6 +126,7 @@ static bool refuses_foreign_keys(redisContext *node)
         (void)snprintf(names[i], sizeof(names[i]), "quorumctl:import:%d", i);
         words[i + 1] = names[i];
     }
+    (void)ctl_shards_stop_forwarding(node, error);
     freeReplyObject(ctl_call(node, ANSWER_MS / 1000, PROBE_KEYS + 1, words, error));
     return import_error_is_one_of(error, refusals);
 }

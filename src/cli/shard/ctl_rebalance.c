@@ -150,7 +150,7 @@ static bool review(struct job *job)
     }
     /* The operator may take longer than the lease. After this, the link locks again. */
     shard_link_disconnect(&job->link);
-    if (shard_review_warn_of_plain_clients(view, &job->plan) &&
+    if (shard_review_warn_of_sentinel_clients(view, &job->plan) &&
         !ctl_options_has(job->options, CTL_OPTION_YES) &&
         !ctl_options_has(job->options, CTL_OPTION_DRY_RUN) &&
         !ctl_confirm("Type yes to move the slots anyway: ", "yes")) {
@@ -325,7 +325,7 @@ static const char exits[] = "0 success, or nothing to do; 1 refused, failed or i
     "                       estimate assumes that all slots of a shard hold equally\n"             \
     "                       much. A target still refuses keys that do not fit\n"                   \
     "  -y, --yes            do not ask before the first slots leave a cluster whose\n"             \
-    "                       nodes have cluster-enabled no\n"
+    "                       nodes have a Sentinel port\n"
 
 const struct ctl_command ctl_command_rebalance = {
     .name = "rebalance",

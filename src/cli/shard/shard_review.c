@@ -2,10 +2,12 @@
 #include "cli/shard/shard_review.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/cluster/ctl_survey.h"
+#include "cli/ctl_reply.h"
 #include "cli/ctl_table.h"
 #include "cli/ctl_text.h"
 #include "cli/shard/shard_link.h"
@@ -100,8 +102,23 @@ bool shard_review_memory(const struct ctl_shards *shards, const struct shard_pla
     return true;
 }
 
-bool shard_review_warn_of_plain_clients(const struct ctl_shards *shards,
-                                        const struct shard_plan *plan)
+static bool has_sentinel_port(const struct ctl_node *node)
+{
+    enum { ANSWER_SECONDS = 2 };
+    static const char *words[] = {"CONFIG", "GET", "sentinel-port"};
+    char error[CTL_ERROR_BYTES];
+    redisContext *context =
+        node->is_reachable ? ctl_connect(&node->at, error, sizeof(error)) : NULL;
+    redisReply *reply = context == NULL ? NULL : ctl_call(context, ANSWER_SECONDS, 3, words, error);
+    const redisReply *port = reply == NULL ? NULL : ctl_reply_field(reply, words[2]);
+    bool has_port = port != NULL && port->str != NULL && strcmp(port->str, "0") != 0;
+    freeReplyObject(reply);
+    redisFree(context);
+    return has_port;
+}
+
+bool shard_review_warn_of_sentinel_clients(const struct ctl_shards *shards,
+                                           const struct shard_plan *plan)
 {
     const struct ctl_shard *source = ctl_shards_find(shards, plan->moves[0].from);
     if (slot_set_count(&source->slots) < HASH_SLOTS) {
@@ -109,24 +126,18 @@ bool shard_review_warn_of_plain_clients(const struct ctl_shards *shards,
     }
     char error[CTL_ERROR_BYTES];
     struct ctl_survey *survey = mem_alloc(sizeof(*survey));
-    const struct ctl_node *plain = NULL;
-    bool is_surveyed = ctl_survey_take_shard(shards, source, survey, error);
-    for (int i = 0; i < survey->nodes_count && plain == NULL; i++) {
-        const struct ctl_node *node = &survey->nodes[i];
-        plain = node->is_reachable && !ctl_survey_is_cluster_enabled(node) ? node : NULL;
+    const struct ctl_node *sentinel = NULL;
+    (void)ctl_survey_take_shard(shards, source, survey, error);
+    for (int i = 0; i < survey->nodes_count && sentinel == NULL; i++) {
+        sentinel = has_sentinel_port(&survey->nodes[i]) ? &survey->nodes[i] : NULL;
     }
-    if (plain != NULL) {
+    if (sentinel != NULL) {
         (void)shard_complain(
-            "warning: %s of shard %u has cluster-enabled no. Once these slots have moved, its "
-            "clients get WRONGSHARD errors for their keys. First set cluster-enabled yes on all "
-            "nodes, and use cluster clients; see docs/sharding.md",
-            plain->member.id, source->number);
-    } else if (!is_surveyed) {
-        (void)shard_complain("warning: %s. If its nodes have cluster-enabled no, their clients get "
-                             "WRONGSHARD errors once these slots have moved",
-                             error);
+            "warning: %s of shard %u has a Sentinel port, which names no master once these slots "
+            "have moved. First connect its clients without Sentinel; see docs/discovery.md",
+            sentinel->member.id, source->number);
     }
     ctl_survey_release(survey);
     mem_free(survey);
-    return plain != NULL || !is_surveyed;
+    return sentinel != NULL;
 }

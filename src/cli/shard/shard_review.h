@@ -11,9 +11,9 @@ void shard_review_print(const struct ctl_shards *shards, const struct shard_plan
 bool shard_review_online(const struct ctl_shards *shards, const struct shard_plan *plan);
 bool shard_review_memory(const struct ctl_shards *shards, const struct shard_plan *plan);
 
-/* Prints a warning and returns true if the plan takes the first slots from a shard whose clients
- * cannot be cluster clients. It connects to that shard's nodes. */
-bool shard_review_warn_of_plain_clients(const struct ctl_shards *shards,
-                                        const struct shard_plan *plan);
+/* Prints a warning and returns true if the plan takes the first slots from a shard that has a
+ * Sentinel port. It connects to that shard's nodes. */
+bool shard_review_warn_of_sentinel_clients(const struct ctl_shards *shards,
+                                           const struct shard_plan *plan);
 
 #endif

@@ -29,7 +29,13 @@ enum execute_result node_info(struct session *session, const struct slice *argum
                               uint32_t arguments_count)
 {
     struct buf text = {0};
+    if (info_holds(session, arguments + 1, arguments_count - 1)) {
+        return EXECUTE_STALLED;
+    }
     info_write(session, arguments + 1, arguments_count - 1, &text);
+    if (session_waits_for(session, WAIT_SURVEY)) {
+        session_wait_end(session);
+    }
     reply_verbatim(&session->reply, "txt", buf_slice(&text));
     buf_deinit(&text);
     return EXECUTE_TAKEN;

@@ -1,12 +1,13 @@
 /* change_feed.c -- QUORUM CHANGES: see change_feed.h. */
 #include "client/pubsub/change_feed.h"
 
-#include "base/glob.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
+#include "client/pubsub/change_merge.h"
 #include "command/acl/acl_user.h"
-#include "kv/keyspace/keyspace_peek.h"
-#include "kv/value.h"
+#include "replica/shard/shards.h"
 
 enum {
     /* Changes looked at in one turn, for all feeds together and for one: half a millisecond. */
@@ -18,8 +19,6 @@ enum {
      * without the program reading. Little is then produced for a client that never reads. */
     UNTAKEN_BYTES_AT_FIRST = 16 * 1024,
     FIRST_BYTES = 512 * 1024,
-    /* Larger strings are for the client to read. */
-    VALUE_BYTES_MAX = 64 * 1024,
     /* From the last message to a sign of life. */
     SILENT_MS_MAX = 15 * 1000,
     LOOK_MS = 1000,
@@ -27,38 +26,43 @@ enum {
 
 struct change_feed {
     struct session *session;
-    struct list link; /* of the ready or the idle ones; of none while it is full */
+    struct list link; /* of the feeds in its state; of none while it is full */
     struct change_cursor cursor;
-    uint32_t database;
-    bool has_values;
+    struct change_merge *merge; /* NULL: it reads this node's change log, at the cursor */
+    struct change_filter filter;
+    bool covers_cluster; /* when it began, there was no other shard */
     bool is_full;
     uint64_t told_ms;        /* when it was told anything last */
     uint64_t produced_bytes; /* of all its changes */
-    size_t pattern_bytes;
     uint8_t pattern[];
 };
 
 /* What a feed has come to. */
-enum progress { FEED_HAS_MORE, FEED_HAS_ALL, FEED_IS_FULL, FEED_IS_LOST };
+enum progress { FEED_HAS_MORE, FEED_HAS_ALL, FEED_WAITS, FEED_IS_FULL, FEED_HAS_ENDED };
 
 void change_feeds_init(struct change_feeds *feeds)
 {
     list_init(&feeds->ready);
     list_init(&feeds->idle);
+    list_init(&feeds->waiting);
 }
 
 /* ---- Messages ---- */
 
-/* Its third element is for the caller. */
+/* Its third element is for the caller. A feed with a merge has that one's position instead. */
 static struct reply *begin_message(struct change_feed *feed, const char *kind,
                                    struct change_place place)
 {
     char text[CHANGE_PLACE_BYTES];
     struct session *session = feed->session;
-    change_place_write(place, text);
     reply_push(&session->reply, 3);
     reply_bulk_string(&session->reply, kind);
-    reply_bulk_string(&session->reply, text);
+    if (feed->merge != NULL) {
+        reply_bulk(&session->reply, change_merge_position(feed->merge));
+    } else {
+        change_place_write(place, text);
+        reply_bulk_string(&session->reply, text);
+    }
     feed->told_ms = executor_now_ms(session->executor);
     session_touch(session);
     return &session->reply;
@@ -69,91 +73,47 @@ static void tell_position(struct change_feed *feed)
     reply_null(begin_message(feed, "position", feed->cursor.place));
 }
 
-/* As those of keyspace notifications where the key is gone, else the command. */
-static const char *event_of(const struct change *change)
+static void put_nullable(struct reply *reply, bool is_there, struct slice bytes)
 {
-    if (change->kind == CHANGE_EXPIRED) {
-        return "expired";
-    }
-    if (change->kind == CHANGE_REMOVED) {
-        return change->cause == CHANGE_BY_EVICTION ? "evicted" : "del";
-    }
-    if (change->cause == CHANGE_BY_SLOTS_ADDED || change->cause == CHANGE_BY_SLOTS_REMOVED) {
-        return change->cause == CHANGE_BY_SLOTS_ADDED ? "slots-added" : "slots-removed";
-    }
-    return change->cause >= COMMAND_ID_COUNT ? "hexpired" /* nothing else is changed by nobody */
-                                             : command_by_id((enum command_id)change->cause)->name;
-}
-
-/* The key's current type, and the value of a string that is not large if the user may GET it. */
-static void put_value(const struct change_feed *feed, struct reply *reply,
-                      const struct change *change)
-{
-    struct keyspace *keyspace = replica_keyspace(feed->session->executor->replica);
-    const struct item *item = keyspace_peek(keyspace, change->database, change->key);
-    if (item == NULL) {
-        reply_bulk_string(reply, "none");
-        reply_null(reply);
-        return;
-    }
-    char scratch[NUMBER_INT64_BYTES];
-    struct value value = keyspace_item_value(item);
-    reply_bulk_string(reply, value_type_name(value.type));
-    struct slice text = slice_of(NULL, 0);
-    if (value.type == VALUE_TYPE_STRING) {
-        text = value_text(&value, scratch);
-    }
-    if (value.type != VALUE_TYPE_STRING || text.size > VALUE_BYTES_MAX ||
-        !acl_allows_key(login_user(feed->session), command_by_id(COMMAND_GET), change->key)) {
-        reply_null(reply);
+    if (is_there) {
+        reply_bulk(reply, bytes);
     } else {
-        reply_bulk(reply, text);
+        reply_null(reply);
     }
 }
 
-static void tell_change(struct change_feed *feed, const struct change *change)
+static void tell_change(struct change_feed *feed, const struct change_event *event)
 {
-    bool has_key = change->kind != CHANGE_DATABASE;
-    bool has_values = feed->has_values && has_key;
-    struct reply *reply = begin_message(feed, "change", change->place);
+    bool has_values = feed->filter.has_values && event->has_key;
+    struct reply *reply = begin_message(feed, "change", event->place);
     reply_array(reply, has_values ? 5 : 3);
-    reply_bulk_string(reply, event_of(change));
-    reply_integer(reply, change->database);
-    if (has_key) {
-        reply_bulk(reply, change->key);
-    } else {
-        reply_null(reply);
-    }
+    reply_bulk(reply, event->name);
+    reply_integer(reply, event->database);
+    put_nullable(reply, event->has_key, event->key);
     if (has_values) {
-        put_value(feed, reply, change);
+        const struct acl_user *user = login_user(feed->session);
+        reply_bulk(reply, event->type);
+        put_nullable(
+            reply, event->has_value && acl_allows_key(user, command_by_id(COMMAND_GET), event->key),
+            event->value);
     }
 }
 
-/* The end. */
-static void tell_gap(struct change_feed *feed)
+static enum progress tell_gap(struct change_feed *feed, const char *reason)
 {
     struct session *session = feed->session;
     struct change_place begin = change_log_begin(replica_changes(session->executor->replica));
-    reply_bulk_string(begin_message(feed, "gap", begin),
-                      "this node no longer has the changes between the last one sent and this "
-                      "position. Read all data again, or resume on another node");
+    reply_bulk_string(begin_message(feed, "gap", begin), reason);
     session->is_closing = true;
+    return FEED_HAS_ENDED;
 }
 
 /* ---- Reading ---- */
 
-static bool is_wanted(const struct change_feed *feed, const struct acl_user *user,
-                      const struct change *change)
+static bool may_read(const struct acl_user *user, const struct change_event *event)
 {
-    if (feed->database != LIMIT_DATABASES && feed->database != change->database) {
-        return false;
-    }
-    if (change->kind == CHANGE_DATABASE) {
-        return true;
-    }
-    struct slice pattern = slice_of(feed->pattern, feed->pattern_bytes);
-    return (pattern.size == 0 || glob_matches(pattern, change->key, false)) &&
-           acl_allows_key(user, command_by_id(COMMAND_QUORUM_CHANGES), change->key);
+    return !event->has_key ||
+           acl_allows_key(user, command_by_id(COMMAND_QUORUM_CHANGES), event->key);
 }
 
 /* It was told all that there was: what is applied so far is behind it. */
@@ -165,38 +125,111 @@ static void pass_applied(struct change_feed *feed, const struct replica *replica
     }
 }
 
+static enum progress step_in_log(struct change_feed *feed, const struct acl_user *user)
+{
+    const struct replica *replica = feed->session->executor->replica;
+    const struct change_log *log = replica_changes(replica);
+    char scratch[NUMBER_INT64_BYTES];
+    struct change change;
+    struct change_event event;
+    enum change_read read = change_log_read(log, &feed->cursor, &change);
+    /* Without a log nothing would ever be lost, nor told. */
+    if (read == CHANGE_LOST || log->bytes_max == 0) {
+        return tell_gap(feed, "this node no longer has the changes between the last one sent and "
+                              "this position. Read all data again, or resume on another node");
+    }
+    if (read == CHANGE_END) {
+        pass_applied(feed, replica);
+        return FEED_HAS_ALL;
+    }
+    if (change_filter_passes(&feed->filter, &change)) {
+        change_event_describe(&change, &event);
+        if (may_read(user, &event)) {
+            if (feed->filter.has_values) {
+                change_event_add_value(replica, &event, scratch);
+            }
+            tell_change(feed, &event);
+        }
+    }
+    return FEED_HAS_MORE;
+}
+
+static enum progress step_in_merge(struct change_feed *feed, const struct acl_user *user)
+{
+    struct session *session = feed->session;
+    struct change_event event;
+    if (change_merge_next(feed->merge, &event)) {
+        if (may_read(user, &event)) {
+            tell_change(feed, &event);
+        }
+        return FEED_HAS_MORE;
+    }
+    char reason[CHANGE_MERGE_REASON_BYTES];
+    if (change_merge_state(feed->merge, reason) != MERGE_READS) {
+        return tell_gap(feed, reason);
+    }
+    if (shards_state(session->executor->replica)->standing == SHARD_REMOVED) {
+        session->is_closing = true; /* its client can resume on any other node */
+        tell_position(feed);
+        return FEED_HAS_ENDED;
+    }
+    if (executor_now_ms(session->executor) - feed->told_ms >= SILENT_MS_MAX) {
+        tell_position(feed);
+    }
+    return FEED_WAITS;
+}
+
+static void wake(void *context)
+{
+    struct change_feed *feed = context;
+    if (!feed->is_full && !feed->session->is_closing) {
+        list_remove(&feed->link);
+        list_push_back(&feed->session->executor->feeds.ready, &feed->link);
+    }
+}
+
+static void take_merge(struct change_feed *feed, struct change_merge *merge)
+{
+    feed->merge = merge;
+    change_merge_set_waker(merge, wake, feed);
+}
+
+/* The cluster was sharded while the feed ran. False: its log has not become that of shard 0. */
+static bool extend_to_shards(struct change_feed *feed)
+{
+    struct executor *executor = feed->session->executor;
+    const struct change_position position = {.count = 1, .shards = {{.place = feed->cursor.place}}};
+    if (shards_state(executor->replica)->number != SHARD_FIRST) {
+        return false;
+    }
+    take_merge(feed, change_merge_create(executor, &position, &feed->filter));
+    return true;
+}
+
 /* Tells a bit of what there is; *left is what may be looked at in this turn. */
 static enum progress advance(struct change_feed *feed, uint32_t *left)
 {
     struct session *session = feed->session;
-    const struct replica *replica = session->executor->replica;
-    const struct change_log *log = replica_changes(replica);
     const struct acl_user *user = login_user(session);
-    uint32_t count = *left < CHANGES_AT_ONCE ? *left : CHANGES_AT_ONCE;
     size_t untaken_max =
         feed->produced_bytes < FIRST_BYTES ? UNTAKEN_BYTES_AT_FIRST : UNTAKEN_BYTES_MAX;
-    *left -= count;
-    for (; count > 0; count--) {
+    if (feed->merge == NULL && feed->covers_cluster && forward_is_on(session) &&
+        !extend_to_shards(feed)) {
+        return tell_gap(feed, "this node has become a shard of another cluster. Start a new feed "
+                              "without a position, and read all data again");
+    }
+    for (uint32_t count = 0; count<CHANGES_AT_ONCE && * left> 0; count++) {
         size_t untaken = buf_size(&session->output);
         if (untaken >= untaken_max) {
-            *left += count;
             return FEED_IS_FULL;
         }
-        struct change change;
-        enum change_read read = change_log_read(log, &feed->cursor, &change);
-        /* Without a log nothing would ever be lost, nor told. */
-        read = log->bytes_max == 0 ? CHANGE_LOST : read;
-        if (read != CHANGE_READ) {
-            *left += count;
-            if (read == CHANGE_END) {
-                pass_applied(feed, replica);
-            }
-            return read == CHANGE_END ? FEED_HAS_ALL : FEED_IS_LOST;
+        enum progress progress =
+            feed->merge != NULL ? step_in_merge(feed, user) : step_in_log(feed, user);
+        if (progress != FEED_HAS_MORE) {
+            return progress;
         }
-        if (is_wanted(feed, user, &change)) {
-            tell_change(feed, &change);
-            feed->produced_bytes += buf_size(&session->output) - untaken;
-        }
+        feed->produced_bytes += buf_size(&session->output) - untaken;
+        --*left;
     }
     return FEED_HAS_MORE;
 }
@@ -211,8 +244,8 @@ static void settle(struct change_feed *feed, enum progress progress)
         list_push_back(&feeds->ready, &feed->link);
     } else if (progress == FEED_HAS_ALL) {
         list_push_back(&feeds->idle, &feed->link);
-    } else if (progress == FEED_IS_LOST) {
-        tell_gap(feed);
+    } else if (progress == FEED_WAITS) {
+        list_push_back(&feeds->waiting, &feed->link);
     }
 }
 
@@ -269,6 +302,10 @@ bool change_feeds_turn(struct executor *executor)
         feeds->seen = replica_changes(executor->replica)->count;
         move_all(&feeds->idle, &feeds->ready);
     }
+    if (executor_now_ms(executor) >= feeds->waiting_due_ms) {
+        feeds->waiting_due_ms = executor_now_ms(executor) + CHANGE_MERGE_LOOK_MS;
+        move_all(&feeds->waiting, &feeds->ready);
+    }
     uint32_t left = CHANGES_A_TURN;
     while (left > 0 && !list_is_empty(&feeds->ready)) {
         struct change_feed *feed = LIST_MEMBER(feeds->ready.next, struct change_feed, link);
@@ -283,10 +320,12 @@ bool change_feeds_turn(struct executor *executor)
 uint64_t change_feeds_due_ms(const struct executor *executor)
 {
     const struct change_feeds *feeds = &executor->feeds;
-    if (list_is_empty(&feeds->idle) || replica_is_paused(executor->replica)) {
+    if (replica_is_paused(executor->replica)) {
         return UINT64_MAX;
     }
-    return has_news(executor) ? feeds->woken_ms + 1 : feeds->look_at_ms;
+    uint64_t idle_ms = has_news(executor) ? feeds->woken_ms + 1 : feeds->look_at_ms;
+    return min_u64(list_is_empty(&feeds->idle) ? UINT64_MAX : idle_ms,
+                   list_is_empty(&feeds->waiting) ? UINT64_MAX : feeds->waiting_due_ms);
 }
 
 /* ---- Sessions ---- */
@@ -295,17 +334,19 @@ void change_feed_begin(struct session *session, const struct change_feed_options
 {
     struct change_feeds *feeds = &session->executor->feeds;
     change_feed_end(session);
-    /* "*" would match all keys but the one without bytes. */
-    bool are_all = slice_equals(options->pattern, SLICE_LITERAL("*"));
-    size_t bytes = are_all ? 0 : options->pattern.size;
+    size_t bytes = options->filter.pattern.size;
     struct change_feed *feed = mem_alloc_zeroed(1, sizeof(*feed) + bytes);
+    const struct shard_catalog *catalog = shards_catalog(session->executor->replica);
     feed->session = session;
     feed->cursor = change_cursor_at(options->place);
-    feed->database = options->database;
-    feed->has_values = options->has_values;
-    feed->pattern_bytes = bytes;
+    feed->filter = options->filter;
+    feed->filter.pattern.bytes = feed->pattern;
+    feed->covers_cluster = catalog == NULL || shard_catalog_count(catalog) == 1;
     if (bytes > 0) {
-        memcpy(feed->pattern, options->pattern.bytes, bytes);
+        memcpy(feed->pattern, options->filter.pattern.bytes, bytes);
+    }
+    if (options->merge != NULL) {
+        take_merge(feed, options->merge);
     }
     session->feed = feed;
     session->has_pushed = true;
@@ -318,6 +359,7 @@ void change_feed_end(struct session *session)
 {
     if (session->feed != NULL) {
         list_remove(&session->feed->link);
+        change_merge_destroy(session->feed->merge);
         mem_free(session->feed);
         session->feed = NULL;
         session->executor->feeds.count--;

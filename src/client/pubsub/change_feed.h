@@ -5,9 +5,13 @@
  * the client reads. A client whose position drops out of the log gets an error and is disconnected.
  * A client that reconnects passes its last position, on any node.
  *
- * A feed is in one of three states:
+ * A session whose commands are forwarded gets the changes of all shards instead, from a merge
+ * (change_merge.h).
+ *
+ * A feed is in one of these states:
  *     ready   there may be something to read: each gets a share of every turn
  *     idle    it has read all; when something was added, all of these are ready, within a ms
+ *     waiting its merge has nothing now; it is ready when a batch comes, and ten times a second
  *     full    the client has to take what there is: session_refill
  *
  * Messages are as those of SUBSCRIBE, and have three elements as these do:
@@ -23,31 +27,32 @@
 
 #include "base/list.h"
 #include "base/slice.h"
-#include "kv/keyspace/change_log.h"
+#include "client/pubsub/change_event.h"
 
 struct acl_user;
 struct executor;
 struct session;
 
 struct change_feed;
+struct change_merge;
 
 /* Of a node. */
 struct change_feeds {
-    struct list ready, idle;
+    struct list ready, idle, waiting;
     uint32_t count;
     uint64_t seen;       /* changes in the log when the idle ones were idle */
     uint64_t woken_ms;   /* when they were made ready last */
     uint64_t look_at_ms; /* for those that were silent for long */
+    uint64_t waiting_due_ms;
 };
 
 void change_feeds_init(struct change_feeds *feeds);
 
 /* What a client wants to hear. */
 struct change_feed_options {
-    struct change_place place; /* what is behind it */
-    struct slice pattern;      /* of keys; without bytes: all */
-    uint32_t database;         /* LIMIT_DATABASES: all */
-    bool has_values;
+    struct change_filter filter;
+    struct change_place place;  /* what is behind it */
+    struct change_merge *merge; /* NULL, or instead of the place; the feed takes it over */
 };
 
 /* The session has a feed from now on, in the place of the one that it had. */

@@ -12,6 +12,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/stats/info_allocator.h"
+#include "client/stats/info_keyspace.h"
 #include "client/stats/shard_figures.h"
 #include "command/scripting/script_store.h"
 #include "kv/keyspace/keyspace_limits.h"
@@ -399,13 +400,7 @@ static void cluster(struct info *info)
 
 static void keyspace(struct info *info)
 {
-    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
-        uint64_t keys = keyspace_keys_count(replica_keyspace(info->replica), i);
-        if (keys > 0) {
-            LINE("db%u:keys=%llu,expires=%llu,avg_ttl=0\r\n", i, (u64)keys,
-                 (u64)keyspace_expiring_count(replica_keyspace(info->replica), i));
-        }
-    }
+    info_keyspace_write(info->session, info->out);
 }
 
 static const char *role_word(enum raft_role role)
@@ -564,6 +559,12 @@ static bool is_wanted(const struct section *section, const struct slice *wanted,
         }
     }
     return count == 0 && section->is_default;
+}
+
+bool info_holds(struct session *session, const struct slice *sections, uint32_t sections_count)
+{
+    static const struct section section = {.name = "keyspace", .is_default = true};
+    return is_wanted(&section, sections, sections_count) && info_keyspace_holds(session);
 }
 
 void info_write(struct session *session, const struct slice *sections, uint32_t sections_count,

@@ -41,13 +41,14 @@ static void begin(struct shard_state *state, const struct catalog_move *move, en
 }
 
 /* The feed shows neither imported nor purged keys, so it sends an event that means any key may have
- * changed, as it does after SWAPDB. */
-static void tell_change_feeds(struct replica *replica, uint16_t cause)
+ * changed, as it does after SWAPDB. The first of them has the handover in the place of a key. */
+static void tell_change_feeds(struct replica *replica, uint16_t cause, struct slice handover)
 {
     uint64_t index = keyspace_applied_index(replica->keyspace);
     keyspace_set_cause(replica->keyspace, cause);
     for (uint32_t i = 0; i < LIMIT_DATABASES && replica->changes.bytes_max > 0; i++) {
-        change_log_add(&replica->changes, index, CHANGE_DATABASE, i, slice_of(NULL, 0));
+        change_log_add(&replica->changes, index, CHANGE_DATABASE, i,
+                       i == 0 ? handover : slice_of(NULL, 0));
     }
     keyspace_set_cause(replica->keyspace, CHANGE_BY_NOBODY);
 }
@@ -58,9 +59,6 @@ static void end(struct replica *replica, enum move_phase phase, enum move_outcom
     bool is_source = phase == MOVE_RELEASED || phase == MOVE_THAWED;
     state->move.phase = phase;
     state->move.outcome = outcome;
-    if (outcome == MOVE_DONE) {
-        tell_change_feeds(replica, is_source ? CHANGE_BY_SLOTS_REMOVED : CHANGE_BY_SLOTS_ADDED);
-    }
     if (replica->has_started) {
         replica->shards->ended_moves[outcome]++;
         logger_log(
@@ -95,6 +93,7 @@ static bool apply_on_source(struct replica *replica, uint64_t term, const struct
         slot_set_remove(&state->owned, &state->move_slots);
         slot_set_add(&state->purging, &state->move_slots);
         shards->losses++;
+        tell_change_feeds(replica, CHANGE_BY_SLOTS_REMOVED, slice_of(NULL, 0));
         end(replica, MOVE_RELEASED, MOVE_DONE);
     } else if (step->outcome != MOVE_DONE &&
                ((step->type == STEP_ABANDON && is_exporting) ||
@@ -148,6 +147,16 @@ static void accept(struct replica *replica, const struct shard_step *step)
     import_mark_clear(replica->keyspace);
     /* A client may have watched an absent key since before its slot moved away from here. */
     keyspace_forget_history(replica->keyspace);
+    if (state->first_accept == 0 && state->number != SHARD_FIRST) {
+        state->first_accept = index;
+    }
+    const struct shard_handover handover = {
+        state->move_partner, shards_tag(replica->shards->catalog, state->move_partner),
+        step->index};
+    struct buf bytes = {0};
+    shard_handover_encode(&handover, &bytes);
+    tell_change_feeds(replica, CHANGE_BY_SLOTS_ADDED, buf_slice(&bytes));
+    buf_deinit(&bytes);
     end(replica, MOVE_ACCEPTED, MOVE_DONE);
 }
 

@@ -126,6 +126,7 @@ static void send_accept(struct replica *replica)
     cut_chunk(replica, (struct shard_step){.type = STEP_ACCEPT,
                                            .time_ms = keyspace_clock(replica->keyspace),
                                            .token = shards_token(replica, replica->applied_index),
+                                           .index = replica->applied_index,
                                            .keys = keys.all,
                                            .lasting_keys = keys.lasting,
                                            .definitions = shards->state.definitions});

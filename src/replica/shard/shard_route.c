@@ -1,6 +1,8 @@
 /* shard_route.c -- which shard has a slot, and where that shard is. */
 #include "replica/shard/shards_internal.h"
 
+#include "base/hash.h"
+
 const struct shard_state *shards_state(const struct replica *replica)
 {
     return &replica->shards->state;
@@ -32,6 +34,14 @@ uint64_t shards_ended_moves(const struct replica *replica, enum move_outcome out
 uint64_t shards_token(const struct replica *replica, uint64_t index)
 {
     return index + replica->shards->state.token_offset;
+}
+
+uint32_t shards_tag(const struct shard_catalog *catalog, uint32_t shard)
+{
+    enum { TAGS = 10 * 1000 * 1000 }; /* positions of the change feed show it in decimal */
+    const struct shard_id *id = &catalog->shards[shard].id;
+    uint64_t hash = hash_bytes(0, slice_of(id->bytes, sizeof(id->bytes)));
+    return shard == SHARD_FIRST ? 0 : (uint32_t)(hash % TAGS);
 }
 
 uint64_t shards_losses(const struct replica *replica)

@@ -61,6 +61,14 @@ static void describe_nodes(const struct replica *replica, struct shard_status *o
     }
 }
 
+void shards_count_own_keys(const struct replica *replica, struct shard_keys *out)
+{
+    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
+        out->all[i] = keyspace_keys_count(replica->keyspace, i);
+        out->expiring[i] = keyspace_expiring_count(replica->keyspace, i);
+    }
+}
+
 void shards_own_status(const struct replica *replica, struct shard_status *out)
 {
     const struct shards *shards = replica->shards;
@@ -84,8 +92,9 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
         out->move_keys = is_sending ? shards->source.keys : reported->move_keys;
         out->move_keys_sent = is_sending ? shards->source.keys_sent : reported->move_keys_sent;
     }
+    shards_count_own_keys(replica, &out->database_keys);
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
-        out->keys += keyspace_keys_count(replica->keyspace, i);
+        out->keys += out->database_keys.all[i];
     }
     describe_nodes(replica, out);
 }

@@ -28,6 +28,7 @@ void shards_destroy(struct replica *replica)
     buf_deinit(&shards->follower.received);
     buf_deinit(&shards->target.queue);
     buf_deinit(&shards->purge.names);
+    buf_deinit(&shards->mail);
     buf_deinit(&shards->published);
     buf_deinit(&shards->received);
     buf_deinit(&shards->message);
@@ -175,6 +176,10 @@ static void receive_from_cluster(struct replica *replica, const struct shard_mes
         event_source_receive(replica, message);
     } else if (message->type == SHARD_MESSAGE_PUBLISH) {
         shard_relay_receive(replica, message->body);
+    } else if (message->type == SHARD_MESSAGE_MAIL) {
+        if (message->to == shards->state.number && message->address[0] != '\0') {
+            shard_mail_receive(replica, message->from, message->address, message->body);
+        }
     } else if (message->type == SHARD_MESSAGE_DEFINED) {
         definitions_receive_answer(replica, message->body);
     } else if (message->type == SHARD_MESSAGE_CALLS || message->type == SHARD_MESSAGE_ANSWERS) {

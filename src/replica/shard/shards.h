@@ -46,6 +46,10 @@ uint64_t shards_ended_moves(const struct replica *replica, enum move_outcome out
 /* The fencing token for an index of this shard's log. A key's token never falls when it moves. */
 uint64_t shards_token(const struct replica *replica, uint64_t index);
 
+/* A short hash of a shard's ID, which tells it from earlier shards with its number. It is 0 for
+ * shard 0. */
+uint32_t shards_tag(const struct shard_catalog *catalog, uint32_t shard);
+
 /* ---- Routing ---- */
 
 /* False: this node serves every slot, and nothing else in this section needs to be asked. */
@@ -80,6 +84,8 @@ const struct shard_status *shards_status(const struct replica *replica, uint32_t
 uint64_t shards_silent_ms(const struct replica *replica, uint32_t shard);
 /* Whether none has come because this node has only just begun to ask for one. */
 bool shards_is_awaited(const struct replica *replica, uint32_t shard);
+
+void shards_count_own_keys(const struct replica *replica, struct shard_keys *out);
 
 /* This shard's status as this node sees it now. The caller frees the roster. */
 void shards_own_status(const struct replica *replica, struct shard_status *out);

@@ -112,6 +112,7 @@ struct shards {
     struct shard_cut cut;
     struct event_source events;
     struct event_follower follower;
+    struct buf mail;      /* that has come: shard_mail.h */
     struct buf published; /* for other shards */
     struct buf received;  /* from them */
     struct buf message;   /* the one being sent */
@@ -238,6 +239,11 @@ void definitions_apply_copy(struct replica *replica, const struct shard_step *st
 
 void shard_purge_apply(struct replica *replica, struct slice names);
 bool shard_purge_turn(struct replica *replica);
+
+/* ---- shard_mail.c ---- */
+
+void shard_mail_receive(struct replica *replica, uint32_t shard, const char *address,
+                        struct slice body);
 
 /* ---- shard_relay.c ---- */
 

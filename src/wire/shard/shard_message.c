@@ -35,6 +35,22 @@ bool shard_message_decode(struct slice bytes, struct shard_message *out)
     return is_known && !reader.bad;
 }
 
+void shard_keys_encode(const struct shard_keys *keys, struct buf *out)
+{
+    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
+        bytes_put_varint(out, keys->all[i]);
+        bytes_put_varint(out, keys->expiring[i]);
+    }
+}
+
+void shard_keys_decode(struct bytes_reader *reader, struct shard_keys *out)
+{
+    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
+        out->all[i] = bytes_get_varint(reader);
+        out->expiring[i] = bytes_get_varint(reader);
+    }
+}
+
 void shard_status_encode(const struct shard_status *status, struct buf *out)
 {
     bytes_put_varint(out, status->term);
@@ -47,6 +63,7 @@ void shard_status_encode(const struct shard_status *status, struct buf *out)
     bytes_put_varint(out, status->is_purging);
     bytes_put_varint(out, status->has_conflict);
     bytes_put_varint(out, status->keys);
+    shard_keys_encode(&status->database_keys, out);
     bytes_put_varint(out, status->memory_bytes);
     bytes_put_varint(out, status->memory_limit_bytes);
     bytes_put_varint(out, status->operations);
@@ -71,6 +88,7 @@ bool shard_status_decode(struct slice bytes, struct shard_status *out)
     out->is_purging = shard_number_decode(&reader, 2) == 1;
     out->has_conflict = shard_number_decode(&reader, 2) == 1;
     out->keys = bytes_get_varint(&reader);
+    shard_keys_decode(&reader, &out->database_keys);
     out->memory_bytes = bytes_get_varint(&reader);
     out->memory_limit_bytes = bytes_get_varint(&reader);
     out->operations = bytes_get_varint(&reader);

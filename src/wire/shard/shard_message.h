@@ -31,6 +31,7 @@ enum shard_message_type {
     /* shard_call.h; for any node. */
     SHARD_MESSAGE_CALLS,
     SHARD_MESSAGE_ANSWERS,
+    SHARD_MESSAGE_MAIL, /* replica/shard/shard_mail.h; for any node */
     SHARD_MESSAGE_TYPES,
 };
 
@@ -64,6 +65,15 @@ struct shard_message {
 void shard_message_encode(const struct shard_message *message, struct buf *out);
 MUST_CHECK bool shard_message_decode(struct slice bytes, struct shard_message *out);
 
+/* The keys of a shard in each database. Bytes: both varints for each. */
+struct shard_keys {
+    uint64_t all[LIMIT_DATABASES];
+    uint64_t expiring[LIMIT_DATABASES];
+};
+
+void shard_keys_encode(const struct shard_keys *keys, struct buf *out);
+void shard_keys_decode(struct bytes_reader *reader, struct shard_keys *out);
+
 /* What a leader reports about its shard. Only committed facts decide anything. */
 struct shard_status {
     uint64_t term;
@@ -77,6 +87,7 @@ struct shard_status {
     bool has_conflict; /* it owns other slots than the catalog lists for it */
     /* For people. */
     uint64_t keys;
+    struct shard_keys database_keys;
     uint64_t memory_bytes;       /* of keys and values */
     uint64_t memory_limit_bytes; /* what they may take; 0: no limit is known */
     uint64_t operations;         /* lookups and changes of keys a second, on the leader */

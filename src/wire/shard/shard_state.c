@@ -32,6 +32,22 @@ uint32_t shard_number_decode(struct bytes_reader *reader, uint32_t end)
     return reader->bad ? 0 : (uint32_t)number;
 }
 
+void shard_handover_encode(const struct shard_handover *handover, struct buf *out)
+{
+    bytes_put_varint(out, handover->shard);
+    bytes_put_u32(out, handover->tag);
+    bytes_put_varint(out, handover->index);
+}
+
+bool shard_handover_decode(struct slice bytes, struct shard_handover *out)
+{
+    struct bytes_reader reader = bytes_reader_of(bytes);
+    out->shard = shard_number_decode(&reader, LIMIT_SHARDS);
+    out->tag = bytes_get_u32(&reader);
+    out->index = bytes_get_varint(&reader);
+    return !reader.bad;
+}
+
 void move_report_encode(const struct move_report *report, struct buf *out)
 {
     bytes_put_varint(out, report->number);
@@ -102,6 +118,7 @@ void shard_state_encode(const struct shard_state *state, struct buf *out)
     slot_set_encode(&state->owned, out);
     slot_set_encode(&state->purging, out);
     bytes_put_varint(out, state->token_offset);
+    bytes_put_varint(out, state->first_accept);
     bytes_put_varint(out, state->definitions);
     bytes_put_varint(out, state->definitions_staged);
     bytes_put_varint(out, state->definitions_staged_at);
@@ -125,6 +142,7 @@ enum result shard_state_decode(struct slice bytes, struct shard_state *out)
     slot_set_decode(&reader, &out->owned);
     slot_set_decode(&reader, &out->purging);
     out->token_offset = bytes_get_varint(&reader);
+    out->first_accept = bytes_get_varint(&reader);
     out->definitions = bytes_get_varint(&reader);
     out->definitions_staged = bytes_get_varint(&reader);
     out->definitions_staged_at = bytes_get_varint(&reader);

@@ -72,6 +72,7 @@ struct shard_state {
     struct slot_set owned;   /* frozen slots included */
     struct slot_set purging; /* foreign slots of which keys may be left here */
     uint64_t token_offset;   /* a fencing token is a Raft index plus this */
+    uint64_t first_accept;   /* the entry that gave it its first slots; 0: none, or shard 0 */
     uint64_t definitions;    /* the version of shard 0's users, functions, scripts and options */
     /* An unfinished copy of newer ones has the changes up to this index of shard 0's log, as they
      * were at that version. Both are 0 without such a copy. */
@@ -97,6 +98,16 @@ uint32_t shard_number_decode(struct bytes_reader *reader, uint32_t end);
 
 void move_report_encode(const struct move_report *report, struct buf *out);
 void move_report_decode(struct bytes_reader *reader, struct move_report *out);
+
+/* Where accepted slots come from: that shard has changed their keys only up to this index. */
+struct shard_handover {
+    uint32_t shard;
+    uint32_t tag; /* shards_tag */
+    uint64_t index;
+};
+
+void shard_handover_encode(const struct shard_handover *handover, struct buf *out);
+MUST_CHECK bool shard_handover_decode(struct slice bytes, struct shard_handover *out);
 
 /* One word for programs, and a sentence with cause and remedy for people. */
 const char *move_phase_name(enum move_phase phase);

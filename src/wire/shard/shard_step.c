@@ -11,6 +11,7 @@ void shard_step_encode(const struct shard_step *step, struct buf *out)
     bytes_put_varint(out, step->chunk);
     bytes_put_varint(out, (uint64_t)step->time_ms);
     bytes_put_varint(out, step->token);
+    bytes_put_varint(out, step->index);
     bytes_put_varint(out, step->keys);
     bytes_put_varint(out, step->lasting_keys);
     bytes_put_varint(out, step->definitions);
@@ -31,6 +32,7 @@ enum result shard_step_decode(struct bytes_reader *reader, struct shard_step *ou
     out->chunk = bytes_get_varint(reader);
     out->time_ms = (int64_t)bytes_get_varint(reader);
     out->token = bytes_get_varint(reader);
+    out->index = bytes_get_varint(reader);
     out->keys = bytes_get_varint(reader);
     out->lasting_keys = bytes_get_varint(reader);
     out->definitions = bytes_get_varint(reader);

@@ -40,7 +40,7 @@ enum shard_step_type {
     /* In the log of a move's target. All have a move. */
     STEP_IMPORT, /* time_ms: the source's log clock in the message, the shift in the log */
     STEP_DATA,   /* chunk, from 1; bytes: records of command/transfer/transfer.h */
-    STEP_ACCEPT, /* the last chunk, with the source's time_ms, token, keys and definitions */
+    STEP_ACCEPT, /* the last chunk; the source's time_ms, token, index, keys and definitions */
     STEP_REJECT, /* outcome */
     /* In any log. */
     STEP_PURGE, /* bytes: keys of foreign slots, each a varint database and a slice */
@@ -58,6 +58,7 @@ struct shard_step {
     uint64_t chunk;
     int64_t time_ms;
     uint64_t token;
+    uint64_t index;
     uint64_t keys;
     uint64_t lasting_keys;
     uint64_t definitions;

@@ -123,14 +123,15 @@ UNIT_TEST(ctl_rebalance, refuses_an_offline_shard_and_a_target_without_memory)
     fake_close();
 }
 
-UNIT_TEST(ctl_rebalance, asks_before_the_first_slots_leave_plain_clients)
+UNIT_TEST(ctl_rebalance, asks_before_the_first_slots_leave_sentinel_clients)
 {
     fake_open("0-16383", "", "");
-    fake.modes[0] = "standalone";
+    fake.nodes[0].replies[0] = (struct canned_reply){
+        "CONFIG GET sentinel-port ", "*2\r\n$13\r\nsentinel-port\r\n$5\r\n26379\r\n"};
     process_set_input(open("/dev/null", O_RDONLY | O_CLOEXEC));
-    fake_run("shard move 7 1", CTL_NO, "Plan...", "...WRONGSHARD...Type yes...--yes...");
+    fake_run("shard move 7 1", CTL_NO, "Plan...", "...Sentinel...Type yes...--yes...");
     CU_ASSERT(fake.moves_count == 0 && !fake.is_locked);
-    fake_run("shard move 7 1 --yes", CTL_OK, "...Shard 1 owns these slots.\n", "...WRONGSHARD...");
+    fake_run("shard move 7 1 --yes", CTL_OK, "...Shard 1 owns these slots.\n", "...Sentinel...");
     fake_run("shard move 8 1", CTL_OK, "...Shard 1 owns these slots.\n", "");
     process_restore();
     fake_close();

@@ -1,0 +1,83 @@
+/* questions.h -- private: a node asks a node of some shard about its state, outside the log.
+ *
+ * A question changes nothing, so its asker simply sends it again if no answer comes. The node's own
+ * shard is asked like any other.
+ *
+ * Bytes of the mail (replica/shard/shard_mail.h): a u8 kind, the u64 ID of the question, and a body
+ * that depends on the kind.
+ */
+#ifndef QUORUM_CLIENT_SHARD_QUESTIONS_H
+#define QUORUM_CLIENT_SHARD_QUESTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/list.h"
+
+struct executor;
+
+/* Append only. */
+enum question_kind {
+    QUESTION_ANSWER,
+    QUESTION_SURVEY,  /* survey.h */
+    QUESTION_CHANGES, /* pubsub/change_batch.h */
+};
+
+/* ---- Asking ---- */
+
+/* Its owner sets the first four members, and zeroes the rest. It may not move while it is open. */
+struct shard_question {
+    uint32_t shard;
+    uint32_t node;               /* a position in the shard's roster, modulo its size */
+    void (*wake)(void *context); /* NULL, or called when the answer has come */
+    void *context;
+    uint64_t id; /* 0: it is not open */
+    uint64_t sent_ms;
+    struct buf answer; /* without bytes: none has come */
+};
+
+/* Opens a question, or sends an open one again. The first answer closes it. */
+void question_send(struct executor *executor, struct shard_question *question,
+                   enum question_kind kind, struct slice body);
+
+/* Closes it, and frees its answer. It can then be sent anew. */
+void question_end(struct executor *executor, struct shard_question *question);
+
+/* ---- Answering ---- */
+
+/* A question that this node has yet to answer. */
+struct asked {
+    struct slice body;
+    uint64_t came_ms;
+    uint64_t round;    /* 0, or the read round that it waits for */
+    uint64_t round_ms; /* 0, or when that was found to be done */
+};
+
+enum asked_outcome { ASKED_WAITS, ASKED_ANSWERED, ASKED_DROPPED };
+
+/* Whether a read round that began after the question is done. If it fails, this stays false. */
+bool asked_has_caught_up(struct executor *executor, struct asked *asked);
+
+/* ---- A node's questions ---- */
+
+struct questions {
+    struct shard_question **open; /* by the low bits of their IDs; NULL: that place is free */
+    uint32_t open_count;
+    uint32_t open_capacity;
+    struct buf free_places; /* a u32 for each */
+    uint32_t serial;
+    struct list asked;
+    uint32_t asked_count;
+    uint64_t served_ms;
+    uint64_t due_ms;
+};
+
+void questions_init(struct questions *questions, uint64_t seed);
+void questions_deinit(struct questions *questions);
+
+/* At the end of a turn: takes answers, and gives those that are ready. */
+void questions_turn(struct executor *executor);
+uint64_t questions_due_ms(const struct executor *executor);
+
+#endif
