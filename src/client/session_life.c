@@ -55,6 +55,9 @@ struct session *session_open(struct executor *executor, const struct session_opt
     if (options->user.size > 0) {
         login_as(session, options->user);
     }
+    if (options->stays_on_shard) {
+        session->forwarding.mode = FORWARD_NEVER;
+    }
     client_memory_begin(session);
     list_push_back(&executor->sessions, &session->link);
     if (session->kind != SESSION_HTTP) {

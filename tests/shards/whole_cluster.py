@@ -94,10 +94,7 @@ def the_plain_port_has_tls_as_the_main_ports_do(cluster: Shards) -> None:
         assert raw_client(port, **options).execute_command("EXISTS", *TAGS) == 3
     node.ask("CONFIG", "SET", "port", 0)
     assert raw_client(port, **secure).execute_command("PING") == b"PONG"
-    try:
-        assert raw_client(port).execute_command("PING") is None, "a client without TLS was served"
-    except (redis.ConnectionError, redis.InvalidResponse):
-        pass
+    assert "accepts only TLS" in error_of(raw_client(port), "PING")
     node.ask("CONFIG", "SET", "port", node.port, "tls-port", 0)
 
 
@@ -109,6 +106,9 @@ def info_counts_the_keys_of_all_shards(cluster: Shards) -> None:
         assert f"db3:keys={i},expires={i},".encode() in pipeline.execute()[1]
     client.execute_command("RENAME", "key:1", "{a}renamed")
     assert b"db3:keys=30," in client.execute_command("INFO")
+    client.execute_command("READONLY")  # the script then runs on this node, and must not stall
+    assert b"# Keyspace" in client.execute_command(
+        "EVAL_RO", "return redis.call('INFO', 'keyspace')", 0)
     client.execute_command("CLIENT", "ROUTING", "SHARD")
     own = client.execute_command("DBSIZE")
     assert own < 30 and f"db3:keys={own},".encode() in client.execute_command("INFO", "keyspace")
@@ -180,6 +180,9 @@ def info_and_the_feed_outlast_a_shard(cluster: Shards) -> None:
     before = client.execute_command("INFO", "keyspace")
     last.kill()
     assert client.execute_command("INFO", "keyspace") == before
+    with urllib.request.urlopen(f"http://127.0.0.1:{first.http}/backup",
+                                timeout=PATIENCE_SECONDS) as backup:
+        assert backup.read()
     client.execute_command("DEL", "b")
     assert feed.next_change() == ("del", "b")
     last.start()

@@ -12,7 +12,8 @@ bool info_keyspace_holds(struct session *session)
 {
     struct executor *executor = session->executor;
     uint64_t now_ms = executor_now_ms(executor);
-    bool may_stall = session->requests_count == 0 && !session->is_in_exec;
+    bool is_in_script = session->reply.out != &session->output;
+    bool may_stall = session->requests_count == 0 && !session->is_in_exec && !is_in_script;
     if (!forward_is_on(session) || !may_stall || replica_is_paused(executor->replica)) {
         return false;
     }

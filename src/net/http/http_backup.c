@@ -121,6 +121,7 @@ void http_backup(struct http_request *request)
 {
     request->arguments[0] = SLICE_LITERAL("DBSIZE");
     request->arguments_count = 1;
+    request->stays_on_shard = true;
     request->on_reply = on_read;
     http_command_execute(request);
 }
