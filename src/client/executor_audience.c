@@ -39,7 +39,12 @@ static void begin_command(void *context, struct applied_command *command)
     command->run.events = notify_listen(executor);
     command->reply_start = buf_size(command->run.reply->out);
     /* On virtual machines a look at the clock takes a tenth of what a small command does. */
-    command->begun_us = executor->ended_us != 0 ? executor->ended_us : executor_clock_us(executor);
+    if (command->is_call) {
+        executor->ended_us = 0;
+    } else {
+        command->begun_us =
+            executor->ended_us != 0 ? executor->ended_us : executor_clock_us(executor);
+    }
     if (!command->is_part) {
         bool is_heard = session != NULL && command->run.reply == &session->reply;
         resting_begin(executor, session, is_heard, command->waiter);
@@ -86,12 +91,9 @@ static void show_to_monitors(const struct session *session, const struct command
 
 static void count(struct executor *executor, const struct applied_command *command)
 {
-    if (command->is_call) {
-        executor->ended_us =
-            command->begun_us; /* the origin counts it, and the call has its time */
-        return;
+    if (!command->is_call) { /* its origin does */
+        executor_count_run(executor, &command->run, command->reply_start, command->begun_us);
     }
-    executor_count_run(executor, &command->run, command->reply_start, command->begun_us);
 }
 
 static void tell_audit_log(const struct applied_command *command)

@@ -130,7 +130,8 @@ void session_release(struct session *session)
 
 void session_note_taken(struct session *session)
 {
-    if (session->has_held_replies || change_feed_is_full(session) || export_is_client(session)) {
+    if (session->has_held_replies || session->forwarding.is_held || change_feed_is_full(session) ||
+        export_is_client(session)) {
         session_touch(session);
     }
 }
@@ -139,6 +140,9 @@ void session_refill(struct session *session)
 {
     if (session->has_held_replies) {
         executor_drain(session, DRAIN_READY);
+    }
+    if (buf_size(&session->output) < session->output_hold_bytes) {
+        forward_note_room(session);
     }
     change_feed_refill(session);
     if (export_is_client(session)) {

@@ -536,7 +536,7 @@ enum result replica_create(const struct replica_start *start, uint64_t now_ms, i
     replica->wall_ms = wall_ms;
     work_init(replica);
     shards_create(replica);
-    calls_create(replica, start->incarnation);
+    calls_create(replica, start->incarnation, now_ms);
     *out = replica; /* now, for the audience hears of what is applied below */
     init_parts(replica, start);
     raft_get_status(replica->raft, &replica->status);

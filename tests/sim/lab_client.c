@@ -197,7 +197,8 @@ bool lab_clients_have_room(const struct lab_node *node)
     struct list *clients = &node->lab->clients;
     for (struct list *link = clients->next; link != clients; link = link->next) {
         const struct lab_client *client = LIST_MEMBER(link, struct lab_client, link);
-        if (client->node == node && client->is_slow && client->session->has_held_replies) {
+        if (client->node == node && client->is_slow &&
+            (client->session->has_held_replies || client->session->forwarding.is_held)) {
             return true;
         }
     }

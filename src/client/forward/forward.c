@@ -75,6 +75,15 @@ void forward_make_ready(struct session *session)
     replica_want_turn(session->executor->replica);
 }
 
+void forward_note_room(struct session *session)
+{
+    if (session->forwarding.is_held) {
+        session->forwarding.is_held = false;
+        session->forwarding.progress_ms = executor_now_ms(session->executor);
+        forward_make_ready(session);
+    }
+}
+
 static void put_command(struct session *session, const struct forwarded_command *given,
                         struct buf *out)
 {
@@ -113,6 +122,9 @@ void forward_push(struct session *session, const struct forwarded_command *given
     session_push_write(session);
     session->is_unsettled |=
         given->may_block || command->id == COMMAND_WATCH || command->id == COMMAND_CLIENT_SESSION;
+    if (command->class != COMMAND_CLASS_READ) {
+        forward_note_room(session);
+    }
     if (forwarding->count++ == 0) {
         session_reference(session);
         list_push_back(&session->executor->forwarder.sessions, &forwarding->link);
@@ -200,6 +212,7 @@ void forward_end_wait(struct session *session, struct slice reply)
 
 void forward_leave(struct session *session)
 {
+    forward_note_room(session);
     if (session->forwarding.is_parked) {
         forward_end_wait(session, SLICE_LITERAL("*-1\r\n"));
     }

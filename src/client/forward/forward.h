@@ -53,6 +53,7 @@ struct forwarding {
     enum forward_mode mode;
     bool has_local; /* a data command may be under way that was not forwarded */
     bool is_parked; /* the oldest command waits for an element */
+    bool is_held;   /* reads wait until the client has taken its replies */
     uint32_t count;
     uint32_t done_count; /* of them, those whose replies wait for an earlier one */
     uint32_t run_limit;  /* commands in a run over several shards */
@@ -120,6 +121,9 @@ struct forwarded_command {
 /* Queues a command that has passed all checks. EXEC has the arguments of replica/exec.h, with
  * transaction.shard_watches as its watches. */
 void forward_push(struct session *session, const struct forwarded_command *given);
+
+/* The client has taken its replies, so that there is room for more. */
+void forward_note_room(struct session *session);
 
 /* Between entries: takes the answers to calls, and starts runs. True: there is more to do. */
 bool forward_turn(struct executor *executor);

@@ -178,7 +178,6 @@ static bool holds_large_reads(const struct session *session)
 
 static void start_run(struct session *session)
 {
-    enum { HELD_LOOK_MS = 2 };
     struct forwarding *forwarding = &session->forwarding;
     struct executor *executor = session->executor;
     uint64_t now_ms = executor_now_ms(executor);
@@ -188,8 +187,7 @@ static void start_run(struct session *session)
         return;
     }
     if (holds_large_reads(session)) {
-        forwarding->progress_ms = now_ms;
-        go_on(session, HELD_LOOK_MS);
+        forwarding->is_held = true;
         return;
     }
     if (forwarding->tries.count++ == 0) {

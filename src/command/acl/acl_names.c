@@ -15,7 +15,7 @@ static const char *const names[] = {
     "bf.madd", "bf.mexists", "bf.reserve", "bf.scandump", "cf.add", "cf.addnx", "cf.compact",
     "cf.count", "cf.debug", "cf.del", "cf.exists", "cf.info", "cf.insert", "cf.insertnx",
     "cf.loadchunk", "cf.mexists", "cf.reserve", "cf.scandump", "client|capa",
-    "client|import-source", "cluster|migration", "cluster|slot-stats", "cluster|syncslots",
+    "client|import-source", "client|routing", "cluster|migration", "cluster|slot-stats", "cluster|syncslots",
     "cms.incrby", "cms.info", "cms.initbydim", "cms.initbyprob", "cms.merge", "cms.query",
     "commandlog", "commandlog|get", "commandlog|help", "commandlog|len", "commandlog|reset",
     "delifeq", "failover", "ft._list", "ft.add", "ft.aggregate", "ft.aliasadd", "ft.aliasdel",

@@ -5,10 +5,11 @@
 #include "base/mem.h"
 #include "replica/call/decisions.h"
 
-void calls_create(struct replica *replica, uint64_t incarnation)
+void calls_create(struct replica *replica, uint64_t incarnation, uint64_t now_ms)
 {
     struct calls *calls = mem_alloc_zeroed(1, sizeof(*calls));
     calls->incarnation = incarnation;
+    calls->created_ms = now_ms;
     calls->due_ms = UINT64_MAX;
     list_init(&calls->answered);
     list_init(&calls->callers);

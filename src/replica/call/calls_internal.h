@@ -2,6 +2,7 @@
 #ifndef QUORUM_REPLICA_CALL_CALLS_INTERNAL_H
 #define QUORUM_REPLICA_CALL_CALLS_INTERNAL_H
 
+#include "base/min_max.h"
 #include "replica/call/call_origins.h"
 #include "replica/call/calls.h"
 #include "replica/call/calls_turn.h"
@@ -41,6 +42,7 @@ struct calls {
     struct call_table decisions;
     bool has_new_token; /* the entry has raised the shard's token_offset */
 
+    uint64_t created_ms;
     uint64_t served;
     uint64_t recovered;
     uint64_t due_ms;
@@ -50,6 +52,14 @@ struct calls {
     struct buf scratch;
     struct buf message;
 };
+
+/* A record that this node sees for the first time, perhaps before its first turn. */
+static inline struct call_record call_record_of(const struct replica *replica,
+                                                const struct call_name *name)
+{
+    return (struct call_record){.name = *name,
+                                .seen_ms = max_u64(replica->now_ms, replica->calls->created_ms)};
+}
 
 /* An empty buffer, until the next call. */
 static inline struct buf *call_scratch(struct replica *replica)

@@ -8,7 +8,7 @@ struct prng;
 struct replica;
 struct shard_message;
 
-void calls_create(struct replica *replica, uint64_t incarnation);
+void calls_create(struct replica *replica, uint64_t incarnation, uint64_t now_ms);
 void calls_destroy(struct replica *replica);
 
 /* The keyspace has been replaced. */

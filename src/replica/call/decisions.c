@@ -9,7 +9,7 @@ static void add_record(void *context, const struct call_name *name, struct slice
     (void)value;
     struct replica *replica = context;
     struct call_record *record = mem_alloc(sizeof(*record));
-    *record = (struct call_record){.name = *name, .seen_ms = replica->now_ms};
+    *record = call_record_of(replica, name);
     call_table_add(&replica->calls->decisions, record);
 }
 

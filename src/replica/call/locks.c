@@ -129,7 +129,7 @@ static struct lock *create(const struct replica *replica, const struct call_name
                            struct slice call)
 {
     struct lock *lock = mem_alloc(sizeof(*lock) + call.size);
-    *lock = (struct lock){.record = {.name = *name, .seen_ms = replica->now_ms},
+    *lock = (struct lock){.record = call_record_of(replica, name),
                           .bytes = slice_of(lock + 1, call.size)};
     memcpy(lock + 1, call.bytes, call.size);
     bool is_call = call_decode(lock->bytes, &lock->call);

@@ -434,10 +434,10 @@ UNIT_TEST(shard_moves, a_blocked_xread_gets_moved_when_a_snapshot_takes_its_slot
     (void)shard_lab_add(&options, shard_lab_leader(0));
     shard_lab_run(1000);
     lab_client_open(&reader, lab_follower(lab), NULL);
+    reader.node->replica->options.is_cluster = true;
     CU_ASSERT_STRING_EQUAL(lab_client_ask(&reader, "XREAD BLOCK 0 STREAMS a $", 100), "");
     struct lab_node *follower = reader.node;
     uint64_t last_index = lab_disk_last_index(&follower->disk);
-    follower->replica->options.is_cluster = true;
     lab_isolate(follower);
     uint64_t move = shard_lab_begin_move(SLOT, 1);
     shard_lab_run_to_phase(0, MOVE_RELEASED);

@@ -88,6 +88,7 @@ UNIT_TEST(shard_clients, a_plain_client_is_not_sent_back_and_forth_for_keys_of_t
     move(1);
     for (uint32_t site = 0; site < 2; site++) {
         shard_lab_leader(site)->replica->options.is_cluster = false;
+        shard_lab_expect(site, "CLIENT ROUTING SHARD", "+OK");
         shard_lab_expect(site, "MSET b 1 a 2", "-CROSSSLOT the keys belong to different shards");
     }
     shard_lab_close();

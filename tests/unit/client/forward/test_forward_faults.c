@@ -1,0 +1,194 @@
+/* test_forward_faults.c -- forwarded commands and transactions while messages and nodes are lost.
+ */
+#include "lib/unit.h"
+#include "unit/client/forward/forward_lab.h"
+
+static void close_lab(void)
+{
+    forward_lab_heal();
+    forward_lab_expect_idle();
+    for (uint32_t site = 0; site < shard_lab.count; site++) {
+        if (lab_leader(shard_lab.labs[site]) != NULL) {
+            lab_check_replay(shard_lab_leader(site));
+        }
+    }
+    shard_lab_close();
+}
+
+/* Site 0 drives a transaction whose home is shard 2, and which stays undecided with c locked. */
+static struct lab_client *hold_lock(const char *commands)
+{
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_lose_calls(0, 1 << CALL_RUN);
+    (void)forward_lab_say(client, commands);
+    forward_lab_run_to_lock(1);
+    shard_lab_run(10);
+    return client;
+}
+
+static void restart(struct lab_node *node)
+{
+    lab_crash(node);
+    lab_start(node);
+}
+
+UNIT_TEST(forward_faults, a_write_whose_answer_is_lost_with_its_leader_is_done_once)
+{
+    forward_lab_open(3);
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_lose_answers(0);
+    lab_client_say(client, "INCR a");
+    shard_lab_run(1000);
+    CU_ASSERT(forward_lab_count(CALL_RUN) > 1);
+    lab_crash(shard_lab_leader(2));
+    forward_lab_heal();
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 3500), ":1\r\n");
+    forward_lab_expect(client, "GET a", "$1 1");
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_write_whose_answer_no_node_has_kept_is_unknown)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_lose_answers(0);
+    lab_client_say(client, "INCR a");
+    shard_lab_run(100);
+    shard_lab_expect(2, "SAVE", "+OK");
+    restart(shard_lab_leader(2));
+    forward_lab_heal();
+    CU_ASSERT_NSTRING_EQUAL(lab_client_hear(client, 3000), "-UNKNOWN", 8);
+    forward_lab_expect(client, "GET a", "$1 1");
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_shard_that_is_down_holds_up_only_its_own_keys)
+{
+    forward_lab_open(1);
+    struct lab_node *node = shard_lab_leader(2);
+    lab_crash(node);
+    shard_lab_expect(0, "GET a", "-CLUSTERDOWN shard 2 has no leader");
+    shard_lab_expect(0, "MSET a 1 b 1 c 1", "-CLUSTERDOWN shard 2 has no leader");
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_LOCK), 0);
+    forward_lab_expect(shard_lab_client(0), "MSET b 2 c 2", "+OK");
+    lab_start(node);
+    forward_lab_expect(shard_lab_client(0), "MGET a b c", "*3 $-1 $1 2 $1 2");
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, an_undecided_transaction_ends_with_its_origin)
+{
+    forward_lab_open(1);
+    (void)hold_lock("MSET a 1 c 1");
+    shard_lab_expect(1, "SAVE", "+OK");
+    restart(shard_lab_leader(1));
+    forward_lab_run_to_lock(1);
+    lab_crash(shard_lab_leader(0));
+    forward_lab_expect(shard_lab_client(1), "MGET a c", "*2 $-1 $-1");
+    CU_ASSERT_EQUAL(forward_lab_figures().recovered, 1);
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_decided_transaction_is_completed_without_its_origin)
+{
+    forward_lab_open(1);
+    forward_lab_lose_calls(0, 1 << CALL_FINISH);
+    lab_client_say(shard_lab_client(0), "MSET a 1 c 1");
+    shard_lab_run(100);
+    CU_ASSERT_EQUAL(forward_lab_figures().decisions, 1);
+    lab_crash(shard_lab_leader(0));
+    shard_lab_expect(2, "SAVE", "+OK");
+    restart(shard_lab_leader(2));
+    forward_lab_expect(shard_lab_client(1), "GET c;GET a", "$1 1 $1 1");
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, the_origin_gets_the_replies_of_a_share_that_the_home_has_finished)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_lose_calls(0, 1 << CALL_FINISH);
+    (void)forward_lab_say(client, "MULTI;INCR a;INCRBY c 5;EXEC");
+    (void)lab_client_hear(client, 1500);
+    CU_ASSERT_EQUAL(forward_lab_figures().locks, 0);
+    forward_lab_heal();
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 1500), "*2\r\n:1\r\n:5\r\n");
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_late_decision_is_refused_and_the_command_is_tried_again)
+{
+    forward_lab_open(1);
+    struct lab_client *client = hold_lock("MULTI;INCR a;INCR c;EXEC");
+    lab_shards_cut(shard_lab.labs[0], shard_lab.labs[1], true);
+    forward_lab_expect(shard_lab_client(1), "INCR c", ":1");
+    lab_shards_cut(shard_lab.labs[0], shard_lab.labs[1], false);
+    forward_lab_heal();
+    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(client, 2500), "*2\r\n:1\r\n:2\r\n"));
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, other_commands_wait_for_a_lock)
+{
+    forward_lab_open(1);
+    struct lab_client local;
+    (void)hold_lock("MSET a 1 c 1");
+    lab_client_open(&local, shard_lab_leader(1), NULL);
+    forward_lab_expect(&local, "CLIENT ROUTING SHARD;SET {c}other 1", "+OK +OK");
+    lab_client_say(&local, "GET c");
+    lab_client_say(shard_lab_client(2), "GET c");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(2), 250), "");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&local, 0), "");
+    CU_ASSERT_EQUAL(forward_lab_figures().queued_locks, 1);
+    forward_lab_heal();
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(2), 500), "$1\r\n1\r\n");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&local, 0), "$1\r\n1\r\n");
+    lab_client_deinit(&local);
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_locked_key_does_not_expire_for_its_transaction)
+{
+    forward_lab_open(1);
+    forward_lab_expect(shard_lab_client(0), "SET c 5 PX 100;SET {c}other 1 PX 100;WATCH c",
+                       "+OK +OK +OK");
+    struct lab_client *client = hold_lock("MULTI;INCR a;INCR c;PERSIST c;EXEC");
+    shard_lab_run(200);
+    forward_lab_expect(shard_lab_client(1), "GET {c}other", "$-1");
+    forward_lab_heal();
+    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(client, 500), "*3\r\n:1\r\n:6\r\n:1\r\n"));
+    forward_lab_expect(client, "GET c;DBSIZE", "$1 6 :2");
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_move_waits_for_the_locks_in_its_slots)
+{
+    forward_lab_open(1);
+    struct lab_client *client = hold_lock("MSET a 1 c 1");
+    shard_lab_expect(1, "QUORUM MOVE-SLOTS 7365 0", ":3");
+    shard_lab_run_to_phase(1, MOVE_FROZEN);
+    shard_lab_run(200);
+    CU_ASSERT_EQUAL(shard_lab_state(0)->move.phase, MOVE_IMPORTING);
+    forward_lab_heal();
+    CU_ASSERT_EQUAL(shard_lab_settle(), MOVE_DONE);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 0), "+OK\r\n");
+    forward_lab_expect(client, "CLIENT ROUTING SHARD;GET c", "+OK $1 1");
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_full_shard_refuses_the_whole_transaction)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    struct lab_node *full = shard_lab_leader(1);
+    forward_lab_expect(client, "SET c 1", "+OK");
+    lab_begin_turn(full);
+    replica_set_disk_state(full->replica, REPLICA_DISK_LOW);
+    shard_lab_expect(0, "MSET a 2 c 2", "-DISKFULL");
+    (void)forward_lab_ask(client, "MULTI;SET a 2;SET c 2");
+    shard_lab_expect(0, "EXEC", "-EXECABORT Transaction discarded because of: DISKFULL");
+    const char *replies = forward_lab_ask(client, "SET b 3;SET c 3;GET c;DEL c;MGET a b");
+    CU_ASSERT_NSTRING_EQUAL(replies, "+OK\r\n-DISKFULL", 14);
+    CU_ASSERT_PTR_NOT_NULL(strstr(replies, "\r\n$1\r\n1\r\n:1\r\n*2\r\n$-1\r\n$1\r\n3\r\n"));
+    close_lab();
+}
