@@ -19,6 +19,7 @@ enum shape {
     SHAPE_KEY_NUMBER,
     SHAPE_SET,
     SHAPE_COPY,
+    SHAPE_LISTS,
 };
 
 static const struct {
@@ -47,6 +48,11 @@ static const struct {
     {"rename", MODEL_RENAME, SHAPE_KEYS, 3, 3, 0},
     {"renamenx", MODEL_RENAMENX, SHAPE_KEYS, 3, 3, 0},
     {"copy", MODEL_COPY, SHAPE_COPY, 3, 4, 0},
+    {"lmove", MODEL_LMOVE, SHAPE_LISTS, 5, 5, 0},
+    {"blpop", MODEL_BLPOP, SHAPE_LISTS, 3, UINT32_MAX, 0},
+    {"lmpop", MODEL_LMPOP, SHAPE_LISTS, 4, UINT32_MAX, 0},
+    {"flush", MODEL_FLUSH, SHAPE_KEYS, 2, UINT32_MAX, 0},
+    {"swap", MODEL_SWAP, SHAPE_KEYS, 3, UINT32_MAX, 0},
     {"watch", MODEL_WATCH, SHAPE_KEYS, 2, 2, 0},
     {"watch", MODEL_WATCH, SHAPE_KEY_VALUE, 3, 3, 0},
 };
@@ -74,6 +80,20 @@ static void take_pairs(const struct history_operation *source, struct values *ke
         out->keys[i] = values_number(keys, source->arguments[1 + 2 * i]);
         out->values[i] = values_number(values, source->arguments[2 + 2 * i]);
     }
+}
+
+static bool take_lists(const struct history_operation *source, struct values *keys,
+                       struct model_command *out)
+{
+    uint32_t first = out->kind == MODEL_LMPOP ? 2 : 1;
+    uint32_t end = source->arguments_count - (out->kind == MODEL_LMOVE ? 2 : 1);
+    out->keys_count = end - first;
+    for (uint32_t i = first; i < end; i++) {
+        out->keys[i - first] = values_number(keys, source->arguments[i]);
+    }
+    return out->kind == MODEL_BLPOP ||
+           (slice_is_word(source->arguments[end], "left") &&
+            (out->kind == MODEL_LMPOP || slice_is_word(source->arguments[end + 1], "right")));
 }
 
 static bool take_arguments(enum shape shape, const struct history_operation *source,
@@ -115,6 +135,8 @@ static bool take_arguments(enum shape shape, const struct history_operation *sou
         out->keys[1] = values_number(keys, source->arguments[2]);
         out->replaces = behind == 3;
         return !out->replaces || slice_is_word(source->arguments[3], "replace");
+    case SHAPE_LISTS:
+        return take_lists(source, keys, out);
     }
     return false;
 }
@@ -341,6 +363,59 @@ static bool run_copy(const struct run *run)
     return heard_integer(command->source, is_done ? 1 : 0);
 }
 
+static bool run_lmove(const struct run *run)
+{
+    const struct history_operation *source = run->command->source;
+    if (*value_at(run, 0) == VALUE_NONE) {
+        return heard_nil(source);
+    }
+    if (!model_list_fits(run->values, *value_at(run, 0)) ||
+        !model_list_fits(run->values, *value_at(run, 1))) {
+        return heard_error(source, "WRONGTYPE");
+    }
+    struct slice element = model_list_pop(run->values, value_at(run, 0));
+    model_list_push(run->values, value_at(run, 1), element);
+    return heard_text(source, element);
+}
+
+/* BLPOP answers [ key element ], and LMPOP answers [ key [ element ] ]. */
+static bool run_pop(const struct run *run)
+{
+    const struct history_operation *source = run->command->source;
+    uint32_t nested = run->command->kind == MODEL_LMPOP;
+    for (uint32_t i = 0; i < run->command->keys_count; i++) {
+        if (!model_list_fits(run->values, *value_at(run, i))) {
+            return heard_error(source, "WRONGTYPE");
+        }
+        if (*value_at(run, i) != VALUE_NONE) {
+            struct slice element = model_list_pop(run->values, value_at(run, i));
+            return source->reply_count == 0 ||
+                   (source->reply_count == 3 + nested &&
+                    slice_equals(source->reply[1].text, source->arguments[1 + nested + i]) &&
+                    slice_equals(source->reply[2 + nested].text, element));
+        }
+    }
+    return heard_nil(source);
+}
+
+static bool run_flush(const struct run *run)
+{
+    for (uint32_t i = 0; i < run->command->keys_count; i++) {
+        *value_at(run, i) = VALUE_NONE;
+    }
+    return heard_ok(run->command->source);
+}
+
+static bool run_swap(const struct run *run)
+{
+    for (uint32_t i = 1; i < run->command->keys_count; i += 2) {
+        uint32_t value = *value_at(run, i);
+        *value_at(run, i) = *value_at(run, i - 1);
+        *value_at(run, i - 1) = value;
+    }
+    return heard_ok(run->command->source);
+}
+
 /* Whether the command has an error for a value that is no string. */
 static bool needs_string(const struct model_command *command)
 {
@@ -398,6 +473,15 @@ bool model_command_run(const struct model_command *command, struct values *value
         return run_rename(&run);
     case MODEL_COPY:
         return run_copy(&run);
+    case MODEL_LMOVE:
+        return run_lmove(&run);
+    case MODEL_BLPOP:
+    case MODEL_LMPOP:
+        return run_pop(&run);
+    case MODEL_FLUSH:
+        return run_flush(&run);
+    case MODEL_SWAP:
+        return run_swap(&run);
     case MODEL_CONTAINER:
         return model_container_run(command->container, command->source, values, value);
     }

@@ -29,6 +29,11 @@ enum model_kind {
     MODEL_RENAME,
     MODEL_RENAMENX,
     MODEL_COPY,      /* COPY source destination [REPLACE] */
+    MODEL_LMOVE,     /* LMOVE source destination LEFT RIGHT */
+    MODEL_BLPOP,     /* BLPOP key... timeout */
+    MODEL_LMPOP,     /* LMPOP count key... LEFT */
+    MODEL_FLUSH,     /* FLUSH key...: stands for a flush of these keys' databases */
+    MODEL_SWAP,      /* SWAP key key...: stands for a SWAPDB that exchanges each pair */
     MODEL_CONTAINER, /* model_container.h */
 };
 

@@ -340,3 +340,33 @@ bool model_container_run(const struct model_container_command *command,
     mem_free(content.elements);
     return is_due;
 }
+
+/* ---- For commands with several lists ---- */
+
+bool model_list_fits(const struct values *values, uint32_t value)
+{
+    struct slice text = values_text(values, value);
+    return value == VALUE_NONE || (model_container_is(text) && text.bytes[1] == 'l');
+}
+
+struct slice model_list_pop(struct values *values, uint32_t *value)
+{
+    struct content content;
+    bool is_list = open_content(values_text(values, *value), 'l', true, &content);
+    ASSERT(is_list && content.count > 0);
+    struct slice element = content.elements[0].member;
+    take_out(&content, 0);
+    *value = close_content(&content, 'l', values);
+    mem_free(content.elements);
+    return element;
+}
+
+void model_list_push(struct values *values, uint32_t *value, struct slice element)
+{
+    struct content content;
+    bool is_list = open_content(values_text(values, *value), 'l', *value != VALUE_NONE, &content);
+    ASSERT(is_list);
+    insert(&content, content.count, (struct element){.member = element});
+    *value = close_content(&content, 'l', values);
+    mem_free(content.elements);
+}

@@ -32,4 +32,15 @@ bool model_container_run(const struct model_container_command *command,
                          const struct history_operation *source, struct values *values,
                          uint32_t *value);
 
+/* ---- For commands with several lists ---- */
+
+/* Whether the value is a list or absent. */
+bool model_list_fits(const struct values *values, uint32_t value);
+
+/* Takes the first element of a list. It is borrowed from values. */
+struct slice model_list_pop(struct values *values, uint32_t *value);
+
+/* Adds a last element to a value that fits. */
+void model_list_push(struct values *values, uint32_t *value, struct slice element);
+
 #endif

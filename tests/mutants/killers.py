@@ -167,19 +167,21 @@ class Seeds(Stage):
 class Simulator(Stage):
     """The simulator, whose seeds follow each other in one run that ends at the first that fails."""
 
-    def __init__(self, killer, program, *, count):
+    def __init__(self, killer, program, *, count, has_shards=False):
         super().__init__(killer, "seeds", program)
         self.count = count
+        self.has_shards = has_shards
 
     def run(self, directory, hint=None):
-        environment = {"SEED": hint or "1", "SEEDS": "1" if hint else str(self.count)}
+        environment = {"SEED": hint or "1", "SEEDS": "1" if hint else str(self.count),
+                       "WITH_SHARDS": str(int(self.has_shards))}
         process = self.start(directory, [self.program], environment)
         seed = int(hint) if hint else self.count
         try:
             for line in _lines_of(process, time.monotonic() + self.seconds_max):
                 if line is None:
                     return Finding("simulator (endless)", str(seed), seed)
-                named = re.search(r"replay: make sim SEED=(\d+)", line)
+                named = re.search(r"replay: make sim(?:-shards)? SEED=(\d+)", line)
                 seed = int(named.group(1)) if named else seed
             return Finding("simulator", str(seed), seed) if _await(process) != 0 else None
         finally:
@@ -230,6 +232,7 @@ def stages(root, mode):
         UnitTests("client", unit("client"), root, []),
         UnitTests("server", unit("server"), root, []),
         Simulator("sim", f"build/{mode}/simulator", count=400),  # below 500 it asks for no floors
+        Simulator("shards", f"build/{mode}/simulator", count=199, has_shards=True),  # likewise
         UnitTests("replica", unit("replica"), root, SLOW_SUITES),
         UnitTests("replica", unit("replica"), root, [], SLOW_SUITES),
     ]

@@ -17,8 +17,8 @@ enum {
 static void open_as(struct lab_client *client, struct lab_node *node, enum session_kind kind,
                     const struct lab_client_hooks *hooks)
 {
-    void *context = client->context;
-    *client = (struct lab_client){.node = node, .context = context};
+    *client =
+        (struct lab_client){.node = node, .context = client->context, .is_plain = client->is_plain};
     if (hooks != NULL) {
         client->hooks = *hooks;
     }

@@ -31,7 +31,9 @@ struct lab_client {
     struct buf heard;   /* what lab_client_hear returned last */
     uint32_t replies_count;
     struct lab_client_hooks hooks;
+    /* These two are set before it connects, and stay. */
     void *context; /* the test's own */
+    bool is_plain; /* it uses the plain port, and so knows nothing of shards */
 };
 
 /* Connects to a node that is up. hooks may be NULL. The lab closes what is left at its end. */

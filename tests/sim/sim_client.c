@@ -195,7 +195,7 @@ static void settle(struct sim_client *client, const struct sim_operation *operat
         settle_done(client, operation, reply);
         return;
     }
-    if (sim_route_is_moved(client->sim, reply, &client->moved_to)) {
+    if (sim_route_is_refused(client->sim, &client->client, reply, &client->moved_to)) {
         return;
     }
     bool is_write = operation->kind != SIM_READ && operation->kind != SIM_READ_PX &&

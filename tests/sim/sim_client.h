@@ -82,6 +82,7 @@ struct sim {
     bool is_mending;           /* a disk was lost, and its node is no voter again yet */
     bool has_several_versions; /* nodes are upgraded and downgraded in this run */
     bool is_faultless;         /* with shards: no request may fail, except with MOVED */
+    bool is_recovered;         /* the same, after the cluster has come to rest */
     uint64_t redirects;
     uint64_t replies;
     uint64_t unknowns;

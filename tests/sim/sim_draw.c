@@ -299,8 +299,9 @@ static void put_key(const struct sim_draw *draw, char letter, struct sim_drawn *
     if (letter == 'k' || below(draw, OTHER_KEY_ONE_IN) == 0) {
         letter = letters[below(draw, LETTERS)];
     }
+    bool has_tag = draw->tag != NULL && (!draw->is_scattered || below(draw, 2) == 0);
     buf_append_format(&out->text, "%c%" PRIu64 "%s", letter, below(draw, draw->keys_count),
-                      draw->tag == NULL ? "" : draw->tag);
+                      has_tag ? draw->tag : "");
 }
 
 static void put_value(const struct sim_draw *draw, struct sim_drawn *out)

@@ -25,6 +25,7 @@ struct sim_draw {
     uint32_t keys_count;     /* of a letter */
     uint64_t many_per_mille; /* commands that take any number of elements take thousands */
     const char *tag;         /* with shards: the hash tag of all keys; else NULL */
+    bool is_scattered;       /* half of the keys have no tag */
 };
 
 /* A command; used again for the next one. Zeroed memory is empty. */

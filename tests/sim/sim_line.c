@@ -15,7 +15,7 @@ enum {
     ANSWER_SLACK_MS = 50,
     BLOCK_MS_MAX = 500, /* the longest in sim_draw.c */
     WORDS_MAX = 32,
-    TEXT_BYTES = 256,
+    TEXT_BYTES = 512,
 };
 
 bool sim_line_begins(struct slice reply, const char *begin)
@@ -200,7 +200,7 @@ void sim_line_check_end(struct sim_line *line)
 
 bool sim_line_take_error(struct sim_line *line, struct slice reply)
 {
-    if (sim_route_is_moved(line->sim, reply, &line->moved_to)) {
+    if (sim_route_is_refused(line->sim, &line->client, reply, &line->moved_to)) {
         return false;
     }
     if (sim_line_begins(reply, "-UNKNOWN ")) {

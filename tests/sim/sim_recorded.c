@@ -44,7 +44,8 @@ static void put_key(const struct sim_record *record, struct sim_recorded *reques
                     uint64_t key)
 {
     put(request, "%c%" PRIu64 ":%" PRIu64 "%s", letter, record->epoch, key,
-        sim_route_tag(record->sim, record->tag));
+        sim_route_tag(record->sim,
+                      record->is_scattered ? (uint32_t)below(record, SIM_TAGS) : record->tag));
 }
 
 static void put_any_key(const struct sim_record *record, struct sim_recorded *request, char letter)
@@ -139,6 +140,24 @@ static void draw_move(struct sim_record *record, struct sim_recorded *request)
     }
 }
 
+/* Commands that take an element from one of two lists. */
+static void draw_pop(struct sim_record *record, struct sim_recorded *request)
+{
+    static const char *const forms[][4] = {{"LMOVE", NULL, "LEFT", "RIGHT"},
+                                           {"LMPOP", "2", "LEFT", NULL},
+                                           {"BLPOP", NULL, "0.01", NULL}};
+    const char *const *form = forms[below(record, sizeof(forms) / sizeof(forms[0]))];
+    for (size_t i = 0; i < 4; i++) {
+        if (form[i] != NULL) {
+            put(request, "%s", form[i]);
+        }
+        if (i == 1) {
+            put_any_key(record, request, 'l');
+            put_any_key(record, request, 'l');
+        }
+    }
+}
+
 /* Commands of several keys, which may name one twice. */
 static void draw_joint(struct sim_record *record, bool only_reads, struct sim_recorded *request)
 {
@@ -165,6 +184,9 @@ static void draw_command(struct sim_record *record, bool only_reads, struct sim_
     if (below(record, 1000) < record->joint_per_mille) {
         if (!only_reads && below(record, MOVE_ONE_IN) == 0) {
             draw_move(record, request);
+        } else if (!only_reads && record->is_scattered &&
+                   below(record, 2000) < record->container_per_mille) {
+            draw_pop(record, request);
         } else {
             draw_joint(record, only_reads, request);
         }

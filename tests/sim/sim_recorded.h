@@ -22,6 +22,7 @@ struct sim_record {
     uint64_t ends_ms; /* when that is over */
     uint32_t unknown; /* outcomes in this epoch */
     uint32_t tag;     /* of the keys that are drawn next: sim_route.h */
+    bool is_scattered; /* the next request draws a tag for each of its keys instead */
     /* Drawn by the seed. */
     uint32_t keys_count;
     uint32_t recorders_count;

@@ -163,7 +163,7 @@ static void settle(struct sim_recorder *recorder, const struct sim_recorded *req
     struct sim *sim = recorder->record->sim;
     sim->replies++;
     bool is_transaction = sim_recorded_is_transaction(request);
-    if (sim_route_is_moved(sim, reply, &recorder->moved_to)) {
+    if (sim_route_is_refused(sim, &recorder->client, reply, &recorder->moved_to)) {
         return;
     }
     if (is_transaction && begins_with(reply, "-EXECABORT ")) {
@@ -187,7 +187,8 @@ static void settle(struct sim_recorder *recorder, const struct sim_recorded *req
 static void hear_before(struct sim_recorder *recorder, struct sim_recorded *request,
                         struct slice reply)
 {
-    if (sim_route_is_moved(recorder->record->sim, reply, &recorder->moved_to) ||
+    if (sim_route_is_refused(recorder->record->sim, &recorder->client, reply,
+                             &recorder->moved_to) ||
         begins_with(reply, "-CLUSTERDOWN ") || begins_with(reply, "-DISKFULL ")) {
         request->is_hampered = true;
     } else if (!begins_with(reply, "+OK\r") && !begins_with(reply, "+QUEUED\r")) {
@@ -311,6 +312,7 @@ void sim_recorder_act(struct sim_recorder *recorder)
     recorder->next_ms = lab->now_ms + 1 + below(recorder, record->pace_ms);
     turn_epoch(recorder);
     record->tag = recorder->tag;
+    record->is_scattered = recorder->client.is_plain;
     if (!sim_route_follow(&recorder->client, recorder->moved_to, recorder->requests_count)) {
         return;
     }
@@ -385,6 +387,7 @@ void sim_recorder_check_end(struct sim_recorder *recorder, struct lab_node *node
         return;
     }
     uint64_t epochs = record->epoch;
+    record->is_scattered = false;
     lab_client_close(&recorder->client);
     connect_to(recorder, node);
     for (record->epoch = 1; record->epoch <= epochs && lab->failures == 0; record->epoch++) {

@@ -12,21 +12,29 @@ const char *sim_route_tag(const struct sim *sim, uint32_t tag)
     return sim->lab.options.shards == NULL ? "" : tags[tag];
 }
 
-bool sim_route_is_moved(struct sim *sim, struct slice reply, struct lab_node **moved_to)
+bool sim_route_draw_plain(struct sim *sim)
+{
+    return prng_below(&sim->prng, 3) > 0;
+}
+
+bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, struct slice reply,
+                          struct lab_node **moved_to)
 {
     const struct lab_shards *shards = sim->lab.options.shards;
-    char text[128];
+    char text[256];
     if (shards == NULL || reply.bytes[0] != '-') {
         return false;
     }
     (void)snprintf(text, sizeof(text), "%.*s", (int)reply.size, (const char *)reply.bytes);
-    if (strstr(text, "-MOVED ") != text) {
-        bool is_of_fault =
-            strstr(text, "-CLUSTERDOWN ") == text || strstr(text, "-UNKNOWN ") == text;
-        if (sim->is_faultless && is_of_fault) {
+    if (strstr(text, "-MOVED ") != text || client->is_plain) {
+        bool is_busy = strstr(text, "-TRYAGAIN ") == text;
+        bool is_of_fault = strstr(text, "-CLUSTERDOWN ") == text ||
+                           strstr(text, "-UNKNOWN ") == text || (is_busy && client->is_plain);
+        if ((sim->is_faultless || sim->is_recovered) && is_of_fault) {
             lab_fail(&sim->lab, "without any fault, a client gets %s", text);
         }
-        return false;
+        sim->refusals += is_busy;
+        return is_busy;
     }
     sim->redirects++;
     *moved_to = lab_shards_find(shards, strrchr(text, ' ') + 1);
@@ -58,9 +66,11 @@ struct lab_node *sim_route_draw(struct sim *sim, struct lab_node **moved_to)
         lab = told != NULL ? told->lab : shards->labs[prng_below(&sim->prng, shards->count)];
     }
     struct lab_node *node = &lab->nodes[prng_below(&sim->prng, lab->nodes_count)];
-    /* No client has been told of a shard that has yet to register. */
+    /* No client has been told of a shard that has yet to register, or that is gone. */
     bool is_unknown =
-        sim->is_faultless && lab_is_live(node) && shards_catalog(node->replica) == NULL;
+        (sim->is_faultless && lab_is_live(node) && shards_catalog(node->replica) == NULL) ||
+        (sim->is_recovered &&
+         (!lab_is_live(node) || shards_state(node->replica)->standing != SHARD_MEMBER));
     return is_unknown && told == NULL ? &sim->lab.nodes[0] : node;
 }
 

@@ -1,7 +1,8 @@
 /* sim_route.h -- how the simulation's clients find a node, and follow MOVED if there are shards.
  *
- * With shards, every key has one of a few hash tags. A client remembers the node of the last MOVED
- * in a field moved_to, sends nothing more, and goes there once all its commands are answered.
+ * With shards, most keys have one of a few hash tags. A cluster client remembers the node of the
+ * last MOVED in a field moved_to, sends nothing more, and goes there once all its commands are
+ * answered. A plain client uses any node, and must never get MOVED.
  */
 #ifndef QUORUM_TESTS_SIM_SIM_ROUTE_H
 #define QUORUM_TESTS_SIM_SIM_ROUTE_H
@@ -14,8 +15,13 @@ enum sim_tag { SIM_TAG_CLIENTS, SIM_TAG_TYPED, SIM_TAG_RETRIER, SIM_TAGS };
 /* What is appended to a key; "" without shards. */
 const char *sim_route_tag(const struct sim *sim, uint32_t tag);
 
-/* Whether the reply is MOVED. In a faultless run, this also fails on the errors of faults. */
-bool sim_route_is_moved(struct sim *sim, struct slice reply, struct lab_node **moved_to);
+/* With shards: whether a new client is to be a plain one (lab_client.is_plain). */
+bool sim_route_draw_plain(struct sim *sim);
+
+/* Whether the reply is MOVED or TRYAGAIN. While there are no faults, this also fails on the errors
+ * of faults, and on TRYAGAIN for a plain client. */
+bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, struct slice reply,
+                          struct lab_node **moved_to);
 
 /* Closes the connection of a redirected client. False: it must wait for its answers first. */
 bool sim_route_follow(struct lab_client *client, const struct lab_node *moved_to,

@@ -5,10 +5,8 @@
 #include <stdio.h>
 
 #include "base/hash.h"
+#include "sim/sim_crowd.h"
 #include "sim/sim_damage.h"
-#include "sim/sim_retrier.h"
-#include "sim/sim_tenant.h"
-#include "sim/sim_typed.h"
 
 enum {
     STEP_MS = 5,
@@ -21,22 +19,20 @@ enum {
     CALM_MS_MAX = 90000,
     FAULTLESS_ONE_IN = 8,
     CLOG_MS_MAX = 1500,
-    TENANTS = 2,
+    /* Once all shards have leaders and all clients have answers, locks may stay for so long. */
+    RECOVERY_MS_MAX = 5000,
+    HOT_WRITES = 2,
+    HOT_MS_MAX = 5000,
 };
 
 struct run {
     struct sim_world world;
-    struct sim_record record;
-    struct sim_recorder recorders[SIM_RECORDERS_MAX];
-    struct sim_retrier retrier;
-    struct sim_draw draw;
-    struct sim_typed typed;
-    bool has_typed;
-    struct sim_tenancy tenancy;
-    struct sim_tenant tenants[TENANTS];
+    struct sim_crowd crowd;
     uint64_t pause_ms; /* between faults of the network between shards, on average half of it */
     uint64_t fault_ms;
     uint64_t aimed_per_cent; /* of the steps of moves, so many are followed by a fault */
+    uint64_t lock_per_mille; /* the same for the moments at which a shard has a lock */
+    uint64_t quiet_since_ms;
 };
 
 static struct run run;
@@ -98,38 +94,6 @@ void sim_world_open_site(struct sim_world *world, const struct lab_node *joins)
     }
 }
 
-static void draw_clients(void)
-{
-    sim->clients_count = (uint32_t)below(3);
-    for (uint32_t i = 0; i < sim->clients_count; i++) {
-        sim->clients[i].sim = sim;
-        sim->clients[i].number = i;
-    }
-    struct sim_record *record = &run.record;
-    *record = (struct sim_record){.sim = sim, .keys_count = 1 + (uint32_t)below(2)};
-    record->recorders_count = 2 + (uint32_t)below(4);
-    record->pace_ms = 20 + below(100);
-    record->joint_per_mille = below(2) * below(400);
-    record->container_per_mille = below(2) * below(900);
-    record->transaction_per_mille = below(2) * below(600);
-    record->retry_per_mille = below(2) * below(1000);
-    record->hangup_per_mille = below(2) * below(30);
-    for (uint32_t i = 0; i < record->recorders_count; i++) {
-        run.recorders[i] = (struct sim_recorder){
-            .record = record, .number = i, .only_reads = i % 3 == 2, .tag = (uint32_t)below(2)};
-    }
-    sim_retrier_init(&run.retrier, sim, run.world.seed);
-    run.draw = (struct sim_draw){.prng = &sim->prng, .keys_count = 1 + (uint32_t)below(2)};
-    run.draw.many_per_mille = below(8) == 0 ? below(100) : 0;
-    run.draw.tag = sim_route_tag(sim, SIM_TAG_TYPED);
-    run.has_typed = below(3) == 0;
-    sim_typed_init(&run.typed, sim, 0, &run.draw);
-    run.tenancy.tag = (uint32_t)below(SIM_TAGS);
-    for (uint32_t i = 0; i < TENANTS; i++) {
-        sim_tenant_init(&run.tenants[i], sim, &run.tenancy);
-    }
-}
-
 static bool observe_sender(struct lab_node *from, struct lab_node *to, struct slice message)
 {
     (void)to;
@@ -148,9 +112,10 @@ static void draw(uint64_t seed)
     sim->request_timeout_ms = sim->is_faultless ? 2000 : 500 + below(1500);
     run.pause_ms = 100 + below(1500);
     run.aimed_per_cent = below(2) * below(25);
+    run.lock_per_mille = below(2) * below(30);
     sim_world_open_site(&run.world, NULL);
     sim_mover_init(&run.world);
-    draw_clients();
+    sim_crowd_init(&run.crowd, &run.world);
 }
 
 /* ---- Faults between shards ---- */
@@ -202,6 +167,22 @@ static void strike_after_step(struct sim_site *site)
     }
 }
 
+/* Hits a node that may be the origin, the home or a participant of a transaction. */
+static void strike_transaction(void)
+{
+    struct lab_node *origin = sim_crowd_draw_origin(&run.crowd);
+    struct sim_site *site =
+        origin == NULL ? draw_site() : &run.world.sites[origin->lab->options.site];
+    if (site->is_stopped) {
+        return;
+    }
+    if (origin != NULL && !site->chaos.is_quiet) {
+        sim_chaos_crash(&site->chaos, origin);
+    } else {
+        strike_after_step(site);
+    }
+}
+
 static void strike(void)
 {
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
@@ -213,6 +194,9 @@ static void strike(void)
             strike_after_step(site);
         }
         site->has_new_phase = false;
+        if (sim_site_has_locks(site) && below(1000) < run.lock_per_mille) {
+            strike_transaction();
+        }
     }
     if (sim->lab.now_ms >= run.fault_ms) {
         run.fault_ms = sim->lab.now_ms + below(run.pause_ms);
@@ -221,33 +205,6 @@ static void strike(void)
 }
 
 /* ---- The run ---- */
-
-static void act_clients(bool has_new_work)
-{
-    uint64_t now_ms = sim->lab.now_ms;
-    for (uint32_t i = 0; i < sim->clients_count; i++) {
-        sim_client_check_waits(&sim->clients[i]);
-        if (has_new_work && now_ms >= sim->clients[i].next_ms) {
-            sim_client_act(&sim->clients[i]);
-        }
-    }
-    for (uint32_t i = 0; i < run.record.recorders_count; i++) {
-        sim_recorder_check_waits(&run.recorders[i]);
-        if (has_new_work && now_ms >= run.recorders[i].next_ms) {
-            sim_recorder_act(&run.recorders[i]);
-        }
-    }
-    for (uint32_t i = 0; has_new_work && i < TENANTS; i++) {
-        sim_tenant_act(&run.tenants[i]);
-    }
-    if (has_new_work && run.has_typed && now_ms >= run.typed.next_ms &&
-        sim_line_follow(&run.typed.line)) {
-        sim_typed_act(&run.typed);
-    }
-    if (sim_line_follow(&run.retrier.line)) {
-        sim_retrier_act(&run.retrier);
-    }
-}
 
 static void step(uint64_t ms)
 {
@@ -263,7 +220,7 @@ static void step(uint64_t ms)
         }
     }
     sim_mover_act(&run.world);
-    act_clients(!sim->is_calm);
+    sim_crowd_act(&run.crowd);
 }
 
 static void run_busy(void)
@@ -314,13 +271,6 @@ static void end_faults(void)
 
 static const char *find_unrest(void)
 {
-    uint32_t unanswered = run.typed.line.commands_count + run.world.mover.line.commands_count +
-                          sim_retrier_is_behind(&run.retrier) + run.retrier.line.commands_count;
-    for (uint32_t i = 0; i < SIM_RECORDERS_MAX; i++) {
-        unanswered += run.recorders[i].requests_count;
-        unanswered += i < SIM_CLIENTS_MAX ? sim->clients[i].operations_count : 0;
-        unanswered += i < TENANTS ? run.tenants[i].line.commands_count : 0;
-    }
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         const struct lab *lab = run.world.labs.labs[i];
         if (lab_network_has_fault(&lab->network, lab->now_ms) ||
@@ -329,7 +279,19 @@ static const char *find_unrest(void)
         }
     }
     const char *unrest = sim_world_unrest(&run.world);
-    return unrest == NULL && unanswered > 0 ? "requests are not answered" : unrest;
+    bool is_waiting = run.world.mover.line.commands_count > 0 || sim_crowd_is_waiting(&run.crowd);
+    return unrest == NULL && is_waiting ? "requests are not answered" : unrest;
+}
+
+static void check_recovery(void)
+{
+    if (!sim_world_has_leaders(&run.world) || sim_crowd_is_waiting(&run.crowd)) {
+        run.quiet_since_ms = sim->lab.now_ms;
+    } else if (sim->lab.now_ms > run.quiet_since_ms + RECOVERY_MS_MAX &&
+               sim_world_has_transactions(&run.world)) {
+        lab_fail(&sim->lab, "a lock or a decision record outlives the faults");
+        sim_world_print(&run.world);
+    }
 }
 
 /* Afterwards, late copies of messages are dropped: a request among them could begin a move. */
@@ -339,8 +301,10 @@ static void await_rest(void)
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         run.world.sites[i].sim.is_calm = true;
     }
+    run.quiet_since_ms = sim->lab.now_ms;
     while (is_well()) {
         step(CALM_STEP_MS);
+        check_recovery();
         const char *unrest = find_unrest();
         if (unrest == NULL) {
             break;
@@ -355,44 +319,26 @@ static void await_rest(void)
     }
 }
 
-static void check_end(void)
+/* All writers contend for one key, until the slowest of them has had its turns. */
+static void run_hot(void)
 {
-    struct sim_world *world = &run.world;
-    sim_world_check_end(world);
-    for (uint32_t i = 0; i < sim->clients_count; i++) {
-        sim_client_check_end(&sim->clients[i], sim_world_owner(world, SIM_TAG_CLIENTS));
+    uint64_t end_ms = sim->lab.now_ms + HOT_MS_MAX;
+    sim->is_recovered = true;
+    sim_crowd_heat(&run.crowd, true);
+    while (is_well() && sim_crowd_least_writes(&run.crowd) < HOT_WRITES) {
+        step(1);
+        if (sim->lab.now_ms > end_ms) {
+            lab_fail(&sim->lab, "a client starves on a hot key");
+        }
     }
-    sim_retrier_check_end(&run.retrier, sim_world_owner(world, SIM_TAG_RETRIER));
-    sim_tenancy_check_end(&run.tenancy, sim, sim_world_owner(world, run.tenancy.tag));
-    for (uint32_t tag = 0; tag < 2 && is_well(); tag++) {
-        run.record.tag = tag;
-        sim_recorder_check_end(&run.recorders[0], sim_world_owner(world, tag));
-    }
-}
-
-static void close_clients(void)
-{
-    for (uint32_t i = 0; i < sim->clients_count; i++) {
-        lab_client_deinit(&sim->clients[i].client);
-    }
-    for (uint32_t i = 0; i < run.record.recorders_count; i++) {
-        sim_recorder_close(&run.recorders[i]);
-    }
-    for (uint32_t i = 0; i < TENANTS; i++) {
-        lab_client_deinit(&run.tenants[i].line.client);
-    }
-    sim_typed_close(&run.typed);
-    lab_client_deinit(&run.retrier.line.client);
-    lab_client_deinit(&run.world.mover.line.client);
+    sim_crowd_heat(&run.crowd, false);
 }
 
 static void count(struct sim_totals *totals)
 {
     uint64_t *counts = run.world.counts;
     counts[SIM_REDIRECTS] = sim->redirects;
-    counts[SIM_TOKENS] = run.tenancy.tokens_count;
-    counts[SIM_POPS] = run.tenancy.pops;
-    counts[SIM_NUMBERED] = run.retrier.done;
+    counts[SIM_CROSSING_RUNS] = counts[SIM_COMMITS] > 0;
     counts[SIM_FAULTLESS_RUNS] = sim->is_faultless;
     for (int i = 0; i < SIM_SHARD_COUNTS; i++) {
         totals->shards[i] += counts[i];
@@ -401,7 +347,6 @@ static void count(struct sim_totals *totals)
     totals->calm_runs++;
     totals->failed += !is_well();
     totals->simulated_ms += sim->lab.now_ms;
-    totals->typed += run.typed.done;
 }
 
 uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *history)
@@ -414,11 +359,14 @@ uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *hi
         end_faults();
     }
     await_rest();
+    run_hot();
+    await_rest();
     if (is_well()) {
-        check_end();
+        sim_world_check_end(&run.world);
+        sim_crowd_check_end(&run.crowd);
     }
-    close_clients();
-    sim_run_judge(&run.record, totals);
+    lab_client_deinit(&run.world.mover.line.client);
+    sim_crowd_close(&run.crowd, totals);
     uint64_t trace = 0;
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         struct sim_site *site = &run.world.sites[i];
@@ -435,7 +383,7 @@ uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *hi
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         lab_close(run.world.labs.labs[i]);
     }
-    return sim_run_end_history(&run.record.history, trace, history);
+    return sim_crowd_end_history(&run.crowd, trace, history);
 }
 
 /* ---- The summary ---- */
@@ -461,6 +409,17 @@ uint32_t sim_shards_print(const struct sim_totals *totals)
         {SIM_TOKENS, "fencing tokens compared", 1000},
         {SIM_POPS, "jobs taken by blocking pops", 100},
         {SIM_NUMBERED, "numbered writes", 500},
+        {SIM_APPENDS, "transactions on lists", 1000},
+        {SIM_WATCHED, "transactions on lists after WATCH", 50},
+        {SIM_RESENT, "numbered pipelines resent", 50},
+        {SIM_TRANSFERS, "transfers", 500},
+        {SIM_AUDITS, "audits of all accounts", 200},
+        {SIM_FLUSHES, "flushes and swaps", 50},
+        {SIM_COMMITS, "commits across shards", 500},
+        {SIM_CONFLICTS, "conflicts with a lock", 200},
+        {SIM_QUEUED, "locks that were asked to queue", 50},
+        {SIM_RECOVERED, "transactions ended by recovery", 5},
+        {SIM_CROSSING_RUNS, "runs with commits across shards", 100},
         {SIM_FAULTLESS_RUNS, "runs without faults", 5},
     };
     uint32_t under = 0;

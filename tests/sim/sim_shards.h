@@ -1,15 +1,14 @@
 /* sim_shards.h -- one run of the simulator with two to four shards, whose slots move all the time.
  *
  * Each shard is a lab with the faults of sim_chaos.h, except for altered states. The network
- * between the shards has faults of its own, and some faults are aimed at the steps of a move. One
- * run in eight has no faults: its clients may then get no error but MOVED.
+ * between the shards has faults of its own, and some faults are aimed at the steps of a move or of
+ * a transaction. One run in eight has no faults: its plain clients may then get no error. The same
+ * holds in every run once it has come to rest, while the clients contend for one key.
  *
  *     sim_shards.c         the run, and the faults between shards
  *     sim_shards_mover.c   the operator, who adds, drains and removes shards, and moves slots
  *     sim_shards_oracle.c  who serves each slot, and what must hold in the end
- *     sim_tenant.c         clients for fencing tokens and blocking pops
- *
- * The other clients are those of a run with one shard, and follow MOVED (sim_route.h).
+ *     sim_crowd.c          all clients
  */
 #ifndef QUORUM_TESTS_SIM_SIM_SHARDS_H
 #define QUORUM_TESTS_SIM_SIM_SHARDS_H

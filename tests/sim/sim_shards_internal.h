@@ -63,6 +63,13 @@ uint32_t sim_site_number(const struct sim_site *site, const struct shard_catalog
  * sends a message to another shard, so that it knows each cause before its effect. */
 void sim_world_observe(struct sim_world *world, const struct lab_node *node);
 
+/* Whether its leader has a lock. */
+bool sim_site_has_locks(struct sim_site *site);
+/* Whether each shard of the catalog has a leader. */
+bool sim_world_has_leaders(struct sim_world *world);
+/* Whether such a leader has a lock or a decision record. */
+bool sim_world_has_transactions(struct sim_world *world);
+
 /* After the faults: why the cluster has not come to rest yet; NULL: it has. */
 const char *sim_world_unrest(struct sim_world *world);
 /* Prints the state of every node, after a failure. */

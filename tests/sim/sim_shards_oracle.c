@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/call/calls.h"
 #include "replica/replica_internal.h"
 
 const struct shard_catalog *sim_world_catalog(struct sim_world *world)
@@ -88,6 +89,46 @@ void sim_world_observe(struct sim_world *world, const struct lab_node *node)
     }
 }
 
+/* ---- Transactions ---- */
+
+static struct call_figures figures_of(const struct lab_node *node)
+{
+    struct call_figures figures = {0};
+    if (node != NULL && node->replica != NULL) {
+        calls_get_figures(node->replica, &figures);
+    }
+    return figures;
+}
+
+bool sim_site_has_locks(struct sim_site *site)
+{
+    return figures_of(lab_leader(&site->sim.lab)).locks > 0;
+}
+
+bool sim_world_has_leaders(struct sim_world *world)
+{
+    const struct shard_catalog *catalog = sim_world_catalog(world);
+    bool has_all = catalog != NULL;
+    for (uint32_t i = 0; has_all && i < world->labs.count; i++) {
+        has_all = lab_leader(world->labs.labs[i]) != NULL ||
+                  sim_site_number(&world->sites[i], catalog) == SHARD_NONE;
+    }
+    return has_all;
+}
+
+bool sim_world_has_transactions(struct sim_world *world)
+{
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < world->labs.count; i++) {
+        const struct lab_node *leader = lab_leader(world->labs.labs[i]);
+        struct call_figures figures = figures_of(leader);
+        count += world->sites[i].seen.standing == SHARD_REMOVED
+                     ? 0
+                     : figures.locks + figures.queued_locks + figures.decisions;
+    }
+    return count > 0;
+}
+
 /* ---- In the end ---- */
 
 static const char *find_unrest_of_node(const struct lab_node *node, const struct lab_node *leader,
@@ -106,6 +147,10 @@ static const char *find_unrest_of_node(const struct lab_node *node, const struct
     }
     if (shard_catalog_move_of(catalog, state->number) != NULL) {
         return "a move does not end";
+    }
+    struct call_figures figures = figures_of(node);
+    if (figures.locks + figures.queued_locks + figures.decisions > 0) {
+        return "a node has a lock or a decision record";
     }
     if (keyspace_expiring_count(node->replica->keyspace, 0) > 0) {
         return "keys do not expire";
@@ -152,15 +197,18 @@ void sim_world_print(struct sim_world *world)
         if (replica != NULL) {
             const struct shard_state *state = shards_state(replica);
             const struct shard_catalog *catalog = shards_catalog(replica);
+            struct call_figures figures = figures_of(&lab->nodes[i % LAB_NODES_MAX]);
             (void)fprintf(stderr,
                           "site %u node %u%s, shard-of '%s': index %" PRIu64
-                          ", %s %u, catalog %" PRIu64 ", move %" PRIu64 " %s\n",
+                          ", %s %u, catalog %" PRIu64 ", move %" PRIu64 " %s, %" PRIu64
+                          " locks, %" PRIu64 " queued, %" PRIu64 " records\n",
                           lab->options.site, i % LAB_NODES_MAX + 1,
                           replica->status.role == RAFT_LEADER ? " (leader)" : "",
                           lab->options.shard_of, replica->applied_index,
                           shards_standing_name(replica), state->number,
                           catalog == NULL ? 0 : catalog->version, state->move.number,
-                          move_phase_name(state->move.phase));
+                          move_phase_name(state->move.phase), figures.locks, figures.queued_locks,
+                          figures.decisions);
         }
     }
 }

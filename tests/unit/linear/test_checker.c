@@ -463,3 +463,27 @@ UNIT_TEST(checker, agrees_with_the_definition_on_transactions_and_moved_values)
 {
     compare_with_definition(draw_line_of_transactions, 1);
 }
+
+UNIT_TEST(checker, commands_with_several_lists_or_databases_are_judged)
+{
+    static const struct {
+        const char *command;
+        const char *due;
+        const char *wrong;
+    } rows[] = {
+        {"LMOVE l m LEFT RIGHT => \"1\"\n1 4 5 LRANGE m 0 -1", "[ \"1\" ]", "[ ]"},
+        {"LMOVE l l LEFT RIGHT => \"1\"\n1 4 5 LRANGE l 0 -1", "[ \"2\" \"1\" ]", "[ \"2\" ]"},
+        {"LMOVE m l LEFT RIGHT", "nil", "\"1\""},
+        {"BLPOP m l 0.01", "[ \"l\" \"1\" ]", "[ \"m\" \"1\" ]"},
+        {"BLPOP m l 0.01 => [ \"l\" \"1\" ]\n1 4 5 LLEN l", ":1", ":2"},
+        {"LMPOP 2 m l LEFT", "[ \"l\" [ \"1\" ] ]", "nil"},
+        {"FLUSH m l => +OK\n1 4 5 LLEN l", ":0", ":2"},
+        {"SWAP a b m l => +OK\n1 4 5 EXISTS m m l", ":2", ":1"},
+    };
+    for (size_t i = 0; i < 2 * sizeof(rows) / sizeof(rows[0]); i++) {
+        char text[200];
+        (void)snprintf(text, sizeof(text), "1 0 1 RPUSH l 1 2 => :2\n1 2 3 %s => %s\n",
+                       rows[i / 2].command, i % 2 == 0 ? rows[i / 2].due : rows[i / 2].wrong);
+        expect(text, text, i % 2 == 0 ? CHECKER_LINEARIZABLE : CHECKER_NOT_LINEARIZABLE);
+    }
+}
