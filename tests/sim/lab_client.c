@@ -27,7 +27,8 @@ static void open_as(struct lab_client *client, struct lab_node *node, enum sessi
                                       .owner = client,
                                       .address = "10.1.1.1:5000",
                                       .local_address = "10.0.0.1:6379",
-                                      .descriptor = 8};
+                                      .descriptor = 8,
+                                      .is_on_plain_port = client->is_plain};
     client->session = session_open(executor_of(node->replica), &options);
     list_init(&client->link);
     list_push_back(&node->lab->clients, &client->link);

@@ -213,6 +213,7 @@ static void step(uint64_t ms)
         struct sim_site *site = &run.world.sites[i];
         for (uint32_t n = 0; n < site->sim.lab.nodes_count; n++) {
             sim_world_observe(&run.world, &site->sim.lab.nodes[n]);
+            sim_world_count(&run.world, &site->sim.lab.nodes[n]);
         }
         if (!site->is_stopped) {
             sim_chaos_operate(&site->chaos);
@@ -415,11 +416,11 @@ uint32_t sim_shards_print(const struct sim_totals *totals)
         {SIM_TRANSFERS, "transfers", 500},
         {SIM_AUDITS, "audits of all accounts", 200},
         {SIM_FLUSHES, "flushes and swaps", 50},
-        {SIM_COMMITS, "commits across shards", 500},
+        {SIM_COMMITS, "two-phase commits", 500},
         {SIM_CONFLICTS, "conflicts with a lock", 200},
-        {SIM_QUEUED, "locks that were asked to queue", 50},
+        {SIM_QUEUED, "tries that queued for their locks", 50},
         {SIM_RECOVERED, "transactions ended by recovery", 5},
-        {SIM_CROSSING_RUNS, "runs with commits across shards", 100},
+        {SIM_CROSSING_RUNS, "runs with two-phase commits", 100},
         {SIM_FAULTLESS_RUNS, "runs without faults", 5},
     };
     uint32_t under = 0;

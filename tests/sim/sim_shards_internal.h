@@ -18,6 +18,8 @@ struct sim_site {
     uint64_t seen_index;
     struct shard_state seen;
     bool has_new_phase;
+    /* By node: its counts from SIM_COMMITS to SIM_RECOVERED, which begin at 0 with each start. */
+    uint64_t counted[LAB_NODES_MAX][SIM_RECOVERED + 1 - SIM_COMMITS];
 };
 
 struct sim_mover {
@@ -63,6 +65,8 @@ uint32_t sim_site_number(const struct sim_site *site, const struct shard_catalog
  * sends a message to another shard, so that it knows each cause before its effect. */
 void sim_world_observe(struct sim_world *world, const struct lab_node *node);
 
+/* Adds what a node has done for transactions since the last call. */
+void sim_world_count(struct sim_world *world, const struct lab_node *node);
 /* Whether its leader has a lock. */
 bool sim_site_has_locks(struct sim_site *site);
 /* Whether each shard of the catalog has a leader. */

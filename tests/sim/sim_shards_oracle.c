@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/min_max.h"
+#include "client/executor_internal.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/call/calls.h"
 #include "replica/replica_internal.h"
@@ -98,6 +100,20 @@ static struct call_figures figures_of(const struct lab_node *node)
         calls_get_figures(node->replica, &figures);
     }
     return figures;
+}
+
+void sim_world_count(struct sim_world *world, const struct lab_node *node)
+{
+    const struct forward_figures figures = node->replica == NULL
+                                               ? (struct forward_figures){0}
+                                               : executor_of(node->replica)->forwarder.figures;
+    const uint64_t now[] = {figures.transactions, figures.conflicts, figures.queued,
+                            figures_of(node).recovered};
+    uint64_t *counted = world->sites[node->lab->options.site].counted[node->number];
+    for (size_t i = 0; i < sizeof(now) / sizeof(now[0]); i++) {
+        world->counts[SIM_COMMITS + i] += minus_u64(now[i], counted[i]);
+        counted[i] = now[i];
+    }
 }
 
 bool sim_site_has_locks(struct sim_site *site)
