@@ -29,7 +29,7 @@ static void check_wait(struct sim_line *line, const struct sim_line_command *com
     const struct lab_node *node = line->client.node;
     uint64_t waited_ms = line->sim->lab.now_ms - command->taken_ms;
     waited_ms = lab_by_clock_of(node, waited_ms - (node->paused_ms - command->paused_ms));
-    uint64_t limit_ms = line->sim->request_timeout_ms + ANSWER_SLACK_MS;
+    uint64_t limit_ms = sim_route_patience_ms(line->sim, &line->client) + ANSWER_SLACK_MS;
     limit_ms += command->may_block ? BLOCK_MS_MAX : 0;
     /* A reply that a slow client reads late may also have to wait for a script. */
     limit_ms += line->client.is_slow ? line->sim->request_timeout_ms : 0;
@@ -72,7 +72,7 @@ static void on_reply(struct lab_client *client, struct slice reply)
         check_wait(line, &command);
     }
     /* A command that follows a blocking command starts only when that command has ended. */
-    for (uint32_t i = 0; command.may_block && i < line->commands_count; i++) {
+    for (uint32_t i = 0; (command.may_block || client->is_plain) && i < line->commands_count; i++) {
         line->commands[i].taken_ms = line->sim->lab.now_ms;
         line->commands[i].paused_ms = client->node->paused_ms;
     }
@@ -184,7 +184,7 @@ void sim_line_check_waits(struct sim_line *line)
         if (line->commands[i].is_taken) {
             check_wait(line, &line->commands[i]);
         }
-        if (line->commands[i].may_block || !line->commands[i].is_taken) {
+        if (line->commands[i].may_block || line->client.is_plain || !line->commands[i].is_taken) {
             break;
         }
     }

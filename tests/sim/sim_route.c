@@ -26,6 +26,11 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         return false;
     }
     (void)snprintf(text, sizeof(text), "%.*s", (int)reply.size, (const char *)reply.bytes);
+    if (strstr(text, "-WRONGSHARD ") == text && client->is_plain &&
+        shards_state(client->node->replica)->standing == SHARD_REMOVED) {
+        *moved_to = &sim->lab.nodes[0];
+        return true;
+    }
     if (strstr(text, "-MOVED ") != text || client->is_plain) {
         bool is_busy = strstr(text, "-TRYAGAIN ") == text;
         bool is_of_fault = strstr(text, "-CLUSTERDOWN ") == text ||
@@ -42,6 +47,12 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         lab_fail(&sim->lab, "a client is sent to no node: %s", text);
     }
     return true;
+}
+
+uint64_t sim_route_patience_ms(const struct sim *sim, const struct lab_client *client)
+{
+    enum { TICK_MS = 50 }; /* at which calls are given up */
+    return client->is_plain ? 2 * (sim->request_timeout_ms + TICK_MS) : sim->request_timeout_ms;
 }
 
 bool sim_route_follow(struct lab_client *client, const struct lab_node *moved_to,

@@ -18,10 +18,14 @@ const char *sim_route_tag(const struct sim *sim, uint32_t tag);
 /* With shards: whether a new client is to be a plain one (lab_client.is_plain). */
 bool sim_route_draw_plain(struct sim *sim);
 
-/* Whether the reply is MOVED or TRYAGAIN. While there are no faults, this also fails on the errors
- * of faults, and on TRYAGAIN for a plain client. */
+/* Whether the reply is MOVED, TRYAGAIN, or WRONGSHARD from a removed shard. While there are no
+ * faults, this also fails on the errors of faults, and on TRYAGAIN for a plain client. */
 bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, struct slice reply,
                           struct lab_node **moved_to);
+
+/* How long a command may wait. A forwarded one counts from the reply before it, and its last try,
+ * its decision and its FINISH may together take one more request-timeout. */
+uint64_t sim_route_patience_ms(const struct sim *sim, const struct lab_client *client);
 
 /* Closes the connection of a redirected client. False: it must wait for its answers first. */
 bool sim_route_follow(struct lab_client *client, const struct lab_node *moved_to,

@@ -140,6 +140,21 @@ static bool spans_shards(const struct replica *replica, struct command_slots *wa
     return false;
 }
 
+static bool is_outside(const struct replica *replica)
+{
+    return shards_route(replica, 0) == SLOT_UNREGISTERED ||
+           shards_state(replica)->standing == SHARD_REMOVED;
+}
+
+/* Outside the cluster, these would seem to succeed for all shards, but concern none. */
+static bool needs_membership(const struct session *session, const struct command *command)
+{
+    enum command_id id = command->id;
+    return !speaks_cluster(session) && session->forwarding.mode != FORWARD_NEVER &&
+           (id == COMMAND_FLUSHALL || id == COMMAND_FLUSHDB || id == COMMAND_SWAPDB ||
+            id == COMMAND_CLIENT_SESSION);
+}
+
 enum routing_verdict routing_check(struct session *session, const struct command *command,
                                    const struct slice *arguments, uint32_t arguments_count,
                                    char error[ROUTING_ERROR_BYTES])
@@ -154,6 +169,9 @@ enum routing_verdict routing_check(struct session *session, const struct command
         !forward_takes(session, command, arguments, arguments_count)) {
         meets_lock = (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) &&
                      calls_is_locked(replica, slice_of(NULL, 0));
+        if (needs_membership(session, command) && is_outside(replica)) {
+            return judge(session, shards_route(replica, 0), 0, error);
+        }
         struct command_slots walk;
         struct slice key;
         command_slots_begin(&walk, command, arguments, arguments_count);

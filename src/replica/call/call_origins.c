@@ -35,7 +35,11 @@ static struct known_origin *find_or_add(struct call_origins *origins,
     if (known == NULL) {
         origins->rows =
             mem_grow(origins->rows, origins->count, &origins->capacity, sizeof(*origins->rows));
-        known = &origins->rows[origins->count++];
+        /* The state hash follows the order in which rows are stored, so all nodes need one. */
+        for (known = &origins->rows[origins->count++];
+             known > origins->rows && known[-1].origin.node > origin->node; known--) {
+            *known = known[-1];
+        }
         *known = (struct known_origin){.origin = *origin};
     } else if (known->origin.incarnation < origin->incarnation) {
         number_set_deinit(&known->used);
