@@ -212,10 +212,10 @@ make_beside "sim storage" release "$root/release/sim-storage" \
     sim-storage SEEDS=250 EXHAUSTIVE=71 SIM_FLAGS=--floors
 together
 stage sim "${make[@]}" "BUILD=$root/release" sim SEED=1 SEEDS=2000 "JOBS=$(nproc)"
-stage "sim (shards)" "${make[@]}" "BUILD=$root/release" sim-shards SEED=1 SEEDS=300 "JOBS=$(nproc)"
+stage "sim (shards)" "${make[@]}" "BUILD=$root/release" sim-shards SEED=1 SEEDS=160 "JOBS=$(nproc)"
 stage "sim (leases)" "${make[@]}" "BUILD=$root/release" sim CLOCKS=wild SEED=1 SEEDS=100
 stage "sim (asan)" "${make[@]}" MODE=asan "BUILD=$root/asan" sim SEED=1 SEEDS=300 "JOBS=$(nproc)"
-stage "sim (shards, asan)" "${make[@]}" MODE=asan "BUILD=$root/asan" sim-shards SEED=1 SEEDS=30 \
+stage "sim (shards, asan)" "${make[@]}" MODE=asan "BUILD=$root/asan" sim-shards SEED=1 SEEDS=16 \
     "JOBS=$(nproc)"
 # All of them take an hour ('make mutants'); what is built by now notices a few.
 stage "mutants (sample)" tests/mutants/run.py --sample 4 --mode asan

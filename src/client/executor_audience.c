@@ -243,12 +243,8 @@ static void run_read(void *context, struct command_context *read)
 static void redirect(void *context, struct applied_command *command, uint32_t slot)
 {
     char error[ROUTING_ERROR_BYTES];
-    const struct session *session = session_of(command);
-    routing_describe(context, session, slot, error);
-    reply_error(command->run.reply, session != NULL && forward_is_on(session)
-                                        ? "TRYAGAIN this command was taken just before the cluster "
-                                          "got another shard, and was not run"
-                                        : error);
+    routing_describe(context, session_of(command), slot, error);
+    reply_error(command->run.reply, error);
 }
 
 static struct command_events *begin_changes(void *context)

@@ -41,8 +41,8 @@ static void draw_item(struct sim_appender *appender, enum sim_form form, uint32_
     for (uint32_t i = 0; i < item->steps_count; i++) {
         struct sim_step *step = &item->steps[i];
         /* A whole list can be too long for a stored reply. */
-        step->kind = only_reads ? "rl"[below(appender, 2)]
-                                : "aaalr"[below(appender, is_numbered ? 4 : 5)];
+        step->kind =
+            only_reads ? "rl"[below(appender, 2)] : "aaalr"[below(appender, is_numbered ? 4 : 5)];
         step->key = sim_asker_draw_key(&appender->asker, first, appender->lists->count);
         step->value = ++appender->lists->values;
     }

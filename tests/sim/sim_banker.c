@@ -118,7 +118,7 @@ static void renew_lease(struct sim_banker *banker)
 static void ask(struct sim_asker *asker)
 {
     static const enum sim_errand errands[] = {SIM_PAYMENT, SIM_PAYMENT, SIM_LOOK, SIM_LOOK,
-                                              SIM_AUDIT,    SIM_AUDIT,    SIM_LEASE};
+                                              SIM_AUDIT,   SIM_AUDIT,   SIM_LEASE};
     struct sim_banker *banker = asker->context;
     if (!asker->is_fresh && buf_size(&banker->seen) > 0) {
         banker->errand = SIM_WATCHED_PAYMENT;

@@ -221,7 +221,7 @@ static uint64_t waited_ms(const struct sim_client *client, const struct sim_oper
 static void check_wait(struct sim_client *client, const struct sim_operation *operation)
 {
     uint64_t waited = waited_ms(client, operation);
-    uint64_t limit_ms = client->sim->request_timeout_ms + ANSWER_SLACK_MS;
+    uint64_t limit_ms = sim_route_patience_ms(client->sim, &client->client) + ANSWER_SLACK_MS;
     if (client->client.is_slow) { /* what it takes late may have to wait for a script as well */
         limit_ms += client->sim->request_timeout_ms;
     }
@@ -262,6 +262,10 @@ static void on_reply(struct lab_client *lab_client, struct slice reply)
     /* The executor's on_taken comes when it returns, which is after a reply given at once. */
     if (operation.is_taken) {
         check_wait(client, &operation);
+    }
+    for (uint32_t i = 0; lab_client->is_plain && i < client->operations_count; i++) {
+        client->operations[i].taken_ms = client->sim->lab.now_ms;
+        client->operations[i].paused_ms = lab_client->node->paused_ms;
     }
     settle(client, &operation, reply);
 }

@@ -26,7 +26,11 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         return false;
     }
     (void)snprintf(text, sizeof(text), "%.*s", (int)reply.size, (const char *)reply.bytes);
-    if (strstr(text, "-WRONGSHARD ") == text && client->is_plain &&
+    if (strstr(text, "-TRYAGAIN this command was taken just before the cluster got") == text) {
+        return true;
+    }
+    if (client->is_plain &&
+        (strstr(text, "-WRONGSHARD ") == text || strstr(text, "-CROSSSLOT ") == text) &&
         shards_state(client->node->replica)->standing == SHARD_REMOVED) {
         *moved_to = &sim->lab.nodes[0];
         return true;

@@ -18,8 +18,9 @@ const char *sim_route_tag(const struct sim *sim, uint32_t tag);
 /* With shards: whether a new client is to be a plain one (lab_client.is_plain). */
 bool sim_route_draw_plain(struct sim *sim);
 
-/* Whether the reply is MOVED, TRYAGAIN, or WRONGSHARD from a removed shard. While there are no
- * faults, this also fails on the errors of faults, and on TRYAGAIN for a plain client. */
+/* Whether the reply is MOVED, TRYAGAIN, or the refusal of a removed shard. While there are no
+ * faults, this also fails on the errors of faults, and on TRYAGAIN for a plain client, unless its
+ * command is from before the second shard. */
 bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, struct slice reply,
                           struct lab_node **moved_to);
 

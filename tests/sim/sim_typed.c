@@ -50,6 +50,8 @@ static bool is_refusal_of_values(struct slice reply)
         "-NOPERM ",
         "-ERR BY option of SORT denied", /* the keys are in several shards */
         "-ERR GET option of SORT denied",
+        "-CROSSSLOT A command with keys in several shards used a key that it did not declare",
+        "-CROSSSLOT this transaction has a command with keys in different shards, and one",
         "-ERR SWAPDB is not allowed in cluster mode",
     };
     for (size_t i = 0; i < sizeof(begins) / sizeof(begins[0]); i++) {

@@ -18,6 +18,12 @@ static bool speaks_cluster(const struct session *session)
 void routing_describe(const struct executor *executor, const struct session *session, uint32_t slot,
                       char error[ROUTING_ERROR_BYTES])
 {
+    if (session != NULL && forward_is_on(session)) {
+        (void)snprintf(error, ROUTING_ERROR_BYTES,
+                       "TRYAGAIN this command was taken just before the cluster got another shard, "
+                       "and was not run");
+        return;
+    }
     if (slot == HASH_SLOTS || shards_route(executor->replica, slot) == SLOT_SERVED) {
         (void)snprintf(error, ROUTING_ERROR_BYTES,
                        "TRYAGAIN a transaction over several shards has locked a key of this "
