@@ -12,6 +12,7 @@
 #include "command/command_slots.h"
 #include "kv/container.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/shard/shards.h"
 
 /* NULL: no error, but that there is nothing. */
 static const char *const ending_errors[] = {
@@ -149,8 +150,7 @@ void blocked_park(struct blocked_client *client)
             }
         }
     }
-    uint64_t timeout_ms = (uint64_t)wait->timeout_ms;
-    client->deadline_ms = timeout_ms == 0 ? UINT64_MAX : client->since_ms + timeout_ms;
+    client->deadline_ms = blocked_deadline_ms(client);
     client->due_ms = client->deadline_ms;
     blocked->groups_count += wait->group != 0;
     if (wait->type == VALUE_TYPE_STREAM && !client->is_forwarded) {
@@ -202,12 +202,9 @@ void blocked_end_try(struct blocked_client *client)
     client->tried = NULL;
 }
 
-void blocked_leave(struct session *session)
+void blocked_remove(struct blocked_client *client)
 {
-    struct blocked_client *client = session->blocked;
-    if (client == NULL) {
-        return;
-    }
+    struct session *session = client->session;
     struct blocked *blocked = blocked_of(session);
     if (client->state == BLOCKED_TRYING_AGAIN) {
         blocked_end_try(client);
@@ -225,13 +222,27 @@ void blocked_leave(struct session *session)
     blocked->groups_count -= client->wait.group != 0;
     blocked->bytes -= client->bytes;
     session->blocked = NULL;
+}
+
+void blocked_free(struct blocked_client *client)
+{
+    mem_free(client->places);
+    buf_deinit(&client->settled);
+    mem_free(client);
+}
+
+void blocked_leave(struct session *session)
+{
+    struct blocked_client *client = session->blocked;
+    if (client == NULL) {
+        return;
+    }
+    blocked_remove(client);
+    blocked_free(client);
     session->followers.since_ms = executor_now_ms(session->executor);
     if (session->requests_count > 1) {
         session_resume_later(session);
     }
-    mem_free(client->places);
-    buf_deinit(&client->settled);
-    mem_free(client);
 }
 
 /* ---- Answers ---- */
@@ -266,6 +277,9 @@ static void answer(struct blocked_client *client)
     const char *error = ending_errors[client->ending];
     char moved[ROUTING_ERROR_BYTES];
     if (client->ending == BLOCKED_MOVED) {
+        if (blocked_forwarded_adopt(client)) {
+            return;
+        }
         routing_describe(session->executor, session, client->moved_slot, moved);
         error = moved;
     }
@@ -315,9 +329,35 @@ static void go_on(struct blocked_client *client)
     }
 }
 
+static void rest(struct blocked_client *client)
+{
+    enum { LOCKED_REST_MS = 5 };
+    client->state = BLOCKED_RESTING;
+    blocked_wake_in(client, LOCKED_REST_MS);
+}
+
+/* Whether a try would be refused now, for a reason that its client is not told: a lock, or a move
+ * after which it will be forwarded. */
+static bool is_held_up_at(const struct blocked_client *client, struct slice key)
+{
+    struct replica *replica = client->session->executor->replica;
+    return calls_is_locked(replica, key) ||
+           (!keyspace_serves(replica_keyspace(replica), key) && forward_is_on(client->session));
+}
+
+static bool is_held_up(const struct blocked_client *client, const struct blocked_key *key)
+{
+    bool moves = client->command->id == COMMAND_BLMOVE || client->command->id == COMMAND_BRPOPLPUSH;
+    return is_held_up_at(client, key->name) ||
+           (moves && is_held_up_at(client, client->arguments[2]));
+}
+
 bool blocked_stays(struct session *session, enum command_miss miss, size_t before)
 {
     struct blocked_client *client = session->blocked;
+    if (miss == COMMAND_MISS_NONE && is_held_up(client, client->tried)) {
+        miss = COMMAND_MISS_EMPTY;
+    }
     /* A client that is already blocked gets no error when a key changes its type. */
     if (miss == COMMAND_MISS_NONE) {
         /* The try that is over named one key alone. */
@@ -375,7 +415,8 @@ void blocked_redirect_where(struct session *session,
     struct blocked_client *client = session->blocked;
     struct command_slots walk;
     struct slice key;
-    if (client == NULL || client->is_forwarded) {
+    if (client == NULL || (client->is_forwarded &&
+                           shards_state(session->executor->replica)->standing != SHARD_REMOVED)) {
         return;
     }
     command_slots_begin(&walk, client->command, client->arguments, client->arguments_count);
@@ -399,7 +440,15 @@ uint64_t blocked_due_ms(const struct executor *executor)
 static void serve_once(struct executor *executor, struct blocked_key *key)
 {
     struct blocked *blocked = &executor->blocked;
-    if (key->served_in != blocked->hearings) {
+    key->missed_serving = calls_is_locked(executor->replica, key->name);
+    if (key->missed_serving) {
+        for (struct list *link = key->places.next; link != &key->places; link = link->next) {
+            struct blocked_client *client = LIST_MEMBER(link, struct blocked_place, link)->client;
+            if (client->state == BLOCKED_PARKED) {
+                rest(client);
+            }
+        }
+    } else if (key->served_in != blocked->hearings) {
         key->served_in = blocked->hearings;
         blocked_look_at(blocked, key); /* which also keeps the key */
         if (keyspace_serves(replica_keyspace(executor->replica), key->name)) {
@@ -463,6 +512,10 @@ enum {
 
 void blocked_try(struct executor *executor, struct blocked_client *client, struct blocked_key *key)
 {
+    if (is_held_up(client, key)) {
+        rest(client);
+        return;
+    }
     struct session *session = client->session;
     struct slice *arguments = mem_alloc(client->arguments_count * sizeof(*arguments));
     uint32_t count = command_wait_narrow(client->command, client->arguments,
@@ -522,6 +575,11 @@ static uint64_t elements_at(const struct executor *executor, const struct blocke
 /* A try an element, for the first in the queue. */
 static void try_key(struct executor *executor, struct blocked_key *key)
 {
+    if (key->missed_serving) {
+        executor->blocked.hearings++;
+        serve_once(executor, key);
+        return;
+    }
     enum value_type type = VALUE_TYPE_STRING;
     uint64_t elements = elements_at(executor, key, &type);
     if (type == VALUE_TYPE_STREAM) {

@@ -35,6 +35,7 @@
 #include "command/command_events.h"
 
 struct applied_command;
+struct command_arguments;
 struct executor;
 struct session;
 struct blocked_client;
@@ -155,6 +156,10 @@ void blocked_note_applied(struct blocked *blocked, const struct applied_command 
 /* Undoes the kept pops whose connections have no more writes in a batch. Call it between entries.
  */
 void blocked_give_back(struct executor *executor);
+
+/* Undoes what a forwarded command, the last of a closed session, has popped. */
+void blocked_give_back_forwarded(struct session *session, const struct command *command,
+                                 const struct command_arguments *arguments, struct slice reply);
 
 /* Leaves all kept pops done, because later writes may have been applied unseen. */
 void blocked_forget_pops(struct blocked *blocked);

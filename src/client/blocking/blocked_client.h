@@ -45,6 +45,7 @@ struct blocked_client {
     uint32_t places_count;
     struct blocked_key *tried; /* BLOCKED_TRYING_AGAIN */
     bool is_forwarded;
+    bool has_ids;         /* it is settling, and only its first try is left */
     bool is_settling;     /* blocked.settling_count */
     uint64_t tried_stirs; /* of that key, when a forwarded try began */
 };
@@ -55,6 +56,17 @@ struct blocked_client {
 struct blocked_client *blocked_create(struct session *session, const struct command_context *run,
                                       bool is_silent);
 void blocked_park(struct blocked_client *client);
+
+/* The two halves of blocked_leave. */
+void blocked_remove(struct blocked_client *client);
+void blocked_free(struct blocked_client *client);
+
+/* When its time is over, or UINT64_MAX. */
+static inline uint64_t blocked_deadline_ms(const struct blocked_client *client)
+{
+    uint64_t timeout_ms = (uint64_t)client->wait.timeout_ms;
+    return timeout_ms == 0 ? UINT64_MAX : client->since_ms + timeout_ms;
+}
 
 /* Has blocked_turn see whether a key's clients can try. */
 void blocked_look_at(struct blocked *blocked, struct blocked_key *key);
@@ -95,6 +107,8 @@ enum blocked_ending blocked_streams_judge(struct executor *executor,
 
 /* ---- Forwarded clients: blocked_forwarded.c ---- */
 
+/* Replaces a client whose key has left this shard by a forwarded one. False: it cannot be. */
+bool blocked_forwarded_adopt(struct blocked_client *client);
 void blocked_forwarded_try(struct blocked_key *key);
 /* The client is due before its time is over. is_held: it may not try now. */
 void blocked_forwarded_look(struct blocked_client *client, bool is_held);

@@ -210,16 +210,50 @@ static struct slice *id_of(struct blocked_client *client, uint32_t key)
     return (struct slice *)(client + 1) + client->wait.keys_first + client->wait.keys_count + key;
 }
 
-/* A stream had no entry at the first try, or + would have found it. */
-static void begin_settling(struct blocked_client *client)
+static bool has_id(const struct command_wait *wait, const struct slice *arguments, bool is_dollar)
+{
+    for (uint32_t i = 0; i < wait->keys_count; i++) {
+        struct slice id = arguments[wait->keys_first + wait->keys_count + i];
+        if (slice_equals(id, SLICE_LITERAL("$")) == is_dollar) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool forward_blocked_needs_ids(const struct command *command, const struct slice *arguments,
+                               uint32_t arguments_count)
+{
+    struct command_wait wait;
+    return command->id == COMMAND_XREAD &&
+           command_wait_read(command, arguments, arguments_count, &wait) &&
+           has_id(&wait, arguments, true);
+}
+
+/* A try has found nothing, so the streams with the ID + are empty. */
+static void settle_last_entries(struct blocked_client *client)
 {
     for (uint32_t i = 0; i < client->wait.keys_count; i++) {
-        client->is_settling |= slice_equals(*id_of(client, i), SLICE_LITERAL("$"));
         if (slice_equals(*id_of(client, i), SLICE_LITERAL("+"))) {
             *id_of(client, i) = SLICE_LITERAL("0-0");
         }
     }
-    blocked_of(client)->settling_count += client->is_settling;
+}
+
+/* No timeout ends a command that has not been tried. */
+static void begin_settling(struct blocked_client *client)
+{
+    client->is_settling = true;
+    client->deadline_ms = UINT64_MAX;
+    blocked_of(client)->settling_count++;
+}
+
+static void end_settling(struct blocked_client *client)
+{
+    settle_last_entries(client);
+    client->is_settling = false;
+    client->deadline_ms = blocked_deadline_ms(client);
+    blocked_of(client)->settling_count--;
 }
 
 /* Asks for the last entry of each stream. */
@@ -256,6 +290,7 @@ static void settle(struct blocked_client *client, struct slice reply)
     struct reply_element streams = reply_take(&reply);
     struct slice key = {0};
     struct slice id = {0};
+    bool needs_try = has_id(&client->wait, client->arguments, false);
     /* The texts are pointed to, so the buffer must not move. */
     (void)buf_reserve(&client->settled, (size_t)client->wait.keys_count * ID_BYTES_MAX);
     for (uint32_t i = 0; i < client->wait.keys_count; i++) {
@@ -274,8 +309,10 @@ static void settle(struct blocked_client *client, struct slice reply)
             *id_of(client, i) = last;
         }
     }
-    client->is_settling = false;
-    blocked_of(client)->settling_count--;
+    client->has_ids = true;
+    if (!needs_try) {
+        end_settling(client);
+    }
 }
 
 /* ---- Waiting ---- */
@@ -303,11 +340,24 @@ void blocked_forwarded_look(struct blocked_client *client, bool is_held)
     if (is_held || client->state != BLOCKED_PARKED) {
         return;
     }
-    if (client->is_settling) {
+    if (client->is_settling && !client->has_ids) {
         ask_for_ids(client);
-    } else if (client->wait.group != 0 && client->wait.claim_ms >= 0) {
+    } else if (client->is_settling || (client->wait.group != 0 && client->wait.claim_ms >= 0)) {
         try_with(&client->places[0], client->arguments, client->arguments_count);
     }
+}
+
+/* First tries end in any order, and so a place is moved before those of later commands. */
+static void take_turn(struct blocked_place *place)
+{
+    struct list *next = &place->key->places;
+    list_remove(&place->link);
+    while (next->previous != &place->key->places &&
+           LIST_MEMBER(next->previous, struct blocked_place, link)->client->since_ms >
+               place->client->since_ms) {
+        next = next->previous;
+    }
+    list_push_back(next, &place->link);
 }
 
 /* An event may have come between the first try and now, when the client was in no queue. */
@@ -348,13 +398,43 @@ static void begin_waiting(struct session *session, const struct command *command
     client->ending = has_room ? BLOCKED_STAYS : BLOCKED_WITHOUT_ROOM;
     blocked_park(client);
     for (uint32_t i = 0; i < client->places_count; i++) {
+        take_turn(&client->places[i]);
         catch_up(client, &client->places[i]);
     }
-    if (command->id == COMMAND_XREAD) {
+    if (command->id == COMMAND_XREAD && has_id(&client->wait, client->arguments, true)) {
         begin_settling(client);
+    } else if (command->id == COMMAND_XREAD) {
+        settle_last_entries(client);
     }
     schedule(client);
     blocked_announce(executor);
+}
+
+bool blocked_forwarded_adopt(struct blocked_client *client)
+{
+    struct session *session = client->session;
+    struct request read;
+    bool is_read = session_peek(session, &read);
+    /* A forwarded command counts as a write, and none can be put before the later requests. */
+    if (client->is_forwarded || !forward_is_on(session) ||
+        (is_read && session->requests_count > 1)) {
+        return false;
+    }
+    if (is_read) {
+        session_pop(session, &read);
+        session_push_write(session);
+    }
+    const struct forward_wait wait = {.database = client->database,
+                                      .arguments = client->arguments,
+                                      .arguments_count = client->arguments_count,
+                                      .is_silent = client->is_silent,
+                                      .since_ms = client->since_ms};
+    forward_adopt(session, client->command, &wait);
+    blocked_remove(client);
+    session->executor->blocked.forwarded.doubt_ms = executor_now_ms(session->executor);
+    begin_waiting(session, client->command, &wait);
+    blocked_free(client);
+    return true;
 }
 
 /* The try under way has brought nothing for the client. */
@@ -380,7 +460,9 @@ bool forward_blocked_park(struct session *session, const struct command *command
         begin_waiting(session, command, wait);
         return true;
     }
-    if (client->is_settling) {
+    if (client->is_settling && client->has_ids) {
+        end_settling(client);
+    } else if (client->is_settling) {
         settle(client, wait->reply);
     } else {
         note_empty(client);
@@ -401,13 +483,17 @@ static bool ignores_wrong_type(const struct blocked_client *client)
 {
     enum command_id id = client->command->id;
     return (id != COMMAND_BLMOVE && id != COMMAND_BRPOPLPUSH) ||
-           client->tried->stirs != client->tried_stirs;
+           client->tried->stirs != client->tried_stirs ||
+           supply_of(client->tried, VALUE_TYPE_LIST)->is_unsure;
 }
 
 bool forward_blocked_stays(struct session *session, struct slice reply)
 {
     struct blocked_client *client = session->blocked;
     if (client == NULL || !client->is_forwarded || client->state != BLOCKED_TRYING_AGAIN) {
+        return false;
+    }
+    if (client->is_settling && (client->has_ids || is_error(reply, ""))) {
         return false;
     }
     struct blocked_key *key = client->tried;
@@ -418,9 +504,9 @@ bool forward_blocked_stays(struct session *session, struct slice reply)
     }
     if (client->wait.group != 0 && (is_wrong_type || is_error(reply, "NOGROUP "))) {
         client->ending = is_wrong_type || key->is_gone ? BLOCKED_KEY_GONE : BLOCKED_GROUP_GONE;
-    } else if (client->is_settling && !is_error(reply, "")) {
+    } else if (client->is_settling) {
         settle(client, reply);
-    } else if (is_wrong_type && !client->is_settling && ignores_wrong_type(client)) {
+    } else if (is_wrong_type && ignores_wrong_type(client)) {
         note_empty(client);
     } else {
         struct blocked_supply *supply = supply_of(key, client->wait.type);

@@ -32,8 +32,9 @@ struct blocked_key {
     uint32_t tries;         /* under way */
     uint32_t groups_count;  /* places of clients that wait in XREADGROUP */
     uint32_t database;
-    uint64_t served_in; /* the call of blocked_hear that served its clients last */
-    struct slice name;  /* in the same allocation */
+    uint64_t served_in;  /* the call of blocked_hear that served its clients last */
+    struct slice name;   /* in the same allocation */
+    bool missed_serving; /* it had an event while it was locked */
     /* Of forwarded clients. */
     bool is_forwarded;
     bool has_readers; /* a client has waited for a stream here */

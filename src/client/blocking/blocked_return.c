@@ -19,6 +19,7 @@
 struct lost_pop {
     struct list link;
     uint64_t sender;
+    struct session *forwarded; /* whose queue puts it back; NULL: this shard's log does */
     uint32_t database;
     enum command_undo undo;
     struct buf reply;
@@ -49,13 +50,23 @@ static void read_popped(struct slice reply, struct popped *popped)
     }
 }
 
+static void send_back(struct executor *executor, const struct lost_pop *pop,
+                      const struct slice *arguments, uint32_t count)
+{
+    if (pop->forwarded != NULL) {
+        forward_push_owed(pop->forwarded, pop->database, arguments, count);
+    } else {
+        replica_write_owed(executor->replica, pop->database, arguments, count);
+    }
+}
+
 /* Pushed back one by one, the last that was popped goes first. */
-static void return_elements(struct executor *executor, uint32_t database,
-                            const struct popped *popped, bool at_head)
+static void return_elements(struct executor *executor, const struct lost_pop *pop,
+                            const struct popped *popped)
 {
     uint32_t left = popped->count - 1;
     struct slice *arguments = mem_alloc((left + (size_t)2) * sizeof(*arguments));
-    arguments[0] = slice_of_string(at_head ? "LPUSH" : "RPUSH");
+    arguments[0] = slice_of_string(pop->undo == COMMAND_UNDO_HEAD ? "LPUSH" : "RPUSH");
     arguments[1] = popped->slices[0];
     while (left > 0) {
         uint32_t count = 2;
@@ -63,20 +74,19 @@ static void return_elements(struct executor *executor, uint32_t database,
             arguments[count++] = popped->slices[left];
             bytes += popped->slices[left].size;
         }
-        replica_write_owed(executor->replica, database, arguments, count);
+        send_back(executor, pop, arguments, count);
     }
     mem_free(arguments);
 }
 
 /* Members with their scores; one that was added anew meanwhile keeps its new score. */
-static void return_members(struct executor *executor, uint32_t database,
+static void return_members(struct executor *executor, const struct lost_pop *pop,
                            const struct popped *popped)
 {
     for (uint32_t i = 1; i + 1 < popped->count; i += 2) {
         struct slice arguments[] = {SLICE_LITERAL("ZADD"), popped->slices[0], SLICE_LITERAL("NX"),
                                     popped->slices[i + 1], popped->slices[i]};
-        replica_write_owed(executor->replica, database, arguments,
-                           sizeof(arguments) / sizeof(arguments[0]));
+        send_back(executor, pop, arguments, sizeof(arguments) / sizeof(arguments[0]));
     }
 }
 
@@ -87,16 +97,22 @@ static void forget(struct lost_pop *pop)
     mem_free(pop);
 }
 
+static enum command_undo find_undo(const struct command *command, const struct slice *arguments,
+                                   uint32_t arguments_count, struct slice reply)
+{
+    struct popped popped = {.count = 0};
+    read_popped(reply, &popped);
+    mem_free(popped.slices);
+    return popped.count < 2 /* an error, or what BLMOVE moved */
+               ? COMMAND_UNDO_NOTHING
+               : command_wait_undo(command, arguments, arguments_count);
+}
+
 /* Returns false if the command has popped nothing that can be put back. */
 static bool keep(struct blocked *blocked, uint64_t sender, const struct command_context *run)
 {
-    struct popped popped = {.count = 0};
-    read_popped(buf_slice(run->reply->out), &popped);
-    mem_free(popped.slices);
-    if (popped.count < 2) { /* an error, or what BLMOVE moved */
-        return false;
-    }
-    enum command_undo undo = command_wait_undo(run->command, run->arguments, run->arguments_count);
+    enum command_undo undo =
+        find_undo(run->command, run->arguments, run->arguments_count, buf_slice(run->reply->out));
     if (undo == COMMAND_UNDO_NOTHING) {
         return false;
     }
@@ -139,9 +155,9 @@ static void put_back(struct executor *executor, const struct lost_pop *pop)
     read_popped(buf_slice(&pop->reply), &popped);
     ASSERT(popped.count >= 2);
     if (pop->undo == COMMAND_UNDO_MEMBERS) {
-        return_members(executor, pop->database, &popped);
+        return_members(executor, pop, &popped);
     } else {
-        return_elements(executor, pop->database, &popped, pop->undo == COMMAND_UNDO_HEAD);
+        return_elements(executor, pop, &popped);
     }
     mem_free(popped.slices);
 }
@@ -162,6 +178,19 @@ void blocked_give_back(struct executor *executor)
             put_back(executor, pop);
             forget(pop);
         }
+    }
+}
+
+void blocked_give_back_forwarded(struct session *session, const struct command *command,
+                                 const struct command_arguments *arguments, struct slice reply)
+{
+    struct lost_pop pop = {.forwarded = session,
+                           .database = arguments->database,
+                           .undo = find_undo(command, arguments->slices, arguments->count, reply)};
+    if (pop.undo != COMMAND_UNDO_NOTHING) {
+        buf_append_slice(&pop.reply, reply);
+        put_back(session->executor, &pop);
+        buf_deinit(&pop.reply);
     }
 }
 

@@ -69,7 +69,7 @@ void blocked_streams_look(struct blocked_client *client, bool is_held)
         wait_ms = key_ms < wait_ms ? key_ms : wait_ms;
     }
     blocked_timers_remove(&executor->blocked, client);
-    set_due(client, wait_ms);
+    set_due(client, client->state == BLOCKED_RESTING ? 0 : wait_ms);
     blocked_timers_add(&executor->blocked, client);
 }
 

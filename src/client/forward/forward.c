@@ -84,22 +84,31 @@ void forward_note_room(struct session *session)
     }
 }
 
-static void put_command(struct session *session, const struct forwarded_command *given,
-                        struct buf *out)
+/* The caller counts the command as a write of the session. */
+static void enqueue(struct session *session, struct forward_item item,
+                    const struct given_command *given)
 {
+    struct forwarding *forwarding = &session->forwarding;
     /* The shard that runs a script adds its own conditions. */
-    uint32_t conditions = executor_conditions(session->executor, given->command);
-    struct command_tail tail = {.user = login_given(session)};
-    if (given->command->class == COMMAND_CLASS_WRITE) {
-        tail.number = numbering_given(session);
+    uint32_t conditions = executor_conditions(session->executor, item.command);
+    size_t at = buf_size(&forwarding->items);
+    buf_append(&forwarding->items, &item, sizeof(item));
+    batch_put_command_with(&forwarding->items, given->database | (conditions & BATCH_IS_REDIS_7_0),
+                           given->arguments, given->arguments_count,
+                           &(struct command_tail){.user = given->user, .number = given->number});
+    item.bytes = (uint32_t)(buf_size(&forwarding->items) - at - sizeof(item));
+    buf_append(&forwarding->items, &(uint64_t){0},
+               forward_item_size(&item) - sizeof(item) - item.bytes);
+    forward_item_at(forwarding, at)->bytes = item.bytes;
+    if (forwarding->count++ == 0) {
+        session_reference(session);
+        list_push_back(&session->executor->forwarder.sessions, &forwarding->link);
+        forward_make_ready(session);
     }
-    batch_put_command_with(out, session->database | (conditions & BATCH_IS_REDIS_7_0),
-                           given->arguments, given->arguments_count, &tail);
 }
 
 void forward_push(struct session *session, const struct forwarded_command *given)
 {
-    struct forwarding *forwarding = &session->forwarding;
     const struct command *command = given->command;
     bool is_numbered = session->numbering.is_on && command->class == COMMAND_CLASS_WRITE;
     struct forward_item item = {.command = command,
@@ -112,23 +121,19 @@ void forward_push(struct session *session, const struct forwarded_command *given
                                 .is_no_touch = session->is_no_touch,
                                 .selects = session->selecting_write > session->writes_taken,
                                 .selected_database = (uint8_t)session->transaction.database};
-    size_t at = buf_size(&forwarding->items);
-    buf_append(&forwarding->items, &item, sizeof(item));
-    put_command(session, given, &forwarding->items);
-    item.bytes = (uint32_t)(buf_size(&forwarding->items) - at - sizeof(item));
-    buf_append(&forwarding->items, &(uint64_t){0},
-               forward_item_size(&item) - sizeof(item) - item.bytes);
-    forward_item_at(forwarding, at)->bytes = item.bytes;
+    struct given_command logged = {.database = session->database,
+                                   .arguments_count = given->arguments_count,
+                                   .arguments = given->arguments,
+                                   .user = login_given(session)};
+    if (command->class == COMMAND_CLASS_WRITE) {
+        logged.number = numbering_given(session);
+    }
+    enqueue(session, item, &logged);
     session_push_write(session);
     session->is_unsettled |=
         given->may_block || command->id == COMMAND_WATCH || command->id == COMMAND_CLIENT_SESSION;
     if (command->class != COMMAND_CLASS_READ) {
         forward_note_room(session);
-    }
-    if (forwarding->count++ == 0) {
-        session_reference(session);
-        list_push_back(&session->executor->forwarder.sessions, &forwarding->link);
-        forward_make_ready(session);
     }
 }
 
@@ -208,6 +213,43 @@ void forward_end_wait(struct session *session, struct slice reply)
     buf_append_slice(&forwarding->replies, reply);
     forward_item_end(forwarding, 0, ITEM_WAITED, reply_at);
     end_parking(session);
+}
+
+void forward_adopt(struct session *session, const struct command *command,
+                   const struct forward_wait *wait)
+{
+    ASSERT(session->forwarding.count == 0);
+    enqueue(session,
+            (struct forward_item){.command = command,
+                                  .flags = command->flags,
+                                  .taken_ms = wait->since_ms,
+                                  .is_silent = wait->is_silent,
+                                  .may_block = true,
+                                  .is_no_touch = session->is_no_touch,
+                                  .was_shown = true},
+            &(struct given_command){.database = wait->database,
+                                    .arguments_count = wait->arguments_count,
+                                    .arguments = wait->arguments,
+                                    .user = login_given(session)});
+    list_remove(&session->forwarding.next_link);
+    session->forwarding.is_parked = true;
+    session->forwarding.has_local = true;
+    session->is_unsettled = true;
+}
+
+void forward_push_owed(struct session *session, uint32_t database, const struct slice *arguments,
+                       uint32_t arguments_count)
+{
+    enqueue(session,
+            (struct forward_item){.command = command_lookup_words(arguments, arguments_count),
+                                  .taken_ms = executor_now_ms(session->executor),
+                                  .is_silent = true,
+                                  .was_shown = true},
+            &(struct given_command){.database = database,
+                                    .arguments_count = arguments_count,
+                                    .arguments = arguments,
+                                    .user = SLICE_LITERAL("")});
+    session_push_write(session);
 }
 
 void forward_leave(struct session *session)

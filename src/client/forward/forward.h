@@ -27,6 +27,7 @@
 #include "wire/entry_payload.h"
 
 struct executor;
+struct forward_wait;
 struct run;
 struct session;
 
@@ -138,6 +139,14 @@ uint64_t forward_due_ms(const struct executor *executor);
 
 /* Tries the oldest command again with these arguments, which are copied. */
 void forward_try_again(struct session *session, const struct slice *arguments, uint32_t count);
+
+/* Takes over the session's oldest write, which has been waiting on this shard. It waits on. */
+void forward_adopt(struct session *session, const struct command *command,
+                   const struct forward_wait *wait);
+
+/* Queues a write of the node itself, which puts back what a closed session has popped. */
+void forward_push_owed(struct session *session, uint32_t database, const struct slice *arguments,
+                       uint32_t arguments_count);
 
 /* The session is closed. Its commands go on without it, but none waits for an element. */
 void forward_leave(struct session *session);

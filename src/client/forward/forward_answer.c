@@ -291,6 +291,9 @@ static bool answer_oldest(struct session *session)
         forward_blocked_leave(session);
     }
     give_reply(session, &answered, reply);
+    if (item->may_block && state == ITEM_RAN && !session->is_open && session->writes_count == 1) {
+        blocked_give_back_forwarded(session, item->command, answered.arguments, reply);
+    }
     return true;
 }
 
@@ -309,6 +312,9 @@ void forward_answer(struct session *session)
     }
     if (forwarding->done_count == 0) {
         buf_clear_and_shrink(&forwarding->replies, FORWARD_KEEP_BYTES);
+    }
+    if (has_answered && forwarding->has_local) { /* they came after a command that was adopted */
+        followers_renew_reads(session);
     }
     if (has_answered) {
         executor_drain(session, DRAIN_BEHIND_WRITE);

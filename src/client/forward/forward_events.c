@@ -136,10 +136,16 @@ static struct shard_place own_place(const struct executor *executor)
                                 .index = replica_shown_index(executor->replica)};
 }
 
-void forward_events_give_change(struct executor *executor, struct slice key)
+void forward_events_give_change(struct executor *executor, struct slice key, bool has_expired)
 {
-    shard_events_record(executor->replica,
-                        &(struct command_event){.class = NOTIFY_CHANGED, .key = key});
+    uint64_t changer = has_expired ? 0 : calls_applied_client(executor->replica);
+    uint8_t name[sizeof(changer)];
+    bytes_set_u64(name, changer);
+    shard_events_record(
+        executor->replica,
+        &(struct command_event){.class = NOTIFY_CHANGED,
+                                .name = slice_of(name, changer == 0 ? 0 : sizeof(name)),
+                                .key = key});
     if ((shard_events_wanted(executor->replica) & NOTIFY_CHANGED) != 0) {
         struct shard_place place = own_place(executor);
         forward_note_change(executor, place.shard, place.index, key);
@@ -184,7 +190,9 @@ static void hear(void *context, struct shard_place place, const struct command_e
         blocked_forwarded_hear(executor, place.shard, event);
     } else if (event->class == NOTIFY_CHANGED) {
         forward_note_change(executor, place.shard, place.index, event->key);
-        tracking_note_foreign_change(executor, event->key);
+        uint64_t changer =
+            event->name.size == sizeof(uint64_t) ? bytes_read_u64(event->name.bytes) : 0;
+        tracking_note_foreign_change(executor, event->key, forward_find_changer(executor, changer));
     } else if (event->class == NOTIFY_ALL_READY) {
         /* FLUSHALL has an event for each database. */
         const struct forward_changes *changes = &executor->forward_events.changes[place.shard];

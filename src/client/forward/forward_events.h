@@ -56,6 +56,11 @@ struct forward_wait {
 bool forward_blocked_park(struct session *session, const struct command *command,
                           const struct forward_wait *wait);
 
+/* Whether this is XREAD BLOCK with the ID $. It is parked without a first try, because no try
+ * tells what $ has stood for. */
+bool forward_blocked_needs_ids(const struct command *command, const struct slice *arguments,
+                               uint32_t arguments_count);
+
 /* A try has ended with another reply, which may be an error. True: that reply is void, and the
  * client waits as after forward_blocked_park. Always false if the client is not parked. */
 bool forward_blocked_stays(struct session *session, struct slice reply);
@@ -74,6 +79,11 @@ struct forward_read {
 /* For each key that a session with tracking has read, right after the reply is in the output. */
 void forward_note_read(struct session *session, struct slice key, const struct forward_read *read);
 
+/* What the calls of a session say about their client (call.client); 0 unless it has NOLOOP. */
+uint64_t forward_changer_of(const struct session *session);
+/* The tracking number for such a value; 0: it is not of an open session of this node. */
+uint64_t forward_find_changer(const struct executor *executor, uint64_t changer);
+
 /* An entry of a shard has changed a key. */
 void forward_note_change(struct executor *executor, uint32_t shard, uint64_t index,
                          struct slice key);
@@ -91,7 +101,7 @@ bool forward_events_hold(struct session *session, const struct command *command,
 void forward_events_want(struct executor *executor, uint32_t classes);
 
 /* The entry that is being applied has changed a key. */
-void forward_events_give_change(struct executor *executor, struct slice key);
+void forward_events_give_change(struct executor *executor, struct slice key, bool has_expired);
 /* A command has ended, and its events are on the executor's tape. */
 void forward_events_give(struct executor *executor);
 

@@ -13,6 +13,28 @@ void forward_events_deinit(struct forward_events *events)
     }
 }
 
+/* Under another node's mask, a value is all but certain to name no session. */
+static uint64_t find_mask(const struct executor *executor)
+{
+    const struct call_origin origin = calls_origin(executor->replica);
+    return hash_mix(origin.node, origin.incarnation);
+}
+
+uint64_t forward_changer_of(const struct session *session)
+{
+    return session->tracking.is_no_loop ? session->tracking.number ^ find_mask(session->executor)
+                                        : 0;
+}
+
+uint64_t forward_find_changer(const struct executor *executor, uint64_t changer)
+{
+    uint64_t number = changer == 0 ? 0 : changer ^ find_mask(executor);
+    return (uint32_t)number < executor->tracking.places_count &&
+                   tracking_find(&executor->tracking, number) != NULL
+               ? number
+               : 0;
+}
+
 static uint32_t cell_of(const struct executor *executor, struct slice key)
 {
     return hash_bytes(executor->tracking.remembered.hash_seed, key) & (FORWARD_RECENT_CELLS - 1);

@@ -176,11 +176,29 @@ static bool holds_large_reads(const struct session *session)
     return true;
 }
 
+static void skip_first_try(struct session *session)
+{
+    struct forwarding *forwarding = &session->forwarding;
+    struct forward_item *item = forward_item_at(forwarding, 0);
+    if (!item->may_block || item->was_shown || item->state != ITEM_WAITS) {
+        return;
+    }
+    const struct command_arguments *arguments =
+        forward_decode(session->executor, forward_item_command(forwarding, 0));
+    if (forward_blocked_needs_ids(item->command, arguments->slices, arguments->count)) {
+        size_t reply_at = buf_size(&forwarding->replies);
+        buf_append_slice(&forwarding->replies, SLICE_LITERAL("*-1\r\n"));
+        item->token = session->answered_index;
+        forward_item_end(forwarding, 0, ITEM_RAN, reply_at);
+    }
+}
+
 static void start_run(struct session *session)
 {
     struct forwarding *forwarding = &session->forwarding;
     struct executor *executor = session->executor;
     uint64_t now_ms = executor_now_ms(executor);
+    skip_first_try(session);
     if (forward_item_at(forwarding, 0)->state != ITEM_WAITS) {
         forward_answer(session);
         go_on(session, 0);

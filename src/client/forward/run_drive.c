@@ -30,7 +30,7 @@ static struct call call_of(const struct run *run, const struct share *share, enu
     uint32_t flags = share->flags | (session->reply.protocol == REPLY_RESP3 ? CALL_RESP3 : 0) |
                      (head_of(run)->is_no_touch ? CALL_NO_TOUCH : 0) |
                      (run->is_unmetered ? CALL_IS_UNMETERED : 0);
-    return (struct call){.kind = kind, .flags = flags};
+    return (struct call){.kind = kind, .flags = flags, .client = forward_changer_of(session)};
 }
 
 /* The first call to a shard, which checks whether its share can run. */

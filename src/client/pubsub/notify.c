@@ -49,7 +49,7 @@ static void on_keyspace_event(void *context, enum keyspace_event event, uint32_t
         tell_tracking(executor, event, key);
     }
     if (event == KEYSPACE_CHANGED || event == KEYSPACE_EXPIRED) {
-        forward_events_give_change(executor, key);
+        forward_events_give_change(executor, key, event == KEYSPACE_EXPIRED);
     }
     if (event == KEYSPACE_FOUND || event == KEYSPACE_CHANGED) {
         return; /* these have no class */

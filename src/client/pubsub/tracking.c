@@ -322,10 +322,9 @@ static void note_change(struct tracking *tracking, struct slice name, uint64_t c
         return;
     }
     tracking_table_take(&tracking->remembered, key);
-    const struct session *session =
-        changer == TRACKING_FOREIGN_CHANGER ? NULL : tracking_find(tracking, changer);
+    const struct session *session = tracking_find(tracking, changer & ~TRACKING_FOREIGN);
     if (session != NULL && session->tracking.is_no_loop) {
-        tracked_key_drop_client(key, changer);
+        tracked_key_drop_client(key, session->tracking.number);
     }
     tracking_tell_later(tracking, key);
 }
@@ -336,7 +335,9 @@ void tracking_note_change(struct executor *executor, struct slice name, bool has
     if (tracking->script_state == TRACKING_SCRIPT_REMEMBERED) {
         tracking->script_state = TRACKING_SCRIPT_CHANGED;
     }
-    note_change(tracking, name, has_expired ? 0 : tracking->changer);
+    uint64_t caller = calls_applied_client(executor->replica);
+    uint64_t changer = caller == 0 ? tracking->changer : forward_find_changer(executor, caller);
+    note_change(tracking, name, has_expired ? 0 : changer);
 }
 
 void tracking_note_all_changed(struct executor *executor)
@@ -379,7 +380,7 @@ void tracking_note_forwarded_read(struct session *session, struct slice name, bo
     }
 }
 
-void tracking_note_foreign_change(struct executor *executor, struct slice name)
+void tracking_note_foreign_change(struct executor *executor, struct slice name, uint64_t changer)
 {
-    note_change(&executor->tracking, name, TRACKING_FOREIGN_CHANGER);
+    note_change(&executor->tracking, name, changer | TRACKING_FOREIGN);
 }

@@ -149,14 +149,14 @@ void tracking_note_all_changed(struct executor *executor);
 
 /* ---- Forwarded sessions: forward/forward_events.h ---- */
 
-/* The changer of a key of another shard. No client has this number. */
-#define TRACKING_FOREIGN_CHANGER UINT64_MAX
+/* Added to the changer of a key of another shard. */
+#define TRACKING_FOREIGN (UINT64_C(1) << 63)
 
 /* Remembers a key. may_be_stale: the client is told at once that the key has changed. */
 void tracking_note_forwarded_read(struct session *session, struct slice name, bool has_caching,
                                   bool may_be_stale);
 /* A key of another shard has changed. */
-void tracking_note_foreign_change(struct executor *executor, struct slice name);
+void tracking_note_foreign_change(struct executor *executor, struct slice name, uint64_t changer);
 /* Tells the forwarded sessions that all keys of another shard may have changed. */
 void tracking_tell_shard_changed(struct executor *executor, uint32_t shard);
 

@@ -288,10 +288,9 @@ static size_t gather(const struct executor *executor, struct changes *changes)
 static bool concerns(const struct session *session, const struct match *match)
 {
     const struct session_tracking *own = &session->tracking;
-    if (match->key->changer == TRACKING_FOREIGN_CHANGER) {
-        return forward_is_on(session);
-    }
-    return !own->is_no_loop || match->key->changer != own->number;
+    uint64_t changer = match->key->changer;
+    return ((changer & TRACKING_FOREIGN) == 0 || forward_is_on(session)) &&
+           (!own->is_no_loop || (changer & ~TRACKING_FOREIGN) != own->number);
 }
 
 static bool is_reported(struct session *session, const struct match *match)

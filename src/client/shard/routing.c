@@ -171,6 +171,9 @@ enum routing_verdict routing_check(struct session *session, const struct command
     /* A command that waits for something else has passed already. */
     bool has_passed = session_waits(session) && !session_waits_for(session, WAIT_SLOT);
     bool meets_lock = false;
+    /* A forwarded session hears the sharded channels of all shards. */
+    has_passed |= (command->id == COMMAND_SSUBSCRIBE || command->id == COMMAND_SUNSUBSCRIBE) &&
+                  forward_is_on(session);
     if (shards_need_routing(replica) && !has_passed &&
         !forward_takes(session, command, arguments, arguments_count)) {
         meets_lock = (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) &&

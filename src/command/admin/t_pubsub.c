@@ -16,7 +16,8 @@ static void publish(struct command_context *context, uint32_t class)
         receivers =
             events->count_receivers(events->context, class == NOTIFY_SHARD_MESSAGE, channel);
     }
-    if (receivers > 0) {
+    /* Nodes of other shards may follow the sharded messages. */
+    if (receivers > 0 || (events != NULL && class == NOTIFY_SHARD_MESSAGE)) {
         command_events_put(events, class, context->database, context->arguments[2], channel);
     }
     reply_integer(context->reply, context->is_in_script ? 0 : (int64_t)receivers);

@@ -101,6 +101,7 @@ static void run_share(struct replica *replica, struct applied_call *applied)
 {
     struct bytes_reader reader = bytes_reader_of(applied->call.commands);
     uint64_t begin_us = applied->is_own ? replica_monotonic_us(replica) : 0;
+    replica->calls->applied_client = applied->call.client;
     raise_token(replica, applied);
     applied->answer.token = shards_token(replica, applied->answer.index);
     if (applied->call.effects.size > 0 && !replica->quarantine.is_skipping) {
@@ -114,7 +115,13 @@ static void run_share(struct replica *replica, struct applied_call *applied)
             run_command(replica, applied, command);
         }
     }
+    replica->calls->applied_client = 0;
     applied->answer.took_us = applied->is_own ? replica_monotonic_us(replica) - begin_us : 0;
+}
+
+uint64_t calls_applied_client(const struct replica *replica)
+{
+    return replica->calls->applied_client;
 }
 
 /* ---- The kinds ---- */

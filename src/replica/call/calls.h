@@ -72,6 +72,9 @@ void *calls_take_answered(struct replica *replica);
 /* Whether a transaction has locked a key. An empty slice without bytes stands for any key. */
 bool calls_is_locked(const struct replica *replica, struct slice key);
 
+/* The client of the call whose commands or effects are being applied; else 0. */
+uint64_t calls_applied_client(const struct replica *replica);
+
 struct call_figures {
     uint64_t locks;          /* granted */
     uint64_t queued_locks;   /* waiting for earlier ones */

@@ -40,6 +40,7 @@ struct calls {
     struct call_origins origins;
     struct locks locks;
     struct call_table decisions;
+    uint64_t applied_client;
     bool has_new_token; /* the entry has raised the shard's token_offset */
 
     uint64_t created_ms;

@@ -106,7 +106,8 @@ void call_encode(const struct call *call, struct buf *out)
                                 call->token,
                                 call->command_flags,
                                 call->reply_bytes_max,
-                                call->request};
+                                call->request,
+                                call->client};
     const struct slice slices[] = {call->claims,   call->watches, call->keys,
                                    call->commands, call->effects, call->participants,
                                    call->retry,    call->user,    call->reply};
@@ -131,6 +132,7 @@ bool call_decode(struct slice bytes, struct call *out)
     out->command_flags = get_below(&reader, UINT32_MAX);
     out->reply_bytes_max = get_number(&reader);
     out->request = get_number(&reader);
+    out->client = get_number(&reader);
     out->claims = get_slice(&reader);
     out->watches = get_slice(&reader);
     out->keys = get_slice(&reader);

@@ -127,6 +127,7 @@ struct call {
     uint32_t command_flags;   /* COMMAND_FLAG_*, by which the shard admits writes */
     uint64_t reply_bytes_max; /* READ; 0: no limit */
     uint64_t request;         /* with retry: the hash of the write (replica/retries.h) */
+    uint64_t client; /* names the client in the events of its changes, for NOLOOP; 0: nobody */
 
     struct slice claims;
     struct slice watches;  /* replica/watches.h; the call is refused if one has changed */
