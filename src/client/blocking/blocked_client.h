@@ -71,6 +71,17 @@ static inline uint64_t blocked_deadline_ms(const struct blocked_client *client)
 /* Has blocked_turn see whether a key's clients can try. */
 void blocked_look_at(struct blocked *blocked, struct blocked_key *key);
 
+static inline struct blocked_key_table *blocked_table_of(struct blocked *blocked, bool is_forwarded)
+{
+    return is_forwarded ? &blocked->forwarded.keys : &blocked->keys;
+}
+
+/* Whether this shard would refuse a try at a key now, for a reason that the client is not told. */
+bool blocked_is_held_up(const struct blocked_client *client, const struct blocked_key *key);
+
+/* Ends the wait on this shard, because a key has left it. */
+void blocked_redirect(struct blocked_client *client, struct slice key);
+
 /* A try begins, and is over. */
 void blocked_note_try(struct blocked_client *client, struct blocked_key *key);
 void blocked_end_try(struct blocked_client *client);
