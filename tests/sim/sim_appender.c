@@ -320,6 +320,9 @@ static void judge_numbered(struct sim_appender *appender)
             is_settled = false;
             continue;
         }
+        if (sim_line_begins(reply, "-DONE ")) { /* A move can come before the reply is stored. */
+            continue;
+        }
         if (buf_size(&item->reply) == 0) {
             buf_append_slice(&item->reply, reply);
         } else if (!slice_equals(reply, buf_slice(&item->reply))) {

@@ -40,7 +40,9 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         bool is_of_fault = strstr(text, "-CLUSTERDOWN ") == text ||
                            strstr(text, "-UNKNOWN ") == text || (is_busy && client->is_plain);
         if ((sim->is_faultless || sim->is_recovered) && is_of_fault) {
-            lab_fail(&sim->lab, "without any fault, a client gets %s", text);
+            lab_fail(&sim->lab, "without any fault, a client of shard %u (%s) gets %s",
+                     shards_state(client->node->replica)->number,
+                     shards_standing_name(client->node->replica), text);
         }
         sim->refusals += is_busy;
         return is_busy;

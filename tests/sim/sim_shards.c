@@ -274,8 +274,8 @@ static const char *find_unrest(void)
 {
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         const struct lab *lab = run.world.labs.labs[i];
-        if (lab_network_has_fault(&lab->network, lab->now_ms) ||
-            lab_network_has_fault(&lab->inbound, lab->now_ms)) {
+        if (!run.world.sites[i].is_stopped && (lab_network_has_fault(&lab->network, lab->now_ms) ||
+                                               lab_network_has_fault(&lab->inbound, lab->now_ms))) {
             return "a link is clogged, or carries a damaged packet";
         }
     }
