@@ -17,6 +17,21 @@ bool sim_route_draw_plain(struct sim *sim)
     return prng_below(&sim->prng, 3) > 0;
 }
 
+/* The node itself may not know yet. */
+static bool is_removed(struct sim *sim, const struct lab_node *node)
+{
+    const struct shard_state *state = shards_state(node->replica);
+    const struct lab_node *first = lab_leader(&sim->lab);
+    if (state->standing != SHARD_MEMBER || first == NULL || node->lab == &sim->lab) {
+        return state->standing == SHARD_REMOVED;
+    }
+    const struct shard_catalog *own = shards_catalog(node->replica);
+    const struct shard_catalog *newest = shards_catalog(first->replica);
+    return newest != NULL && newest->version > own->version &&
+           (!newest->shards[state->number].exists ||
+            !shard_id_equals(&newest->shards[state->number].id, &own->shards[state->number].id));
+}
+
 bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, struct slice reply,
                           struct lab_node **moved_to)
 {
@@ -31,7 +46,7 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
     }
     if (client->is_plain &&
         (strstr(text, "-WRONGSHARD ") == text || strstr(text, "-CROSSSLOT ") == text) &&
-        shards_state(client->node->replica)->standing == SHARD_REMOVED) {
+        is_removed(sim, client->node)) {
         *moved_to = &sim->lab.nodes[0];
         return true;
     }
@@ -39,7 +54,8 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         bool is_busy = strstr(text, "-TRYAGAIN ") == text;
         bool is_of_fault = strstr(text, "-CLUSTERDOWN ") == text ||
                            strstr(text, "-UNKNOWN ") == text || (is_busy && client->is_plain);
-        if ((sim->is_faultless || sim->is_recovered) && is_of_fault) {
+        if ((sim->is_faultless || sim->is_recovered) && is_of_fault &&
+            !is_removed(sim, client->node)) {
             lab_fail(&sim->lab, "without any fault, a client of shard %u (%s) gets %s",
                      shards_state(client->node->replica)->number,
                      shards_standing_name(client->node->replica), text);

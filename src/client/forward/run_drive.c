@@ -396,6 +396,13 @@ static void after_locks(struct run *run)
     }
 }
 
+/* A shard without slots can be removed during a flush, and its reply would be that of the home. */
+static bool has_left(const struct run *run, const struct share *share)
+{
+    return run->claims_all && !run->is_exec &&
+           !shards_catalog(run->replica)->shards[share->shard].exists;
+}
+
 static void after_finish(struct run *run)
 {
     bool has_participants = false;
@@ -403,7 +410,8 @@ static void after_finish(struct run *run)
     for (uint32_t i = 1; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         if (share->call != NULL) {
-            take_replies(run, share, calls_answer(share->call));
+            take_replies(run, share,
+                         calls_answer(has_left(run, share) ? run->decision : share->call));
             has_participants = true;
             are_finished &= share->answer->outcome == CALL_DONE;
         }

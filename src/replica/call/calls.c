@@ -50,7 +50,9 @@ void calls_load(struct replica *replica)
 bool calls_are_needed(const struct replica *replica)
 {
     const struct shards *shards = replica->shards;
-    return shards->state.standing == SHARD_MEMBER && shards->shards_count > 1 &&
+    /* A lock can outlast the last other shard, and only a call waits for it properly. */
+    return shards->state.standing == SHARD_MEMBER &&
+           (shards->shards_count > 1 || replica->has_locks) &&
            !shard_join_refuses_keys(replica);
 }
 
