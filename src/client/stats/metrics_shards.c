@@ -73,6 +73,33 @@ static void write_moves(struct metrics *metrics, const struct shard_figures *fig
     }
 }
 
+static void write_transactions(struct metric_text *text, const struct shard_figures *figures)
+{
+    metric_text_counter(text, "quorum_shard_forwarded_commands_total",
+                        "Commands of this node's clients that were forwarded.",
+                        figures->forwarded.commands, METRIC_WHOLE);
+    metric_text_counter(text, "quorum_shard_transactions_total",
+                        "Committed transactions of this node's clients that took locks.",
+                        figures->forwarded.transactions, METRIC_WHOLE);
+    metric_text_counter(text, "quorum_shard_conflicts_total",
+                        "Tries of forwarded commands that met a lock or a changed key.",
+                        figures->forwarded.conflicts, METRIC_WHOLE);
+    metric_text_counter(text, "quorum_shard_forward_timeouts_total",
+                        "Forwarded commands that were refused until request-timeout.",
+                        figures->forwarded.timeouts, METRIC_WHOLE);
+    metric_text_counter(text, "quorum_shard_recovered_transactions_total",
+                        "Abandoned transactions that this node has ended.",
+                        figures->calls.recovered, METRIC_WHOLE);
+    metric_text_gauge(text, "quorum_shard_locks", "Transactions that hold a lock on this shard.",
+                      (int64_t)figures->calls.locks, METRIC_WHOLE);
+    metric_text_gauge(text, "quorum_shard_queued_locks",
+                      "Transactions that wait for a lock on this shard.",
+                      (int64_t)figures->calls.queued_locks, METRIC_WHOLE);
+    metric_text_gauge(text, "quorum_shard_oldest_lock_seconds",
+                      "Age of the oldest lock on this shard; 0 if there is none.",
+                      (int64_t)figures->calls.oldest_lock_ms, METRIC_MILLI);
+}
+
 void metrics_write_shards(struct metrics *metrics)
 {
     struct metric_text *text = &metrics->text;
@@ -96,6 +123,7 @@ void metrics_write_shards(struct metrics *metrics)
     write_slots(text, &figures);
     write_other_shards(text, &figures);
     write_moves(metrics, &figures);
+    write_transactions(text, &figures);
     metric_text_counter(text, "quorum_shard_redirects_total", "MOVED and WRONGSHARD replies.",
                         shard_figures_redirects(metrics->executor), METRIC_WHOLE);
 }

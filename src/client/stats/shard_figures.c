@@ -55,6 +55,8 @@ bool shard_figures_get(const struct executor *executor, struct shard_figures *ou
     out->slots_importing = state->move.phase == MOVE_IMPORTING ? moving : 0;
     out->slots_purging = slot_set_count(&state->purging);
     count_shards(replica, out);
+    out->forwarded = executor->forwarder.figures;
+    calls_get_figures(replica, &out->calls);
     struct shard_status own;
     shards_own_status(replica, &own);
     out->memory_bytes = own.memory_bytes;
@@ -114,6 +116,18 @@ static void write_moves(const struct replica *replica, const struct shard_figure
     }
 }
 
+static void write_transactions(const struct shard_figures *figures, struct buf *out)
+{
+    buf_append_format(out, "shard_forwarded_commands:%llu\r\n", (u64)figures->forwarded.commands);
+    buf_append_format(out, "shard_transactions:%llu\r\n", (u64)figures->forwarded.transactions);
+    buf_append_format(out, "shard_conflicts:%llu\r\n", (u64)figures->forwarded.conflicts);
+    buf_append_format(out, "shard_forward_timeouts:%llu\r\n", (u64)figures->forwarded.timeouts);
+    buf_append_format(out, "shard_recovered_transactions:%llu\r\n", (u64)figures->calls.recovered);
+    buf_append_format(out, "shard_locks:%llu\r\n", (u64)figures->calls.locks);
+    buf_append_format(out, "shard_queued_locks:%llu\r\n", (u64)figures->calls.queued_locks);
+    buf_append_format(out, "shard_oldest_lock_ms:%llu\r\n", (u64)figures->calls.oldest_lock_ms);
+}
+
 void shard_figures_write_info(const struct executor *executor, struct buf *out)
 {
     const struct replica *replica = executor->replica;
@@ -134,6 +148,7 @@ void shard_figures_write_info(const struct executor *executor, struct buf *out)
                       figures.slots_importing, figures.slots_purging);
     write_shards(&figures, out);
     write_moves(replica, &figures, out);
+    write_transactions(&figures, out);
     buf_append_format(out, "shard_redirects:%llu\r\nshard_token_offset:%llu\r\n",
                       (u64)shard_figures_redirects(executor), (u64)shards_token(replica, 0));
 }

@@ -7,6 +7,8 @@
 
 #include "base/buf.h"
 #include "base/limits.h"
+#include "client/forward/forward.h"
+#include "replica/call/calls.h"
 #include "wire/shard/shard_catalog.h"
 
 struct executor;
@@ -31,6 +33,8 @@ struct shard_figures {
     uint64_t move_keys;              /* as the source has last reported them */
     uint64_t move_keys_sent;
     enum move_phase move_phase;
+    struct forward_figures forwarded;
+    struct call_figures calls;
 };
 
 /* False: the cluster is not sharded and is not meant to become a shard, so nothing is reported. */
