@@ -23,12 +23,13 @@ fi
 # Prints the options that place a node in its shard, one a line. Shard 0 is the default local cluster.
 shard_options() { # node number
     local first=$((($1 - 1) / 3 * 3 + 1)) peers='' n
-    echo --cluster-enabled=yes
+    # Ordinary clients get the usual ports. Cluster clients use the announced ones, from 7001.
+    printf '%s\n' --cluster-enabled=yes "--plain-port=$((6378 + $1))" "--redis=$((7000 + $1))"
     ((first > 1)) || return 0
     for n in "$first" $((first + 1)) $((first + 2)); do
         peers+=",node-$n=localhost:$((9000 + n))"
     done
-    printf '%s\n' "--port=$((9000 + $1))" "--http=$((8000 + $1))" "--redis=$((6378 + $1))" \
+    printf '%s\n' "--port=$((9000 + $1))" "--http=$((8000 + $1))" \
         "--peers=${peers#,}" --shard-of=localhost:9001
 }
 
@@ -45,10 +46,10 @@ rebalance() {
     local quorumctl n
     quorumctl=$(dirname "$quorum")/quorumctl
     for ((n = 1; n <= nodes; n++)); do
-        until "$quorumctl" ping -p $((6378 + n)) --ready >/dev/null 2>&1; do sleep 0.2; done
+        until "$quorumctl" ping -p $((7000 + n)) --ready >/dev/null 2>&1; do sleep 0.2; done
     done
-    if "$quorumctl" rebalance -p 6379 --wait-for-shards "$shards"; then
-        echo 'the slots are spread evenly; connect with redis-cli -c -p 6379'
+    if "$quorumctl" rebalance -p 7001 --wait-for-shards "$shards"; then
+        echo 'the slots are spread evenly; connect with redis-cli -p 6379'
     else
         echo "the slots were not spread; the nodes keep running, so retry with $quorumctl rebalance"
     fi
@@ -57,10 +58,11 @@ rebalance() {
 print_shards() {
     local n
     echo "Starting $nodes nodes, three for each shard:"
-    printf '    %-7s%-10s%-23s%-26s%s\n' shard node redis-cli 'HTTP API' data
+    printf '    %-7s%-10s%-20s%-23s%-24s%s\n' shard node 'any client' 'cluster client' 'HTTP API' data
     for ((n = 1; n <= nodes; n++)); do
-        printf '    %-7s%-10s%-23s%-26s%s\n' $(((n - 1) / 3)) "node-$n" \
-            "redis-cli -c -p $((6378 + n))" "http://localhost:$((8000 + n))" "./data/node-$n"
+        printf '    %-7s%-10s%-20s%-23s%-24s%s\n' $(((n - 1) / 3)) "node-$n" \
+            "redis-cli -p $((6378 + n))" "redis-cli -c -p $((7000 + n))" \
+            "http://localhost:$((8000 + n))" "./data/node-$n"
     done
     printf 'Press Ctrl-C to stop all nodes.\n\n'
 }
