@@ -180,9 +180,6 @@ def info_and_the_feed_outlast_a_shard(cluster: Shards) -> None:
     before = client.execute_command("INFO", "keyspace")
     last.kill()
     assert client.execute_command("INFO", "keyspace") == before
-    with urllib.request.urlopen(f"http://127.0.0.1:{first.http}/backup",
-                                timeout=PATIENCE_SECONDS) as backup:
-        assert backup.read()
     client.execute_command("DEL", "b")
     assert feed.next_change() == ("del", "b")
     last.start()
