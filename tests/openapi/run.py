@@ -241,17 +241,23 @@ def refusals_are_as_described(build):
             node.ask(403, f"{path}?key=k", body.get("example"), idle)
 
 
-def a_foreign_key_names_its_shard(first, second):
+def a_foreign_key_is_forwarded(first, second):
     """The key foo has slot 12182, which the second shard owns. The first one owns the key bar."""
-    owner = f"http://127.0.0.1:{second.port}"
+    first.ask(200, "/put", {"key": "foo", "value": "forwarded"})
+    for node in (first, second):
+        assert b"forwarded" in node.ask(200, "/get?key=foo&ttl=true&local=true")
+        assert b"forwarded" in node.ask(200, "/cmd", ["MGET", "foo", "bar"])
+    first.ask(200, "/delete?key=foo")
+
+
+def a_removed_shard_names_the_owner(removed, first):
+    owner = f"http://127.0.0.1:{first.port}"
     for target, body in (("/get?key=foo", None), ("/get?key=foo&ttl=true&local=true", None),
                          ("/put?", {"key": "foo"}), ("/delete?key=foo", None), ("/cmd?", ["INCR", "foo"])):
-        reply = json.loads(first.ask(421, target, body))
-        assert (reply["slot"], reply["shard"], reply["owner"]) == (12182, 1, owner), reply
+        reply = json.loads(removed.ask(421, target, body))
+        assert (reply["slot"], reply["shard"], reply["owner"]) == (12182, 0, owner), reply
         target += "redirect=true" if target.endswith("?") else "&redirect=true"
-        assert json.loads(first.ask(307, target, body))["redirect"] == owner + target
-    for node in (first, second):
-        assert b"CROSSSLOT" in node.ask(400, "/cmd?redirect=true", ["MGET", "foo", "bar"])
+        assert json.loads(removed.ask(307, target, body))["redirect"] == owner + target
     imitation = "return {err='WRONGSHARD slot 1 belongs to shard 1 at example.test:80'}"
     assert set(json.loads(first.ask(421, "/cmd?redirect=true", ["EVAL", imitation, "0"]))) == {"ok", "error"}
 
@@ -260,7 +266,7 @@ def shards_reply_as_described(build):
     with Shards(build) as cluster:
         first, second = (Node(cluster.add(1)[0].http, set()) for _ in range(2))
         cluster.move("12182", 1)
-        a_foreign_key_names_its_shard(first, second)
+        a_foreign_key_is_forwarded(first, second)
         view = json.loads(second.ask(200, "/cluster/shards"))
         assert [(shard["slots"], shard["online"]) for shard in view["shards"]] == [
             ("0-12181,12183-16383", True), ("12182", True)], view
@@ -271,6 +277,7 @@ def shards_reply_as_described(build):
         eventually("it knows of its removal", lambda: cluster.running(1).shards()["standing"] == "removed")
         assert b"shard was removed" in second.ask(503, "/readyz")
         assert json.loads(second.ask(200, "/status"))["shardStanding"] == "removed"
+        a_removed_shard_names_the_owner(second, first)
 
 
 if __name__ == "__main__":

@@ -30,6 +30,8 @@ def contents(ports: list[int]) -> dict[Any, Any]:
     found: dict[Any, Any] = {}
     for port in ports:
         with contextlib.closing(resp.Connection(port, 2)) as link:
+            if b"quorum_version" in ask(port, "INFO server"):
+                mirrored.ask(link, b"CLIENT", b"ROUTING", b"SHARD")
             for database in 0, 3:
                 if database == 0 or f"db{database}:".encode() in ask(port, "INFO keyspace"):
                     mirrored.ask(link, b"SELECT", b"%d" % database)
@@ -134,7 +136,7 @@ def files_are_spread_over_three_shards() -> None:
         with Import(cluster, directory_of(source) / "dump.rdb") as run:
             run.expect(0, "memory: shard 2: ", "0 are missing or differ", "not taken: 0")
         assert_equal([source], cluster)
-        assert all(node.ask("DBSIZE") > 200 for node in cluster.nodes())
+        assert all(len(contents([node.port])) > 200 for node in cluster.nodes())
 
         cluster.running(1).ask("SET", "{c}old", "1")
         with Import(cluster, directory_of(source) / "appendonlydir", "--force") as run:
