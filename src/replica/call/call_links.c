@@ -93,11 +93,27 @@ static bool is_own(const struct replica *replica, const struct call_link *link)
     return link->shard == replica->shards->state.number;
 }
 
+static bool is_idle(const struct call_link *link)
+{
+    return window_size(&link->windows[0]) + window_size(&link->windows[1]) == 0;
+}
+
+static void retarget(struct call_link *link, uint32_t target)
+{
+    link->target = target;
+    link->address[0] = '\0';
+    link->is_down = false;
+}
+
 /* ---- Calls ---- */
 
 struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_read, void *owner)
 {
     struct call_link *link = link_of(replica, shard);
+    /* Otherwise the first call to the successor of a removed shard would be given up. */
+    if (is_idle(link) && link->target != call_map_target(replica, shard)) {
+        retarget(link, call_map_target(replica, shard));
+    }
     struct window *window = &link->windows[is_read];
     struct open_call *open = mem_alloc(sizeof(*open));
     *open = (struct open_call){.to = link,
@@ -331,9 +347,7 @@ static void take_turn(struct replica *replica, struct call_link *link)
     if (target != link->target || target == 0) {
         /* Another shard may get this number, and must not run what its predecessor has. */
         visit_awaited(replica, link, give_up);
-        link->target = target;
-        link->address[0] = '\0';
-        link->is_down = false;
+        retarget(link, target);
         return;
     }
     if (is_own(replica, link)) {
@@ -361,8 +375,7 @@ void call_links_turn(struct replica *replica)
         if (link == NULL) {
             continue;
         }
-        if (window_size(&link->windows[0]) + window_size(&link->windows[1]) > 0 ||
-            replica->now_ms < link->wanted_ms) {
+        if (!is_idle(link) || replica->now_ms < link->wanted_ms) {
             take_turn(replica, link);
         } else {
             link->asked_ms = 0; /* no heartbeat follows, so silence would prove nothing */
