@@ -59,3 +59,16 @@ void node_reply_help(struct session *session, const char *command, const char *c
     reply_status(reply, "HELP");
     reply_status(reply, "    Print this help.");
 }
+
+bool node_is_in_cluster_mode(const struct session *session)
+{
+    return replica_options(session->executor->replica)->is_cluster && !session->is_on_plain_port;
+}
+
+bool forward_is_on(const struct session *session)
+{
+    return calls_are_needed(session->executor->replica) &&
+           session->forwarding.mode != FORWARD_NEVER &&
+           (session->kind == SESSION_HTTP ||
+            (session->kind == SESSION_RESP && !node_is_in_cluster_mode(session)));
+}

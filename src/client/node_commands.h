@@ -23,9 +23,11 @@ struct redis_version_text node_redis_version(const struct session *session);
  * and that a replica is none. */
 bool node_calls_itself_replica(const struct session *session);
 
+/* executor_support.c */
+bool node_is_in_cluster_mode(const struct session *session);
+
 /* node_cluster.c */
 node_command node_cluster;
-bool node_is_in_cluster_mode(const struct session *session);
 /* Whether another node should get the command, by cluster-redirect; error: MOVED, and where to. */
 enum { NODE_MOVED_BYTES = LIMIT_ADDRESS_BYTES + 32 };
 bool node_cluster_redirects(struct session *session, const struct command *command,
@@ -71,7 +73,7 @@ void node_sunsubscribe_where(struct session *session,
                              bool (*matches)(const struct executor *executor, struct slice name));
 
 /* node_client_list.c */
-node_command node_client_info, node_client_kill, node_client_list, node_client_unblock;
+node_command node_client_info, node_client_kill, node_client_list;
 
 /* A line of CLIENT LIST, fields and order as in Redis 7.0. */
 void node_describe_client(const struct session *session, uint64_t now_ms, struct buf *out);
@@ -94,9 +96,7 @@ node_command node_bgrewriteaof, node_info, node_module_list, node_module_refuse,
 node_command node_lolwut;
 
 /* node_wait.c */
-node_command node_wait, node_waitaof;
-/* CLIENT UNBLOCK: ends a client's WAIT or WAITAOF. False: it is in neither. */
-bool node_wait_unblock(struct session *session, bool is_error);
+node_command node_client_unblock, node_wait, node_waitaof;
 
 /* node_export.c */
 node_command node_psync, node_replconf, node_sync;

@@ -1,4 +1,4 @@
-/* node_wait.c -- WAIT and WAITAOF: how many nodes have a client's writes on disk. */
+/* node_wait.c -- WAIT and WAITAOF, which count the copies of a write, and CLIENT UNBLOCK. */
 #include "base/number.h"
 #include "client/node_commands.h"
 #include "replica/copies.h"
@@ -52,7 +52,8 @@ static bool waits_on(struct session *session, bool is_enough, int64_t timeout_ms
     return false;
 }
 
-bool node_wait_unblock(struct session *session, bool is_error)
+/* Ends a client's WAIT or WAITAOF. False: it is in neither. */
+static bool unblock_wait(struct session *session, bool is_error)
 {
     if (!session_waits_for(session, WAIT_REPLICAS)) {
         return false;
@@ -114,5 +115,24 @@ enum execute_result node_waitaof(struct session *session, const struct slice *ar
     reply_array(&session->reply, 2);
     reply_integer(&session->reply, here);
     reply_integer(&session->reply, acknowledged);
+    return EXECUTE_TAKEN;
+}
+
+enum execute_result node_client_unblock(struct session *session, const struct slice *arguments,
+                                        uint32_t arguments_count)
+{
+    bool is_error = arguments_count == 4 && slice_is_word(arguments[3], "error");
+    int64_t id;
+    if (arguments_count > 4) {
+        node_refuse_subcommand(session, "CLIENT", arguments[1]);
+    } else if (arguments_count == 4 && !is_error && !slice_is_word(arguments[3], "timeout")) {
+        reply_error(&session->reply, "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+    } else if (!number_parse_int64(arguments[2], &id)) {
+        reply_error(&session->reply, "ERR value is not an integer or out of range");
+    } else {
+        struct session *found = id < 1 ? NULL : node_find_client(session->executor, (uint64_t)id);
+        reply_integer(&session->reply, found != NULL && (blocked_unblock(found, is_error) ||
+                                                         unblock_wait(found, is_error)));
+    }
     return EXECUTE_TAKEN;
 }

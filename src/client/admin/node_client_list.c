@@ -1,6 +1,7 @@
 /* node_client_list.c -- CLIENT LIST, INFO and KILL: the connections of this node. */
 #include "base/number.h"
 #include "base/quote.h"
+#include "client/blocking/blocked_client.h"
 #include "client/client_pause.h"
 #include "client/node_commands.h"
 #include "command/acl/acl_users.h"
@@ -18,7 +19,8 @@ static void describe_flags(const struct session *session, char out[FLAGS_BYTES])
         {export_is_client(session), 'S'},
         {session->transaction.is_open, 'x'},
         {pubsub_listens(session), 'P'},
-        {blocked_is_shown(session) || session_waits(session) || client_pause_is_holding(session),
+        {blocked_is_shown(session->blocked) || session_waits(session) ||
+             client_pause_is_holding(session),
          'b'},
         {session->tracking.is_on, 't'},
         {session->tracking.is_redirect_broken, 'R'},
@@ -333,25 +335,6 @@ enum execute_result node_client_kill(struct session *session, const struct slice
         reply_error(&session->reply, "ERR syntax error");
     } else if (parse_filter(session, arguments + 2, arguments_count - 2, &filter)) {
         reply_integer(&session->reply, kill_matching(session, &filter));
-    }
-    return EXECUTE_TAKEN;
-}
-
-enum execute_result node_client_unblock(struct session *session, const struct slice *arguments,
-                                        uint32_t arguments_count)
-{
-    bool is_error = arguments_count == 4 && slice_is_word(arguments[3], "error");
-    int64_t id;
-    if (arguments_count > 4) {
-        node_refuse_subcommand(session, "CLIENT", arguments[1]);
-    } else if (arguments_count == 4 && !is_error && !slice_is_word(arguments[3], "timeout")) {
-        reply_error(&session->reply, "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
-    } else if (!number_parse_int64(arguments[2], &id)) {
-        reply_error(&session->reply, "ERR value is not an integer or out of range");
-    } else {
-        struct session *found = id < 1 ? NULL : node_find_client(session->executor, (uint64_t)id);
-        reply_integer(&session->reply, found != NULL && (blocked_unblock(found, is_error) ||
-                                                         node_wait_unblock(found, is_error)));
     }
     return EXECUTE_TAKEN;
 }

@@ -247,11 +247,6 @@ bool blocked_is_parked(const struct session *session)
     return session->blocked != NULL;
 }
 
-bool blocked_is_shown(const struct session *session)
-{
-    return session->blocked != NULL && !session->blocked->is_settling;
-}
-
 void blocked_finish(struct blocked_client *client)
 {
     struct session *session = client->session;

@@ -111,9 +111,6 @@ void blocked_leave(struct session *session);
 /* Whether the client waits for an element, not only for the first try. */
 bool blocked_is_parked(const struct session *session);
 
-/* Whether CLIENT LIST shows it as blocked. From then on it gets every new entry of its streams. */
-bool blocked_is_shown(const struct session *session);
-
 /* CLIENT UNBLOCK: the client is answered as after its time, or with an error. False: it is not
  * parked. */
 bool blocked_unblock(struct session *session, bool is_error);

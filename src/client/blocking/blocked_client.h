@@ -1,4 +1,4 @@
-/* blocked_client.h -- private to blocked*.c and client_memory.c: one blocked client, and the heap
+/* blocked_client.h -- private: one blocked client, and the heap
  * of the times at which blocked clients are checked.
  */
 #ifndef QUORUM_CLIENT_BLOCKING_BLOCKED_CLIENT_H
@@ -60,6 +60,12 @@ void blocked_park(struct blocked_client *client);
 /* The two halves of blocked_leave. */
 void blocked_remove(struct blocked_client *client);
 void blocked_free(struct blocked_client *client);
+
+/* Whether CLIENT LIST shows it as blocked. From then on it gets every new entry of its streams. */
+static inline bool blocked_is_shown(const struct blocked_client *client)
+{
+    return client != NULL && !client->is_settling;
+}
 
 /* When its time is over, or UINT64_MAX. */
 static inline uint64_t blocked_deadline_ms(const struct blocked_client *client)

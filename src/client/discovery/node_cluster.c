@@ -342,11 +342,6 @@ static bool answer(struct session *session, enum command_id id, const struct sli
     return is_known;
 }
 
-bool node_is_in_cluster_mode(const struct session *session)
-{
-    return replica_options(session->executor->replica)->is_cluster && !session->is_on_plain_port;
-}
-
 enum execute_result node_cluster(struct session *session, const struct slice *arguments,
                                  uint32_t arguments_count)
 {

@@ -15,14 +15,6 @@ void forwarding_init(struct forwarding *forwarding)
     list_init(&forwarding->next_link);
 }
 
-bool forward_is_on(const struct session *session)
-{
-    return calls_are_needed(session->executor->replica) &&
-           session->forwarding.mode != FORWARD_NEVER &&
-           (session->kind == SESSION_HTTP ||
-            (session->kind == SESSION_RESP && !node_is_in_cluster_mode(session)));
-}
-
 /* READONLY asks for this node's own state, which needs no leader, wherever that has the keys. */
 static bool reads_locally(const struct session *session, const struct command *command,
                           const struct slice *arguments, uint32_t arguments_count)

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "lib/unit.h"
+#include "replica/call/calls.h"
 #include "replica/service.h"
 #include "unit/client/forward/listeners.h"
 
@@ -235,6 +236,8 @@ UNIT_TEST(forwarded_blocking, a_client_of_one_shard_outlasts_a_lock)
     listeners_lose(1 << SHARD_MESSAGE_CALLS); /* b stays locked while a cannot be reached */
     lab_client_say(&listeners[1], "RPUSH b 1");
     lab_client_say(&listeners[2], "MSETNX a 1 b 1");
+    listeners_expect(1, ":1|");
+    CU_ASSERT(calls_is_locked(listeners[0].node->replica, SLICE_LITERAL("b")));
     listeners_expect(0, "");
     listeners_lose(0);
     listeners_expect_within(0, "*2|$1|b|$1|1|", 2000);
