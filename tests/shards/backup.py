@@ -373,6 +373,11 @@ def test_a_stopped_shard_refuses_point_in_time_recovery(original):
         says(done, text)
 
 
+def second_half(node):
+    """The keys with the tag a that a scan reaches in its second half. The hash seed decides that."""
+    return sorted(node.ask("SCAN", 1, "MATCH", "{a}*", "COUNT", 10000)[1])
+
+
 def test_recovered_shards_stay_in_their_cluster(_):
     """No snapshot exists, so the nodes apply the registration again under their new Raft IDs."""
     with Shards(BUILD) as shards:
@@ -381,6 +386,10 @@ def test_recovered_shards_stay_in_their_cluster(_):
         client = Follower(shards.running(0).port)
         for tag in TAGS:
             client.ask("SET", tag, tag)
+        for i in range(64):
+            client.ask("SET", f"{{a}}{i}", i)
+        half = second_half(shards.running(0))
+        assert 0 < len(half) < 64
         shards.move("7000-16383", 1)
         data = contents(shards)
         for number, slots in ((1, "15495"), (0, "7365")):
@@ -390,6 +399,7 @@ def test_recovered_shards_stay_in_their_cluster(_):
             node.start()
             shards.settle()
             assert node.shards()["shard"] == number and len(node.shards()["shards"]) == 2
+            assert second_half(node) == half
             shards.move(slots, 0)
             assert contents(shards) == data
 

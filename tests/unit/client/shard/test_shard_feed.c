@@ -1,6 +1,7 @@
 /* test_shard_feed.c -- the change feed of all shards, and INFO keyspace. */
 #include <stdio.h>
 
+#include "base/mem.h"
 #include "client/pubsub/change_position.h"
 #include "client/session_internal.h"
 #include "lib/unit.h"
@@ -144,6 +145,38 @@ UNIT_TEST(shard_feed, keeps_the_order_of_a_slot_that_moves)
         CU_ASSERT_STRING_EQUAL(resume(node, "FROM", start), "{a}1 {a}2 {a}3 {a}4 {a}5 ");
         CU_ASSERT_STRING_EQUAL(resume(node, "AFTER", position), "");
     }
+    close_lab();
+}
+
+UNIT_TEST(shard_feed, resumes_after_each_change_of_a_random_history)
+{
+    enum { WRITES = 40 };
+    char at[sizeof(position)];
+    char expected[sizeof(events)] = "";
+    size_t starts[WRITES];
+    struct prng prng;
+    uint32_t owner = 0;
+    prng_init(&prng, 46);
+    open_lab(4, 1);
+    begin("QUORUM CHANGES");
+    char(*positions)[sizeof(position)] = mem_alloc_zeroed(WRITES, sizeof(position));
+    for (uint32_t i = 0; i < WRITES; i++) {
+        for (uint64_t moves = prng_next(&prng) % 3; moves > 0; moves--) {
+            owner = (owner + 1 + (uint32_t)(prng_next(&prng) % 3)) % 4;
+            move(owner);
+        }
+        memcpy(positions[i], position, sizeof(position));
+        (void)snprintf(at, sizeof(at), "{a}%u", i);
+        set(owner, at);
+        starts[i] = strlen(expected);
+        (void)snprintf(expected + starts[i], sizeof(expected) - starts[i], "{a}%u ", i);
+        CU_ASSERT_STRING_EQUAL(hear(300), expected + starts[i]);
+    }
+    for (uint32_t i = 0; i < WRITES; i++) {
+        CU_ASSERT_STRING_EQUAL(resume(shard_lab_leader(i % 4), "AFTER", positions[i]),
+                               expected + starts[i]);
+    }
+    mem_free(positions);
     close_lab();
 }
 
