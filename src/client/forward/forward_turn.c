@@ -10,6 +10,8 @@ enum {
     QUEUE_AFTER_MS = 100,
     VALIDATED_TRIES = 2,
     LOCKED_TRIES = 3,
+    /* Later ones wait a little, or their refusals would fill a fast log. */
+    PROMPT_TRIES = 8,
     DELAY_MS_MAX = 32,
     TURN_RUNS_MAX = 4096,
 };
@@ -120,8 +122,8 @@ static uint64_t follow_refusal(const struct run *run)
     }
     if (is_conflict(run->refusal)) {
         note_conflict(run, now_ms);
-        return run->is_read && run->form != RUN_LOCKED &&
-               !tries->must_queue; /* it took no commit */
+        bool took_no_commit = run->is_read && run->form != RUN_LOCKED;
+        return !tries->must_queue && (took_no_commit || tries->count >= PROMPT_TRIES);
     }
     executor->forwarder.figures.redirections += run->refusal == CALL_MOVED;
     return min_u64(tries->count - (run->refusal == CALL_MOVED), DELAY_MS_MAX);

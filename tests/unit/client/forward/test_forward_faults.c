@@ -192,3 +192,61 @@ UNIT_TEST(forward_faults, a_full_shard_refuses_the_whole_transaction)
     CU_ASSERT_PTR_NOT_NULL(strstr(replies, "\r\n$1\r\n1\r\n:1\r\n*2\r\n$-1\r\n$1\r\n3\r\n"));
     close_lab();
 }
+
+static struct buf copies;
+
+static bool copy_message(struct lab_node *from, struct lab_node *to, struct slice message)
+{
+    if (from->lab->options.site == 0 && to->lab->options.site == 1) {
+        bytes_put_slice(&copies, message);
+    }
+    return true;
+}
+
+UNIT_TEST(forward_faults, late_copies_of_a_transaction_lock_and_change_nothing)
+{
+    forward_lab_open(1);
+    shard_lab.filter = copy_message;
+    forward_lab_expect(shard_lab_client(0), "MULTI;INCR a;INCR c;EXEC",
+                       "+OK +QUEUED +QUEUED *2 :1 :1");
+    shard_lab.filter = NULL;
+    struct lab_node *node = shard_lab_leader(1);
+    for (struct bytes_reader reader = bytes_reader_of(buf_slice(&copies));
+         bytes_left(&reader) > 0;) {
+        lab_begin_turn(node);
+        replica_on_shard_message(node->replica, bytes_get_slice(&reader));
+        shard_lab_run(20);
+        CU_ASSERT_EQUAL(forward_lab_figures().locks, 0);
+    }
+    forward_lab_expect(shard_lab_client(0), "MGET a c", "*2 $1 1 $1 1");
+    buf_deinit(&copies);
+    close_lab();
+}
+
+/* Its keys would be swapped on the source, and once more on the target. */
+UNIT_TEST(forward_faults, a_shard_accepts_no_slots_until_it_has_done_its_part_of_a_swap)
+{
+    struct lab_client client = {0};
+    forward_lab_open(1);
+    shard_lab_expect(0, "SET b 1", "+OK");
+    forward_lab_lose_calls(0, 1 << CALL_FINISH);
+    lab_client_open(&client, shard_lab_leader(0), NULL);
+    lab_client_say(&client, "SWAPDB 0 1");
+    shard_lab_run(100);
+    CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_B, 1), MOVE_FLUSHED);
+    forward_lab_heal();
+    forward_lab_expect(shard_lab_client(0), "GET b;SELECT 1;GET b", "$-1 +OK $1 1");
+    lab_client_deinit(&client);
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_shard_that_has_yet_to_join_refuses_commands_for_all_shards)
+{
+    forward_lab_open(1);
+    struct lab_node *first = shard_lab_leader(0);
+    lab_crash(first);
+    (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 1}, first);
+    shard_lab_expect(3, "FLUSHALL", "-CLUSTERDOWN this cluster has not become a shard");
+    shard_lab_expect(3, "CLIENT SESSION s 2", "-CLUSTERDOWN this cluster has not become a shard");
+    close_lab();
+}
