@@ -18,7 +18,7 @@ static const char *const ending_errors[] = {
     [BLOCKED_STAYS] = NULL,
     [BLOCKED_TIMED_OUT] = NULL,
     [BLOCKED_UNBLOCKED] = "UNBLOCKED client unblocked via CLIENT UNBLOCK",
-    [BLOCKED_WITHOUT_ROOM] = BLOCKED_NO_ROOM,
+    [BLOCKED_WITHOUT_ROOM] = (BLOCKED_NO_ROOM),
     [BLOCKED_KEY_GONE] = "UNBLOCKED the stream key no longer exists",
     [BLOCKED_GROUP_GONE] = "NOGROUP the consumer group this client was blocked on no longer exists",
 };

@@ -84,7 +84,7 @@ bool shard_events_are_heard(const struct replica *replica, uint32_t shard, uint3
 
 /* ---- Messages that come ---- */
 
-void event_follower_receive(struct replica *replica, const struct shard_message *message)
+void shard_event_follower_receive(struct replica *replica, const struct shard_message *message)
 {
     struct event_follower *follower = &replica->shards->follower;
     if (follower->classes != 0 && buf_size(&follower->received) < EVENT_BYTES_MAX) {
@@ -166,7 +166,7 @@ static void take_message(struct replica *replica, const struct shard_listener *l
     lose(replica, listener, shard, link->classes & ~complete_after(&span, link->position));
     struct shard_place place = {.shard = shard};
     struct command_event event;
-    while (event_record_next(&reader, &place.index, &event)) {
+    while (shard_event_record_next(&reader, &place.index, &event)) {
         if (place.index > link->position && (event.class & link->classes) != 0) {
             listener->hear(listener->context, place, &event);
         }
@@ -274,7 +274,7 @@ bool shard_events_turn(struct replica *replica)
     if (replica->shards->follower.classes != 0) {
         take_follower_turn(replica);
     }
-    return event_source_turn(replica);
+    return shard_event_source_turn(replica);
 }
 
 uint64_t shard_events_due_ms(const struct replica *replica)

@@ -12,7 +12,7 @@ enum {
     LEASES_MAX = LIMIT_SHARDS * LIMIT_MEMBERS,
 };
 
-void event_record_put(struct buf *out, uint64_t index, const struct command_event *event)
+void shard_event_record_put(struct buf *out, uint64_t index, const struct command_event *event)
 {
     bytes_put_varint(out, index);
     bytes_put_varint(out, event->class);
@@ -21,7 +21,8 @@ void event_record_put(struct buf *out, uint64_t index, const struct command_even
     bytes_put_slice(out, event->key);
 }
 
-bool event_record_next(struct bytes_reader *reader, uint64_t *index, struct command_event *event)
+bool shard_event_record_next(struct bytes_reader *reader, uint64_t *index,
+                             struct command_event *event)
 {
     if (bytes_left(reader) == 0) {
         return false;
@@ -34,7 +35,7 @@ bool event_record_next(struct bytes_reader *reader, uint64_t *index, struct comm
     return !reader->bad;
 }
 
-void event_source_deinit(struct event_source *source)
+void shard_event_source_deinit(struct event_source *source)
 {
     mem_free(source->leases);
     buf_deinit(&source->backlog);
@@ -49,7 +50,7 @@ static void trim(struct event_source *source, uint64_t last_index)
     size_t left = bytes_left(&reader);
     uint64_t index;
     struct command_event event;
-    while (event_record_next(&reader, &index, &event) &&
+    while (shard_event_record_next(&reader, &index, &event) &&
            (index <= last_index || left > EVENT_BYTES_MAX)) {
         source->floor = max_u64(source->floor, index);
         left = bytes_left(&reader);
@@ -74,7 +75,7 @@ void shard_events_record(struct replica *replica, const struct command_event *ev
     if ((event->class & source->classes) == 0) {
         return;
     }
-    event_record_put(&source->backlog, replica_shown_index(replica), event);
+    shard_event_record_put(&source->backlog, replica_shown_index(replica), event);
     if (buf_size(&source->backlog) > EVENT_BYTES_MAX) {
         trim(source, 0);
     }
@@ -133,7 +134,7 @@ static bool sends_to(const struct replica *replica, const struct event_lease *le
            (lease->asks_all && replica->status.leader != RAFT_ID_NONE);
 }
 
-void event_source_receive(struct replica *replica, const struct shard_message *message)
+void shard_event_source_receive(struct replica *replica, const struct shard_message *message)
 {
     struct bytes_reader reader = bytes_reader_of(message->body);
     uint32_t classes = (uint32_t)bytes_get_varint(&reader);
@@ -177,7 +178,7 @@ static uint64_t gather(struct replica *replica, struct event_lease *lease, struc
     uint64_t last_index = replica->applied_index;
     uint64_t index;
     struct command_event event;
-    while (event_record_next(&reader, &index, &event) && index <= last_index) {
+    while (shard_event_record_next(&reader, &index, &event) && index <= last_index) {
         size_t end = backlog.size - bytes_left(&reader);
         if (index > lease->sent && (event.class & lease->classes) != 0) {
             buf_append(records, backlog.bytes + done, end - done);
@@ -225,7 +226,7 @@ static bool send_events(struct replica *replica, struct event_lease *lease)
     return to < replica->applied_index;
 }
 
-bool event_source_turn(struct replica *replica)
+bool shard_event_source_turn(struct replica *replica)
 {
     struct event_source *source = &replica->shards->events;
     if (source->leases_count == 0) {

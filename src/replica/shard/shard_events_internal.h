@@ -78,15 +78,15 @@ struct event_follower {
     uint64_t due_ms;
 };
 
-void event_record_put(struct buf *out, uint64_t index, const struct command_event *event);
+void shard_event_record_put(struct buf *out, uint64_t index, const struct command_event *event);
 /* False at the end, and if the bytes are malformed. */
-MUST_CHECK bool event_record_next(struct bytes_reader *reader, uint64_t *index,
-                                  struct command_event *event);
+MUST_CHECK bool shard_event_record_next(struct bytes_reader *reader, uint64_t *index,
+                                        struct command_event *event);
 
-void event_source_receive(struct replica *replica, const struct shard_message *message);
-bool event_source_turn(struct replica *replica);
-void event_source_deinit(struct event_source *source);
+void shard_event_source_receive(struct replica *replica, const struct shard_message *message);
+bool shard_event_source_turn(struct replica *replica);
+void shard_event_source_deinit(struct event_source *source);
 
-void event_follower_receive(struct replica *replica, const struct shard_message *message);
+void shard_event_follower_receive(struct replica *replica, const struct shard_message *message);
 
 #endif

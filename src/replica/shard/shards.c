@@ -24,7 +24,7 @@ void shards_destroy(struct replica *replica)
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         shard_roster_deinit(&shards->contacts[i].status.roster);
     }
-    event_source_deinit(&shards->events);
+    shard_event_source_deinit(&shards->events);
     buf_deinit(&shards->follower.received);
     buf_deinit(&shards->target.queue);
     buf_deinit(&shards->purge.names);
@@ -171,9 +171,9 @@ static void receive_from_cluster(struct replica *replica, const struct shard_mes
     } else if (message->type == SHARD_MESSAGE_STATUS) {
         shard_status_receive(replica, message);
     } else if (message->type == SHARD_MESSAGE_EVENTS) {
-        event_follower_receive(replica, message);
+        shard_event_follower_receive(replica, message);
     } else if (message->type == SHARD_MESSAGE_FOLLOW) {
-        event_source_receive(replica, message);
+        shard_event_source_receive(replica, message);
     } else if (message->type == SHARD_MESSAGE_PUBLISH) {
         shard_relay_receive(replica, message->body);
     } else if (message->type == SHARD_MESSAGE_MAIL) {
