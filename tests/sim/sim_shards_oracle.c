@@ -168,6 +168,9 @@ static const char *find_unrest_of_node(const struct lab_node *node, const struct
     if (figures.locks + figures.queued_locks + figures.decisions > 0) {
         return "a node has a lock or a decision record";
     }
+    if (forward_owes_answers(executor_of(node->replica))) { /* even to a client that has left */
+        return "a forwarded command does not end";
+    }
     if (keyspace_expiring_count(node->replica->keyspace, 0) > 0) {
         return "keys do not expire";
     }
