@@ -34,7 +34,7 @@ struct applied_call {
 static void run_command(struct replica *replica, struct applied_call *applied,
                         const struct command *command)
 {
-    struct meter meter;
+    struct meter meter = {.steps = 0};
     bool is_read = command->class == COMMAND_CLASS_READ;
     bool is_metered = (applied->call.flags & CALL_IS_UNMETERED) == 0;
     struct applied_command run = {
@@ -64,7 +64,7 @@ static void run_command(struct replica *replica, struct applied_call *applied,
     }
     keyspace_set_unnoted(replica->keyspace, false);
     run_end(replica, &run);
-    applied->steps += is_read || run.run.meter == NULL ? 0 : meter.steps;
+    applied->steps += is_read ? 0 : meter.steps;
     applied->answer.token = run.done_index;
 }
 
