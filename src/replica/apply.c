@@ -199,7 +199,7 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
         /* The leader validated the batch before it appended it, and every row has a checksum. */
         ASSERT(result == RESULT_OK);
         replica->arguments_applied += replica->arguments.count;
-        bool is_call = calls_is_entry(&replica->arguments);
+        bool is_call = call_entry_is(&replica->arguments);
         const struct command *command = is_call ? NULL : resolve(replica);
         bool is_forwarded =
             command == NULL && (command = definitions_begin_forwarded(replica)) != NULL;

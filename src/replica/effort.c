@@ -3,7 +3,7 @@
 
 #include "command/command_effort.h"
 #include "replica/exec.h"
-#include "wire/entry_payload.h"
+#include "wire/shard/call_entry.h"
 
 /* Looking an argument up, or making a command's reply, takes as long as copying so many bytes. */
 enum { ARGUMENT_BYTES = 64 };
@@ -41,6 +41,29 @@ static uint64_t effort_of_transaction(const struct effort_state *state, struct s
     return effort;
 }
 
+static uint64_t effort_of_whole(const struct effort_state *state,
+                                const struct command_arguments *arguments)
+{
+    return exec_is_entry(arguments) ? effort_of_transaction(state, arguments->slices[2])
+                                    : effort_of_arguments(state, arguments);
+}
+
+/* This overwrites arguments. */
+static uint64_t effort_of_logged(const struct effort_state *state,
+                                 struct command_arguments *arguments)
+{
+    struct call_entry entry;
+    if (!call_entry_is(arguments) || !call_entry_get(arguments, &entry)) {
+        return effort_of_whole(state, arguments);
+    }
+    struct bytes_reader reader = bytes_reader_of(entry.call.commands);
+    uint64_t effort = 0;
+    while (bytes_left(&reader) > 0 && batch_get_command(&reader, arguments) == RESULT_OK) {
+        effort += effort_of_whole(state, arguments);
+    }
+    return effort;
+}
+
 uint64_t effort_of_entry(const struct effort_state *state, struct slice payload)
 {
     struct bytes_reader reader = bytes_reader_of(payload);
@@ -58,8 +81,7 @@ uint64_t effort_of_entry(const struct effort_state *state, struct slice payload)
         }
         struct bytes_reader inner = bytes_reader_of(commands);
         while (bytes_left(&inner) > 0 && batch_get_command(&inner, &arguments) == RESULT_OK) {
-            effort += exec_is_entry(&arguments) ? effort_of_transaction(state, arguments.slices[2])
-                                                : effort_of_arguments(state, &arguments);
+            effort += effort_of_logged(state, &arguments);
         }
     }
     command_arguments_deinit(&arguments);

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/logger.h"
 #include "replica/replica_internal.h"
+#include "wire/shard/call_entry.h"
 
 enum { DEATHS_MAX = 2 };
 
@@ -102,6 +103,12 @@ static void copy_name(char out[QUARANTINE_NAME_BYTES], struct slice name)
     out[size] = '\0';
 }
 
+static const char *find_name(const struct command_arguments *arguments)
+{
+    const struct command *command = command_lookup_words(arguments->slices, arguments->count);
+    return command == NULL ? NULL : command->name;
+}
+
 /* Reads the names from the log. False when the page is damaged: there is no such command. */
 static bool read_names(const struct replica *replica, struct quarantined_command *out)
 {
@@ -109,16 +116,24 @@ static bool read_names(const struct replica *replica, struct quarantined_command
     struct bytes_reader reader = bytes_reader_of(payload);
     struct command_arguments arguments = {0};
     (void)bytes_get_bytes(&reader, out->position.offset);
-    const struct command *command = NULL;
+    const char *name = NULL;
+    struct call_entry entry;
     if (!reader.bad && batch_get_command(&reader, &arguments) == RESULT_OK) {
-        command = command_lookup_words(arguments.slices, arguments.count);
+        if (call_entry_get(&arguments, &entry)) { /* it goes by the first of its commands */
+            reader = bytes_reader_of(entry.call.commands);
+            bool has_command = batch_get_command(&reader, &arguments) == RESULT_OK;
+            arguments.names_user &= has_command;
+            name = has_command ? find_name(&arguments) : call_kind_name(entry.call.kind);
+        } else {
+            name = find_name(&arguments);
+        }
     }
-    if (command != NULL) {
-        copy_name(out->name, slice_of_string(command->name));
+    if (name != NULL) {
+        copy_name(out->name, slice_of_string(name));
         copy_name(out->user, arguments.names_user ? arguments.user : SLICE_LITERAL("default"));
     }
     command_arguments_deinit(&arguments);
-    return command != NULL;
+    return name != NULL;
 }
 
 /* Counts from 1, in the order in which quorumctl log lists the commands of the entry. */

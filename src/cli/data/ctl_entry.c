@@ -3,6 +3,7 @@
 
 #include "cli/ctl_text.h"
 #include "wire/entry_skip.h"
+#include "wire/shard/call_entry.h"
 #include "wire/shard/shard_step.h"
 
 typedef unsigned long long u64;
@@ -94,6 +95,28 @@ static void put_transaction(struct buf *out, struct slice commands, size_t shown
     command_arguments_deinit(&command);
 }
 
+static void put_call(struct buf *out, const struct call_entry *entry, size_t shown_max)
+{
+    const struct call *call = &entry->call;
+    buf_append_format(out, "\n        call %llu of origin %016llx: %s%s", (u64)call->number,
+                      (u64)entry->header.origin.node, call_kind_name(call->kind),
+                      entry->refusal.size > 0 ? ", refused" : "");
+    if (call->effects.size > 0) {
+        buf_append_format(out, ", with effects of ");
+        ctl_text_bytes(out, call->effects.size);
+    }
+    struct bytes_reader bytes = bytes_reader_of(call->commands);
+    struct command_arguments command = {0};
+    while (bytes_left(&bytes) > 0 && batch_get_command(&bytes, &command) == RESULT_OK) {
+        buf_append_format(out, "\n          ");
+        ctl_entry_put_command(out, &command, shown_max);
+        if (ctl_entry_is_transaction(&command)) {
+            put_transaction(out, command.slices[2], shown_max);
+        }
+    }
+    command_arguments_deinit(&command);
+}
+
 static enum result read_commands(struct ctl_entry_reader *reader, const struct batch_header *batch,
                                  struct slice commands, struct buf *out)
 {
@@ -105,7 +128,10 @@ static enum result read_commands(struct ctl_entry_reader *reader, const struct b
         if (result == RESULT_OK) {
             reader->commands++;
         }
-        if (result == RESULT_OK && out != NULL) {
+        struct call_entry call;
+        if (result == RESULT_OK && out != NULL && call_entry_get(&command, &call)) {
+            put_call(out, &call, reader->shown_max);
+        } else if (result == RESULT_OK && out != NULL) {
             buf_append_format(out, "\n        ");
             ctl_entry_put_command(out, &command, reader->shown_max);
             if (command.follows) {

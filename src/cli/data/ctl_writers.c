@@ -6,7 +6,7 @@
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
 #include "storage/offline/offline_past.h"
-#include "wire/entry_payload.h"
+#include "wire/shard/call_entry.h"
 
 enum { FLUSH_BYTES = 1 << 16 };
 
@@ -103,6 +103,38 @@ static enum result read_one(const struct ctl_writers *writers, const struct plac
     return RESULT_OK;
 }
 
+/* Effects have whole values instead of commands. */
+static void read_effects(const struct ctl_writers *writers, const struct place *place,
+                         struct slice effects, struct buf *out)
+{
+    struct buf key = {0};
+    bytes_put_slice(&key, writers->key);
+    if (effects.size > 0 &&
+        memmem(effects.bytes, effects.size, key.bytes, buf_size(&key)) != NULL) {
+        put_place(writers, place, out);
+        buf_append_format(out, "%s: the effects of a command over several shards name this key\n",
+                          place->what);
+    }
+    buf_deinit(&key);
+}
+
+static enum result read_call(const struct ctl_writers *writers, const struct place *place,
+                             const struct call *call, struct buf *out)
+{
+    struct place inside = *place;
+    struct bytes_reader reader = bytes_reader_of(call->commands);
+    struct command_arguments command = {0};
+    enum result result = RESULT_OK;
+    inside.what = ", forwarded";
+    read_effects(writers, &inside, call->effects, out);
+    while (bytes_left(&reader) > 0 && result == RESULT_OK) {
+        result = batch_get_command(&reader, &command);
+        result = result == RESULT_OK ? read_one(writers, &inside, &command, out) : result;
+    }
+    command_arguments_deinit(&command);
+    return result;
+}
+
 static enum result read_batch(const struct ctl_writers *writers, struct place *place,
                               struct bytes_reader *bytes, struct buf *out)
 {
@@ -117,7 +149,10 @@ static enum result read_batch(const struct ctl_writers *writers, struct place *p
     place->batch = &batch;
     for (uint32_t i = 0; i < batch.commands_count && result == RESULT_OK; i++) {
         result = batch_get_command(&reader, &command);
-        if (result == RESULT_OK) {
+        struct call_entry entry;
+        if (result == RESULT_OK && call_entry_get(&command, &entry)) {
+            result = read_call(writers, place, &entry.call, out);
+        } else if (result == RESULT_OK) {
             result = read_one(writers, place, &command, out);
         }
     }

@@ -18,10 +18,7 @@
 
 struct applied_call {
     struct call_name name;
-    struct call call;
-    struct slice bytes;
-    uint32_t conditions;
-    struct slice refusal;
+    struct call_entry entry;
     bool is_own;
     struct prng *prng;
     struct reply reply;
@@ -36,7 +33,7 @@ static void run_command(struct replica *replica, struct applied_call *applied,
 {
     struct meter meter = {.steps = 0};
     bool is_read = command->class == COMMAND_CLASS_READ;
-    bool is_metered = (applied->call.flags & CALL_IS_UNMETERED) == 0;
+    bool is_metered = (applied->entry.call.flags & CALL_IS_UNMETERED) == 0;
     struct applied_command run = {
         .run = run_context(command, &replica->arguments,
                            is_metered ? metering_begin(replica, &meter) : NULL, &applied->reply),
@@ -46,11 +43,11 @@ static void run_command(struct replica *replica, struct applied_call *applied,
         .is_own_call = applied->is_own};
     const struct lock *holder = replica->calls->locks.holder;
     run.run.locks_all_shards = holder != NULL && (holder->call.flags & CALL_CLAIMS_ALL) != 0;
-    run.run.is_full |= (applied->conditions & BATCH_IS_FULL) != 0;
-    run.run.lacks_replicas |= (applied->conditions & BATCH_LACKS_REPLICAS) != 0;
-    run.run.is_disk_low |= (applied->conditions & BATCH_DISK_IS_LOW) != 0;
+    run.run.is_full |= (applied->entry.conditions & BATCH_IS_FULL) != 0;
+    run.run.lacks_replicas |= (applied->entry.conditions & BATCH_LACKS_REPLICAS) != 0;
+    run.run.is_disk_low |= (applied->entry.conditions & BATCH_DISK_IS_LOW) != 0;
     run_begin(replica, &run, is_read ? &replica->prng : applied->prng);
-    keyspace_set_unnoted(replica->keyspace, (applied->call.flags & CALL_NO_TOUCH) != 0 &&
+    keyspace_set_unnoted(replica->keyspace, (applied->entry.call.flags & CALL_NO_TOUCH) != 0 &&
                                                 command->id != COMMAND_TOUCH);
     if (is_read) {
         run.run.is_applied = false;
@@ -90,7 +87,7 @@ static const struct command *resolve(const struct command_arguments *arguments, 
 static void raise_token(struct replica *replica, const struct applied_call *applied)
 {
     struct shard_state *state = &replica->shards->state;
-    uint64_t offset = minus_u64(applied->call.token, applied->answer.index);
+    uint64_t offset = minus_u64(applied->entry.call.token, applied->answer.index);
     if (offset > state->token_offset) {
         state->token_offset = offset;
         replica->calls->has_new_token = true;
@@ -99,13 +96,13 @@ static void raise_token(struct replica *replica, const struct applied_call *appl
 
 static void run_share(struct replica *replica, struct applied_call *applied)
 {
-    struct bytes_reader reader = bytes_reader_of(applied->call.commands);
+    struct bytes_reader reader = bytes_reader_of(applied->entry.call.commands);
     uint64_t begin_us = applied->is_own ? replica_monotonic_us(replica) : 0;
-    replica->calls->applied_client = applied->call.client;
+    replica->calls->applied_client = applied->entry.call.client;
     raise_token(replica, applied);
     applied->answer.token = shards_token(replica, applied->answer.index);
-    if (applied->call.effects.size > 0 && !replica->quarantine.is_skipping) {
-        lend_apply(replica, applied->call.effects);
+    if (applied->entry.call.effects.size > 0 && !replica->quarantine.is_skipping) {
+        lend_apply(replica, applied->entry.call.effects);
     }
     while (bytes_left(&reader) > 0 && !replica->work.is_ending &&
            batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
@@ -134,7 +131,7 @@ static struct numbered_write write_of(const struct call *call)
 static bool is_repeated(struct replica *replica, struct applied_call *applied)
 {
     struct applied_command command = {.run.reply = &applied->reply};
-    const struct numbered_write write = write_of(&applied->call);
+    const struct numbered_write write = write_of(&applied->entry.call);
     if (write.number.size == 0 || !retries_repeat(replica->keyspace, &write, &command)) {
         return false;
     }
@@ -145,7 +142,7 @@ static bool is_repeated(struct replica *replica, struct applied_call *applied)
 
 static void commit(struct replica *replica, struct applied_call *applied)
 {
-    const struct call *call = &applied->call;
+    const struct call *call = &applied->entry.call;
     if (is_repeated(replica, applied)) {
         return;
     }
@@ -168,14 +165,14 @@ static void commit(struct replica *replica, struct applied_call *applied)
 
 static void apply_run(struct replica *replica, struct applied_call *applied)
 {
-    if ((applied->call.flags & CALL_HOLDS_LOCK) == 0) {
-        if (call_gate_admits(replica, &applied->call, &applied->answer)) {
+    if ((applied->entry.call.flags & CALL_HOLDS_LOCK) == 0) {
+        if (call_gate_admits(replica, &applied->entry.call, &applied->answer)) {
             commit(replica, applied);
         }
         return;
     }
     struct lock *lock =
-        locks_find(replica, &(struct call_name){applied->name.origin, applied->call.lock});
+        locks_find(replica, &(struct call_name){applied->name.origin, applied->entry.call.lock});
     if (lock == NULL || lock->granted_ms == 0) {
         applied->answer.outcome = CALL_ABORTED;
         return;
@@ -206,16 +203,16 @@ static void give_answer(struct replica *replica, struct applied_call *applied,
     }
     struct slice bytes = encode_answer(replica, applied);
     if (name != NULL && !applied->answer.is_cut) {
-        call_origins_keep(replica, name, applied->call.kind == CALL_FINISH, bytes);
+        call_origins_keep(replica, name, applied->entry.call.kind == CALL_FINISH, bytes);
     }
-    if (applied->is_own && applied->call.kind != CALL_LOCK) { /* call_read.c answers those */
+    if (applied->is_own && applied->entry.call.kind != CALL_LOCK) { /* call_read.c answers those */
         call_serve_encoded(replica, &applied->name.origin, bytes);
     }
 }
 
 static void apply_finish(struct replica *replica, struct applied_call *applied)
 {
-    const struct call_name name = {applied->call.subject, applied->call.lock};
+    const struct call_name name = {applied->entry.call.subject, applied->entry.call.lock};
     struct lock *lock = locks_find(replica, &name);
     if (lock != NULL && lock->granted_ms != 0) {
         locks_enter(replica, lock);
@@ -272,19 +269,19 @@ static enum call_outcome resolve_transaction(struct replica *replica, const stru
 static void apply_once(struct replica *replica, struct applied_call *applied, bool is_new)
 {
     if (!is_new) {
-        if (applied->is_own && applied->call.kind == CALL_RUN) {
+        if (applied->is_own && applied->entry.call.kind == CALL_RUN) {
             call_serve_answer_again(replica, &applied->name);
         }
         return;
     }
-    if (applied->refusal.size > 0) {
+    if (applied->entry.refusal.size > 0) {
         applied->answer.outcome = CALL_REFUSED;
-        reply_error_format(&applied->reply, "%.*s", (int)applied->refusal.size,
-                           (const char *)applied->refusal.bytes);
-    } else if (applied->call.kind == CALL_RUN) {
+        reply_error_format(&applied->reply, "%.*s", (int)applied->entry.refusal.size,
+                           (const char *)applied->entry.refusal.bytes);
+    } else if (applied->entry.call.kind == CALL_RUN) {
         apply_run(replica, applied);
-    } else if (call_gate_admits(replica, &applied->call, &applied->answer)) {
-        locks_add(replica, &applied->name, applied->bytes);
+    } else if (call_gate_admits(replica, &applied->entry.call, &applied->answer)) {
+        locks_add(replica, &applied->name, applied->entry.bytes);
         return;
     }
     give_answer(replica, applied, &applied->name);
@@ -292,7 +289,7 @@ static void apply_once(struct replica *replica, struct applied_call *applied, bo
 
 static void dispatch(struct replica *replica, struct applied_call *applied, bool is_new)
 {
-    const struct call *call = &applied->call;
+    const struct call *call = &applied->entry.call;
     const struct numbered_write write = write_of(call);
     switch (call->kind) {
     case CALL_RUN:
@@ -323,26 +320,21 @@ static void dispatch(struct replica *replica, struct applied_call *applied, bool
 
 uint64_t calls_apply(struct replica *replica, bool is_own, struct prng *prng)
 {
-    struct bytes_reader reader = bytes_reader_of(replica->arguments.slices[1]);
-    struct applied_call applied = {
-        .bytes = replica->arguments.slices[2], .is_own = is_own, .prng = prng};
-    struct call_header header;
-    call_header_get(&reader, &header);
-    applied.conditions = (uint32_t)bytes_get_varint(&reader);
-    applied.refusal = bytes_get_bytes(&reader, bytes_left(&reader));
-    if (reader.bad || !call_decode(applied.bytes, &applied.call) || replica->work.is_ending ||
+    struct applied_call applied = {.is_own = is_own, .prng = prng};
+    const struct call_header *header = &applied.entry.header;
+    if (!call_entry_get(&replica->arguments, &applied.entry) || replica->work.is_ending ||
         replica->shards->catalog == NULL) {
         return 0;
     }
-    applied.name = (struct call_name){header.origin, applied.call.number};
-    applied.answer =
-        (struct call_answer){.number = applied.call.number, .index = replica->applied_index + 1};
+    applied.name = (struct call_name){header->origin, applied.entry.call.number};
+    applied.answer = (struct call_answer){.number = applied.entry.call.number,
+                                          .index = replica->applied_index + 1};
     buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);
-    applied.reply = (struct reply){.out = &replica->calls->replies,
-                                   .protocol = (applied.call.flags & CALL_RESP3) != 0 ? REPLY_RESP3
-                                                                                      : REPLY_RESP2,
-                                   .bytes_max = is_own ? CALL_BYTES_MAX : CALL_KEPT_BYTES_MAX};
-    dispatch(replica, &applied, call_origins_use(replica, &applied.name, header.mark));
+    applied.reply = (struct reply){
+        .out = &replica->calls->replies,
+        .protocol = (applied.entry.call.flags & CALL_RESP3) != 0 ? REPLY_RESP3 : REPLY_RESP2,
+        .bytes_max = is_own ? CALL_BYTES_MAX : CALL_KEPT_BYTES_MAX};
+    dispatch(replica, &applied, call_origins_use(replica, &applied.name, header->mark));
     return applied.steps;
 }
 

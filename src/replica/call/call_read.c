@@ -26,6 +26,20 @@ struct waiting_read {
     struct call call; /* borrows from the bytes that follow */
 };
 
+/* A leader tells its followers of a read that may take long (patience.h). */
+static void announce_effort(struct replica *replica, struct slice commands)
+{
+    struct command_arguments *arguments = &replica->calls->arguments;
+    struct bytes_reader reader = bytes_reader_of(commands);
+    while (bytes_left(&reader) > 0 && batch_get_command(&reader, arguments) == RESULT_OK) {
+        const struct command *command = command_lookup_words(arguments->slices, arguments->count);
+        if (command != NULL) {
+            (void)patience_note_read(replica, command, arguments->database, arguments->slices,
+                                     arguments->count);
+        }
+    }
+}
+
 void call_read_add(struct replica *replica, const struct call_origin *origin,
                    const struct call *call, struct slice bytes)
 {
@@ -41,6 +55,7 @@ void call_read_add(struct replica *replica, const struct call_origin *origin,
     bool is_same = call_decode(slice_of(read + 1, bytes.size), &read->call);
     ASSERT(is_same);
     calls->reads_bytes += read->size;
+    announce_effort(replica, call->commands);
     if (call->kind == CALL_READ) {
         read->round = replica_join_round(replica);
         list_push_back(&calls->reads, &read->link);

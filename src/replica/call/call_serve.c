@@ -157,9 +157,12 @@ static void propose(struct replica *replica, const struct call_header *header,
     char text[REFUSAL_BYTES];
     const char *refusal = find_refusal(replica, call, text);
     struct buf *out = call_scratch(replica);
-    call_header_put(out, header);
-    bytes_put_varint(out, (call->flags & CALL_HAS_SCRIPT) != 0 ? replica_conditions(replica) : 0);
-    buf_append_slice(out, slice_of_string(refusal == NULL ? "" : refusal));
+    call_entry_put_head(
+        out, &(struct call_entry){.header = *header,
+                                  .conditions = (call->flags & CALL_HAS_SCRIPT) != 0
+                                                    ? replica_conditions(replica)
+                                                    : 0,
+                                  .refusal = slice_of_string(refusal == NULL ? "" : refusal)});
     size_t header_size = buf_size(out);
     if (refusal != NULL) {
         call_encode(&(struct call){.kind = call->kind, .number = call->number}, out);
@@ -170,10 +173,11 @@ static void propose(struct replica *replica, const struct call_header *header,
     }
     struct slice all = buf_slice(out);
     const struct slice arguments[] = {
-        CALL_COMMAND, slice_of(all.bytes, header_size),
+        CALL_ENTRY_NAME, slice_of(all.bytes, header_size),
         all.size > header_size ? slice_of(all.bytes + header_size, all.size - header_size) : bytes};
-    (void)replica_write(replica, &(struct waiter){.client = NULL},
-                        &(struct given_command){.arguments_count = 3, .arguments = arguments});
+    (void)replica_write(
+        replica, &(struct waiter){.client = NULL},
+        &(struct given_command){.arguments_count = CALL_ENTRY_ARGUMENTS, .arguments = arguments});
 }
 
 void call_serve_answer_again(struct replica *replica, const struct call_name *name)

@@ -33,6 +33,7 @@ void calls_destroy(struct replica *replica)
     decisions_deinit(&calls->decisions);
     buf_deinit(&calls->replies);
     buf_deinit(&calls->answer);
+    command_arguments_deinit(&calls->arguments);
     buf_deinit(&calls->scratch);
     buf_deinit(&calls->message);
     mem_free(calls->owners);
@@ -52,8 +53,7 @@ bool calls_are_needed(const struct replica *replica)
     const struct shards *shards = replica->shards;
     /* A lock can outlast the last other shard, and only a call waits for it properly. */
     return shards->state.standing == SHARD_MEMBER &&
-           (shards->shards_count > 1 || replica->has_locks) &&
-           !shard_join_refuses_keys(replica);
+           (shards->shards_count > 1 || replica->has_locks) && !shard_join_refuses_keys(replica);
 }
 
 struct call_origin calls_origin(const struct replica *replica)

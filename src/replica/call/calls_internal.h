@@ -47,9 +47,10 @@ struct calls {
     uint64_t served;
     uint64_t recovered;
     uint64_t due_ms;
-    bool has_news;      /* for the same node, since calls_turn began */
-    struct buf replies; /* of the call that runs */
-    struct buf answer;  /* to it */
+    bool has_news;                      /* for the same node, since calls_turn began */
+    struct buf replies;                 /* of the call that runs */
+    struct buf answer;                  /* to it */
+    struct command_arguments arguments; /* of a call that has just come */
     struct buf scratch;
     struct buf message;
 };

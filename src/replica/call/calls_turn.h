@@ -2,7 +2,7 @@
 #ifndef QUORUM_REPLICA_CALL_CALLS_TURN_H
 #define QUORUM_REPLICA_CALL_CALLS_TURN_H
 
-#include "wire/entry_payload.h"
+#include "wire/shard/call_entry.h"
 
 struct prng;
 struct replica;
@@ -16,16 +16,6 @@ void calls_load(struct replica *replica);
 
 /* SHARD_MESSAGE_CALLS or SHARD_MESSAGE_ANSWERS. */
 void calls_receive(struct replica *replica, const struct shard_message *message);
-
-/* In the log, a call is a command with this name and two arguments. The first has the call_header,
- * a varint of the BATCH_* conditions on the node that proposed it, and the error by which that node
- * refuses it, if any. The second is the call. */
-#define CALL_COMMAND SLICE_LITERAL("call:")
-
-static inline bool calls_is_entry(const struct command_arguments *arguments)
-{
-    return arguments->count == 3 && slice_equals(arguments->slices[0], CALL_COMMAND);
-}
 
 /* Applies the call that replica->arguments hold, and returns the steps that its writes took.
  * is_own: this node has proposed it, and sends the answer. */

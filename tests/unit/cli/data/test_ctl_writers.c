@@ -6,6 +6,7 @@
 
 #include "lib/unit.h"
 #include "wire/entry_payload.h"
+#include "wire/shard/call_entry.h"
 
 enum { ARGUMENTS_MAX = 8, ORIGIN = 5 };
 
@@ -101,5 +102,31 @@ UNIT_TEST(ctl_writers, tells_evictions)
     ADD(NULL, "other");
     CU_ASSERT_STRING_EQUAL(find("cart", RAFT_ID_NONE),
                            HEAD " evicted from db2, if not changed after 17\n");
+    end();
+}
+
+UNIT_TEST(ctl_writers, finds_forwarded_commands_and_the_effects_of_transactions)
+{
+    struct buf share = {0};
+    struct buf call = {0};
+    struct buf head = {0};
+    add_words(&share, (const char *const[]){"SET", "cart", "pears", NULL}, "alice");
+    call_encode(&(struct call){.kind = CALL_FINISH,
+                               .commands = buf_slice(&share),
+                               .effects = SLICE_LITERAL("\3\2\6basket\0")},
+                &call);
+    call_entry_put_head(&head, &(struct call_entry){.conditions = 0});
+    batch_put_command(&commands, 0,
+                      (struct slice[]){CALL_ENTRY_NAME, buf_slice(&head), buf_slice(&call)}, 3);
+    commands_count++;
+    CU_ASSERT_STRING_EQUAL(find("cart", ORIGIN),
+                           HEAD " from a, user alice, forwarded: db2 \"SET\" \"cart\" \"pears\"\n");
+    CU_ASSERT_STRING_EQUAL(
+        find("basket", ORIGIN),
+        HEAD " from a, forwarded: the effects of a command over several shards name this key\n");
+    CU_ASSERT_STRING_EQUAL(find("ask", ORIGIN), "");
+    buf_deinit(&share);
+    buf_deinit(&call);
+    buf_deinit(&head);
     end();
 }

@@ -1,6 +1,10 @@
 /* test_forward_faults.c -- forwarded commands and transactions while messages and nodes are lost.
  */
+#include <stdio.h>
+
 #include "lib/unit.h"
+#include "lib/unit_log.h"
+#include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
 
 static void close_lab(void)
@@ -248,5 +252,44 @@ UNIT_TEST(forward_faults, a_shard_that_has_yet_to_join_refuses_commands_for_all_
     (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 1}, first);
     shard_lab_expect(3, "FLUSHALL", "-CLUSTERDOWN this cluster has not become a shard");
     shard_lab_expect(3, "CLIENT SESSION s 2", "-CLUSTERDOWN this cluster has not become a shard");
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_forwarded_command_that_crashes_its_node_is_quarantined)
+{
+    forward_lab_open(1);
+    struct lab_node *node = shard_lab_leader(2);
+    unit_log_keep(LOGGER_ERROR);
+    node->disk.death.fatal_word = "fatal";
+    restart(node);
+    lab_client_say(shard_lab_client(0), "EVAL redis.call('set',KEYS[1],'fatal') 1 a");
+    for (int i = 0; i < 50; i++) {
+        shard_lab_run(100);
+        if (node->replica == NULL) {
+            lab_start(node);
+        }
+    }
+    CU_ASSERT_PTR_NOT_NULL_FATAL(node->replica);
+    const struct quarantined_command *command = replica_quarantined(node->replica);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(command);
+    CU_ASSERT_STRING_EQUAL(command->name, "eval");
+    char words[64];
+    (void)snprintf(words, sizeof(words), "QUORUM SKIP %llu",
+                   (unsigned long long)command->position.index);
+    shard_lab_expect(2, words, "+OK");
+    forward_lab_expect(shard_lab_client(1), "INCR a", ":1");
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_leader_announces_that_a_forwarded_command_will_take_long)
+{
+    forward_lab_open(3);
+    struct lab_client *client = shard_lab_client(0);
+    const struct replica *leader = shard_lab_leader(2)->replica;
+    forward_lab_expect(client, "SETRANGE a 8000000 x", ":8000001");
+    shard_lab_run(3000);
+    uint64_t bytes = leader->patience.bytes;
+    forward_lab_expect(client, "BITOP OR {a}copy a a a", ":8000001");
+    CU_ASSERT(leader->patience.bytes > bytes);
     close_lab();
 }
