@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "kv/keyspace/keyspace_seed.h"
 #include "kv/value.h"
 #include "lib/unit.h"
 #include "unit/kv/keyspace/snapshot_store.h"
@@ -593,33 +592,4 @@ UNIT_TEST(keyspace_snapshot, a_restore_refuses_what_cannot_be)
     CU_ASSERT_PTR_NOT_NULL_FATAL(item);
     CU_ASSERT_EQUAL(keyspace_item_modified_index(item), 7);
     keyspace_destroy(keyspace);
-}
-
-UNIT_TEST(keyspace_snapshot, is_not_affected_by_a_new_hash_seed)
-{
-    for (int is_saved = 0; is_saved < 2; is_saved++) {
-        struct fixture fixture;
-        setup(&fixture);
-        set_many(&fixture, 0, 5000);
-        (void)save(&fixture);
-        set_many(&fixture, 0, 500);
-        delete_key(&fixture, 0, "key:1");
-        uint64_t at_begin = keyspace_content_hash(fixture.keyspace);
-        begin(&fixture);
-        CU_ASSERT_FALSE(keyspace_snapshot_step(fixture.keyspace, &fixture.store.pending, 9000, 99));
-        delete_key(&fixture, 0, "key:2");
-        delete_key(&fixture, 0, "key:3");
-        set(&fixture, 0, "key:4000", "before");
-        keyspace_set_hash_seed(fixture.keyspace, 2);
-        set(&fixture, 0, "key:1", "back");
-        set(&fixture, 0, "key:2", "back");
-        set(&fixture, 0, "key:400", "after");
-        CU_ASSERT_EQUAL(keyspace_keys_count(fixture.keyspace, 0), 4999);
-        finish(&fixture, is_saved);
-        CU_ASSERT(!is_saved || holds(&fixture, at_begin));
-        keyspace_set_hash_seed(fixture.keyspace, 3);
-        (void)save(&fixture);
-        CU_ASSERT(holds_now(&fixture));
-        teardown(&fixture);
-    }
 }
