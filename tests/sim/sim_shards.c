@@ -325,6 +325,9 @@ static void run_hot(void)
 {
     uint64_t end_ms = sim->lab.now_ms + HOT_MS_MAX;
     sim->is_recovered = true;
+    if (sim_sweep_may_wipe(&run.crowd.sweep)) {
+        return; /* A FLUSHALL of unknown outcome could remove what they write. */
+    }
     sim_crowd_heat(&run.crowd, true);
     while (is_well() && sim_crowd_least_writes(&run.crowd) < HOT_WRITES) {
         step(1);

@@ -154,6 +154,9 @@ static const char *find_unrest_of_node(const struct lab_node *node, const struct
         node->replica->applied_index != leader->replica->status.last_index) {
         return "a node is behind its leader";
     }
+    if (node->replica->status.persisted_index < node->replica->status.last_index) {
+        return "a disk is still stalled";
+    }
     const struct shard_state *state = shards_state(node->replica);
     if (state->standing != SHARD_MEMBER) {
         return "a shard of the catalog is no member";
