@@ -232,7 +232,7 @@ def stages(root, mode):
         UnitTests("client", unit("client"), root, []),
         UnitTests("server", unit("server"), root, []),
         Simulator("sim", f"build/{mode}/simulator", count=400),  # below 500 it asks for no floors
-        Simulator("shards", f"build/{mode}/simulator", count=199, has_shards=True),  # likewise
+        Simulator("shards", f"build/{mode}/simulator", count=149, has_shards=True),  # no floors
         UnitTests("replica", unit("replica"), root, SLOW_SUITES),
         UnitTests("replica", unit("replica"), root, [], SLOW_SUITES),
     ]

@@ -15,10 +15,10 @@ enum {
 };
 
 static void open_as(struct lab_client *client, struct lab_node *node, enum session_kind kind,
-                    const struct lab_client_hooks *hooks)
+                    const struct lab_client_hooks *hooks, bool is_plain)
 {
-    *client =
-        (struct lab_client){.node = node, .context = client->context, .is_plain = client->is_plain};
+    void *context = client->context;
+    *client = (struct lab_client){.node = node, .context = context, .is_plain = is_plain};
     if (hooks != NULL) {
         client->hooks = *hooks;
     }
@@ -37,17 +37,24 @@ static void open_as(struct lab_client *client, struct lab_node *node, enum sessi
 void lab_client_open(struct lab_client *client, struct lab_node *node,
                      const struct lab_client_hooks *hooks)
 {
-    open_as(client, node, SESSION_RESP, hooks);
+    open_as(client, node, SESSION_RESP, hooks, false);
+}
+
+void lab_client_reopen(struct lab_client *client, struct lab_node *node,
+                       const struct lab_client_hooks *hooks)
+{
+    lab_client_deinit(client);
+    open_as(client, node, SESSION_RESP, hooks, client->is_plain);
 }
 
 void lab_client_open_sentinel(struct lab_client *client, struct lab_node *node)
 {
-    open_as(client, node, SESSION_SENTINEL, NULL);
+    open_as(client, node, SESSION_SENTINEL, NULL, false);
 }
 
 void lab_client_open_http(struct lab_client *client, struct lab_node *node)
 {
-    open_as(client, node, SESSION_HTTP, NULL);
+    open_as(client, node, SESSION_HTTP, NULL, false);
 }
 
 void lab_client_slow_down(struct lab_client *client)

@@ -31,14 +31,17 @@ struct lab_client {
     struct buf heard;   /* what lab_client_hear returned last */
     uint32_t replies_count;
     struct lab_client_hooks hooks;
-    /* These two are set before it connects, and stay. */
     void *context; /* the test's own */
-    bool is_plain; /* it uses the plain port, and so knows nothing of shards */
+    bool is_plain; /* for lab_client_reopen: it uses the plain port, and knows nothing of shards */
 };
 
 /* Connects to a node that is up. hooks may be NULL. The lab closes what is left at its end. */
 void lab_client_open(struct lab_client *client, struct lab_node *node,
                      const struct lab_client_hooks *hooks);
+
+/* The same for a client that is zeroed or was connected before. It keeps is_plain. */
+void lab_client_reopen(struct lab_client *client, struct lab_node *node,
+                       const struct lab_client_hooks *hooks);
 
 /* The same by the Sentinel port. */
 void lab_client_open_sentinel(struct lab_client *client, struct lab_node *node);

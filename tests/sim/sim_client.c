@@ -441,8 +441,7 @@ static void connect_somewhere(struct sim_client *client)
     struct lab_node *node = sim_route_draw(client->sim, &client->moved_to);
     if (lab_is_live(node)) {
         client->client.context = client;
-        lab_client_deinit(&client->client);
-        lab_client_open(&client->client, node, &hooks);
+        lab_client_reopen(&client->client, node, &hooks);
         if (below(client, 2) == 0) {
             lab_client_slow_down(&client->client);
         }

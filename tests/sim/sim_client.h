@@ -83,6 +83,7 @@ struct sim {
     bool has_several_versions; /* nodes are upgraded and downgraded in this run */
     bool is_faultless;         /* with shards: no request may fail, except with MOVED */
     bool is_recovered;         /* the same, after the cluster has come to rest */
+    uint64_t removal_ms;       /* when the removal of a shard was last asked for */
     uint64_t redirects;
     uint64_t replies;
     uint64_t unknowns;

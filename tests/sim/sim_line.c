@@ -100,8 +100,7 @@ bool sim_line_connect(struct sim_line *line)
             return false;
         }
         line->client.context = line;
-        lab_client_deinit(&line->client);
-        lab_client_open(&line->client, node, &hooks);
+        lab_client_reopen(&line->client, node, &hooks);
     }
     return true;
 }

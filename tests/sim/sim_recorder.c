@@ -272,8 +272,7 @@ static void connect_to(struct sim_recorder *recorder, struct lab_node *node)
         recorder->client.context = recorder;
         recorder->watch.is_set = false;
         recorder->watch.is_known = false;
-        lab_client_deinit(&recorder->client);
-        lab_client_open(&recorder->client, node, &hooks);
+        lab_client_reopen(&recorder->client, node, &hooks);
     }
 }
 

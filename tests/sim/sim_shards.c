@@ -394,8 +394,8 @@ uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *hi
 
 uint32_t sim_shards_print(const struct sim_totals *totals)
 {
-    /* The floors are for so many runs, and far below the usual counts. */
-    enum { FLOOR_RUNS = 200 };
+    /* The floors are for FLOOR_RUNS runs, and far below the usual counts. */
+    enum { FLOOR_RUNS = 200, CHECKED_RUNS_MIN = 150 };
     static const struct {
         int index;
         const char *words;
@@ -429,7 +429,8 @@ uint32_t sim_shards_print(const struct sim_totals *totals)
     uint32_t under = 0;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         uint64_t number = totals->shards[rows[i].index];
-        bool is_under = number < totals->runs / FLOOR_RUNS * rows[i].floor;
+        bool is_under =
+            totals->runs >= CHECKED_RUNS_MIN && number < totals->runs * rows[i].floor / FLOOR_RUNS;
         printf("  %12" PRIu64 " %s%s\n", number, rows[i].words, is_under ? " (too few)" : "");
         under += is_under;
     }
