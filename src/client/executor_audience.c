@@ -233,6 +233,7 @@ static void run_read(void *context, struct command_context *read)
     (void)notify_listen(executor);
     resting_begin(executor, NULL, false, NULL);
     executor->resting.run = read;
+    read->is_forwarded = true;
     executor_run_again(executor, read);
     (void)resting_end(executor, &reply_start);
     if (buf_size(&executor->events.tape) > 0) { /* keymiss */

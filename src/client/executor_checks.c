@@ -262,6 +262,18 @@ static bool check_requirepass(struct offer *offer)
     return error == NULL || refuse(offer, error);
 }
 
+/* The shards write all replies of a transaction in the protocol that the client has at EXEC. */
+static bool check_protocol(struct offer *offer)
+{
+    const struct session *session = offer->session;
+    const char *other = session->reply.protocol == REPLY_RESP3 ? "2" : "3";
+    return offer->command->id != COMMAND_HELLO || !session->transaction.is_open ||
+           !forward_is_on(session) || offer->arguments_count < 2 ||
+           !slice_is_word(offer->arguments[1], other) ||
+           refuse(offer, "ERR a sharded cluster cannot change the protocol inside MULTI. Send "
+                         "HELLO before MULTI");
+}
+
 static bool check_definitions(struct offer *offer)
 {
     const char *error = offer->session->transaction.is_open && !forward_is_on(offer->session)
@@ -328,6 +340,7 @@ bool offer_may_enter(struct offer *offer)
                          check_size(offer) &&        /* write too large */
                          check_replicas(offer) &&    /* min-replicas-to-write */
                          check_debugger(offer) &&    /* SCRIPT DEBUG */
+                         check_protocol(offer) &&    /* HELLO in a forwarded MULTI */
                          check_definitions(offer) && /* in MULTI on a shard other than 0 */
                          check_requirepass(offer);   /* ACL SETUSER default */
     return offer->has_entered;

@@ -1,11 +1,31 @@
 /* node_wait.c -- WAIT and WAITAOF, which count the copies of a write, and CLIENT UNBLOCK. */
+#include "base/min_max.h"
 #include "base/number.h"
 #include "client/node_commands.h"
 #include "replica/copies.h"
+#include "replica/shard/shards.h"
+
+/* A forwarded write is on a majority of its shard's voters, and this node knows no more. */
+static int64_t copies_in_any_shard(const struct replica *replica)
+{
+    const struct shard_catalog *catalog = shards_catalog(replica);
+    uint64_t least = LIMIT_MEMBERS;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        const struct shard_roster *roster = &catalog->shards[i].roster;
+        uint64_t voters = 0;
+        for (uint32_t j = 0; j < roster->count; j++) {
+            voters += roster->nodes[j].role == RAFT_VOTER;
+        }
+        least = catalog->shards[i].exists ? min_u64(least, voters / 2) : least;
+    }
+    return (int64_t)least;
+}
 
 static int64_t acknowledged_by(const struct session *session)
 {
-    return copies_count(session->executor->replica, session->write_index);
+    const struct replica *replica = session->executor->replica;
+    return forward_is_on(session) ? copies_in_any_shard(replica)
+                                  : copies_count(replica, session->write_index);
 }
 
 /* numreplicas and timeout, which stand at the end. */
@@ -42,7 +62,8 @@ static bool waits_on(struct session *session, bool is_enough, int64_t timeout_ms
     uint64_t now_ms = executor_now_ms(session->executor);
     bool is_overdue = session_waits_for(session, WAIT_REPLICAS) && now_ms >= session->wait.until_ms;
     bool is_in_exec = session->requests_count > 0; /* which cannot wait */
-    if (!is_enough && !is_overdue && !is_in_exec) {
+    bool may_grow = !forward_is_on(session);
+    if (!is_enough && !is_overdue && !is_in_exec && may_grow) {
         copies_watch(session->executor->replica);
         (void)session_wait_begin(session, WAIT_REPLICAS,
                                  find_deadline_ms(session, now_ms, timeout_ms));

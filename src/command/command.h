@@ -96,6 +96,7 @@ struct command_context {
     bool lacks_replicas; /* nor may it write */
     bool is_disk_low;    /* nor what needs room on disks */
     bool is_redis_7_0;   /* redis-version is below 7.2 on the node that took the command */
+    bool is_forwarded;   /* its client expects one server, and not just this shard */
     bool locks_all_shards; /* it is part of a transaction that has locked all keys of a cluster */
     int64_t now_ms;        /* the log's clock: times to live count from it; equals keyspace_clock */
     int64_t estimate_ms; /* where that clock probably is by now (>= now_ms): only for when a key was

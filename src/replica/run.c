@@ -189,6 +189,7 @@ void run_part(struct replica *replica, const struct applied_command *whole,
         part.run.is_full |= whole->run.is_full;
         part.run.lacks_replicas |= whole->run.lacks_replicas;
         part.run.is_disk_low |= whole->run.is_disk_low;
+        part.run.is_forwarded = true;
         part.run.locks_all_shards = whole->run.locks_all_shards;
     }
     if (reply == &replica->nowhere) {

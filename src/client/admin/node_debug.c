@@ -9,6 +9,7 @@
 #include "command/debug_protocol.h"
 #include "command/keys/object.h"
 #include "kv/keyspace/keyspace_cost.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/value_digest.h"
 #include "kv/types/list.h"
 #include "replica/figures.h"
@@ -263,6 +264,23 @@ static enum execute_result debug_help(struct session *session, const struct slic
     return EXECUTE_TAKEN;
 }
 
+/* A client of all shards must not take this shard's data for the whole. */
+static bool reaches_other_shards(const struct session *session, node_command *run,
+                                 const struct slice *arguments, uint32_t arguments_count)
+{
+    const struct keyspace *keyspace = replica_keyspace(session->executor->replica);
+    if (!forward_is_on(session) || keyspace_serves_all(keyspace)) {
+        return false;
+    }
+    bool names_keys = run == debug_object || run == debug_digest_value;
+    for (uint32_t i = 2; names_keys && i < arguments_count; i++) {
+        if (!keyspace_serves(keyspace, arguments[i])) {
+            return true;
+        }
+    }
+    return run == debug_digest || run == node_debug_reload || run == debug_set_active_expire;
+}
+
 static bool is_allowed(const struct session *session)
 {
     switch ((enum replica_debug_access)replica_options(session->executor->replica)->debug_access) {
@@ -313,7 +331,13 @@ enum execute_result node_debug(struct session *session, const struct slice *argu
         if (slice_is_word(arguments[1], rows[i].name) &&
             arguments_count >= rows[i].arguments_min + 2 &&
             arguments_count <= rows[i].arguments_max + 2) {
-            return rows[i].run(session, arguments, arguments_count);
+            if (!reaches_other_shards(session, rows[i].run, arguments, arguments_count)) {
+                return rows[i].run(session, arguments, arguments_count);
+            }
+            reply_error(&session->reply,
+                        "ERR this DEBUG subcommand acts only on the shard of this node. Connect to "
+                        "each shard that you mean, and send CLIENT ROUTING SHARD first");
+            return EXECUTE_TAKEN;
         }
     }
     node_refuse_subcommand(session, "DEBUG", arguments[1]);

@@ -15,8 +15,10 @@ bool definition_commands_take(const struct session *session, const struct comman
         session->numbering.is_on) {
         return false;
     }
+    /* The next command of a forwarded pipeline may call the script on any shard. */
+    bool may_wait = session->requests_count == 0 || forward_is_on(session);
     return command->id != COMMAND_SCRIPT_LOAD ||
-           (session->requests_count == 0 && definitions_want_script(replica, arguments[2]));
+           (may_wait && definitions_want_script(replica, arguments[2]));
 }
 
 enum execute_result definition_commands_send(struct session *session, const struct slice *arguments,

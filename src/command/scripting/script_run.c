@@ -216,16 +216,31 @@ static bool replaces_database(const struct command *command)
            command->id == COMMAND_SWAPDB;
 }
 
-static const char *find_foreign_key(const struct command_context *inner)
+static bool concerns_all_keys(const struct command *command)
+{
+    return replaces_database(command) || command->id == COMMAND_KEYS ||
+           command->id == COMMAND_SCAN || command->id == COMMAND_DBSIZE ||
+           command->id == COMMAND_RANDOMKEY;
+}
+
+static const char *find_foreign_key(const struct command_context *inner, bool is_forwarded)
 {
     uint32_t slot;
+    if (is_forwarded && concerns_all_keys(inner->command) &&
+        !keyspace_serves_all(inner->keyspace)) {
+        return "CROSSSLOT A script cannot use a command that concerns the keys of all shards: send "
+               "that command outside of the script";
+    }
     if (replaces_database(inner->command) && keyspace_has_guard(inner->keyspace)) {
         return "TRYAGAIN A script cannot flush or swap databases while a transaction across shards "
                "holds keys: try again, or send that command outside of the script";
     }
-    return command_slots_find_unserved(inner, &slot)
-               ? "ERR Script attempted to access a non local key in a cluster node"
-               : NULL;
+    if (!command_slots_find_unserved(inner, &slot)) {
+        return NULL;
+    }
+    return is_forwarded ? "ERR Script attempted to access a non local key in a cluster node: "
+                          "declare the key, or give it the hash tag of a declared key"
+                        : "ERR Script attempted to access a non local key in a cluster node";
 }
 
 /* A command of a later feature level is unknown, as it is to nodes of an earlier version. */
@@ -277,7 +292,7 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     }
     const char *refusal = find_refusal(running, inner.command, arguments, arguments_count);
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
-    refusal = refusal == NULL ? find_foreign_key(&inner) : refusal;
+    refusal = refusal == NULL ? find_foreign_key(&inner, running->context->is_forwarded) : refusal;
     if (refusal != NULL) {
         refuse(running, &inner, refusal);
         return false;

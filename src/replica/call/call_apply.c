@@ -42,6 +42,7 @@ static void run_command(struct replica *replica, struct applied_call *applied,
         .is_call = true,
         .is_own_call = applied->is_own};
     const struct lock *holder = replica->calls->locks.holder;
+    run.run.is_forwarded = true;
     run.run.locks_all_shards = holder != NULL && (holder->call.flags & CALL_CLAIMS_ALL) != 0;
     run.run.is_full |= (applied->entry.conditions & BATCH_IS_FULL) != 0;
     run.run.lacks_replicas |= (applied->entry.conditions & BATCH_LACKS_REPLICAS) != 0;

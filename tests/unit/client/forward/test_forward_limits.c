@@ -1,0 +1,70 @@
+/* test_forward_limits.c -- commands that must not answer for one shard as if it were all. */
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/unit.h"
+#include "unit/client/forward/forward_lab.h"
+
+static void expect_part(struct lab_client *client, const char *commands, const char *part)
+{
+    const char *replies = forward_lab_ask(client, commands);
+    if (strstr(replies, part) == NULL) {
+        printf("%s: %s\n", commands, replies);
+        CU_FAIL("the replies lack the expected text");
+    }
+}
+
+UNIT_TEST(forward_limits, a_script_cannot_use_commands_for_all_keys)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_expect(client, "MSET a 1 b 1 c 1", "+OK");
+    expect_part(client, "EVAL return(redis.call('DBSIZE')) 0", "-CROSSSLOT");
+    expect_part(client, "EVAL_RO return(redis.call('KEYS','*')) 1 a", "-CROSSSLOT");
+    expect_part(client, "MULTI;EVAL return(redis.call('FLUSHALL')) 1 c;EXEC", "-CROSSSLOT");
+    expect_part(client, "EVAL return(redis.call('GET','a')) 0", "declare the key");
+    forward_lab_expect(client, "DBSIZE", ":3");
+    forward_lab_expect(client, "CLIENT ROUTING SHARD", "+OK");
+    forward_lab_expect(client, "EVAL return(redis.call('DBSIZE')) 0", ":1");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_limits, a_script_that_a_pipeline_loads_runs_on_any_shard)
+{
+    forward_lab_open(1);
+    expect_part(
+        shard_lab_client(1),
+        "SET b 1;SCRIPT LOAD return(7);EVALSHA bc70ae583496ef68242126e5f723b4224435af02 1 a", ":7");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_limits, debug_and_migrate_refuse_what_other_shards_have)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_expect(client, "MSET a 1 b 1", "+OK");
+    expect_part(client, "DEBUG DIGEST", "CLIENT ROUTING SHARD");
+    expect_part(client, "DEBUG DIGEST-VALUE b a", "CLIENT ROUTING SHARD");
+    expect_part(client, "DEBUG OBJECT a", "CLIENT ROUTING SHARD");
+    expect_part(client, "DEBUG SET-ACTIVE-EXPIRE 0", "CLIENT ROUTING SHARD");
+    expect_part(client, "DEBUG RELOAD", "CLIENT ROUTING SHARD");
+    expect_part(client, "DEBUG OBJECT b", "encoding");
+    expect_part(client, "MIGRATE 127.0.0.1 1 a 0 10", "-WRONGSHARD");
+    forward_lab_expect(client, "CLIENT ROUTING SHARD;DEBUG SET-ACTIVE-EXPIRE 1", "+OK +OK");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_limits, a_transaction_cannot_change_the_protocol)
+{
+    forward_lab_open(1);
+    expect_part(shard_lab_client(0), "MULTI;HELLO 3;HGETALL a;EXEC", "-EXECABORT");
+    expect_part(shard_lab_client(0), "MULTI;HELLO 2;HGETALL a;EXEC", "standalone");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_limits, wait_counts_only_the_copies_that_a_commit_proves)
+{
+    forward_lab_open(3);
+    forward_lab_expect(shard_lab_client(0), "SET a 1;WAIT 2 0", "+OK :1");
+    shard_lab_close();
+}
