@@ -30,6 +30,9 @@ void bench_arrivals(void);
 /* What becomes of a node at PORT that is offered twice what it can take. */
 void bench_overload(void);
 
+/* Measures a cluster client, or a client of the plain port, against shards: see routed.c. */
+void bench_routed(void);
+
 /* From kill -9 of the leader to the next acknowledged write, KILLS times. */
 void bench_failover(const char *binary, const char *directory);
 

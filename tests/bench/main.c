@@ -4,6 +4,7 @@
  *     bench latency                  requests at RATE a second (5000) for SECONDS (10) at PORT
  *     bench arrivals                 any REQUEST at random times at PORT; see arrivals.c
  *     bench overload                 the peak at PORT, and twice that; see overload.c
+ *     bench routed                   a closed loop of WORK against shards; see routed.c
  *     bench failover QUORUM          kills the leader of three nodes KILLS times (100)
  *     bench snapshots QUORUM         what snapshots and membership changes cost; see snapshots.c
  *
@@ -57,13 +58,17 @@ int main(int argc, char **argv)
         bench_overload();
         return 0;
     }
+    if (argc == 2 && strcmp(part, "routed") == 0) {
+        bench_routed();
+        return 0;
+    }
     if (argc == 3 && strcmp(part, "failover") == 0) {
         return run_with_nodes(argv[2], bench_failover) ? 0 : 1;
     }
     if (argc == 3 && strcmp(part, "snapshots") == 0) {
         return run_with_nodes(argv[2], bench_snapshots) ? 0 : 1;
     }
-    fprintf(stderr,
-            "usage: bench load|latency|arrivals|overload, or bench failover|snapshots QUORUM\n");
+    fprintf(stderr, "usage: bench load|latency|arrivals|overload|routed, "
+                    "or bench failover|snapshots QUORUM\n");
     return 2;
 }

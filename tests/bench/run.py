@@ -18,6 +18,7 @@ import tempfile
 import time
 from typing import NamedTuple
 
+import forwarding
 import loads
 import memory
 import network
@@ -70,7 +71,7 @@ class Plan:
         if not is_quick:
             self.phases += ["overload", "types", "growth", "nodes", "values", "storage", "start",
                             "containers", "snapshots", "network", "pipelines", "writes", "memory",
-                            "shards"]
+                            "shards", "forwarding"]
 
 
 class Bench:
@@ -439,6 +440,9 @@ class Bench:
 
     def phase_shards(self) -> None:
         self.texts.append(shards.run(self.build, self.directory))
+
+    def phase_forwarding(self) -> None:
+        self.add(forwarding.run(self.build, self.directory, self.plan.rounds))
 
     def run(self, phases):
         try:

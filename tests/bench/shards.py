@@ -86,10 +86,13 @@ def fill(ports: Sequence[int], keys: int) -> None:
 
 
 class Sharded:
-    """Quorum, with the slots in even_ranges."""
+    """Quorum, with the slots in even_ranges. options gives the further options of each node."""
 
-    def __init__(self, build: str, directory: str, count: int) -> None:
+    def __init__(self, build: str, directory: str, count: int, nodes_count: int = 3,
+                 options: Callable[[], Sequence[str]] = lambda: ["--cluster-enabled=yes"]) -> None:
         self.build = build
+        self.nodes_count = nodes_count
+        self.options = options
         self.directory = tempfile.mkdtemp(dir=directory)
         self.shards: list[servers.Quorum] = []
         for _ in range(count):
@@ -110,8 +113,9 @@ class Sharded:
 
     def add(self) -> None:
         joins = [f"--shard-of=127.0.0.1:{self.shards[0].raft[0]}"] if self.shards else []
-        self.shards.append(servers.Quorum(f"{self.directory}/{len(self.shards)}", f"{self.build}/quorum",
-                                          options=[("--cluster-enabled=yes", *CALM, *joins)] * 3))
+        self.shards.append(servers.Quorum(
+            f"{self.directory}/{len(self.shards)}", f"{self.build}/quorum", self.nodes_count,
+            options=[(*CALM, *joins, *self.options()) for _ in range(self.nodes_count)]))
         if joins:
             servers.wait_until(lambda: "member" in self.describe(-1), "the shard has joined",
                                self.processes())
@@ -137,6 +141,11 @@ class Sharded:
         outcome = [value for name, value in zip(words, words[1:]) if name == "outcome"][-1]
         if outcome != "done":
             raise ServerError(f"a move was rolled back: {outcome}")
+
+
+def plain_shards(build: str, directory: str, count: int, nodes_count: int) -> Sharded:
+    """Shards whose Redis ports are plain ports, which forward commands."""
+    return Sharded(build, directory, count, nodes_count, lambda: ["--cluster-enabled=no"])
 
 
 class RedisCluster:

@@ -1,0 +1,106 @@
+"""forwarding.py -- what the plain port and transactions across shards cost.
+
+Three shards of three nodes serve cluster clients on one port and plain clients on another. Both kinds
+connect to the three leaders, unless a row names followers. routed.c makes the load.
+"""
+import contextlib
+import random
+import statistics
+from typing import NamedTuple
+
+import loads
+import servers
+from report import Results, Row, layout
+from shards import Sharded, fill
+
+SHARDS = 3
+RUN_MS = 1500
+
+
+class Load(NamedTuple):
+    work: str
+    routing: str
+    clients: int = 50
+    pipeline: int = 1
+    keys: int = loads.KEYS
+    uses_followers: bool = False
+
+
+class Comparison(NamedTuple):
+    name: str
+    ours: Load
+    other: Load
+    bars: tuple[float, ...] = ()
+    is_latency: bool = False
+
+
+SET, GET = Load("set", "cluster"), Load("get", "cluster")
+PIPELINED = SET._replace(pipeline=32)
+COMPARISONS = (
+    Comparison("forwarded SET c=50, to a cluster client", SET._replace(routing="plain"), SET, (0.6, 0.6)),
+    Comparison("forwarded GET c=50, to a cluster client", GET._replace(routing="plain"), GET, (0.6, 0.6)),
+    Comparison("forwarded SET c=50 through followers, to a cluster client",
+               SET._replace(routing="plain", uses_followers=True), SET),
+    Comparison("scattered SET c=50 P=32, to a cluster client", PIPELINED._replace(routing="plain"),
+               PIPELINED, (0.15, 0.4)),
+    Comparison("scattered SET c=50 P=32 without order, to a cluster client",
+               PIPELINED._replace(routing="unordered"), PIPELINED, (0.6, 0.6)),
+    Comparison("MSET over two shards c=1, to a SET", Load("mset", "plain", 1), Load("set", "plain", 1),
+               (3.5, 3.5), is_latency=True),
+)
+TRANSFERS = [Load(work, "plain", keys=accounts) for accounts in (1000, 10) for work in ("multi", "script")]
+
+
+class Cluster(Sharded):
+    def __init__(self, build: str, directory: str) -> None:
+        self.plain_ports: list[int] = []  # of all nodes, in their order
+        self.bench = loads.OwnBench(f"{build}/bench", directory)
+        super().__init__(build, directory, SHARDS, options=self._options)
+
+    def _options(self) -> list[str]:
+        self.plain_ports.append(servers.free_port())
+        return ["--cluster-enabled=yes", f"--plain-port={self.plain_ports[-1]}"]
+
+    def measure(self, load: Load) -> dict[str, float]:
+        ports = {}
+        for number, shard in enumerate(self.shards):
+            node = shard.follower() if load.uses_followers else shard.leader()
+            ports[f"PORT_{number}"] = (shard.redis[node] if load.routing == "cluster"
+                                       else self.plain_ports[number * self.nodes_count + node])
+        figures = self.bench.figures("routed", RUN_MS / 1000, WORK=load.work, ROUTING=load.routing,
+                                     SHARDS=SHARDS, CLIENTS=load.clients, PIPELINE=load.pipeline,
+                                     KEYS=load.keys, MILLISECONDS=RUN_MS, **ports)
+        if figures["errors"][0] > 0 and load not in TRANSFERS:
+            raise loads.LoadError(f"{load} got {figures['errors'][0]:.0f} errors")
+        return {name: value for name, (value, _) in figures.items()}
+
+    def total(self) -> int:
+        """The sum of all accounts, which transfers do not change."""
+        return sum(int(servers.redis_call(self.plain_ports[0], "GET", f"sum:{account:012d}") or 0)
+                   for account in range(max(load.keys for load in TRANSFERS)))
+
+
+def transfer_table(runs: dict[Load, list[dict[str, float]]]) -> str:
+    return "\n".join(layout([("transfers, 50 clients", "a second", "longest", "errors"), *(
+        (f"{load.keys:,} accounts, by {'MULTI' if load.work == 'multi' else 'a script'}",
+         f"{statistics.median(each['rate'] for each in figures):,.0f}",
+         f"{max(each['longest'] for each in figures):,.0f} ms",
+         f"{sum(each['errors'] for each in figures):.0f}") for load, figures in runs.items())]))
+
+
+def run(build: str, directory: str, rounds: int) -> Results:
+    """The phase of 'make bench'."""
+    rows = {each: Row(each.name, "ms" if each.is_latency else "/s", "other", *each.bars,
+                      is_cost=each.is_latency) for each in COMPARISONS}
+    transfers: dict[Load, list[dict[str, float]]] = {load: [] for load in TRANSFERS}
+    with contextlib.closing(Cluster(build, directory)) as cluster:
+        fill(cluster.leaders(), loads.KEYS)
+        for _ in range(rounds):
+            for each in random.sample(COMPARISONS, len(COMPARISONS)):
+                for column, load in random.sample([("quorum", each.ours), ("other", each.other)], 2):
+                    rows[each].add(column, cluster.measure(load)["median" if each.is_latency else "rate"])
+            for load in random.sample(TRANSFERS, len(TRANSFERS)):
+                transfers[load].append(cluster.measure(load))
+        if (total := cluster.total()) != 0:
+            raise loads.LoadError(f"the accounts add up to {total} instead of 0")
+    return Results(list(rows.values()), transfer_table(transfers))
