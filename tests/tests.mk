@@ -159,6 +159,19 @@ test-redis-suite: $(BUILD)/quorum        ## run Redis's own test suite: TARGETS=
 	PATH="$$(redis-tests/reference.sh build/redis-reference)" \
 	    redis-tests/suite/suite.py $(BUILD) build/redis-suite $(if $(TARGETS),--targets $(TARGETS)) \
 	    $(if $(UNITS),--units $(UNITS)) $(if $(INSIDE),--debug) $(if $(OWN),--own)
+.PHONY: test-redis-suite-shards side-by-side-shards test-programs-shards
+test-redis-suite-shards: $(BUILD)/quorum ## run Redis's own test suite on the plain port of three shards: UNITS=
+	@deps/install.sh suite
+	redis-tests/suite/fetch.sh build/redis-suite
+	PATH="$$(redis-tests/reference.sh build/redis-reference)" \
+	    redis-tests/suite/suite.py $(BUILD) build/redis-suite --shards $(if $(UNITS),--units $(UNITS))
+side-by-side-shards: $(BUILD)/quorum     ## compare the plain port of three shards with redis-server: COMMANDS=100000 SEED=1
+	@deps/install.sh build test
+	PATH="$$(redis-tests/reference.sh build/redis-reference)" \
+	    redis-tests/side_by_side/sharded.py $(BUILD) $(or $(COMMANDS),100000) $(or $(SEED),1)
+test-programs-shards: $(BUILD)/quorum    ## run locks and job queues while a shard is added and a leader is killed
+	@deps/install.sh test
+	redis-tests/programs/programs.py $(BUILD) --shards
 .PHONY: test-redis-cluster test-cluster-clients
 test-redis-cluster: $(BUILD)/quorum      ## run Redis's own cluster tests against shards: UNITS="00 25"
 	@deps/install.sh build test suite
@@ -262,7 +275,8 @@ $(BUILD)/linear: $(call objects,$(wildcard tests/linear/*.c)) $(call archives,ba
 # ---- Benchmarks ----
 
 $(BUILD)/bench: $(call objects,$(filter-out tests/bench/bare_% %/delay_proxy.c,$(wildcard tests/bench/*.c)) \
-                $(HARNESS) tests/integration/membership.c tests/integration/writers.c)
+                $(HARNESS) tests/integration/membership.c tests/integration/writers.c) \
+                $(call archives,base)
 	$(call link,-lhiredis -lpthread -lm)
 $(BUILD)/delay-proxy: $(BUILD)/tests/bench/delay_proxy.o
 	$(call link,)
@@ -277,6 +291,10 @@ bench: $(BENCHED)    ## benchmark against Redis and etcd (40 minutes)
 bench-quick: $(BENCHED)    ## run only the main benchmarks (under 3 minutes)
 	@deps/install.sh build test bench
 	@tests/bench/run.py $(BUILD) build/bench --quick
+.PHONY: bench-forwarding
+bench-forwarding: $(BUILD)/quorum $(BUILD)/bench    ## measure the plain port and transactions across shards (3 minutes)
+	@deps/install.sh build test
+	@tests/bench/run.py $(BUILD) build/bench --only forwarding
 bench-growth: $(BUILD)/quorum $(BUILD)/bench    ## measure a command's cost as nodes, keys and values grow
 	@deps/install.sh build test
 	@tests/bench/growth.py $(BUILD) build/bench

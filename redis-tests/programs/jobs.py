@@ -12,7 +12,7 @@ from typing import Callable
 LATER_EVERY = 5
 DELAY_S = 3
 # All are given in as many seconds: before, while and after the leader changes.
-GIVING_S = 2
+GIVING_S = float(os.environ["GIVING_S"])
 
 
 def tell(number: int, begin: float) -> None:

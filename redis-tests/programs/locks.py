@@ -26,6 +26,7 @@ def count(turns: int) -> None:
             jobs.do(number)
             client.set("number", number + 1)
         jobs.tell(number, begin)
+        time.sleep(jobs.GIVING_S / turns)
 
 
 with ThreadPoolExecutor(HOLDERS) as pool:

@@ -1,12 +1,13 @@
 #!/usr/bin/python3
 """programs.py -- locks and job queues that people run, while the leader is killed.
 
-    redis-tests/programs/programs.py BUILD [PROGRAM]...      all programs, or these
+    redis-tests/programs/programs.py BUILD [--shards] [PROGRAM]...      all programs, or these
 
 BUILD is the directory with quorum. Each program works through a follower of three nodes: its client
 gives jobs, some of them for later, its worker does them, and in the midst the leader gets kill -9.
 No error may reach either; every job has to be acknowledged and to be done, once and not before its
-time. Ends in "N passed, N failed".
+time. With --shards the follower belongs to one of two shards, and forwards commands. A third shard
+joins and takes slots during the jobs. Ends in "N passed, N failed".
 """
 import os
 import re
@@ -22,9 +23,12 @@ sys.dont_write_bytecode = True  # before the next one: the sources stay as they 
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1] / "tests/bench"))
 import servers  # noqa: E402
+import shards  # noqa: E402
 
 # Of a program's jobs, those that are done when the leader dies: the client is still giving others then.
 DONE_BEFORE = 1 / 4
+# Adding a shard takes longer than a leader's death.
+SHARDS_JOBS_FACTOR = 3
 # For each step of a program: other tests may run beside it, and then rq needs seconds for a job.
 PATIENCE_S = 180
 # What would be done a second time is done within this.
@@ -38,6 +42,7 @@ ERROR = re.compile("error|exception|fatal|could not connect", re.IGNORECASE)
 class Program(NamedTuple):
     """How client and worker are started, and what the worker logs when it is ready."""
 
+    queue: str  # the key through which its jobs pass
     client: list[str]
     worker: list[str] = []
     ready: str = ""
@@ -49,14 +54,14 @@ class Program(NamedTuple):
 PYTHON = ["/usr/bin/python3", "-W", "ignore"]
 RUBY = ["/usr/bin/ruby", "-W0"]
 PROGRAMS = {
-    "redis.lock": Program([*PYTHON, "locks.py"]),
-    "rq": Program([*PYTHON, "rq_jobs.py"],
+    "redis.lock": Program("lock", [*PYTHON, "locks.py"]),
+    "rq": Program("rq:queue:default", [*PYTHON, "rq_jobs.py"],
                   [*PYTHON, "-m", "rq.cli", "worker", "--with-scheduler"], "Listening on default",
                   jobs=40),  # it starts a process for each
-    "celery": Program([*PYTHON, "celery_jobs.py"],
+    "celery": Program("celery", [*PYTHON, "celery_jobs.py"],
                       [*PYTHON, "-m", "celery", "--app", "celery_jobs", "worker",
                        "--concurrency", "2", "--loglevel", "INFO"], " ready."),
-    "sidekiq": Program([*RUBY, "sidekiq_jobs.rb"],
+    "sidekiq": Program("queue:default", [*RUBY, "sidekiq_jobs.rb"],
                        [*RUBY, "/usr/bin/sidekiq", "--config", "sidekiq.yml",
                         "--require", "./sidekiq_jobs.rb"], "Running in ruby"),
 }
@@ -135,25 +140,66 @@ class Work:
             process.kill()
 
 
-def check(checks: Checks, program: Program, quorum: str, directory: Path) -> None:
-    """Has a program do its jobs while the leader dies."""
-    cluster = servers.Quorum(str(directory), quorum)
-    leader = cluster.leader()
-    work = Work(program, cluster.redis[cluster.follower()], directory)
+class OneGroup:
+    """Three nodes, whose leader is killed."""
+
+    GIVING_S = 2
+
+    def __init__(self, build: Path, directory: Path) -> None:
+        self.group = servers.Quorum(str(directory), str(build / "quorum"))
+        self.leader = self.group.leader()
+        self.port = self.group.redis[self.group.follower()]
+
+    def processes(self) -> list[servers.Process]:
+        return self.group.processes
+
+    def disturb(self) -> None:
+        self.group.processes[self.leader].kill()
+
+
+class GrowingShards:
+    """Two shards of three nodes. A third one joins and takes half of the slots of each. Between
+    these moves, the leader of the shard that has the program's queue is killed."""
+
+    GIVING_S = 25
+
+    def __init__(self, build: Path, directory: Path, queue: str) -> None:
+        self.cluster = shards.plain_shards(str(build), str(directory), 2, 3)
+        self.slot = shards.slot_of(queue)
+        self.port = self.cluster.shards[1].redis[self.cluster.shards[1].follower()]
+
+    def processes(self) -> list[servers.Process]:
+        return self.cluster.processes()
+
+    def disturb(self) -> None:
+        quarters = shards.even_ranges(4)
+        quarter = self.slot * 4 // shards.SLOTS
+        self.cluster.add()
+        self.cluster.move("{}-{}".format(*quarters[quarter]), 2)
+        newest = self.cluster.shards[2]
+        newest.processes[newest.leader()].kill()
+        self.cluster.move("{}-{}".format(*quarters[quarter ^ 2]), 2)
+
+
+def check(checks: Checks, program: Program, cluster: OneGroup | GrowingShards, directory: Path) -> None:
+    """Has a program do its jobs while the cluster is disturbed."""
+    os.environ["GIVING_S"] = str(cluster.GIVING_S)
+    work = Work(program, cluster.port, directory)
     trouble = []
     try:
         work.start()
         work.wait_until(lambda: len(work.done()) >= DONE_BEFORE * program.jobs, "jobs are done")
-        cluster.processes[leader].kill()
+        cluster.disturb()
         if len(work.done()) >= program.jobs:
-            trouble.append("the leader died when all was done")
+            trouble.append("all jobs were done before the last fault")
         work.wait_until(work.is_over, "all jobs are done")
         time.sleep(SECOND_TIME_S)
     except servers.ServerError as error:
         trouble.append(str(error))
     finally:
         work.stop()
-        cluster.kill()
+        for process in cluster.processes():
+            process.kill()
     processes = work.clients + work.workers
     given = work.given()
     times = Counter(number for number, _ in work.done())
@@ -168,19 +214,25 @@ def check(checks: Checks, program: Program, quorum: str, directory: Path) -> Non
     checks.none("jobs done before their time",
                 {number for number, at in work.done() if at < given.get(number, 0) - EARLY_S})
     if checks.failed > failed_before:
-        for process in processes + cluster.processes:
+        for process in processes + cluster.processes():
             print(f"---- {' '.join(process.arguments)}", *log_of(process).splitlines()[-30:], sep="\n")
 
 
 def main() -> int:
-    quorum = str(Path(sys.argv[1]).resolve() / "quorum")
+    build = Path(sys.argv[1]).resolve()
+    names = [name for name in sys.argv[2:] if name != "--shards"]
     os.chdir(HERE)  # where workers look for their jobs
     checks = Checks()
-    for name in sys.argv[2:] or PROGRAMS:
+    for name in names or PROGRAMS:
         print(f"== {name}", flush=True)
         began = time.monotonic()
         with tempfile.TemporaryDirectory(prefix="quorum-programs-") as directory:
-            check(checks, PROGRAMS[name], quorum, Path(directory))
+            program, place = PROGRAMS[name], Path(directory)
+            if "--shards" in sys.argv:
+                check(checks, program._replace(jobs=program.jobs * SHARDS_JOBS_FACTOR),
+                      GrowingShards(build, place, program.queue), place)
+            else:
+                check(checks, program, OneGroup(build, place), place)
         print(f"  {time.monotonic() - began:.0f} s")
     print(f"{checks.passed} passed, {checks.failed} failed")
     return 1 if checks.failed or not checks.passed else 0

@@ -7,7 +7,7 @@ require 'sidekiq'
 
 LATER_EVERY = 5
 DELAY_S = 3
-GIVING_S = 2.0
+GIVING_S = ENV.fetch('GIVING_S').to_f
 
 class Job
   include Sidekiq::Worker

@@ -20,6 +20,7 @@ from collections.abc import Callable
 
 import mixtures
 import resp
+import scattered
 from mixtures import Command
 from side_by_side import Reference, flatten, show, show_reply, shrink
 
@@ -137,13 +138,15 @@ def parse_arguments() -> argparse.Namespace:
                         help="transfer leadership among these nodes during every pipeline")
     parser.add_argument("--kill", type=int, metavar="PID",
                         help="kill this process, the leader, during the first pipeline")
+    parser.add_argument("--shards", action="store_true",
+                        help="keep to what a sharded target supports (scattered.py)")
     parser.add_argument("--redis-server", default="redis-server", help="the program to compare with")
     return parser.parse_args()
 
 
 def compare(options: argparse.Namespace, pair: Pair) -> bool:
     generator = random.Random(options.seed)
-    mixer = mixtures.Mixer(generator)
+    mixer = (scattered.Mixer if options.shards else mixtures.Mixer)(generator)
     done = 0
     while done < options.count:
         groups = mixer.pipeline(generator.randrange(GROUPS_MAX // 4, GROUPS_MAX))

@@ -156,7 +156,11 @@ class Program:
         self.draw = draw
         self.keys: list[bytes] = []
         self.arguments: list[bytes] = []
-        self.text = (PRELUDE + "\n".join(self.lines())).encode("latin-1")
+        self.commands: list[list[bytes]] = []
+        body = "\n".join(self.lines())
+        self.text = (PRELUDE + body).encode("latin-1")
+        if "remember(" in body:
+            self.commands.append([b"GET", b"remembered"])
 
     def lines(self) -> list[str]:
         """The statements behind the prelude."""
@@ -202,6 +206,7 @@ class Program:
                 continue
             if is_shown or not (name in ONLY_SHOWN or name.startswith(ONLY_SHOWN_BEGINS)):
                 break
+        self.commands.append(command)
         words = [self.word(word, at) for at, word in enumerate(command)]
         if name in TAKES_VALUE and len(words) > 2 and self.random.random() < 0.5:
             words[-1] = self.part(self.random.choice("nt"), depth)

@@ -36,7 +36,7 @@ def relayed(command: list[bytes]) -> list[list[bytes]] | None:
     """The commands that a relay runs, or None where the command is no relay."""
     if len(command) < 3 or command[1] not in _RELAYS:
         return None
-    words, commands = command[3:], []
+    words, commands = command[3 + int(command[2]):], []
     while words:
         size = int(words[0])
         commands.append(words[1:size + 1])

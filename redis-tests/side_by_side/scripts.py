@@ -27,12 +27,18 @@ class Scripts:
             if not is_of_a_node(command) and command[0].upper() not in self.left_out:
                 return command
 
+    def keys_to_declare(self, _commands: list[list[bytes]]) -> list[bytes]:
+        """The keys that a script with these commands must declare. One server needs none."""
+        return []
+
     def row_relay(self) -> list:
         random = self.random
-        words = [b"0"]
+        commands, words = [], []
         for _ in range(random.randint(1, 6)):
-            command = self.scripted()
+            commands.append(command := self.scripted())
             words += [b"%d" % len(command), mixed_case(random, command[0])] + command[1:]
+        keys = self.keys_to_declare(commands)
+        words = [b"%d" % len(keys)] + keys + words
         # Maps that become arrays for the client would come in any order.
         relay = random.choice([RELAY, RELAY_RESP3 if self.protocol == 3 else RELAY])
         way = random.random()
@@ -49,7 +55,8 @@ class Scripts:
     def row_program(self) -> list:
         program = programs.Program(self.random, self.scripted)
         text = program.text
-        words = [b"%d" % len(program.keys)] + program.keys + program.arguments
+        keys = program.keys + self.keys_to_declare(program.commands)
+        words = [b"%d" % len(keys)] + keys + program.arguments
         way = self.random.random()
         if way < 0.8:
             return [self.random.choice([b"EVAL"] * 7 + [b"EVAL_RO"]), text] + words

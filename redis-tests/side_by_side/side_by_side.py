@@ -24,6 +24,7 @@ import compare
 import generate
 import payloads
 import resp
+import scattered
 
 EPISODE_STEPS = 1000
 CHUNK_COMMANDS = 100
@@ -205,6 +206,8 @@ def parse_arguments():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--count", type=int, default=20000, help="commands, at least")
     parser.add_argument("--protocol", type=int, choices=(2, 3), default=2)
+    parser.add_argument("--shards", action="store_true",
+                        help="keep to what a sharded target supports (scattered.py)")
     parser.add_argument("--redis-server", default="redis-server", help="the program to compare with")
     return parser.parse_args()
 
@@ -220,7 +223,9 @@ def main():
         if wrong:
             print("\n".join(wrong))
             return 1
-        generator = generate.Generator(random.Random(options.seed), theirs - ours, options.protocol)
+        choices = (random.Random(options.seed), theirs - ours, options.protocol)
+        generator = (scattered.Generator(reference.port, *choices) if options.shards
+                     else generate.Generator(*choices))
         tail = look_around()
         done = 0
         while done < options.count:

@@ -5,11 +5,11 @@ import re
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
-# mode: "" for every run, else "debug" or "own": the test belongs to that one. command: the node needs
-# it for the test to be begun; "": it is run.
+# mode: "" for every run, else "debug", "own" or "shards": the test belongs to that one. command: the
+# node needs it for the test to be begun; "": it is run.
 TestException = collections.namedtuple("TestException", "mode command reason")
 
-NEEDS = re.compile(r"-|(debug|own)|(?:(debug|own):)?([a-z]+)")
+NEEDS = re.compile(r"-|(debug|own|shards)|(?:(debug|own|shards):)?([a-z]+)")
 
 TEST = re.compile(r'^\s*test\s+(?:\{(.*?)\}|"(.*?)")\s', re.MULTILINE)
 VARIABLE = re.compile(r"\\\$(?:\w|\\\{|\\\}|\\\(|\\\))+")
@@ -51,8 +51,9 @@ def complaints(units, tests):
             yield f"{unit}: no unit that is run"
         elif tests and test != "*" and not any(name.fullmatch(test) for name in names_of(tests, unit)):
             yield f"{unit}: has no test '{test}'"
-        if (unit, test) in seen:
+        # A row for shards replaces an earlier one for all targets.
+        if (unit, test, needs.startswith("shards")) in seen:
             yield f"{unit}: {test}: is there twice"
         if not NEEDS.fullmatch(needs) or not re.fullmatch(r"\S+ .*\.", reason):
-            yield f"{unit}: {test}: needs a command, debug, own or -, and a reason that is a sentence"
-        seen.add((unit, test))
+            yield f"{unit}: {test}: needs a command, a mode or -, and a reason that is a sentence"
+        seen.add((unit, test, needs.startswith("shards")))

@@ -3,6 +3,7 @@
 
     redis-tests/suite/suite.py BUILD SUITE [--targets T,...] [--units U,...] [--quick] [--debug]
     redis-tests/suite/suite.py BUILD SUITE --own [--units U,...]
+    redis-tests/suite/suite.py BUILD SUITE --shards [--units U,...]
     redis-tests/suite/suite.py --check        only exceptions.txt, as far as that goes without SUITE
 
 BUILD is the directory with quorum, SUITE that of fetch.sh. Targets: redis (redis-server itself, always
@@ -11,9 +12,9 @@ the suite leaves settings behind. Every test that passes on redis-server has to 
 those in exceptions.txt, each with its reason. Some of them are not even begun, for they would leave
 behind what makes others fail; they count as missing all the same. --debug also runs the tests that look
 inside with DEBUG, OBJECT ENCODING and the like. With --own the suite starts its servers itself, as
-many as it likes and with options of its own, and own_server.py stands in redis-server's place. Ends
-in "N passed, N failed", each test of each target counted; exits 1 if any failed or an exception is not
-needed any more.
+many as it likes and with options of its own, and own_server.py stands in redis-server's place. With
+--shards the target is the plain port of three shards of one node. Ends in "N passed, N failed", each
+test of each target counted; exits 1 if any failed or an exception is not needed any more.
 """
 import argparse
 import collections
@@ -30,7 +31,11 @@ import time
 
 sys.dont_write_bytecode = True  # before the next one: the sources stay as they are
 
-from exceptions import complaints, read_exceptions
+sys.path.append(f"{os.path.dirname(os.path.abspath(__file__))}/../../tests/bench")
+
+from exceptions import complaints, read_exceptions  # noqa: E402
+from servers import ServerError  # noqa: E402
+from shards import plain_shards  # noqa: E402
 
 # Units with tests that can run on a server which the suite has not started itself.
 UNITS = """unit/dump unit/protocol unit/keyspace unit/scan unit/info-command unit/type/string
@@ -123,7 +128,7 @@ class Servers:
         self.directory = tempfile.mkdtemp(prefix="quorum-suite-")
         self.processes = []
         self.port = {"redis": self.start_redis, "one": self.start_one, "leader": self.start_three,
-                     "follower": self.start_three}[target](target, build)
+                     "follower": self.start_three, "shards": self.start_shards}[target](target, build)
 
     def run(self, name, words):
         environment = {k: v for k, v in os.environ.items() if not k.startswith("QUORUM_")}
@@ -174,6 +179,12 @@ class Servers:
             self.start_node(build, f"node-{i + 1}", ports[i::3], peers)
         self.wait_until(lambda: self.find_role(ports[6:], "leader"))
         return self.wait_until(lambda: self.find_role(ports[6:], target))
+
+    def start_shards(self, _target: str, build: str) -> int:
+        """The client's node has neither the catalog nor the suite's keys with the hash tag {t}."""
+        cluster = plain_shards(build, self.directory, 3, 1)
+        self.processes += [each.process for each in cluster.processes()]
+        return cluster.leaders()[1]
 
     def knows(self, name):
         return not command(self.port, "COMMAND", "DOCS", name).startswith("*0")
@@ -255,12 +266,14 @@ def find_left_out(exceptions, unit, servers):
 def run_unit(target, unit, build, root, selection, exceptions):
     try:
         servers = Servers(target, build)
-    except RuntimeError as error:
+    except (RuntimeError, ServerError) as error:
         return Outcome(f"[exception]: {error}")
     left_out = [] if target == "redis" else find_left_out(exceptions, unit, servers)
     text = run_suite(["--host", "127.0.0.1", "--port", str(servers.port)], unit, root, selection,
                      left_out)
     servers.stop()
+    with open(f"{root}/{unit.replace('/', '-')}.log", "w", encoding="utf-8") as log:
+        log.write(text)
     return Outcome(text)
 
 
@@ -364,7 +377,8 @@ def wrong_exceptions(tests):
     return len(wrong)
 
 
-def finish(report, targets, is_whole):
+def finish(report, targets, whole_mode):
+    """whole_mode: the mode whose exceptions must all have been needed, or None."""
     print(f"{'total':32} " + "  ".join(
         " ".join(f"{report.totals[t][how]:{width}}" for how, width in
                  (("ok", 5), ("err", 4), ("exception", 4), ("ignore", 4))) for t in targets))
@@ -382,7 +396,7 @@ def finish(report, targets, is_whole):
         print(f"excepted, and passes: {unit}: {test}")
     for target, unit, test, count in report.failed:
         print(f"FAILED on {target}: {unit}: {test}" + (f" ({count} times)" if count > 1 else ""))
-    stale = sorted(unneeded) if is_whole else []
+    stale = sorted(each for each in unneeded if report.exceptions[each].mode == whole_mode)
     for unit, test in stale:
         print(f"FAILED: the exception of {unit}: {test} is not needed any more")
     failed = sum(count for *_, count in report.failed) + len(stale)
@@ -406,6 +420,8 @@ def choose_targets(arguments):
     want it to change."""
     if arguments.own:
         return ["own"]
+    if arguments.shards:
+        return ["shards"]
     every_target = "one,leader" if arguments.debug else "one,leader,follower"
     return [target for target in (arguments.targets or every_target).split(",") if target]
 
@@ -416,7 +432,7 @@ def run_units(arguments, build, suite):
         make_certificates(suite)
     roots = {target: copy_suite(suite, target) for target in targets}
     modes = (["debug"] if arguments.debug else []) + (["debug", "own"] if arguments.own else [])
-    report = Report(read_exceptions(*modes))
+    report = Report(read_exceptions(*modes, *["shards"] * arguments.shards))
     if arguments.own:
         for target in targets:
             place_server(roots[target], target, build)
@@ -432,7 +448,8 @@ def run_units(arguments, build, suite):
                                             DEBUG if arguments.debug else PLAIN, report.exceptions)
             report.add(unit, target, outcomes[target], outcomes["redis"])
         show_row(unit, outcomes, targets)
-    return finish(report, targets, units == UNITS and len(targets) == 4 and not arguments.debug)
+    is_whole = units == UNITS and (len(targets) == 4 or arguments.shards) and not arguments.debug
+    return finish(report, targets, ("shards" if arguments.shards else "") if is_whole else None)
 
 
 def main():
@@ -444,6 +461,7 @@ def main():
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--debug", action="store_true")
     parser.add_argument("--own", action="store_true")
+    parser.add_argument("--shards", action="store_true")
     parser.add_argument("--check", action="store_true")
     arguments = parser.parse_args()
     if arguments.suite is None and not arguments.check:
