@@ -35,8 +35,8 @@ uint64_t clients_now_us(void)
 
 bool clients_is_refusal(const char *error)
 {
-    static const char *const codes[] = {"CLUSTERDOWN ", "DISKFULL ", "LOADING ", "EXECABORT ",
-                                        "MOVED "};
+    static const char *const codes[] = {"CLUSTERDOWN ", "DISKFULL ", "LOADING ",
+                                        "EXECABORT ",   "MOVED ",    "TRYAGAIN "};
     for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++) {
         if (strncmp(error, codes[i], strlen(codes[i])) == 0) {
             return true;

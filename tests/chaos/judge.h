@@ -8,4 +8,8 @@
  * unless it is linearizable. */
 void judge_history(const struct history *history, const char *directory);
 
+/* The same for transactions as linear/serial.h describes them, and transactions.txt. They must be
+ * strictly serializable. */
+void judge_transactions(struct slice history, const char *directory);
+
 #endif

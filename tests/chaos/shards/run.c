@@ -3,7 +3,8 @@
  *
  * A fault hits one shard as in an ordinary campaign (faults.h), or the links between shards, or
  * both. In the end all moves must have ended, each slot must have one owner that serves it and has
- * all its keys, and the history must be linearizable.
+ * all its keys, and the history must be linearizable. Transactions across shards run meanwhile
+ * (transactors.h). They must be strictly serializable, and leave no lock behind.
  */
 #include <stdio.h>
 #include <string.h>
@@ -15,6 +16,7 @@
 #include "chaos/faults_internal.h"
 #include "chaos/judge.h"
 #include "chaos/shards/mover.h"
+#include "chaos/shards/transactors.h"
 #include "lib/check.h"
 #include "lib/redis_client.h"
 
@@ -32,6 +34,7 @@ struct world {
     struct cluster shards[SHARDS];
     struct faults faults[SHARDS];
     struct wires *wires; /* node n of shard s is number s * SHARD_NODES + n */
+    struct transactors_node ports[NODES];
     char shard_of[64];
     uint64_t random;
     uint64_t faults_between;
@@ -60,6 +63,10 @@ static void init_shards(struct world *world, const struct campaign *campaign)
             (void)snprintf(node->name, sizeof(node->name), "node-%u%c", j + 1, 'a' + i);
             names[i * SHARD_NODES + j] = node->name;
             ports[i * SHARD_NODES + j] = node->raft_port;
+            uint16_t plain_port = cluster_free_port();
+            (void)snprintf(node->option, sizeof(node->option), "--plain-port=%u", plain_port);
+            world->ports[i * SHARD_NODES + j] =
+                (struct transactors_node){plain_port, node->redis_port};
         }
     }
     world->wires = wires_start(NODES, names, ports);
@@ -232,6 +239,24 @@ static void let_faults_happen(struct world *world, uint64_t seconds)
     }
 }
 
+/* A transaction with DBSIZE locks all keys of all shards, so it waits for every other lock. */
+static void await_no_locks(struct world *world)
+{
+    uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    redisContext *client = redis_client_open(world->ports[0].plain_port);
+    for (bool is_free = false; !is_free;) {
+        expect(client, "+OK", "MULTI");
+        expect(client, "+QUEUED", "DBSIZE");
+        redisReply *reply = redis_client_call(client, "EXEC");
+        is_free = reply->type == REDIS_REPLY_ARRAY;
+        if (!is_free && check_now_ms() > end_ms) {
+            FAIL("a lock is left after the faults: %s", reply->str);
+        }
+        freeReplyObject(reply);
+    }
+    redisFree(client);
+}
+
 void campaign_run_sharded(const struct campaign *campaign)
 {
     struct world world = {.random = campaign->seed * 15485863 + 3};
@@ -243,11 +268,15 @@ void campaign_run_sharded(const struct campaign *campaign)
     struct mover *mover = mover_start(world.shards, campaign->seed);
     struct clients *clients =
         clients_start_sharded(world.shards, SHARDS, campaign->clients_count, campaign->seed);
+    struct transactors *transactors = transactors_start(world.ports, NODES, campaign->seed);
     let_faults_happen(&world, campaign->seconds);
     struct mover_counts moves = mover_finish(mover);
     clients_await(clients, ANSWERS_AFTER_HEALING);
     clients_finish(clients, &history, &counts);
+    transactors_stop(transactors);
     show(&world, &counts, &moves);
+    await_no_locks(&world);
+    transactors_judge(transactors, campaign->directory);
     judge_history(&history, campaign->directory);
     check_cargo(&world);
     CHECK(moves.completed > 0);
