@@ -61,6 +61,8 @@ struct forwarding {
     struct buf items;    /* struct forward_item */
     struct buf replies;
     struct buf again; /* what stands for the oldest command: forward_try_again */
+    struct buf pushes;      /* invalidations that follow the replies of the run */
+    struct reply to_pushes;
     struct run *run;
     struct forward_tries tries;
     uint64_t progress_ms; /* when a command last succeeded */
@@ -132,6 +134,10 @@ bool forward_turn(struct executor *executor);
 bool forward_owes_answers(const struct executor *executor);
 /* When forward_turn is due again, or UINT64_MAX. */
 uint64_t forward_due_ms(const struct executor *executor);
+
+/* Where the session's next invalidation goes. As in Redis, it follows the reply of a command that is
+ * under way, which may have caused it. */
+struct reply *forward_reply_for_push(struct session *session);
 
 /* ---- For a command that blocks ---- */
 

@@ -30,6 +30,7 @@ static void end_queue(struct session *session)
     struct forwarding *forwarding = &session->forwarding;
     buf_clear_and_shrink(&forwarding->items, FORWARD_KEEP_BYTES);
     buf_deinit(&forwarding->again);
+    buf_deinit(&forwarding->pushes);
     list_remove(&forwarding->link);
     list_remove(&forwarding->next_link);
     session_release(session);
@@ -157,6 +158,11 @@ static void end_run(struct run *run)
             (uint32_t)min_u64(max_u64(forwarding->run_limit, 1) * 2, RUN_SPREAD_COMMANDS_MAX);
     }
     forward_answer(session);
+    if (session->is_open && buf_size(&forwarding->pushes) > 0) {
+        buf_append_slice(&session->output, buf_slice(&forwarding->pushes));
+        session_touch(session);
+    }
+    buf_clear(&forwarding->pushes);
     forwarding->run = NULL;
     run_destroy(run);
     go_on(session, delay_ms);

@@ -59,20 +59,21 @@ static struct reply *begin_message(const struct tracking *tracking, struct sessi
     bool has_memory = fanout_has_memory(to, MESSAGE_BYTES + names_bytes);
     (void)buf_reserve(&to->output, MESSAGE_BYTES + (has_memory ? names_bytes : 0));
     client_memory_note(to);
+    struct reply *reply = forward_reply_for_push(to);
     if (is_resp3) {
-        reply_push(&to->reply, 2);
-        reply_bulk_string(&to->reply, "invalidate");
+        reply_push(reply, 2);
+        reply_bulk_string(reply, "invalidate");
     } else {
-        reply_push(&to->reply, 3);
-        reply_bulk_string(&to->reply, "message");
-        reply_bulk_string(&to->reply, "__redis__:invalidate");
+        reply_push(reply, 3);
+        reply_bulk_string(reply, "message");
+        reply_bulk_string(reply, "__redis__:invalidate");
     }
     session_touch(to);
     if (!has_memory) {
-        reply_null(&to->reply);
+        reply_null(reply);
         return NULL;
     }
-    return &to->reply;
+    return reply;
 }
 
 /* A FLUSHALL of a forwarded session empties every shard, and one message is enough for that. */

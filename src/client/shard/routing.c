@@ -127,6 +127,11 @@ static enum routing_verdict judge(struct session *session, enum slot_route route
                        "CLUSTERDOWN this cluster has not become a shard of %s yet (shard-of), and "
                        "takes no keys. The node's log says why",
                        options->shard_of);
+    } else if (forward_is_on(session)) { /* MIGRATE, which is not forwarded */
+        (void)snprintf(error, ROUTING_ERROR_BYTES,
+                       "WRONGSHARD slot %u belongs to shard %u, and this command is not forwarded. "
+                       "Send it to a node of that shard",
+                       slot, shards_owner(replica, slot));
     } else {
         routing_describe(session->executor, session, slot, error);
     }
