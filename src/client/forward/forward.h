@@ -60,8 +60,8 @@ struct forwarding {
     uint32_t run_limit;  /* commands in a run over several shards */
     struct buf items;    /* struct forward_item */
     struct buf replies;
-    struct buf again; /* what stands for the oldest command: forward_try_again */
-    struct buf pushes;      /* invalidations that follow the replies of the run */
+    struct buf again;  /* what stands for the oldest command: forward_try_again */
+    struct buf pushes; /* invalidations that follow the replies of the run */
     struct reply to_pushes;
     struct run *run;
     struct forward_tries tries;
@@ -135,8 +135,8 @@ bool forward_owes_answers(const struct executor *executor);
 /* When forward_turn is due again, or UINT64_MAX. */
 uint64_t forward_due_ms(const struct executor *executor);
 
-/* Where the session's next invalidation goes. As in Redis, it follows the reply of a command that is
- * under way, which may have caused it. */
+/* Where the session's next invalidation goes. As in Redis, it follows the reply of a command that
+ * is under way, which may have caused it. */
 struct reply *forward_reply_for_push(struct session *session);
 
 /* ---- For a command that blocks ---- */

@@ -86,7 +86,7 @@ bool calls_turn(struct replica *replica)
     call_recovery_turn(replica);
     call_links_turn(replica);
     /* A client that has a write's reply then finds its invalidations sent, as on one server. */
-    (void)event_source_turn(replica);
+    (void)shard_event_source_turn(replica);
     call_serve_flush(replica, true);
     return calls->has_news;
 }

@@ -62,6 +62,13 @@ UNIT_TEST(forward_limits, a_transaction_cannot_change_the_protocol)
     shard_lab_close();
 }
 
+UNIT_TEST(forward_limits, info_does_not_count_its_own_client_as_blocked)
+{
+    forward_lab_open(1);
+    expect_part(shard_lab_client(0), "INFO", "blocked_clients:0");
+    shard_lab_close();
+}
+
 UNIT_TEST(forward_limits, wait_counts_only_the_copies_that_a_commit_proves)
 {
     forward_lab_open(3);
