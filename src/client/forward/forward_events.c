@@ -190,8 +190,11 @@ static void hear(void *context, struct shard_place place, const struct command_e
         blocked_forwarded_hear(executor, place.shard, event);
     } else if (event->class == NOTIFY_CHANGED) {
         forward_note_change(executor, place.shard, place.index, event->key);
-        uint64_t changer =
-            event->name.size == sizeof(uint64_t) ? bytes_read_u64(event->name.bytes) : 0;
+        /* NOLOOP must not silently end the tracking of a key that was read after this change. */
+        bool is_overtaken = executor->forward_events.changes[place.shard].read_index >= place.index;
+        uint64_t changer = event->name.size == sizeof(uint64_t) && !is_overtaken
+                               ? bytes_read_u64(event->name.bytes)
+                               : 0;
         tracking_note_foreign_change(executor, event->key, forward_find_changer(executor, changer));
     } else if (event->class == NOTIFY_ALL_READY) {
         /* FLUSHALL has an event for each database. */

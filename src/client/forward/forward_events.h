@@ -26,8 +26,9 @@ enum { FORWARD_RECENT_CELLS = 2048 };
 
 /* What a node knows about the changes of one shard. */
 struct forward_changes {
-    uint64_t floor;    /* any key may have changed up to this index */
-    uint64_t *indexes; /* of the last change, for each cell; NULL: there was none */
+    uint64_t read_index; /* the newest entry that a tracked read has reflected */
+    uint64_t floor;      /* any key may have changed up to this index */
+    uint64_t *indexes;   /* of the last change, for each cell; NULL: there was none */
 };
 
 /* Of an executor. Zeroed memory is valid. */

@@ -1,6 +1,7 @@
 /* forward_tracking.c -- CLIENT TRACKING for reads that were forwarded: see forward_events.h. */
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward_events.h"
 #include "replica/shard/shard_events.h"
@@ -54,7 +55,7 @@ void forward_note_floor(struct executor *executor, uint32_t shard, uint64_t inde
 {
     struct forward_changes *changes = &executor->forward_events.changes[shard];
     mem_free(changes->indexes);
-    *changes = (struct forward_changes){.floor = index};
+    *changes = (struct forward_changes){.read_index = changes->read_index, .floor = index};
 }
 
 /* Whether a change after the read may have been handed out already, or may never be. */
@@ -72,8 +73,14 @@ static bool may_be_stale(const struct executor *executor, struct slice key,
 
 void forward_note_read(struct session *session, struct slice key, const struct forward_read *read)
 {
-    if (session->is_open && session->tracking.is_on) {
-        tracking_note_forwarded_read(session, key, read->has_caching,
-                                     may_be_stale(session->executor, key, read));
+    if (!session->is_open || !session->tracking.is_on) {
+        return;
     }
+    bool has_shard = read->shard < LIMIT_SHARDS;
+    if (has_shard) {
+        struct forward_changes *changes = &session->executor->forward_events.changes[read->shard];
+        changes->read_index = max_u64(changes->read_index, read->index);
+    }
+    tracking_note_forwarded_read(session, key, read->has_caching,
+                                 !has_shard || may_be_stale(session->executor, key, read));
 }

@@ -325,12 +325,6 @@ static void note_change(struct tracking *tracking, struct slice name, uint64_t c
     const struct session *session = tracking_find(tracking, changer & ~TRACKING_FOREIGN);
     if (session != NULL && session->tracking.is_no_loop) {
         tracked_key_drop_client(key, session->tracking.number);
-        /* This event may have been overtaken by the client's next read, which it has cached. */
-        if ((changer & TRACKING_FOREIGN) != 0) {
-            tracking_table_add_client(&tracking->remembered,
-                                      tracking_table_add(&tracking->remembered, name),
-                                      session->tracking.number);
-        }
     }
     tracking_tell_later(tracking, key);
 }
