@@ -20,6 +20,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "contract"))
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shards"))
 
 import description  # noqa: E402
+import shard_routes  # noqa: E402
 from description import COMPONENTS, PATHS, SOURCES, operation  # noqa: E402
 from jsonschema import Draft202012Validator, ValidationError  # noqa: E402
 from nodes import Cluster, free_ports, wait_until  # noqa: E402
@@ -37,6 +38,7 @@ class Node:
     def __init__(self, port, succeeded):
         self.port = port
         self.succeeded = succeeded  # the paths that have returned 200
+        self.index = 0  # X-Quorum-Index of the latest reply
 
     def ask(self, status, target, body=None, headers=None, method=None):
         path = target.split("?")[0]
@@ -50,6 +52,7 @@ class Node:
         allowed = status if isinstance(status, tuple) else (status,)
         assert reply.status in allowed, f"{method} {target}: {reply.status} {content[:300]}"
         description.validate_reply(path, reply.status, reply.headers, content)
+        self.index = int(reply.headers.get("X-Quorum-Index", 0))
         if status == 200:
             self.succeeded.add(path)
             if body is not None and not isinstance(body, bytes):
@@ -241,13 +244,16 @@ def refusals_are_as_described(build):
             node.ask(403, f"{path}?key=k", body.get("example"), idle)
 
 
-def a_foreign_key_is_forwarded(first, second):
-    """The key foo has slot 12182, which the second shard owns. The first one owns the key bar."""
-    first.ask(200, "/put", {"key": "foo", "value": "forwarded"})
-    for node in (first, second):
-        assert b"forwarded" in node.ask(200, "/get?key=foo&ttl=true&local=true")
-        assert b"forwarded" in node.ask(200, "/cmd", ["MGET", "foo", "bar"])
-    first.ask(200, "/delete?key=foo")
+def any_node_serves_any_key(build):
+    with Shards(build, "--http-max-body=1mb") as cluster:
+        nodes = [Node(cluster.add(1)[0].http, set()) for _ in range(3)]
+        for shard, slot in shard_routes.SLOTS.items():
+            cluster.move(slot, shard)
+        for step in shard_routes.STEPS:
+            nodes[0].ask(200, "/cmd", ["FLUSHALL"])
+            step(nodes)
+        cluster.running(2).kill()
+        shard_routes.a_lost_shard_affects_only_its_keys(nodes)
 
 
 def a_removed_shard_names_the_owner(removed, first):
@@ -266,7 +272,6 @@ def shards_reply_as_described(build):
     with Shards(build) as cluster:
         first, second = (Node(cluster.add(1)[0].http, set()) for _ in range(2))
         cluster.move("12182", 1)
-        a_foreign_key_is_forwarded(first, second)
         view = json.loads(second.ask(200, "/cluster/shards"))
         assert [(shard["slots"], shard["online"]) for shard in view["shards"]] == [
             ("0-12181,12183-16383", True), ("12182", True)], view
@@ -289,5 +294,6 @@ if __name__ == "__main__":
         every_field_in_the_sources_is_described,
         a_cluster_replies_as_described,
         refusals_are_as_described,
+        any_node_serves_any_key,
         shards_reply_as_described,
     ]))

@@ -111,7 +111,8 @@ static void offer(struct http_request *request)
 {
     struct executor *executor = executor_of(request->server->loop->replica);
     if (request->wants_ttl && !request->has_asked_ttl) {
-        /* Both are answered from one state: they are reads of one session, taken in one turn. */
+        /* Both are answered from one state: they are reads of one session, taken in one turn.
+         * If they are forwarded, they share one call, which cannot stop after the short reply. */
         const struct slice ttl[] = {SLICE_LITERAL("PTTL"), request->arguments[1]};
         if (executor_execute(executor, request->session, ttl, 2) == EXECUTE_STALLED) {
             return;
@@ -181,7 +182,7 @@ int http_command_status(struct slice error)
         {"MEMBEREXISTS", 409}, {"CHANGING", 409},       {"NOMEMBER", 404}, {"LASTVOTER", 409},
         {"GONE", 410},         {"REUSED", 422},         {"DONE", 409},     {"FORGOTTEN", 409},
         {"NOTCAUGHTUP", 409},  {"TOOMANYMEMBERS", 409}, {"NOQUORUM", 409}, {"NOREPLICAS", 503},
-        {"WRONGSHARD", 421},
+        {"WRONGSHARD", 421},   {"CROSSSLOT", 400},
     };
     for (size_t i = 0; i < sizeof(CODES) / sizeof(CODES[0]); i++) {
         if (has_code(error, CODES[i].code)) {

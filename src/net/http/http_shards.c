@@ -1,4 +1,4 @@
-/* http_shards.c -- /cluster/shards, and the reply to a request for a key of another shard. */
+/* http_shards.c -- /cluster/shards, and the reply of a removed shard to a request for a key. */
 #include <stdio.h>
 
 #include "base/assert.h"
