@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """backup.py BUILD -- backups of all shards, restores into other numbers of shards, and recovery."""
 
+import random
 import struct
 import subprocess
 import sys
@@ -339,6 +340,65 @@ def test_backups_during_writes_and_moves_are_consistent(original):
             file.write_bytes(content)
             assert check_chain(restore(restored, file, 1)) >= least
             check_moved(restored, data)
+
+
+def transfer(client, chance, accounts):
+    """Moves money by MULTI, which each shard runs in part, or by a script on lent values."""
+    payer, payee = chance.sample(accounts, 2)
+    if chance.random() < 0.5:
+        client.pipeline().decrby(payer, 7).incrby(payee, 7).execute()
+    else:
+        client.eval("redis.call('DECRBY', KEYS[1], 3) redis.call('INCRBY', KEYS[2], 3)",
+                    2, payer, payee)
+
+
+def test_backups_have_no_half_transactions(_):
+    accounts = [f"account{i}" for i in range(60)]
+    is_over = threading.Event()
+    failures = []
+    counts = [0] * 6
+
+    def pay(number, port):
+        client = redis.Redis("127.0.0.1", port)
+        chance = random.Random(number)
+        while not is_over.is_set():
+            try:
+                transfer(client, chance, accounts)
+                counts[number] += 1
+            except redis.RedisError as error:
+                if "TRYAGAIN" not in str(error):  # a slow backup may hold it back for too long
+                    failures.append(error)
+                    return
+
+    backups = []
+    with Shards(BUILD, "--cluster-enabled=no") as shards:
+        first, = shards.add(1)
+        for number, slots in ((1, "5000-9999"), (2, "10000-16383")):
+            shards.add(1)
+            shards.move(slots, number)
+        first.ask("MSET", *(word for account in accounts for word in (account, 100)))
+        threads = [threading.Thread(target=pay, args=(number, shards.running(number % 3).port))
+                   for number in range(len(counts))]
+        for thread in threads:
+            thread.start()
+        try:
+            for _ in range(4):
+                least = sum(counts) + 20
+                eventually("the transfers go on", lambda: failures or sum(counts) >= least)
+                backups.append(back_up(first, "-").stdout)
+        finally:
+            is_over.set()
+            for thread in threads:
+                thread.join()
+        assert not failures, failures
+    for number, content in enumerate(backups):
+        with Shards(BUILD, "--cluster-enabled=no") as restored:
+            file = restored.directory / "backup.db"
+            file.write_bytes(content)
+            client = restore(restored, file, 2 if number == 0 else 1)
+            balances = list(map(int, client.ask("MGET", *accounts)))
+            assert sum(balances) == 100 * len(accounts) and len(set(balances)) > 1, balances
+            assert client.ask("DEL", *accounts) == len(accounts)  # no lock was restored
 
 
 def test_expiry_times_are_kept_between_different_log_clocks(_):

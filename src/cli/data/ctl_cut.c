@@ -67,12 +67,17 @@ static redisReply *take_answer(const struct ctl_cut_shard *shard, char *error)
     return NULL;
 }
 
-static bool take_confirmation(const struct ctl_cut_shard *shard, char *error)
+static bool confirm_all(const struct ctl_cut *cut, const char *step, char *error)
 {
-    redisReply *reply = take_answer(shard, error);
-    bool is_confirmed = reply != NULL;
-    freeReplyObject(reply);
-    return is_confirmed;
+    send_to_all(cut, step, HOLD_SECONDS);
+    for (uint32_t i = 0; i < cut->count; i++) {
+        redisReply *reply = take_answer(&cut->shards[i], error);
+        if (reply == NULL) {
+            return false;
+        }
+        freeReplyObject(reply);
+    }
+    return true;
 }
 
 static bool take_state(struct ctl_cut_shard *shard, struct shard_state *state, char *error)
@@ -106,18 +111,16 @@ static bool hold_all(struct ctl_cut *cut, struct shard_state *states, char *erro
         }
         freeReplyObject(reply);
     }
+    /* A shard that holds its log cannot finish the transactions that another one waits for. */
+    if (!confirm_all(cut, "SETTLE", error)) {
+        return false;
+    }
     bool is_held = true;
     send_to_all(cut, "HOLD", HOLD_SECONDS);
     for (uint32_t i = 0; i < cut->count && is_held; i++) {
         is_held = take_state(&cut->shards[i], &states[i], error);
     }
-    if (is_held) {
-        send_to_all(cut, "RESUME", HOLD_SECONDS);
-    }
-    for (uint32_t i = 0; i < cut->count && is_held; i++) {
-        is_held = take_confirmation(&cut->shards[i], error);
-    }
-    return is_held;
+    return is_held && confirm_all(cut, "RESUME", error);
 }
 
 static bool attempt(const struct ctl_shards *shards, struct ctl_cut *cut, char *error)

@@ -218,7 +218,8 @@ const struct ctl_command ctl_command_recover = {
             "has already written. See docs/recovery.md.\n\n"
             "A recovered shard keeps its number and its slots, and finds the other shards by\n"
             "itself. If the lost writes include steps of a move, the shards disagree about\n"
-            "those slots, and have to be restored from a backup.\n\n"
+            "those slots, and have to be restored from a backup. If they include a part of a\n"
+            "transaction across shards, the other shards keep their parts of it.\n\n"
             "  -y, --yes    do not ask for confirmation\n"
             "  -f, --force  recover even if the node is already the only voter, or its data\n"
             "               is marked as diverged from the majority's\n",

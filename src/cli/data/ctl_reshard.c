@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "storage/file/file_copy.h"
+#include "wire/shard/shard_call.h"
 #include "wire/shard/shard_catalog.h"
 
 /* A value that is restored, and whose parts have a slot of their own. */
@@ -65,13 +66,22 @@ static enum result malformed(const struct resharding *resharding, const char *wh
 
 /* ---- Which rows are restored ---- */
 
+/* A backup has no half-done transaction (replica/shard/shard_cut.h), so a lock in it belongs to one
+ * that never commits. */
+static bool is_of_call(struct slice key)
+{
+    return key.size == CALL_ROW_KEY_BYTES &&
+           (key.bytes[0] == CALL_ROW_LOCK || key.bytes[0] == CALL_ROW_DECISION ||
+            key.bytes[0] == CALL_ROW_ORIGIN);
+}
+
 /* These rows describe the old shard: its slots, the catalog, an unfinished import, the keys that
- * were removed lately (for WATCH), and its exchange of definitions with other shards. */
+ * were removed lately (for WATCH), and its exchange of definitions and calls with other shards. */
 static bool is_of_old_shard(struct slice key)
 {
     return slice_equals(key, SHARD_STATE_ROW) || slice_equals(key, SHARD_CATALOG_ROW) ||
            slice_equals(key, SLICE_LITERAL("I")) || slice_equals(key, SLICE_LITERAL("w")) ||
-           (key.size > 1 && key.bytes[0] == 'D');
+           (key.size > 1 && key.bytes[0] == 'D') || is_of_call(key);
 }
 
 /* Whether the source has a row left that is no part of a large value. */

@@ -12,6 +12,7 @@
 #include "client/node_commands.h"
 #include "client/refusal.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/call/calls.h"
 #include "replica/shard/shard_cut.h"
 #include "replica/shard/shards.h"
 #include "replica/snapshot.h"
@@ -237,7 +238,8 @@ static enum execute_result cut_step(struct session *session,
     if (answer == CUT_ANSWER_BROKEN) {
         return fail_backup(session,
                            "TRYAGAIN the node did not hold its log: it is not the leader of a "
-                           "shard, or the hold took too long. Start the backup again");
+                           "shard, or the hold or a transaction across shards took too long. "
+                           "Start the backup again");
     }
     session_wait_end(session);
     if (shard_cut_phase(replica) == CUT_HELD) {
@@ -293,6 +295,11 @@ static enum execute_result backup_begin(struct session *session)
                     replica_is_state_missing(replica) ? ERROR_STATE_MISSING : ERROR_NO_LEADER);
     }
     if (session_wait_begin(session, WAIT_SNAPSHOT, WAIT_NO_DEADLINE)) {
+        /* The other half of a transaction may have come here with the last slots. */
+        if (calls_is_locked(replica, slice_of(NULL, 0))) {
+            return fail_backup(session, "TRYAGAIN a transaction across shards has not finished on "
+                                        "this node. Start the backup again");
+        }
         end_backup(replica);
         backup->client = session->id;
         backup->index = replica_applied_index(replica);
@@ -384,6 +391,9 @@ enum execute_result node_quorum_backup(struct session *session, const struct sli
     }
     if (arguments_count == 3 && slice_is_word(arguments[2], "prepare")) {
         return cut_step(session, shard_cut_prepare);
+    }
+    if (arguments_count == 3 && slice_is_word(arguments[2], "settle")) {
+        return cut_step(session, shard_cut_settle);
     }
     if (arguments_count == 3 && slice_is_word(arguments[2], "hold")) {
         return cut_step(session, shard_cut_hold);

@@ -172,7 +172,8 @@ SUBCOMMAND(QUORUM_BACKUP, "quorum", "backup", NODE, NO_HANDLER, -3, 0, 0, 0,
         .complexity = "BEGIN: O(N), N being the data changed since the last snapshot. READ: O(N), "
                       "N being the bytes read.",
         .tips = "nondeterministic_output",
-        .syntax = "(step=BEGIN|(read=READ offset:integer count:integer)|END|PREPARE|HOLD|RESUME)",
+        .syntax = "(step=BEGIN|(read=READ offset:integer count:integer)|END|PREPARE|SETTLE|HOLD|"
+                  "RESUME)",
         .summary = "Reads a snapshot of this node in chunks, for a backup.")
 SUBCOMMAND(QUORUM_CANCEL_MOVE, "quorum", "cancel-move", NODE, NO_HANDLER, 3, 0, 0, 0,
         ADMIN | NOSCRIPT | STALE,

@@ -151,6 +151,10 @@ static void commit(struct replica *replica, struct applied_call *applied)
         applied->answer.outcome = CALL_CHANGED;
         return;
     }
+    if (call->participants.size > 0 && shard_cut_defers_commits(replica)) {
+        applied->answer.outcome = CALL_LATER;
+        return;
+    }
     run_share(replica, applied);
     uint64_t token = shards_token(replica, applied->answer.index);
     if (call->participants.size > 0) {

@@ -327,7 +327,9 @@ static void run_handler(struct lend_scratch *scratch, struct command_context *ru
 
 void lend_run(struct lend_scratch *scratch, struct command_context *context)
 {
-    ASSERT(context->command->handler != NULL);
+    if (context->command->handler == NULL) {
+        refuse(scratch, KEYLESS_COMMAND);
+    }
     if (!scratch->has_run) {
         begin_to_listen(scratch);
     }

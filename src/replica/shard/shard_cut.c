@@ -1,9 +1,11 @@
 /* shard_cut.c -- see shard_cut.h. */
 #include "replica/shard/shard_cut.h"
 
+#include "replica/call/calls.h"
 #include "replica/shard/shards_internal.h"
 
 enum {
+    SETTLE_MS = 2000,
     HOLD_MS = 1000,
     /* The client waits for the copies of all shards before it reads the first one. */
     FETCH_MS = 15 * 60 * 1000,
@@ -39,6 +41,12 @@ static bool still_leads(const struct replica *replica)
     return shards_is_leading(replica) && replica->status.term == replica->shards->cut.term;
 }
 
+static bool is_settling(const struct replica *replica)
+{
+    const struct shard_cut *cut = &replica->shards->cut;
+    return cut->phase == CUT_SETTLING && still_leads(replica) && replica->now_ms < cut->until_ms;
+}
+
 /* ---- The client's commands ---- */
 
 enum cut_answer shard_cut_prepare(struct replica *replica)
@@ -49,13 +57,38 @@ enum cut_answer shard_cut_prepare(struct replica *replica)
         replica->save.pace_ms = 0;
         enter(replica, CUT_PREPARED);
     }
-    if (cut->phase != CUT_PREPARED || !still_leads(replica) ||
+    if ((cut->phase != CUT_PREPARED && cut->phase != CUT_SETTLING) || !still_leads(replica) ||
         replica->shards->state.standing != SHARD_MEMBER || replica->shards->is_restoring) {
         return give_up(replica);
     }
     return replica->save.phase == SAVE_IDLE && keyspace_snapshot_may_begin(replica->keyspace)
                ? CUT_ANSWER_DONE
                : CUT_ANSWER_WAIT;
+}
+
+static bool has_decisions(const struct replica *replica)
+{
+    struct call_figures figures;
+    calls_get_figures(replica, &figures);
+    return figures.decisions > 0;
+}
+
+enum cut_answer shard_cut_settle(struct replica *replica)
+{
+    struct shard_cut *cut = &replica->shards->cut;
+    if (cut->phase != CUT_SETTLING) {
+        enum cut_answer answer = shard_cut_prepare(replica);
+        if (answer != CUT_ANSWER_DONE) {
+            return answer;
+        }
+        cut->until_ms = replica->now_ms + SETTLE_MS;
+        enter(replica, CUT_SETTLING);
+    }
+    if (!is_settling(replica)) {
+        return give_up(replica);
+    }
+    bool is_deferred = cut->defer_index != 0 && replica->applied_index >= cut->defer_index;
+    return is_deferred && !has_decisions(replica) ? CUT_ANSWER_DONE : CUT_ANSWER_WAIT;
 }
 
 static bool has_snapshot_of(const struct snapshot_save *save, uint64_t index)
@@ -82,6 +115,9 @@ enum cut_answer shard_cut_hold(struct replica *replica)
     cut->index = replica->status.last_index;
     if (replica->applied_index != cut->index || !has_snapshot_of(&replica->save, cut->index)) {
         return CUT_ANSWER_WAIT;
+    }
+    if (has_decisions(replica)) {
+        return give_up(replica);
     }
     enter(replica, CUT_HELD);
     return CUT_ANSWER_DONE;
@@ -110,6 +146,11 @@ enum cut_answer shard_cut_resume(struct replica *replica)
 }
 
 /* ---- The replica ---- */
+
+bool shard_cut_defers_commits(const struct replica *replica)
+{
+    return replica->shards->state.defers_commits;
+}
 
 bool shard_cut_holds_log(const struct replica *replica)
 {
@@ -145,12 +186,25 @@ static void claim_copy(struct replica *replica)
     }
 }
 
+/* The step is needed even if commits are deferred now: the end of that may be in the log. */
+static void defer_commits(struct replica *replica)
+{
+    struct shard_cut *cut = &replica->shards->cut;
+    if (cut->defer_index == 0 &&
+        shards_propose(replica, &(struct shard_step){.type = STEP_DEFER_COMMITS})) {
+        cut->defer_index = replica->status.last_index;
+    }
+}
+
 void shard_cut_turn(struct replica *replica)
 {
     const struct shard_cut *cut = &replica->shards->cut;
     struct backup *backup = &replica->send.backup;
     if (backup->client == 0) { /* it was idle for too long */
         shard_cut_end(replica);
+    } else if (is_settling(replica)) {
+        defer_commits(replica);
+        shards_wake_at(replica, cut->until_ms);
     } else if (shard_cut_holds_log(replica)) {
         shards_wake_at(replica, cut->until_ms);
     } else if (cut->phase == CUT_FIXED) {
@@ -158,5 +212,8 @@ void shard_cut_turn(struct replica *replica)
         if (!backup->is_begun) {
             claim_copy(replica);
         }
+    }
+    if (shard_cut_defers_commits(replica) && !is_settling(replica)) { /* a hold refuses the step */
+        shards_decide(replica, &(struct shard_step){.type = STEP_ALLOW_COMMITS});
     }
 }

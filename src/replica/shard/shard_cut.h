@@ -5,7 +5,13 @@
  * stood still at one instant, and each has begun a snapshot of exactly that state. A hold is not
  * replicated and may break at any time; the client then tries again.
  *
- *     PREPARED --> DRAINING --> HELD --> RESUMED --> FIXED
+ *     PREPARED --> SETTLING --> DRAINING --> HELD --> RESUMED --> FIXED
+ *
+ * A transaction across shards is half done only while its home has a record of the decision. So no
+ * shard is held with such a record, and the locks in a cut belong to transactions that have not
+ * committed. To get there under load, the client first lets all shards settle: each defers further
+ * commits by a step in its log, and waits until its records are gone. Any leader that has no use
+ * for the deferral ends it.
  *
  * The cut belongs to the backup of replica/snapshot.h, and must be ended with it.
  */
@@ -20,6 +26,7 @@ struct replica;
 enum cut_phase {
     CUT_NONE,
     CUT_PREPARED, /* no new snapshot begins */
+    CUT_SETTLING, /* no transaction across shards commits */
     CUT_DRAINING, /* the leader appends nothing, and waits until its log is applied */
     CUT_HELD,     /* the snapshot has begun */
     CUT_RESUMED,  /* a read round is confirming the leadership */
@@ -32,17 +39,20 @@ struct shard_cut {
     uint64_t term;
     uint64_t index;
     uint64_t round;
-    uint64_t until_ms; /* of the hold; later, of the wait for the client to fetch the copy */
+    uint64_t defer_index; /* of the step that defers commits; 0: there is none */
+    uint64_t until_ms;    /* of settling, then of the hold, then of the wait for the client */
 };
 
 /* ---- For the client's commands ---- */
 
 enum cut_answer { CUT_ANSWER_WAIT, CUT_ANSWER_DONE, CUT_ANSWER_BROKEN };
 
-/* Call each of these three after every turn, for as long as it answers CUT_ANSWER_WAIT. */
+/* Call each of these four after every turn, for as long as it answers CUT_ANSWER_WAIT. */
 
 /* Gets a running snapshot out of the way, so that the hold is short. */
 enum cut_answer shard_cut_prepare(struct replica *replica);
+/* Prepares if need be. Once it is done, all transactions that committed here are finished. */
+enum cut_answer shard_cut_settle(struct replica *replica);
 /* Prepares if need be. Once it is done, the applied state is that of the cut. */
 enum cut_answer shard_cut_hold(struct replica *replica);
 /* Once it is done, the backup gets a copy of the cut, unless the phase becomes CUT_BROKEN. */
@@ -53,6 +63,8 @@ void shard_cut_end(struct replica *replica);
 
 /* ---- For the replica ---- */
 
+/* Whether this shard must not commit a transaction across shards now. This is replicated state. */
+bool shard_cut_defers_commits(const struct replica *replica);
 bool shard_cut_holds_log(const struct replica *replica);
 bool shard_cut_delays_snapshot(const struct replica *replica);
 void shard_cut_turn(struct replica *replica);

@@ -111,6 +111,9 @@ void shards_apply(struct replica *replica, uint64_t term, struct bytes_reader *r
         shard_purge_apply(replica, step.bytes);
     } else if (step.type == STEP_DEFINITIONS) {
         definitions_apply_copy(replica, &step);
+    } else if (step.type == STEP_DEFER_COMMITS || step.type == STEP_ALLOW_COMMITS) {
+        replica->shards->state.defers_commits = step.type == STEP_DEFER_COMMITS;
+        shard_store_state(replica);
     } else {
         move_apply(replica, term, &step);
     }

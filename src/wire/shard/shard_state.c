@@ -128,6 +128,7 @@ void shard_state_encode(const struct shard_state *state, struct buf *out)
     slot_set_encode(&state->move_slots, out);
     bytes_put_varint(out, state->move_term);
     bytes_put_varint(out, (uint64_t)state->move_shift_ms);
+    bytes_put_varint(out, state->defers_commits);
 }
 
 enum result shard_state_decode(struct slice bytes, struct shard_state *out)
@@ -152,5 +153,6 @@ enum result shard_state_decode(struct slice bytes, struct shard_state *out)
     slot_set_decode(&reader, &out->move_slots);
     out->move_term = bytes_get_varint(&reader);
     out->move_shift_ms = (int64_t)bytes_get_varint(&reader);
+    out->defers_commits = shard_number_decode(&reader, 2) == 1;
     return reader.bad || bytes_left(&reader) > 0 ? RESULT_CORRUPT : RESULT_OK;
 }

@@ -86,6 +86,7 @@ struct shard_state {
     struct slot_set move_slots;
     uint64_t move_term;    /* on the source: only the leader of this term sends keys */
     int64_t move_shift_ms; /* on the target: what it adds to times of the source's log clock */
+    bool defers_commits;   /* of transactions across shards, for a backup */
 };
 
 bool shard_id_equals(const struct shard_id *id, const struct shard_id *other);

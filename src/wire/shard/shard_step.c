@@ -62,6 +62,8 @@ const char *shard_step_name(enum shard_step_type type)
                                                   [STEP_ACCEPT] = "ACCEPT",
                                                   [STEP_REJECT] = "REJECT",
                                                   [STEP_PURGE] = "PURGE",
-                                                  [STEP_DEFINITIONS] = "DEFINITIONS"};
+                                                  [STEP_DEFINITIONS] = "DEFINITIONS",
+                                                  [STEP_DEFER_COMMITS] = "DEFER-COMMITS",
+                                                  [STEP_ALLOW_COMMITS] = "ALLOW-COMMITS"};
     return names[type];
 }

@@ -46,6 +46,9 @@ enum shard_step_type {
     STEP_PURGE, /* bytes: keys of foreign slots, each a varint database and a slice */
     /* In the log of a shard other than 0. */
     STEP_DEFINITIONS, /* see replica/shard/definitions_apply.c */
+    /* In any log, for a backup: replica/shard/shard_cut.h. */
+    STEP_DEFER_COMMITS,
+    STEP_ALLOW_COMMITS,
     STEP_TYPES,
 };
 

@@ -97,7 +97,8 @@ UNIT_TEST(shard_formats, a_state)
                                 .move = {5, MOVE_REJECTED, MOVE_FLUSHED, 6},
                                 .move_partner = 7,
                                 .move_term = 8,
-                                .move_shift_ms = -9};
+                                .move_shift_ms = -9,
+                                .defers_commits = true};
     slot_set_add_range(&state.owned, (struct slot_range){0, 99});
     slot_set_add_range(&state.purging, (struct slot_range){200, 200});
     slot_set_add_range(&state.move_slots, (struct slot_range){16000, 16383});
