@@ -61,8 +61,13 @@ async function describe(items, db) {
       const left = told[2 * i + 1];
       place.textContent = told[2 * i] + (left >= 0 ? `, ${duration(left)} left` : '');
     });
-  } catch {
-    // The keys are there, and each tells more when it is opened.
+  } catch (refusal) {
+    // Shards copy only so much for one script. After other errors, a key tells more when it is opened.
+    if (items.size > 1 && refusal.message.startsWith('CROSSSLOT')) {
+      const all = [...items];
+      await describe(new Map(all.slice(0, all.length / 2)), db);
+      await describe(new Map(all.slice(all.length / 2)), db);
+    }
   }
 }
 

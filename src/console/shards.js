@@ -101,11 +101,19 @@ function moveTable(moves, column, describe, otherwise) {
 
 /* ---- The view ---- */
 
+function transactions(info) {
+  const whole = (name) => Number(info[`shard_${name}`] ?? 0).toLocaleString('en-US');
+  return table('', ['Committed by this node', 'Conflicts', 'Locks on this shard', 'Waiting', 'Oldest lock'], [[
+    whole('transactions'), whole('conflicts'), whole('locks'), whole('queued_locks'),
+    Number(info.shard_oldest_lock_ms) > 0 ? `${whole('oldest_lock_ms')} ms` : 'none']]);
+}
+
 function draw(report) {
   const running = report.moves.filter((move) => move.outcome === null);
   const ended = report.moves.filter((move) => move.outcome !== null).reverse();
   return [
     slotMap(report.shards, running), shardTable(report),
+    el('h2', {}, 'Transactions across shards'), transactions(latest.info),
     el('h2', {}, 'Running moves'), moveTable(running, 'Progress', progress, 'No slots are moving.'),
     el('h2', {}, 'Recent moves'), moveTable(ended, 'Outcome', outcome, 'No move has ended yet.'),
   ];

@@ -2,6 +2,7 @@
 // status and doctor make similar checks, but query every node.
 
 export const WELL = 'well', HINT = 'hint', WARNING = 'warning', PROBLEM = 'problem';
+const OLD_LOCK_MS = 10000;
 const ORDER = [PROBLEM, WARNING, HINT, WELL];
 
 /** Whether the node hears another member: by its connection and, if it leads, by the answers. */
@@ -106,6 +107,10 @@ function judgeShards(info, add) {
     add(PROBLEM, silent.length === 1 ? `shard ${silent[0]} is unreachable: its keys may be unavailable`
       : `shards ${silent.join(', ')} are unreachable: their keys may be unavailable`,
     'a shard needs a majority of its nodes. If they are running, check that the shards reach each other\'s Raft ports');
+  }
+  if (Number(info.shard_oldest_lock_ms) >= OLD_LOCK_MS) {
+    add(PROBLEM, `a transaction has kept keys of shard ${info.shard_number} locked for ${Math.floor(info.shard_oldest_lock_ms / 1000)} s`,
+      'the shard of its first key decides it. Check that every shard has a leader, and that the shards reach each other');
   }
   if (info.shard_join_problem) {
     add(PROBLEM, 'this node cannot become a shard (shard-of)', info.shard_join_problem);

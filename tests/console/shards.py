@@ -56,7 +56,9 @@ class Visit:
         self.browser.write("Command", "GET foo")
         self.browser.enter()
         self.browser.reads("on the second shard")
+        self.cluster.running(0).ask("MSET", "bar", "on the first shard", "foo", "on the second shard")
         self.browser.click("See all shards")
+        self.browser.reads("1\t0\t0\t0\tnone")  # transactions, conflicts, locks, waiting, the oldest
         self.browser.click("node-1 of shard 1")
         self.browser.reads("the nodes of shard 1")
         self.browser.click("See all shards")

@@ -478,13 +478,12 @@ static bool is_error(struct slice reply, const char *code)
 }
 
 /* A client that is already blocked gets no error when a key changes its type. For BLMOVE the error
- * is about the destination, unless the type of the source is in doubt. */
+ * may be about the destination, so it stands, unless a later event brings another try. */
 static bool ignores_wrong_type(const struct blocked_client *client)
 {
     enum command_id id = client->command->id;
     return (id != COMMAND_BLMOVE && id != COMMAND_BRPOPLPUSH) ||
-           client->tried->stirs != client->tried_stirs ||
-           supply_of(client->tried, VALUE_TYPE_LIST)->is_unsure;
+           client->tried->stirs != client->tried_stirs;
 }
 
 bool forward_blocked_stays(struct session *session, struct slice reply)

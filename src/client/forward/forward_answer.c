@@ -82,9 +82,13 @@ static void count_and_show(struct session *session, const struct answered *answe
     const struct command *named = command_as_named(answered->command, arguments->slices);
     uint64_t took_us = answered->is_part ? 0 : answered->item->took_us;
     executor_count_took(executor, named, reply_of(session, answered), took_us);
-    /* EXEC's other arguments are ours. */
-    executor_show(session, named, arguments->database, arguments->slices,
-                  named->id == COMMAND_EXEC ? 1 : arguments->count);
+    uint32_t count = named->id == COMMAND_EXEC ? 1 : arguments->count; /* the others are ours */
+    if (answered->is_part || answered->item->spread.shards == 0) {
+        executor_show(session, named, arguments->database, arguments->slices, count);
+    } else {
+        monitor_show(session, named, arguments->database, arguments->slices, count);
+        slow_log_note_spread(session, named, arguments->slices, count, answered->item->spread);
+    }
 }
 
 static void tell_audit_log(const struct session *session, const struct answered *answered)

@@ -41,6 +41,7 @@ struct forward_item {
     size_t reply_size;
     uint64_t token;
     uint64_t took_us;
+    struct slow_spread spread; /* zero unless took_us includes the waiting for other shards */
     /* For tracking: a shard that has answered, as of which entry, and by which map. */
     uint32_t shard;
     uint64_t index;

@@ -102,6 +102,12 @@ static void plan_pop(struct run *run, const struct command *command,
                      const struct command_arguments *arguments)
 {
     const struct key_range keys = find_keys(command, arguments);
+    if (keys.first + keys.count == arguments->count) { /* a piece would get another error */
+        struct reply reply = run_begin_reply(run);
+        reply_error(&reply, "ERR syntax error");
+        (void)run_claim(run, arguments->slices[keys.first]);
+        return;
+    }
     if (!run->session->forwarding.tries.has_tried_first && !run->has_number && !run->queues) {
         run->form = RUN_DIRECT;
         run->is_computed = false;

@@ -33,6 +33,11 @@ void run_lend_plan(struct run *run, const struct command *command,
             (flags & COMMAND_FLAG_READONLY) != 0 ? 0 : COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
     }
     run->is_lent = true;
+    if (command->id == COMMAND_SPUBLISH) { /* its channel is routed as a key is */
+        call_key_put(&run_claim(run, arguments->slices[1])->keys,
+                     &(struct call_key){arguments->database, false, arguments->slices[1]});
+        return;
+    }
     struct command_keys keys;
     command_keys_begin_exact(&keys, command, arguments->slices, arguments->count);
     for (struct command_key found; command_keys_next(&keys, &found);) {

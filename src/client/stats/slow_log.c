@@ -80,18 +80,21 @@ static void keep_arguments(struct slow_entry *entry, const struct command *comma
     }
 }
 
+static bool is_slow(const struct executor *executor)
+{
+    const struct replica_options *options = replica_options(executor->replica);
+    int64_t threshold_us = options->slowlog_threshold_us;
+    return threshold_us >= 0 && executor->last_us >= (uint64_t)threshold_us &&
+           options->slowlog_entries_max > 0;
+}
+
 /* session: whose command it was; NULL: a script's, which has no connection. */
-static void note(struct executor *executor, const struct session *session,
-                 const struct command *command, const struct slice *arguments,
-                 uint32_t arguments_count)
+static struct slow_entry *add_entry(struct executor *executor, const struct session *session,
+                                    const struct command *command, const struct slice *arguments,
+                                    uint32_t arguments_count)
 {
     struct slow_log *log = &executor->slow_log;
     const struct replica_options *options = replica_options(executor->replica);
-    int64_t threshold_us = options->slowlog_threshold_us;
-    if (threshold_us < 0 || executor->last_us < (uint64_t)threshold_us ||
-        (command->flags & COMMAND_FLAG_SKIP_SLOWLOG) != 0 || options->slowlog_entries_max == 0) {
-        return;
-    }
     const struct replica_host *host = replica_host(executor->replica);
     struct slow_entry *entry = mem_alloc_zeroed(1, sizeof(*entry));
     entry->id = log->next_id++;
@@ -106,6 +109,30 @@ static void note(struct executor *executor, const struct session *session,
     log->count++;
     while (log->count > options->slowlog_entries_max) {
         drop_oldest(log);
+    }
+    return entry;
+}
+
+static void note(struct executor *executor, const struct session *session,
+                 const struct command *command, const struct slice *arguments,
+                 uint32_t arguments_count)
+{
+    if (is_slow(executor) && (command->flags & COMMAND_FLAG_SKIP_SLOWLOG) == 0) {
+        (void)add_entry(executor, session, command, arguments, arguments_count);
+    }
+}
+
+void slow_log_note_spread(const struct session *session, const struct command *command,
+                          const struct slice *arguments, uint32_t arguments_count,
+                          struct slow_spread spread)
+{
+    if (is_slow(session->executor)) {
+        char text[64];
+        struct slow_entry *entry =
+            add_entry(session->executor, session, command, arguments, arguments_count);
+        (void)snprintf(text, sizeof(text), "(shards: %u, tries: %u)", spread.shards, spread.tries);
+        reply_bulk_string(&(struct reply){.out = &entry->arguments}, text);
+        entry->arguments_count++;
     }
 }
 

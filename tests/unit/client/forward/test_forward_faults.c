@@ -293,3 +293,31 @@ UNIT_TEST(forward_faults, a_leader_announces_that_a_forwarded_command_will_take_
     CU_ASSERT(leader->patience.bytes > bytes);
     close_lab();
 }
+
+static unsigned long long info_field(uint32_t site, const char *name)
+{
+    const char *field = strstr(shard_lab_ask(site, "INFO cluster"), name);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(field);
+    return strtoull(field + strlen(name), NULL, 10);
+}
+
+UNIT_TEST(forward_faults, info_and_the_slow_log_show_transactions_conflicts_and_locks)
+{
+    forward_lab_open(1);
+    shard_lab_expect(0, "CONFIG SET slowlog-log-slower-than 0", "+OK");
+    struct lab_client *client = hold_lock("MULTI;INCR a;INCR c;EXEC");
+    lab_client_say(shard_lab_client(2), "GET c");
+    shard_lab_run(200);
+    CU_ASSERT_EQUAL(info_field(1, "shard_locks:"), 1);
+    CU_ASSERT_EQUAL(info_field(1, "shard_queued_locks:"), 1);
+    CU_ASSERT(info_field(1, "shard_oldest_lock_ms:") >= 200);
+    forward_lab_heal();
+    (void)lab_client_hear(client, 500);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(2), 0), "$1\r\n1\r\n");
+    CU_ASSERT_EQUAL(info_field(1, "shard_oldest_lock_ms:"), 0);
+    CU_ASSERT_EQUAL(info_field(0, "shard_transactions:"), 1);
+    CU_ASSERT(info_field(2, "shard_conflicts:") > 0);
+    CU_ASSERT_PTR_NOT_NULL(
+        strstr(shard_lab_ask(0, "SLOWLOG GET"), "exec\r\n$21\r\n(shards: 2, tries: 1)\r\n"));
+    close_lab();
+}

@@ -243,3 +243,17 @@ UNIT_TEST(forwarded_blocking, a_client_of_one_shard_outlasts_a_lock)
     listeners_expect_within(0, "*2|$1|b|$1|1|", 2000);
     shard_lab_close();
 }
+
+UNIT_TEST(forwarded_blocking, a_wrong_destination_is_reported_whenever_the_element_comes)
+{
+    listeners_open(1);
+    shard_lab_expect(1, "SET {a}target x", "+OK");
+    for (uint64_t gap_ms = 0; gap_ms < 8; gap_ms++) {
+        lab_client_say(&listeners[0], "BRPOPLPUSH a {a}target 0");
+        shard_lab_run(gap_ms);
+        shard_lab_expect(0, "RPUSH a 1", ":1");
+        CU_ASSERT_NSTRING_EQUAL(lab_client_hear(&listeners[0], 500), "-WRONGTYPE", 10);
+        shard_lab_expect(0, "DEL a", ":1");
+    }
+    shard_lab_close();
+}
