@@ -175,17 +175,6 @@ void forward_item_fail(struct forwarding *forwarding, size_t at, enum item_state
     forward_item_end(forwarding, at, state, reply_at);
 }
 
-struct reply *forward_reply_for_push(struct session *session)
-{
-    struct forwarding *forwarding = &session->forwarding;
-    if (forwarding->run == NULL || buf_size(&forwarding->pushes) >= FORWARD_KEEP_BYTES) {
-        return &session->reply;
-    }
-    forwarding->to_pushes =
-        (struct reply){.out = &forwarding->pushes, .protocol = session->reply.protocol};
-    return &forwarding->to_pushes;
-}
-
 /* ---- Commands that block ---- */
 
 static void end_parking(struct session *session)

@@ -4,6 +4,7 @@
 #include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward_events.h"
+#include "client/forward/forward_internal.h"
 #include "replica/shard/shard_events.h"
 #include "replica/shard/shards.h"
 
@@ -83,4 +84,15 @@ void forward_note_read(struct session *session, struct slice key, const struct f
     }
     tracking_note_forwarded_read(session, key, read->has_caching,
                                  !has_shard || may_be_stale(session->executor, key, read));
+}
+
+struct reply *forward_reply_for_push(struct session *session)
+{
+    struct forwarding *forwarding = &session->forwarding;
+    if (forwarding->run == NULL || buf_size(&forwarding->pushes) >= FORWARD_KEEP_BYTES) {
+        return &session->reply;
+    }
+    forwarding->to_pushes =
+        (struct reply){.out = &forwarding->pushes, .protocol = session->reply.protocol};
+    return &forwarding->to_pushes;
 }

@@ -27,10 +27,9 @@ void run_lend_plan(struct run *run, const struct command *command,
     uint32_t flags =
         script_demands_flags(replica_keyspace(run->replica), command, arguments->slices);
     uint32_t target = find_target_database(command, arguments);
-    if (command_runs_script(command) && !run->is_read) {
-        /* Its effects cannot be refused later, when it is known whether they need memory. */
-        flags |=
-            (flags & COMMAND_FLAG_READONLY) != 0 ? 0 : COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
+    if (command_runs_script(command) && (flags & COMMAND_FLAG_MAY_REPLICATE) != 0) {
+        /* It has no first line that says what it does, and its effects cannot be refused later. */
+        flags |= COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
     }
     run->is_lent = true;
     if (command->id == COMMAND_SPUBLISH) { /* its channel is routed as a key is */

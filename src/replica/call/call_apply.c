@@ -207,7 +207,9 @@ static void give_answer(struct replica *replica, struct applied_call *applied,
         return;
     }
     struct slice bytes = encode_answer(replica, applied);
-    if (name != NULL && !applied->answer.is_cut) {
+    if (name != NULL && !applied->answer.is_cut &&
+        (bytes.size <= CALL_KEPT_BYTES_MAX ||
+         (applied->is_own && !call_origin_equals(&name->origin, &applied->name.origin)))) {
         call_origins_keep(replica, name, applied->entry.call.kind == CALL_FINISH, bytes);
     }
     if (applied->is_own && applied->entry.call.kind != CALL_LOCK) { /* call_read.c answers those */

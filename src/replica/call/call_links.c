@@ -18,7 +18,6 @@ enum {
     DOWN_SILENT_MS = 150, /* for each node that is tried, on top of earlier tries */
     RESEND_MS = 300,
     RESEND_MS_MAX = 2000,
-    BYTES_A_MS = 16 * 1024, /* large messages get more time */
     WANTED_MS = 1000,
     INCARNATION_SPREAD = 1 << 20,
 };
@@ -275,7 +274,7 @@ static void send_calls(struct replica *replica, struct call_link *link)
             struct open_call *open =
                 LIST_MEMBER(list_pop_front(&link->unsent), struct open_call, link);
             open->sendings++;
-            open->resend_ms = replica->now_ms + buf_size(&open->bytes) / BYTES_A_MS +
+            open->resend_ms = replica->now_ms + buf_size(&open->bytes) / CALL_BYTES_A_MS +
                               min_u64((uint64_t)RESEND_MS * open->sendings, RESEND_MS_MAX);
             bytes_put_slice(message, buf_slice(&open->bytes));
         }
@@ -328,7 +327,7 @@ static void tick(struct replica *replica, struct call_link *link)
 {
     uint64_t patience_ms = link->is_down
                                ? min_u64((uint64_t)DOWN_SILENT_MS * link->tries, SILENT_MS)
-                               : SILENT_MS + link->asked_bytes / BYTES_A_MS;
+                               : SILENT_MS + link->asked_bytes / CALL_BYTES_A_MS;
     if (link->asked_ms != 0 && replica->now_ms - link->asked_ms > patience_ms) {
         link->is_down = true;
         link->tries++;

@@ -70,7 +70,8 @@ static void drop_old_answers(struct known_origin *known)
         struct bytes_reader reader = bytes_reader_of(buf_slice(&known->answers));
         uint64_t number = bytes_get_varint(&reader) / 2;
         (void)bytes_get_slice(&reader);
-        if (number >= known->floor && buf_size(&known->answers) <= ANSWERS_BYTES_MAX) {
+        if (number >= known->floor &&
+            (buf_size(&known->answers) <= ANSWERS_BYTES_MAX || bytes_left(&reader) == 0)) {
             return;
         }
         buf_consume(&known->answers, buf_size(&known->answers) - bytes_left(&reader));
@@ -123,7 +124,7 @@ void call_origins_keep(struct replica *replica, const struct call_name *name, bo
                        struct slice answer)
 {
     struct known_origin *known = find_current(replica, name);
-    if (known != NULL && answer.size <= CALL_KEPT_BYTES_MAX) {
+    if (known != NULL) {
         bytes_put_varint(&known->answers, name->number * 2 + is_finish);
         bytes_put_slice(&known->answers, answer);
         if (buf_size(&known->answers) > ANSWERS_BYTES_MAX) {

@@ -14,7 +14,7 @@
 struct known_origin;
 struct replica;
 
-/* A longer answer is kept by no node. */
+/* A longer answer is kept only where recovery has finished a share, and only as the newest one. */
 enum { CALL_KEPT_BYTES_MAX = 1024 * 1024 };
 
 struct call_origins {

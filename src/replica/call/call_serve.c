@@ -24,6 +24,9 @@ struct caller {
     uint64_t floor;
     struct number_set proposed;
     uint64_t proposed_term;
+    /* The reads whose large answers may be on their way until that time. */
+    struct number_set large_reads;
+    uint64_t large_until_ms;
     struct buf message; /* the answers that are not sent yet, after their header */
 };
 
@@ -31,6 +34,7 @@ static void free_caller(struct caller *caller)
 {
     list_remove(&caller->link);
     number_set_deinit(&caller->proposed);
+    number_set_deinit(&caller->large_reads);
     buf_deinit(&caller->message);
     mem_free(caller);
 }
@@ -112,6 +116,17 @@ void call_serve_answer(struct replica *replica, const struct call_origin *origin
 {
     struct buf *bytes = call_scratch(replica);
     call_answer_encode(answer, bytes);
+    struct caller *caller = answer->is_read && buf_size(bytes) >= CALL_MESSAGE_BYTES_SOFT
+                                ? find_caller(replica->calls, origin)
+                                : NULL;
+    if (caller != NULL) {
+        if (replica->now_ms >= caller->large_until_ms) {
+            number_set_deinit(&caller->large_reads);
+        }
+        (void)number_set_add(&caller->large_reads, answer->number);
+        caller->large_until_ms =
+            max_u64(caller->large_until_ms, replica->now_ms + buf_size(bytes) / CALL_BYTES_A_MS);
+    }
     call_serve_encoded(replica, origin, buf_slice(bytes));
 }
 
@@ -197,6 +212,10 @@ static void take_call(struct replica *replica, struct caller *caller,
     struct call call;
     if (!call_decode(bytes, &call)) {
         return;
+    }
+    if (call.kind == CALL_READ && replica->now_ms < caller->large_until_ms &&
+        number_set_has(&caller->large_reads, call.number)) {
+        return; /* a second copy would only delay the first */
     }
     if (call.kind == CALL_READ || call.kind == CALL_LOCK) {
         call_read_add(replica, &caller->origin, &call, bytes);

@@ -14,6 +14,7 @@ struct call_link;
 enum {
     /* A message takes no further call or answer once it has this size. */
     CALL_MESSAGE_BYTES_SOFT = 1024 * 1024,
+    CALL_BYTES_A_MS = 16 * 1024, /* large messages get more time */
     CALL_KEEP_BYTES = 256 * 1024,
 };
 

@@ -189,6 +189,12 @@ UNIT_TEST(forward_faults, a_full_shard_refuses_the_whole_transaction)
     lab_begin_turn(full);
     replica_set_disk_state(full->replica, REPLICA_DISK_LOW);
     shard_lab_expect(0, "MSET a 2 c 2", "-DISKFULL");
+    shard_lab_expect(0, "EVAL return\t1 2 a c", "-DISKFULL");
+    const struct slice words[] = {SLICE_LITERAL("EVAL"),
+                                  SLICE_LITERAL("#!lua flags=no-writes\nreturn 1"),
+                                  SLICE_LITERAL("2"), SLICE_LITERAL("a"), SLICE_LITERAL("c")};
+    lab_client_send(client, words, 5);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 200), ":1\r\n");
     (void)forward_lab_ask(client, "MULTI;SET a 2;SET c 2");
     shard_lab_expect(0, "EXEC", "-EXECABORT Transaction discarded because of: DISKFULL");
     const char *replies = forward_lab_ask(client, "SET b 3;SET c 3;GET c;DEL c;MGET a b");
@@ -319,5 +325,35 @@ UNIT_TEST(forward_faults, info_and_the_slow_log_show_transactions_conflicts_and_
     CU_ASSERT(info_field(2, "shard_conflicts:") > 0);
     CU_ASSERT_PTR_NOT_NULL(
         strstr(shard_lab_ask(0, "SLOWLOG GET"), "exec\r\n$21\r\n(shards: 2, tries: 1)\r\n"));
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_large_reply_is_not_made_again_while_it_travels)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    struct keyspace_stats stats;
+    forward_lab_expect(client, "SETRANGE a 16000000 x", ":16000001");
+    forward_lab_lose_answers(0);
+    lab_client_say(client, "GET a");
+    shard_lab_run(950);
+    keyspace_get_stats(shard_lab_leader(2)->replica->keyspace, &stats);
+    CU_ASSERT(forward_lab_count(CALL_READ) > 1);
+    CU_ASSERT_EQUAL(stats.hits, 1);
+    forward_lab_heal();
+    CU_ASSERT_NSTRING_EQUAL(lab_client_hear(client, 3000), "$16000001", 9);
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_large_reply_of_a_share_that_the_home_has_finished_is_kept)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_expect(client, "SETRANGE c 9000000 x", ":9000001");
+    forward_lab_lose_calls(0, 1 << CALL_FINISH);
+    (void)forward_lab_say(client, "MULTI;INCR a;GET c;EXEC");
+    (void)lab_client_hear(client, 1500);
+    forward_lab_heal();
+    CU_ASSERT_NSTRING_EQUAL(lab_client_hear(client, 1500), "*2\r\n:1\r\n$9000001", 16);
     close_lab();
 }
