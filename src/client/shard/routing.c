@@ -161,9 +161,12 @@ static bool is_outside(const struct replica *replica)
 static bool needs_membership(const struct session *session, const struct command *command)
 {
     enum command_id id = command->id;
+    bool lists_keys =
+        id == COMMAND_DBSIZE || id == COMMAND_KEYS || id == COMMAND_SCAN || id == COMMAND_RANDOMKEY;
+    bool is_removed = shards_state(session->executor->replica)->standing == SHARD_REMOVED;
     return !speaks_cluster(session) && session->forwarding.mode != FORWARD_NEVER &&
-           (id == COMMAND_FLUSHALL || id == COMMAND_FLUSHDB || id == COMMAND_SWAPDB ||
-            id == COMMAND_CLIENT_SESSION);
+           ((lists_keys && is_removed) || id == COMMAND_FLUSHALL || id == COMMAND_FLUSHDB ||
+            id == COMMAND_SWAPDB || id == COMMAND_CLIENT_SESSION);
 }
 
 enum routing_verdict routing_check(struct session *session, const struct command *command,
