@@ -29,7 +29,7 @@ void listeners_open_alone(uint32_t nodes_count)
         shard_lab_add(&(struct lab_options){.nodes_count = nodes_count, .seed = 1}, NULL);
     shard_lab_run(500);
     for (uint32_t i = 0; i < LISTENERS; i++) {
-        listeners[i] = (struct lab_client){.node = NULL};
+        lab_client_deinit(&listeners[i]); /* an earlier test may have closed it */
         lab_client_open(&listeners[i], nodes_count > 1 ? lab_follower(site) : lab_leader(site),
                         NULL);
     }
