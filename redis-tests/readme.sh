@@ -33,7 +33,10 @@ program() {
 # A regular expression that the answer to an example must match.
 expected() { # line as in the README
     case $1 in
-    redis-cli*' SET '*) echo '^OK$' ;;
+    redis-cli*' SET '* | redis-cli*' MSET '* | redis-cli*' RENAME '*) echo '^OK$' ;;
+    redis-cli*' EVAL '*) echo '^4$' ;;
+    redis-cli*' KEYS '*) echo '^b$' ;;
+    curl*'/get?key=c"') echo '^\{"ok":true,"value":"3"\}$' ;;
     redis-cli*' GET hello') echo '^world$' ;;
     redis-cli*' INFO raft') echo '^raft_role:(leader|follower)' ;;
     curl*'/put '*) echo '^\{"ok":true\}$' ;;

@@ -56,7 +56,8 @@ class Visit:
         self.browser.write("Command", "GET foo")
         self.browser.enter()
         self.browser.reads("on the second shard")
-        self.cluster.running(0).ask("MSET", "bar", "on the first shard", "foo", "on the second shard")
+        self.browser.write("Command", 'MSET bar here foo "on the second shard"')
+        self.browser.enter()
         self.browser.click("See all shards")
         self.browser.reads("1\t0\t0\t0\tnone")  # transactions, conflicts, locks, waiting, the oldest
         self.browser.click("node-1 of shard 1")
