@@ -124,12 +124,12 @@ static bool has_said(const struct cluster_node *node, const char *text)
 }
 
 /* It reads it in the log that it is sent; or, when it was down just then, it is told by those whom
- * it calls. */
+ * it calls. Versions word the beginning of that message differently. */
 static void wait_told(const struct cluster_node *node)
 {
     uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
     while (!has_said(node, "it can be stopped now") &&
-           !has_said(node, "reports that this node is not a member of its cluster")) {
+           !has_said(node, " that this node is not a member of its cluster")) {
         if (check_now_ms() > end_ms) {
             FAIL("%s does not say that it was removed", node->name);
         }
