@@ -169,8 +169,8 @@ NAMES = "scan randomkey cluster|getkeysinslot".split()
 # All other commands. The test gives them the name of a protected key for every argument.
 KEYLESS = """
 acl|cat,deluser,dryrun,genpass,getuser,help,list,load,log,save,setuser,users,whoami
-client|caching,getname,getredir,help,id,index,info,kill,list,no-evict,no-touch,pause,reply,session
-client|setinfo,setname,tracking,trackinginfo,unblock,unpause
+client|caching,getname,getredir,help,id,index,info,kill,list,no-evict,no-touch,pause,reply,routing
+client|session,setinfo,setname,tracking,trackinginfo,unblock,unpause
 cluster|addslots,addslotsrange,bumpepoch,count-failure-reports,countkeysinslot,delslots
 cluster|delslotsrange,failover,flushslots,forget,help,info,keyslot,links,meet,myid,myshardid,nodes
 cluster|replicas,replicate,reset,saveconfig,set-config-epoch,setslot,shards,slaves,slot-stats,slots
