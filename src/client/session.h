@@ -34,7 +34,7 @@ struct session_options {
     struct slice user;         /* who was seen to be it (HTTP); empty: as "default", or nobody */
     bool is_local_reader;      /* starts with READONLY in force */
     bool has_tls;
-    bool stays_on_shard;   /* starts with CLIENT ROUTING SHARD in force */
+    bool stays_on_shard;   /* the session starts with CLIENT ROUTING SHARD set */
     bool is_on_plain_port; /* cluster-enabled does not apply to it */
     struct slice retry_id; /* its write has number 1 under this id (HTTP); empty: none */
     uint64_t least_index;  /* reads show this entry of the log at least; 0: any */

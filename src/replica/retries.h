@@ -45,7 +45,7 @@ struct numbered_write {
     uint64_t request; /* retries_hash */
 };
 
-/* By which a write is told from another one with the same number. parts is used for EXEC. */
+/* The hash that distinguishes writes with the same number. EXEC is decoded into parts. */
 uint64_t retries_hash(const struct command_arguments *arguments, struct command_arguments *parts);
 
 /* Whether the write must not run now. Its reply is then appended to that of the command. */

@@ -50,7 +50,7 @@ struct blocked_place {
     struct blocked_client *client;
     struct blocked_key *key;
     uint32_t argument;   /* the first of the client's arguments that names the key */
-    uint64_t seen_stirs; /* a forwarded reader of a stream has found nothing after so many */
+    uint64_t seen_stirs; /* the key's event count when a stream reader last found nothing */
 };
 
 struct blocked_key_table {

@@ -152,7 +152,7 @@ void tracking_note_all_changed(struct executor *executor);
 /* Added to the changer of a key of another shard. */
 #define TRACKING_FOREIGN (UINT64_C(1) << 63)
 
-/* Remembers a key. may_be_stale: the client is told at once that the key has changed. */
+/* Remembers a key. may_be_stale: the client gets an invalidation for it at once. */
 void tracking_note_forwarded_read(struct session *session, struct slice name, bool has_caching,
                                   bool may_be_stale);
 /* A key of another shard has changed. */

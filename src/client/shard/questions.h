@@ -41,7 +41,7 @@ struct shard_question {
 void question_send(struct executor *executor, struct shard_question *question,
                    enum question_kind kind, struct slice body);
 
-/* Closes it, and frees its answer. It can then be sent anew. */
+/* Closes the question, and frees its answer. It can then be sent again. */
 void question_end(struct executor *executor, struct shard_question *question);
 
 /* ---- Answering ---- */
