@@ -27,6 +27,7 @@ from side_by_side import Reference, flatten, show, show_reply, shrink
 GROUPS_MAX = 200
 TIMEOUT_SECONDS = 15.0
 END = b"end-of-pipeline"
+INVALIDATION = b">2\r\n$10\r\ninvalidate\r\n"
 PREPARE = mixtures.commands_of("FLUSHALL; SCRIPT FLUSH")
 TAIL = mixtures.commands_of("CLIENT REPLY ON; CLIENT GETNAME; INCR k2; RESET") + mixtures.ALL_DATA
 # The position of the first differing reply, and the replies of redis-server and of the target.
@@ -75,7 +76,8 @@ def converse(ports: tuple[int, int], commands: list[Command], cuts: list[float],
 class Pair:
     """Sends the same pipeline to redis-server and to the target."""
 
-    def __init__(self, reference_port: int, target_ports: tuple[int, int]) -> None:
+    def __init__(self, reference_port: int, target_ports: tuple[int, int], is_sharded: bool) -> None:
+        self.is_sharded = is_sharded
         self.reference_port = reference_port
         self.target_ports = target_ports
         self.cuts: list[float] = []
@@ -84,6 +86,9 @@ class Pair:
             disturb: Callable[[], None] | None = None) -> Difference | None:
         theirs = converse((self.reference_port, self.reference_port), commands, [], None)
         ours = converse(self.target_ports, commands, self.cuts, disturb)
+        if self.is_sharded:  # another shard's invalidations travel apart from its replies
+            theirs, ours = ([reply for reply in replies if not reply.startswith(INVALIDATION)]
+                            for replies in (theirs, ours))
         if theirs == ours and not is_cut_short(theirs):
             return None
         return len(os.path.commonprefix([theirs, ours])), theirs, ours
@@ -176,7 +181,7 @@ def main() -> int:
         resp.Connection(reference.port, 2).ask([[b"CONFIG", b"SET", b"hz", b"500"]])
         term = raft_field(options.target_port, b"term")
         ports = (options.target_port, options.peer_port or options.target_port)
-        if not compare(options, Pair(reference.port, ports)):
+        if not compare(options, Pair(reference.port, ports, options.shards)):
             return 1
         if (options.kill or options.transfer) and raft_field(options.target_port, b"term") == term:
             print("the leader never changed")

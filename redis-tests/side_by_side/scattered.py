@@ -1,9 +1,9 @@
 """scattered.py -- adapts the random commands to the stated limits of a sharded cluster.
 
 The keys have no hash tags, so they are scattered over the shards. docs/sharding.md lists the limits:
-a script must declare its keys, stay in its database, and use no command for all keys. EVALSHA needs
-SCRIPT LOAD, and SORT cannot use a pattern without a hash tag. A transaction cannot combine a command for all
-keys with one that copies values between shards, and cannot change the protocol.
+a script must declare its keys and shard channels, stay in its database, and use no command for all keys.
+SORT cannot use a pattern without a hash tag. A transaction cannot combine a command for all keys with one
+that copies values between shards, and cannot change the protocol.
 """
 
 import generate
@@ -23,10 +23,7 @@ class Mixer(mixtures.Mixer):
     """Draws groups of commands for pipelines."""
 
     def pipeline(self, size: int) -> list[list[Command]]:
-        groups = [group for group in super().pipeline(size) if self._is_supported(group)]
-        for command in (command for group in groups for command in group if command[0] == b"EVAL"):
-            command[1] += b";"  # another digest than that of EVALSHA
-        return groups
+        return [group for group in super().pipeline(size) if self._is_supported(group)]
 
     @staticmethod
     def _is_supported(group: list[Command]) -> bool:
@@ -64,8 +61,9 @@ class Generator(generate.Generator):
 
     def row_program(self) -> list:
         step = super().row_program()
-        if isinstance(step[0], list) and step[-1][0] == b"EVALSHA":
-            step.insert(1, [b"SCRIPT", b"LOAD", step[0][1]])
+        if isinstance(step[0], list) and step[-1][0] == b"FCALL":
+            # If the program does not compile, the previous one must not run with these keys.
+            step.insert(0, [b"FUNCTION", b"DELETE", b"programs"])
         return step
 
     def sort_of_copy(self, make: Command, command: Command) -> list[Command]:
@@ -75,7 +73,9 @@ class Generator(generate.Generator):
         keys = []
         replies = self.reference.ask([[b"COMMAND", b"GETKEYS", *command] for command in commands])
         for command, (kind, found) in zip(commands, map(resp.parse, replies)):
-            if kind == b"*":
+            if command[0].upper() == b"SPUBLISH":
+                keys += command[1:2]
+            elif kind == b"*":
                 keys += [key for _, key in found]
             else:  # a malformed command may look at a key before it fails
                 keys += [word for word in command[1:] if word in NAMED_KEYS]

@@ -13,6 +13,7 @@
 #include "client/scripting/script_debug.h"
 #include "client/shard/definition_commands.h"
 #include "client/shard/routing.h"
+#include "client/shard/script_sharing.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
 #include "command/command_slots.h"
@@ -65,6 +66,9 @@ static enum execute_result take(struct offer *offer)
     uint32_t arguments_count = offer->arguments_count;
     if (command->class == COMMAND_CLASS_NODE &&
         forward_events_hold(session, command, offer->arguments, arguments_count)) {
+        return executor_stall(session);
+    }
+    if (script_sharing_holds(session, command, offer->arguments, arguments_count)) {
         return executor_stall(session);
     }
     const struct slice *arguments =

@@ -41,6 +41,7 @@ enum wait_kind {
     WAIT_EVENTS,        /* the other shards to send their events: forward/forward_events.h */
     WAIT_SHARD_REQUEST, /* QUORUM MOVE-SLOTS and the other requests to shard 0 */
     WAIT_DEFINITIONS,   /* shard/definition_commands.h */
+    WAIT_SCRIPT_LOAD,   /* shard/script_sharing.h */
 };
 
 #define WAIT_NO_DEADLINE UINT64_MAX
@@ -76,7 +77,7 @@ struct shard_request {
 struct session_wait {
     enum wait_kind kind;
     uint64_t until_ms;                     /* the waiting command checks its own deadline */
-    struct definition_request *definition; /* of WAIT_DEFINITIONS and WAIT_LOG_WRITE; owned */
+    struct definition_request *definition; /* of a wait for shard 0; owned */
     union {
         struct password_check password;     /* WAIT_PASSWORD */
         bool is_aborted;                    /* WAIT_REPLICAS: by CLIENT UNBLOCK ... ERROR */
@@ -87,6 +88,7 @@ struct session_wait {
         uint64_t round;                     /* WAIT_CHANGES, WAIT_CATCH_UP */
         uint64_t ticket;                    /* WAIT_MEMBERSHIP; 0: the outcome has been collected */
         uint64_t purge;                     /* WAIT_PURGE: the ticket of the host */
+        uint32_t argument;                  /* WAIT_SCRIPT_LOAD: it has the digest */
         struct slot_walk slot_walk;         /* WAIT_SLOT_WALK */
         struct shard_request shard_request; /* WAIT_SHARD_REQUEST */
         struct change_merge *merge;         /* WAIT_MERGE; owned; NULL: the catalog is awaited */

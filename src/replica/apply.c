@@ -69,6 +69,7 @@ apply_command(struct replica *replica, const struct command *command, const stru
     uint32_t slot;
     if (is_gated(replica) && shard_gate_refuses(replica, command, &slot)) {
         replica->audience.redirect(replica->audience.context, &applied, slot);
+        retries_note_redirection(replica);
     } else if (replica->arguments.is_numbered) {
         retries_run(replica, &applied, prng);
     } else {

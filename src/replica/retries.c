@@ -262,6 +262,16 @@ void retries_run(struct replica *replica, struct applied_command *command, struc
     }
 }
 
+void retries_note_redirection(struct replica *replica)
+{
+    const struct command_arguments *arguments = &replica->arguments;
+    struct command_number number;
+    if (arguments->is_numbered && command_number_read(arguments->number, &number) &&
+        number.history == NUMBER_BEGINS) {
+        retry_store_begin(replica->keyspace, &(struct retry_id){arguments->user, number.id});
+    }
+}
+
 void retries_keep(struct keyspace *keyspace, const struct numbered_write *write, uint64_t token,
                   struct slice reply)
 {

@@ -33,6 +33,9 @@ struct retries {
 /* Runs the command that replica->arguments hold, as run_whole, or answers it again. */
 void retries_run(struct replica *replica, struct applied_command *command, struct prng *prng);
 
+/* That command is not run, because its keys are locked or in another shard. */
+void retries_note_redirection(struct replica *replica);
+
 /* A command of a transaction is about to append to this reply. Discards the earlier replies of a
  * numbered transaction if they are too long to store and no client needs them. */
 void retries_begin_part(struct retries *retries, struct reply *reply);

@@ -169,6 +169,14 @@ static void run_read_part(struct replica *replica, struct applied_command *part,
     }
 }
 
+/* In a forwarded transaction, other shards may run further pieces of such a command. A budget that
+ * earlier commands have spent here must not stop this piece alone. */
+static bool may_be_piece(enum command_id id)
+{
+    return id == COMMAND_MSET || id == COMMAND_DEL || id == COMMAND_UNLINK ||
+           id == COMMAND_FLUSHALL || id == COMMAND_FLUSHDB || id == COMMAND_SWAPDB;
+}
+
 void run_part(struct replica *replica, const struct applied_command *whole,
               const struct command_arguments *arguments, struct prng *prng,
               struct meter *read_meter)
@@ -191,6 +199,7 @@ void run_part(struct replica *replica, const struct applied_command *whole,
         part.run.is_disk_low |= whole->run.is_disk_low;
         part.run.is_forwarded = true;
         part.run.locks_all_shards = whole->run.locks_all_shards;
+        part.run.meter = command != NULL && may_be_piece(command->id) ? NULL : part.run.meter;
     }
     if (reply == &replica->nowhere) {
         run_discard_reply(replica, false);

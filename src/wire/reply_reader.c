@@ -240,3 +240,26 @@ struct reply_element reply_take(struct slice *bytes)
     *bytes = slice_of(bytes->bytes + consumed, bytes->size - consumed);
     return element;
 }
+
+struct slice reply_take_whole(struct slice *bytes)
+{
+    size_t size = 0;
+    if (reply_skip(*bytes, &size) != PARSE_DONE) {
+        return slice_of(NULL, 0);
+    }
+    struct slice reply = slice_of(bytes->bytes, size);
+    *bytes = slice_of(reply.bytes + size, bytes->size - size);
+    return reply;
+}
+
+bool reply_is_null(struct slice reply)
+{
+    return reply.size <= 5 && reply.size > 0 && reply_take(&reply).kind == REPLY_KIND_NULL;
+}
+
+bool reply_is_error(struct slice reply, const char *beginning)
+{
+    size_t size = strlen(beginning);
+    return reply.size > size && reply.bytes[0] == '-' &&
+           memcmp(reply.bytes + 1, beginning, size) == 0;
+}

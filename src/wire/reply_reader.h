@@ -41,6 +41,15 @@ MUST_CHECK enum parse reply_read(struct slice bytes, struct reply_element *out, 
 /* Takes one element off bytes that this program wrote, in which it is whole. */
 struct reply_element reply_take(struct slice *bytes);
 
+/* Takes one whole reply off bytes. The result is empty if they do not begin with one. */
+struct slice reply_take_whole(struct slice *bytes);
+
+/* Whether a whole reply is one of the three nulls. */
+bool reply_is_null(struct slice reply);
+
+/* Whether a reply is an error whose text begins with this, which may be empty. */
+bool reply_is_error(struct slice reply, const char *beginning);
+
 /* Finds the end of one whole reply, nested elements included. */
 MUST_CHECK enum parse reply_skip(struct slice bytes, size_t *consumed);
 

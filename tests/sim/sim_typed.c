@@ -50,7 +50,7 @@ static bool is_refusal_of_values(struct slice reply)
         "-NOPERM ",
         "-ERR BY option of SORT denied", /* the keys are in several shards */
         "-ERR GET option of SORT denied",
-        "-CROSSSLOT A command with keys in several shards used a key that it did not declare",
+        "-CROSSSLOT A command with keys in several shards used a key or shard channel that",
         "-CROSSSLOT this transaction has a command with keys in different shards, and one",
         "-ERR SWAPDB is not allowed in cluster mode",
     };

@@ -45,9 +45,9 @@ struct blocked_client {
     uint32_t places_count;
     struct blocked_key *tried; /* BLOCKED_TRYING_AGAIN */
     bool is_forwarded;
-    bool has_ids;         /* it is settling, and only its first try is left */
-    bool is_settling;     /* blocked.settling_count */
-    uint64_t tried_stirs; /* of that key, when a forwarded try began */
+    bool has_ids;          /* it is settling, and only its first try is left */
+    bool is_settling;      /* blocked.settling_count */
+    uint64_t tried_events; /* of that key, when a forwarded try began */
 };
 
 #define BLOCKED_NO_TIMER UINT32_MAX

@@ -84,7 +84,7 @@ void blocked_forwarded_hear(struct executor *executor, uint32_t shard,
     struct bytes_reader reader = bytes_reader_of(event->name);
     uint64_t type = bytes_get_varint(&reader);
     uint64_t count = bytes_get_varint(&reader);
-    key->stirs++;
+    key->events++;
     key->is_gone = type != VALUE_TYPE_STREAM;
     if (type == VALUE_TYPE_LIST || type == VALUE_TYPE_ZSET) {
         struct blocked_supply *supply = supply_of(key, (enum value_type)type);
@@ -110,7 +110,7 @@ void blocked_forwarded_doubt(struct executor *executor, uint32_t database)
     for (uint32_t i = 0; i < keys->buckets_count; i++) {
         for (struct blocked_key *key = keys->buckets[i]; key != NULL; key = key->next) {
             if (key->database == database || database == LIMIT_DATABASES) {
-                key->stirs++;
+                key->events++;
                 key->is_gone |= database != LIMIT_DATABASES;
                 doubt_supply(supply_of(key, VALUE_TYPE_LIST));
                 doubt_supply(supply_of(key, VALUE_TYPE_ZSET));
@@ -126,7 +126,7 @@ static void try_with(struct blocked_place *place, const struct slice *arguments,
 {
     struct blocked_client *client = place->client;
     blocked_note_try(client, place->key);
-    client->tried_stirs = place->key->stirs;
+    client->tried_events = place->key->events;
     forward_try_again(client->session, arguments, count);
 }
 
@@ -171,7 +171,7 @@ void blocked_forwarded_try(struct blocked_key *key)
             continue;
         }
         if (client->wait.type == VALUE_TYPE_STREAM
-                ? place->seen_stirs < key->stirs && !is_group_trying(client, key)
+                ? place->seen_events < key->events && !is_group_trying(client, key)
                 : key->tries < supply_of(key, client->wait.type)->count) {
             try_at(place);
         }
@@ -183,21 +183,21 @@ static void note_empty(const struct blocked_client *client)
 {
     struct blocked_key *key = client->tried;
     if (client->wait.type != VALUE_TYPE_STREAM) {
-        if (key->stirs == client->tried_stirs) {
+        if (key->events == client->tried_events) {
             *supply_of(key, client->wait.type) = (struct blocked_supply){.count = 0};
         }
         return;
     }
     for (uint32_t i = 0; i < client->places_count; i++) {
         if (client->places[i].key == key) {
-            client->places[i].seen_stirs = client->tried_stirs;
+            client->places[i].seen_events = client->tried_events;
         }
     }
     for (struct list *link = key->places.next; client->wait.group != 0 && link != &key->places;
          link = link->next) {
         struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
         if (share_group(client, place->client)) {
-            place->seen_stirs = max_u64(place->seen_stirs, client->tried_stirs);
+            place->seen_events = max_u64(place->seen_events, client->tried_events);
         }
     }
 }
@@ -367,16 +367,16 @@ static void catch_up(struct blocked_client *client, struct blocked_place *place)
     struct blocked_key *key = place->key;
     uint64_t event_ms = max_u64(*recent_cell(&blocked->forwarded, key->database, key->name),
                                 blocked->forwarded.doubt_ms);
-    bool is_stirred = event_ms >= client->since_ms;
-    if (key->stirs == 0) {
-        key->stirs = 1;
+    bool has_event = event_ms >= client->since_ms;
+    if (key->events == 0) {
+        key->events = 1;
         key->added_ms = executor_now_ms(client->session->executor);
     }
     if (client->wait.type == VALUE_TYPE_STREAM) {
         key->has_readers = true;
-        place->seen_stirs = key->stirs - is_stirred;
-    } else if (is_stirred && key->added_ms >= client->since_ms) {
-        key->stirs++;
+        place->seen_events = key->events - has_event;
+    } else if (has_event && key->added_ms >= client->since_ms) {
+        key->events++;
         doubt_supply(supply_of(key, client->wait.type));
     }
     look_at(blocked, key);
@@ -471,19 +471,13 @@ bool forward_blocked_park(struct session *session, const struct command *command
     return true;
 }
 
-static bool is_error(struct slice reply, const char *code)
-{
-    size_t size = strlen(code);
-    return reply.size > size && reply.bytes[0] == '-' && memcmp(reply.bytes + 1, code, size) == 0;
-}
-
 /* A client that is already blocked gets no error when a key changes its type. For BLMOVE the error
  * may be about the destination, so it stands, unless a later event brings another try. */
 static bool ignores_wrong_type(const struct blocked_client *client)
 {
     enum command_id id = client->command->id;
     return (id != COMMAND_BLMOVE && id != COMMAND_BRPOPLPUSH) ||
-           client->tried->stirs != client->tried_stirs;
+           client->tried->events != client->tried_events;
 }
 
 bool forward_blocked_stays(struct session *session, struct slice reply)
@@ -492,16 +486,17 @@ bool forward_blocked_stays(struct session *session, struct slice reply)
     if (client == NULL || !client->is_forwarded || client->state != BLOCKED_TRYING_AGAIN) {
         return false;
     }
-    if (client->is_settling && (client->has_ids || is_error(reply, ""))) {
+    if (client->is_settling && (client->has_ids || reply_is_error(reply, ""))) {
         return false;
     }
     struct blocked_key *key = client->tried;
-    bool is_wrong_type = is_error(reply, "WRONGTYPE ");
-    if (is_error(reply, "CLUSTERDOWN ") || is_error(reply, "TRYAGAIN ")) { /* it was not run */
+    bool is_wrong_type = reply_is_error(reply, "WRONGTYPE ");
+    if (reply_is_error(reply, "CLUSTERDOWN ") ||
+        reply_is_error(reply, "TRYAGAIN ")) { /* it was not run */
         wait_on(client, BLOCKED_RESTING);
         return true;
     }
-    if (client->wait.group != 0 && (is_wrong_type || is_error(reply, "NOGROUP "))) {
+    if (client->wait.group != 0 && (is_wrong_type || reply_is_error(reply, "NOGROUP "))) {
         client->ending = is_wrong_type || key->is_gone ? BLOCKED_KEY_GONE : BLOCKED_GROUP_GONE;
     } else if (client->is_settling) {
         settle(client, reply);
@@ -509,8 +504,8 @@ bool forward_blocked_stays(struct session *session, struct slice reply)
         note_empty(client);
     } else {
         struct blocked_supply *supply = supply_of(key, client->wait.type);
-        if (client->wait.type != VALUE_TYPE_STREAM && !is_error(reply, "") &&
-            key->stirs == client->tried_stirs && !supply->is_unsure) {
+        if (client->wait.type != VALUE_TYPE_STREAM && !reply_is_error(reply, "") &&
+            key->events == client->tried_events && !supply->is_unsure) {
             supply->count = minus_u64(supply->count, 1);
         }
         return false;

@@ -39,7 +39,7 @@ struct blocked_key {
     bool is_forwarded;
     bool has_readers; /* a client has waited for a stream here */
     bool is_gone;     /* the last event left no stream here */
-    uint64_t stirs;   /* grows with every event */
+    uint64_t events;  /* grows with every event */
     uint64_t added_ms;
     struct blocked_supply supplies[2]; /* as a list, and as a sorted set */
 };
@@ -49,8 +49,8 @@ struct blocked_place {
     struct list link;
     struct blocked_client *client;
     struct blocked_key *key;
-    uint32_t argument;   /* the first of the client's arguments that names the key */
-    uint64_t seen_stirs; /* the key's event count when a stream reader last found nothing */
+    uint32_t argument;    /* the first of the client's arguments that names the key */
+    uint64_t seen_events; /* the key's event count when a stream reader last found nothing */
 };
 
 struct blocked_key_table {

@@ -151,12 +151,11 @@ static void put_exec_reply(struct session *session, const struct answered *whole
 {
     struct executor *executor = session->executor;
     struct bytes_reader parts = bytes_reader_of(whole->arguments->slices[2]);
-    struct share replies = {.replies = reply};
     struct answered part = {
         .item = whole->item, .arguments = &executor->forwarder.parts, .is_part = true};
-    reply_array(&session->reply, reply_take(&replies.replies).count);
+    reply_array(&session->reply, reply_take(&reply).count);
     while ((part.command = forward_next_part(executor, &parts)) != NULL) {
-        struct slice element = run_take_reply(&replies);
+        struct slice element = reply_take_whole(&reply);
         part.start = buf_size(&session->output);
         if (element.size == 0) {
             return;
@@ -171,22 +170,19 @@ static void put_exec_reply(struct session *session, const struct answered *whole
     }
 }
 
-static bool has_code(struct slice reply, const char *code)
-{
-    return reply.size > strlen(code) && memcmp(reply.bytes, code, strlen(code)) == 0;
-}
-
 /* What the connection has to remember of an item that has not run now. */
 static void note_not_run(struct session *session, const struct forward_item *item,
                          struct slice reply)
 {
-    bool was_done = item->state == ITEM_REPEATED &&
-                    (has_code(reply, "-DONE") || (reply.bytes[0] == '*' && !reply_is_null(reply)));
+    bool was_done =
+        item->state == ITEM_REPEATED &&
+        (reply_is_error(reply, "DONE") || (reply.bytes[0] == '*' && !reply_is_null(reply)));
     if (item->selects && was_done) {
         session->is_in_exec = true;
         transaction_select(session, item->selected_database);
         session->is_in_exec = false;
-    } else if (item->selects && (item->state == ITEM_UNKNOWN || has_code(reply, "-FORGOTTEN"))) {
+    } else if (item->selects &&
+               (item->state == ITEM_UNKNOWN || reply_is_error(reply, "FORGOTTEN"))) {
         transaction_lose_database(session);
     }
     session->transaction.has_changed |= item->command->id == COMMAND_WATCH;

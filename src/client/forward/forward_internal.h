@@ -232,9 +232,6 @@ void run_add_piece(struct run *run, struct share *share, const struct piece *pie
 /* Room for the words of a piece, until the next call. */
 struct slice *run_words(const struct run *run, size_t count);
 
-/* Takes the next reply of a share. Without bytes: there is none. */
-struct slice run_take_reply(struct share *share);
-
 /* Writes to run.reply, which is then known. */
 struct reply run_begin_reply(struct run *run);
 
@@ -263,8 +260,6 @@ void run_split(struct run *run, const struct command *command,
 
 /* Appends the reply of a step. False: that of a piece is missing, and nothing was appended. */
 MUST_CHECK bool run_merge(struct run *run, const struct step *step, struct reply *reply);
-
-bool reply_is_null(struct slice reply);
 
 /* ---- run_compute.c ---- */
 

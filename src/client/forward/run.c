@@ -2,7 +2,6 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/mem.h"
-#include "wire/reply_reader.h"
 
 enum { SPARE_RUNS_MAX = 256 };
 
@@ -109,17 +108,6 @@ struct share *run_claim(struct run *run, struct slice key)
     struct share *share = run_share(run, calls_find_owner(run->replica, claim_slot(claim)));
     bytes_put_u32(&share->claims, claim);
     return share;
-}
-
-struct slice run_take_reply(struct share *share)
-{
-    size_t size = 0;
-    if (share->replies.size == 0 || reply_skip(share->replies, &size) != PARSE_DONE) {
-        return slice_of(NULL, 0);
-    }
-    struct slice reply = slice_of(share->replies.bytes, size);
-    share->replies = slice_of(reply.bytes + size, share->replies.size - size);
-    return reply;
 }
 
 /* ---- Steps and pieces ---- */

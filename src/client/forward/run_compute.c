@@ -34,12 +34,7 @@ static struct share *share_of(const struct run *run, size_t position)
 
 static struct slice seen(const struct run *run, size_t position)
 {
-    return run_take_reply(share_of(run, position));
-}
-
-static bool is_error(struct slice reply)
-{
-    return reply.bytes[0] == '-';
+    return reply_take_whole(&share_of(run, position)->replies);
 }
 
 static bool is_zero(struct slice reply)
@@ -156,11 +151,11 @@ static void compute_lmove(struct run *run, const struct command *command,
     struct slice length = seen(run, 1);
     struct reply reply = run_begin_reply(run);
     run_lend_nothing(run, &reply);
-    if (is_error(buf_slice(reply.out)) || reply_is_null(element)) {
+    if (reply_is_error(buf_slice(reply.out), "") || reply_is_null(element)) {
         return;
     }
-    reply_with(run, !is_error(element) && is_error(length) ? length : element);
-    if (!is_error(buf_slice(reply.out))) {
+    reply_with(run, !reply_is_error(element, "") && reply_is_error(length, "") ? length : element);
+    if (!reply_is_error(buf_slice(reply.out), "")) {
         bool pops_left = is_left(command, arguments, 3);
         bool pushes_left = is_left(command, arguments, 4);
         write_to(run, share_of(run, 0), arguments,
@@ -192,7 +187,8 @@ static void compute_smove(struct run *run, const struct command *command,
     struct slice exists = seen(run, 0);
     struct slice is_member = seen(run, 1);
     struct slice count = seen(run, 2);
-    bool has_wrong_target = !is_zero(exists) && !is_error(is_member) && is_error(count);
+    bool has_wrong_target =
+        !is_zero(exists) && !reply_is_error(is_member, "") && reply_is_error(count, "");
     reply_with(run, has_wrong_target ? count : is_member);
     if (slice_equals(buf_slice(&run->reply), SLICE_LITERAL(":1\r\n"))) {
         write_to(run, share_of(run, 0), arguments,
@@ -263,7 +259,7 @@ static void compute_xreadgroup(struct run *run, const struct command *command,
     const struct key_range keys = find_keys(command, arguments);
     const struct slice *ids = arguments->slices + keys.first + keys.count;
     uint32_t bad = 0;
-    while (bad < keys.count && !is_error(seen(run, bad)) && is_group_id(ids[bad])) {
+    while (bad < keys.count && !reply_is_error(seen(run, bad), "") && is_group_id(ids[bad])) {
         bad++;
     }
     (void)run_add_step(run, 0, MERGE_STREAMS);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/min_max.h"
+#include "wire/reply_reader.h"
 
 #define ERROR_UNKNOWN                                                                              \
     "UNKNOWN The outcome of this write is not known: it was sent to its shard and not confirmed "  \

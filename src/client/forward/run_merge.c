@@ -14,11 +14,6 @@ struct pieces {
     size_t count;
 };
 
-bool reply_is_null(struct slice reply)
-{
-    return reply.size <= 5 && reply.size > 0 && reply_take(&reply).kind == REPLY_KIND_NULL;
-}
-
 static void add_up(const struct pieces *pieces, struct reply *reply)
 {
     int64_t sum = 0;
@@ -91,11 +86,6 @@ static void merge_scans(const struct keyspace *keyspace, const struct pieces *pi
     scan_put_cursor_before(reply, begin, next);
 }
 
-static bool is_forgotten(struct slice reply)
-{
-    return reply.size > 10 && memcmp(reply.bytes, "-FORGOTTEN", 10) == 0;
-}
-
 /* Each shard has answered the command as it was sent, and then without its number. FORGOTTEN from
  * one of them means only that it may have dropped its part of the session. */
 static void merge_sessions(struct run *run, const struct pieces *pieces, uint64_t number,
@@ -104,7 +94,7 @@ static void merge_sessions(struct run *run, const struct pieces *pieces, uint64_
     uint64_t next = 0;
     run->may_lack_session = false;
     for (size_t i = 0; i < pieces->count; i += 2) {
-        run->may_lack_session |= is_forgotten(pieces->replies[i]);
+        run->may_lack_session |= reply_is_error(pieces->replies[i], "FORGOTTEN");
         next = max_u64(next, (uint64_t)reply_take(&pieces->replies[i + 1]).integer);
     }
     run->session_last = minus_u64(next, 1);
@@ -153,11 +143,11 @@ bool run_merge(struct run *run, const struct step *step, struct reply *reply)
     struct slice error = slice_of(NULL, 0);
     bool is_whole = true;
     for (size_t i = 0; i < pieces.count; i++) {
-        struct slice piece = run_take_reply(run->shares[tape[i]]);
+        struct slice piece = reply_take_whole(&run->shares[tape[i]]->replies);
         pieces.replies[i] = piece;
         is_whole &= piece.size > 0;
-        if (error.size == 0 && piece.size > 0 && piece.bytes[0] == '-' &&
-            !(step->merge == MERGE_SESSION && is_forgotten(piece))) {
+        if (error.size == 0 && reply_is_error(piece, "") &&
+            !(step->merge == MERGE_SESSION && reply_is_error(piece, "FORGOTTEN"))) {
             error = piece;
         }
     }

@@ -178,9 +178,9 @@ void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
     struct buf newest = {0};
     struct buf kept = {0};
     key_of(id, &key);
-    struct answers answers =
-        read_answers(keyspace_lookup_write(keyspace, KEYSPACE_RETRIES, buf_slice(&key)));
-    if (answers.last == 0 && answer->follows_others) {
+    const struct item *item = keyspace_lookup_write(keyspace, KEYSPACE_RETRIES, buf_slice(&key));
+    struct answers answers = read_answers(item);
+    if (item == NULL && answer->follows_others) {
         answers.dropped = answer->number - 1;
     }
     put_answer(answer, &newest);
@@ -206,6 +206,19 @@ void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
     buf_deinit(&key);
 }
 
+void retry_store_begin(struct keyspace *keyspace, const struct retry_id *id)
+{
+    const struct slice empty = SLICE_LITERAL("\0\0");
+    struct buf key = {0};
+    key_of(id, &key);
+    if (keyspace_lookup_write(keyspace, KEYSPACE_RETRIES, buf_slice(&key)) == NULL) {
+        make_room(keyspace, buf_slice(&key), empty);
+        keyspace_set_retry(keyspace, buf_slice(&key), empty,
+                           keyspace_clock(keyspace) + RETRY_KEPT_MS);
+    }
+    buf_deinit(&key);
+}
+
 /* ---- Merging ---- */
 
 enum { ANSWER_BYTES_MIN = 12, MERGED_ROWS_MAX = 2 * (RETRY_ANSWERS_BYTES_MAX / ANSWER_BYTES_MIN) };
@@ -213,7 +226,7 @@ enum { ANSWER_BYTES_MIN = 12, MERGED_ROWS_MAX = 2 * (RETRY_ANSWERS_BYTES_MAX / A
 struct merged_row {
     uint64_t number;
     uint64_t request;
-    uint32_t arrival; /* of two answers to the same write, the earlier one stays */
+    uint32_t rank; /* of two answers to the same write, the lower one stays */
     struct slice bytes;
 };
 
@@ -232,10 +245,10 @@ static bool add_rows(struct merged_rows *merged, struct slice rows)
         if (reader.bad || merged->count == MERGED_ROWS_MAX) {
             return false;
         }
-        merged->rows[merged->count] =
-            (struct merged_row){answer.number, answer.request, merged->count,
-                                slice_of(begin, (size_t)(reader.at - begin))};
-        merged->count++;
+        /* The reply to a write over several shards is added later, so one copy may lack it. */
+        uint32_t rank = merged->count + (answer.protocol == 0 ? MERGED_ROWS_MAX : 0);
+        merged->rows[merged->count++] = (struct merged_row){
+            answer.number, answer.request, rank, slice_of(begin, (size_t)(reader.at - begin))};
     }
     return true;
 }
@@ -250,7 +263,7 @@ static int compare_rows(const void *a, const void *b)
     if (row_a->request != row_b->request) {
         return row_a->request < row_b->request ? -1 : 1;
     }
-    return (int)row_a->arrival - (int)row_b->arrival;
+    return (int)row_a->rank - (int)row_b->rank;
 }
 
 static uint64_t greater(uint64_t a, uint64_t b)

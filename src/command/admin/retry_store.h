@@ -66,6 +66,10 @@ enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_
 void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
                       const struct retry_answer *answer);
 
+/* The first write of an id was refused. Adds an empty record if there is none, so that the next
+ * write does not conclude that one was dropped. */
+void retry_store_begin(struct keyspace *keyspace, const struct retry_id *id);
+
 /* Merges a record of another shard, given by its key and value there, into this one's. The answers
  * with the highest numbers stay. The bytes are untrusted; false: they are malformed. */
 MUST_CHECK bool retry_store_merge(struct keyspace *keyspace, struct slice key, struct slice record,

@@ -29,8 +29,9 @@ enum {
     "CROSSSLOT The command needs more than 8 MB for keys in several shards, and has changed "      \
     "nothing: " USE_TAG
 #define UNDECLARED_KEY                                                                             \
-    "CROSSSLOT A command with keys in several shards used a key that it did not declare, and has " \
-    "changed nothing: declare every key, or " USE_TAG
+    "CROSSSLOT A command with keys in several shards used a key or shard channel that it did not " \
+    "declare, or a key of another database, and has changed nothing: declare every key, "          \
+    "or " USE_TAG
 #define KEYLESS_COMMAND                                                                            \
     "CROSSSLOT A script or transaction with keys in several shards used a command that is not "    \
     "about its own keys, such as SCAN, and has changed nothing: send that command separately, "    \

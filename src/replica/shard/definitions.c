@@ -18,6 +18,7 @@ void definitions_destroy(struct definitions *definitions)
         /* Their owners end them later. */
     }
     definitions_forget_callers(definitions);
+    definitions_forget_evaluated(definitions);
     mem_free(definitions);
 }
 

@@ -10,6 +10,7 @@
  *     definitions_run.c       such a command at its place in a log
  *     definitions_copy.c      the leader of shard 0 sends what another shard lacks
  *     definitions_apply.c     that shard applies it
+ *     definitions_evaluated.c a node keeps the scripts of EVAL, until they have to be loaded
  */
 #ifndef QUORUM_REPLICA_SHARD_DEFINITIONS_H
 #define QUORUM_REPLICA_SHARD_DEFINITIONS_H
@@ -41,6 +42,14 @@ bool definitions_take_new_default(struct replica *replica);
 
 /* Whether SCRIPT LOAD of this text should go to shard 0. Otherwise this shard's log takes it. */
 bool definitions_want_script(const struct replica *replica, struct slice text);
+
+/* A plain client of this node has sent this script with EVAL. SCRIPT FLUSH forgets it. */
+void definitions_note_evaluated(struct replica *replica, struct slice text);
+
+/* Finds a script that came to this node or its shard with EVAL, and that SCRIPT LOAD should now
+ * take to shard 0. The text is borrowed until the next command. */
+MUST_CHECK bool definitions_find_evaluated(struct replica *replica, struct slice digest,
+                                           struct slice *text);
 
 /* ---- Requests ---- */
 

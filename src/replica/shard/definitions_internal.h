@@ -46,6 +46,8 @@ struct definitions {
     struct definitions_sent sent[LIMIT_SHARDS];
     /* definitions_apply.c */
     bool has_new_default;
+    /* definitions_evaluated.c */
+    struct keyspace *evaluated; /* NULL: there are no scripts */
 };
 
 /* ---- definitions_rows.c ---- */
@@ -87,6 +89,7 @@ void definitions_propose(struct replica *replica, const struct definition_call *
 void definitions_request_turn(struct replica *replica);
 void definitions_serve_turn(struct replica *replica);
 void definitions_forget_callers(struct definitions *definitions);
+void definitions_forget_evaluated(struct definitions *definitions);
 void definitions_copy_turn(struct replica *replica);
 
 #endif

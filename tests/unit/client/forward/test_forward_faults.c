@@ -357,3 +357,64 @@ UNIT_TEST(forward_faults, a_large_reply_of_a_share_that_the_home_has_finished_is
     CU_ASSERT_NSTRING_EQUAL(lab_client_hear(client, 1500), "*2\r\n:1\r\n$9000001", 16);
     close_lab();
 }
+
+/* Returns whether the first write of a new session has met the lock of a transaction in the log. */
+static bool meets_lock_in_log(struct lab_client *local, uint32_t delay_ms)
+{
+    char words[64];
+    (void)snprintf(words, sizeof(words), "CLIENT SESSION late%u", delay_ms);
+    forward_lab_expect(local, words, ":1");
+    lab_client_say(shard_lab_client(0), "MSET a 1 c 1");
+    shard_lab_run(delay_ms);
+    bool is_refused = strncmp(forward_lab_ask(local, "INCR c"), "-TRYAGAIN", 9) == 0;
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(0), 1000), "+OK\r\n");
+    return is_refused;
+}
+
+UNIT_TEST(forward_faults, a_first_numbered_write_that_met_a_lock_can_be_sent_again)
+{
+    struct lab_client local;
+    char words[64];
+    uint32_t delay_ms = 0;
+    forward_lab_open(3);
+    lab_client_open(&local, shard_lab_leader(1), NULL);
+    forward_lab_expect(&local, "CLIENT ROUTING SHARD", "+OK");
+    while (!meets_lock_in_log(&local, delay_ms)) {
+        CU_ASSERT_FATAL(++delay_ms < 30);
+    }
+    (void)snprintf(words, sizeof(words), "INCR c;CLIENT SESSION late%u 1;INCR c;INCR c", delay_ms);
+    forward_lab_expect(&local, words, ":2 :1 :3 :2");
+    lab_client_deinit(&local);
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_move_keeps_the_stored_reply_of_a_transaction)
+{
+    static const char writes[] = "MULTI;INCR a;INCR c;EXEC";
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_expect(client, "CLIENT SESSION me", ":1");
+    forward_lab_lose_calls(0, 1 << CALL_KEEP);
+    (void)forward_lab_say(client, writes);
+    shard_lab_run(100);
+    shard_lab_expect(2, "QUORUM MOVE-SLOTS 15000 1", ":3"); /* copies the record without a reply */
+    CU_ASSERT_EQUAL(shard_lab_settle(), MOVE_DONE);
+    forward_lab_heal();
+    shard_lab_run(1000);
+    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(client, 0), "*2\r\n:1\r\n:1\r\n"));
+    CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 1), MOVE_DONE);
+    forward_lab_expect(client, "CLIENT SESSION me 1", ":1");
+    forward_lab_expect(client, writes, "+OK +QUEUED +QUEUED *2 :1 :1");
+    close_lab();
+}
+
+UNIT_TEST(forward_faults, a_spent_budget_does_not_stop_half_of_a_command)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_expect(client, "CONFIG SET command-max-steps 1000000;MSET {a}x 1 {c}x 1",
+                       "+OK +OK");
+    (void)forward_lab_ask(client, "MULTI;EVAL while(1)do\tend 1 c;MSET a 1 c 1;DEL {a}x {c}x;EXEC");
+    forward_lab_expect(client, "EXISTS a c;EXISTS {a}x {c}x", ":2 :0");
+    close_lab();
+}

@@ -5,6 +5,8 @@
 #include "lib/unit.h"
 #include "unit/client/forward/forward_lab.h"
 
+#define SEVEN "bc70ae583496ef68242126e5f723b4224435af02" /* the digest of return(7) */
+
 static void expect_part(struct lab_client *client, const char *commands, const char *part)
 {
     const char *replies = forward_lab_ask(client, commands);
@@ -32,9 +34,34 @@ UNIT_TEST(forward_limits, a_script_cannot_use_commands_for_all_keys)
 UNIT_TEST(forward_limits, a_script_that_a_pipeline_loads_runs_on_any_shard)
 {
     forward_lab_open(1);
-    expect_part(
-        shard_lab_client(1),
-        "SET b 1;SCRIPT LOAD return(7);EVALSHA bc70ae583496ef68242126e5f723b4224435af02 1 a", ":7");
+    expect_part(shard_lab_client(1), "SET b 1;SCRIPT LOAD return(7);EVALSHA " SEVEN " 1 a", ":7");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_limits, a_script_that_came_with_eval_runs_on_any_shard)
+{
+    static const char *const evals[] = {"EVAL return(7) 1 a", "EVAL return(7) 1 b",
+                                        "EVAL return(7) 2 a c", "EVAL_RO return(7) 0"};
+    char commands[256];
+    forward_lab_open(1);
+    for (uint32_t i = 0; i < 8; i++) {
+        struct lab_client *client = shard_lab_client(i / 4);
+        (void)snprintf(commands, sizeof(commands),
+                       "%s;MULTI;EVALSHA " SEVEN " 1 c;EVALSHA " SEVEN " 1 a;EXEC", evals[i % 4]);
+        forward_lab_expect(client, commands, ":7 +OK +QUEUED +QUEUED *2 :7 :7");
+        forward_lab_expect(shard_lab_client(2), "EVALSHA " SEVEN " 2 b c;SCRIPT FLUSH", ":7 +OK");
+        expect_part(client, "EVALSHA " SEVEN " 1 c", "-NOSCRIPT");
+    }
+    forward_lab_expect(shard_lab_client(1), "EVAL return(7) 1 a;SCRIPT EXISTS x " SEVEN,
+                       ":7 *2 :0 :1");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_limits, a_script_that_does_not_compile_stays_unknown)
+{
+    forward_lab_open(1);
+    expect_part(shard_lab_client(1),
+                "EVAL ( 1 a;EVALSHA 28ed3a797da3c48c309a4ef792147f3c56cfec40 1 c", "-NOSCRIPT");
     shard_lab_close();
 }
 

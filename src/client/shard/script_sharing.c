@@ -1,0 +1,66 @@
+/* script_sharing.c -- see script_sharing.h. */
+#include "client/shard/script_sharing.h"
+
+#include "client/executor_internal.h"
+#include "replica/shard/definitions.h"
+
+static void begin_load(struct session *session, uint32_t argument, struct slice text)
+{
+    const struct slice words[] = {SLICE_LITERAL("SCRIPT"), SLICE_LITERAL("LOAD"), text};
+    /* The client needs no permission for SCRIPT LOAD. */
+    const struct given_command given = {
+        .arguments_count = 3, .arguments = words, .user = SLICE_LITERAL("")};
+    (void)session_wait_begin(session, WAIT_SCRIPT_LOAD, WAIT_NO_DEADLINE);
+    session->wait.argument = argument;
+    session->wait.definition = definitions_begin_request(session->executor->replica, &given);
+}
+
+static bool is_loading(struct session *session)
+{
+    struct buf unread = {0};
+    enum definition_outcome outcome = definitions_hear(
+        session->executor->replica, session->wait.definition, &(struct reply){.out = &unread});
+    buf_deinit(&unread);
+    return outcome == DEFINITION_WAITS;
+}
+
+/* The digests are the arguments from first up to end. */
+static bool load_digests(struct session *session, const struct slice *arguments, uint32_t first,
+                         uint32_t end)
+{
+    if (session_waits_for(session, WAIT_SCRIPT_LOAD)) {
+        if (is_loading(session)) {
+            return true;
+        }
+        first = session->wait.argument + 1;
+        session_wait_end(session);
+    } else if (session_waits(session) || !forward_is_on(session)) {
+        return false; /* a command that waits for something else has passed already */
+    }
+    for (uint32_t i = first; i < end; i++) {
+        struct slice text;
+        if (definitions_find_evaluated(session->executor->replica, arguments[i], &text)) {
+            if (session->requests_count == 0) {
+                begin_load(session, i, text);
+            }
+            return true;
+        }
+    }
+    return false;
+}
+
+bool script_sharing_holds(struct session *session, const struct command *command,
+                          const struct slice *arguments, uint32_t arguments_count)
+{
+    enum command_id id = command->id;
+    if (id == COMMAND_EVALSHA || id == COMMAND_EVALSHA_RO) {
+        return load_digests(session, arguments, 1, 2);
+    }
+    if (id == COMMAND_SCRIPT_EXISTS) {
+        return load_digests(session, arguments, 2, arguments_count);
+    }
+    if ((id == COMMAND_EVAL || id == COMMAND_EVAL_RO) && forward_is_on(session)) {
+        definitions_note_evaluated(session->executor->replica, arguments[1]);
+    }
+    return false;
+}
