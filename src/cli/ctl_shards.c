@@ -199,13 +199,13 @@ bool ctl_shards_are_current(const struct ctl_shards *shards, char why[CTL_SHARD_
                            ? "log in as a user who may run QUORUM SHARDS (--user)"
                            : "shards need a newer version on all nodes");
     } else if (shards->standing == CTL_STANDING_JOINING) {
-        (void)snprintf(why, CTL_SHARD_COMPLAINT_BYTES,
-                       "the node's shard has not joined its cluster: %s",
-                       problem[0] != '\0'  ? problem
-                       : shards->count > 1 ? "restored shards wait for each other. Start all of "
-                                             "them, and give all but shard 0 the option shard-of"
-                                           : "it needs a leader, and must reach the Raft port that "
-                                             "shard-of names");
+        (void)snprintf(
+            why, CTL_SHARD_COMPLAINT_BYTES, "the node's shard has not joined its cluster: %s",
+            problem[0] != '\0'  ? problem
+            : shards->count > 1 ? "restored shards wait for each other. Start all of "
+                                  "them, and give all but shard 0 the option shard-of"
+                                : "it needs a leader and the cluster's secret or "
+                                  "certificates, and must reach the Raft port that shard-of names");
     } else if (shards->standing == CTL_STANDING_REMOVED) {
         (void)snprintf(why, CTL_SHARD_COMPLAINT_BYTES,
                        "shard %u was removed from its cluster, but this node still runs; stop the "

@@ -52,9 +52,7 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
     if (strstr(text, "-TRYAGAIN this command was taken just before the cluster got") == text) {
         return true;
     }
-    if (client->is_plain &&
-        (strstr(text, "-WRONGSHARD ") == text || strstr(text, "-CROSSSLOT ") == text) &&
-        is_removed(sim, client->node)) {
+    if (client->is_plain && strstr(text, "-WRONGSHARD ") == text && is_removed(sim, client->node)) {
         *moved_to = &sim->lab.nodes[0];
         return true;
     }
@@ -63,7 +61,7 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         bool is_of_fault = strstr(text, "-CLUSTERDOWN ") == text ||
                            strstr(text, "-UNKNOWN ") == text || (is_busy && client->is_plain);
         if ((sim->is_faultless || sim->is_recovered) && is_of_fault &&
-            !is_removed(sim, client->node) && !is_lost_by_removal(sim, text)) {
+            !is_lost_by_removal(sim, text)) {
             lab_fail(&sim->lab, "without any fault, a client of shard %u (%s) gets %s",
                      shards_state(client->node->replica)->number,
                      shards_standing_name(client->node->replica), text);

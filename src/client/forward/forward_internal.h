@@ -85,6 +85,7 @@ struct share {
     uint32_t flags; /* CALL_* */
     uint32_t command_flags;
     uint32_t count; /* of commands */
+    bool has_left;  /* the shard was removed meanwhile, and its replies are not needed */
     struct buf claims;
     struct buf watches;
     struct buf keys;

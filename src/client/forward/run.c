@@ -33,6 +33,7 @@ static void clear_share(struct share *share, size_t keep_bytes)
     calls_close(share->call);
     share->first = share->call = NULL;
     share->answer = NULL;
+    share->has_left = false;
     share->replies = slice_of(NULL, 0);
     share->flags = share->command_flags = share->count = 0;
 }

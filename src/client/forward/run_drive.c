@@ -396,10 +396,16 @@ static void after_locks(struct run *run)
     }
 }
 
-/* A shard without slots can be removed during a flush, and its reply would be that of the home. */
+/* A shard without slots can be removed during a flush. It has no keys that a reply could miss. */
 static bool has_left(const struct run *run, const struct share *share)
 {
-    return run->claims_all && !run->is_exec &&
+    struct slot_set slots;
+    if (!run->claims_all || calls_answer(share->call)->outcome == CALL_DONE) {
+        return false;
+    }
+    struct bytes_reader reader = bytes_reader_of(calls_answer(share->first)->slots);
+    slot_set_decode(&reader, &slots);
+    return slot_set_count(&slots) == 0 &&
            !shards_catalog(run->replica)->shards[share->shard].exists;
 }
 
@@ -410,10 +416,10 @@ static void after_finish(struct run *run)
     for (uint32_t i = 1; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         if (share->call != NULL) {
-            take_replies(run, share,
-                         calls_answer(has_left(run, share) ? run->decision : share->call));
+            share->has_left = has_left(run, share);
+            take_replies(run, share, calls_answer(share->call));
             has_participants = true;
-            are_finished &= share->answer->outcome == CALL_DONE;
+            are_finished &= share->has_left || share->answer->outcome == CALL_DONE;
         }
     }
     if (has_participants && are_finished) {

@@ -139,12 +139,15 @@ bool run_merge(struct run *run, const struct step *step, struct reply *reply)
         buf_append(reply->out, tape, step->tape_size);
         return true;
     }
-    const struct pieces pieces = {run_words(run, step->tape_size), step->tape_size};
+    struct pieces pieces = {run_words(run, step->tape_size), 0};
     struct slice error = slice_of(NULL, 0);
     bool is_whole = true;
-    for (size_t i = 0; i < pieces.count; i++) {
+    for (size_t i = 0; i < step->tape_size; i++) {
+        if (run->shares[tape[i]]->has_left) {
+            continue;
+        }
         struct slice piece = reply_take_whole(&run->shares[tape[i]]->replies);
-        pieces.replies[i] = piece;
+        pieces.replies[pieces.count++] = piece;
         is_whole &= piece.size > 0;
         if (error.size == 0 && reply_is_error(piece, "") &&
             !(step->merge == MERGE_SESSION && reply_is_error(piece, "FORGOTTEN"))) {

@@ -51,7 +51,8 @@ static uint32_t place_of(const struct run *run, const struct command *command,
 /* The number of a write is checked by the shard of its first key, or else always by shard 0. */
 static uint32_t default_shard(const struct run *run, const struct forward_item *item)
 {
-    return item->number != 0 ? SHARD_FIRST : shards_state(run->replica)->number;
+    const struct shard_state *state = shards_state(run->replica);
+    return item->number != 0 || state->standing == SHARD_REMOVED ? SHARD_FIRST : state->number;
 }
 
 static bool is_definition(const struct command *command)

@@ -194,7 +194,13 @@ static void take_merge(struct change_feed *feed, struct change_merge *merge)
     change_merge_set_waker(merge, wake, feed);
 }
 
-/* The cluster was sharded while the feed ran. False: its log has not become that of shard 0. */
+/* Whether the cluster was sharded while the feed ran. */
+static bool must_extend(const struct change_feed *feed)
+{
+    return feed->merge == NULL && feed->covers_cluster && forward_is_on(feed->session);
+}
+
+/* False: the feed's log has not become that of shard 0. */
 static bool extend_to_shards(struct change_feed *feed)
 {
     struct executor *executor = feed->session->executor;
@@ -213,8 +219,7 @@ static enum progress advance(struct change_feed *feed, uint32_t *left)
     const struct acl_user *user = login_user(session);
     size_t untaken_max =
         feed->produced_bytes < FIRST_BYTES ? UNTAKEN_BYTES_AT_FIRST : UNTAKEN_BYTES_MAX;
-    if (feed->merge == NULL && feed->covers_cluster && forward_is_on(session) &&
-        !extend_to_shards(feed)) {
+    if (must_extend(feed) && !extend_to_shards(feed)) {
         return tell_gap(feed, "this node has become a shard of another cluster. Start a new feed "
                               "without a position, and read all data again");
     }
@@ -261,9 +266,12 @@ static void give_signs_of_life(struct executor *executor)
         return;
     }
     feeds->look_at_ms = now_ms + LOOK_MS;
-    for (struct list *link = feeds->idle.next; link != &feeds->idle; link = link->next) {
+    for (struct list *link = feeds->idle.next; link != &feeds->idle;) {
         struct change_feed *feed = LIST_MEMBER(link, struct change_feed, link);
-        if (now_ms - feed->told_ms >= SILENT_MS_MAX) {
+        link = link->next;
+        if (must_extend(feed)) {
+            wake(feed);
+        } else if (now_ms - feed->told_ms >= SILENT_MS_MAX) {
             pass_applied(feed, executor->replica);
             tell_position(feed);
         }

@@ -56,10 +56,12 @@ void routing_describe(const struct executor *executor, const struct session *ses
     } else {
         char text[LIMIT_ADDRESS_BYTES + 8];
         address_write(&address, text);
-        (void)snprintf(error, ROUTING_ERROR_BYTES,
-                       "WRONGSHARD slot %u belongs to shard %u%s%s. Send the command there, or "
-                       "set cluster-enabled and use a cluster client",
-                       slot, shard, node != NULL ? " at " : "", node != NULL ? text : "");
+        (void)snprintf(
+            error, ROUTING_ERROR_BYTES, "WRONGSHARD slot %u belongs to shard %u%s%s. %s", slot,
+            shard, node != NULL ? " at " : "", node != NULL ? text : "",
+            state->standing == SHARD_REMOVED
+                ? "This node's shard was removed, so connect to a node of another shard"
+                : "Send the command there, or set cluster-enabled and use a cluster client");
     }
 }
 
@@ -160,13 +162,15 @@ static bool is_outside(const struct replica *replica)
 /* Outside the cluster, these would seem to succeed for all shards, but concern none. */
 static bool needs_membership(const struct session *session, const struct command *command)
 {
-    enum command_id id = command->id;
-    bool lists_keys =
-        id == COMMAND_DBSIZE || id == COMMAND_KEYS || id == COMMAND_SCAN || id == COMMAND_RANDOMKEY;
-    bool is_removed = shards_state(session->executor->replica)->standing == SHARD_REMOVED;
-    return !speaks_cluster(session) && session->forwarding.mode != FORWARD_NEVER &&
-           ((lists_keys && is_removed) || id == COMMAND_FLUSHALL || id == COMMAND_FLUSHDB ||
-            id == COMMAND_SWAPDB || id == COMMAND_CLIENT_SESSION);
+    static const bool needs[COMMAND_ID_COUNT] = {
+        [COMMAND_CLIENT_SESSION] = true, [COMMAND_DBSIZE] = true,
+        [COMMAND_FLUSHALL] = true,       [COMMAND_FLUSHDB] = true,
+        [COMMAND_KEYS] = true,           [COMMAND_PSUBSCRIBE] = true,
+        [COMMAND_PUBLISH] = true,        [COMMAND_QUORUM_CHANGES] = true,
+        [COMMAND_RANDOMKEY] = true,      [COMMAND_SCAN] = true,
+        [COMMAND_SUBSCRIBE] = true,      [COMMAND_SWAPDB] = true};
+    return needs[command->id] && !speaks_cluster(session) &&
+           session->forwarding.mode != FORWARD_NEVER;
 }
 
 enum routing_verdict routing_check(struct session *session, const struct command *command,
@@ -208,7 +212,7 @@ enum routing_verdict routing_check(struct session *session, const struct command
         }
         /* Each owner would redirect such a request to the other one. */
         command_slots_begin(&walk, command, arguments, arguments_count);
-        if ((route == SLOT_FOREIGN || route == SLOT_IMPORTING) &&
+        if ((route == SLOT_FOREIGN || route == SLOT_IMPORTING) && !is_outside(replica) &&
             spans_shards(replica, &walk, slot)) {
             (void)snprintf(error, ROUTING_ERROR_BYTES,
                            "CROSSSLOT the keys belong to different shards. Send a request to each "

@@ -30,3 +30,8 @@ int64_t script_clock_take(const struct command_context *context)
     clock->applied_us = later_than(clock->applied_us, now_us);
     return clock->applied_us;
 }
+
+void script_clock_note(struct script_clock *clock, int64_t time_us)
+{
+    clock->applied_us = later_than(clock->applied_us - 1, time_us); /* it takes no time itself */
+}

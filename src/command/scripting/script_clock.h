@@ -19,4 +19,7 @@ struct script_clock {
  * Call it once for a script. */
 int64_t script_clock_take(const struct command_context *context);
 
+/* A script that ran on another shard's clock has used keys here, and had this time. */
+void script_clock_note(struct script_clock *clock, int64_t time_us);
+
 #endif

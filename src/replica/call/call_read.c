@@ -121,6 +121,17 @@ static void put_watches(struct keyspace *keyspace, struct slice keys, struct buf
     }
 }
 
+static bool lend(struct replica *replica, const struct call *call, struct buf *out)
+{
+    struct command_context read;
+    replica_prepare_read(replica, &read);
+    const struct lend_source source = {
+        .keyspace = replica->keyspace,
+        .script_us = replica->script_clock.applied_us,
+        .access_ms = (call->flags & CALL_NO_TOUCH) != 0 ? KEYSPACE_UNTOUCHED : read.estimate_ms};
+    return lend_values(&source, call->keys, out);
+}
+
 /* The slices of the answer lie in calls->replies, one after the other. */
 static void look(struct replica *replica, const struct call *call, struct call_answer *answer)
 {
@@ -144,7 +155,7 @@ static void look(struct replica *replica, const struct call *call, struct call_a
         put_watches(replica->keyspace, call->keys, out);
     }
     size_t watches_end = buf_size(out);
-    if ((call->flags & CALL_LENDS_KEYS) != 0 && !lend_values(replica->keyspace, call->keys, out)) {
+    if ((call->flags & CALL_LENDS_KEYS) != 0 && !lend(replica, call, out)) {
         answer->outcome = CALL_TOO_LARGE;
         return;
     }

@@ -24,9 +24,15 @@ enum { LEND_BYTES_MAX = 1024 * 1024 };
 
 /* ---- On a shard that has keys ---- */
 
-/* Appends the values of a list of struct call_key, and changes nothing. The work is bounded. False:
- * they exceed LEND_BYTES_MAX, and out is as it was. */
-MUST_CHECK bool lend_values(struct keyspace *keyspace, struct slice keys, struct buf *out);
+struct lend_source {
+    struct keyspace *keyspace;
+    int64_t script_us; /* the last TIME of the shard's scripts */
+    int64_t access_ms; /* for keyspace_lookup_read */
+};
+
+/* Appends the values of a list of struct call_key, and changes no replicated state. The work is
+ * bounded. False: they exceed LEND_BYTES_MAX, and out is as it was. */
+MUST_CHECK bool lend_values(const struct lend_source *source, struct slice keys, struct buf *out);
 
 /* Applies what lend_effects has written, as part of a log entry and alike on every node. The
  * audience hears the command's events, and the leader sends its messages to the other shards. */

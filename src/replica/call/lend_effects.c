@@ -3,6 +3,7 @@
  * Effects are stored in log entries and in snapshots, so a change needs a new feature level.
  *
  *     u64 shift       from the scratch's clock to the shard's log clock
+ *     varint time     the last TIME that a script has taken, or 0
  *     slice changes   each a slice with a command's name, and one with a record of command/transfer
  *     events          each a varint class, a varint database, a slice name and a slice key
  */
@@ -15,20 +16,29 @@
 
 /* ---- On the origin ---- */
 
+static void put_record(const struct command *cause, const struct lent_key *key,
+                       const struct value *value, int64_t expiry_ms, struct buf *out)
+{
+    struct buf record = {0};
+    transfer_put_key(&record, key->database, key->name, value, expiry_ms);
+    bytes_put_slice(out, slice_of_string(cause->name));
+    bytes_put_slice(out, buf_slice(&record));
+    buf_deinit(&record);
+}
+
 static void put_change(const struct lend_scratch *scratch, const struct lent_key *key,
                        struct buf *out)
 {
-    struct buf record = {0};
     const struct item *item = keyspace_peek(scratch->keyspace, key->database, key->name);
-    if (item == NULL) {
-        transfer_put_key(&record, key->database, key->name, NULL, KEYSPACE_NEVER);
-    } else {
-        struct value value = keyspace_item_value(item);
-        transfer_put_key(&record, key->database, key->name, &value, keyspace_item_expiry(item));
+    const struct value value = item == NULL ? value_of_integer(0) : keyspace_item_value(item);
+    if (item != NULL) {
+        put_record(key->changer, key, &value, keyspace_item_expiry(item), out);
+        return;
     }
-    bytes_put_slice(out, slice_of_string(key->changer->name));
-    bytes_put_slice(out, buf_slice(&record));
-    buf_deinit(&record);
+    if (key->creator != NULL) { /* WATCH, tracking and the feed notice that it has existed */
+        put_record(key->creator, key, &value, KEYSPACE_NEVER, out);
+    }
+    put_record(key->changer, key, NULL, KEYSPACE_NEVER, out);
 }
 
 /* An event that concerns no lent key goes to the home. */
@@ -75,8 +85,9 @@ void lend_effects(struct lend_scratch *scratch, uint32_t shard, struct buf *out)
         }
     }
     put_events(scratch, lender, &events);
-    if (buf_size(&changes) + buf_size(&events) > 0) {
+    if (buf_size(&changes) + buf_size(&events) > 0 || scratch->has_taken_time) {
         bytes_put_u64(out, (uint64_t)-scratch->lenders[lender].shift_ms);
+        bytes_put_varint(out, scratch->has_taken_time ? (uint64_t)scratch->script_us : 0);
         bytes_put_slice(out, buf_slice(&changes));
         buf_append_slice(out, buf_slice(&events));
     }
@@ -148,7 +159,11 @@ void lend_apply(struct replica *replica, struct slice effects)
     const struct audience *audience = &replica->audience;
     struct bytes_reader reader = bytes_reader_of(effects);
     int64_t shift_ms = (int64_t)bytes_get_u64(&reader);
+    uint64_t script_us = bytes_get_varint(&reader);
     struct slice changes = bytes_get_slice(&reader);
+    if (script_us != 0 && script_us <= INT64_MAX / 2) {
+        script_clock_note(&replica->script_clock, (int64_t)script_us);
+    }
     struct command_events unheard = {0};
     struct command_events *events = audience->begin_changes(audience->context);
     events = events == NULL ? &unheard : events;

@@ -21,6 +21,7 @@ struct lent_key {
     uint32_t lender;               /* its position in lend_scratch.lenders */
     bool is_stub;                  /* the scratch knows only whether it exists, and until when */
     const struct command *changer; /* the last command that changed it, or NULL */
+    const struct command *creator; /* the last command that added it, or NULL */
 };
 
 /* Sorted, and without duplicates. Zeroed memory is empty. */
@@ -51,6 +52,10 @@ struct lend_scratch {
     uint32_t lenders_count;
     uint32_t lenders_capacity;
     struct lent_keys lent;
+
+    /* TIME goes on from the latest of the lenders, and theirs from the scratch's. */
+    int64_t script_us;
+    bool has_taken_time;
 
     bool has_run;
     struct recorder recorder;

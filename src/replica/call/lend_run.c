@@ -19,6 +19,8 @@ enum {
     STEPS_MAX = 10 * 1000 * 1000,
     /* Of the data that the commands add, and of their events. */
     GROWTH_BYTES_MAX = 8 * 1024 * 1024,
+    /* With the memory that a command frees again. */
+    ROOM_BYTES = 64 * 1024 * 1024,
 };
 
 #define USE_TAG "give the keys one hash tag, such as {user1}, so that they are in one shard"
@@ -110,6 +112,10 @@ static void on_event(void *context, enum keyspace_event event, uint32_t database
         need_value(scratch, database, key); /* BY and GET make up names */
     }
     if (event == KEYSPACE_ADDED) {
+        struct lent_key *added = lent_keys_find(&scratch->lent, database, key);
+        if (added != NULL) {
+            added->creator = scratch->running;
+        }
         command_events_put(&scratch->events, NOTIFY_NEW, database, SLICE_LITERAL("new"), key);
     } else if (event == KEYSPACE_MISSED) {
         command_events_put(&scratch->events, NOTIFY_KEY_MISS, database, SLICE_LITERAL("keymiss"),
@@ -135,7 +141,7 @@ static uint64_t find_growth(const struct lend_scratch *scratch)
 static uint64_t find_room(void *context)
 {
     uint64_t growth = find_growth(context);
-    return growth < GROWTH_BYTES_MAX ? GROWTH_BYTES_MAX - growth : 0;
+    return growth < ROOM_BYTES ? ROOM_BYTES - growth : 0;
 }
 
 static bool go_on(void *context)
@@ -260,13 +266,12 @@ static void copy_code(struct lend_scratch *scratch, struct command_context *run)
 }
 
 /* As in the log, a script that has asked for a fact of this node and written nothing runs again as
- * a read. Its TIME must not move the replicated clock of scripts. */
+ * a read. Its TIME reaches the replicated clock of scripts only by the effects. */
 static void run_script(struct lend_scratch *scratch, struct command_context *run)
 {
     struct replica *replica = scratch->replica;
-    struct script_clock *shared = &replica->script_clock;
-    struct script_clock clock = *shared;
-    clock.applied_us = clock.read_us > clock.applied_us ? clock.read_us : clock.applied_us;
+    struct script_clock clock = {.applied_us = scratch->script_us,
+                                 .read_us = replica->script_clock.read_us};
     const size_t reply_start = buf_size(run->reply->out);
     run->clock = &clock;
     ASSERT(!script_engine_is_running(replica->scripts));
@@ -279,7 +284,9 @@ static void run_script(struct lend_scratch *scratch, struct command_context *run
         command_run(run);
     }
     script_engine_set_rest(replica->scripts, work_rest, replica);
-    shared->read_us = clock.read_us > clock.applied_us ? clock.read_us : clock.applied_us;
+    scratch->has_taken_time |= clock.applied_us != scratch->script_us;
+    scratch->script_us = clock.applied_us;
+    replica->script_clock.read_us = clock.read_us;
     run->clock = NULL;
 }
 

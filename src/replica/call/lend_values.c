@@ -1,7 +1,8 @@
 /* lend_values.c -- a shard lends the values of its keys, and the scratch takes them.
  *
- * Bytes: the shard's epoch, how long expiry stays paused, and the earliest expiry time of a lent
- * key or field, each a u64; then a record of command/transfer for each key that exists.
+ * Bytes: the shard's epoch, how long expiry stays paused, the last TIME of its scripts, and the
+ * earliest expiry time of a lent key or field, each a u64; then a record of command/transfer for
+ * each key that exists.
  */
 #include "base/assert.h"
 #include "base/mem.h"
@@ -26,7 +27,7 @@ enum {
 /* ---- Lending ---- */
 
 struct lending {
-    struct keyspace *keyspace;
+    const struct lend_source *source;
     struct buf *out;
     uint64_t data_bytes;
     int64_t earliest_ms;
@@ -63,9 +64,14 @@ static bool put_values(struct lending *lending, const struct lent_keys *table, s
 {
     for (uint32_t i = 0; i < table->count; i++) {
         const struct lent_key *key = &table->keys[i];
-        const struct item *item = keyspace_peek(lending->keyspace, key->database, key->name);
+        const struct lend_source *source = lending->source;
+        const struct item *item = keyspace_peek(source->keyspace, key->database, key->name);
         if (item == NULL) {
             continue;
+        }
+        if (!key->is_stub) { /* eviction must not take it for unused */
+            (void)keyspace_lookup_read(source->keyspace, key->database, key->name,
+                                       source->access_ms);
         }
         lending->data_bytes += key->is_stub ? 0 : keyspace_item_data_bytes(item);
         if (lending->data_bytes > DATA_BYTES_MAX) {
@@ -79,14 +85,15 @@ static bool put_values(struct lending *lending, const struct lent_keys *table, s
     return true;
 }
 
-bool lend_values(struct keyspace *keyspace, struct slice keys, struct buf *out)
+bool lend_values(const struct lend_source *source, struct slice keys, struct buf *out)
 {
     const size_t begin = buf_size(out);
-    bytes_put_u64(out, (uint64_t)keyspace_epoch(keyspace));
-    bytes_put_u64(out, (uint64_t)keyspace_paused_ms(keyspace));
+    bytes_put_u64(out, (uint64_t)keyspace_epoch(source->keyspace));
+    bytes_put_u64(out, (uint64_t)keyspace_paused_ms(source->keyspace));
+    bytes_put_u64(out, (uint64_t)source->script_us);
     const size_t earliest_at = buf_size(out);
     bytes_put_u64(out, 0);
-    struct lending lending = {.keyspace = keyspace, .out = out, .earliest_ms = KEYSPACE_NEVER};
+    struct lending lending = {.source = source, .out = out, .earliest_ms = KEYSPACE_NEVER};
     struct lent_keys table = {0};
     bool fits =
         lent_keys_add(&table, keys, 0) && put_values(&lending, &table, begin + LEND_BYTES_MAX);
@@ -124,11 +131,13 @@ bool lend_take(struct lend_scratch *scratch, const struct lent_values *lent)
     struct bytes_reader reader = bytes_reader_of(lent->values);
     int64_t epoch_ms = (int64_t)bytes_get_u64(&reader);
     int64_t paused_ms = (int64_t)bytes_get_u64(&reader);
+    int64_t script_us = (int64_t)bytes_get_u64(&reader);
     int64_t earliest_ms = (int64_t)bytes_get_u64(&reader);
     if (reader.bad || !is_time(epoch_ms) || !is_time(paused_ms) || !is_time(lent->clock_ms) ||
-        !is_time(keyspace_clock(keyspace))) {
+        !is_time(script_us) || !is_time(keyspace_clock(keyspace))) {
         return false;
     }
+    scratch->script_us = script_us > scratch->script_us ? script_us : scratch->script_us;
     if (paused_ms > keyspace_paused_ms(keyspace)) {
         keyspace_pause_expiry(keyspace, keyspace_clock(keyspace) + paused_ms);
     }

@@ -171,6 +171,10 @@ static void receive_from_cluster(struct replica *replica, const struct shard_mes
         if (shards->state.number == SHARD_FIRST) {
             catalog_drive_send_to(replica, message->from, message->address);
         }
+        /* Its nodes complete the commands that they have taken from their clients. */
+        if (message->type == SHARD_MESSAGE_CALLS) {
+            calls_receive(replica, message);
+        }
     } else if (message->type == SHARD_MESSAGE_STATUS) {
         shard_status_receive(replica, message);
     } else if (message->type == SHARD_MESSAGE_EVENTS) {
@@ -209,6 +213,8 @@ void replica_on_shard_message(struct replica *replica, struct slice bytes)
         receive_from_cluster(replica, &message);
     } else if (shards->state.standing == SHARD_ALONE && message.type == SHARD_MESSAGE_STEP) {
         receive_for_leader(replica, &message); /* its first catalog */
+    } else if (shards->state.standing == SHARD_REMOVED && message.type == SHARD_MESSAGE_ANSWERS) {
+        calls_receive(replica, &message);
     }
 }
 

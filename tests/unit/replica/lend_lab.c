@@ -208,7 +208,9 @@ static void take(struct lend_scratch *scratch, uint32_t shard, const char *keys)
     struct buf values = {0};
     lend_lab_list(keys, shard, &list);
     uint64_t hash = keyspace_state_hash(lend_lab.keyspaces[shard]);
-    CU_ASSERT(lend_values(lend_lab.keyspaces[shard], buf_slice(&list), &values));
+    const struct lend_source source = {lend_lab.keyspaces[shard], lone->script_clock.applied_us,
+                                       KEYSPACE_UNTOUCHED};
+    CU_ASSERT(lend_values(&source, buf_slice(&list), &values));
     CU_ASSERT_EQUAL(keyspace_state_hash(lend_lab.keyspaces[shard]), hash);
     CU_ASSERT(lend_take(scratch, &(struct lent_values){shard, clock_of(shard), buf_slice(&list),
                                                        buf_slice(&values)}));

@@ -281,7 +281,8 @@ static bool lends(const char *keys, struct buf *values)
     struct buf list = {0};
     lend_lab_list(keys, LEND_WHOLE, &list);
     buf_truncate(values, 0);
-    bool fits = lend_values(lone->keyspace, buf_slice(&list), values);
+    bool fits =
+        lend_values(&(struct lend_source){.keyspace = lone->keyspace}, buf_slice(&list), values);
     buf_deinit(&list);
     return fits;
 }
@@ -318,6 +319,7 @@ UNIT_TEST(replica_lend, survives_damaged_values_and_effects)
     }
     CU_ASSERT(refused > 0);
     bytes_put_u64(&effects, 0);
+    bytes_put_varint(&effects, 0);
     bytes_put_slice(&effects, SLICE_LITERAL("\3set\2\1\0"));
     ASSERT_LOGS(lend_apply(lone, buf_slice(&effects)), "malformed", 1);
     buf_deinit(&list);

@@ -224,17 +224,3 @@ UNIT_TEST(forward_commands, the_token_of_a_key_grows_through_transactions)
     CU_ASSERT(token_after(client, "INCR c") > shared);
     close_lab();
 }
-
-UNIT_TEST(forward_commands, a_removed_shard_does_not_report_an_empty_cluster)
-{
-    static const char *const reads[] = {"DBSIZE", "KEYS *", "SCAN 0", "RANDOMKEY"};
-    (void)open_lab();
-    CU_ASSERT_EQUAL(shard_lab_move("10923-16383", 1), MOVE_DONE);
-    shard_lab_expect(0, "QUORUM REMOVE-SHARD 2", "+OK");
-    shard_lab_run(4000);
-    for (size_t i = 0; i < sizeof(reads) / sizeof(reads[0]); i++) {
-        shard_lab_expect(2, reads[i], "-WRONGSHARD");
-    }
-    forward_lab_expect(shard_lab_client(2), "CLIENT ROUTING SHARD;DBSIZE", "+OK :0");
-    close_lab();
-}

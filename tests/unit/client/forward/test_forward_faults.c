@@ -250,17 +250,6 @@ UNIT_TEST(forward_faults, a_shard_accepts_no_slots_until_it_has_done_its_part_of
     close_lab();
 }
 
-UNIT_TEST(forward_faults, a_shard_that_has_yet_to_join_refuses_commands_for_all_shards)
-{
-    forward_lab_open(1);
-    struct lab_node *first = shard_lab_leader(0);
-    lab_crash(first);
-    (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 1}, first);
-    shard_lab_expect(3, "FLUSHALL", "-CLUSTERDOWN this cluster has not become a shard");
-    shard_lab_expect(3, "CLIENT SESSION s 2", "-CLUSTERDOWN this cluster has not become a shard");
-    close_lab();
-}
-
 UNIT_TEST(forward_faults, a_forwarded_command_that_crashes_its_node_is_quarantined)
 {
     forward_lab_open(1);

@@ -1,0 +1,92 @@
+/* test_forward_membership.c -- the clients of a shard that has not joined yet, or is removed. */
+#include <string.h>
+
+#include "lib/unit.h"
+#include "unit/client/forward/forward_lab.h"
+
+/* They would seem to succeed for all shards. */
+static const char *const of_whole_cluster[] = {
+    "DBSIZE",      "KEYS *",       "SCAN 0",      "RANDOMKEY",          "FLUSHALL",
+    "SUBSCRIBE x", "PSUBSCRIBE x", "PUBLISH x y", "CLIENT SESSION s 2", "QUORUM CHANGES"};
+
+static void expect_refusals(uint32_t site, const char *error)
+{
+    for (size_t i = 0; i < sizeof(of_whole_cluster) / sizeof(of_whole_cluster[0]); i++) {
+        shard_lab_expect(site, of_whole_cluster[i], error);
+    }
+    shard_lab_expect(site, "MGET b c", error);
+    forward_lab_expect(shard_lab_client(site), "CLIENT ROUTING SHARD;DBSIZE", "+OK :0");
+}
+
+static void open_with_drained_shard(void)
+{
+    forward_lab_open(1);
+    CU_ASSERT_EQUAL(shard_lab_move("10923-16383", 1), MOVE_DONE);
+}
+
+static void remove_shard(void)
+{
+    shard_lab_expect(0, "QUORUM REMOVE-SHARD 2", "+OK");
+    for (uint32_t ms = 0; shard_lab_state(2)->standing != SHARD_REMOVED; ms += 10) {
+        CU_ASSERT_FATAL(ms < 4000);
+        shard_lab_run(10);
+    }
+}
+
+UNIT_TEST(forward_membership, a_shard_that_has_yet_to_join_does_not_answer_for_the_cluster)
+{
+    forward_lab_open(1);
+    struct lab_node *first = shard_lab_leader(0);
+    lab_crash(first);
+    (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 1}, first);
+    expect_refusals(3, "-CLUSTERDOWN this cluster has not become a shard");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_membership, a_removed_shard_does_not_answer_for_the_cluster)
+{
+    open_with_drained_shard();
+    remove_shard();
+    expect_refusals(2, "-WRONGSHARD");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_membership, a_removed_shard_completes_the_commands_that_it_has_taken)
+{
+    open_with_drained_shard();
+    struct lab_client *client = shard_lab_client(2);
+    forward_lab_lose_calls(2, 1 << CALL_RUN);
+    (void)forward_lab_say(client, "MSET b 1 c 1;INCR c;EVAL return(7) 0");
+    forward_lab_run_to_lock(1);
+    remove_shard();
+    forward_lab_heal();
+    shard_lab_run(1000);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 0), "+OK\r\n:2\r\n:7\r\n");
+    forward_lab_expect(shard_lab_client(0), "MGET b c", "*2 $1 1 $1 2");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_membership, a_client_that_blocks_on_a_removed_shard_is_sent_elsewhere)
+{
+    open_with_drained_shard();
+    struct lab_client *client = shard_lab_client(2);
+    lab_client_say(client, "BLPOP b 0");
+    shard_lab_run(100);
+    remove_shard();
+    CU_ASSERT_NSTRING_EQUAL(lab_client_hear(client, 1000), "-WRONGSHARD", 11);
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_membership, a_transaction_for_all_shards_needs_no_reply_from_a_removed_one)
+{
+    open_with_drained_shard();
+    struct lab_client *client = shard_lab_client(1);
+    forward_lab_lose_calls(1, 1 << CALL_FINISH);
+    (void)forward_lab_say(client, "SET b 1;MULTI;DBSIZE;FLUSHALL;EXEC");
+    shard_lab_run(100);
+    (void)lab_client_hear(client, 0);
+    remove_shard();
+    forward_lab_heal();
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 2000), "*2\r\n:1\r\n+OK\r\n");
+    shard_lab_close();
+}
