@@ -16,7 +16,6 @@
 #include "client/shard/script_sharing.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
-#include "command/command_slots.h"
 #include "command/command_wait.h"
 #include "command/meter.h"
 #include "replica/disk_full.h"
@@ -161,6 +160,9 @@ static void send_to_log(struct session *session, const struct command *command,
                             .selects = session->selecting_write > session->writes_taken,
                             .selected_database = (uint8_t)session->transaction.database};
     uint32_t database = session->database | executor_conditions(session->executor, command);
+    if (command->first_key == 0 && shards_catalog(replica) != NULL && !forward_is_wanted(session)) {
+        database |= BATCH_IS_FOR_SHARD;
+    }
     if (session->followers.tries_count > 0) {
         waiter.flags = transaction_flags(session, command, arguments);
     }
@@ -450,13 +452,11 @@ void executor_run_again(struct executor *executor, struct command_context *conte
     if (context->client != NULL) {
         context->user = login_user((struct session *)(uintptr_t)context->client);
     }
-    uint32_t slot;
-    if (command_slots_find_unserved(context, &slot)) {
-        char error[ROUTING_ERROR_BYTES];
-        routing_describe(executor, context->client, slot, error);
-        reply_error(context->reply, error);
-    } else if (acl_allows(context->user, command_as_named(context->command, context->arguments),
-                          context->arguments, context->arguments_count, &context->denial)) {
+    if (routing_refuses_read(executor, context)) {
+        return;
+    }
+    if (acl_allows(context->user, command_as_named(context->command, context->arguments),
+                   context->arguments, context->arguments_count, &context->denial)) {
         struct meter meter;
         replica_meter_read(executor->replica, &meter);
         context->meter = &meter;

@@ -65,10 +65,14 @@ bool node_is_in_cluster_mode(const struct session *session)
     return replica_options(session->executor->replica)->is_cluster && !session->is_on_plain_port;
 }
 
-bool forward_is_on(const struct session *session)
+bool forward_is_wanted(const struct session *session)
 {
-    return calls_are_needed(session->executor->replica) &&
-           session->forwarding.mode != FORWARD_NEVER &&
+    return session->forwarding.mode != FORWARD_NEVER &&
            (session->kind == SESSION_HTTP ||
             (session->kind == SESSION_RESP && !node_is_in_cluster_mode(session)));
+}
+
+bool forward_is_on(const struct session *session)
+{
+    return calls_are_needed(session->executor->replica) && forward_is_wanted(session);
 }

@@ -48,3 +48,16 @@ bool command_slots_find_unserved(const struct command_context *context, uint32_t
     }
     return false;
 }
+
+bool command_replaces_database(const struct command *command)
+{
+    return command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB ||
+           command->id == COMMAND_SWAPDB;
+}
+
+bool command_concerns_all_keys(const struct command *command)
+{
+    return command_replaces_database(command) || command->id == COMMAND_KEYS ||
+           command->id == COMMAND_SCAN || command->id == COMMAND_DBSIZE ||
+           command->id == COMMAND_RANDOMKEY;
+}

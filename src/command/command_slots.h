@@ -16,6 +16,11 @@ void command_slots_begin(struct command_slots *walk, const struct command *comma
                          const struct slice *arguments, uint32_t count);
 MUST_CHECK bool command_slots_next(struct command_slots *walk, struct slice *key);
 
+/* FLUSHALL, FLUSHDB and SWAPDB. */
+bool command_replaces_database(const struct command *command);
+/* Those, and the commands that list or count all keys. */
+bool command_concerns_all_keys(const struct command *command);
+
 /* Whether a command names a key that the keyspace does not serve, and in which slot. */
 bool command_slots_find_unserved(const struct command_context *context, uint32_t *slot);
 

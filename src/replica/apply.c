@@ -66,6 +66,7 @@ apply_command(struct replica *replica, const struct command *command, const stru
         applied.run.is_applied = false;
         replica_meter_read(replica, &meter);
     }
+    applied.run.is_forwarded = !replica->arguments.is_for_shard;
     uint32_t slot;
     if (is_gated(replica) && shard_gate_refuses(replica, command, &slot)) {
         replica->audience.redirect(replica->audience.context, &applied, slot);

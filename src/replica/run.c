@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "command/acl/acl_users.h"
+#include "command/command_slots.h"
 #include "command/meter.h"
 #include "replica/exec.h"
 #include "replica/replica_internal.h"
@@ -171,10 +172,10 @@ static void run_read_part(struct replica *replica, struct applied_command *part,
 
 /* In a forwarded transaction, other shards may run further pieces of such a command. A budget that
  * earlier commands have spent here must not stop this piece alone. */
-static bool may_be_piece(enum command_id id)
+static bool may_be_piece(const struct command *command)
 {
-    return id == COMMAND_MSET || id == COMMAND_DEL || id == COMMAND_UNLINK ||
-           id == COMMAND_FLUSHALL || id == COMMAND_FLUSHDB || id == COMMAND_SWAPDB;
+    return command != NULL && (command->id == COMMAND_MSET || command->id == COMMAND_DEL ||
+                               command->id == COMMAND_UNLINK || command_replaces_database(command));
 }
 
 void run_part(struct replica *replica, const struct applied_command *whole,
@@ -193,13 +194,13 @@ void run_part(struct replica *replica, const struct applied_command *whole,
                                    .is_part = true,
                                    .is_call = whole->is_call,
                                    .is_own_call = whole->is_own_call};
+    part.run.is_forwarded = whole->run.is_forwarded;
     if (whole->is_call) { /* the origin does not know the conditions of this shard */
         part.run.is_full |= whole->run.is_full;
         part.run.lacks_replicas |= whole->run.lacks_replicas;
         part.run.is_disk_low |= whole->run.is_disk_low;
-        part.run.is_forwarded = true;
         part.run.locks_all_shards = whole->run.locks_all_shards;
-        part.run.meter = command != NULL && may_be_piece(command->id) ? NULL : part.run.meter;
+        part.run.meter = may_be_piece(command) ? NULL : part.run.meter;
     }
     if (reply == &replica->nowhere) {
         run_discard_reply(replica, false);

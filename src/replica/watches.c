@@ -92,9 +92,13 @@ static bool has_changed(const struct watch *watch, struct keyspace *keyspace, bo
     if (!watch->has_known_index) {
         return false;
     }
-    return item == NULL ? keyspace_may_have_existed(keyspace, watch->database, watch->key,
-                                                    watch->known_index)
-                        : keyspace_was_swapped(keyspace, watch->database, watch->known_index);
+    if (item != NULL) {
+        return keyspace_was_swapped(keyspace, watch->database, watch->known_index);
+    }
+    /* Without that lookup, such a key can still be in the table. */
+    const struct item *due = keyspace_peek_stored(keyspace, watch->database, watch->key);
+    return index_of(due) > watch->known_index ||
+           keyspace_may_have_existed(keyspace, watch->database, watch->key, watch->known_index);
 }
 
 static bool are_unchanged(struct slice watches, struct keyspace *keyspace, bool is_applied)

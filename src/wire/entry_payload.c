@@ -13,7 +13,7 @@
 
 enum { ARGUMENTS_CAPACITY_MIN = 8 };
 /* Beyond any database with what may be added to it. */
-enum { DATABASE_END = 2 * BATCH_FOLLOWS };
+enum { DATABASE_END = 2 * BATCH_IS_FOR_SHARD };
 _Static_assert((LIMIT_DATABASES & (LIMIT_DATABASES - 1)) == 0, "each has a bit");
 
 /* Offsets of the entry header's fields. */
@@ -421,6 +421,7 @@ static __attribute__((noinline)) enum result get_any_command(struct bytes_reader
     arguments->is_redis_7_0 = (database & BATCH_IS_REDIS_7_0) != 0;
     arguments->may_block = (database & BATCH_MAY_BLOCK) != 0;
     arguments->follows = (database & BATCH_FOLLOWS) != 0;
+    arguments->is_for_shard = (database & BATCH_IS_FOR_SHARD) != 0;
     arguments->names_user = (database & BATCH_NAMES_USER) != 0;
     arguments->is_numbered = (database & BATCH_IS_NUMBERED) != 0;
     arguments->count = count - count_tail(database);

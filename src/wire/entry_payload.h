@@ -138,6 +138,10 @@ struct batch_header {
  * in the batch. No node runs it if that command blocks, or was passed over for this reason. From
  * LEVEL_FOLLOWING_WRITES on. */
 #define BATCH_FOLLOWS (128 * LIMIT_DATABASES)
+/* Added to the database of a command whose client knows that it sees one shard. Without it, a shard
+ * that lacks slots refuses FLUSHALL and the other commands for all keys. Only in sharded clusters.
+ */
+#define BATCH_IS_FOR_SHARD (256 * LIMIT_DATABASES)
 
 /* What the client's node knows of a session, for the case that its record was dropped. Always
  * NUMBER_BEGINS before LEVEL_RETRY_BUDGET. */
@@ -232,6 +236,7 @@ struct command_arguments {
     bool is_redis_7_0;   /* BATCH_IS_REDIS_7_0 was */
     bool may_block;      /* BATCH_MAY_BLOCK was */
     bool follows;        /* BATCH_FOLLOWS was */
+    bool is_for_shard;   /* BATCH_IS_FOR_SHARD was */
     bool names_user;     /* BATCH_NAMES_USER was */
     struct slice user;   /* then; no argument */
     bool is_numbered;    /* BATCH_IS_NUMBERED was */

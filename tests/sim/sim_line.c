@@ -179,7 +179,13 @@ void sim_line_check_waits(struct sim_line *line)
         return;
     }
     note_postponed(line);
+    /* docs/sharding.md: forwarded commands wait while their node runs a long command. */
+    bool is_held = line->client.is_plain && replica_is_paused(line->client.node->replica);
     for (uint32_t i = 0; i < line->commands_count; i++) {
+        if (is_held) {
+            line->commands[i].taken_ms = line->sim->lab.now_ms;
+            line->commands[i].paused_ms = line->client.node->paused_ms;
+        }
         if (line->commands[i].is_taken) {
             check_wait(line, &line->commands[i]);
         }

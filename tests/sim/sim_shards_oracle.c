@@ -8,6 +8,7 @@
 #include "client/executor_internal.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/call/calls.h"
+#include "replica/disk_full.h"
 #include "replica/replica_internal.h"
 
 const struct shard_catalog *sim_world_catalog(struct sim_world *world)
@@ -156,6 +157,10 @@ static const char *find_unrest_of_node(const struct lab_node *node, const struct
     }
     if (node->replica->status.persisted_index < node->replica->status.last_index) {
         return "a disk is still stalled";
+    }
+    char refusal[DISK_REFUSAL_BYTES];
+    if (disk_full_refuses(node->replica, COMMAND_FLAG_DENYOOM, refusal)) {
+        return "a disk still counts as full";
     }
     const struct shard_state *state = shards_state(node->replica);
     if (state->standing != SHARD_MEMBER) {

@@ -102,7 +102,9 @@ void forwarder_deinit(struct executor *executor);
 
 void forwarding_init(struct forwarding *forwarding);
 
-/* Whether the session's data commands are forwarded now. */
+/* Whether the session's client expects one server, and does not just see this node's shard. */
+bool forward_is_wanted(const struct session *session);
+/* Whether its data commands are forwarded now. */
 bool forward_is_on(const struct session *session);
 
 /* Whether this one is. The others concern the definitions that all shards share, or this shard. */

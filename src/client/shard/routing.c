@@ -65,6 +65,24 @@ void routing_describe(const struct executor *executor, const struct session *ses
     }
 }
 
+bool routing_refuses_read(const struct executor *executor, struct command_context *read)
+{
+    const struct session *session = read->client;
+    bool is_partial = session != NULL && forward_is_on(session);
+    uint32_t slot = HASH_SLOTS;
+    read->is_forwarded |= is_partial;
+    /* It was taken before this node knew of the other shards. */
+    is_partial = is_partial && (command_concerns_all_keys(read->command) ||
+                                read->command->id == COMMAND_CLIENT_SESSION);
+    if (!is_partial && !command_slots_find_unserved(read, &slot)) {
+        return false;
+    }
+    char error[ROUTING_ERROR_BYTES];
+    routing_describe(executor, session, slot, error);
+    reply_error(read->reply, error);
+    return true;
+}
+
 /* ---- Commands that arrive ---- */
 
 /* Whether the command waits on. */
@@ -169,8 +187,7 @@ static bool needs_membership(const struct session *session, const struct command
         [COMMAND_PUBLISH] = true,        [COMMAND_QUORUM_CHANGES] = true,
         [COMMAND_RANDOMKEY] = true,      [COMMAND_SCAN] = true,
         [COMMAND_SUBSCRIBE] = true,      [COMMAND_SWAPDB] = true};
-    return needs[command->id] && !speaks_cluster(session) &&
-           session->forwarding.mode != FORWARD_NEVER;
+    return needs[command->id] && forward_is_wanted(session);
 }
 
 enum routing_verdict routing_check(struct session *session, const struct command *command,

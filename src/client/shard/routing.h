@@ -31,6 +31,9 @@ enum routing_verdict routing_check(struct session *session, const struct command
 void routing_describe(const struct executor *executor, const struct session *session, uint32_t slot,
                       char error[ROUTING_ERROR_BYTES]);
 
+/* A read is about to run here. True: it must not, and the error is appended to its reply. */
+bool routing_refuses_read(const struct executor *executor, struct command_context *read);
+
 /* A command has run. If it is a PUBLISH of this node's client, the other shards get the message. */
 void routing_note_message(struct executor *executor, const struct command_context *run);
 

@@ -210,28 +210,15 @@ static const char *find_denial(const struct running *running, struct command_con
                : acl_script_refusal(&inner->denial);
 }
 
-static bool replaces_database(const struct command *command)
-{
-    return command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB ||
-           command->id == COMMAND_SWAPDB;
-}
-
-static bool concerns_all_keys(const struct command *command)
-{
-    return replaces_database(command) || command->id == COMMAND_KEYS ||
-           command->id == COMMAND_SCAN || command->id == COMMAND_DBSIZE ||
-           command->id == COMMAND_RANDOMKEY;
-}
-
 static const char *find_foreign_key(const struct command_context *inner, bool is_forwarded)
 {
     uint32_t slot;
-    if (is_forwarded && concerns_all_keys(inner->command) &&
+    if (is_forwarded && command_concerns_all_keys(inner->command) &&
         !keyspace_serves_all(inner->keyspace)) {
         return "CROSSSLOT A script cannot use a command that concerns the keys of all shards: send "
                "that command outside of the script";
     }
-    if (replaces_database(inner->command) && keyspace_has_guard(inner->keyspace)) {
+    if (command_replaces_database(inner->command) && keyspace_has_guard(inner->keyspace)) {
         return "TRYAGAIN A script cannot flush or swap databases while a transaction across shards "
                "holds keys: try again, or send that command outside of the script";
     }

@@ -8,4 +8,8 @@
  * no hit, miss or access, and no listener hears of it. */
 const struct item *keyspace_peek(struct keyspace *keyspace, uint32_t database, struct slice key);
 
+/* The same, but it also finds a key that is due and has not been removed yet. */
+const struct item *keyspace_peek_stored(struct keyspace *keyspace, uint32_t database,
+                                        struct slice key);
+
 #endif

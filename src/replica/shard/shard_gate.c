@@ -11,13 +11,17 @@ static bool names_unserved(struct replica *replica, const struct command *comman
                                             .command = command,
                                             .arguments = arguments->slices,
                                             .arguments_count = arguments->count};
-    if (command != NULL && replica->has_locks &&
-        (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB ||
-         command->id == COMMAND_SWAPDB)) {
+    if (command == NULL) {
+        return false;
+    }
+    /* A node that was behind may have taken it, and not known of the other shards. */
+    bool is_partial = replica->lacks_slots && !replica->arguments.is_for_shard;
+    if ((replica->has_locks && command_replaces_database(command)) ||
+        (is_partial && command_concerns_all_keys(command))) {
         *slot = HASH_SLOTS;
         return true;
     }
-    return command != NULL && command_slots_find_unserved(&context, slot);
+    return command_slots_find_unserved(&context, slot);
 }
 
 bool shard_gate_refuses(struct replica *replica, const struct command *command, uint32_t *slot)

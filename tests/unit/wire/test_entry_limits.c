@@ -87,7 +87,8 @@ UNIT_TEST(entry_limits, a_payload_has_exactly_its_size)
 
 UNIT_TEST(entry_limits, a_command_has_no_unknown_flag)
 {
-    for (uint32_t database = 2 * BATCH_FOLLOWS - 1; database <= 2 * BATCH_FOLLOWS; database++) {
+    for (uint32_t database = 2 * BATCH_IS_FOR_SHARD - 1; database <= 2 * BATCH_IS_FOR_SHARD;
+         database++) {
         struct buf command = {0};
         struct command_arguments arguments = {0};
         bytes_put_varint(&command, database);
@@ -97,7 +98,7 @@ UNIT_TEST(entry_limits, a_command_has_no_unknown_flag)
         bytes_put_slice(&command, SLICE_LITERAL("user"));
         struct bytes_reader reader = bytes_reader_of(buf_slice(&command));
         CU_ASSERT_EQUAL(batch_get_command(&reader, &arguments),
-                        database < 2 * BATCH_FOLLOWS ? RESULT_OK : RESULT_CORRUPT);
+                        database < 2 * BATCH_IS_FOR_SHARD ? RESULT_OK : RESULT_CORRUPT);
         command_arguments_deinit(&arguments);
         buf_deinit(&command);
     }

@@ -407,3 +407,17 @@ UNIT_TEST(forward_faults, a_spent_budget_does_not_stop_half_of_a_command)
     forward_lab_expect(client, "EXISTS a c;EXISTS {a}x {c}x", ":2 :0");
     close_lab();
 }
+
+UNIT_TEST(forward_faults, watch_notices_a_key_that_has_come_and_expired_but_is_not_removed_yet)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(2);
+    (void)hold_lock("MSET a 1 c 1"); /* keys that expire from now on stay in the table */
+    forward_lab_expect(client, "SET {c}old 1 PX 5", "+OK");
+    shard_lab_run(20);
+    forward_lab_expect(client, "WATCH {c}old;MULTI;SET b 1;EXEC", "+OK +OK +QUEUED *1 +OK");
+    forward_lab_expect(client, "WATCH {c}new;SET {c}new 1 PX 5", "+OK +OK");
+    shard_lab_run(20);
+    forward_lab_expect(client, "MULTI;SET b 2;EXEC", "+OK +QUEUED *-1");
+    close_lab();
+}

@@ -1,4 +1,5 @@
 /* test_forward_membership.c -- the clients of a shard that has not joined yet, or is removed. */
+#include <stdio.h>
 #include <string.h>
 
 #include "lib/unit.h"
@@ -89,4 +90,48 @@ UNIT_TEST(forward_membership, a_transaction_for_all_shards_needs_no_reply_from_a
     forward_lab_heal();
     CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 2000), "*2\r\n:1\r\n+OK\r\n");
     shard_lab_close();
+}
+
+/* A follower that is behind takes the commands as a node without shards does. */
+static const char *ask_unaware_follower(struct lab_client *client, const char *commands)
+{
+    const struct lab_options options = {.nodes_count = 3, .seed = 1};
+    shard_lab_open(0, 0);
+    struct lab *first = shard_lab_add(&options, NULL);
+    struct lab_node *follower = &first->nodes[(shard_lab_leader(0)->number + 1) % 3];
+    forward_lab_expect(shard_lab_client(0), "MSET a 1 b 1", "+OK");
+    lab_client_open(client, follower, NULL);
+    forward_lab_expect(client, "DBSIZE", ":2");
+    lab_isolate(follower);
+    (void)shard_lab_add(&options, shard_lab_leader(0));
+    shard_lab_run(300);
+    (void)shard_lab_begin_move(SHARD_LAB_SLOT_A, 1);
+    shard_lab_run_to_phase(0, MOVE_RELEASED);
+    (void)forward_lab_say(client, commands);
+    lab_network_heal(&first->network);
+    shard_lab_run(2000);
+    return lab_client_hear(client, 0);
+}
+
+UNIT_TEST(forward_membership, a_command_for_all_keys_from_before_a_move_is_not_run_on_one_shard)
+{
+    static const char *const cases[][2] = {
+        {"FLUSHALL", "-TRYAGAIN"},
+        {"SWAPDB 0 1", "-TRYAGAIN"},
+        {"DBSIZE", "-TRYAGAIN"},
+        {"MULTI;KEYS *;EXEC", "-TRYAGAIN"},
+        {"MULTI;SET b 1;FLUSHDB;EXEC", "-TRYAGAIN"},
+        {"EVAL redis.call('flushall') 0", "-CROSSSLOT"},
+        {"EVAL_RO return(redis.call('dbsize')) 0", "-CROSSSLOT"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct lab_client client;
+        const char *replies = ask_unaware_follower(&client, cases[i][0]);
+        if (strstr(replies, cases[i][1]) == NULL) {
+            printf("%s: %s\n", cases[i][0], replies);
+            CU_FAIL("the command was not refused");
+        }
+        forward_lab_expect(&client, "EXISTS a b", ":2");
+        lab_client_deinit(&client);
+        shard_lab_close();
+    }
 }
