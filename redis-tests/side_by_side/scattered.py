@@ -59,6 +59,12 @@ class Generator(generate.Generator):
                     all(len(self.keys_to_declare([command])) < 2 for command in queued)):
                 return step
 
+    def row_lcs(self) -> list[Command]:
+        """Two long strings would take more steps than a command across shards may."""
+        command = super().row_lcs()
+        text = bytes(self.random.choices(b"ab", k=self.random.randrange(40)))
+        return [[b"SET", command[1], text], command]
+
     def row_program(self) -> list:
         step = super().row_program()
         if isinstance(step[0], list) and step[-1][0] == b"FCALL":

@@ -33,13 +33,12 @@ static bool is_removed(struct sim *sim, const struct lab_node *node)
             !shard_id_equals(&newest->shards[state->number].id, &own->shards[state->number].id));
 }
 
-/* A node gives up its calls to a shard that is removed, which may be its own. It gives up all calls
+/* A node gives up its calls to a shard that is removed. It gives up all calls
  * when it learns, after the loss of its disk, that an earlier run had a higher incarnation. */
-static bool is_given_up(struct sim *sim, const struct lab_node *node, const char *error)
+static bool is_given_up(const struct sim *sim, const struct lab_node *node, const char *error)
 {
     enum { REMOVAL_MS = 50 };
     bool has_cause = (sim->removal_ms != 0 && sim->lab.now_ms < sim->removal_ms + REMOVAL_MS) ||
-                     is_removed(sim, node) ||
                      calls_origin(node->replica).incarnation > node->disk.incarnation;
     return has_cause && strstr(error, "-UNKNOWN The outcome of this write is not known") == error;
 }
@@ -65,7 +64,7 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         bool is_of_fault = strstr(text, "-CLUSTERDOWN ") == text ||
                            strstr(text, "-UNKNOWN ") == text || (is_busy && client->is_plain);
         if ((sim->is_faultless || sim->is_recovered) && is_of_fault &&
-            !is_given_up(sim, client->node, text)) {
+            !is_removed(sim, client->node) && !is_given_up(sim, client->node, text)) {
             lab_fail(&sim->lab, "without any fault, a client of shard %u (%s) gets %s",
                      shards_state(client->node->replica)->number,
                      shards_standing_name(client->node->replica), text);

@@ -212,8 +212,12 @@ static void step(uint64_t ms)
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         struct sim_site *site = &run.world.sites[i];
         for (uint32_t n = 0; n < site->sim.lab.nodes_count; n++) {
-            sim_world_observe(&run.world, &site->sim.lab.nodes[n]);
-            sim_world_count(&run.world, &site->sim.lab.nodes[n]);
+            struct lab_node *node = &site->sim.lab.nodes[n];
+            if (node->replica != NULL && replica_is_paused(node->replica)) {
+                node->working_ms = sim->lab.now_ms;
+            }
+            sim_world_observe(&run.world, node);
+            sim_world_count(&run.world, node);
         }
         if (!site->is_stopped) {
             sim_chaos_operate(&site->chaos);
