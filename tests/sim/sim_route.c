@@ -112,7 +112,8 @@ struct lab_node *sim_route_draw(struct sim *sim, struct lab_node **moved_to)
     bool is_unknown =
         (sim->is_faultless && lab_is_live(node) && shards_catalog(node->replica) == NULL) ||
         (sim->is_recovered &&
-         (!lab_is_live(node) || shards_state(node->replica)->standing != SHARD_MEMBER));
+         (!lab_is_live(node) || shards_state(node->replica)->standing != SHARD_MEMBER ||
+          is_removed(sim, node)));
     return is_unknown && told == NULL ? &sim->lab.nodes[0] : node;
 }
 

@@ -158,6 +158,9 @@ static const char *find_unrest_of_node(const struct lab_node *node, const struct
     if (node->replica->status.persisted_index < node->replica->status.last_index) {
         return "a disk is still stalled";
     }
+    if (replica_unanswered_bytes(node->replica) > 0) { /* it may be a lock that was given up */
+        return "a write is still on its way";
+    }
     char refusal[DISK_REFUSAL_BYTES];
     if (disk_full_refuses(node->replica, COMMAND_FLAG_DENYOOM, refusal)) {
         return "a disk still counts as full";
@@ -211,6 +214,11 @@ const char *sim_world_unrest(struct sim_world *world)
         unrest = leader == NULL ? "a shard has no leader" : NULL;
         for (uint32_t n = 0; unrest == NULL && n < lab->nodes_count; n++) {
             unrest = find_unrest_of_node(&lab->nodes[n], leader, catalog);
+        }
+        if (unrest == NULL &&
+            shards_state(leader->replica)->definitions <
+                shards_state(lab_leader(world->labs.labs[0])->replica)->definitions) {
+            unrest = "a shard has old users or scripts";
         }
     }
     return unrest;

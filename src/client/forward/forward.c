@@ -5,6 +5,7 @@
 #include "client/node_commands.h"
 #include "client/scripting/script_debug.h"
 #include "command/command_slots.h"
+#include "replica/shard/definitions.h"
 
 enum { QUEUE_BYTES_MAX = 16 * 1024 * 1024 };
 
@@ -43,7 +44,10 @@ bool forward_takes(const struct session *session, const struct command *command,
     if (command->first_key > 0 || (command->flags & COMMAND_FLAG_MOVABLEKEYS) != 0) {
         return !reads_locally(session, command, arguments, arguments_count);
     }
-    return command->id == COMMAND_EXEC || command->id == COMMAND_PUBLISH ||
+    /* Its number is checked where it runs. Other changes go by shard/definition_commands.h. */
+    bool is_numbered_change = session->numbering.is_on && definitions_are_changed_by(command) &&
+                              command->id != COMMAND_SCRIPT_LOAD;
+    return is_numbered_change || command->id == COMMAND_EXEC || command->id == COMMAND_PUBLISH ||
            run_split_is_for_all(command);
 }
 

@@ -187,7 +187,8 @@ static bool needs_membership(const struct session *session, const struct command
         [COMMAND_PUBLISH] = true,        [COMMAND_QUORUM_CHANGES] = true,
         [COMMAND_RANDOMKEY] = true,      [COMMAND_SCAN] = true,
         [COMMAND_SUBSCRIBE] = true,      [COMMAND_SWAPDB] = true};
-    return needs[command->id] && forward_is_wanted(session);
+    /* A script without keys can still write one, and a shard with keys never joins. */
+    return command_runs_script(command) || (needs[command->id] && forward_is_wanted(session));
 }
 
 enum routing_verdict routing_check(struct session *session, const struct command *command,
@@ -207,9 +208,6 @@ enum routing_verdict routing_check(struct session *session, const struct command
         !forward_takes(session, command, arguments, arguments_count)) {
         meets_lock = (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) &&
                      calls_is_locked(replica, slice_of(NULL, 0));
-        if (needs_membership(session, command) && is_outside(replica)) {
-            return judge(session, shards_route(replica, 0), 0, error);
-        }
         struct command_slots walk;
         struct slice key;
         command_slots_begin(&walk, command, arguments, arguments_count);
@@ -239,6 +237,10 @@ enum routing_verdict routing_check(struct session *session, const struct command
     }
     if (route != SLOT_SERVED) {
         return judge(session, route, slot, error);
+    }
+    if (shards_need_routing(replica) && !has_passed && is_outside(replica) &&
+        needs_membership(session, command)) {
+        return judge(session, shards_route(replica, 0), 0, error);
     }
     /* Once the wait is over, the command meets the lock where it runs, and gets TRYAGAIN. */
     if (meets_lock && !session->transaction.is_open &&

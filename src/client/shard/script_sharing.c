@@ -24,9 +24,18 @@ static bool is_loading(struct session *session)
     return outcome == DEFINITION_WAITS;
 }
 
-/* The digests are the arguments from first up to end. */
-static bool load_digests(struct session *session, const struct slice *arguments, uint32_t first,
-                         uint32_t end)
+/* Finds the text that an argument has or names, if other shards may lack it. */
+static bool find_unshared(struct replica *replica, const struct command *command,
+                          struct slice argument, struct slice *text)
+{
+    *text = argument;
+    return command->id == COMMAND_SCRIPT_LOAD ? definitions_want_script(replica, argument)
+                                              : definitions_find_evaluated(replica, argument, text);
+}
+
+/* Loads the scripts of the arguments from first up to end. */
+static bool load_scripts(struct session *session, const struct command *command,
+                         const struct slice *arguments, uint32_t first, uint32_t end)
 {
     if (session_waits_for(session, WAIT_SCRIPT_LOAD)) {
         if (is_loading(session)) {
@@ -39,7 +48,7 @@ static bool load_digests(struct session *session, const struct slice *arguments,
     }
     for (uint32_t i = first; i < end; i++) {
         struct slice text;
-        if (definitions_find_evaluated(session->executor->replica, arguments[i], &text)) {
+        if (find_unshared(session->executor->replica, command, arguments[i], &text)) {
             if (session->requests_count == 0) {
                 begin_load(session, i, text);
             }
@@ -54,10 +63,12 @@ bool script_sharing_holds(struct session *session, const struct command *command
 {
     enum command_id id = command->id;
     if (id == COMMAND_EVALSHA || id == COMMAND_EVALSHA_RO) {
-        return load_digests(session, arguments, 1, 2);
+        return load_scripts(session, command, arguments, 1, 2);
     }
-    if (id == COMMAND_SCRIPT_EXISTS) {
-        return load_digests(session, arguments, 2, arguments_count);
+    /* Such a SCRIPT LOAD runs on one shard, and does not wait for the others. */
+    bool is_single = session->numbering.is_on || session->transaction.is_open;
+    if (id == COMMAND_SCRIPT_EXISTS || (id == COMMAND_SCRIPT_LOAD && is_single)) {
+        return load_scripts(session, command, arguments, 2, arguments_count);
     }
     if ((id == COMMAND_EVAL || id == COMMAND_EVAL_RO) && forward_is_on(session)) {
         definitions_note_evaluated(session->executor->replica, arguments[1]);

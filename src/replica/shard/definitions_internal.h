@@ -35,7 +35,8 @@ struct definitions {
     struct definition_request *offer;
     uint64_t offer_due_ms;
     uint32_t offers_failed;
-    uint64_t scripts_local_until_ms;
+    uint64_t load_failed_ms; /* when a SCRIPT LOAD last waited in vain; 0: none has */
+    uint32_t load_lacking;   /* for this shard */
     /* definitions_serve.c */
     struct list callers;
     /* definitions_run.c: the forwarded command that is being applied */

@@ -46,11 +46,20 @@ bool definitions_are_shared(const struct replica *replica)
                                                   : shard_join_is_pending(replica);
 }
 
+/* SCRIPT LOAD does not wait again for a shard that has been silent since it last did. */
+static bool would_wait_in_vain(const struct replica *replica)
+{
+    const struct definitions *definitions = replica->shards->definitions;
+    uint64_t since_ms = replica->now_ms - definitions->load_failed_ms;
+    return definitions->load_failed_ms != 0 && since_ms < SHARD_SILENT_MS_MAX &&
+           shards_silent_ms(replica, definitions->load_lacking) >= since_ms;
+}
+
 bool definitions_want_script(const struct replica *replica, struct slice text)
 {
     const struct shards *shards = replica->shards;
     if (definitions_are_awaited(replica) || text.size > DEFINITIONS_COMMAND_BYTES_MAX / 2 ||
-        replica->now_ms < shards->definitions->scripts_local_until_ms) {
+        would_wait_in_vain(replica)) {
         return false;
     }
     char digest[SCRIPT_DIGEST_BYTES];
@@ -191,8 +200,10 @@ enum definition_outcome definitions_hear(struct replica *replica,
             return DEFINITION_WAITS;
         }
         if (request->loads_script) {
-            replica->shards->definitions->scripts_local_until_ms =
-                replica->now_ms + SHARD_SILENT_MS_MAX;
+            struct definitions *definitions = replica->shards->definitions;
+            definitions->load_failed_ms = replica->now_ms;
+            definitions->load_lacking =
+                is_here && request->lacking < LIMIT_SHARDS ? request->lacking : SHARD_FIRST;
         }
         if (!request->loads_script || !is_here) {
             return give_up(replica, request, reply);

@@ -102,3 +102,43 @@ UNIT_TEST(forward_limits, wait_counts_only_the_copies_that_a_commit_proves)
     forward_lab_expect(shard_lab_client(0), "SET a 1;WAIT 2 0", "+OK :1");
     shard_lab_close();
 }
+
+UNIT_TEST(forward_limits, a_script_that_a_session_or_a_transaction_loads_runs_on_any_shard)
+{
+    forward_lab_open(1);
+    expect_part(shard_lab_client(1), "MULTI;SCRIPT LOAD return(7);EVALSHA " SEVEN " 1 a;EXEC",
+                ":7");
+    forward_lab_expect(shard_lab_client(1), "SCRIPT FLUSH", "+OK");
+    shard_lab_lose_steps(1 << STEP_DEFINITIONS);
+    forward_lab_expect(shard_lab_client(0), "CLIENT SESSION me", ":1");
+    (void)forward_lab_say(shard_lab_client(0), "SCRIPT LOAD return(7);EVALSHA " SEVEN " 1 a");
+    shard_lab_run(100);
+    shard_lab_lose_steps(0);
+    shard_lab_run(900);
+    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(shard_lab_client(0), 0), ":7"));
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_limits, scripts_are_shared_again_as_soon_as_shard_0_is_back)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(1);
+    struct lab_node *first = shard_lab_leader(0);
+    lab_crash(first);
+    shard_lab_expect(1, "SCRIPT LOAD return(6)", "$40");
+    lab_start(first);
+    shard_lab_run(1000);
+    expect_part(client, "SCRIPT LOAD return(7);EVALSHA " SEVEN " 1 a", ":7");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_limits, any_node_takes_a_numbered_change_of_users_once)
+{
+    forward_lab_open(1);
+    forward_lab_expect(shard_lab_client(1), "CLIENT SESSION me;ACL SETUSER eve;ACL DELUSER eve",
+                       ":1 +OK :1");
+    forward_lab_expect(shard_lab_client(2), "CLIENT SESSION me 1;ACL SETUSER eve", ":1 +OK");
+    shard_lab_run(500);
+    forward_lab_expect(shard_lab_client(2), "ACL USERS", "*1 $7 default");
+    shard_lab_close();
+}

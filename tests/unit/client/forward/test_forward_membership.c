@@ -7,8 +7,9 @@
 
 /* They would seem to succeed for all shards. */
 static const char *const of_whole_cluster[] = {
-    "DBSIZE",      "KEYS *",       "SCAN 0",      "RANDOMKEY",          "FLUSHALL",
-    "SUBSCRIBE x", "PSUBSCRIBE x", "PUBLISH x y", "CLIENT SESSION s 2", "QUORUM CHANGES"};
+    "DBSIZE",          "KEYS *",       "SCAN 0",      "RANDOMKEY",          "FLUSHALL",
+    "SUBSCRIBE x",     "PSUBSCRIBE x", "PUBLISH x y", "CLIENT SESSION s 2", "QUORUM CHANGES",
+    "EVAL return(7) 0"};
 
 static void expect_refusals(uint32_t site, const char *error)
 {
