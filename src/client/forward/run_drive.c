@@ -377,7 +377,9 @@ static void after_locks(struct run *run)
         const struct call_answer answer = as_refusal(run, failed);
         unlock_all(run);
         fail(run, &answer, failed->shard);
-    } else if (!call_origin_equals(&origin, &run->origin)) { /* the locks have another name */
+    } else if (!call_origin_equals(&origin, &run->origin) ||
+               calls_is_shard_gone(run->replica, run->decision)) {
+        /* The locks name another origin, or another home. */
         unlock_all(run);
         run_end_by(run, &(struct call_answer){.outcome = CALL_ABORTED}, run->shares[0]->shard);
     } else if (run->queues && lock_next(run)) {
@@ -400,13 +402,12 @@ static void after_locks(struct run *run)
 static bool has_left(const struct run *run, const struct share *share)
 {
     struct slot_set slots;
-    if (!run->claims_all || calls_answer(share->call)->outcome == CALL_DONE) {
+    if (!run->claims_all || !calls_is_shard_gone(run->replica, share->first)) {
         return false;
     }
     struct bytes_reader reader = bytes_reader_of(calls_answer(share->first)->slots);
     slot_set_decode(&reader, &slots);
-    return slot_set_count(&slots) == 0 &&
-           !shards_catalog(run->replica)->shards[share->shard].exists;
+    return slot_set_count(&slots) == 0;
 }
 
 static void after_finish(struct run *run)

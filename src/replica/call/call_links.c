@@ -27,6 +27,7 @@ struct open_call {
     struct call_link *to;
     void *owner;
     uint64_t number;
+    uint32_t target; /* of the link, when the call was opened */
     bool is_read;
     bool is_unheard;
     bool is_awaited; /* calls_send has had it, and there is no answer yet */
@@ -118,6 +119,7 @@ struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_re
     *open = (struct open_call){.to = link,
                                .owner = owner,
                                .number = window->first + window_size(window),
+                               .target = link->target,
                                .is_read = is_read};
     list_init(&open->link);
     buf_append(&window->calls, &open, sizeof(struct open_call *));
@@ -127,6 +129,11 @@ struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_re
 uint64_t calls_number(const struct open_call *open)
 {
     return open->number;
+}
+
+bool calls_is_shard_gone(const struct replica *replica, const struct open_call *open)
+{
+    return open->target != call_map_target(replica, open->to->shard);
 }
 
 static void queue_call(struct replica *replica, struct open_call *open, const struct call *call,

@@ -46,6 +46,8 @@ struct call_origin calls_origin(const struct replica *replica);
  * number valid, until calls_close. owner is what calls_take_answered returns for it. */
 struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_read, void *owner);
 uint64_t calls_number(const struct open_call *open);
+/* Whether its shard was removed since it was opened. Another one may have that number now. */
+bool calls_is_shard_gone(const struct replica *replica, const struct open_call *open);
 
 /* Sends it, once. Its number and catalog are filled in, and it is copied. Unless an answer comes
  * before the monotonic deadline, the outcome is CALL_UNSENT or CALL_UNKNOWN. */

@@ -136,3 +136,22 @@ UNIT_TEST(forward_membership, a_command_for_all_keys_from_before_a_move_is_not_r
         shard_lab_close();
     }
 }
+
+UNIT_TEST(forward_membership, a_flush_needs_no_reply_from_the_successor_of_a_removed_shard)
+{
+    open_with_drained_shard();
+    struct lab_client *client = shard_lab_client(1);
+    forward_lab_lose_calls(1, 1 << CALL_RUN);
+    lab_client_say(client, "FLUSHALL");
+    shard_lab_run(100);
+    forward_lab_heal();
+    forward_lab_lose_answers(1);
+    shard_lab_run(300); /* it commits, but the origin does not hear that yet */
+    remove_shard();
+    (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 2}, shard_lab_leader(0));
+    shard_lab_run(500);
+    CU_ASSERT_EQUAL(shard_lab_state(3)->number, 2);
+    forward_lab_heal();
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 2000), "+OK\r\n");
+    shard_lab_close();
+}
