@@ -421,3 +421,21 @@ UNIT_TEST(forward_faults, watch_notices_a_key_that_has_come_and_expired_but_is_n
     forward_lab_expect(client, "MULTI;SET b 2;EXEC", "+OK +QUEUED *-1");
     close_lab();
 }
+
+/* A chunk that is on its way has keys from before the flush. */
+UNIT_TEST(forward_faults, a_flush_of_all_shards_rolls_a_move_back)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(2);
+    forward_lab_expect(client, "SETRANGE b 9000000 x", ":9000001"); /* too large for one chunk */
+    shard_lab_lose_steps(1 << STEP_DATA);
+    (void)shard_lab_begin_move(SHARD_LAB_SLOT_B, 1);
+    shard_lab_run_to_phase(1, MOVE_IMPORTING);
+    shard_lab_run(20);
+    CU_ASSERT_EQUAL(shard_lab_state(0)->move.phase, MOVE_EXPORTING);
+    forward_lab_expect(client, "FLUSHALL", "+OK");
+    shard_lab_lose_steps(0);
+    CU_ASSERT_EQUAL(shard_lab_settle(), MOVE_FLUSHED);
+    forward_lab_expect(client, "DBSIZE", ":0");
+    close_lab();
+}
