@@ -11,6 +11,8 @@ COPY deps deps
 RUN deps/install.sh build
 COPY Makefile ./
 COPY src src
+# Variables for make. The tests use them to compile without optimization.
+ARG MAKEFLAGS
 RUN make -j"$(nproc)"
 # Record the commit from the parts of .git that .dockerignore includes, if .git exists. Makefile is
 # listed because COPY needs at least one existing file. This does not detect uncommitted changes.

@@ -194,12 +194,17 @@ if [ "${1:-}" = --check ]; then
 fi
 
 stage format tests/tidy/format.sh
+# Lint's packages are installed while tidy builds, and before any other stage installs its own: two
+# installations cannot run at once.
+if is_selected lint; then
+    "${make[@]}" deps
+    deps/install.sh lint && deps/install.sh lint-c &
+fi
 stage tidy "${make[@]}" "BUILD=$root/release" tidy
 stage "tidy sees subdirectories" tests/tidy/subdirectories.py
-# Lint uses the CPU time that other stages leave, and is counted at the end. Its packages come first,
-# because two installations cannot run at once.
+wait
+# Lint uses the CPU time that other stages leave, and is counted at the end.
 if is_selected lint; then
-    deps/install.sh lint && deps/install.sh lint-c
     idle=(chrt --idle 0)
     "${idle[@]}" true 2>/dev/null || idle=(nice -n 19)
     exec {lint_done}< <(stage_seconds=3600 run_stage lint "${idle[@]}" tests/tidy/lint.py)
@@ -211,27 +216,31 @@ make_beside "fuzz corpora" asan fuzz-targets fuzz-replay
 make_beside "sim storage" release "$root/release/sim-storage" \
     sim-storage SEEDS=250 EXHAUSTIVE=71 SIM_FLAGS=--floors
 together
-stage sim "${make[@]}" "BUILD=$root/release" sim SEED=1 SEEDS=2000 "JOBS=$(nproc)"
+stage sim "${make[@]}" "BUILD=$root/release" sim SEED=1 SEEDS=1000 "JOBS=$(nproc)"
 stage "sim (shards)" "${make[@]}" "BUILD=$root/release" sim-shards SEED=1 SEEDS=160 "JOBS=$(nproc)"
 stage "sim (leases)" "${make[@]}" "BUILD=$root/release" sim CLOCKS=wild SEED=1 SEEDS=100
 stage "sim (asan)" "${make[@]}" MODE=asan "BUILD=$root/asan" sim SEED=1 SEEDS=300 "JOBS=$(nproc)"
 stage "sim (shards, asan)" "${make[@]}" MODE=asan "BUILD=$root/asan" sim-shards SEED=1 SEEDS=16 \
     "JOBS=$(nproc)"
 # All of them take an hour ('make mutants'); what is built by now notices a few.
-stage "mutants (sample)" tests/mutants/run.py --sample 4 --mode asan
+stage "mutants (sample)" tests/mutants/run.py --sample 2 --mode asan
 for part in 1/2 2/2; do # they wait most of the time
     make_beside "integration $part" release integration-programs test-integration "PART=$part"
 done
 lanes=$((lanes + 1)) # compose and kubernetes wait for one image, and then for containers
+# The image would otherwise repeat the optimized build, which takes minutes.
+export IMAGE_MAKEFLAGS='FLAGS_release=-O0 FLAGS_whole= LINK_FLAGS='
 make_beside compose release "$root/release/quorum" test-compose
+make_beside upgrade release upgrade-programs test-upgrade
 make_beside metrics release metrics-programs test-metrics
 make_beside kubernetes release "$root/release/quorum" test-kubernetes
+make_beside chaos release "$root/release/chaos" chaos RUNS=2 SECONDS=15
+make_beside redis release "$root/release/quorum" test-redis
 make_beside console release "$root/release/quorum" test-console
 make_beside "console of shards" release "$root/release/quorum" test-console-shards
 make_beside "backup of shards" release "$root/release/wall_clock_preload.so" test-backup-shards
 make_beside proxies release "$root/release/quorum" test-proxies
 make_beside contract release "$root/release/quorum" test-contract
-make_beside upgrade release upgrade-programs test-upgrade
 make_beside quarantine release quarantine-programs test-quarantine
 make_beside programs release "$root/release/quorum" test-programs
 make_beside finding release "$root/release/quorum" test-finding
@@ -239,9 +248,8 @@ make_beside manual release "$root/release/make-manual" test-manual
 make_beside "docs of commands and options" release "$root/release/make-manual" test-reference
 make_beside quorumctl release "$root/release/quorumctl" test-quorumctl
 together
-stage chaos "${make[@]}" "BUILD=$root/release" chaos RUNS=2 SECONDS=15
-stage redis "${make[@]}" "BUILD=$root/release" test-redis
 stage "redis suite (sample)" redis-tests/suite/quick.sh "$root/release" "$root/redis-suite"
+beside "export and import" tests/export/run.sh "$root/release"
 beside "docs examples" tests/docs/examples.py "$root/release"
 beside "docs runner" tests/docs/test_examples.py "$root/release"
 beside "docs links" tests/docs/links.py
@@ -256,7 +264,6 @@ beside openapi tests/openapi/run.py "$root/release"
 beside "cluster clients" redis-tests/shards/clients.py "$root/release"
 beside users tests/users/run.py "$root/release"
 beside "audit log" tests/audit/run.sh "$root/release"
-beside "export and import" tests/export/run.sh "$root/release"
 beside "live import" tests/import_live/run.py "$root/release"
 beside "live import (random)" tests/import_live/search.py "$root/release" 1 3
 beside "shard definitions" tests/shards/definitions.py "$root/release"

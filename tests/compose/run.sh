@@ -30,7 +30,8 @@ trap down EXIT
 trap 'exit 130' INT TERM
 
 echo "== building the image on $BASE"
-build_image "$IMAGE" "${compose[@]}" build node-1 || give_up 'the image does not build'
+build_image "$IMAGE" "${compose[@]}" build "${image_flags[@]}" node-1 ||
+    give_up 'the image does not build'
 echo '== three containers'
 "${compose[@]}" up -d --no-build || give_up 'docker-compose up failed'
 

@@ -124,8 +124,11 @@ check 'its writer ran until the pause' was_writing
 cat import
 check 'with the changes made meanwhile' grep -q 'taken: .* changes' import
 check 'the cluster holds the same' tee_to same "$mirrored" compare-told "$old" "${redis[follower]}"
+find_free_ports 1 # another test may have taken the first replica's port meanwhile
+copies[0]=${free_ports[0]}
 start_copy 0 "$follower"
-check 'another Redis fetches it' wait_until 120 is_up "${copies[0]}"
+is_fetched() { wait_until 120 is_up "${copies[0]}" || { tail copy0 && false; }; }
+check 'another Redis fetches it' is_fetched
 check 'and holds what the first does' tee_to same "$mirrored" compare-told "$old" "${copies[0]}"
 cat same
 check 'of which none was lost before' test "$(cut -d ' ' -f 1 same | tail -1)" -ge "$keys"

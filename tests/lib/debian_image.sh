@@ -57,10 +57,11 @@ replace_image() { # name, command...
 
 # Runs what builds conf/Dockerfile on $base_image with $COMMIT as the image of this name. The stage
 # that compiles stays, for the next build finds its layers there; it gets a name, too, or each change
-# of the sources would leave another one behind.
+# of the sources would leave another one behind. The command passes image_flags on.
+image_flags=(--build-arg "MAKEFLAGS=${IMAGE_MAKEFLAGS:-}")
 build_image() { # name, command...
     replace_image "$@" &&
-        replace_image "$1-build" docker build -q -f conf/Dockerfile --target build \
+        replace_image "$1-build" docker build -q -f conf/Dockerfile --target build "${image_flags[@]}" \
             --build-arg "BASE=$base_image" --build-arg "COMMIT=$COMMIT" -t "$1-build" . >/dev/null
 }
 
@@ -72,5 +73,5 @@ quorum_image() {
     echo "== building the image on $base_image"
     COMMIT=$(src/base/version.sh)
     build_image "$image" docker build -q -f conf/Dockerfile --build-arg "BASE=$base_image" \
-        --build-arg "COMMIT=$COMMIT" -t "$image" .
+        --build-arg "COMMIT=$COMMIT" "${image_flags[@]}" -t "$image" .
 }

@@ -65,7 +65,8 @@ def start_restored(shards, backup, place):
     node, = shards.prepare(1, *joins)
     restore_node(node, backup, *(["--shard", place] if place else []))
     node.start()
-    eventually("the restored node is ready", lambda: node.ask("DBSIZE") >= 0)
+    # DBSIZE would be refused until all restored shards have joined.
+    eventually("the restored node leads", lambda: b"raft_role:leader" in node.ask("INFO", "raft"))
     return node
 
 
