@@ -305,14 +305,12 @@ static void note_refusal(struct import_target *target, uint32_t number, const ch
 /* Reads one reply, which is cut off the front of replies; error is "" when it is none. */
 static enum outcome take_reply(struct slice *replies, char *error)
 {
-    struct reply_element element = {.kind = REPLY_KIND_NULL};
-    size_t size = 0;
+    struct slice whole = reply_take_whole(replies);
     error[0] = '\0';
-    if (reply_read(*replies, &element, &size) != PARSE_DONE ||
-        reply_skip(*replies, &size) != PARSE_DONE) {
+    if (whole.size == 0) {
         return OUTCOME_AGAIN;
     }
-    *replies = slice_of(replies->bytes + size, replies->size - size);
+    struct reply_element element = reply_take(&whole);
     return element.kind == REPLY_KIND_ERROR ? import_target_judge(element.text, error)
                                             : OUTCOME_DONE;
 }

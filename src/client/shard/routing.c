@@ -68,12 +68,12 @@ void routing_describe(const struct executor *executor, const struct session *ses
 bool routing_refuses_read(const struct executor *executor, struct command_context *read)
 {
     const struct session *session = read->client;
-    bool is_partial = session != NULL && forward_is_on(session);
+    bool forwards = session != NULL && forward_is_on(session);
     uint32_t slot = HASH_SLOTS;
-    read->is_forwarded |= is_partial;
+    read->is_forwarded |= forwards;
     /* It was taken before this node knew of the other shards. */
-    is_partial = is_partial && (command_concerns_all_keys(read->command) ||
-                                read->command->id == COMMAND_CLIENT_SESSION);
+    bool is_partial = forwards && (command_concerns_all_keys(read->command) ||
+                                   read->command->id == COMMAND_CLIENT_SESSION);
     if (!is_partial && !command_slots_find_unserved(read, &slot)) {
         return false;
     }
@@ -180,15 +180,12 @@ static bool is_outside(const struct replica *replica)
 /* Outside the cluster, these would seem to succeed for all shards, but concern none. */
 static bool needs_membership(const struct session *session, const struct command *command)
 {
-    static const bool needs[COMMAND_ID_COUNT] = {
-        [COMMAND_CLIENT_SESSION] = true, [COMMAND_DBSIZE] = true,
-        [COMMAND_FLUSHALL] = true,       [COMMAND_FLUSHDB] = true,
-        [COMMAND_KEYS] = true,           [COMMAND_PSUBSCRIBE] = true,
-        [COMMAND_PUBLISH] = true,        [COMMAND_QUORUM_CHANGES] = true,
-        [COMMAND_RANDOMKEY] = true,      [COMMAND_SCAN] = true,
-        [COMMAND_SUBSCRIBE] = true,      [COMMAND_SWAPDB] = true};
+    enum command_id id = command->id;
+    bool is_for_cluster = command_concerns_all_keys(command) || id == COMMAND_CLIENT_SESSION ||
+                          id == COMMAND_PUBLISH || id == COMMAND_SUBSCRIBE ||
+                          id == COMMAND_PSUBSCRIBE || id == COMMAND_QUORUM_CHANGES;
     /* A script without keys can still write one, and a shard with keys never joins. */
-    return command_runs_script(command) || (needs[command->id] && forward_is_wanted(session));
+    return command_runs_script(command) || (is_for_cluster && forward_is_wanted(session));
 }
 
 enum routing_verdict routing_check(struct session *session, const struct command *command,

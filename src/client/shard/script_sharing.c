@@ -6,13 +6,9 @@
 
 static void begin_load(struct session *session, uint32_t argument, struct slice text)
 {
-    const struct slice words[] = {SLICE_LITERAL("SCRIPT"), SLICE_LITERAL("LOAD"), text};
-    /* The client needs no permission for SCRIPT LOAD. */
-    const struct given_command given = {
-        .arguments_count = 3, .arguments = words, .user = SLICE_LITERAL("")};
     (void)session_wait_begin(session, WAIT_SCRIPT_LOAD, WAIT_NO_DEADLINE);
     session->wait.argument = argument;
-    session->wait.definition = definitions_begin_request(session->executor->replica, &given);
+    session->wait.definition = definitions_begin_load(session->executor->replica, text);
 }
 
 static bool is_loading(struct session *session)

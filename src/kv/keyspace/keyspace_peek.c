@@ -5,8 +5,8 @@
 
 const struct item *keyspace_peek(struct keyspace *keyspace, uint32_t database, struct slice key)
 {
-    struct spot spot = keyspace_spot(keyspace, database, key);
-    return spot.link == NULL || keyspace_is_due(keyspace, *spot.link) ? NULL : *spot.link;
+    const struct item *item = keyspace_peek_stored(keyspace, database, key);
+    return item == NULL || keyspace_is_due(keyspace, item) ? NULL : item;
 }
 
 const struct item *keyspace_peek_stored(struct keyspace *keyspace, uint32_t database,

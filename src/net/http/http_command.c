@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/assert.h"
 #include "net/http/http_internal.h"
 #include "wire/reply_reader.h"
 
@@ -211,14 +210,11 @@ void http_command_answer_error(struct http_request *request, struct slice error)
 /* Reads one reply off the front of output; false: it is not whole yet. */
 static bool take_reply(struct slice *output, struct reply_element *reply)
 {
-    size_t whole_bytes = 0;
-    size_t consumed = 0;
-    if (output->size == 0 || reply_skip(*output, &whole_bytes) != PARSE_DONE) {
+    struct slice whole = reply_take_whole(output);
+    if (whole.size == 0) {
         return false;
     }
-    enum parse parsed = reply_read(*output, reply, &consumed);
-    ASSERT(parsed == PARSE_DONE);
-    *output = slice_of(output->bytes + whole_bytes, output->size - whole_bytes);
+    *reply = reply_take(&whole);
     return true;
 }
 

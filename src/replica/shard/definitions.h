@@ -65,6 +65,8 @@ enum definition_outcome {
  * they are copied. The caller ends the request with definitions_end_request. */
 struct definition_request *definitions_begin_request(struct replica *replica,
                                                      const struct given_command *given);
+/* The same for a SCRIPT LOAD of the node itself, which needs no permission. */
+struct definition_request *definitions_begin_load(struct replica *replica, struct slice text);
 void definitions_end_request(struct definition_request *request);
 
 /* Unless the request waits, appends the reply for its client: that of the command, or an error.

@@ -119,6 +119,14 @@ struct definition_request *definitions_begin_request(struct replica *replica,
     return request;
 }
 
+struct definition_request *definitions_begin_load(struct replica *replica, struct slice text)
+{
+    const struct slice words[] = {SLICE_LITERAL("SCRIPT"), SLICE_LITERAL("LOAD"), text};
+    const struct given_command given = {
+        .arguments_count = 3, .arguments = words, .user = SLICE_LITERAL("")};
+    return definitions_begin_request(replica, &given);
+}
+
 void definitions_end_request(struct definition_request *request)
 {
     if (request != NULL) {
@@ -244,13 +252,11 @@ static void begin_offer(struct replica *replica)
         shards_wake_at(replica, definitions->offer_due_ms);
         return;
     }
-    struct slice words[] = {SLICE_LITERAL("SCRIPT"), SLICE_LITERAL("LOAD"), slice_of(NULL, 0)};
+    struct slice text;
     const uint8_t *digest =
         digests.bytes + definitions->offers_failed % count * SCRIPT_DIGEST_BYTES;
-    if (script_store_find(replica->keyspace, slice_of(digest, SCRIPT_DIGEST_BYTES), &words[2])) {
-        const struct given_command given = {
-            .arguments_count = 3, .arguments = words, .user = SLICE_LITERAL("")};
-        definitions->offer = definitions_begin_request(replica, &given);
+    if (script_store_find(replica->keyspace, slice_of(digest, SCRIPT_DIGEST_BYTES), &text)) {
+        definitions->offer = definitions_begin_load(replica, text);
         definitions->offer->until_ms = replica->now_ms + replica->options.request_timeout_ms;
     }
 }

@@ -153,3 +153,15 @@ void forward_lab_expect(struct lab_client *client, const char *commands, const c
     CU_ASSERT(is_same);
     buf_deinit(&heard);
 }
+
+void forward_lab_close(void)
+{
+    forward_lab_heal();
+    forward_lab_expect_idle();
+    for (uint32_t site = 0; site < shard_lab.count; site++) {
+        if (lab_leader(shard_lab.labs[site]) != NULL) {
+            lab_check_replay(shard_lab_leader(site));
+        }
+    }
+    shard_lab_close();
+}

@@ -26,6 +26,8 @@ struct call_figures forward_lab_figures(void);
 void forward_lab_run_to_lock(uint32_t site);
 /* Fails the test unless all locks and decisions are gone within three seconds. */
 void forward_lab_expect_idle(void);
+/* Heals, expects that, checks the replay of each leader's log, and closes the lab. */
+void forward_lab_close(void);
 
 /* Sends commands that are separated by semicolons, and returns all their replies. */
 const char *forward_lab_ask(struct lab_client *client, const char *commands);

@@ -10,12 +10,6 @@ static struct lab_client *open_lab(void)
     return shard_lab_client(0);
 }
 
-static void close_lab(void)
-{
-    forward_lab_expect_idle();
-    shard_lab_close();
-}
-
 UNIT_TEST(forward_commands, each_key_goes_to_its_shard_without_a_lock)
 {
     struct lab_client *client = open_lab();
@@ -29,7 +23,7 @@ UNIT_TEST(forward_commands, each_key_goes_to_its_shard_without_a_lock)
     shard_lab_expect(0, "GET a", "-WRONGSHARD slot 15495 belongs to shard 2");
     shard_lab_expect(0, "CLIENT ROUTING sideways", "-ERR syntax error");
     forward_lab_expect(client, "RESET;DBSIZE", "+RESET :4");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_commands, pieces_are_merged_in_the_order_of_the_keys)
@@ -46,7 +40,7 @@ UNIT_TEST(forward_commands, pieces_are_merged_in_the_order_of_the_keys)
                        "XADD {a}s 1 f v;XREAD STREAMS {b}s {a}s 0 0;XREAD STREAMS {b}s {a}s 0 1",
                        "$3 1-0 *1 *2 $4 {a}s *1 *2 $3 1-0 *2 $1 f $1 v *-1");
     shard_lab_expect(0, "XREAD STREAMS {b}s {a}s 0 0 0", "-ERR Unbalanced");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_commands, elements_move_between_values_of_any_size)
@@ -65,7 +59,7 @@ UNIT_TEST(forward_commands, elements_move_between_values_of_any_size)
     forward_lab_expect(client, "SADD b m;SMOVE b c m;SMOVE b c m;SMEMBERS c", ":1 :1 :0 *1 $1 m");
     shard_lab_expect(0, "SMOVE c a m", "-WRONGTYPE");
     forward_lab_expect(client, "SCARD c", ":1");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_commands, a_group_read_delivers_nothing_if_one_stream_is_refused)
@@ -78,7 +72,7 @@ UNIT_TEST(forward_commands, a_group_read_delivers_nothing_if_one_stream_is_refus
     shard_lab_expect(0, "XREADGROUP GROUP g me STREAMS a b > x", "-ERR Invalid stream ID");
     forward_lab_expect(client, "XREADGROUP GROUP g me STREAMS b a > >",
                        "*1 *2 $1 a *1 *2 $3 1-0 *2 $1 f $1 v");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_commands, a_transaction_has_any_keys_and_node_commands)
@@ -94,7 +88,7 @@ UNIT_TEST(forward_commands, a_transaction_has_any_keys_and_node_commands)
     (void)forward_lab_ask(client, "MULTI;RENAME c a;FLUSHALL");
     shard_lab_expect(0, "EXEC", "-CROSSSLOT this transaction has a command");
     forward_lab_expect(client, "GET c", "$2 1!");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_commands, a_watched_key_may_be_in_any_shard)
@@ -111,7 +105,7 @@ UNIT_TEST(forward_commands, a_watched_key_may_be_in_any_shard)
     forward_lab_expect(client, "WATCH a", "+OK");
     CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 1), MOVE_DONE);
     forward_lab_expect(client, "MULTI;INCR a;EXEC", "+OK +QUEUED *-1");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_commands, commands_without_keys_cover_all_shards)
@@ -122,7 +116,7 @@ UNIT_TEST(forward_commands, commands_without_keys_cover_all_shards)
                        "+OK +OK :0 +OK :3");
     forward_lab_expect(client, "FLUSHALL x;DBSIZE;FLUSHDB;DBSIZE", "-ERR syntax error :3 +OK :0");
     forward_lab_expect(client, "SCAN x", "-ERR invalid cursor");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_commands, scan_returns_each_key_once_while_slots_move)
@@ -152,7 +146,7 @@ UNIT_TEST(forward_commands, scan_returns_each_key_once_while_slots_move)
     for (uint32_t i = 0; i < KEYS; i++) {
         CU_ASSERT_EQUAL(seen[i], 1);
     }
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_commands, a_scattered_pipeline_is_one_transaction)
@@ -169,7 +163,7 @@ UNIT_TEST(forward_commands, a_scattered_pipeline_is_one_transaction)
                        "+OK :3 :3 :3 :4");
     CU_ASSERT_EQUAL(forward_lab_count(CALL_RUN), 2);
     CU_ASSERT_EQUAL(forward_lab_count(CALL_LOCK), 0);
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_commands, the_commands_of_a_closed_connection_go_on)
@@ -182,7 +176,7 @@ UNIT_TEST(forward_commands, the_commands_of_a_closed_connection_go_on)
     forward_lab_heal();
     shard_lab_run(500);
     forward_lab_expect(shard_lab_client(1), "MGET a b c", "*3 $-1 $1 1 $1 2");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_commands, numbered_writes_are_answered_again_by_any_node)
@@ -201,7 +195,7 @@ UNIT_TEST(forward_commands, numbered_writes_are_answered_again_by_any_node)
     forward_lab_expect(client, "MGET a c;CLIENT SESSION me 2", "*2 $1 7 $1 8 :2");
     shard_lab_expect(1, "DEL a c", "-REUSED");
     shard_lab_expect(1, "CLIENT SESSION nobody 2", "-FORGOTTEN");
-    close_lab();
+    forward_lab_close();
 }
 
 static uint64_t token_after(struct lab_client *client, const char *command)
@@ -222,5 +216,5 @@ UNIT_TEST(forward_commands, the_token_of_a_key_grows_through_transactions)
     CU_ASSERT(token_after(client, "INCR a") > shared);
     CU_ASSERT(token_after(client, "INCR b") > shared);
     CU_ASSERT(token_after(client, "INCR c") > shared);
-    close_lab();
+    forward_lab_close();
 }

@@ -7,18 +7,6 @@
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
 
-static void close_lab(void)
-{
-    forward_lab_heal();
-    forward_lab_expect_idle();
-    for (uint32_t site = 0; site < shard_lab.count; site++) {
-        if (lab_leader(shard_lab.labs[site]) != NULL) {
-            lab_check_replay(shard_lab_leader(site));
-        }
-    }
-    shard_lab_close();
-}
-
 /* Site 0 drives a transaction whose home is shard 2, and which stays undecided with c locked. */
 static struct lab_client *hold_lock(const char *commands)
 {
@@ -48,7 +36,7 @@ UNIT_TEST(forward_faults, a_write_whose_answer_is_lost_with_its_leader_is_done_o
     forward_lab_heal();
     CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 3500), ":1\r\n");
     forward_lab_expect(client, "GET a", "$1 1");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_write_whose_answer_no_node_has_kept_is_unknown)
@@ -63,7 +51,7 @@ UNIT_TEST(forward_faults, a_write_whose_answer_no_node_has_kept_is_unknown)
     forward_lab_heal();
     CU_ASSERT_NSTRING_EQUAL(lab_client_hear(client, 3000), "-UNKNOWN", 8);
     forward_lab_expect(client, "GET a", "$1 1");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_shard_that_is_down_holds_up_only_its_own_keys)
@@ -77,7 +65,7 @@ UNIT_TEST(forward_faults, a_shard_that_is_down_holds_up_only_its_own_keys)
     forward_lab_expect(shard_lab_client(0), "MSET b 2 c 2", "+OK");
     lab_start(node);
     forward_lab_expect(shard_lab_client(0), "MGET a b c", "*3 $-1 $1 2 $1 2");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, an_undecided_transaction_ends_with_its_origin)
@@ -90,7 +78,7 @@ UNIT_TEST(forward_faults, an_undecided_transaction_ends_with_its_origin)
     lab_crash(shard_lab_leader(0));
     forward_lab_expect(shard_lab_client(1), "MGET a c", "*2 $-1 $-1");
     CU_ASSERT_EQUAL(forward_lab_figures().recovered, 1);
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_decided_transaction_is_completed_without_its_origin)
@@ -104,7 +92,7 @@ UNIT_TEST(forward_faults, a_decided_transaction_is_completed_without_its_origin)
     shard_lab_expect(2, "SAVE", "+OK");
     restart(shard_lab_leader(2));
     forward_lab_expect(shard_lab_client(1), "GET c;GET a", "$1 1 $1 1");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, the_origin_gets_the_replies_of_a_share_that_the_home_has_finished)
@@ -117,7 +105,7 @@ UNIT_TEST(forward_faults, the_origin_gets_the_replies_of_a_share_that_the_home_h
     CU_ASSERT_EQUAL(forward_lab_figures().locks, 0);
     forward_lab_heal();
     CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 1500), "*2\r\n:1\r\n:5\r\n");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_late_decision_is_refused_and_the_command_is_tried_again)
@@ -129,7 +117,7 @@ UNIT_TEST(forward_faults, a_late_decision_is_refused_and_the_command_is_tried_ag
     lab_shards_cut(shard_lab.labs[0], shard_lab.labs[1], false);
     forward_lab_heal();
     CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(client, 2500), "*2\r\n:1\r\n:2\r\n"));
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, other_commands_wait_for_a_lock)
@@ -148,7 +136,7 @@ UNIT_TEST(forward_faults, other_commands_wait_for_a_lock)
     CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(2), 500), "$1\r\n1\r\n");
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&local, 0), "$1\r\n1\r\n");
     lab_client_deinit(&local);
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_locked_key_does_not_expire_for_its_transaction)
@@ -162,7 +150,7 @@ UNIT_TEST(forward_faults, a_locked_key_does_not_expire_for_its_transaction)
     forward_lab_heal();
     CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(client, 500), "*3\r\n:1\r\n:6\r\n:1\r\n"));
     forward_lab_expect(client, "GET c;DBSIZE", "$1 6 :2");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_move_waits_for_the_locks_in_its_slots)
@@ -177,7 +165,7 @@ UNIT_TEST(forward_faults, a_move_waits_for_the_locks_in_its_slots)
     CU_ASSERT_EQUAL(shard_lab_settle(), MOVE_DONE);
     CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 0), "+OK\r\n");
     forward_lab_expect(client, "CLIENT ROUTING SHARD;GET c", "+OK $1 1");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_full_shard_refuses_the_whole_transaction)
@@ -200,7 +188,7 @@ UNIT_TEST(forward_faults, a_full_shard_refuses_the_whole_transaction)
     const char *replies = forward_lab_ask(client, "SET b 3;SET c 3;GET c;DEL c;MGET a b");
     CU_ASSERT_NSTRING_EQUAL(replies, "+OK\r\n-DISKFULL", 14);
     CU_ASSERT_PTR_NOT_NULL(strstr(replies, "\r\n$1\r\n1\r\n:1\r\n*2\r\n$-1\r\n$1\r\n3\r\n"));
-    close_lab();
+    forward_lab_close();
 }
 
 static struct buf copies;
@@ -230,7 +218,7 @@ UNIT_TEST(forward_faults, late_copies_of_a_transaction_lock_and_change_nothing)
     }
     forward_lab_expect(shard_lab_client(0), "MGET a c", "*2 $1 1 $1 1");
     buf_deinit(&copies);
-    close_lab();
+    forward_lab_close();
 }
 
 /* Its keys would be swapped on the source, and once more on the target. */
@@ -247,7 +235,7 @@ UNIT_TEST(forward_faults, a_shard_accepts_no_slots_until_it_has_done_its_part_of
     forward_lab_heal();
     forward_lab_expect(shard_lab_client(0), "GET b;SELECT 1;GET b", "$-1 +OK $1 1");
     lab_client_deinit(&client);
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_forwarded_command_that_crashes_its_node_is_quarantined)
@@ -273,7 +261,7 @@ UNIT_TEST(forward_faults, a_forwarded_command_that_crashes_its_node_is_quarantin
                    (unsigned long long)command->position.index);
     shard_lab_expect(2, words, "+OK");
     forward_lab_expect(shard_lab_client(1), "INCR a", ":1");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_leader_announces_that_a_forwarded_command_will_take_long)
@@ -286,7 +274,7 @@ UNIT_TEST(forward_faults, a_leader_announces_that_a_forwarded_command_will_take_
     uint64_t bytes = leader->patience.bytes;
     forward_lab_expect(client, "BITOP OR {a}copy a a a", ":8000001");
     CU_ASSERT(leader->patience.bytes > bytes);
-    close_lab();
+    forward_lab_close();
 }
 
 static unsigned long long info_field(uint32_t site, const char *name)
@@ -314,7 +302,7 @@ UNIT_TEST(forward_faults, info_and_the_slow_log_show_transactions_conflicts_and_
     CU_ASSERT(info_field(2, "shard_conflicts:") > 0);
     CU_ASSERT_PTR_NOT_NULL(
         strstr(shard_lab_ask(0, "SLOWLOG GET"), "exec\r\n$21\r\n(shards: 2, tries: 1)\r\n"));
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_large_reply_is_not_made_again_while_it_travels)
@@ -331,7 +319,7 @@ UNIT_TEST(forward_faults, a_large_reply_is_not_made_again_while_it_travels)
     CU_ASSERT_EQUAL(stats.hits, 1);
     forward_lab_heal();
     CU_ASSERT_NSTRING_EQUAL(lab_client_hear(client, 3000), "$16000001", 9);
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_large_reply_of_a_share_that_the_home_has_finished_is_kept)
@@ -344,7 +332,7 @@ UNIT_TEST(forward_faults, a_large_reply_of_a_share_that_the_home_has_finished_is
     (void)lab_client_hear(client, 1500);
     forward_lab_heal();
     CU_ASSERT_NSTRING_EQUAL(lab_client_hear(client, 1500), "*2\r\n:1\r\n$9000001", 16);
-    close_lab();
+    forward_lab_close();
 }
 
 /* Returns whether the first write of a new session has met the lock of a transaction in the log. */
@@ -374,7 +362,7 @@ UNIT_TEST(forward_faults, a_first_numbered_write_that_met_a_lock_can_be_sent_aga
     (void)snprintf(words, sizeof(words), "INCR c;CLIENT SESSION late%u 1;INCR c;INCR c", delay_ms);
     forward_lab_expect(&local, words, ":2 :1 :3 :2");
     lab_client_deinit(&local);
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_move_keeps_the_stored_reply_of_a_transaction)
@@ -394,7 +382,7 @@ UNIT_TEST(forward_faults, a_move_keeps_the_stored_reply_of_a_transaction)
     CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 1), MOVE_DONE);
     forward_lab_expect(client, "CLIENT SESSION me 1", ":1");
     forward_lab_expect(client, writes, "+OK +QUEUED +QUEUED *2 :1 :1");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, a_spent_budget_does_not_stop_half_of_a_command)
@@ -405,7 +393,7 @@ UNIT_TEST(forward_faults, a_spent_budget_does_not_stop_half_of_a_command)
                        "+OK +OK");
     (void)forward_lab_ask(client, "MULTI;EVAL while(1)do\tend 1 c;MSET a 1 c 1;DEL {a}x {c}x;EXEC");
     forward_lab_expect(client, "EXISTS a c;EXISTS {a}x {c}x", ":2 :0");
-    close_lab();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_faults, watch_notices_a_key_that_has_come_and_expired_but_is_not_removed_yet)
@@ -419,7 +407,7 @@ UNIT_TEST(forward_faults, watch_notices_a_key_that_has_come_and_expired_but_is_n
     forward_lab_expect(client, "WATCH {c}new;SET {c}new 1 PX 5", "+OK +OK");
     shard_lab_run(20);
     forward_lab_expect(client, "MULTI;SET b 2;EXEC", "+OK +QUEUED *-1");
-    close_lab();
+    forward_lab_close();
 }
 
 /* A chunk that is on its way has keys from before the flush. */
@@ -437,5 +425,5 @@ UNIT_TEST(forward_faults, a_flush_of_all_shards_rolls_a_move_back)
     shard_lab_lose_steps(0);
     CU_ASSERT_EQUAL(shard_lab_settle(), MOVE_FLUSHED);
     forward_lab_expect(client, "DBSIZE", ":0");
-    close_lab();
+    forward_lab_close();
 }

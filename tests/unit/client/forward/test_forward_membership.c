@@ -42,7 +42,7 @@ UNIT_TEST(forward_membership, a_shard_that_has_yet_to_join_does_not_answer_for_t
     lab_crash(first);
     (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 1}, first);
     expect_refusals(3, "-CLUSTERDOWN this cluster has not become a shard");
-    shard_lab_close();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_membership, a_removed_shard_does_not_answer_for_the_cluster)
@@ -50,7 +50,7 @@ UNIT_TEST(forward_membership, a_removed_shard_does_not_answer_for_the_cluster)
     open_with_drained_shard();
     remove_shard();
     expect_refusals(2, "-WRONGSHARD");
-    shard_lab_close();
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_membership, a_removed_shard_completes_the_commands_that_it_has_taken)
