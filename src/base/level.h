@@ -89,8 +89,11 @@ enum {
     /* The cluster can become one of several shards. */
     LEVEL_SHARDS = 4,
 
+    /* Each shard records the identity and generation of every other shard in its log. */
+    LEVEL_GENERATIONS = 5,
+
     /* The highest one that this program knows. */
-    LEVEL_LATEST = 4,
+    LEVEL_LATEST = 5,
 };
 
 /* What a node says that meets a higher one. */
