@@ -268,6 +268,7 @@ beside "live import" tests/import_live/run.py "$root/release"
 beside "live import (random)" tests/import_live/search.py "$root/release" 1 3
 beside "shard definitions" tests/shards/definitions.py "$root/release"
 beside "whole cluster" tests/shards/whole_cluster.py "$root/release"
+beside "copied disks" tests/shards/copies.py "$root/release"
 beside "shard events" tests/shards/events.py "$root/release"
 beside "import into shards" tests/shards/import.py "$root/release"
 beside "tls clients" tests/tls/run.sh "$root/release"

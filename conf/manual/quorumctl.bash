@@ -19,7 +19,7 @@ _quorumctl() {
         return
     fi
     if [ "$COMP_CWORD" -eq 2 ] && [ "${COMP_WORDS[1]}" = shard ]; then
-        mapfile -t COMPREPLY < <(compgen -W 'drain move remove' -- "$current")
+        mapfile -t COMPREPLY < <(compgen -W 'admit drain move remove' -- "$current")
         return
     fi
     compopt -o filenames && mapfile -t COMPREPLY < <(compgen -f -- "$current")

@@ -110,6 +110,7 @@ static node_command *const handlers[COMMAND_ID_COUNT] = {
     [COMMAND_QUORUM_PROMOTE] = node_quorum_promote,
     [COMMAND_QUORUM_REBALANCE_LOCK] = node_quorum_rebalance_lock,
     [COMMAND_QUORUM_REMOVE] = node_quorum_remove,
+    [COMMAND_QUORUM_ADMIT_SHARD] = node_quorum_admit_shard,
     [COMMAND_QUORUM_REMOVE_SHARD] = node_quorum_remove_shard,
     [COMMAND_QUORUM_RETRY] = node_quorum_retry,
     [COMMAND_QUORUM_SHARDS] = node_quorum_shards,

@@ -113,7 +113,7 @@ function judgeShards(info, add) {
       'the shard of its first key decides it. Check that every shard has a leader, and that the shards reach each other');
   }
   if (info.shard_join_problem) {
-    add(PROBLEM, 'this node cannot become a shard (shard-of)', info.shard_join_problem);
+    add(PROBLEM, 'this node cannot serve as a shard', info.shard_join_problem);
   } else if (info.shard_standing === 'joining') {
     add(PROBLEM, 'this shard has not joined its cluster yet: keys are refused',
       'check that shard-of is the Raft address of a running node, and that both have the same secret and TLS options');

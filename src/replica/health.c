@@ -5,6 +5,7 @@
 
 #include "command/acl/acl_users.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
 
 typedef unsigned long long u64; /* what %llu takes */
@@ -63,6 +64,11 @@ static void judge_member(const struct health_facts *facts, char *reason)
         FAIL(reason, "%s",
              facts->was_member ? "this node was removed from its cluster"
                                : "this node has not been added to a cluster yet");
+    } else if (facts->is_rejected) {
+        FAIL(reason, "this node is a copy or a former node of its shard, or has lost its data; "
+                     "quorumctl doctor says what to do");
+    } else if (facts->is_unconfirmed) {
+        FAIL(reason, "this node is checking its shard's generation with the other shards");
     } else if (facts->is_shard_joining) {
         FAIL(reason, "this node's shard has not joined its cluster yet (shard-of)");
     } else if (facts->is_shard_removed) {
@@ -173,6 +179,8 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
     out->reaches_leader = reaches_leader(replica);
     out->is_member = status->is_member;
     out->was_member = !status->is_member && replica_configuration(replica)->members_count > 0;
+    out->is_rejected = shard_identity_rejection(replica) != REJECTION_NONE;
+    out->is_unconfirmed = !shard_identity_is_confirmed(replica);
     out->is_shard_joining = shards_route(replica, 0) == SLOT_UNREGISTERED;
     out->is_shard_removed = shards_state(replica)->standing == SHARD_REMOVED;
     out->is_fetching_state = replica->is_state_missing || replica->receive.phase != RECEIVE_NONE;
@@ -205,6 +213,8 @@ bool replica_is_ready_itself(const struct replica *replica)
         facts.is_leader_overdue = false;
         facts.reaches_leader = true;
     }
+    facts.is_rejected = false;
+    facts.is_unconfirmed = false;
     facts.is_shard_joining = false;
     facts.is_shard_removed = false;
     health_judge_ready(&facts, &health);

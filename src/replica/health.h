@@ -36,7 +36,9 @@ struct health_facts {
     bool is_leader_overdue; /* raft_is_leader_overdue */
     bool reaches_leader;    /* what it sends gets there, and is answered */
     bool is_member;
-    bool was_member;           /* it has members, and is none of them */
+    bool was_member;  /* it has members, and is none of them */
+    bool is_rejected; /* shard/shard_identity.h */
+    bool is_unconfirmed;
     bool is_shard_joining;     /* its cluster waits to become a shard */
     bool is_shard_removed;     /* its shard is no longer part of the sharded cluster */
     bool is_fetching_state;    /* a snapshot is on its way, or its own state is of no use */

@@ -6,6 +6,7 @@
 #include "base/logger.h"
 #include "replica/membership.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shard_identity.h"
 
 enum {
     JOIN_AGAIN_MS = 1000,
@@ -127,7 +128,7 @@ void membership_move(struct replica *replica)
     }
     bool is_member = raft_configuration_find(replica_configuration(replica), replica->self) != NULL;
     if (is_member && replica->status.leader != RAFT_ID_NONE &&
-        replica->now_ms >= membership->move_at_ms) {
+        !shard_identity_keeps_addresses(replica) && replica->now_ms >= membership->move_at_ms) {
         struct peer_change change = {.kind = PEER_CHANGE_MEMBERS};
         change.change =
             (struct raft_change){.kind = RAFT_CHANGE_ADDRESSES, .member = membership->moved};

@@ -3,6 +3,7 @@
 #include "base/logger.h"
 #include "replica/membership.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shard_identity.h"
 
 static void answer(struct replica *replica, const struct change_pending *pending,
                    enum result result)
@@ -37,7 +38,13 @@ enum result membership_accept(struct replica *replica, uint64_t asker,
                               const struct peer_change *change)
 {
     struct membership *membership = &replica->membership;
-    if (membership->pending_count == LIMIT_CHANGES_PENDING) {
+    /* A follower asks for its own new address only if it knows that the group is no copy. */
+    bool is_own_move = change->change.kind == RAFT_CHANGE_ADDRESSES && asker != replica->self &&
+                       asker == change->change.member.id;
+    bool brings_address =
+        change->kind == PEER_CHANGE_MEMBERS && change->change.member.raft_address[0] != '\0';
+    if (membership->pending_count == LIMIT_CHANGES_PENDING ||
+        (brings_address && !is_own_move && shard_identity_keeps_addresses(replica))) {
         return RESULT_BUSY;
     }
     enum result result = step_change(replica, change);

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "replica/replica_internal.h"
 #include "replica/shard/shard_cut.h"
+#include "replica/shard/shard_identity.h"
 #include "wire/shard/shard_step.h"
 
 enum {
@@ -404,7 +405,7 @@ void propose_entries(struct replica *replica)
         return; /* likewise */
     }
     if (settings_hold_commands(replica) || pace_holds(replica) || throttle_holds(replica) ||
-        replica->debt.holds_writes) {
+        replica->debt.holds_writes || shard_identity_holds_commands(replica)) {
         return;
     }
     uint64_t last_index = replica->status.last_index;

@@ -286,6 +286,9 @@ static bool start(struct server *server, struct server_data *data)
         return false;
     }
     server_founding_begin(server);
+    if (!server_copy_open(server, &data->log.bootstrap)) {
+        return false;
+    }
     server_sync_peers(server);
     server_moved_begin(server);
     server_disk_watch_room(server);

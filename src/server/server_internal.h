@@ -18,6 +18,7 @@
 #include "server/oom_score.h"
 #include "server/release_schedule.h"
 #include "server/server.h"
+#include "server/server_copy.h"
 #include "server/server_tls.h"
 #include "server/service_notify.h"
 #include "server/user_reset.h"
@@ -108,6 +109,7 @@ struct server {
     struct resp_server *plain;    /* clients of plain-port */
     struct resp_server *sentinel; /* clients of the Sentinel port */
     struct server_tls tls;
+    struct server_copy copy;
     struct http_server *http;
     struct http_server *health; /* NULL: there is no health-port */
     struct audit_file *audit;

@@ -117,7 +117,7 @@ void server_sync_peers(struct server *server)
     }
     for (uint32_t i = 0; i < configuration->members_count; i++) {
         const struct raft_member *member = &configuration->members[i];
-        peers[count++] = (struct peer_net_peer){member->id, member->raft_address};
+        peers[count++] = (struct peer_net_peer){member->id, server_copy_address(server, member)};
     }
     struct replica_status status;
     replica_get_status(server->loop.replica, &status);
@@ -191,6 +191,7 @@ static void end_turn(struct server *server)
     loop_wake(&server->loop);
     struct replica_ready ready;
     server_founding_turn(server);
+    server_copy_turn(server);
     server_join_turn(server);
     replica_note_state_backlog(server->loop.replica, state_store_backlog(server->state));
     replica_note_receive_backlog(server->loop.replica, snapshot_files_backlog(server->snapshots));

@@ -91,7 +91,8 @@ void server_moved_tick(struct server *server)
     for (uint32_t i = 0; i < members->members_count; i++) {
         const struct raft_member *member = &members->members[i];
         const char *hint = member->id == server->self_id ? NULL : find_hint(server, member);
-        if (hint != NULL && !peer_net_is_connected(server->peers, member->id)) {
+        if (hint != NULL && server->copy.former[0] == '\0' &&
+            !peer_net_is_connected(server->peers, member->id)) {
             peer_net_hint(server->peers, member->id, hint);
         }
     }

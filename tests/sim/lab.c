@@ -191,7 +191,9 @@ static bool hand_out_ahead(struct lab_node *node)
     }
     struct replica_outgoing outgoing;
     replica_take_outgoing(node->replica, &outgoing);
-    lab_oracle_hear(node, &outgoing);
+    if (!node->lab->is_unjudged) {
+        lab_oracle_hear(node, &outgoing);
+    }
     hand_out(node, &outgoing);
     if (node->crashes_in_turn) {
         crash_in_turn(node);
@@ -255,7 +257,9 @@ static void end_turn(struct lab_node *node)
                                             node->replica->status.role == RAFT_FOLLOWER;
     node->is_in_turn = false;
     note_heavy(node);
-    lab_oracle_observe(node, &ready);
+    if (!node->lab->is_unjudged) {
+        lab_oracle_observe(node, &ready);
+    }
     lab_level_observe(node);
     carry_out(node, &ready);
     node->deadline_ms = time_of(node, ready.deadline_ms);
@@ -475,6 +479,7 @@ void lab_open(struct lab *lab, const struct lab_options *options)
         struct lab_node *node = &lab->nodes[i];
         node->lab = lab;
         node->number = i;
+        node->directory = options->site * LAB_NODES_MAX + i + 1;
         node->clock_per_mille = draw_clock(lab);
         node->monotonic_base_ms = 1000 + prng_below(&lab->prng, 1000000);
         node->disk.delay_ms_max = 2;

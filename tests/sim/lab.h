@@ -61,6 +61,7 @@ struct lab_node {
     uint32_t purges_unfinished; /* the latest of them; a test sets this */
     uint32_t debugged;          /* scripts that it was to make a process for */
     uint32_t level;             /* it tells its peers that it knows no higher one; 0: the latest */
+    uint64_t directory;         /* as in shard_identity_locate */
     struct lab_disk disk;
     struct lab_state state;
     bool is_state_missing;          /* the next start says so; until a snapshot was installed */
@@ -115,6 +116,7 @@ struct lab {
     bool allows_divergence; /* none of that is compared */
     uint64_t heavy_index;   /* of an entry that takes time to apply (lab_node.heavy_ms); 0: none */
     struct lab_oracle oracle;
+    bool is_unjudged; /* by that oracle: lab_copy.h */
     struct lab_faults faults;
     bool is_level_raised; /* or a leader has begun to (lab_level.h) */
     uint64_t trace;       /* a hash of every turn */

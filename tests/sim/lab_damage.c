@@ -86,15 +86,20 @@ void lab_backup_deinit(struct lab_backup *backup)
     *backup = (struct lab_backup){.is_taken = false};
 }
 
+void lab_take_image(const struct lab_node *node, struct lab_backup *out)
+{
+    lab_backup_deinit(out);
+    copy_disk(&node->disk, &out->disk);
+    lab_image_copy(&node->state.saved, &out->saved);
+    out->is_taken = true;
+}
+
 void lab_back_up(struct lab_node *node)
 {
     struct replica_status status;
     replica_get_status(node->replica, &status);
-    lab_backup_deinit(&node->backup);
-    copy_disk(&node->disk, &node->backup.disk);
-    lab_image_copy(&node->state.saved, &node->backup.saved);
+    lab_take_image(node, &node->backup);
     node->backup.configuration_index = status.raft.configuration_index;
-    node->backup.is_taken = true;
 }
 
 void lab_put_back(struct lab_node *node)

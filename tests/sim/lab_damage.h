@@ -30,6 +30,9 @@ bool lab_alter(struct lab_node *node);
  * change of that key. False: not now, or there is no such key. */
 bool lab_flip(struct lab_node *node);
 
+/* Replaces out with an image of what is durable on a node. */
+void lab_take_image(const struct lab_node *node, struct lab_backup *out);
+
 /* Takes an image of a live node's disks, in the place of an older one. */
 void lab_back_up(struct lab_node *node);
 

@@ -10,6 +10,7 @@
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shard_identity.h"
 #include "sim/lab.h"
 #include "sim/lab_client.h"
 #include "sim/lab_host.h"
@@ -204,6 +205,7 @@ void lab_start(struct lab_node *node)
     }
     /* Scripts rest after as many looks at the time, which stands still in a turn. */
     node->replica->work.looks_max = 1 + (uint32_t)(node->disk.incarnation % SCRIPT_LOOKS_MAX);
+    shard_identity_locate(node->replica, node->directory, false);
     lab_oracle_started(node);
     greet_peers(node);
     node->has_diverged = false;

@@ -29,8 +29,10 @@ struct lab_node *lab_shards_find(const struct lab_shards *shards, const char *ad
     char *end = NULL;
     unsigned long site = strtoul(address + strlen(network), &end, 10);
     unsigned long host = *end == '.' ? strtoul(end + 1, NULL, 10) : 0;
-    bool exists = site < shards->count && host > 0 && host <= shards->labs[site]->nodes_count;
-    return exists ? &shards->labs[site]->nodes[host - 1] : NULL;
+    struct lab *lab = site < shards->count     ? shards->labs[site]
+                      : site == LAB_GUEST_SITE ? shards->guest
+                                               : NULL;
+    return lab != NULL && host > 0 && host <= lab->nodes_count ? &lab->nodes[host - 1] : NULL;
 }
 
 static uint32_t link_of(const struct lab *from)
@@ -47,7 +49,7 @@ void lab_shards_cut(const struct lab *from, struct lab *to, bool is_cut)
 
 uint32_t lab_shards_failures(const struct lab_shards *shards)
 {
-    uint32_t failures = 0;
+    uint32_t failures = shards->guest == NULL ? 0 : shards->guest->failures;
     for (uint32_t i = 0; i < shards->count; i++) {
         failures += shards->labs[i]->failures;
     }
@@ -57,22 +59,24 @@ uint32_t lab_shards_failures(const struct lab_shards *shards)
 void lab_shards_run_until(struct lab_shards *shards, uint64_t until_ms)
 {
     for (;;) {
-        uint64_t due_ms[LAB_SITES_MAX];
+        struct lab *labs[LAB_SITES_MAX + 1];
+        uint64_t due_ms[LAB_SITES_MAX + 1];
         uint64_t next_ms = UINT64_MAX;
-        uint32_t count = shards->count;
+        uint32_t count = shards->count + (shards->guest != NULL);
         for (uint32_t i = 0; i < count; i++) {
-            due_ms[i] = lab_due_ms(shards->labs[i]);
+            labs[i] = i < shards->count ? shards->labs[i] : shards->guest;
+            due_ms[i] = lab_due_ms(labs[i]);
             next_ms = min_u64(next_ms, due_ms[i]);
         }
         for (uint32_t i = 0; i < count; i++) {
-            shards->labs[i]->now_ms = max_u64(shards->labs[i]->now_ms, min_u64(next_ms, until_ms));
+            labs[i]->now_ms = max_u64(labs[i]->now_ms, min_u64(next_ms, until_ms));
         }
         if (next_ms > until_ms) {
             return;
         }
         for (uint32_t i = 0; i < count; i++) {
-            if (due_ms[i] <= shards->labs[i]->now_ms) {
-                lab_run_alone_until(shards->labs[i], shards->labs[i]->now_ms);
+            if (due_ms[i] <= labs[i]->now_ms) {
+                lab_run_alone_until(labs[i], labs[i]->now_ms);
             }
         }
     }

@@ -11,12 +11,13 @@
 
 #include "sim/lab.h"
 
-enum { LAB_SITES_MAX = LIMIT_SHARDS + 1 };
+enum { LAB_SITES_MAX = LIMIT_SHARDS + 1, LAB_GUEST_SITE = 200 };
 
 /* Zeroed memory has no sites. */
 struct lab_shards {
     struct lab *labs[LAB_SITES_MAX]; /* by site; the caller's */
     uint32_t count;
+    struct lab *guest; /* one more, at LAB_GUEST_SITE, which count leaves out; or NULL */
     /* If set, it sees each message that is sent. The message is lost if it returns false. */
     bool (*filter)(struct lab_node *from, struct lab_node *to, struct slice message);
 };

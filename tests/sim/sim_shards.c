@@ -18,6 +18,7 @@ enum {
     PARTED_MS = 11000,
     CALM_MS_MAX = 90000,
     FAULTLESS_ONE_IN = 8,
+    REPLACED_ONE_IN = 2,
     CLOG_MS_MAX = 1500,
     /* Once all shards have leaders and all clients have answers, locks may stay for so long. */
     RECOVERY_MS_MAX = 5000,
@@ -98,7 +99,9 @@ static bool observe_sender(struct lab_node *from, struct lab_node *to, struct sl
 {
     (void)to;
     (void)message;
-    sim_world_observe(&run.world, from);
+    if (from->lab != run.world.labs.guest) {
+        sim_world_observe(&run.world, from);
+    }
     return true;
 }
 
@@ -198,6 +201,7 @@ static void strike(void)
             strike_transaction();
         }
     }
+    sim_copy_act(&run.world);
     if (sim->lab.now_ms >= run.fault_ms) {
         run.fault_ms = sim->lab.now_ms + below(run.pause_ms);
         strike_links(draw_site());
@@ -387,7 +391,11 @@ uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *hi
         sim_run_count(totals, &site->chaos);
         trace = hash_mix(hash_mix(trace, lab->trace), lab->network.trace ^ lab->inbound.trace);
     }
+    if (is_well() && below(REPLACED_ONE_IN) == 0) {
+        sim_copy_replace_shard(&run.world);
+    }
     count(totals);
+    sim_copy_close(&run.world);
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         lab_close(run.world.labs.labs[i]);
     }
@@ -413,6 +421,9 @@ uint32_t sim_shards_print(const struct sim_totals *totals)
         {SIM_THAWED, "rollbacks of frozen slots", 2},
         {SIM_JOINED, "shards joined", 100},
         {SIM_REMOVED, "shards removed", 5},
+        {SIM_COPIES, "copies of a shard started beside it", 20},
+        {SIM_ROLLBACKS, "shards restarted on old disks", 2},
+        {SIM_WIPES, "shards wiped", 10},
         {SIM_REDIRECTS, "MOVED replies", 1000},
         {SIM_TOKENS, "fencing tokens compared", 1000},
         {SIM_POPS, "jobs taken by blocking pops", 100},

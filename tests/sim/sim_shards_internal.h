@@ -31,11 +31,18 @@ struct sim_mover {
     uint32_t drained; /* the shard that is being emptied; 0: none */
 };
 
+struct sim_copy {
+    struct lab lab; /* the guest of the labs, once it runs */
+    uint32_t site;  /* of its original */
+    struct lab_client client;
+};
+
 struct sim_world {
     uint64_t seed;
     struct lab_shards labs;
     struct sim_site sites[SIM_SITES_MAX];
     struct sim_mover mover;
+    struct sim_copy copy;
     uint64_t counts[SIM_SHARD_COUNTS];
 };
 
@@ -53,6 +60,14 @@ void sim_world_open_site(struct sim_world *world, const struct lab_node *joins);
 
 void sim_mover_init(struct sim_world *world);
 void sim_mover_act(struct sim_world *world);
+
+/* ---- sim_shards_copies.c ---- */
+
+/* Among the other faults. */
+void sim_copy_act(struct sim_world *world);
+/* After all other checks, when no other client is connected. */
+void sim_copy_replace_shard(struct sim_world *world);
+void sim_copy_close(struct sim_world *world);
 
 /* ---- sim_shards_oracle.c ---- */
 

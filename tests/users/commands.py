@@ -148,6 +148,7 @@ EQUIVALENTS = {
     "QUORUM ADD node-1 nowhere": ["-sync -psync", "-acl", "-cluster", "-cluster|meet"],
     "QUORUM ADDRESSES nobody RAFT nowhere": ["-sync -psync", "-acl", "-cluster|meet"],
     "QUORUM DEMOTE nobody": ["-cluster|forget"],
+    "QUORUM ADMIT-SHARD": ["-cluster|failover"],
     "QUORUM CANCEL-MOVE 1": ["-cluster|setslot"],
     "QUORUM MOVE-SLOTS 1 1": ["-cluster|setslot"],
     "QUORUM REBALANCE-LOCK nobody 0": ["-cluster|setslot"],

@@ -14,6 +14,7 @@
 #include "storage/file/file_copy.h"
 #include "wire/shard/shard_call.h"
 #include "wire/shard/shard_catalog.h"
+#include "wire/shard/shard_generation.h"
 
 /* A value that is restored, and whose parts have a slot of their own. */
 struct large_value {
@@ -80,8 +81,9 @@ static bool is_of_call(struct slice key)
 static bool is_of_old_shard(struct slice key)
 {
     return slice_equals(key, SHARD_STATE_ROW) || slice_equals(key, SHARD_CATALOG_ROW) ||
-           slice_equals(key, SLICE_LITERAL("I")) || slice_equals(key, SLICE_LITERAL("w")) ||
-           (key.size > 1 && key.bytes[0] == 'D') || is_of_call(key);
+           slice_equals(key, SHARD_GENERATIONS_ROW) || slice_equals(key, SLICE_LITERAL("I")) ||
+           slice_equals(key, SLICE_LITERAL("w")) || (key.size > 1 && key.bytes[0] == 'D') ||
+           is_of_call(key);
 }
 
 /* Whether the source has a row left that is no part of a large value. */

@@ -6,6 +6,7 @@
 #include "cli/ctl_clock.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_interrupt.h"
+#include "cli/shard/shard_admit.h"
 #include "cli/shard/shard_mover.h"
 #include "cli/shard/shard_review.h"
 
@@ -280,7 +281,7 @@ static const char *read_action(const struct ctl_options *options, struct job *jo
                    : "remove takes only the options of the connection";
     }
     if (strcmp(action, "move") != 0 || count != 3) {
-        return "the arguments must be drain N, move SLOTS N, or remove N";
+        return "the arguments must be drain N, move SLOTS N, remove N, or admit";
     }
     job->goal = GOAL_MOVE;
     if (!slot_set_parse(slice_of_string(options->arguments[1]), &job->slots)) {
@@ -311,6 +312,17 @@ static const char *read_shards(const struct ctl_options *options, struct job *jo
 static enum ctl_exit run_shard(const struct ctl_options *options)
 {
     struct job job = {.options = options};
+    if (strcmp(options->arguments[0], "admit") == 0) {
+        bool is_bare = options->arguments_count == 1 &&
+                       (options->given & ~(CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_YES) |
+                                           CTL_BIT(CTL_OPTION_FORCE))) == 0;
+        return is_bare ? shard_admit(options)
+                       : ctl_usage("shard", "admit takes only --force, --yes, and the options that "
+                                            "name one of the rejected nodes");
+    }
+    if (ctl_options_has(options, CTL_OPTION_FORCE)) {
+        return ctl_usage("shard", "only admit takes --force");
+    }
     const char *mistake = read_action(options, &job);
     mistake = mistake != NULL ? mistake : read_shards(options, &job);
     return mistake != NULL ? ctl_usage("shard", mistake) : run_job(&job);
@@ -349,23 +361,26 @@ const struct ctl_command ctl_command_rebalance = {
 
 const struct ctl_command ctl_command_shard = {
     .name = "shard",
-    .summary = "drain a shard, move slots to it, or remove it",
-    .usage = "drain N | move SLOTS N | remove N\n"
+    .summary = "drain a shard, move slots to it, remove it, or admit it",
+    .usage = "drain N | move SLOTS N | remove N | admit [--force]\n"
              "       [--to N] [--exclude N] [--dry-run] [--ignore-memory] [--yes]\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "  drain N       move all slots of shard N to the shards that have the fewest\n"
             "  move SLOTS N  move slots, such as 0-99,105, to shard N\n"
             "  remove N      remove shard N, which must own no slots. Then stop its nodes and\n"
-            "                delete their data. Shard 0 can be drained, but not removed\n\n"
+            "                delete their data. Shard 0 can be drained, but not removed\n"
+            "  admit         let the nodes at HOST:PORT serve as their shard, although they\n"
+            "                were rejected as a copy. See docs/generations.md\n\n"
             "Slots move as with quorumctl rebalance: the cluster keeps serving, Ctrl-C cancels\n"
             "the running moves, and running the command again continues. See\n"
             "docs/sharding.md.\n\n"
+            "  -f, --force          admit even if the shard is running on other nodes\n"
             "  --to N               drain to shard N only\n"
             "  --exclude N          do not drain to shard N, which may be a list: "
             "0,4-5\n" HELP_OF_MOVES,
     .exits = exits,
-    .options = CTL_OPTIONS_NODE | OPTIONS_OF_MOVES | OPTIONS_OF_DRAIN,
-    .arguments_min = 2,
+    .options = CTL_OPTIONS_NODE | OPTIONS_OF_MOVES | OPTIONS_OF_DRAIN | CTL_BIT(CTL_OPTION_FORCE),
+    .arguments_min = 1,
     .arguments_max = 3,
     .run = run_shard,
 };

@@ -390,8 +390,8 @@ void blocked_redirect_where(struct session *session,
     struct blocked_client *client = session->blocked;
     struct command_slots walk;
     struct slice key;
-    if (client == NULL || (client->is_forwarded &&
-                           shards_state(session->executor->replica)->standing != SHARD_REMOVED)) {
+    if (client == NULL ||
+        (client->is_forwarded && !shards_is_excluded(session->executor->replica))) {
         return;
     }
     command_slots_begin(&walk, client->command, client->arguments, client->arguments_count);

@@ -168,7 +168,7 @@ static enum progress step_in_merge(struct change_feed *feed, const struct acl_us
     if (change_merge_state(feed->merge, reason) != MERGE_READS) {
         return tell_gap(feed, reason);
     }
-    if (shards_state(session->executor->replica)->standing == SHARD_REMOVED) {
+    if (shards_is_excluded(session->executor->replica)) {
         session->is_closing = true; /* its client can resume on any other node */
         tell_position(feed);
         return FEED_HAS_ENDED;

@@ -3,6 +3,7 @@
 
 #include "base/number.h"
 #include "client/executor_internal.h"
+#include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
 
 /* ---- QUORUM SHARDS ---- */
@@ -69,7 +70,7 @@ static void put_shard(struct session *session, uint32_t number, const struct sha
         status = &unheard;
     }
     shards_slots_of(replica, number, &slots);
-    reply_map(reply, 13);
+    reply_map(reply, 14);
     put_number(reply, "shard", number);
     put_number(reply, "online",
                own != NULL ? own->leader != RAFT_ID_NONE
@@ -84,6 +85,7 @@ static void put_shard(struct session *session, uint32_t number, const struct sha
     put_number(reply, "term", status->term);
     put_number(reply, "catalog-version", status->catalog_version);
     put_nodes(reply, status);
+    put_number(reply, "generation", shard_identity_generation(replica, number));
 }
 
 /* source: its last status, or NULL. */
@@ -263,4 +265,37 @@ enum execute_result node_quorum_rebalance_lock(struct session *session,
     return step.bytes.size < CATALOG_HOLDER_BYTES
                ? request(session, step)
                : refuse(session, "ERR the name of the holder is too long");
+}
+
+/* ---- QUORUM ADMIT-SHARD ---- */
+
+enum execute_result node_quorum_admit_shard(struct session *session, const struct slice *arguments,
+                                            uint32_t arguments_count)
+{
+    struct replica *replica = session->executor->replica;
+    uint64_t now_ms = executor_now_ms(session->executor);
+    uint64_t generation = shard_identity_generation(replica, shards_state(replica)->number);
+    bool is_forced = arguments_count == 3 && slice_is_word(arguments[2], "force");
+    if (arguments_count > 2 && !is_forced) {
+        return refuse(session, "ERR syntax error");
+    }
+    if (shard_identity_is_confirmed(replica)) {
+        bool has_asked = session_waits_for(session, WAIT_SHARD_REQUEST) &&
+                         session->wait.shard_request.attempts > 0;
+        session_wait_end(session);
+        reply_integer(&session->reply, has_asked ? (int64_t)generation : 0);
+        return EXECUTE_TAKEN;
+    }
+    if (session_wait_begin(session, WAIT_SHARD_REQUEST,
+                           now_ms + SHARD_INQUIRY_MS +
+                               replica_options(replica)->request_timeout_ms)) {
+        shard_identity_begin_admission(replica);
+    }
+    if (now_ms >= session->wait.until_ms) {
+        return refuse(session, "UNKNOWN these nodes need a leader. Start a majority of them, and "
+                               "repeat the command");
+    }
+    session->wait.shard_request.attempts += shard_identity_rejection(replica) != REJECTION_NONE;
+    const char *error = shard_identity_admit(replica, is_forced);
+    return error != NULL ? refuse(session, error) : EXECUTE_STALLED;
 }

@@ -8,6 +8,7 @@
 #include "client/node_commands.h"
 #include "command/command_slots.h"
 #include "replica/call/calls.h"
+#include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
 
 static bool speaks_cluster(const struct session *session)
@@ -18,6 +19,11 @@ static bool speaks_cluster(const struct session *session)
 void routing_describe(const struct executor *executor, const struct session *session, uint32_t slot,
                       char error[ROUTING_ERROR_BYTES])
 {
+    const char *rejection = shard_rejection_text(shard_identity_rejection(executor->replica));
+    if (rejection != NULL) {
+        (void)snprintf(error, ROUTING_ERROR_BYTES, "CLUSTERDOWN %s", rejection);
+        return;
+    }
     if (session != NULL && forward_is_on(session)) {
         (void)snprintf(error, ROUTING_ERROR_BYTES,
                        "TRYAGAIN this command was taken just before the cluster got another shard, "
@@ -74,7 +80,8 @@ bool routing_refuses_read(const struct executor *executor, struct command_contex
     /* It was taken before this node knew of the other shards. */
     bool is_partial = forwards && (command_concerns_all_keys(read->command) ||
                                    read->command->id == COMMAND_CLIENT_SESSION);
-    if (!is_partial && !command_slots_find_unserved(read, &slot)) {
+    if (!is_partial && shard_identity_rejection(executor->replica) == REJECTION_NONE &&
+        !command_slots_find_unserved(read, &slot)) {
         return false;
     }
     char error[ROUTING_ERROR_BYTES];
@@ -138,10 +145,6 @@ static enum routing_verdict judge(struct session *session, enum slot_route route
         (void)snprintf(error, ROUTING_ERROR_BYTES,
                        "CLUSTERDOWN this shard was restored, and takes no keys until shard 0 has "
                        "admitted all restored shards. Start them, or run quorumctl doctor");
-    } else if (route == SLOT_UNREGISTERED && options->shard_of[0] == '\0') {
-        (void)snprintf(error, ROUTING_ERROR_BYTES,
-                       "CLUSTERDOWN this node's shard has lost its data, and takes no keys. "
-                       "quorumctl doctor says what to do");
     } else if (route == SLOT_UNREGISTERED) {
         (void)snprintf(error, ROUTING_ERROR_BYTES,
                        "CLUSTERDOWN this cluster has not become a shard of %s yet (shard-of), and "
@@ -188,11 +191,57 @@ static bool needs_membership(const struct session *session, const struct command
     return command_runs_script(command) || (is_for_cluster && forward_is_wanted(session));
 }
 
+static bool uses_data(const struct command *command)
+{
+    static const enum command_id node_commands[] = {
+        COMMAND_CLIENT_SESSION, COMMAND_MIGRATE,       COMMAND_PSUBSCRIBE,
+        COMMAND_PSYNC,          COMMAND_QUORUM_BACKUP, COMMAND_QUORUM_CHANGES,
+        COMMAND_SSUBSCRIBE,     COMMAND_SUBSCRIBE,     COMMAND_SYNC};
+    for (size_t i = 0; i < sizeof(node_commands) / sizeof(node_commands[0]); i++) {
+        if (command->id == node_commands[i]) {
+            return true;
+        }
+    }
+    return command->class != COMMAND_CLASS_NODE || command->first_key > 0;
+}
+
+/* For a node that is not confirmed (shard_identity.h). A forwarded command waits in its call. */
+static enum routing_verdict check_identity(struct session *session, const struct command *command,
+                                           char error[ROUTING_ERROR_BYTES])
+{
+    const struct replica *replica = session->executor->replica;
+    if (!uses_data(command)) {
+        return ROUTING_PASS;
+    }
+    if (shard_identity_rejection(replica) != REJECTION_NONE) {
+        routing_describe(session->executor, session, HASH_SLOTS, error);
+        return ROUTING_REFUSE;
+    }
+    if (forward_is_on(session) ||
+        (command->class == COMMAND_CLASS_READ && session->is_local_reader) ||
+        (session_waits(session) && !session_waits_for(session, WAIT_SLOT))) {
+        return ROUTING_PASS;
+    }
+    if (waits(session, replica_options(replica)->request_timeout_ms)) {
+        return ROUTING_HOLD;
+    }
+    (void)snprintf(error, ROUTING_ERROR_BYTES,
+                   "CLUSTERDOWN this node lacks entries that other shards know of, and needs a "
+                   "leader to catch up. The command was not run");
+    return ROUTING_REFUSE;
+}
+
 enum routing_verdict routing_check(struct session *session, const struct command *command,
                                    const struct slice *arguments, uint32_t arguments_count,
                                    char error[ROUTING_ERROR_BYTES])
 {
     const struct replica *replica = session->executor->replica;
+    enum routing_verdict verdict = shard_identity_is_confirmed(replica)
+                                       ? ROUTING_PASS
+                                       : check_identity(session, command, error);
+    if (verdict != ROUTING_PASS) {
+        return verdict;
+    }
     enum slot_route route = SLOT_SERVED;
     uint32_t slot = HASH_SLOTS;
     /* A command that waits for something else has passed already. */

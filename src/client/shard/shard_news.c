@@ -5,6 +5,7 @@
 #include "client/executor_internal.h"
 #include "client/log_gap.h"
 #include "client/node_commands.h"
+#include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
 
 static void deliver(void *context, struct slice channel, struct slice message)
@@ -16,7 +17,8 @@ static void deliver(void *context, struct slice channel, struct slice message)
 
 static bool has_left(const struct executor *executor, struct slice key)
 {
-    return !slot_set_has(&shards_state(executor->replica)->owned, hash_slot(key));
+    return shards_is_excluded(executor->replica) ||
+           !slot_set_has(&shards_state(executor->replica)->owned, hash_slot(key));
 }
 
 void shard_news_turn(struct executor *executor)
@@ -30,6 +32,8 @@ void shard_news_turn(struct executor *executor)
     blocked_forwarded_doubt(executor, LIMIT_DATABASES);
     if (shards_state(executor->replica)->standing == SHARD_REMOVED) {
         log_gap_close_listeners(executor, "this shard was removed");
+    } else if (shard_identity_rejection(executor->replica) != REJECTION_NONE) {
+        log_gap_close_listeners(executor, "the other shards have rejected this node");
     }
     for (struct list *link = executor->sessions.next; link != &executor->sessions;
          link = link->next) {

@@ -230,7 +230,7 @@ static const char *apply_first(struct acl_commands *commands, struct slice rule,
         return ACL_UNKNOWN_NAME;
     }
     if (command == NULL) { /* "+failover|abort" allows nothing here, and is not kept */
-        return is_allowed && acl_names_are_used(rule) ? NULL : ACL_UNKNOWN_NAME;
+        return is_allowed && acl_names_level(rule) != 0 ? NULL : ACL_UNKNOWN_NAME;
     }
     struct slice first = slice_of(bar + 1, rule.size - size - 1);
     bar = first.size == 0 ? NULL : memchr(first.bytes, '|', first.size);

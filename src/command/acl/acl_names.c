@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/level.h"
+
 /* Sorted by their bytes. */
 /* clang-format off */
 static const char *const names[] = {
@@ -52,30 +54,40 @@ static int compare(const void *wanted, const void *row)
     return slice_compare(*(const struct slice *)wanted, slice_of_string(*(const char *const *)row));
 }
 
-bool acl_names_have(struct slice name)
+static uint32_t level_of(struct slice name)
 {
+    if (slice_is_word(name, "quorum|admit-shard")) {
+        return LEVEL_GENERATIONS;
+    }
     uint8_t lower[32];
     if (name.size > sizeof(lower)) {
-        return false;
+        return 0;
     }
     for (size_t i = 0; i < name.size; i++) {
         lower[i] = (uint8_t)tolower(name.bytes[i]);
     }
     const struct slice wanted = slice_of(lower, name.size);
     return bsearch(&wanted, names, sizeof(names) / sizeof(names[0]), sizeof(names[0]), compare) !=
-           NULL;
+                   NULL
+               ? LEVEL_ACL_NAMES
+               : 0;
 }
 
-bool acl_names_are_used(struct slice rule)
+bool acl_names_have(struct slice name)
+{
+    return level_of(name) != 0;
+}
+
+uint32_t acl_names_level(struct slice rule)
 {
     for (size_t i = 0; i < rule.size && rule.bytes[0] != '@'; i++) {
         if (rule.bytes[i] == '|') {
             /* "config|get|x" is an error at every level, so two parts are enough to look at. */
             const uint8_t *end = memchr(rule.bytes + i + 1, '|', rule.size - i - 1);
             size_t size = end == NULL ? rule.size : (size_t)(end - rule.bytes);
-            return acl_names_have(slice_of(rule.bytes, i)) ||
-                   acl_names_have(slice_of(rule.bytes, size));
+            uint32_t level = level_of(slice_of(rule.bytes, size));
+            return level != 0 ? level : level_of(slice_of(rule.bytes, i));
         }
     }
-    return acl_names_have(rule);
+    return level_of(rule);
 }

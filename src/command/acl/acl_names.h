@@ -8,13 +8,15 @@
 #define QUORUM_COMMAND_ACL_ACL_NAMES_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/slice.h"
 
 /* Whether "module", "module|list" or "@json" is such a name, in any case. */
 bool acl_names_have(struct slice name);
 
-/* Whether a rule, without its sign, is such a name or names a first argument of such a command. */
-bool acl_names_are_used(struct slice rule);
+/* The feature level that a rule, without its sign, needs if it is such a name or names a first
+ * argument of such a command; otherwise 0. */
+uint32_t acl_names_level(struct slice rule);
 
 #endif

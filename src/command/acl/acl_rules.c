@@ -99,7 +99,7 @@ static const char *apply_to_selector(const struct acl_user *user, struct acl_sel
     } else if (word.bytes[0] == '&') {
         return apply_channel(selector, behind(word, 1));
     } else if (word.bytes[0] == '+' || word.bytes[0] == '-') {
-        if (user->refuses_later_names && acl_names_are_used(behind(word, 1))) {
+        if (user->names_level != 0 && acl_names_level(behind(word, 1)) > user->names_level) {
             return ACL_UNKNOWN_NAME;
         }
         return acl_commands_apply(&selector->commands, behind(word, 1), word.bytes[0] == '+');

@@ -25,9 +25,9 @@ enum acl_sanitize { ACL_SANITIZE_UNSAID, ACL_SANITIZE, ACL_SANITIZE_NOT };
 
 struct acl_user {
     struct slice name;
-    uint64_t since;      /* index of the entry that made him: another of his name has another */
-    bool gives_channels; /* who or what is new or reset here may hear all channels */
-    bool refuses_later_names; /* rules are applied below LEVEL_ACL_NAMES: acl_names.h */
+    uint64_t since;       /* index of the entry that made him: another of his name has another */
+    bool gives_channels;  /* who or what is new or reset here may hear all channels */
+    uint32_t names_level; /* rules may use names up to this level (acl_names.h); 0: all */
     bool is_on;
     bool has_no_password; /* any will do */
     enum acl_sanitize sanitize;

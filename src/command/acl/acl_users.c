@@ -282,7 +282,7 @@ bool acl_users_read(struct acl_users *users, struct slice line, struct buf *erro
     }
     struct acl_user *user = acl_user_create(name);
     user->since = 1; /* until it is known */
-    user->refuses_later_names = users->refuses_later_names;
+    user->names_level = users->names_level;
     user->gives_channels = users->gives_channels;
     user->selectors[0].channels.is_all = users->gives_channels;
     bool is_good = users->hides_rules ? acl_user_apply_secret_line(user, line, error)
@@ -309,16 +309,25 @@ bool acl_users_read_all(struct acl_users *users, struct slice text, struct buf *
     return is_good;
 }
 
-uint32_t acl_users_level(struct slice text)
+static bool is_known_at(struct slice text, uint32_t level)
 {
     struct acl_users users;
     struct buf error = {0};
     acl_users_init(&users);
-    users.refuses_later_names = true;
+    users.names_level = level;
     bool is_known = acl_users_read_all(&users, text, &error);
     acl_users_deinit(&users);
     buf_deinit(&error);
-    return is_known ? LEVEL_USERS : LEVEL_ACL_NAMES;
+    return is_known;
+}
+
+uint32_t acl_users_level(struct slice text)
+{
+    uint32_t level = LEVEL_USERS;
+    while (level < LEVEL_LATEST && !is_known_at(text, level)) {
+        level++;
+    }
+    return level;
 }
 
 void acl_users_write(const struct acl_users *users, struct buf *out)

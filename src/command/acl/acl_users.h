@@ -17,7 +17,7 @@ struct acl_users {
     uint64_t generation;       /* counts changes: a user that was found before may be gone since */
     bool are_awaited;          /* the cluster's first ones are on their way into the log */
     bool gives_channels;       /* acl_users_read passes these two on to each user */
-    bool refuses_later_names;
+    uint32_t names_level;
     /* The hash of this node's requirepass, which its clients may log in as "default" with, beside
      * his passwords in the cluster; they have to. Without is_set: there is none. */
     struct {

@@ -26,11 +26,6 @@ static bool gives_channels(const struct command_context *context)
            slice_equals(context->arguments[3], SLICE_LITERAL(ACL_GIVES_CHANNELS));
 }
 
-static bool refuses_later_names(const struct command_context *context)
-{
-    return keyspace_level(context->keyspace) < LEVEL_ACL_NAMES;
-}
-
 void handle_acl_setuser(struct command_context *context)
 {
     struct slice name = context->arguments[2];
@@ -42,7 +37,7 @@ void handle_acl_setuser(struct command_context *context)
     const struct acl_user *known = acl_users_find(context->users, name);
     struct acl_user *user = known == NULL ? acl_user_create(name) : acl_user_copy(known);
     struct buf error = {0};
-    user->refuses_later_names = refuses_later_names(context);
+    user->names_level = keyspace_level(context->keyspace);
     user->gives_channels = first > 3;
     user->selectors[0].channels.is_all |= user->gives_channels && known == NULL;
     if (acl_user_apply(user, context->arguments + first, context->arguments_count - first,
@@ -104,7 +99,7 @@ void handle_quorum_users(struct command_context *context)
     }
     struct buf error = {0};
     acl_users_init(&users);
-    users.refuses_later_names = refuses_later_names(context);
+    users.names_level = keyspace_level(context->keyspace);
     if (acl_users_read_all(&users, context->arguments[context->arguments_count - 1], &error)) {
         acl_users_replace(context->users, context->keyspace, &users);
         reply_ok(context->reply);

@@ -166,6 +166,11 @@ SUBCOMMAND(QUORUM_ADDRESSES, "quorum", "addresses", NODE, NO_HANDLER, -5, 0, 0, 
         .syntax = "id [raft-address=RAFT address] [http-address=HTTP address] "
                   "[redis-address=REDIS address] [FORCE]",
         .summary = "Changes the addresses of a member.")
+SUBCOMMAND(QUORUM_ADMIT_SHARD, "quorum", "admit-shard", NODE, NO_HANDLER, -2, 0, 0, 0,
+        ADMIN | NOSCRIPT | STALE,
+        .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
+        .syntax = "[FORCE]",
+        .summary = "Makes these rejected nodes the next generation of their shard.")
 SUBCOMMAND(QUORUM_BACKUP, "quorum", "backup", NODE, NO_HANDLER, -3, 0, 0, 0,
         ADMIN | NOSCRIPT | NO_ASYNC,
         .since = "7.0.15", .group = "cluster",

@@ -298,6 +298,7 @@ static void on_resolved(const struct sockaddr_storage *addresses, uint32_t count
 
 static void dial(struct peer_link *link)
 {
+    link->is_told_next |= link->address[0] == '\0' && link->told_address[0] != '\0';
     link->state = PEER_LINK_RESOLVING;
     set_timer(link, PEER_RESOLVE_MS);
     struct peer_lookup *lookup =

@@ -129,6 +129,12 @@ void peer_net_set_has_log(struct peer_net *net, bool has_log);
  * reached, and has not told where it is itself. */
 void peer_net_hint(struct peer_net *net, uint64_t peer, const char *address);
 
+/* Whether another process with this node's ID and cluster listens at a Raft address. The first call
+ * dials it; repeat the call every turn until the result is known. */
+enum peer_twin { PEER_TWIN_UNKNOWN, PEER_TWIN_NONE, PEER_TWIN_FOUND };
+enum peer_twin peer_net_find_twin(struct peer_net *net, const char *address,
+                                  const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES]);
+
 /* Who answered at an address given without an id: RAFT_ID_NONE until known. self_id: it is us. On
  * an answer, name receives its name (LIMIT_NODE_NAME_BYTES). */
 uint64_t peer_net_discovered(const struct peer_net *net, const char *address, char *name);

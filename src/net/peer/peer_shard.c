@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "base/logger.h"
 #include "net/peer/peer_internal.h"
+#include "wire/shard/shard_message.h"
 
 /* One timer serves all links, so an idle link lasts up to this much longer than the limit. */
 enum { SWEEP_SECONDS = 10 };
@@ -76,6 +77,13 @@ static struct peer_link *find_or_create(struct peer_net *net, const char *addres
     return link;
 }
 
+static void mark_used(struct peer_link *link)
+{
+    list_remove(&link->in_net);
+    list_push_back(&link->net->shards.links, &link->in_net);
+    link->shard.used_ms = link->net->loop->now_ms;
+}
+
 /* ---- Sending ---- */
 
 static struct peer_message message_of(struct slice bytes)
@@ -116,24 +124,28 @@ static bool send_to_self(struct peer_shards *shards, struct slice bytes)
     return true;
 }
 
+static struct peer_message message_for(const struct peer_link *link, struct slice bytes)
+{
+    return message_of(shard_message_for_level(bytes, link->answered_level));
+}
+
 static bool send_on_link(struct peer_net *net, const char *address, struct slice bytes)
 {
     uint64_t now_ms = net->loop->now_ms;
-    const struct peer_message message = message_of(bytes);
+    struct peer_message message = message_of(bytes);
     struct peer_link *link = find_or_create(net, address);
     struct peer_shard_link *shard = &link->shard;
-    list_remove(&link->in_net);
-    list_push_back(&net->shards.links, &link->in_net);
-    shard->used_ms = now_ms;
+    mark_used(link);
     uint64_t queued = buf_size(&shard->waiting) + peer_link_bulk_bytes(link);
     if (queued + peer_frame_bytes_most(&message) > net->shards.queue_bytes_max) {
         return false;
     }
     if (link->state == PEER_LINK_UP) {
+        message = message_for(link, bytes);
         peer_link_send(link, &message);
         return true;
     }
-    peer_frame_encode(&message, &shard->waiting);
+    bytes_put_slice(&shard->waiting, bytes);
     if (link->state == PEER_LINK_IDLE) {
         peer_link_dial_after(link,
                              shard->retry_ms > now_ms ? (uint32_t)(shard->retry_ms - now_ms) : 0);
@@ -149,6 +161,21 @@ void peer_net_send_to_shard(struct peer_net *net, const char *address, struct sl
     bool is_queued = is_valid && (is_own ? send_to_self(&net->shards, message)
                                          : send_on_link(net, address, message));
     net->stats.frames_dropped += is_queued ? 0 : 1;
+}
+
+/* A shard link carries no Raft messages, so it cannot disturb the node that it reaches. */
+enum peer_twin peer_net_find_twin(struct peer_net *net, const char *address,
+                                  const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES])
+{
+    struct peer_link *link = find_or_create(net, address);
+    struct peer_hello hello;
+    mark_used(link);
+    if (peer_hello_decode(link->answer, &hello) != RESULT_OK) {
+        return link->shard.retry_ms == 0 ? PEER_TWIN_UNKNOWN : PEER_TWIN_NONE;
+    }
+    bool is_twin = hello.from == net->self_id && !peer_hello_is_own(net, &hello) &&
+                   peer_cluster_equals(hello.cluster_id, cluster_id);
+    return is_twin ? PEER_TWIN_FOUND : PEER_TWIN_NONE;
 }
 
 void peer_shards_flush(struct peer_net *net)
@@ -169,9 +196,12 @@ void peer_shard_on_up(struct peer_link *link)
     link->is_outage_logged = false;
     link->shard.is_unreachable_logged = false;
     link->is_plain_next = false;
-    buf_deinit(&link->bulk);
-    link->bulk = link->shard.waiting;
-    link->shard.waiting = (struct buf){0};
+    struct bytes_reader waiting = bytes_reader_of(buf_slice(&link->shard.waiting));
+    while (bytes_left(&waiting) > 0) {
+        const struct peer_message message = message_for(link, bytes_get_slice(&waiting));
+        peer_frame_encode(&message, &link->bulk);
+    }
+    buf_deinit(&link->shard.waiting);
     connection_send(&link->socket);
 }
 

@@ -35,7 +35,7 @@ enum {
 /* What a struct peer_link has in addition if it is a shard link. */
 struct peer_shard_link {
     struct list in_bucket;
-    struct buf waiting; /* encoded frames, until the link is up */
+    struct buf waiting; /* messages as slices, until the link is up */
     uint64_t used_ms;   /* when it was last given a message */
     uint64_t retry_ms;  /* it is not dialled before this time */
     bool is_unreachable_logged;

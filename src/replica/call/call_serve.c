@@ -68,7 +68,8 @@ bool call_serve_is_awaited(const struct replica *replica, const struct call_name
 bool call_serve_is_ready(const struct replica *replica)
 {
     return replica->status.leader != RAFT_ID_NONE && !replica->is_state_missing &&
-           !replica->is_data_dropped && !shard_join_refuses_keys(replica);
+           !replica->is_data_dropped && !shard_join_refuses_keys(replica) &&
+           shard_identity_is_confirmed(replica);
 }
 
 /* ---- Answers ---- */

@@ -21,11 +21,11 @@ struct selection {
     struct buf names; /* of all but the scripts, as slices */
 };
 
-/* quorumctl recover changes the ID of the Raft group. */
+/* Each generation has a history of its own. */
 static uint64_t own_history(const struct replica *replica)
 {
-    const uint8_t *id = replica->applied_configuration.cluster_id;
-    return hash_bytes(0, slice_of(id, RAFT_CLUSTER_ID_BYTES)) | 1;
+    const struct shard_generation own = identity_own(replica);
+    return hash_bytes(own.nonce, slice_of(own.group.bytes, sizeof(own.group.bytes))) | 1;
 }
 
 void definitions_check_history(const struct replica *replica, struct shard_status *status)

@@ -39,18 +39,17 @@ static const char *const problems[SHARD_REFUSALS] = {
 static const char stale_first[] =
     "the other shards follow another copy of shard 0, so this restored shard is out of date. "
     "A single shard cannot be restored into a running cluster: restore all shards";
-static const char lost_data[] =
-    "other shards take this node for part of their cluster, so its shard has lost its data. Start "
-    "it with that data, or restore all shards from a backup. To use it alone, stop the other "
-    "shards and restart it";
 
 const char *shards_join_problem(const struct replica *replica)
 {
     const struct shards *shards = replica->shards;
     enum shard_refusal refusal = shards->join.refusal;
     bool is_alone = shards->state.standing == SHARD_ALONE;
-    if (shards->join.is_disowned && (is_alone || shards->is_restoring)) {
-        return is_alone ? lost_data : stale_first;
+    if (shards->identity.rejection != REJECTION_NONE) {
+        return shard_rejection_text(shards->identity.rejection);
+    }
+    if (shards->join.is_disowned && shards->is_restoring) {
+        return stale_first;
     }
     /* A follower is not told when such a refusal ends. */
     bool is_over =
@@ -90,11 +89,8 @@ bool shard_join_is_pending(const struct replica *replica)
 bool shard_join_refuses_keys(const struct replica *replica)
 {
     const struct shards *shards = replica->shards;
-    if (shards->state.standing != SHARD_ALONE) {
-        return shards->is_restoring;
-    }
-    return shards->join.is_disowned ? !shard_join_has_keys(replica)
-                                    : shard_join_is_pending(replica);
+    return shards->identity.rejection != REJECTION_NONE || shards->is_restoring ||
+           shard_join_is_pending(replica);
 }
 
 /* ---- A node that is not the shard that others expect ---- */
@@ -120,12 +116,9 @@ bool shard_join_check_sender(struct replica *replica, const struct shard_message
         return true;
     }
     bool is_current = replica->applied_term == replica->status.term && !replica->is_state_missing;
-    /* Statuses go only to the nodes of a catalog, so a wrong shard-of cannot cause one. */
-    bool has_lost_data =
-        is_alone && message->type == SHARD_MESSAGE_STATUS && replica->options.shard_of[0] == '\0';
     bool is_stale_copy =
         shards->is_restoring && shard_id_equals(&shards->state.cluster, &message->cluster);
-    if (is_current && (has_lost_data || is_stale_copy)) {
+    if (is_current && is_stale_copy) {
         note_disowned(replica);
     }
     return is_alone;
@@ -241,7 +234,8 @@ static void receive_as_first_leader(struct replica *replica, const struct shard_
     struct shard_roster roster = {.count = 0};
     uint32_t level = 0;
     shard_roster_decode(&reader, &roster);
-    if (settings_find_behind(replica, &level) != RAFT_ID_NONE) {
+    if (keyspace_level(replica->keyspace) < LEVEL_SHARDS &&
+        settings_find_behind(replica, &level) != RAFT_ID_NONE) {
         answer(replica, join, SHARD_REFUSAL_LEVEL);
     } else if (shard_id_is_zero(&join->cluster) && !join->has_password &&
                replica->options.password.size > 0) {
@@ -256,7 +250,7 @@ static void receive_as_first_leader(struct replica *replica, const struct shard_
 static bool has_older_leader(const struct replica *replica)
 {
     uint32_t level = settings_level_of(replica, replica->status.leader);
-    return keyspace_level(replica->keyspace) < LEVEL_LATEST && level != 0 && level < LEVEL_LATEST;
+    return keyspace_level(replica->keyspace) < LEVEL_SHARDS && level != 0 && level < LEVEL_SHARDS;
 }
 
 void shard_join_receive(struct replica *replica, const struct shard_message *message)

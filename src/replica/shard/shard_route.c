@@ -19,11 +19,16 @@ const char *shards_standing_name(const struct replica *replica)
     if (standing == SHARD_REMOVED) {
         return "removed";
     }
-    if (standing == SHARD_MEMBER) {
-        return replica->shards->is_restoring ? "joining" : "member";
+    if (shard_join_refuses_keys(replica)) {
+        return "joining";
     }
-    return shard_join_is_pending(replica) || replica->shards->join.is_disowned ? "joining"
-                                                                               : "alone";
+    return standing == SHARD_MEMBER ? "member" : "alone";
+}
+
+bool shards_is_excluded(const struct replica *replica)
+{
+    return replica->shards->state.standing == SHARD_REMOVED ||
+           shard_identity_rejection(replica) != REJECTION_NONE;
 }
 
 uint64_t shards_ended_moves(const struct replica *replica, enum move_outcome outcome)

@@ -8,10 +8,12 @@ enum {
     KEEP_BYTES = 256 * 1024,
 };
 
-static void encode(struct shards *shards, const struct shard_message *message)
+static void encode(struct replica *replica, const struct shard_message *message)
 {
-    buf_clear_and_shrink(&shards->message, KEEP_BYTES);
-    shard_message_encode(message, &shards->message);
+    buf_clear_and_shrink(&replica->shards->message, KEEP_BYTES);
+    if (identity_may_send(replica, message)) {
+        shard_message_encode(message, &replica->shards->message);
+    }
 }
 
 static const char *raft_address_of(const struct replica *replica, uint64_t id)
@@ -29,7 +31,8 @@ void shard_send_begin(struct replica *replica, enum shard_message_type type, uin
                       struct slice body)
 {
     struct shards *shards = replica->shards;
-    struct shard_message message = {.type = type,
+    struct shard_message message = {.position = identity_position(replica),
+                                    .type = type,
                                     .cluster = shards->state.cluster,
                                     .sender = shards_own_id(replica),
                                     .first = shards_first_id(replica),
@@ -38,8 +41,9 @@ void shard_send_begin(struct replica *replica, enum shard_message_type type, uin
                                     .to = to,
                                     .body = body};
     (void)snprintf(message.address, sizeof(message.address), "%s",
-                   raft_address_of(replica, replica->self));
-    encode(shards, &message);
+                   shards->identity.is_relocated ? replica->self_info.raft_address
+                                                 : raft_address_of(replica, replica->self));
+    encode(replica, &message);
 }
 
 void shard_send_begin_step(struct replica *replica, uint32_t to, const struct shard_step *step)
@@ -54,13 +58,13 @@ bool shard_send_begin_relay(struct replica *replica, const struct shard_message 
 {
     struct shard_message relayed = *message;
     relayed.hops++;
-    encode(replica->shards, &relayed);
+    encode(replica, &relayed);
     return relayed.hops <= HOPS_MAX;
 }
 
 void shard_send_to(struct replica *replica, const char *address)
 {
-    if (address[0] != '\0') {
+    if (address[0] != '\0' && buf_size(&replica->shards->message) > 0) {
         replica->host.send_to_shard(replica->host.context, address,
                                     buf_slice(&replica->shards->message));
     }
@@ -71,7 +75,9 @@ void shard_send_to_nodes(struct replica *replica, uint32_t shard)
     const struct shard_roster *roster = shards_roster(replica, shard);
     bool is_own = shard == replica->shards->state.number;
     for (uint32_t i = 0; i < roster->count; i++) {
-        if (!is_own || roster->nodes[i].id != replica->self) {
+        /* The original of a relocated node has its ID. */
+        if (!is_own || roster->nodes[i].id != replica->self ||
+            replica->shards->identity.rejection == REJECTION_RELOCATED) {
             shard_send_to(replica, roster->nodes[i].raft_address);
         }
     }

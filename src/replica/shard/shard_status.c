@@ -131,9 +131,12 @@ void shard_status_receive(struct replica *replica, const struct shard_message *m
         return;
     }
     definitions_check_history(replica, &status);
+    /* Below LEVEL_GENERATIONS, only silence shows that a shard was recovered. */
     bool is_outdated = last != NULL && (status.term < last->term || status.index < last->index) &&
-                       shards_silent_ms(replica, message->from) < SHARD_SILENT_MS_MAX;
+                       (identity_known(replica, message->from) != NULL ||
+                        shards_silent_ms(replica, message->from) < SHARD_SILENT_MS_MAX);
     if (is_outdated) {
+        identity_answer(replica, message);
         shard_roster_deinit(&status.roster);
     } else {
         keep(replica, message->from, &message->sender, &status);
@@ -217,6 +220,7 @@ static void report(struct replica *replica, bool is_due)
     shards->reports.look_at_ms = replica->now_ms + LOOK_EVERY_MS;
     if (is_for_all) {
         shards->reports.sent_ms = replica->now_ms;
+        shards->reports.generation = identity_position(replica).generation.number;
         send_to_all(replica);
         return;
     }
@@ -235,7 +239,8 @@ static void report_if_due(struct replica *replica)
     const struct shard_status *last = &shards->contacts[state->number].status;
     bool is_moving = last->is_purging || shard_catalog_move_of(shards->catalog, state->number);
     uint64_t every_ms = is_moving ? MOVING_EVERY_MS : IDLE_EVERY_MS;
-    bool is_due = replica->now_ms >= shards->reports.sent_ms + every_ms;
+    bool is_due = replica->now_ms >= shards->reports.sent_ms + every_ms ||
+                  shards->reports.generation != identity_position(replica).generation.number;
     if (is_due || replica->now_ms >= shards->reports.look_at_ms ||
         shards->reports.term != replica->status.term || last->move.number != state->move.number ||
         last->move.phase != state->move.phase || last->move.chunks != state->move.chunks ||

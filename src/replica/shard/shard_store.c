@@ -16,9 +16,14 @@ static void put_in_force(struct replica *replica)
     } else if (state->move.phase == MOVE_IMPORTING) {
         slot_set_add(&hidden, &state->move_slots);
     }
+    const struct shard_generations *generations = &replica->shards->identity.logged;
+    if (generations->rejection != REJECTION_NONE) {
+        served = (struct slot_set){{0}};
+    }
     replica->shards->is_purging = slot_set_count(&state->purging) > 0;
     replica->lacks_slots = slot_set_count(&served) < HASH_SLOTS;
-    if (state->standing != SHARD_ALONE) {
+    if (state->standing != SHARD_ALONE || replica->lacks_slots ||
+        !keyspace_serves_all(replica->keyspace)) {
         keyspace_count_slots(replica->keyspace);
         keyspace_serve_slots(replica->keyspace, replica->lacks_slots ? &served : NULL);
         keyspace_hide_slots(replica->keyspace, &hidden);
@@ -63,6 +68,14 @@ void shard_store_catalog(struct replica *replica)
     note_claims(replica->shards);
 }
 
+void shard_store_generations(struct replica *replica)
+{
+    struct buf bytes = {0};
+    shard_generations_encode(&replica->shards->identity.logged, &bytes);
+    store_row(replica, SHARD_GENERATIONS_ROW, &bytes);
+    put_in_force(replica);
+}
+
 void shards_unload(struct replica *replica)
 {
     struct move_source *source = &replica->shards->source;
@@ -93,5 +106,6 @@ void shards_load(struct replica *replica)
         definitions_note_snapshot(replica, definitions);
     }
     note_claims(shards);
+    identity_load(replica);
     put_in_force(replica);
 }

@@ -61,17 +61,22 @@ struct shard_id shards_first_id(const struct replica *replica)
 
 /* ---- Steps ---- */
 
-bool shards_is_leading(const struct replica *replica)
+bool shards_leads_group(const struct replica *replica)
 {
     return replica->status.role == RAFT_LEADER && replica->applied_term == replica->status.term &&
            !replica->is_state_missing && keyspace_level(replica->keyspace) >= LEVEL_SHARDS;
+}
+
+bool shards_is_leading(const struct replica *replica)
+{
+    return shards_leads_group(replica) && shard_identity_is_confirmed(replica);
 }
 
 bool shards_propose(struct replica *replica, const struct shard_step *step)
 {
     /* Senders repeat their steps, so a leader that cannot apply must stop taking them. */
     enum { UNAPPLIED_MAX = 4096 };
-    if (!shards_is_leading(replica) || shard_cut_holds_log(replica) ||
+    if (!shards_leads_group(replica) || shard_cut_holds_log(replica) ||
         replica->status.last_index - replica->applied_index > UNAPPLIED_MAX ||
         !propose_shard_step(replica, step)) {
         return false;
@@ -114,8 +119,13 @@ void shards_apply(struct replica *replica, uint64_t term, struct bytes_reader *r
     } else if (step.type == STEP_DEFER_COMMITS || step.type == STEP_ALLOW_COMMITS) {
         replica->shards->state.defers_commits = step.type == STEP_DEFER_COMMITS;
         shard_store_state(replica);
+    } else if (step.type >= STEP_GENERATION && step.type <= STEP_RECORDS) {
+        identity_apply(replica, &step);
     } else {
         move_apply(replica, term, &step);
+    }
+    if (replica->has_started) {
+        identity_review(replica);
     }
 }
 
@@ -196,11 +206,37 @@ static void receive_from_cluster(struct replica *replica, const struct shard_mes
     }
 }
 
+/* Returns whether the message is left for the other protocols. */
+static bool check_identities(struct replica *replica, const struct shard_message *message)
+{
+    struct shards *shards = replica->shards;
+    const struct shard_id own = shards_own_id(replica);
+    bool is_member = is_of_cluster(shards, message) && is_from_member(shards, message);
+    shards->identity.is_reachable |= !shard_id_equals(&own, &message->sender);
+    if (message->type == SHARD_MESSAGE_RECORD) {
+        identity_receive_answer(replica, message);
+    } else if (message->type == SHARD_MESSAGE_ADMIT) {
+        identity_receive_admission(replica, message);
+    } else if (shards->identity.rejection != REJECTION_NONE) {
+        return false;
+    } else if (message->type == SHARD_MESSAGE_INQUIRY ||
+               (is_member && !identity_check_sender(replica, message))) {
+        identity_answer(replica, message);
+    } else {
+        if (!is_member && !shard_id_is_zero(&message->cluster)) {
+            identity_ask_stranger(replica, message);
+        }
+        return true;
+    }
+    return false;
+}
+
 void replica_on_shard_message(struct replica *replica, struct slice bytes)
 {
     const struct shards *shards = replica->shards;
     struct shard_message message;
-    if (!shard_message_decode(bytes, &message) || replica->applied_index == 0) {
+    if (!shard_message_decode(bytes, &message) || replica->applied_index == 0 ||
+        !check_identities(replica, &message)) {
         return;
     }
     if (message.type == SHARD_MESSAGE_JOIN) {
@@ -245,6 +281,8 @@ static bool take_member_turn(struct replica *replica)
         has_more = move_source_turn(replica);
         has_more = shard_purge_turn(replica) || has_more;
         catalog_drive_turn(replica);
+    } else if (shards_leads_group(replica)) {
+        shards_unload(replica); /* it may be admitted within this term */
     } else {
         /* Another leader may overwrite what this one has proposed. */
         shards->purge.index = 0;
@@ -263,9 +301,10 @@ bool shards_turn(struct replica *replica)
     shards->due_ms = UINT64_MAX;
     bool is_member = shards->state.standing == SHARD_MEMBER;
     bool wants_to_join = replica->options.shard_of[0] != '\0';
-    if ((!is_member && !wants_to_join) || replica_is_paused(replica) || replica->is_state_missing) {
+    if (replica_is_paused(replica) || replica->is_state_missing) {
         return false;
     }
+    identity_turn(replica);
     if (wants_to_join) {
         shard_join_turn(replica);
     }

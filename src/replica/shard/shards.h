@@ -6,6 +6,7 @@
  * repeated:
  *
  *     shard_join.c      a cluster becomes a shard
+ *     shard_identity.h  keeps copies and former nodes of a shard out
  *     catalog_apply.c   steps that change the catalog; catalog_drive.c proposes and spreads them
  *     move_apply.c      steps that move slots; move_source.c and move_target.c propose them
  *     shard_purge.c     removes the keys that a move leaves behind
@@ -37,8 +38,12 @@ enum { SHARD_SILENT_MS_MAX = 7000 };
 const struct shard_state *shards_state(const struct replica *replica);
 const struct shard_catalog *shards_catalog(const struct replica *replica);
 
-/* "alone", "joining", "member" or "removed". Restored shards are joining until all are there. */
+/* "alone", "joining", "member" or "removed". Restored shards are joining until all are there, and
+ * rejected nodes until they are admitted. */
 const char *shards_standing_name(const struct replica *replica);
+
+/* Whether this shard was removed, or this node is rejected. Waiting clients must then leave. */
+bool shards_is_excluded(const struct replica *replica);
 
 /* The moves of this shard that have ended with that outcome since this node started. */
 uint64_t shards_ended_moves(const struct replica *replica, enum move_outcome outcome);

@@ -3,6 +3,7 @@
 #define QUORUM_REPLICA_SHARD_SHARDS_INTERNAL_H
 
 #include "replica/replica_internal.h"
+#include "replica/shard/identity_internal.h"
 #include "replica/shard/shard_cut.h"
 #include "replica/shard/shard_events_internal.h"
 #include "replica/shard/shards.h"
@@ -36,6 +37,7 @@ struct shard_contact {
 
 /* What the leader has last told the other shards. */
 struct shard_reports {
+    uint64_t generation;
     uint64_t term;
     uint64_t sent_ms;
     uint64_t look_at_ms; /* for changes of the roster */
@@ -50,7 +52,7 @@ struct shard_join {
     enum shard_refusal refusal;
     bool is_confirmed; /* the cluster at shard-of has this shard in its catalog */
     uint64_t due_ms;
-    bool is_disowned; /* other shards take this node for one whose data it does not have */
+    bool is_disowned; /* it is restored, and the other shards follow another shard 0 */
     uint32_t relays;  /* of other clusters' requests */
 };
 
@@ -105,6 +107,7 @@ struct shards {
     struct shard_contact contacts[LIMIT_SHARDS];
     struct shard_reports reports;
     struct shard_join join;
+    struct shard_identity identity;
     struct move_source source;
     struct move_target target;
     struct shard_purge purge;
@@ -115,7 +118,7 @@ struct shards {
     struct buf mail;      /* that has come: shard_mail.h */
     struct buf published; /* for other shards */
     struct buf received;  /* from them */
-    struct buf message;   /* the one being sent */
+    struct buf message;   /* the one being sent; empty if this node may not send it */
     struct buf body;      /* and its body */
 };
 
@@ -130,6 +133,8 @@ struct shard_id shards_own_id(const struct replica *replica);
 struct shard_id shards_first_id(const struct replica *replica);
 
 /* Whether this node leads, and has applied all entries of earlier terms. */
+bool shards_leads_group(const struct replica *replica);
+/* Whether it also speaks for its shard (shard_identity.h). */
 bool shards_is_leading(const struct replica *replica);
 
 /* Appends a step to the log of a leader. */
@@ -150,6 +155,7 @@ bool shards_may_walk(struct replica *replica);
 /* These store the changes of an applied step in the keyspace, and activate them. */
 void shard_store_state(struct replica *replica);
 void shard_store_catalog(struct replica *replica);
+void shard_store_generations(struct replica *replica);
 /* The same if only token_offset has changed. */
 void shard_store_token(struct replica *replica);
 

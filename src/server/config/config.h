@@ -152,6 +152,9 @@ MUST_CHECK enum config_outcome config_load(int argc, char *const *argv, char *co
 /* Which of the addresses that this node announces. */
 enum config_place { CONFIG_RAFT, CONFIG_HTTP, CONFIG_REDIS };
 
+/* Whether the operator has set peers, with an entry for this node. */
+bool config_lists_self(const struct config *config);
+
 /* The address that the options give this node in the place of the recorded one; NULL: none. */
 const char *config_moved_address(const struct config *config, enum config_place place,
                                  const char *recorded);

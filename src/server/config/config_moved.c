@@ -36,6 +36,11 @@ static struct slice host_of(const char *address)
     return slice_of(address, colon == NULL ? strlen(address) : (size_t)(colon - address));
 }
 
+bool config_lists_self(const struct config *config)
+{
+    return config_is_set(config, "peers") && !config->self_is_implied;
+}
+
 const char *config_moved_address(const struct config *config, enum config_place place,
                                  const char *recorded)
 {
@@ -43,8 +48,7 @@ const char *config_moved_address(const struct config *config, enum config_place 
     if (recorded[0] == '\0' || strcmp(address, recorded) == 0) {
         return NULL;
     }
-    bool is_listed =
-        place == CONFIG_RAFT && config_is_set(config, "peers") && !config->self_is_implied;
+    bool is_listed = place == CONFIG_RAFT && config_lists_self(config);
     bool is_at_host = slice_equals(host_of(address), host_of(recorded));
     bool is_said = config_is_set(config, places[place].announce) || is_listed ||
                    (config_is_set(config, places[place].port) && is_at_host);

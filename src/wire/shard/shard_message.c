@@ -1,10 +1,44 @@
 /* shard_message.c -- see shard_message.h. */
 #include "wire/shard/shard_message.h"
 
-enum { FORMAT = 1, HOPS_END = 256 };
+#include "base/assert.h"
+#include "base/level.h"
+
+enum { FORMAT = 1, FORMAT_EXTENDED = 2, HOPS_END = 256 };
+
+static void put_extension(const struct shard_message *message, struct buf *out)
+{
+    enum { ONE_BYTE_VARINT_END = 128 };
+    bytes_put_u8(out, FORMAT_EXTENDED);
+    bytes_put_u8(out, 0); /* the size */
+    size_t start = buf_size(out);
+    generation_position_encode(&message->position, out);
+    ASSERT(buf_size(out) - start < ONE_BYTE_VARINT_END);
+    out->bytes[out->head + start - 1] = (uint8_t)(buf_size(out) - start);
+}
+
+/* Returns a reader after the extension. The extension is empty if the message has none. */
+static struct bytes_reader split_extension(struct slice bytes, struct slice *extension)
+{
+    struct bytes_reader reader = bytes_reader_of(bytes);
+    bool is_extended = bytes_get_u8(&reader) == FORMAT_EXTENDED;
+    *extension = is_extended ? bytes_get_slice(&reader) : slice_of(NULL, 0);
+    return is_extended ? reader : bytes_reader_of(bytes);
+}
+
+struct slice shard_message_for_level(struct slice bytes, uint32_t level)
+{
+    if (level >= LEVEL_GENERATIONS) {
+        return bytes;
+    }
+    struct slice extension;
+    struct bytes_reader reader = split_extension(bytes, &extension);
+    return bytes_get_bytes(&reader, bytes_left(&reader));
+}
 
 void shard_message_encode(const struct shard_message *message, struct buf *out)
 {
+    put_extension(message, out);
     bytes_put_u8(out, FORMAT);
     bytes_put_varint(out, message->type);
     bytes_put_varint(out, message->hops);
@@ -20,7 +54,8 @@ void shard_message_encode(const struct shard_message *message, struct buf *out)
 
 bool shard_message_decode(struct slice bytes, struct shard_message *out)
 {
-    struct bytes_reader reader = bytes_reader_of(bytes);
+    struct slice extension;
+    struct bytes_reader reader = split_extension(bytes, &extension);
     bool is_known = bytes_get_u8(&reader) == FORMAT;
     out->type = (enum shard_message_type)shard_number_decode(&reader, SHARD_MESSAGE_TYPES);
     out->hops = shard_number_decode(&reader, HOPS_END);
@@ -32,7 +67,12 @@ bool shard_message_decode(struct slice bytes, struct shard_message *out)
     out->to = shard_number_decode(&reader, LIMIT_SHARDS);
     shard_text_decode(&reader, out->address, sizeof(out->address));
     out->body = bytes_get_bytes(&reader, bytes_left(&reader));
-    return is_known && !reader.bad;
+    out->position = (struct generation_position){.generation.group = out->sender};
+    struct bytes_reader extended = bytes_reader_of(extension);
+    if (extension.size > 0) {
+        generation_position_decode(&extended, &out->position);
+    }
+    return is_known && !reader.bad && !extended.bad;
 }
 
 void shard_keys_encode(const struct shard_keys *keys, struct buf *out)

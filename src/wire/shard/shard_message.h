@@ -2,6 +2,9 @@
  *
  * Bytes: u8 format 1, the fields of struct shard_message in their order, and the body up to the
  * end. Numbers are varints, and the address is a slice. A node ignores types that it does not know.
+ *
+ * The position is not among them. It comes first, in an extension: u8 format 2 and a slice, to
+ * which later versions may append. A link leaves the extension out for a node of version 0.3.0.
  */
 #ifndef QUORUM_WIRE_SHARD_SHARD_MESSAGE_H
 #define QUORUM_WIRE_SHARD_SHARD_MESSAGE_H
@@ -9,6 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "wire/shard/shard_generation.h"
 #include "wire/shard/shard_roster.h"
 #include "wire/shard/shard_state.h"
 
@@ -32,6 +36,10 @@ enum shard_message_type {
     SHARD_MESSAGE_CALLS,
     SHARD_MESSAGE_ANSWERS,
     SHARD_MESSAGE_MAIL, /* replica/shard/shard_mail.h; for any node */
+    /* replica/shard/identity_inquiry.c; for any node */
+    SHARD_MESSAGE_INQUIRY,
+    SHARD_MESSAGE_RECORD,
+    SHARD_MESSAGE_ADMIT, /* for the sender's own leader: a u64, the generation to exceed */
     SHARD_MESSAGE_TYPES,
 };
 
@@ -50,6 +58,8 @@ enum shard_refusal {
 };
 
 struct shard_message {
+    /* The last entry that the sender has applied. Without the extension, only the group is set. */
+    struct generation_position position;
     enum shard_message_type type;
     uint32_t hops;           /* how often it was passed on */
     struct shard_id cluster; /* of the whole; zero: the sender is no shard */
@@ -64,6 +74,9 @@ struct shard_message {
 
 void shard_message_encode(const struct shard_message *message, struct buf *out);
 MUST_CHECK bool shard_message_decode(struct slice bytes, struct shard_message *out);
+
+/* The part of an encoded message that a node with this feature level understands. */
+struct slice shard_message_for_level(struct slice bytes, uint32_t level);
 
 /* The keys of a shard in each database. Bytes: both varints for each. */
 struct shard_keys {

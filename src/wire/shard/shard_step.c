@@ -64,6 +64,9 @@ const char *shard_step_name(enum shard_step_type type)
                                                   [STEP_PURGE] = "PURGE",
                                                   [STEP_DEFINITIONS] = "DEFINITIONS",
                                                   [STEP_DEFER_COMMITS] = "DEFER-COMMITS",
-                                                  [STEP_ALLOW_COMMITS] = "ALLOW-COMMITS"};
+                                                  [STEP_ALLOW_COMMITS] = "ALLOW-COMMITS",
+                                                  [STEP_GENERATION] = "GENERATION",
+                                                  [STEP_REJECTION] = "REJECTION",
+                                                  [STEP_RECORDS] = "RECORDS"};
     return names[type];
 }

@@ -49,6 +49,10 @@ enum shard_step_type {
     /* In any log, for a backup: replica/shard/shard_cut.h. */
     STEP_DEFER_COMMITS,
     STEP_ALLOW_COMMITS,
+    /* In any log, from LEVEL_GENERATIONS on: shard_generation.h. */
+    STEP_GENERATION, /* bytes: this shard's generation, and a directory as a u64 */
+    STEP_REJECTION,  /* bytes: a varint enum shard_rejection, and the ID of a cluster */
+    STEP_RECORDS,    /* bytes: records of other shards, each after the shard's number */
     STEP_TYPES,
 };
 

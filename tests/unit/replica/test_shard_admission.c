@@ -1,6 +1,7 @@
 /* test_shard_admission.c -- shards that were restored, have lost their data, or lack a password. */
 #include "lib/unit.h"
 #include "replica/shard/definitions_internal.h"
+#include "sim/lab_copy.h"
 #include "unit/replica/shard_lab.h"
 
 static const struct lab_options one_node = {.nodes_count = 1, .seed = 1, .is_cluster = true};
@@ -46,14 +47,8 @@ static void add_restored(uint32_t number)
 
 static void wipe(uint32_t site)
 {
-    struct lab *lab = shard_lab.labs[site];
-    struct lab_options options = lab->options;
-    uint64_t now_ms = lab->now_ms;
     lab_client_deinit(shard_lab_client(site));
-    lab_close(lab);
-    options.seed++;
-    lab_open(lab, &options);
-    lab->now_ms = now_ms;
+    lab_copy_wipe(shard_lab.labs[site]);
     (void)shard_lab_leader(site);
 }
 

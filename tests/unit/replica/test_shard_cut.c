@@ -179,6 +179,7 @@ UNIT_TEST(shard_cut, a_shard_with_an_unfinished_transaction_is_not_held)
     open_plain(1);
     shard_lab_run(1000);
     CU_ASSERT_EQUAL(count_decisions(), 0);
+    shard_lab.labs[1]->inbound.distance_ms[0][0] = 5; /* so that FINISH comes after the crash */
     lab_client_say(shard_lab_client(0), "MSET b 1 a 1");
     for (uint32_t i = 0; i < 1000 && count_decisions() == 0; i++) {
         shard_lab_run(1);

@@ -184,10 +184,11 @@ void node_start(struct node *node, const char *lines)
     open_peers(server);
     CU_ASSERT_FATAL(server_data_open(server, &data) && server_state_open(server));
     create_replica(server, &data);
-    server_data_deinit(&data);
     open_clients(server);
     open_loop(server);
     server_founding_begin(server);
+    CU_ASSERT_FATAL(server_copy_open(server, &data.log.bootstrap));
+    server_data_deinit(&data);
     server_sync_peers(server);
     server_moved_begin(server);
     node->is_running = true;
