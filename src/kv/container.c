@@ -9,7 +9,7 @@
 
 /* Of the one container that is being changed in a keyspace, if somebody hears of that: a change is
  * over before another begins (keyspace_change.h). */
-static _Thread_local struct {
+static struct {
     const struct container *container;
     uint32_t database;
     struct slice key;

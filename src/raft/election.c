@@ -16,6 +16,9 @@
  * vote are durable before anyone is asked and before it counts its own vote (C7). A node that hears
  * from a live leader does not answer those who want its place, unless the leader itself sent them
  * (thesis 4.2.3).
+ *
+ * An election completes on disks of any speed. A node that is still writing its vote neither begins
+ * nor supports another election, and a candidate that has timed out still counts that vote.
  */
 #include "raft/raft_internal.h"
 
@@ -88,6 +91,7 @@ void raft_become_follower(struct raft *raft, uint64_t term, uint64_t leader)
     raft->role = RAFT_FOLLOWER;
     raft->leader = leader;
     raft->votes = 0;
+    raft->awaits_late_votes = false;
     if (leader != RAFT_ID_NONE || was_leader) {
         raft->election_partner = RAFT_ID_NONE;
     }
@@ -151,7 +155,7 @@ static void become_leader(struct raft *raft)
 
 /* Records a vote for this node; true when a majority of the voters has given theirs. A vote is kept
  * by the disk it was written to, so that of another disk than the recorded one is none. */
-static bool record_vote(struct raft *raft, uint64_t from, uint64_t disk_id)
+static bool record_in(const struct raft *raft, uint32_t *votes, uint64_t from, uint64_t disk_id)
 {
     const struct raft_configuration *configuration = &raft->membership.latest;
     uint32_t voters = 0;
@@ -162,12 +166,22 @@ static bool record_vote(struct raft *raft, uint64_t from, uint64_t disk_id)
             continue;
         }
         if (member->id == from && (member->disk_id == 0 || member->disk_id == disk_id)) {
-            raft->votes |= UINT32_C(1) << i;
+            *votes |= UINT32_C(1) << i;
         }
         voters++;
-        granted += (raft->votes >> i) & 1;
+        granted += (*votes >> i) & 1;
     }
     return granted > voters / 2;
+}
+
+static bool record_vote(struct raft *raft, uint64_t from, uint64_t disk_id)
+{
+    return record_in(raft, &raft->votes, from, disk_id);
+}
+
+static bool is_writing_vote(const struct raft *raft)
+{
+    return raft->hard_state.vote != RAFT_ID_NONE && !raft_hard_state_is_durable(raft);
 }
 
 /* Asks every other voter; a vote only once this node's own is durable. */
@@ -236,9 +250,12 @@ void raft_campaign(struct raft *raft, bool leadership_transfer)
 
 static void pre_campaign(struct raft *raft)
 {
+    bool awaits_late_votes = raft->awaits_late_votes || raft->role == RAFT_CANDIDATE;
+    raft->late_votes = raft->role == RAFT_CANDIDATE ? raft->votes : raft->late_votes;
     raft->election_partner = RAFT_ID_NONE;
     raft_become_follower(raft, raft->hard_state.term, RAFT_ID_NONE);
     raft->role = RAFT_PRE_CANDIDATE;
+    raft->awaits_late_votes = awaits_late_votes;
     if (record_vote(raft, raft->id, raft->disk_id)) {
         raft_campaign(raft, false);
         return;
@@ -257,7 +274,8 @@ void raft_on_election_deadline(struct raft *raft)
     if (raft_has_promised(raft)) {
         return; /* Before a restart, when the shortest election timeout was longer. */
     }
-    if (!raft_may_campaign(raft) || raft_skips_campaign(raft)) {
+    if (!raft_may_campaign(raft) || raft_skips_campaign(raft) ||
+        (raft->role == RAFT_FOLLOWER && is_writing_vote(raft))) {
         /* It does not campaign (M8), but knows that nobody leads. */
         raft_become_follower(raft, raft->hard_state.term, RAFT_ID_NONE);
         return;
@@ -303,6 +321,9 @@ void raft_handle_pre_vote(struct raft *raft, const struct raft_message *message)
         raft_become_follower(raft, raft->hard_state.term, RAFT_ID_NONE);
     }
     if (is_newer && !message->vote.leadership_transfer && raft_has_live_leader(raft)) {
+        return;
+    }
+    if (is_newer && is_writing_vote(raft)) {
         return;
     }
     struct raft_message reply = {.type = RAFT_MESSAGE_PRE_VOTE_REPLY, .to = message->from};
@@ -363,6 +384,13 @@ void raft_handle_vote(struct raft *raft, const struct raft_message *message)
 
 void raft_handle_vote_reply(struct raft *raft, const struct raft_message *message)
 {
+    if (raft->awaits_late_votes && message->vote_reply.granted &&
+        message->term == raft->hard_state.term && raft_may_campaign(raft) &&
+        record_in(raft, &raft->late_votes, message->from, message->vote_reply.disk_id)) {
+        raft->role = RAFT_CANDIDATE;
+        raft->votes = raft->late_votes;
+        raft->awaits_late_votes = false;
+    }
     if (raft->role == RAFT_CANDIDATE && message->vote_reply.granted &&
         message->term == raft->hard_state.term && raft_hard_state_is_durable(raft) &&
         record_vote(raft, message->from, message->vote_reply.disk_id)) {

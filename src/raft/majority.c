@@ -79,7 +79,9 @@ static struct raft_peer *find_next(struct raft *raft)
 /* Sends to those that may not wait; returns how many more make a majority. */
 static uint32_t send_to_attended(struct raft *raft)
 {
-    uint32_t needed = raft_answers_needed(raft) + (raft->now_ms < raft->slow_until_ms ? 1 : 0);
+    bool is_disk_late = raft->now_ms < raft->slow_until_ms ||
+                        raft->persistence.persisted_index < raft->commit_index;
+    uint32_t needed = raft_answers_needed(raft) + (is_disk_late ? 1 : 0);
     for (uint32_t i = 0; i < raft->peers_count; i++) {
         struct raft_peer *peer = &raft->peers[i];
         if (!may_wait(raft, peer)) {

@@ -18,6 +18,9 @@
 #include "base/assert.h"
 #include "base/mem.h"
 
+/* A disk that has hung for a minute must not stretch timeouts by as much. */
+enum { WRITE_MS_MAX = 4000 };
+
 void raft_persistence_deinit(struct raft *raft)
 {
     mem_free(raft->persistence.pending);
@@ -118,7 +121,7 @@ void raft_persistence_reset(struct raft *raft)
     persistence->reset_term = raft->log.snapshot_term;
 }
 
-static void push_pending(struct raft_persistence *persistence, uint64_t id, uint64_t last_index)
+static void push_pending(struct raft_persistence *persistence, struct raft_pending_persist pending)
 {
     if (persistence->pending_head + persistence->pending_count == persistence->pending_capacity &&
         persistence->pending_head > 0) {
@@ -129,8 +132,7 @@ static void push_pending(struct raft_persistence *persistence, uint64_t id, uint
     persistence->pending =
         mem_grow(persistence->pending, persistence->pending_head + persistence->pending_count,
                  &persistence->pending_capacity, sizeof(*persistence->pending));
-    persistence->pending[persistence->pending_head + persistence->pending_count] =
-        (struct raft_pending_persist){id, last_index};
+    persistence->pending[persistence->pending_head + persistence->pending_count] = pending;
     persistence->pending_count++;
 }
 
@@ -179,7 +181,8 @@ void raft_persist_collect(struct raft *raft, struct raft_persist *out)
     persistence->truncate_from = 0;
     persistence->reset_index = 0;
     persistence->reset_term = 0;
-    push_pending(persistence, persistence->last_id, last_index);
+    push_pending(persistence,
+                 (struct raft_pending_persist){persistence->last_id, last_index, raft->now_ms});
 }
 
 static void send_released(struct raft *raft)
@@ -211,6 +214,8 @@ void raft_handle_persisted(struct raft *raft, uint64_t id)
         if (last_index > persistence->persisted_index) {
             persistence->persisted_index = last_index;
         }
+        uint64_t write_ms = raft->now_ms - persistence->pending[persistence->pending_head].begun_ms;
+        persistence->write_ms = write_ms < WRITE_MS_MAX ? (uint32_t)write_ms : WRITE_MS_MAX;
         persistence->pending_head++;
         persistence->pending_count--;
     }
@@ -221,6 +226,9 @@ void raft_handle_persisted(struct raft *raft, uint64_t id)
     switch (raft->role) {
     case RAFT_FOLLOWER:
         raft_send_append_reply(raft);
+        if (!was_durable && raft->election_partner != RAFT_ID_NONE && raft_has_slow_disk(raft)) {
+            raft_draw_election_deadline(raft); /* its vote leaves only now */
+        }
         break;
     case RAFT_PRE_CANDIDATE:
         break;

@@ -88,6 +88,7 @@ uint64_t raft_log_lower_bound(const struct raft_log *log, uint64_t term);
 struct raft_pending_persist {
     uint64_t id;
     uint64_t last_index;
+    uint64_t begun_ms;
 };
 
 struct raft_held_message {
@@ -105,6 +106,7 @@ struct raft_persistence {
     uint64_t reset_index;              /* the same; 0: none */
     uint64_t reset_term;
     uint64_t persisted_index; /* the log in memory is durable up to here */
+    uint32_t write_ms;        /* what the last persist took, up to a limit */
     struct raft_pending_persist *pending;
     uint32_t pending_head;
     uint32_t pending_count;
@@ -256,6 +258,9 @@ struct raft {
 
     /* Candidates: bit i is the vote of member i of the configuration. */
     uint32_t votes;
+    /* A pre-candidate whose election has timed out still counts the votes of that term. */
+    bool awaits_late_votes;
+    uint32_t late_votes;
 
     /* Followers. */
     uint64_t leader_contact_ms;
@@ -400,6 +405,8 @@ void raft_handle_vote_reply(struct raft *raft, const struct raft_message *messag
 /* timeouts.c */
 /* The longest election timeout for the round trip to one peer. */
 uint32_t raft_timeout_ms_with(const struct raft *raft, uint64_t peer);
+/* Whether the last persist took long enough to extend the timeouts of an election. */
+bool raft_has_slow_disk(const struct raft *raft);
 
 /* majority.c */
 /* How many voters make a majority together with this node. */

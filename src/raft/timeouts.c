@@ -1,4 +1,4 @@
-/* timeouts.c -- election timeouts that follow the round trips to the other members.
+/* timeouts.c -- election timeouts that follow round trips and disk latency.
  *
  * A wait grows only with the round trip to the members that it is for, so a distant member does not
  * slow an election among members that are close together:
@@ -8,6 +8,9 @@
  *   a candidate       the nearest majority, and the voter that completed its pre-vote. That voter
  *                     is farther away if nearer ones are down.
  *   a leader          the farthest voter, which it may need at any time (CheckQuorum)
+ *
+ * A vote also waits for the voter's disk. A node that takes part in an election therefore waits at
+ * least twice as long as its own last write took. election.c covers voters with slower disks.
  *
  * Safety does not depend on these times, so they may change at any moment and differ between nodes.
  * Lease promises do not use them: a promise is always the configured election_ms_min, which storage
@@ -87,9 +90,16 @@ static uint32_t voters_round_trip_ms(const struct raft *raft, bool needs_all)
                : RAFT_ROUND_TRIP_MS_MAX - (uint32_t)raft_quorum_value(nearness, count);
 }
 
+bool raft_has_slow_disk(const struct raft *raft)
+{
+    return 2 * raft->persistence.write_ms > raft->timers.election_ms_min;
+}
+
 struct raft_timers raft_get_timers(const struct raft *raft)
 {
-    if (raft->distant_count == 0) {
+    bool awaits_disks = raft->timers.follows_round_trips && raft_has_slow_disk(raft) &&
+                        (raft->role == RAFT_CANDIDATE || raft->election_partner != RAFT_ID_NONE);
+    if (raft->distant_count == 0 && !awaits_disks) {
         return raft->timers;
     }
     if (raft->role == RAFT_LEADER) {
@@ -99,5 +109,6 @@ struct raft_timers raft_get_timers(const struct raft *raft)
         return timers_for(raft, round_trip_ms(raft, raft->leader));
     }
     uint32_t awaited_ms = round_trip_ms(raft, raft->election_partner);
+    awaited_ms += awaits_disks ? 2 * raft->persistence.write_ms / TIMEOUT_ROUND_TRIPS : 0;
     return timers_for(raft, larger(voters_round_trip_ms(raft, false), awaited_ms));
 }

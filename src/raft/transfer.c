@@ -49,6 +49,11 @@ enum result raft_handle_transfer(struct raft *raft, uint64_t id)
     }
     raft->transfer_to = peer->id;
     raft->transfer_deadline_ms = raft->now_ms + raft_timeout_ms_with(raft, peer->id);
+    /* The target writes what it lacks, and then its vote. Unless the followers have overtaken this
+     * node's disk, theirs are as slow. */
+    if (raft_has_slow_disk(raft) && raft->persistence.persisted_index >= raft->commit_index) {
+        raft->transfer_deadline_ms += 3 * (uint64_t)raft->persistence.write_ms;
+    }
     raft_replicate_to(raft, peer);
     raft_transfer_continue(raft, peer);
     return RESULT_OK;

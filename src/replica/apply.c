@@ -375,7 +375,7 @@ static void apply_entry(struct replica *replica, const struct raft_entry *borrow
     const struct raft_entry *entry = &copy;
     keyspace_set_applied_index(replica->keyspace, entry->index);
     script_permit_begin_entry(replica, entry->index);
-    quarantine_begin_entry(&replica->quarantine, entry);
+    quarantine_begin_entry(replica, entry);
     switch (entry->type) {
     case RAFT_ENTRY_NOOP:
         break;

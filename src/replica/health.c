@@ -221,6 +221,11 @@ bool replica_is_ready_itself(const struct replica *replica)
     return health_is_good(&health);
 }
 
+void replica_note_disk_hangs(struct replica *replica, bool hangs)
+{
+    replica->health.disk_hangs = hangs;
+}
+
 void replica_note_disk(struct replica *replica, uint64_t waited_ms, bool is_full)
 {
     replica->health.disk_waited_ms = waited_ms;

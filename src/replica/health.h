@@ -25,6 +25,7 @@ enum {
     /* A leader that has left a request unanswered for so long does not get them. */
     HEALTH_LEADER_SILENT_MS = 3000,
     HEALTH_CHECKS_MAX = 5,
+    HEALTH_DISK_HANGS_MS = 100, /* a log write that has waited this long may never end */
     HEALTH_REASON_BYTES = 160,
     HEALTH_TEXT_BYTES = HEALTH_CHECKS_MAX * (HEALTH_REASON_BYTES + 16), /* of all of them */
 };
@@ -85,6 +86,8 @@ bool replica_is_ready_itself(const struct replica *replica);
 /* Told by whoever watches the disk: how long the oldest of what is not on disk yet has waited, and
  * whether that is for want of room. */
 void replica_note_disk(struct replica *replica, uint64_t waited_ms, bool is_full);
+/* A write to a disk that was fast until now has not returned. */
+void replica_note_disk_hangs(struct replica *replica, bool hangs);
 /* An orderly stop has begun. */
 void replica_note_stop(struct replica *replica);
 

@@ -89,7 +89,10 @@ void log_debt_turn(struct replica *replica)
     uint64_t bytes = debt_bytes(replica);
     debt->wants_snapshot = bytes > budget / 2;
     debt->wants_throttle = bytes > budget / 4 * 3 && is_saving(replica);
-    debt->holds_writes = bytes > budget && is_saving(replica);
+    /* Followers can commit without the leader's disk, but the entries wait for it in memory. */
+    bool is_disk_behind = debt->waiting_bytes > budget / WAITING_DIVISOR &&
+                          replica->status.persisted_index < replica->applied_index;
+    debt->holds_writes = is_disk_behind || (bytes > budget && is_saving(replica));
     debt->holds_appends = debt->holds_writes || (debt->waiting_bytes > budget / WAITING_DIVISOR &&
                                                  is_working_off(replica));
 }

@@ -70,6 +70,12 @@ static bool waits_for_commit(struct replica *replica)
     return pace->is_held;
 }
 
+bool pace_awaits_disk(const struct replica *replica, uint64_t index)
+{
+    uint64_t persisted_index = replica->status.persisted_index;
+    return persisted_index < index && persisted_index >= replica->commit_index;
+}
+
 bool pace_holds(struct replica *replica)
 {
     struct pace *pace = &replica->pace;

@@ -40,8 +40,12 @@ struct pace {
     uint64_t spread_until_ms; /* when the next cut is allowed; 0: it does not wait for that */
 };
 
+/* Whether the next entry waits until this one is on the leader's disk. It does not once the
+ * followers have overtaken that disk, because they are a majority without it. */
+bool pace_awaits_disk(const struct replica *replica, uint64_t index);
+
 /* Whether the gathered commands wait: until pace_deadline_ms at most, or for the next turn, which
- * must come at once if is_answering. Call it once a turn, when the last entry is durable here. */
+ * must come at once if is_answering. Call it once a turn, unless pace_awaits_disk. */
 bool pace_holds(struct replica *replica);
 
 /* Raft was stepped: measures the fsync and the commit. */

@@ -393,8 +393,7 @@ void propose_entries(struct replica *replica)
         log_clock_stamp(&replica->clock, replica->now_ms, settings_clock_now(replica));
     raft_set_clock(replica->raft, (uint64_t)stamp_ms);
     propose_script(replica, stamp_ms);
-    if (replica->status.persisted_index < replica->status.last_index ||
-        shard_cut_holds_log(replica)) {
+    if (pace_awaits_disk(replica, replica->status.last_index) || shard_cut_holds_log(replica)) {
         return;
     }
     if (divergence_is_due(replica)) {

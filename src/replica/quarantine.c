@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/logger.h"
+#include "replica/health.h"
 #include "replica/replica_internal.h"
 #include "wire/shard/call_entry.h"
 
@@ -62,15 +63,22 @@ void quarantine_init(struct replica *replica, struct applying_page *page)
 {
     struct quarantine *quarantine = &replica->quarantine;
     quarantine->page = page == NULL ? &quarantine->own_page : page;
+    quarantine->marked = quarantine->page;
     quarantine->has_suspects = true;
 }
 
-void quarantine_begin_entry(struct quarantine *quarantine, const struct raft_entry *entry)
+void quarantine_begin_entry(struct replica *replica, const struct raft_entry *entry)
 {
+    struct quarantine *quarantine = &replica->quarantine;
+    /* The page is a mapped file, so a store into it would wait for a frozen file system. */
+    bool may_hang =
+        (replica->health.disk_hangs || replica->health.disk_waited_ms >= HEALTH_DISK_HANGS_MS) &&
+        entry->index > replica->status.persisted_index;
+    quarantine->marked = may_hang ? &quarantine->own_page : quarantine->page;
     quarantine->payload = blob_slice(entry->payload).bytes;
     quarantine->running.index = entry->index;
-    quarantine->page->index = entry->index;
-    quarantine->page->term = entry->term;
+    quarantine->marked->index = entry->index;
+    quarantine->marked->term = entry->term;
 }
 
 void quarantine_begin_command(struct replica *replica, const uint8_t *start)
@@ -78,18 +86,18 @@ void quarantine_begin_command(struct replica *replica, const uint8_t *start)
     struct quarantine *quarantine = &replica->quarantine;
     quarantine->running.offset = (uint32_t)(start - quarantine->payload);
     quarantine->is_skipping = replica->skips.count > 0 && skips_take(replica, quarantine->running);
-    quarantine->page->offset = quarantine->is_skipping ? 0 : quarantine->running.offset;
+    quarantine->marked->offset = quarantine->is_skipping ? 0 : quarantine->running.offset;
 }
 
 void quarantine_end_command(struct quarantine *quarantine)
 {
     quarantine->running.offset = 0;
-    quarantine->page->offset = 0;
+    quarantine->marked->offset = 0;
 }
 
 void quarantine_note_pause(struct quarantine *quarantine, bool is_paused)
 {
-    quarantine->page->offset = is_paused ? 0 : quarantine->running.offset;
+    quarantine->marked->offset = is_paused ? 0 : quarantine->running.offset;
 }
 
 /* ---- Beginning and ending ---- */

@@ -32,6 +32,7 @@ struct quarantined_command {
 
 struct quarantine {
     struct applying_page *page;
+    struct applying_page *marked;  /* page, or own_page while the disk hangs */
     struct applying_page own_page; /* used when the program has none to give */
     bool has_suspects;
     const uint8_t *payload;          /* of the entry that is being applied */
@@ -65,7 +66,7 @@ void quarantine_init(struct replica *replica, struct applying_page *page);
 void quarantine_review(struct replica *replica);
 
 /* Around what is applied; start is the first byte of the command in the entry's payload. */
-void quarantine_begin_entry(struct quarantine *quarantine, const struct raft_entry *entry);
+void quarantine_begin_entry(struct replica *replica, const struct raft_entry *entry);
 void quarantine_begin_command(struct replica *replica, const uint8_t *start);
 void quarantine_end_command(struct quarantine *quarantine);
 

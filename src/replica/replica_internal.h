@@ -45,6 +45,7 @@ struct shard_step;
 
 /* What the judgement of health.h needs besides what is here anyway. */
 struct health_notes {
+    bool disk_hangs;
     uint64_t committed_index; /* of leaders, as their appends told it: this node may lack entries */
     uint64_t disk_waited_ms;
     bool is_disk_full;

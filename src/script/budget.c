@@ -17,7 +17,7 @@ enum {
 
 static struct budget idle;
 
-_Thread_local struct budget *budget_current = &idle;
+struct budget *budget_current = &idle;
 
 void budget_use(struct budget *budget)
 {

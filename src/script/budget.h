@@ -39,9 +39,9 @@ struct budget {
     uint32_t cached_lines[BUDGET_CACHE_LINES];           /* budget_touch */
 };
 
-/* The budget of the script that this thread runs, or an idle one that counts nothing. Lua and its
+/* The budget of the script that is running, or an idle one that counts nothing. Lua and its
  * libraries pass no argument that would identify the script. */
-extern _Thread_local struct budget *budget_current __attribute__((tls_model("local-exec")));
+extern struct budget *budget_current __attribute__((visibility("hidden")));
 
 /* Sets budget_current; NULL: no script runs. */
 void budget_use(struct budget *budget);

@@ -4,7 +4,9 @@
  * its disk keeps the others waiting; slow_disk.h says how often.
  */
 #include "base/logger.h"
+#include "base/min_max.h"
 #include "replica/health.h"
+#include "replica/service.h"
 #include "server/server_internal.h"
 #include "server/slow_disk.h"
 
@@ -54,7 +56,11 @@ void server_disk_watch_speed(struct server *server)
     uint64_t waited_ms = stats.oldest_unit_us / 1000;
     replica_note_disk(server->loop.replica, waited_ms, stats.is_full);
     uint64_t now_ms = server->loop.now_ms;
-    if (!slow_disk_hands_over(waited_ms, limit_ms, server->handed_over_ms, now_ms) ||
+    const struct raft_status *status = replica_raft_status(server->loop.replica);
+    uint64_t lag_ms =
+        slow_disk_lag_ms(&server->disk_lag, status->persisted_index, status->commit_index, now_ms);
+    if (!slow_disk_hands_over(stats.is_full ? waited_ms : min_u64(waited_ms, lag_ms), limit_ms,
+                              server->handed_over_ms, now_ms) ||
         !is_leader_with_followers(server)) {
         return;
     }

@@ -15,12 +15,14 @@
 #include "server/config/config_reload.h"
 #include "server/debug_children.h"
 #include "server/ignored_users.h"
+#include "server/loop_standby.h"
 #include "server/oom_score.h"
 #include "server/release_schedule.h"
 #include "server/server.h"
 #include "server/server_copy.h"
 #include "server/server_tls.h"
 #include "server/service_notify.h"
+#include "server/slow_disk.h"
 #include "server/user_reset.h"
 #include "storage/file/audit_file.h"
 #include "storage/file/data_dir.h"
@@ -153,7 +155,10 @@ struct server {
     uint64_t join_peer;      /* who answered at the address of join; RAFT_ID_NONE: nobody yet */
     uint64_t join_at_ms;     /* ask, or ask again, from then on */
     bool has_more_work;
-    bool is_gathering;   /* replica_ready.is_gathering */
+    bool is_gathering; /* replica_ready.is_gathering */
+    struct loop_standby *standby;
+    bool is_writing; /* the main thread is in a log write, so the standby has the loop */
+    struct slow_disk_lag disk_lag;
     uint64_t writing_us; /* of this turn: what this thread took to write the log */
     bool is_done;
     char run_id[SERVER_RUN_ID_BYTES];

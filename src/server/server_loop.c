@@ -5,7 +5,8 @@
  * storage thread first, then messages to the peers while the disk works, then the files of
  * state, then replies to clients. What events alone have brought goes ahead of all that, before
  * what is committed is applied. What is little is written here, behind all that, and the peers
- * write it meanwhile: waking a thread, and being woken by it, takes as long as a good disk.
+ * write it meanwhile: waking a thread, and being woken by it, takes as long as a good disk. If such
+ * a write hangs, another thread runs the loop (loop_standby.h).
  */
 #include <sched.h>
 #include <signal.h>
@@ -31,10 +32,12 @@ enum {
 /* Returns whether this thread is to write the log. */
 static bool persist_and_send(struct server *server, const struct replica_outgoing *outgoing)
 {
+    bool may_write = server->standby != NULL && !server->is_writing;
     for (uint32_t i = 0; i < outgoing->persists_count; i++) {
-        log_store_add(server->store, &outgoing->persists[i]);
+        (may_write ? log_store_add : log_store_submit)(server->store, &outgoing->persists[i]);
     }
-    bool is_to_write = outgoing->persists_count > 0 && log_store_is_for_caller(server->store);
+    bool is_to_write =
+        may_write && outgoing->persists_count > 0 && log_store_is_for_caller(server->store);
     for (uint32_t i = 0; i < outgoing->messages_count; i++) {
         peer_net_send(server->peers, &outgoing->messages[i]);
     }
@@ -46,8 +49,16 @@ static bool persist_and_send(struct server *server, const struct replica_outgoin
 static void write_log(struct server *server)
 {
     uint64_t begun_us = loop_monotonic_us();
+    server->is_writing = true;
+    loop_standby_release(server->standby);
     log_store_write(server->store);
-    server->writing_us += loop_monotonic_us() - begun_us;
+    bool was_replaced = loop_standby_reclaim(server->standby);
+    server->is_writing = false;
+    if (was_replaced) {
+        loop_wake(&server->loop);
+    } else {
+        server->writing_us += loop_monotonic_us() - begun_us;
+    }
 }
 
 static void take_completed(struct server *server, uint64_t persist_id)
@@ -245,14 +256,39 @@ static void let_others_run(const struct server *server)
     }
 }
 
+static void iterate(struct server *server)
+{
+    let_others_run(server);
+    int flags = EVLOOP_ONCE | (server->has_more_work ? EVLOOP_NONBLOCK : 0);
+    int failed = event_base_loop(server->loop.base, flags);
+    ASSERT(failed >= 0);
+    end_turn(server);
+}
+
+static bool iterate_in_standby(void *context)
+{
+    struct server *server = context;
+    if (server->loop.is_awake) { /* the main thread has left in the middle of a turn */
+        server->writing_us = 0;
+        server->has_more_work = true;
+        loop_sleep(&server->loop);
+    }
+    replica_note_disk_hangs(server->loop.replica, true);
+    iterate(server);
+    replica_note_disk_hangs(server->loop.replica, false);
+    return !server->is_done;
+}
+
+static void interrupt_standby(void *context)
+{
+    const struct server *server = context;
+    log_store_signal(server->store);
+}
+
 void server_loop_run(struct server *server)
 {
     while (!server->is_done) {
-        let_others_run(server);
-        int flags = EVLOOP_ONCE | (server->has_more_work ? EVLOOP_NONBLOCK : 0);
-        int failed = event_base_loop(server->loop.base, flags);
-        ASSERT(failed >= 0);
-        end_turn(server);
+        iterate(server);
     }
 }
 
@@ -371,6 +407,8 @@ bool server_loop_open(struct server *server)
     (void)event_add(server->store_event, NULL);
     (void)event_add(server->second_event, &second);
     (void)event_add(server->disk_event, &disk);
+    server->standby = loop_standby_open(
+        &(struct loop_standby_calls){iterate_in_standby, interrupt_standby, server});
     server->has_more_work = true;
     return true;
 }
@@ -385,6 +423,8 @@ static void free_event(struct event **event)
 
 void server_loop_close(struct server *server)
 {
+    loop_standby_close(server->standby);
+    server->standby = NULL;
     free_event(&server->deadline_event);
     free_event(&server->store_event);
     free_event(&server->second_event);

@@ -7,3 +7,12 @@ bool slow_disk_hands_over(uint64_t waited_ms, uint64_t limit_ms, uint64_t handed
     bool is_resting = handed_over_ms != 0 && now_ms < handed_over_ms + SLOW_DISK_REST_MS;
     return limit_ms != 0 && waited_ms > limit_ms && !is_resting;
 }
+
+uint64_t slow_disk_lag_ms(struct slow_disk_lag *lag, uint64_t persisted_index,
+                          uint64_t commit_index, uint64_t now_ms)
+{
+    if (persisted_index >= lag->index) {
+        *lag = (struct slow_disk_lag){commit_index, now_ms};
+    }
+    return now_ms - lag->since_ms;
+}

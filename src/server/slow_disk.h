@@ -5,9 +5,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Between two times; work is done in between, also where all disks are slow and each leader hands
- * over to the next. */
+/* The shortest time between two transfers of leadership. */
 enum { SLOW_DISK_REST_MS = 5000 };
+
+struct slow_disk_lag {
+    uint64_t index; /* the other members had committed it at since_ms, and this disk lacked it */
+    uint64_t since_ms;
+};
+
+/* For how long this disk has lacked an entry that the other members have committed. While their
+ * disks are as slow, that is 0, and another leader would do no better. Call it regularly. */
+uint64_t slow_disk_lag_ms(struct slow_disk_lag *lag, uint64_t persisted_index,
+                          uint64_t commit_index, uint64_t now_ms);
 
 /* waited_ms: how long the oldest of what is not on disk yet has waited; limit_ms: slow-disk-ms, 0
  * for never; handed_over_ms: when this node gave up last for its disk, 0 for never. */

@@ -285,3 +285,26 @@ void test_slow_disk(struct cluster *cluster)
     redisFree(client);
     cluster_check_agreement(cluster);
 }
+
+/* The error can only come while the write hangs: afterwards, the reply would be its result. */
+void test_hung_disks(struct cluster *cluster)
+{
+    disk_faults_prepare(cluster);
+    cluster_start(cluster);
+    uint32_t leader = cluster_wait_leader(cluster);
+    redisContext *client = redis_client_open(cluster->nodes[leader].redis_port);
+    for (int64_t count = 1; count <= 100; count++) {
+        CHECK(redis_client_integer(client, "INCR hung") == count);
+    }
+    expect(client, "+OK", "CONFIG SET request-timeout 1500");
+    for (uint32_t i = 0; i < cluster->nodes_count; i++) {
+        disk_faults_slow(cluster, i, 600 * 1000);
+    }
+    redisReply *reply = redisCommand(client, "INCR hung");
+    CHECK(reply != NULL && reply->type == REDIS_REPLY_ERROR);
+    freeReplyObject(reply);
+    expect(client, "+OK", "READONLY");
+    expect(client, "\"100\"", "GET hung");
+    redisFree(client);
+    cluster_kill_all(cluster);
+}

@@ -168,6 +168,7 @@ static const struct test tests[] = {
     {"long scripts cost no leader", test_long_scripts, 90, false},
     {"a debugged script changes nothing", test_debugged_scripts, 60, true},
     {"O2 SIGTERM ends a debugged script", test_stop_with_debugged_script, 60, false},
+    {"nodes answer while their disks hang", test_hung_disks, 90, false},
     {"S18 a leader with a slow disk hands over", test_slow_disk, 90, false},
 };
 

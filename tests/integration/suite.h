@@ -214,6 +214,7 @@ void test_all_disks_nearly_full(struct cluster *cluster);
 void test_full_disk(struct cluster *cluster);
 void test_start_on_full_disk(struct cluster *cluster);
 void test_slow_disk(struct cluster *cluster);
+void test_hung_disks(struct cluster *cluster);
 
 /* zones.c */
 void test_zones(struct cluster *cluster);

@@ -73,7 +73,7 @@ void lab_disk_submit(struct lab_disk *disk, const struct raft_persist *persist, 
         disk->units_capacity = disk->units_capacity == 0 ? 16 : disk->units_capacity * 2;
         disk->units = mem_realloc(disk->units, disk->units_capacity * sizeof(*disk->units));
     }
-    uint64_t due_ms = now_ms + prng_below(prng, disk->delay_ms_max + 1);
+    uint64_t due_ms = now_ms + disk->delay_ms_min + prng_below(prng, disk->delay_ms_max + 1);
     due_ms = due_ms < disk->stalls_until_ms ? disk->stalls_until_ms : due_ms;
     if (disk->units_count > 0) {
         const struct lab_unit *last = &disk->units[disk->units_count - 1];

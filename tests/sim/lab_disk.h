@@ -39,7 +39,8 @@ struct lab_disk {
     struct lab_unit *units; /* under way, oldest first */
     uint32_t units_count;
     uint32_t units_capacity;
-    uint64_t delay_ms_max;    /* a unit takes 0 to this */
+    uint64_t delay_ms_min;    /* a unit takes this long, */
+    uint64_t delay_ms_max;    /* and up to this much longer, */
     uint64_t stalls_until_ms; /* and none is done before this */
     bool fails_next;          /* the next fsync fails: the node stops */
 };

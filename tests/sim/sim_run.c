@@ -28,6 +28,7 @@
 #include "sim/sim_priorities.h"
 #include "sim/sim_recorder.h"
 #include "sim/sim_retrier.h"
+#include "sim/sim_slow_disks.h"
 #include "sim/sim_typed.h"
 #include "sim/sim_upgrade.h"
 
@@ -463,6 +464,7 @@ static void run_calm(struct run *run)
         sim_upgrade_check_end(sim);
         check_rest(sim);
         check_clients(run);
+        sim_slow_disks_check(&sim->lab);
     }
 }
 

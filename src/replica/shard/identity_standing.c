@@ -22,9 +22,8 @@ bool shard_identity_holds_commands(const struct replica *replica)
 {
     const struct shard_identity *identity = &replica->shards->identity;
     /* After a logged rejection, applying a command refuses it. */
-    return identity->is_unconfirmed
-               ? identity->logged.rejection == REJECTION_NONE
-               : !identity->has_started && replica->applied_term != replica->status.term;
+    return identity->is_unconfirmed ? identity->logged.rejection == REJECTION_NONE
+                                    : !identity->has_started && !replica->status.own_term_committed;
 }
 
 static bool has_other_shards(const struct replica *replica)

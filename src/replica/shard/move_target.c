@@ -119,8 +119,8 @@ void move_target_turn(struct replica *replica)
         buf_deinit(&target->queue);
         return;
     }
-    bool has_turn = replica->status.persisted_index >= shards->turn_index &&
-                    !throttle_holds(replica) && !replica->debt.holds_writes;
+    bool has_turn = !pace_awaits_disk(replica, shards->turn_index) && !throttle_holds(replica) &&
+                    !replica->debt.holds_writes;
     while (buf_size(&target->queue) > 0 && (has_turn || buf_size(&target->queue) <= LAST_BYTES) &&
            propose_first(replica)) {
         has_turn = false;

@@ -31,6 +31,7 @@ struct worker {
     struct jobs done;
     bool is_stopping;
     bool is_idle;  /* the thread waits, and nobody has woken it */
+    bool is_lent;  /* another thread does its work, between worker_take and worker_give_back */
     bool may_idle; /* on_idle may find something */
 };
 
@@ -75,8 +76,9 @@ static void *run(void *context)
     }
     worker_lock(worker);
     for (;;) {
-        while (worker->pending.first == NULL && !worker->is_stopping && !worker->may_idle) {
-            worker->is_idle = true;
+        while (worker->is_lent ||
+               (worker->pending.first == NULL && !worker->is_stopping && !worker->may_idle)) {
+            worker->is_idle = !worker->is_lent;
             int code = pthread_cond_wait(&worker->work, &worker->mutex);
             ASSERT(code == 0);
         }
@@ -184,6 +186,7 @@ struct worker_job *worker_take(struct worker *worker)
 {
     worker_lock(worker);
     struct worker_job *first = worker->is_idle ? jobs_take(&worker->pending) : NULL;
+    worker->is_lent = first != NULL;
     worker_unlock(worker);
     return first;
 }
@@ -191,14 +194,21 @@ struct worker_job *worker_take(struct worker *worker)
 void worker_give_back(struct worker *worker, struct worker_job *first)
 {
     worker_lock(worker);
-    ASSERT(worker->pending.first == NULL);
-    struct worker_job *last = first;
-    while (last->next != NULL) {
-        last = last->next;
+    if (first != NULL) {
+        struct worker_job *last = first;
+        while (last->next != NULL) {
+            last = last->next;
+        }
+        last->next = worker->pending.first;
+        worker->pending.end = last->next == NULL ? &last->next : worker->pending.end;
+        worker->pending.first = first;
     }
-    jobs_append(&worker->pending, first, last);
+    bool has_work = first != NULL || !worker->is_idle;
+    worker->is_lent = false;
     worker_unlock(worker);
-    worker_rouse(worker);
+    if (has_work) {
+        worker_rouse(worker);
+    }
 }
 
 void worker_hand_back(struct worker *worker, struct worker_job *first, struct worker_job *last)

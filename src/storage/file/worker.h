@@ -48,9 +48,9 @@ void worker_submit(struct worker *worker, struct worker_job *job);
 void worker_add(struct worker *worker, struct worker_job *job);
 void worker_rouse(struct worker *worker);
 
-/* In between, the loop thread may do the thread's work itself, if that is idle: it waits, and will
- * until it is roused. worker_take: all that is queued, to be handed back as the thread does, or to
- * be given back to the queue whole; NULL when the thread has it, or there is nothing. */
+/* In between, the caller may do the work of an idle thread itself. worker_take returns all queued
+ * jobs, or NULL if there is none or the thread has them. After a result other than NULL, the thread
+ * waits until worker_give_back, which puts the unfinished jobs (or NULL) first in the queue. */
 bool worker_is_idle(struct worker *worker);
 struct worker_job *worker_take(struct worker *worker);
 void worker_give_back(struct worker *worker, struct worker_job *first);

@@ -236,10 +236,12 @@ void log_store_write(struct log_store *store)
     if (first == NULL) {
         return; /* The thread was woken meanwhile and has the units; it may be using the store. */
     }
-    struct worker_job *rest = log_groups_write_here(store, first);
-    if (rest != NULL) {
-        worker_give_back(store->worker, rest);
-    }
+    worker_give_back(store->worker, log_groups_write_here(store, first));
+}
+
+void log_store_signal(struct log_store *store)
+{
+    worker_wake(store->worker);
 }
 
 void log_store_submit(struct log_store *store, const struct raft_persist *persist)

@@ -108,6 +108,10 @@ void log_store_add(struct log_store *store, const struct raft_persist *persist);
 MUST_CHECK bool log_store_is_for_caller(struct log_store *store);
 void log_store_write(struct log_store *store);
 
+/* Makes the descriptor readable. This and log_store_write may run while another thread has the
+ * loop, provided that this one uses log_store_submit instead of log_store_add. */
+void log_store_signal(struct log_store *store);
+
 /* From here on the log goes on in another file when one is full. May be said again. */
 void log_store_use_files(struct log_store *store);
 

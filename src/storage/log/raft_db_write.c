@@ -207,7 +207,10 @@ static bool states_differ(const struct raft_db_state *a, const struct raft_db_st
 
 static bool row_is_due(const struct raft_db *db)
 {
-    return db->is_row_wanted || db->unrecorded_bytes >= UNRECORDED_BYTES_MAX ||
+    /* A node that restarts at another address can call its cluster only by a committed ID. */
+    bool commits_id = db->stored_state.commit_index < db->state.cluster_index &&
+                      db->state.commit_index >= db->state.cluster_index;
+    return db->is_row_wanted || commits_id || db->unrecorded_bytes >= UNRECORDED_BYTES_MAX ||
            db->state.last_index - db->recorded_index >= RAFT_DB_UNRECORDED_MAX ||
            states_differ(&db->state, &db->stored_state);
 }

@@ -17,3 +17,13 @@ UNIT_TEST(slow_disk, it_keeps_office_for_a_while_when_it_gets_it_back)
     CU_ASSERT_FALSE(slow_disk_hands_over(2000, 1000, 50000, 54999));
     CU_ASSERT_TRUE(slow_disk_hands_over(2000, 1000, 50000, 55000));
 }
+
+UNIT_TEST(slow_disk, only_the_time_behind_the_other_members_counts)
+{
+    struct slow_disk_lag lag = {0};
+    CU_ASSERT_EQUAL(slow_disk_lag_ms(&lag, 5, 5, 1000), 0);
+    CU_ASSERT_EQUAL(slow_disk_lag_ms(&lag, 5, 5, 9000), 0); /* all disks hang */
+    CU_ASSERT_EQUAL(slow_disk_lag_ms(&lag, 5, 6, 9200), 0);
+    CU_ASSERT_EQUAL(slow_disk_lag_ms(&lag, 5, 90, 10400), 1200);
+    CU_ASSERT_EQUAL(slow_disk_lag_ms(&lag, 6, 99, 10600), 0);
+}
