@@ -256,6 +256,8 @@ def changes_of_the_source_cluster_end_the_import() -> None:
                     "--cut-over") as run:
             run.expect(0, SUCCESS)
         assert node.ask("KEYS", "*") == [b"b"]
+        for port, key in zip(masters[1:], "ca"):
+            ask(port, f"SET {key} 3")  # a paused master would not answer
         ask(masters[0], "CLIENT UNPAUSE")
 
         def migrate_b(source: int, target: int) -> None:
@@ -274,7 +276,9 @@ def changes_of_the_source_cluster_end_the_import() -> None:
         with Import(cluster, address, "--force") as run:
             run.await_load()
             ask(spare, "CLUSTER FAILOVER TAKEOVER")
-            run.expect(1, "cannot follow a failover")
+            # There was no cut-over, so the list of servers comes before any pause.
+            run.expect(1, "cannot follow a failover", "a cut-over pauses their writes", "--single-node",
+                       *(f"  127.0.0.1:{port}" for port in masters))
 
 
 TESTS: list[Callable[[], None]] = [

@@ -17,6 +17,19 @@ static bool is_distinct(struct import_target *target, struct import_control *con
     return is_other;
 }
 
+/* The operator has named one server, and may not expect others to be paused. */
+static void announce_masters(struct import_report *report, const struct import_masters *masters)
+{
+    import_report_say(report, "The source is a Redis Cluster of %u master%s.", masters->count,
+                      masters->count == 1 ? "" : "s");
+    import_report_say(report,
+                      "The import copies these servers, and a cut-over pauses their writes:");
+    for (uint32_t i = 0; i < masters->count; i++) {
+        import_report_say(report, "  %s:%d", masters->all[i].node.host, masters->all[i].node.port);
+    }
+    import_report_say(report, "To copy and pause only the named node, use --single-node.");
+}
+
 enum ctl_exit import_live_open(struct import_live *live, const struct ctl_target *node,
                                bool is_single)
 {
@@ -42,8 +55,8 @@ enum ctl_exit import_live_open(struct import_live *live, const struct ctl_target
             return CTL_FAILED;
         }
     }
-    if (count > 1) {
-        import_report_say(named.report, "The source is a Redis Cluster of %u masters.", count);
+    if (live->masters.count > 0) {
+        announce_masters(named.report, &live->masters);
     }
     return CTL_OK;
 }
