@@ -295,6 +295,48 @@ def test_a_series_continues_after_sharding(original):
     assert [b"shard 2" in control("verify", file).stdout for file in files] == [False, True, True]
 
 
+def test_a_series_keeps_the_backups_of_other_clusters(original):
+    series = original.shards.directory / "shared-series"
+
+    def files():
+        return {file: file.read_bytes() for file in series.glob("*.db")}
+
+    def begins_its_own_series(node):
+        before = files()
+        for value in range(2):
+            says(back_up(node, "--to", series, "--keep", 1), "another cluster")
+            node.ask("SET", "b", value)
+        assert before.items() <= files().items() and len(files()) == len(before) + 1
+
+    def recover(node):
+        node.kill()
+        control("recover", node.data, "--yes", "--force")
+        node.start()
+        eventually("the node serves", lambda: node.ask("DBSIZE") >= 0)
+
+    back_up(original.first, "--to", series)
+    with Shards(BUILD, "--keep-log=1") as shards:
+        node = start_restored(shards, original.file, None)
+        begins_its_own_series(node)
+        recover(node)
+        begins_its_own_series(node)
+        newest, index = max(files()), token(node, "b")
+        node.ask("SAVE")
+        node.kill()
+        log = node.data.rename(shards.directory / "earlier")
+        node.start()
+        eventually("the wiped node serves", lambda: node.ask("DBSIZE") == 0)
+        begins_its_own_series(node)
+        says(control("restore", series, shards.directory / "past", "--id", "a", "--until", index,
+                     "--log", log), f"Restored {newest}")
+        second, = shards.add(1)
+        shards.move("8192-16383", 1)
+        back_up(node, "--to", series, "--keep", 1)
+        recover(second)
+        shards.settle()
+        begins_its_own_series(node)
+
+
 def test_backups_during_writes_and_moves_are_consistent(original):
     shards = original.shards
     data = contents(shards)

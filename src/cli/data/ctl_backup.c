@@ -108,7 +108,7 @@ const struct ctl_command ctl_command_backup = {
             "  --every TIME  keep running: back up now and then at this interval (such as\n"
             "                30s, 5m, 1h or 1d), even after a backup fails\n"
             "  --keep COUNT  keep the newest COUNT backups and delete older ones; default:\n"
-            "                keep all\n\n"
+            "                keep all. Backups of other clusters are never deleted\n\n"
             "quorumctl restore creates a cluster from a backup, and quorumctl verify checks a\n"
             "backup. See docs/backup.md.\n",
     .exits = "0 success; 1 the node refused, is unreachable, or sent damaged\n"

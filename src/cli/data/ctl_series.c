@@ -114,18 +114,47 @@ static enum ctl_exit replace_newest(struct backup_series *series, const struct c
     return answer;
 }
 
-/* Gives the copy, which lies at part, its name. */
+/* Whether the copy has the newest backup's data, and can replace it without overwriting another. */
+static bool can_replace_newest(const struct backup_series *series, const struct ctl_copy *copy,
+                               const char *part)
+{
+    char path[PATH_MAX];
+    const struct backup_name *newest = newest_of(series);
+    if (newest == NULL) {
+        return false;
+    }
+    struct backup_name renamed = backup_name_of(newest->seconds, copy->index);
+    backup_series_path(series, &renamed, path);
+    if (renamed.index != newest->index && access(path, F_OK) == 0) {
+        return false;
+    }
+    backup_series_path(series, newest, path);
+    return backup_file_is_same(part, path);
+}
+
+/* Gives the copy at part its name. Only backups of the copy's own cluster are changed. */
 static enum ctl_exit take_in(struct backup_series *series, const struct ctl_options *options,
                              const struct ctl_copy *copy, const char *part)
 {
     char path[PATH_MAX];
-    if (series->count > 0) {
-        backup_series_path(series, newest_of(series), path);
-        if (backup_file_is_same(part, path)) {
-            return replace_newest(series, copy, part);
-        }
-    }
     struct backup_name name = next_name(series, copy->index);
+    uint32_t listed = series->count;
+    enum result result = backup_file_select_own(series, part);
+    if (result != RESULT_OK) {
+        (void)unlink(part);
+        return ctl_data_exit(result);
+    }
+    if (series->count < listed) {
+        (void)fprintf(stderr,
+                      "quorumctl: %s has backups that belong to another cluster or are unreadable. "
+                      "A cluster that was wiped, restored or recovered counts as another. Files "
+                      "kept for that reason, beyond --keep: %u. Check that this is the right "
+                      "cluster, and remove those files when you no longer need them\n",
+                      series->directory, listed - series->count);
+    }
+    if (can_replace_newest(series, copy, part)) {
+        return replace_newest(series, copy, part);
+    }
     backup_series_path(series, &name, path);
     enum ctl_exit answer = ctl_copy_put_in_place(part, path);
     if (answer == CTL_OK) {

@@ -25,6 +25,7 @@ struct undone {
 
 struct finding {
     const char *log;
+    const uint8_t *cluster_id; /* of the log */
     struct ctl_moment moment;
     struct state_meta meta; /* of the backup */
     uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
@@ -87,6 +88,11 @@ static enum ctl_exit choose_of_series(struct finding *finding, const struct back
             continue;
         }
         backup_series_path(series, &series->names[i - 1], finding->out->backup);
+        if (backup_file_is_foreign(finding->out->backup, finding->cluster_id)) {
+            (void)complain("skipping ", finding->out->backup,
+                           "it belongs to another cluster than the log");
+            continue;
+        }
         enum ctl_exit answer = read_backup(finding);
         if (answer != CTL_OK || is_old_enough(finding)) {
             return answer;
@@ -324,6 +330,7 @@ enum ctl_exit ctl_until_find(const struct ctl_options *options, const char *back
         return ctl_usage("restore",
                          "--until takes a time, such as 2026-12-21T17:00:00Z, or a log index");
     }
+    finding.cluster_id = summary.cluster_id;
     say_moment(&finding.moment);
     enum ctl_exit answer = find_backup_and_entry(&finding, backup);
     return answer == CTL_OK ? find_decisions(&finding) : answer;

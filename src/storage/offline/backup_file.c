@@ -24,12 +24,20 @@ static const struct state_store_options owner = {.node_name = "backup"};
 
 /* ---- What a file says of itself ---- */
 
+/* A Raft group gets a new ID when it is bootstrapped, restored or recovered. */
+struct group {
+    uint64_t shard;
+    uint8_t id[RAFT_CLUSTER_ID_BYTES];
+};
+
 struct head {
     uint64_t stamp; /* of its data */
     uint64_t built_on;
     bool holds_changes;
     bool is_set;                  /* of several shards */
     struct state_db_totals whole; /* of the state's rows, whatever the file holds */
+    uint32_t groups_count;
+    struct group groups[LIMIT_SHARDS]; /* shard 0 first; an unsharded cluster counts as shard 0 */
 };
 
 /* Tells data apart. The log grows without a change, too: by checks, or when a leader is elected. */
@@ -42,6 +50,13 @@ static uint64_t stamp_of(const struct state_meta *meta, const struct state_db_to
     return state_meta_stamp(&data);
 }
 
+static void add_group(struct head *head, uint64_t shard, const struct state_meta *meta)
+{
+    struct group *group = &head->groups[head->groups_count++];
+    group->shard = shard;
+    memcpy(group->id, meta->configuration.cluster_id, sizeof(group->id));
+}
+
 static enum result read_set_head(struct held_file file, struct head *out)
 {
     struct backup_set set;
@@ -51,6 +66,7 @@ static enum result read_set_head(struct held_file file, struct head *out)
         struct state_db db;
         result = backup_set_open_part(&set, i, &db);
         out->stamp = hash_mix(out->stamp, stamp_of(&db.meta, &db.totals));
+        add_group(out, set.parts[i].shard, &db.meta);
         state_db_close(&db, false);
     }
     return result;
@@ -72,6 +88,8 @@ static enum result read_held_head(struct held_file file, struct head *out)
         out->built_on = db.built_on;
         out->whole = db.holds_changes ? db.whole : db.totals;
         out->stamp = stamp_of(&db.meta, &out->whole);
+        out->groups_count = 0;
+        add_group(out, 0, &db.meta);
     }
     state_db_close(&db, false);
     return result;
@@ -98,6 +116,85 @@ bool backup_file_is_same(const char *a, const char *b)
     struct head right;
     return read_head(a, &left) == RESULT_OK && read_head(b, &right) == RESULT_OK &&
            left.stamp == right.stamp;
+}
+
+/* ---- Which cluster it belongs to ---- */
+
+bool backup_file_is_foreign(const char *path, const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES])
+{
+    struct head head;
+    return read_head(path, &head) == RESULT_OK &&
+           memcmp(head.groups[0].id, cluster_id, RAFT_CLUSTER_ID_BYTES) != 0;
+}
+
+/* Shards come and go, so only those in both backups are compared. Shard 0 is in all. */
+static bool is_same_cluster(const struct head *a, const struct head *b)
+{
+    for (uint32_t i = 0; i < a->groups_count; i++) {
+        for (uint32_t j = 0; j < b->groups_count; j++) {
+            if (a->groups[i].shard == b->groups[j].shard &&
+                memcmp(a->groups[i].id, b->groups[j].id, RAFT_CLUSTER_ID_BYTES) != 0) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+struct listed {
+    uint64_t stamp;
+    uint64_t built_on;
+    bool is_delta;
+    bool is_protected;
+};
+
+/* Versions up to 0.3.0 built deltas on the backups of other clusters. Like put_next, this looks
+ * for each base from the next file on. */
+static void protect_bases(struct listed *files, uint32_t count, uint32_t at)
+{
+    for (uint32_t next = (at + 1) % count; files[at].is_delta && next != at;
+         next = (next + 1) % count) {
+        if (files[next].stamp == files[at].built_on) {
+            if (files[next].is_protected) {
+                return;
+            }
+            files[next].is_protected = true;
+            at = next;
+        }
+    }
+}
+
+enum result backup_file_select_own(struct backup_series *series, const char *own_path)
+{
+    struct head own;
+    uint32_t count = series->count;
+    enum result result = read_head(own_path, &own);
+    if (result != RESULT_OK || count == 0) {
+        return result;
+    }
+    struct listed *files = mem_alloc(count * sizeof(*files));
+    for (uint32_t i = 0; i < count; i++) {
+        char path[PATH_MAX];
+        struct head head;
+        backup_series_path(series, &series->names[i], path);
+        files[i] = read_head(path, &head) == RESULT_OK
+                       ? (struct listed){head.stamp, head.built_on, head.holds_changes,
+                                         !is_same_cluster(&head, &own)}
+                       : (struct listed){.is_protected = true};
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if (files[i].is_protected) {
+            protect_bases(files, count, i);
+        }
+    }
+    series->count = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!files[i].is_protected) {
+            series->names[series->count++] = series->names[i];
+        }
+    }
+    mem_free(files);
+    return RESULT_OK;
 }
 
 /* ---- What it is built upon ---- */

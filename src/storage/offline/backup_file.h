@@ -7,7 +7,7 @@
  * stays whole, so that not all depend on one file.
  *
  * A series may also have backups of sharded clusters (backup_set.h). They always stay whole, and
- * only backup_file_is_same and backup_file_shrink accept them.
+ * the functions that verify, copy or find rows do not accept them.
  *
  * Errors are logged, with cause and remedy.
  */
@@ -36,6 +36,13 @@ MUST_CHECK enum result backup_file_find_row(const char *path, const struct state
 /* Whether two files hold the same data, by what they say of themselves, whatever index they are of.
  */
 bool backup_file_is_same(const char *a, const char *b);
+
+/* Whether the file is readable, and its cluster (or its shard 0) has another ID. */
+bool backup_file_is_foreign(const char *path, const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES]);
+
+/* Reduces the list to the backups that the cluster of the backup at own_path may change or delete.
+ * That leaves out other clusters' backups, the files that those need, and unreadable files. */
+MUST_CHECK enum result backup_file_select_own(struct backup_series *series, const char *own_path);
 
 /* Leaves the backup at that place with its difference to the one behind it, unless that would save
  * less than half of it, or 24 before it are built upon it already. The difference is verified
