@@ -230,8 +230,9 @@ test-compose-shards: $(BUILD)/quorumctl  ## test conf/compose-shards.yml, if a c
 .PHONY: test-import-shards
 test-import-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## test imports into shards, and from a whole Redis Cluster
 	tests/shards/import.py $(BUILD)
-test-upgrade-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## upgrade 0.2.0, grow to three shards and shrink again, under load
+test-upgrade-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## upgrade 0.2.0 and add shards; upgrade three shards of 0.3.0
 	tests/shards/upgrade.py $(BUILD)
+	tests/shards/upgrade_sharded.py $(BUILD)
 .PHONY: test-shard-definitions
 test-shard-definitions: $(BUILD)/quorum  ## check that shards share users, functions, scripts and options
 	tests/shards/definitions.py $(BUILD)
@@ -244,8 +245,8 @@ test-shard-events: $(BUILD)/quorum       ## check blocking commands, notificatio
 .PHONY: test-backup-shards
 test-backup-shards: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test backups, restores and recovery of shards
 	tests/shards/backup.py $(BUILD)
-contract-list:                           ## regenerate the list of what a release offered: RELEASE=85071259
-	sources=$$(tests/lib/released.sh $(or $(RELEASE),85071259)) && \
+contract-list:                           ## regenerate the list of what a release offered: RELEASE=01113e35
+	sources=$$(tests/lib/released.sh $(or $(RELEASE),01113e35)) && \
 	    version=$$(sed -n 's/^#define QUORUM_VERSION "\(.*\)"$$/\1/p' "$$sources/src/base/version.h") && \
 	    tests/contract/contract.py list "$$sources/build/release" "$$sources" >build/released.txt && \
 	    mv build/released.txt "tests/contract/released-$$version.txt"

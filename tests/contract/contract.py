@@ -17,6 +17,7 @@ import offer_files
 import offer_http
 import offer_operators
 import offer_options
+import offer_shards
 import offer_since_0_2
 import test_offers
 from nodes import Cluster
@@ -38,8 +39,11 @@ def offers_of(build: Path, tree: Path, known: list[Offers]) -> Offers:
         offer_options.list_all(offers, alone, known)
         offer_operators.list_stopped(offers, three)
         offer_operators.list_without_majority(offers, three)
-    if " 0.1.0" not in offer_options.run(build, "--version").stdout:
+    version = offer_options.run(build, "--version").stdout
+    if " 0.1.0" not in version:
         offer_since_0_2.list_all(offers, build, tree)
+        if "v=0.2.0" not in version:
+            offer_shards.list_all(offers, build)
     return offers
 
 

@@ -2,7 +2,7 @@
 # released.sh -- builds a released version and prints the directory of its sources; quorum and
 # quorumctl are in build/release/ there.
 #
-#     tests/lib/released.sh [COMMIT]        8cfcecd (0.1.0, the default) or 85071259 (0.2.0)
+#     tests/lib/released.sh [COMMIT]    8cfcecd (0.1.0, the default), 85071259 (0.2.0), 01113e35 (0.3.0)
 #
 # The release comes from this repository's history, and is built once. Exits with 3 where that
 # history is missing (an archive of the sources, a shallow clone).

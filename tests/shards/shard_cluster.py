@@ -80,6 +80,7 @@ class Shards:
     def __init__(self, build: Path, *options: str) -> None:
         self.build = build
         self.options = options
+        self.password: str | None = None  # of the nodes that are prepared from now on
         self.shards: list[list[Node]] = []
         self._ports: set[int] = set()
         self._directory = tempfile.TemporaryDirectory(prefix="quorum-shards-")
@@ -118,6 +119,9 @@ class Shards:
                             f"--port={node.raft}", f"--http={node.http}", f"--redis={node.port}",
                             f"--data={node.data}", f"--peers={peers}", "--cluster-enabled=yes",
                             "--disk-reserve=0", *self.options, *options]
+            if self.password is not None:
+                node.command.append(f"--requirepass={self.password}")
+                node.client = raw_client(node.port, password=self.password)
         self.shards.append(nodes)
         return nodes
 

@@ -265,8 +265,9 @@ STEPS = [
 ]
 
 
-def main(build: Path) -> int:
-    released = subprocess.run([TESTS / "lib/released.sh", RELEASE], stdout=subprocess.PIPE, text=True, check=False)
+def run_story(build: Path, release: str, begin: type, steps: list[Any]) -> int:
+    """Runs the steps on begin(cluster, the release's build) until one fails. Returns the exit status."""
+    released = subprocess.run([TESTS / "lib/released.sh", release], stdout=subprocess.PIPE, text=True, check=False)
     if released.returncode == NO_HISTORY:
         print("skipped: this clone has no history\n0 passed, 0 failed, 1 skipped")
         return 0
@@ -274,17 +275,17 @@ def main(build: Path) -> int:
     try:
         released.check_returncode()
         with Shards(build, "--enable-debug-command=yes") as cluster:
-            story = Story(cluster, Path(released.stdout.strip()) / "build/release")
-            for step in STEPS:
+            story = begin(cluster, Path(released.stdout.strip()) / "build/release")
+            for step in steps:
                 step(story)
                 print("  ok:", step.__name__.replace("_", " "), flush=True)
                 passed += 1
     except (Exception, SystemExit):  # features.py reports by sys.exit
         traceback.print_exc(file=sys.stdout)
-    failed = int(passed < len(STEPS))
+    failed = int(passed < len(steps))
     print(f"{passed} passed, {failed} failed")
     return failed
 
 
 if __name__ == "__main__":
-    sys.exit(main(Path(sys.argv[1]).resolve()))
+    sys.exit(run_story(Path(sys.argv[1]).resolve(), RELEASE, Story, STEPS))

@@ -14,7 +14,8 @@ uint32_t sim_upgrade_init(struct sim_upgrade *upgrade, struct sim_chaos *chaos, 
         return 0;
     }
     upgrade->pause_ms = 1 + prng_below(&upgrade->prng, PAUSE_MS_MAX);
-    upgrade->old_level = prng_below(&upgrade->prng, 2) == 0 ? LEVEL_FIRST : LEVEL_LATEST - 1;
+    static const uint32_t released[] = {LEVEL_FIRST, LEVEL_SCRIPTS, LEVEL_SHARDS};
+    upgrade->old_level = released[prng_below(&upgrade->prng, sizeof(released) / sizeof(*released))];
     uint32_t all = (UINT32_C(1) << nodes_count) - 1;
     return prng_below(&upgrade->prng, 2) == 0 ? all : (uint32_t)prng_below(&upgrade->prng, all + 1);
 }

@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import cache
 from pathlib import Path
 
-RELEASED = "85071259"
+RELEASED = "01113e35"
 KEPT = Path("build/lint")
 FLAGS = ["-std=c11", "-D_GNU_SOURCE", "-DQUORUM_COMMIT=\"\"", "-Isrc", "-Itests"]
 # The static analyzer looks into small functions only: 15 times as fast, and it finds nearly the same.

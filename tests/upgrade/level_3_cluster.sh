@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# level_3_cluster.sh -- a cluster of version 0.2.0 is upgraded node by node while all features of
-# level 3 are in use. It stays at that level, with equal state hashes, until the last node follows.
+# level_3_cluster.sh -- a cluster of version 0.2.0 or later is upgraded node by node while all
+# features of level 3 are in use. It keeps its level, with equal state hashes, until the last node.
 #
 #     tests/upgrade/level_3_cluster.sh OLD NEW        the directories with both versions' programs
 set -uo pipefail
@@ -52,18 +52,21 @@ for node in lone-released lone-present; do stop_node $node; done
 
 make_cluster "${nodes[@]}"
 start_nodes "$old" "${nodes[@]}"
-check_cluster released 3
+level=$(supported_level node-0)
+check_cluster released "$level"
 replace node-0 "$new"
 must 'the released version leads' wait_until 30 hand_over_to node-2
-check_cluster one_is_new 3
+check_cluster one_is_new "$level"
 replace node-1 "$new"
 must 'the present version leads' wait_until 30 hand_over_to node-1
-check_cluster two_are_new 3
+check_cluster two_are_new "$level"
 check 'the level waits for the last node' prints node-2 info_of node-1 raft_level_waits_for
-for node in node-0 node-1; do check "$node refuses an option of level 4" option_waits $node; done
+if [ "$level" -lt 4 ]; then
+    for node in node-0 node-1; do check "$node refuses an option of level 4" option_waits $node; done
+fi
 check 'an upgraded node saves' prints OK ask node-0 SAVE
 replace node-0 "$old"
-check_cluster one_went_back 3
+check_cluster one_went_back "$level"
 replace node-0 "$new"
 replace node-2 "$new"
 check_cluster all_are_new "$latest"

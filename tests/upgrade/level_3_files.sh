@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# level_3_files.sh -- the present version reads the files that are new in version 0.2.0: a log in
+# level_3_files.sh -- the present version reads the files of version 0.2.0 and later: a log in
 # several files, a state in several files, a kept log, and a series of backups with differences.
 #
 #     tests/upgrade/level_3_files.sh OLD NEW        the directories with both versions' programs
@@ -50,7 +50,7 @@ echo "SEED=$seed"
 make_cluster node
 start_node node "$old/quorum" "${options[@]}"
 must 'the released version serves' wait_until 20 serves node
-must 'at level 3' wait_until 20 have_level 3 node
+must 'at its highest level' wait_until 20 have_level "$(supported_level node)" node
 # The first node of each stream has a base above the last ID.
 for key in empty refilled; do
     printf '%s\n' "XADD $key 5-0 f v" "XADD $key 6-0 f v" "XDEL $key 6-0" "XTRIM $key MINID 6-0" \
@@ -93,4 +93,19 @@ check 'the present version continues the series' \
     "$new/quorumctl" backup --to "$series" --keep 2 -p "${redis[node]}"
 backups=("$series"/*.db)
 check 'and removes its oldest backup' test "${#backups[@]}" -eq 2 -a ! -e "$first_backup"
+
+# The released versions build a delta on the backup of another cluster.
+mixed=$directory/mixed
+restore twin "${backups[1]}"
+start_node twin "$new/quorum"
+must 'a restored cluster serves' wait_until 60 serves twin
+for node in node twin; do
+    ask $node SET small $node >/dev/null
+    check "$node is backed up into one directory" "$old/quorumctl" backup --to "$mixed" -p "${redis[$node]}"
+done
+backups=("$mixed"/*.db)
+check 'the first backup needs the second' has_format "${backups[0]}" 'SELECT format_version FROM identity' 3
+ask twin SET small later >/dev/null
+check 'the second cluster continues' "$new/quorumctl" backup --to "$mixed" --keep 1 -p "${redis[twin]}"
+check "the first cluster's backup is still complete" "$new/quorumctl" verify "${backups[0]}"
 nodes_end

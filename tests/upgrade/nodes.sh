@@ -63,6 +63,11 @@ serves() {
     [ "$(ask "$1" SET ready yes)" = OK ]
 }
 
+# The highest level that the program of a running node supports, from version 0.2.0 on.
+supported_level() { # node
+    curl -sf "http://127.0.0.1:${http[$1]}/metrics" | sed -n 's/^quorum_raft_level_known //p'
+}
+
 have_level() { # level, node...
     local node
     for node in "${@:2}"; do prints "$1" info_of "$node" raft_level || return 1; done

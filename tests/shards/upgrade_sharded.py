@@ -1,0 +1,159 @@
+#!/usr/bin/python3
+"""upgrade_sharded.py -- three shards of version 0.3.0, with a password, are upgraded node by node
+under transactions across shards. Their data directories and backups open in the present version.
+
+    tests/shards/upgrade_sharded.py build/release
+"""
+
+import subprocess
+import sys
+import threading
+import time
+from pathlib import Path
+
+from shard_cluster import Node, Shards, eventually, raw_client
+from upgrade import leads, run_story, start, stop
+
+RELEASE = "01113e35"
+PASSWORD = "upgrade-secret"
+TAGS = "bca"  # one for each shard
+SAVED = [f"{{{tag}}}saved" for tag in TAGS]
+
+
+class Writer(threading.Thread):
+    """Increments a key of every shard in one transaction, through one node. It never retries."""
+
+    def __init__(self, node: Node, first: int) -> None:
+        super().__init__(daemon=True)
+        # The first key selects the shard that decides the transaction.
+        self.keys = [f"{{{tag}}}{node.data.name}" for tag in TAGS[first:] + TAGS[:first]]
+        self.client = raw_client(node.port, password=PASSWORD)
+        self.turn = threading.Lock()  # held while its node is down
+        self.count = 0
+        self.error: Exception | None = None
+        self.start()
+
+    def run(self) -> None:
+        try:
+            while True:
+                with self.turn:
+                    transaction = self.client.pipeline()
+                    for key in self.keys:
+                        transaction.incr(key)
+                    replies = transaction.execute()
+                    self.count += 1
+                    assert replies == [self.count] * 3, (replies, self.count)
+                    assert self.client.mget(self.keys) == [b"%d" % self.count] * 3
+                time.sleep(0.02)
+        except Exception as error:
+            self.error = error
+
+
+def level_of(node: Node) -> int:
+    return int(node.ask("INFO", "raft").split(b"raft_level:")[1].split()[0])
+
+
+def control(build: Path, *arguments: object) -> None:
+    subprocess.run([build / "quorumctl", *map(str, arguments)], stdout=subprocess.DEVNULL, check=True)
+
+
+class Story:
+    """Each step builds on the one before."""
+
+    def __init__(self, cluster: Shards, old: Path) -> None:
+        self.cluster, self.new = cluster, cluster.build
+        self.series = cluster.directory / "series"
+        cluster.build, cluster.password = old, PASSWORD
+        self.first = cluster.add(3, "--cluster-enabled=no")[0]
+        self.back_up(old, "unsharded", "--to", self.series)
+        for shard, slots in ((1, "5461-10922"), (2, "10923-16383")):
+            cluster.add(3, "--cluster-enabled=no")
+            cluster.move(slots, shard)
+        self.back_up(old, "single", cluster.directory / "single.db")
+        self.back_up(old, "sharded", "--to", self.series)
+        self.writers = {node: Writer(node, i % 3) for i, node in enumerate(cluster.nodes())}
+        self.await_progress()
+
+    def back_up(self, build: Path, mark: str, *where: object) -> None:
+        self.first.ask("MSET", *(word for key in SAVED for word in (key, mark)))
+        control(build, "backup", *where, "-p", self.first.port, "-a", PASSWORD)
+
+    def assert_restores(self, backup: Path, mark: str) -> None:
+        with Shards(self.new, "--cluster-enabled=no") as restored:
+            restored.password = PASSWORD
+            [node] = restored.prepare(1)
+            control(self.new, "restore", backup, node.data, "--id", node.name, "--raft", f"127.0.0.1:{node.raft}")
+            start(node)
+            assert node.ask("MGET", *SAVED) == [mark.encode()] * 3
+
+    def await_progress(self) -> None:
+        for writer, goal in [(writer, writer.count + 3) for writer in self.writers.values()]:
+            eventually("transactions commit", lambda: writer.error or writer.count >= goal)
+            assert writer.error is None, f"the client of {writer.keys[0]} got {writer.error!r}"
+
+    def upgrade(self, node: Node) -> None:
+        with self.writers[node].turn:
+            self.writers[node].client.connection_pool.disconnect()
+            stop(node)
+            node.command[0] = str(self.new / "quorum")
+            start(node)
+        self.await_progress()
+
+    def upgrade_shard(self, shard: int, leader_first: bool = False) -> None:
+        nodes = sorted(self.cluster.shards[shard], key=leads, reverse=leader_first)
+        for node in nodes:
+            assert {level_of(each) for each in nodes} == {4}
+            self.upgrade(node)
+        eventually("the level rises", lambda: {level_of(node) for node in nodes} == {5})
+        self.await_progress()
+
+    def a_shard_is_upgraded_before_shard_0(self) -> None:
+        self.upgrade_shard(2)
+
+    def shard_0_is_upgraded_before_another_shard(self) -> None:
+        self.upgrade_shard(0, leader_first=True)
+
+    def slots_move_between_the_versions(self) -> None:
+        for shard in (2, 1):
+            self.cluster.move("7365", shard)
+            self.await_progress()
+
+    def the_last_shard_is_upgraded(self) -> None:
+        self.upgrade_shard(1)
+
+    def every_transaction_survives_a_crash_of_all_nodes(self) -> None:
+        for writer in self.writers.values():
+            writer.turn.acquire()
+            assert writer.error is None, writer.error
+        for node in self.writers:
+            node.kill()
+        for node in self.writers:
+            node.start()
+        for node, writer in self.writers.items():
+            eventually("the node serves", lambda: node.ask("MGET", *writer.keys))
+            assert node.ask("MGET", *writer.keys) == [b"%d" % writer.count] * 3
+            assert not list(node.data.glob("damaged-*")), f"{node.data.name} has discarded its files"
+
+    def the_old_backups_are_restored(self) -> None:
+        self.assert_restores(self.cluster.directory / "single.db", "single")
+        for backup, mark in zip(sorted(self.series.glob("*.db")), ("unsharded", "sharded"), strict=True):
+            self.assert_restores(backup, mark)
+
+    def the_old_series_continues(self) -> None:
+        self.back_up(self.new, "upgraded", "--to", self.series, "--keep", 1)
+        [backup] = self.series.glob("*.db")
+        self.assert_restores(backup, "upgraded")
+
+
+STEPS = [
+    Story.a_shard_is_upgraded_before_shard_0,
+    Story.shard_0_is_upgraded_before_another_shard,
+    Story.slots_move_between_the_versions,
+    Story.the_last_shard_is_upgraded,
+    Story.every_transaction_survives_a_crash_of_all_nodes,
+    Story.the_old_backups_are_restored,
+    Story.the_old_series_continues,
+]
+
+if __name__ == "__main__":
+    sys.exit(run_story(Path(sys.argv[1]).resolve(), RELEASE, Story, STEPS))
