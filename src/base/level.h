@@ -89,6 +89,10 @@ enum {
     /* The cluster can become one of several shards. */
     LEVEL_SHARDS = 4,
 
+    /* Stream lag, XSETID, LPOS and others have the corrections that Redis made up to 7.4. */
+    LEVEL_REDIS_FIXES = 5,
+    /* Prices and the default of command-max-steps allow what Redis does in five seconds. */
+    LEVEL_CALIBRATED_STEPS = 5,
     /* Each shard records the identity and generation of every other shard in its log. */
     LEVEL_GENERATIONS = 5,
 
