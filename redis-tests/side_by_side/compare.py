@@ -87,13 +87,13 @@ def same_pick(command, a, b, before):
 
 
 def near_times(a, b, slack_ms):
-    """What tells of streams is equal but for times: since the epoch, or behind "idle"."""
+    """XINFO replies are equal except for Unix times and the values of "idle" and "inactive"."""
     if not isinstance(a[1], list) or not isinstance(b[1], list):
         return a == b or (a[0] == b[0] == b":" and min(a[1], b[1]) > 10**12 and near(a, b, slack_ms))
     if a[0] != b[0] or len(a[1]) != len(b[1]):
         return False
     before = [(b"", None)] + a[1]
-    return all(near(x, y, slack_ms) if word[1] == b"idle" else near_times(x, y, slack_ms)
+    return all(near(x, y, slack_ms) if word[1] in (b"idle", b"inactive") else near_times(x, y, slack_ms)
                for word, x, y in zip(before, a[1], b[1]))
 
 

@@ -92,6 +92,18 @@ XADD entries * field value
 XACKDEL entries group IDS 1 1-1
 XDELEX entries IDS 1 1-1
 """
+COMMANDS_SINCE_0_3 = """
+CLIENT ROUTING
+CLUSTER SLOT-STATS SLOTSRANGE 0 1
+DELIFEQ second 2
+LOLWUT
+MEMORY PURGE
+MODULE HELP | LIST | LOAD nothing | LOADEX nothing | UNLOAD nothing
+QUORUM CANCEL-MOVE 9 | DEMOTE nobody | FORGET-SESSIONS nobody | MOVE-SLOTS 1 9 | REBALANCE-LOCK test 0
+QUORUM REMOVE-SHARD 9 | RENEW-SCRIPTS nonsense | RETRY | SHARDS | SKIP nonsense
+REPLICAOF NO ONE
+SLAVEOF NO ONE
+"""
 WITH_SAME_ANSWER = (b"GEORADIUS", b"ZRANGE")
 # name:value a line, or name=value in one.
 FIELD = re.compile(rb"^([\w-]+):|(?:^|[ ,])([\w-]+)=", re.MULTILINE)
@@ -100,6 +112,7 @@ FIELD = re.compile(rb"^([\w-]+):|(?:^|[ ,])([\w-]+)=", re.MULTILINE)
 def all_commands(released_names):
     """Each as a list of words."""
     lines = COMMANDS + (COMMANDS_SINCE_0_2 if b"ACL" in released_names else "")
+    lines += COMMANDS_SINCE_0_3 if b"DELIFEQ" in released_names else ""
     for line in lines.encode().splitlines():
         name, _, rest = line.partition(b" ")
         for arguments in rest.split(b" | ") if name else []:

@@ -123,9 +123,10 @@ static bool can_replace_newest(const struct backup_series *series, const struct 
     if (newest == NULL) {
         return false;
     }
+    struct stat status;
     struct backup_name renamed = backup_name_of(newest->seconds, copy->index);
     backup_series_path(series, &renamed, path);
-    if (renamed.index != newest->index && access(path, F_OK) == 0) {
+    if (renamed.index != newest->index && stat(path, &status) == 0 && S_ISREG(status.st_mode)) {
         return false;
     }
     backup_series_path(series, newest, path);

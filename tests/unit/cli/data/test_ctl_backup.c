@@ -526,7 +526,7 @@ UNIT_TEST(ctl_backup, a_series_does_not_take_a_damaged_backup_for_a_new_one)
     stop_series();
 }
 
-UNIT_TEST(ctl_backup, a_series_loses_its_oldest_and_leftovers_and_nothing_else)
+UNIT_TEST(ctl_backup, a_series_removes_leftovers_but_no_file_that_is_not_a_backup)
 {
     static const char later[] = "quorum-9000-01-01T00-00-00Z-7.db"; /* by a clock that was wrong */
     struct stat status;
@@ -537,7 +537,8 @@ UNIT_TEST(ctl_backup, a_series_loses_its_oldest_and_leftovers_and_nothing_else)
     write_in_series("quorum-2001-01-01T00-00-00Z-9.db.gz");
     write_in_series("mine.db");
     CU_ASSERT_EQUAL(back_up_series(port, 2), CTL_OK);
-    CU_ASSERT_EQUAL(count_in_series(" "), 4);
+    CU_ASSERT_EQUAL(count_in_series(" "), 5);
+    CU_ASSERT_EQUAL(count_in_series("quorum.part"), 0);
     CU_ASSERT_EQUAL(count_in_series(" mine.db"), 1);
     CU_ASSERT_EQUAL(count_in_series("-9.db.gz"), 1);
     CU_ASSERT_EQUAL(count_in_series(later), 1);

@@ -271,7 +271,7 @@ UNIT_TEST(ctl_backup_faults, a_new_backup_sorts_last_whatever_the_clock_says)
         struct backup_series series;
         begin();
         struct state_meta other = stopped_meta(9, 0);
-        other.configuration.cluster_id[1] = 1;
+        other.state_hash++;
         stopped_back_up("older", &other);
         int64_t now = time(NULL);
         int64_t newest = now + cases[i].ahead_seconds;
@@ -291,9 +291,40 @@ UNIT_TEST(ctl_backup_faults, an_unreadable_older_backup_does_not_stop_a_series)
     begin();
     (void)close(open(in_series(1000, 2), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
     CU_ASSERT_EQUAL(truncate(in_series(1000, 2), PIECE_BYTES), 0);
-    (void)back_up("--to series", CTL_OK, "...-2.db could not be converted...");
+    (void)back_up("--to series", CTL_OK, "...-2.db: file is not a database...unreadable...");
     EXPECT_TEXT(files("series/q*"), "...-2.db ...-5.db ");
     (void)back_up("--to served", CTL_FAILED, "...served...");
     CU_ASSERT_EQUAL(served.reads, 0);
+    end();
+}
+
+static void put_in_series(int64_t seconds, uint64_t index, bool is_foreign)
+{
+    struct state_meta meta = stopped_meta(index, 0);
+    meta.state_hash += index;
+    meta.configuration.cluster_id[1] ^= is_foreign;
+    stopped_back_up("older", &meta);
+    CU_ASSERT_EQUAL(rename("older", in_series(seconds, index)), 0);
+}
+
+UNIT_TEST(ctl_backup_faults, a_series_counts_and_deletes_only_the_backups_of_its_cluster)
+{
+    begin();
+    for (uint32_t i = 1; i <= 4; i++) {
+        put_in_series(i, i, i == 1 || i == 4);
+    }
+    (void)back_up("--to series --keep 2", CTL_OK, "...another cluster...--keep: 2...");
+    EXPECT_TEXT(files("series/q*"), "...-1.db ...-3.db ...-4.db ...-5.db ");
+    EXPECT_TEXT(files("series/*-2.db"), "");
+    end();
+}
+
+UNIT_TEST(ctl_backup_faults, a_series_does_not_take_the_name_of_another_clusters_backup)
+{
+    begin();
+    CU_ASSERT_EQUAL(link("served", in_series(1000, 4)), 0);
+    put_in_series(1000, 5, true);
+    (void)back_up("--to series --keep 1", CTL_OK, "...another cluster...");
+    EXPECT_TEXT(files("series/q*"), "series/quorum-1970-01-01T00-16-40Z-5.db ...-5.db ");
     end();
 }
