@@ -111,7 +111,7 @@ class Story:
             node.command[0] = str(old / "quorum")
             node.start()
         for node in self.first:
-            eventually("version 0.2.0 is ready", lambda: node.ask("DBSIZE") == 0)
+            eventually("version 0.2.0 runs scripts", lambda: node.ask("EVAL", "return 1", 0) == 1)
         features.write("old", [node.port for node in self.first])
         for database in DATABASES:
             pipeline = raw_client(self.first[0].port, db=database).pipeline(transaction=False)

@@ -271,7 +271,7 @@ UNIT_TEST(ctl_backup_faults, a_new_backup_sorts_last_whatever_the_clock_says)
         struct backup_series series;
         begin();
         struct state_meta other = stopped_meta(9, 0);
-        other.state_hash++;
+        other.configuration.members[0].raft_address[0] = 'x'; /* differs from the served state */
         stopped_back_up("older", &other);
         int64_t now = time(NULL);
         int64_t newest = now + cases[i].ahead_seconds;
@@ -301,7 +301,7 @@ UNIT_TEST(ctl_backup_faults, an_unreadable_older_backup_does_not_stop_a_series)
 static void put_in_series(int64_t seconds, uint64_t index, bool is_foreign)
 {
     struct state_meta meta = stopped_meta(index, 0);
-    meta.state_hash += index;
+    meta.configuration.members[0].raft_address[0] = 'x'; /* differs from the served state */
     meta.configuration.cluster_id[1] ^= is_foreign;
     stopped_back_up("older", &meta);
     CU_ASSERT_EQUAL(rename("older", in_series(seconds, index)), 0);
