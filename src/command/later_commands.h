@@ -20,4 +20,10 @@ static inline bool command_follows_7_4(const struct command_context *context)
     return !context->is_redis_7_0 && keyspace_level(context->keyspace) >= LEVEL_REDIS_7_4;
 }
 
+/* Whether a command has the corrections of Redis 7.2 and 7.4 that need LEVEL_REDIS_FIXES. */
+static inline bool command_has_redis_fixes(const struct command_context *context)
+{
+    return !context->is_redis_7_0 && keyspace_level(context->keyspace) >= LEVEL_REDIS_FIXES;
+}
+
 #endif

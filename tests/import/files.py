@@ -483,6 +483,7 @@ def replay_equals_that_of_redis(rig: Rig) -> None:
         "XGROUP SETID s g 3-0 ENTRIESREAD 10",
         "XADD empty MAXLEN 0 0-1 x y",
         "XSETID empty 0-0 ENTRIESADDED 0 MAXDELETEDID 0-0",
+        *("XADD rewound 9-0 f v", "XDEL rewound 9-0", "XSETID rewound 1-0", "XADD rewound 2-0 f v"),
         "XADD all MINID = 18446744073709551615-18446744073709551615 LIMIT 5 1-1 f v",
         *("SET set a PXAT 1000", "APPEND set b", "PERSIST set"),
         *("RPUSH list a", "PEXPIREAT list 1000", "RPUSH list b", "PERSIST list"),

@@ -203,6 +203,20 @@ static bool rewrite_libraries(struct import_rewrite *rewrite, const struct resp_
     return true;
 }
 
+/* ---- XSETID ---- */
+
+/* Redis 7.0 accepts an ID below a deleted one. The cluster does so if MAXDELETEDID is repeated.
+ * Unlike a new option, that form is valid in every version, and 0-0 changes nothing. */
+static void rewrite_last_id(struct import_rewrite *rewrite, const struct resp_command *original)
+{
+    copy(rewrite, original, 0, 3);
+    for (int i = 0; i < 2; i++) {
+        add(rewrite, SLICE_LITERAL("MAXDELETEDID"));
+        add(rewrite, SLICE_LITERAL("0-0"));
+    }
+    copy(rewrite, original, 3, UINT32_MAX);
+}
+
 /* ---- All commands ---- */
 
 /* Returns whether rewrite->command replaces the original, which has three arguments or more. */
@@ -211,6 +225,10 @@ static bool rewrite_command(struct import_rewrite *rewrite, const struct resp_co
     struct slice verb = original->arguments[0];
     if (slice_is_word(verb, "xadd") || slice_is_word(verb, "xtrim")) {
         rewrite_trimming(rewrite, original);
+        return true;
+    }
+    if (slice_is_word(verb, "xsetid")) {
+        rewrite_last_id(rewrite, original);
         return true;
     }
     if (slice_is_word(verb, "xgroup")) {

@@ -53,9 +53,8 @@ void node_describe_client(const struct session *session, uint64_t now_ms, struct
     buf_append_format(
         out,
         "id=%llu addr=%s laddr=%s fd=%d name=%s age=%llu idle=%llu flags=%s db=%u sub=%u psub=%u "
-        "ssub=%u multi=%d qbuf=%llu qbuf-free=%llu argv-mem=%zu multi-mem=%zu rbs=%zu rbp=0 "
-        "obl=%zu "
-        "oll=0 omem=%zu tot-mem=%zu events=r cmd=%s user=",
+        "ssub=%u multi=%d watch=%u qbuf=%llu qbuf-free=%llu argv-mem=%zu multi-mem=%zu rbs=%zu "
+        "rbp=0 obl=%zu oll=0 omem=%zu tot-mem=%zu events=r cmd=%s user=",
         (unsigned long long)session->id, session->address, session->local_address,
         session->descriptor, session->name == NULL ? "" : session->name,
         (unsigned long long)(now_ms - session->created_ms) / 1000,
@@ -63,15 +62,15 @@ void node_describe_client(const struct session *session, uint64_t now_ms, struct
         session->subscriptions.counts[PUBSUB_CHANNEL],
         session->subscriptions.counts[PUBSUB_PATTERN], session->subscriptions.counts[PUBSUB_SHARD],
         session->transaction.is_open ? (int)session->transaction.commands_count : -1,
-        (unsigned long long)input, (unsigned long long)input_free, buf_size(&session->requests),
+        session->transaction.watches_count, (unsigned long long)input,
+        (unsigned long long)input_free, buf_size(&session->requests),
         session->transaction.commands.capacity + session->transaction.watches.capacity,
         session->output.capacity, output, output, client_memory_of(session), command);
     quote_append_line(out, login_name(session));
-    buf_append_format(out, " redir=%lld resp=%d lib-name=%s lib-ver=%s watch=%u\n",
+    buf_append_format(out, " redir=%lld resp=%d lib-name=%s lib-ver=%s\n",
                       tracking_redirect_shown(session), (int)session->reply.protocol,
                       session->library_name == NULL ? "" : session->library_name,
-                      session->library_version == NULL ? "" : session->library_version,
-                      session->transaction.watches_count);
+                      session->library_version == NULL ? "" : session->library_version);
 }
 
 void node_count_clients(const struct executor *executor, struct buf *out)

@@ -5,11 +5,14 @@
 
 #include "base/assert.h"
 #include "base/hash_slot.h"
+#include "base/level.h"
 #include "base/mem.h"
+#include "base/redis_version.h"
 #include "client/blocking/blocked_client.h"
 #include "client/executor_internal.h"
 #include "client/shard/routing.h"
 #include "command/command_slots.h"
+#include "command/stream/stream_wait.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/shard/shards.h"
 
@@ -20,6 +23,7 @@ static const char *const ending_errors[] = {
     [BLOCKED_UNBLOCKED] = "UNBLOCKED client unblocked via CLIENT UNBLOCK",
     [BLOCKED_WITHOUT_ROOM] = (BLOCKED_NO_ROOM),
     [BLOCKED_KEY_GONE] = "UNBLOCKED the stream key no longer exists",
+    [BLOCKED_WRONG_TYPE] = "UNBLOCKED the stream key no longer exists",
     [BLOCKED_GROUP_GONE] = "NOGROUP the consumer group this client was blocked on no longer exists",
 };
 
@@ -260,6 +264,23 @@ void blocked_finish(struct blocked_client *client)
     executor_answered(session);
 }
 
+/* Since Redis 7.2, a consumer that loses its stream or group gets the error of a new XREADGROUP. */
+static void reply_ending(const struct blocked_client *client, const char *error,
+                         struct reply *reply)
+{
+    struct replica *replica = client->session->executor->replica;
+    const enum blocked_ending ending = client->ending;
+    const bool has_fixes = replica_options(replica)->redis_version >= REDIS_VERSION_7_2 &&
+                           keyspace_level(replica_keyspace(replica)) >= LEVEL_REDIS_FIXES;
+    if (has_fixes && ending == BLOCKED_WRONG_TYPE) {
+        reply_error(reply, "WRONGTYPE Operation against a key holding the wrong kind of value");
+    } else if (has_fixes && (ending == BLOCKED_KEY_GONE || ending == BLOCKED_GROUP_GONE)) {
+        stream_wait_refuse_group(reply, client->lost_key, client->arguments[client->wait.group]);
+    } else {
+        reply_error(reply, error);
+    }
+}
+
 /* Answers a client that is not to wait any longer, and for which no try is under way. */
 static void answer(struct blocked_client *client)
 {
@@ -273,14 +294,13 @@ static void answer(struct blocked_client *client)
         routing_describe(session->executor, session, client->moved_slot, moved);
         error = moved;
     }
-    if (error != NULL) {
-        executor_count_error(session->executor, slice_of_string(error));
-        session->executor->stats.commands[client->command->id].failed_calls++;
-    }
     struct buf bytes = {0};
     struct reply reply = {.out = &bytes, .protocol = session->reply.protocol};
     if (error != NULL) {
-        reply_error(&reply, error);
+        reply_ending(client, error, &reply);
+        executor_count_error(session->executor,
+                             slice_of(buf_slice(&bytes).bytes + 1, buf_size(&bytes) - 1));
+        session->executor->stats.commands[client->command->id].failed_calls++;
     } else {
         reply_null_array(&reply);
     }

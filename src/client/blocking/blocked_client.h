@@ -21,7 +21,8 @@ enum blocked_ending {
     BLOCKED_WITHOUT_ROOM,
     BLOCKED_MOVED,    /* one of its keys is in another shard now */
     BLOCKED_KEY_GONE, /* XREADGROUP alone */
-    BLOCKED_GROUP_GONE
+    BLOCKED_GROUP_GONE,
+    BLOCKED_WRONG_TYPE,
 };
 
 struct blocked_client {
@@ -33,8 +34,9 @@ struct blocked_client {
     size_t bytes;
     enum blocked_state state;
     enum blocked_ending ending;
-    uint32_t moved_slot; /* BLOCKED_MOVED */
-    bool is_silent;      /* does not want the reply */
+    struct slice lost_key; /* whose stream or group is gone; borrowed from its queue */
+    uint32_t moved_slot;   /* BLOCKED_MOVED */
+    bool is_silent;        /* does not want the reply */
     uint64_t since_ms;
     uint64_t deadline_ms;    /* UINT64_MAX: never */
     uint64_t due_ms;         /* when to look at it: then, or before for what it may claim */
@@ -117,9 +119,8 @@ void blocked_streams_try(struct executor *executor, struct blocked_key *key);
  * have become idle enough for it to claim. is_held: not now. */
 void blocked_streams_look(struct blocked_client *client, bool is_held);
 
-/* What becomes of a client whose try found no stream or no group at a key. */
-enum blocked_ending blocked_streams_judge(struct executor *executor,
-                                          const struct blocked_client *client,
+/* What becomes of a client whose try found no stream or no group at a key. Sets lost_key. */
+enum blocked_ending blocked_streams_judge(struct executor *executor, struct blocked_client *client,
                                           const struct blocked_key *key);
 
 /* ---- Forwarded clients: blocked_forwarded.c ---- */

@@ -497,7 +497,10 @@ bool forward_blocked_stays(struct session *session, struct slice reply)
         return true;
     }
     if (client->wait.group != 0 && (is_wrong_type || reply_is_error(reply, "NOGROUP "))) {
-        client->ending = is_wrong_type || key->is_gone ? BLOCKED_KEY_GONE : BLOCKED_GROUP_GONE;
+        client->lost_key = key->name;
+        client->ending = is_wrong_type  ? BLOCKED_WRONG_TYPE
+                         : key->is_gone ? BLOCKED_KEY_GONE
+                                        : BLOCKED_GROUP_GONE;
     } else if (client->is_settling) {
         settle(client, reply);
     } else if (is_wrong_type && ignores_wrong_type(client)) {

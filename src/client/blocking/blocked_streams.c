@@ -90,14 +90,20 @@ void blocked_streams_park(struct blocked_client *client)
     blocked_announce(executor);
 }
 
-enum blocked_ending blocked_streams_judge(struct executor *executor,
-                                          const struct blocked_client *client,
+enum blocked_ending blocked_streams_judge(struct executor *executor, struct blocked_client *client,
                                           const struct blocked_key *key)
 {
-    switch (stream_wait_look(replica_keyspace(executor->replica), key->database, key->name,
-                             client->arguments[client->wait.group])) {
+    enum stream_outlook outlook =
+        stream_wait_look(replica_keyspace(executor->replica), key->database, key->name,
+                         client->arguments[client->wait.group]);
+    if (outlook != STREAM_OUTLOOK_WAIT) {
+        client->lost_key = key->name;
+    }
+    switch (outlook) {
     case STREAM_OUTLOOK_WAIT:
         break;
+    case STREAM_OUTLOOK_WRONG_TYPE:
+        return BLOCKED_WRONG_TYPE;
     case STREAM_OUTLOOK_NO_KEY:
         return BLOCKED_KEY_GONE;
     case STREAM_OUTLOOK_NO_GROUP:

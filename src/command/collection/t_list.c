@@ -4,6 +4,7 @@
 #include "command/collection/list_support.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
+#include "command/later_commands.h"
 #include "command/meter.h"
 
 bool command_find_list(struct command_context *context, uint32_t argument,
@@ -234,7 +235,8 @@ static bool read_search(struct command_context *context, struct position_search 
         struct slice word = context->arguments[i];
         bool has_value = i + 1 < context->arguments_count;
         if (has_value && slice_is_word(word, "rank")) {
-            if (!command_read_int64(context, i + 1, &out->rank)) {
+            int64_t rank_min = command_has_redis_fixes(context) ? -INT64_MAX : INT64_MIN;
+            if (!command_read_range(context, i + 1, rank_min, INT64_MAX, &out->rank)) {
                 return false;
             }
             /* No positive number is its opposite: Redis 7.0.15 then skips nothing. */

@@ -19,7 +19,9 @@ enum stream_outlook stream_wait_look(struct keyspace *keyspace, uint32_t databas
 {
     const struct stream *stream = find_stream(keyspace, database, key);
     if (stream == NULL) {
-        return STREAM_OUTLOOK_NO_KEY;
+        return keyspace_lookup_read(keyspace, database, key, KEYSPACE_UNTOUCHED) == NULL
+                   ? STREAM_OUTLOOK_NO_KEY
+                   : STREAM_OUTLOOK_WRONG_TYPE;
     }
     return stream_group_find(stream, group) == NULL ? STREAM_OUTLOOK_NO_GROUP : STREAM_OUTLOOK_WAIT;
 }
@@ -122,4 +124,12 @@ void stream_wait_settle(struct keyspace *keyspace, uint32_t database,
         buf_append_slice(texts, last);
         *id = slice_of(buf_slice(texts).bytes + before, last.size);
     }
+}
+
+void stream_wait_refuse_group(struct reply *reply, struct slice key, struct slice group)
+{
+    reply_error_format(
+        reply,
+        "NOGROUP No such key '%.*s' or consumer group '%.*s' in XREADGROUP with GROUP option",
+        (int)key.size, (const char *)key.bytes, (int)group.size, (const char *)group.bytes);
 }

@@ -12,6 +12,7 @@ enum stream_outlook {
     STREAM_OUTLOOK_WAIT,     /* there may be entries some time, or are now */
     STREAM_OUTLOOK_NO_KEY,   /* the stream is gone */
     STREAM_OUTLOOK_NO_GROUP, /* the group is */
+    STREAM_OUTLOOK_WRONG_TYPE,
 };
 
 enum stream_outlook stream_wait_look(struct keyspace *keyspace, uint32_t database, struct slice key,
@@ -36,5 +37,8 @@ bool stream_wait_has_new(struct keyspace *keyspace, uint32_t database,
 void stream_wait_settle(struct keyspace *keyspace, uint32_t database,
                         const struct command_wait *wait, struct slice *arguments,
                         struct buf *texts);
+
+/* Replies with the error of XREADGROUP for a missing stream or group. */
+void stream_wait_refuse_group(struct reply *reply, struct slice key, struct slice group);
 
 #endif

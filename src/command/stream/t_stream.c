@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
+#include "command/later_commands.h"
 #include "command/stream/stream_trim.h"
 #include "kv/keyspace/keyspace_limits.h"
 
@@ -201,6 +202,7 @@ struct head_options {
     struct stream_id last_id;
     struct stream_id max_deleted_id; /* 0-0: leave it */
     int64_t entries_added;           /* -1: leave it */
+    uint32_t max_deleted_count;      /* of the option MAXDELETEDID */
 };
 
 static bool read_head_options(struct command_context *context, struct head_options *out)
@@ -221,6 +223,7 @@ static bool read_head_options(struct command_context *context, struct head_optio
                 return false;
             }
         } else if (has_value && slice_is_word(word, "maxdeletedid")) {
+            out->max_deleted_count++;
             if (!command_read_stream_id(context, i + 1, &out->max_deleted_id)) {
                 return false;
             }
@@ -238,8 +241,14 @@ static bool read_head_options(struct command_context *context, struct head_optio
 }
 
 /* Why a stream cannot have such a head; NULL: it can. */
-static const char *find_objection(const struct stream *stream, const struct head_options *options)
+static const char *find_objection(const struct command_context *context,
+                                  const struct stream *stream, const struct head_options *options)
 {
+    /* An import repeats MAXDELETEDID to replay what Redis 7.0 has allowed (import_rewrite.c). */
+    if (command_has_redis_fixes(context) && options->max_deleted_count < 2 &&
+        stream_id_compare(options->last_id, stream_head(stream)->max_deleted_id) < 0) {
+        return "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id";
+    }
     struct stream_entry top;
     struct stream_walk walk;
     stream_walk_begin(&walk, stream, STREAM_ID_MIN, STREAM_ID_MAX, true);
@@ -263,7 +272,8 @@ void handle_xsetid(struct command_context *context)
     if (!read_head_options(context, &options) || !command_find_stream(context, 1, &found)) {
         return;
     }
-    const char *objection = found == NULL ? "ERR no such key" : find_objection(found, &options);
+    const char *objection =
+        found == NULL ? "ERR no such key" : find_objection(context, found, &options);
     if (objection != NULL) {
         reply_error(context->reply, objection);
         return;

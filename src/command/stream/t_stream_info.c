@@ -50,8 +50,9 @@ static void reply_head(struct reply *reply, const struct stream *stream)
 }
 
 /* How far a group has read. */
-static void reply_progress(struct reply *reply, const struct stream_group *group)
+static void reply_progress(const struct command_context *context, const struct stream_group *group)
 {
+    struct reply *reply = context->reply;
     int64_t entries_read = stream_group_entries_read(group);
     uint64_t lag = 0;
     reply_id_field(reply, "last-delivered-id", stream_group_last_id(group));
@@ -62,7 +63,7 @@ static void reply_progress(struct reply *reply, const struct stream_group *group
         reply_integer(reply, entries_read);
     }
     reply_bulk_string(reply, "lag");
-    if (stream_group_lag(group, &lag)) {
+    if (stream_group_lag(group, command_has_redis_fixes(context), &lag)) {
         reply_integer(reply, (int64_t)lag);
     } else {
         reply_null(reply);
@@ -120,7 +121,7 @@ static void reply_full_group(struct command_context *context, const struct strea
     int64_t epoch_ms = keyspace_epoch(context->keyspace);
     reply_map(reply, PROGRESS_FIELDS + 4);
     reply_text_field(reply, "name", stream_group_name(group));
-    reply_progress(reply, group);
+    reply_progress(context, group);
     reply_number_field(reply, "pel-count", stream_group_pending_count(group));
     reply_bulk_string(reply, "pending");
     reply_pending(context, group, NULL, count_max);
@@ -204,7 +205,7 @@ void handle_xinfo_groups(struct command_context *context)
         reply_text_field(context->reply, "name", stream_group_name(group));
         reply_number_field(context->reply, "consumers", stream_consumers_count(group));
         reply_number_field(context->reply, "pending", stream_group_pending_count(group));
-        reply_progress(context->reply, group);
+        reply_progress(context, group);
     }
 }
 

@@ -8,6 +8,7 @@
 #include "command/meter.h"
 #include "command/stream/stream_read.h"
 #include "command/stream/stream_support.h"
+#include "command/stream/stream_wait.h"
 
 /* A reply of streams with their entries, of which the number comes out at the end. */
 struct streams_reply {
@@ -141,11 +142,7 @@ struct group_read {
 static bool refuse_group(struct command_context *context, struct slice key, struct slice name)
 {
     context->miss = COMMAND_MISS_WRONG_TYPE;
-    reply_error_format(context->reply,
-                       "NOGROUP No such key '%.*s' or consumer group '%.*s' in XREADGROUP with "
-                       "GROUP option",
-                       (int)key.size, (const char *)key.bytes, (int)name.size,
-                       (const char *)name.bytes);
+    stream_wait_refuse_group(context->reply, key, name);
     return false;
 }
 
@@ -227,7 +224,7 @@ static void read_new(struct command_context *context, const struct group_read *r
     (void)stream_id_step_up(&first); /* it is below the ID of an entry */
     stream_walk_begin(&walk, stream, first, STREAM_ID_MAX, false);
     while ((count_max == 0 || count < count_max) && stream_walk_next(&walk, &entry)) {
-        stream_group_advance(read->group, entry.id);
+        stream_group_advance(read->group, entry.id, command_has_redis_fixes(context));
         if (!read->options->is_no_ack) {
             const struct stream_pending pending = {.id = entry.id,
                                                    .consumer = read->consumer,

@@ -281,11 +281,23 @@ int64_t stream_entries_up_to(const struct stream *stream, struct stream_id id)
     return (int64_t)(head->entries_added - head->length) + (order_first == 0 ? 1 : 0);
 }
 
-void stream_group_advance(struct stream_group *group, struct stream_id id)
+/* Whether entries that the group has not read may have been trimmed or deleted. */
+static bool may_have_lost_unread(const struct stream_group *group)
+{
+    const struct stream *stream = group->stream;
+    return has_holes_from(stream, group->last_id) ||
+           stream_id_compare(group->last_id, stream_first_id(stream)) < 0;
+}
+
+void stream_group_advance(struct stream_group *group, struct stream_id id, bool sees_removals)
 {
     const struct stream *stream = group->stream;
     int64_t entries_read = group->entries_read;
-    if (entries_read != STREAM_READ_UNKNOWN && !has_holes_from(stream, id)) {
+    /* Recounting at the last entry repairs a counter that an earlier version left too low. */
+    bool recounts = sees_removals ? may_have_lost_unread(group) ||
+                                        stream_id_compare(id, stream->head.last_id) == 0
+                                  : has_holes_from(stream, id);
+    if (entries_read != STREAM_READ_UNKNOWN && !recounts) {
         entries_read = (int64_t)((uint64_t)entries_read + 1);
     } else if (stream->head.entries_added > 0) {
         entries_read = stream_entries_up_to(stream, id);
@@ -293,15 +305,17 @@ void stream_group_advance(struct stream_group *group, struct stream_id id)
     stream_group_set_last_id(group, id, entries_read);
 }
 
-bool stream_group_lag(const struct stream_group *group, uint64_t *out)
+bool stream_group_lag(const struct stream_group *group, bool sees_removals, uint64_t *out)
 {
     const struct stream *stream = group->stream;
     int64_t entries_read = group->entries_read;
-    if (stream->head.entries_added == 0) {
+    if (stream->head.entries_added == 0 || (sees_removals && stream->head.length == 0)) {
         *out = 0;
         return true;
     }
-    if (entries_read == STREAM_READ_UNKNOWN || has_holes_from(stream, group->last_id)) {
+    bool recounts =
+        sees_removals ? may_have_lost_unread(group) : has_holes_from(stream, group->last_id);
+    if (entries_read == STREAM_READ_UNKNOWN || recounts) {
         entries_read = stream_entries_up_to(stream, group->last_id);
     }
     if (entries_read == STREAM_READ_UNKNOWN) {

@@ -41,11 +41,12 @@ void stream_group_set_last_id(struct stream_group *group, struct stream_id last_
                               int64_t entries_read);
 
 /* Notes that the entry with an ID behind last_id, the next one there is, was delivered: last_id
- * becomes its ID, and entries_read is counted on or found out. */
-void stream_group_advance(struct stream_group *group, struct stream_id id);
+ * becomes its ID, and entries_read is counted on or found out. sees_removals: entries that were
+ * trimmed or deleted unread count as read. Redis 7.0 leaves them in the lag for ever. */
+void stream_group_advance(struct stream_group *group, struct stream_id id, bool sees_removals);
 
 /* How many entries the group has still to read; false when that is not known. */
-bool stream_group_lag(const struct stream_group *group, uint64_t *out);
+bool stream_group_lag(const struct stream_group *group, bool sees_removals, uint64_t *out);
 
 /* How many entries were added up to and with an ID, or STREAM_READ_UNKNOWN: deleted entries may
  * have left holes. */

@@ -141,7 +141,7 @@ UNIT_TEST(client_redis_version, info_and_client_list_have_the_fields_of_7_4)
 {
     (void)four_open(6);
     EXPECT(3, "WATCH a b", "+OK\r\n");
-    EXPECT_PART(3, "CLIENT INFO", " watch=2\n");
+    EXPECT_PART(3, "CLIENT INFO", " multi=-1 watch=2 qbuf=");
     EXPECT(3, "BLPOP x y z 0", "");
     EXPECT_PART(0, "INFO clients",
                 "pubsub_clients:0\r\nwatching_clients:1\r\ntotal_watched_keys:2\r\n"

@@ -4,13 +4,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/redis_version.h"
 #include "client/executor_internal.h"
+#include "lib/set_option.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "unit/replica/three_nodes.h"
 
 #define ENTRY(id) "*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n" id "\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n"
 #define READ "XREAD BLOCK 0 STREAMS s $"
+#define NO_GROUP                                                                                   \
+    "-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option\r\n"
 #define KEY_GONE "-UNBLOCKED the stream key no longer exists\r\n"
 #define GROUP_GONE "-NOGROUP the consumer group this client was blocked on no longer exists\r\n"
 
@@ -185,20 +189,29 @@ static const char *lose(const char *words)
     return lab_client_hear(&clients[1], 50);
 }
 
-UNIT_TEST(client_blocked_streams, a_consumer_is_told_that_its_stream_or_group_is_gone)
+static void check_losses(uint32_t version, const char *no_key, const char *no_group,
+                         const char *wrong_type)
 {
     (void)open_streams(6);
-    CU_ASSERT_STRING_EQUAL(lose("XGROUP DESTROY s g"), GROUP_GONE);
-    CU_ASSERT_STRING_EQUAL(lose("SET s 1"), KEY_GONE);
-    CU_ASSERT_STRING_EQUAL(lose("PEXPIRE s 20"), KEY_GONE);
+    SET_OPTION(clients[1].node->replica, redis_version, version);
+    CU_ASSERT_STRING_EQUAL(lose("XGROUP DESTROY s g"), no_group);
+    CU_ASSERT_STRING_EQUAL(lose("SET s 1"), wrong_type);
+    CU_ASSERT_STRING_EQUAL(lose("PEXPIRE s 20"), no_key);
     expect(&clients[0], "XADD s 1 f v", "$3\r\n1-0\r\n");
-    CU_ASSERT_STRING_EQUAL(lose("RENAME s t"), KEY_GONE);
+    CU_ASSERT_STRING_EQUAL(lose("RENAME s t"), no_key);
     expect(&clients[0], "XADD s 1 f v", "$3\r\n1-0\r\n");
-    CU_ASSERT_STRING_EQUAL(lose("FLUSHDB"), KEY_GONE);
+    CU_ASSERT_STRING_EQUAL(lose("FLUSHDB"), no_key);
     expect(&clients[0], "XADD s 1 f v", "$3\r\n1-0\r\n");
     expect(&clients[0], "XADD u 1 f v", "$3\r\n1-0\r\n");
-    CU_ASSERT_STRING_EQUAL(lose("RENAME u s"), GROUP_GONE);
+    CU_ASSERT_STRING_EQUAL(lose("RENAME u s"), no_group);
     close_streams();
+}
+
+UNIT_TEST(client_blocked_streams, a_consumer_is_told_that_its_stream_or_group_is_gone)
+{
+    check_losses(REDIS_VERSION_7_0, KEY_GONE, GROUP_GONE, KEY_GONE);
+    check_losses(REDIS_VERSION_7_4, NO_GROUP, NO_GROUP,
+                 "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n");
 }
 
 /* The stream goes while a try for the client is on its way to the leader. */
@@ -217,7 +230,7 @@ UNIT_TEST(client_blocked_streams, a_try_that_finds_no_stream_tells_so)
     }
     CU_ASSERT_EQUAL(blocked->tries, 1);
     lab_client_say(writer, "DEL s");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(reader, 200), KEY_GONE);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(reader, 200), NO_GROUP);
     CU_ASSERT_EQUAL(blocked->tries, 0);
     CU_ASSERT_EQUAL(blocked->groups_count, 0);
     close_streams();

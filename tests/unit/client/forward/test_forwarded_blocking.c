@@ -195,9 +195,15 @@ UNIT_TEST(forwarded_blocking, xreadgroup_serves_one_consumer_and_notices_what_is
     listeners_expect(2, "*1|*2|$1|a|*1|*2|$3|1-1|*2|$1|f|$1|v|");
     listeners_ask(2, "XREADGROUP GROUP h one BLOCK 0 STREAMS a >", "");
     shard_lab_expect(1, "XGROUP DESTROY a g", ":1\r\n");
-    listeners_expect(1, "-NOGROUP the consumer group this client was blocked on no longer exists|");
+    listeners_expect(
+        1, "-NOGROUP No such key 'a' or consumer group 'g' in XREADGROUP with GROUP option|");
     shard_lab_expect(1, "DEL a", ":1\r\n");
-    listeners_expect(2, "-UNBLOCKED the stream key no longer exists|");
+    listeners_expect(
+        2, "-NOGROUP No such key 'a' or consumer group 'h' in XREADGROUP with GROUP option|");
+    shard_lab_expect(1, "XGROUP CREATE a g $ MKSTREAM", "+OK\r\n");
+    listeners_ask(0, "XREADGROUP GROUP g one BLOCK 0 STREAMS a >", "");
+    shard_lab_expect(1, "SET a text", "+OK\r\n");
+    listeners_expect(0, "-WRONGTYPE Operation against a key holding the wrong kind of value|");
     shard_lab_close();
 }
 

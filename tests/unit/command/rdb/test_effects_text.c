@@ -92,8 +92,8 @@ UNIT_TEST(effects_text, a_stream_is_sent_whole_only_if_redis_would_refuse_xsetid
         {"XDEL x 5", "XDEL x 5-0"},
         {"XSETID x 5", "XSETID x 5-0 ENTRIESADDED 2 MAXDELETEDID 5-0"},
         {"XSETID x 6 ENTRIESADDED 1", "XSETID x 6-0 ENTRIESADDED 1 MAXDELETEDID 5-0"},
-        {"XSETID x 2", "RESTORE x ..."},
-        {"XSETID x 3 MAXDELETEDID 1", "RESTORE x ..."},
+        {"XSETID x 2 MAXDELETEDID 0 MAXDELETEDID 0", "RESTORE x ..."},
+        {"XSETID x 3 MAXDELETEDID 0 MAXDELETEDID 1", "RESTORE x ..."},
         {"XGROUP CREATE x g 0", "XGROUP CREATE x g 0-0 MKSTREAM ENTRIESREAD -1"},
     };
     check_rows(rows, sizeof(rows) / sizeof(rows[0]));

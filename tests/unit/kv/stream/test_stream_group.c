@@ -208,7 +208,7 @@ static void append(struct stream *stream, uint64_t ms)
 static int64_t lag_of(const struct stream_group *group)
 {
     uint64_t lag = 0;
-    return stream_group_lag(group, &lag) ? (int64_t)lag : -1;
+    return stream_group_lag(group, false, &lag) ? (int64_t)lag : -1;
 }
 
 UNIT_TEST(stream_group, lag_is_known_unless_entries_ahead_were_deleted)
@@ -222,14 +222,14 @@ UNIT_TEST(stream_group, lag_is_known_unless_entries_ahead_were_deleted)
         append(stream, ms);
     }
     CU_ASSERT_EQUAL(lag_of(group), 5);
-    stream_group_advance(group, (struct stream_id){1, 0});
+    stream_group_advance(group, (struct stream_id){1, 0}, false);
     CU_ASSERT_EQUAL(stream_group_entries_read(group), 1);
     CU_ASSERT_EQUAL(lag_of(group), 4);
     CU_ASSERT_TRUE(stream_delete(stream, (struct stream_id){3, 0}));
     CU_ASSERT_EQUAL(lag_of(group), -1);
-    stream_group_advance(group, (struct stream_id){2, 0});
+    stream_group_advance(group, (struct stream_id){2, 0}, false);
     CU_ASSERT_EQUAL(stream_group_entries_read(group), STREAM_READ_UNKNOWN);
-    stream_group_advance(group, (struct stream_id){5, 0});
+    stream_group_advance(group, (struct stream_id){5, 0}, false);
     CU_ASSERT_EQUAL(stream_group_entries_read(group), 5);
     CU_ASSERT_EQUAL(lag_of(group), 0);
     container_free(container);

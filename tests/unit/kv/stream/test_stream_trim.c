@@ -32,7 +32,7 @@ static void read_one(struct stream *stream, struct stream_group *group, struct p
     if (!stream_walk_next(&walk, &entry)) {
         return;
     }
-    stream_group_advance(group, entry.id);
+    stream_group_advance(group, entry.id, true);
     struct stream_consumer *consumer = stream_consumer_find(group, CONSUMER);
     if (prng_below(prng, 2) == 0) {
         struct stream_pending pending = {
