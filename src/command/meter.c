@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "base/level.h"
 #include "command/command_price.h"
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_cost.h"
@@ -32,11 +33,29 @@ enum {
     FRESH_BYTES_A_STEP = 8,
 };
 
+/* From LEVEL_CALIBRATED_STEPS on, steps beyond the smallest budget count a tenth. A higher default
+ * would not reach the clusters and configuration files that have stored the present one. */
+static uint64_t find_steps_max(const struct keyspace *keyspace)
+{
+    enum { FACTOR = 10 };
+    const uint64_t budget = keyspace_budgets(keyspace)->steps_max;
+    if (keyspace_level(keyspace) < LEVEL_CALIBRATED_STEPS) {
+        return budget;
+    }
+    return budget > INT64_MAX / FACTOR ? INT64_MAX
+                                       : BUDGET_STEPS_MIN + (budget - BUDGET_STEPS_MIN) * FACTOR;
+}
+
+uint64_t command_calibrate(const struct command_context *context, uint64_t steps, uint64_t divisor)
+{
+    return keyspace_level(context->keyspace) < LEVEL_CALIBRATED_STEPS ? steps : steps / divisor;
+}
+
 void meter_init(struct meter *meter, const struct keyspace *keyspace, const struct meter_host *host,
                 void *host_context)
 {
     *meter = (struct meter){.look_at = LOOK_STEPS,
-                            .steps_max = keyspace_budgets(keyspace)->steps_max,
+                            .steps_max = find_steps_max(keyspace),
                             .data_bytes_begin = keyspace_data_bytes(keyspace),
                             .unpacked_bytes_begin = keyspace_unpacked_bytes(keyspace),
                             .free_bytes = FREE_BYTES,
@@ -229,6 +248,21 @@ static bool stores_arguments(const struct command *command)
            id == COMMAND_XAUTOCLAIM;
 }
 
+/* Lowers a price for a script's command that sets a string of medium size. Such a string is copied
+ * within the processor's cache, and needs no fresh pages. */
+static uint64_t discount_cached(const struct command_context *context, uint64_t steps)
+{
+    enum { BYTES_MIN = 1024, BYTES_MAX = 128 * 1024, DIVISOR = 8 };
+    enum command_id id = context->command->id;
+    if (!context->is_in_script || (id != COMMAND_SET && id != COMMAND_SETEX &&
+                                   id != COMMAND_PSETEX && id != COMMAND_SETRANGE)) {
+        return steps;
+    }
+    uint64_t bytes = count_argument_bytes(context);
+    return bytes < BYTES_MIN || bytes > BYTES_MAX ? steps
+                                                  : command_calibrate(context, steps, DIVISOR);
+}
+
 /* The size of an entry bounds the arguments of other commands, but not those that scripts make. */
 static bool pay_for_arguments(const struct command_context *context)
 {
@@ -244,7 +278,7 @@ static bool pay_for_arguments(const struct command_context *context)
         }
     }
     return command_spend(context, (uint64_t)context->arguments_count * ARGUMENT_STEPS +
-                                      bytes / METER_BYTES_A_STEP);
+                                      discount_cached(context, bytes / METER_BYTES_A_STEP));
 }
 
 static bool may_unpack(const struct command *command)
@@ -292,7 +326,10 @@ void command_run(struct command_context *context)
     const bool was_cut = reply->is_cut;
     const size_t longest = reply->longest;
     const uint64_t steps = keyspace_steps(context->keyspace);
-    if (command_spend(context, command_price(context->command, context->arguments_count)) &&
+    const uint64_t price = command_price(context->command, context->arguments_count);
+    if (command_spend(context, context->command->id == COMMAND_XDEL
+                                   ? command_calibrate(context, price, 2)
+                                   : price) &&
         has_room_to_unpack(context) && (!context->is_in_script || pay_for_arguments(context))) {
         context->command->handler(context);
     }
@@ -308,7 +345,7 @@ void command_run(struct command_context *context)
     }
     /* The commands of a script have paid for their own changes. */
     if (!command_runs_script(context->command)) {
-        meter->steps += keyspace_steps(context->keyspace) - steps;
+        meter->steps += discount_cached(context, keyspace_steps(context->keyspace) - steps);
     }
     /* The reply to an applied command has its client's protocol on one node only. */
     if (context->is_in_script || !context->is_applied) {

@@ -9,7 +9,8 @@
  * larger than those. When one of them returns false, the handler frees what it holds and returns
  * without having changed anything; command_run replaces its reply with the error.
  *
- * All prices are part of the replicated behaviour. A step should take at most about 10 ns.
+ * All prices are part of the replicated behaviour. A step should take 1 to 10 ns, which
+ * `make bench-steps` measures.
  */
 #ifndef QUORUM_COMMAND_METER_H
 #define QUORUM_COMMAND_METER_H
@@ -91,6 +92,9 @@ static inline void command_charge(const struct command_context *context, uint64_
         context->meter->steps += steps;
     }
 }
+
+/* A price that LEVEL_CALIBRATED_STEPS has divided. */
+uint64_t command_calibrate(const struct command_context *context, uint64_t steps, uint64_t divisor);
 
 /* The price of finding a text in a hash table. */
 static inline uint64_t meter_lookup_steps(struct slice text)

@@ -1,6 +1,7 @@
 /* libc.c -- see libc.h. */
 #include "script/libc.h"
 
+#include <math.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,9 +20,15 @@ struct block {
 
 enum { COMPARED_BYTES_A_STEP = 64, METERED_BYTES_A_STEP = 8, STEPS_A_POWER = 64 };
 
+/* From LEVEL_CALIBRATED_STEPS on. */
+enum { CALIBRATED_POWER_STEPS = 18, PIECE_BYTES = 512, STEPS_A_PIECE = 4 };
+
 double script_libc_pow(double base, double exponent)
 {
-    budget_meter(STEPS_A_POWER);
+    if (budget_current->is_calibrated && exponent == 2 && !isnan(base)) {
+        return base * base;
+    }
+    budget_meter(budget_current->is_calibrated ? CALIBRATED_POWER_STEPS : STEPS_A_POWER);
     return elementary_pow(base, exponent);
 }
 
@@ -48,6 +55,12 @@ double script_libc_strtod(const char *text, char **end)
 
 int script_libc_strcoll(const char *a, const char *b)
 {
+    while (budget_current->is_calibrated && strncmp(a, b, PIECE_BYTES) == 0 &&
+           strnlen(a, PIECE_BYTES) == PIECE_BYTES) {
+        budget_meter(STEPS_A_PIECE);
+        a += PIECE_BYTES;
+        b += PIECE_BYTES;
+    }
     size_t i = 0;
     while (a[i] == b[i] && a[i] != '\0') {
         i++;

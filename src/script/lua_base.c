@@ -6,6 +6,7 @@
 #include <lua5.1/lualib.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/number.h"
 #include "script/budget.h"
@@ -17,6 +18,7 @@
 enum {
     /* A coroutine has an instruction counter of its own, which begins anew. */
     STEPS_A_COROUTINE = 1000,
+    CALIBRATED_COROUTINE_STEPS = 250,
     STEPS_AN_ADDRESS = 16, /* that becomes a text */
     /* How long the collector takes for memory in use. */
     STEPS_A_KILOBYTE = 32,
@@ -55,6 +57,12 @@ static int base_tonumber(lua_State *lua)
     if (lua_type(lua, 1) == LUA_TSTRING) {
         size_t size;
         const char *text = lua_tolstring(lua, 1, &size);
+        /* No number begins with a byte above '9', except inf and nan. */
+        if (budget_current->is_calibrated && lua_gettop(lua) == 1 && (uint8_t)text[0] > '9' &&
+            strchr("iInN", text[0]) == NULL) {
+            lua_pushnil(lua);
+            return 1;
+        }
         budget_charge(lua, size / LUA_BYTES_READ_A_STEP);
         budget_meter(size / LUA_BYTES_READ_A_STEP);
         int64_t whole; /* the usual case, an element of ARGV, which Lua would read twice */
@@ -173,7 +181,8 @@ static int base_gcinfo(lua_State *lua)
 
 static int charged_coroutine(lua_State *lua)
 {
-    budget_charge(lua, STEPS_A_COROUTINE);
+    budget_charge(lua,
+                  budget_current->is_calibrated ? CALIBRATED_COROUTINE_STEPS : STEPS_A_COROUTINE);
     return lua_original_call(lua);
 }
 

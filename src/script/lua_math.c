@@ -28,7 +28,7 @@ static double to_radians(double degrees)
  * Lua's instructions. */
 enum { COMPUTED = 16 };
 
-/* What is metered in addition, as a multiple of that. */
+/* What is metered in addition below LEVEL_CALIBRATED_STEPS, as a multiple of that. */
 enum { METERED_FACTOR = 3 };
 
 /* The C library takes a step for each binary digit of the quotient. */
@@ -82,13 +82,22 @@ enum {
     FUNCTIONS_OF_TWO = sizeof(functions_of_two) / sizeof(functions_of_two[0]),
 };
 
+static void pay(lua_State *lua, uint64_t steps)
+{
+    if (budget_current->is_calibrated) {
+        budget_meter(steps * 3 / 4);
+    } else {
+        budget_charge(lua, steps);
+        budget_meter(steps * METERED_FACTOR);
+    }
+}
+
 /* The row of the table is the closure's. */
 static int call_function(lua_State *lua)
 {
     lua_Integer row = lua_tointeger(lua, lua_upvalueindex(1));
     double x = luaL_checknumber(lua, 1);
-    budget_charge(lua, functions[row].steps);
-    budget_meter((uint64_t)functions[row].steps * METERED_FACTOR);
+    pay(lua, functions[row].steps);
     lua_pushnumber(lua, functions[row].function(x));
     return 1;
 }
@@ -99,8 +108,7 @@ static int call_function_of_two(lua_State *lua)
     /* The second first: where both are wrong, Redis names that one. */
     double y = luaL_checknumber(lua, 2);
     double x = luaL_checknumber(lua, 1);
-    budget_charge(lua, functions_of_two[row].steps);
-    budget_meter((uint64_t)functions_of_two[row].steps * METERED_FACTOR);
+    pay(lua, functions_of_two[row].steps);
     lua_pushnumber(lua, functions_of_two[row].function(x, y));
     return 1;
 }

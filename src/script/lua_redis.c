@@ -25,6 +25,7 @@ enum {
     DIGESTED_BYTES_A_STEP = 4,
     /* Whether or not this node's log level lets the line through. */
     LOG_STEPS = 1000,
+    QUIET_LOG_STEPS = 10, /* below the default log level, from LEVEL_CALIBRATED_STEPS on */
     /* Of one run of a script, so that an endless loop does not fill the disks of all nodes. */
     LOG_LINES_MAX = 10000,
     CHECKED_BYTES_A_STEP = 8,
@@ -238,7 +239,9 @@ static int redis_log(lua_State *lua)
         }
     }
     luaL_pushresult(&line);
-    budget_meter(LOG_STEPS + lua_objlen(lua, -1) / CHECKED_BYTES_A_STEP);
+    bool is_quiet = budget_current->is_calibrated && level < LOGGER_NOTICE;
+    budget_meter((is_quiet ? QUIET_LOG_STEPS : LOG_STEPS) +
+                 lua_objlen(lua, -1) / CHECKED_BYTES_A_STEP);
     write_log_line(redis_of(lua), (enum logger_level)(int)level, argument_text(lua, -1));
     return 0;
 }
@@ -304,7 +307,8 @@ static int redis_acl_check_cmd(lua_State *lua)
     for (int i = 0; i < count; i++) {
         bytes += arguments[i].size;
     }
-    budget_meter(CALL_STEPS + bytes / CHECKED_BYTES_A_STEP);
+    budget_meter((budget_current->is_calibrated ? CALL_STEPS / 2 : CALL_STEPS) +
+                 bytes / CHECKED_BYTES_A_STEP);
     int answer = redis->host->may_call(redis->host->context, arguments, (uint32_t)count);
     budget_end_if_over(lua);
     if (answer < 0) {

@@ -85,11 +85,35 @@ static size_t offset_of(lua_State *lua, int argument, size_t size)
     return offset < 0 ? 0 : offset > (int64_t)size ? size : (size_t)offset;
 }
 
+/* Passes over text in which the first wanted byte is rare, which is much cheaper than memmem.
+ * Returns a place before which there is no match. */
+static const char *skip_to_candidate(const char *from, const char *end, const char *wanted,
+                                     size_t wanted_size)
+{
+    enum { SKIPPED_BYTES_A_STEP = 192, CANDIDATE_STEPS = 4, FREE_STEPS = 64 };
+    const char *at = from;
+    size_t steps = 0;
+    while (steps <= FREE_STEPS + (size_t)(at - from) / SEARCHED_BYTES_A_STEP) {
+        const char *next = memchr(at, wanted[0], (size_t)(end - at));
+        at = next == NULL ? end : next;
+        if ((size_t)(end - at) < wanted_size || memcmp(at, wanted, wanted_size) == 0) {
+            break;
+        }
+        steps += CANDIDATE_STEPS + wanted_size / LUA_BYTES_COPIED_A_STEP;
+        at++;
+    }
+    budget_meter(steps + (size_t)(at - from) / SKIPPED_BYTES_A_STEP);
+    return at;
+}
+
 static int find_plain(lua_State *lua, const char *text, const char *from)
 {
     size_t size = lua_objlen(lua, 1);
     size_t wanted_size;
     const char *wanted = lua_tolstring(lua, 2, &wanted_size);
+    if (budget_current->is_calibrated && wanted_size > 0) {
+        from = skip_to_candidate(from, text + size, wanted, wanted_size);
+    }
     const char *found = memmem(from, (size_t)(text + size - from), wanted, wanted_size);
     const char *end = found == NULL ? text + size : found + wanted_size;
     budget_charge(lua, ((size_t)(end - from) + wanted_size) / LUA_BYTES_READ_A_STEP);

@@ -157,12 +157,27 @@ static uint64_t count_bits(struct slice text, uint64_t first, uint64_t end)
     return count;
 }
 
+/* Since Redis 7.4, an invalid range is reported before a key of the wrong type. */
+static bool check_range_first(struct command_context *context, uint32_t argument)
+{
+    uint64_t first = 0;
+    uint64_t end = 0;
+    if (!command_has_redis_fixes(context)) {
+        return true;
+    }
+    if (context->command->id == COMMAND_BITCOUNT && context->arguments_count == 3) {
+        command_refuse_syntax(context);
+        return false;
+    }
+    return read_range(context, argument, 0, &first, &end);
+}
+
 void handle_bitcount(struct command_context *context)
 {
     struct command_string string;
     uint64_t first = 0;
     uint64_t end = 0;
-    if (!command_find_string(context, 1, &string)) {
+    if (!check_range_first(context, 2) || !command_find_string(context, 1, &string)) {
         return;
     }
     /* Since Redis 7.4, the arguments are checked even if the key does not exist. */
@@ -184,8 +199,13 @@ void handle_bitcount(struct command_context *context)
 static uint64_t find_bit(struct slice text, bool bit, uint64_t first, uint64_t end)
 {
     uint8_t other = bit ? 0x00 : 0xff;
+    const uint64_t others = bit ? 0 : UINT64_MAX;
     while (first < end && bit_at(text, first) != bit) {
         first++;
+        while (first % 8 == 0 && end - first >= 64 &&
+               memcmp(text.bytes + first / 8, &others, sizeof(others)) == 0) {
+            first += 64;
+        }
         while (first % 8 == 0 && end - first >= 8 && text.bytes[first / 8] == other) {
             first += 8;
         }
@@ -206,7 +226,7 @@ void handle_bitpos(struct command_context *context)
         reply_error(context->reply, "ERR The bit argument must be 1 or 0.");
         return;
     }
-    if (!command_find_string(context, 1, &string)) {
+    if (!check_range_first(context, 3) || !command_find_string(context, 1, &string)) {
         return;
     }
     if (string.item == NULL) {
@@ -219,7 +239,7 @@ void handle_bitpos(struct command_context *context)
         return;
     }
     uint64_t found = find_bit(string.text, bit == 1, first, end);
-    command_charge(context, (found - first) / BITS_A_STEP);
+    command_charge(context, command_calibrate(context, (found - first) / BITS_A_STEP, 4));
     /* Behind a string whose end was not given, zeros go on. */
     bool is_behind = found == end && first < end && bit == 0 && context->arguments_count < 5;
     reply_integer(context->reply, found < end || is_behind ? (int64_t)found : -1);

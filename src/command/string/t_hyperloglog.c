@@ -70,7 +70,7 @@ void handle_pfadd(struct command_context *context)
     }
     struct buf bytes = {0};
     copy_or_make(&string, &bytes);
-    command_charge(context, buf_size(&bytes) / METER_BYTES_A_STEP);
+    command_charge(context, command_calibrate(context, buf_size(&bytes) / METER_BYTES_A_STEP, 6));
     bool is_changed = string.item == NULL;
     enum result result = RESULT_OK;
     for (uint32_t i = 2; i < context->arguments_count && result == RESULT_OK; i++) {
@@ -163,7 +163,7 @@ static enum result raise_all(const struct command_context *context, struct buf *
     for (uint32_t i = 0; i < HYPERLOGLOG_REGISTERS && result == RESULT_OK; i++) {
         bool grew = false;
         if (registers[i] > 0) {
-            command_charge(context, raise_steps(bytes));
+            command_charge(context, command_calibrate(context, raise_steps(bytes), 2));
             result = hyperloglog_raise(bytes, i, registers[i], sparse_max, &grew);
         }
     }

@@ -63,7 +63,8 @@ static uint32_t *cell(const struct lcs *lcs, size_t i, size_t j)
 
 static void fill(const struct command_context *context, const struct lcs *lcs)
 {
-    for (size_t i = 1; i <= lcs->a.size && command_spend(context, lcs->b.size + 1); i++) {
+    const uint64_t row_steps = command_calibrate(context, lcs->b.size, 2) + 1;
+    for (size_t i = 1; i <= lcs->a.size && command_spend(context, row_steps); i++) {
         for (size_t j = 1; j <= lcs->b.size; j++) {
             uint32_t without_a = *cell(lcs, i - 1, j);
             uint32_t without_b = *cell(lcs, i, j - 1);

@@ -1,6 +1,7 @@
 /* test_meter.c -- each budget of a command, used up exactly and exceeded by one. */
 #include "command/meter.h"
 
+#include "base/level.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "lib/unit.h"
 
@@ -98,4 +99,21 @@ UNIT_TEST(meter, a_refusal_stands_for_the_rest_of_the_command)
     context.meter = NULL;
     CU_ASSERT(command_may_allocate(&context, UINT64_MAX));
     keyspace_destroy(context.keyspace);
+}
+
+UNIT_TEST(meter_budget, steps_beyond_the_first_million_count_a_tenth_from_level_5)
+{
+    static const uint64_t rows[][2] = {
+        {1000000, 1000000}, {1000001, 1000010}, {500000000, 4991000000}, {INT64_MAX, INT64_MAX}};
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct keyspace *upgraded = keyspace_create(1);
+        keyspace_set_budgets(upgraded, &(struct budgets){.steps_max = rows[i][0]});
+        for (uint32_t after = 0; after < 2; after++) {
+            struct meter fresh;
+            keyspace_set_settings(upgraded, LEVEL_CALIBRATED_STEPS - 1 + after, 0);
+            meter_init(&fresh, upgraded, NULL, NULL);
+            CU_ASSERT_EQUAL(meter_steps_left(&fresh), rows[i][after]);
+        }
+        keyspace_destroy(upgraded);
+    }
 }

@@ -51,7 +51,7 @@ static const struct {
      "('b = b '):rep(1000)",
      "loadstring(s)", 1000000},
     {"local a, b = 1e308, 3e-308", "math.fmod(a, b)", 500},
-    {"local a = 1.1", "a = a ^ a", 50},
+    {"local a = 1.1", "a = a ^ a", 18},
     {"local a = 1e-300", "a = a .. ''", 50},
 };
 
@@ -127,7 +127,8 @@ UNIT_TEST(script_metering, keeps_the_steps_of_each_level_and_the_results)
 {
     for (size_t i = 0; i < COUNT(recorded); i++) {
         const struct engine_lab_outcome before = engine_lab_run(recorded[i].text, unmetered);
-        const struct engine_lab_outcome now = engine_lab_run(recorded[i].text, latest);
+        const struct engine_lab_outcome now =
+            engine_lab_run(recorded[i].text, (struct engine_lab_options){.level = LEVEL_BUDGETS});
         if (before.steps != recorded[i].steps_at_level_3 ||
             now.steps != recorded[i].steps_at_level_4) {
             (void)fprintf(stderr, "script %zu: %" PRIu64 ", %" PRIu64 "\n", i + 1, before.steps,
@@ -136,6 +137,7 @@ UNIT_TEST(script_metering, keeps_the_steps_of_each_level_and_the_results)
         }
         CU_ASSERT_EQUAL(now.text[0], '*');
         CU_ASSERT_EQUAL(now.reply_hash, before.reply_hash);
+        CU_ASSERT_EQUAL(engine_lab_run(recorded[i].text, latest).reply_hash, before.reply_hash);
     }
 }
 
