@@ -133,7 +133,7 @@ enum execute_result node_auth(struct session *session, const struct slice *argum
     return verdict == PASSWORD_WAITS ? EXECUTE_STALLED : EXECUTE_TAKEN;
 }
 
-bool node_set_name(struct session *session, struct slice name)
+static bool check_name(struct session *session, struct slice name)
 {
     for (size_t i = 0; i < name.size; i++) {
         if (name.bytes[i] < '!' || name.bytes[i] > '~') {
@@ -141,6 +141,14 @@ bool node_set_name(struct session *session, struct slice name)
                                          "special characters.");
             return false;
         }
+    }
+    return true;
+}
+
+bool node_set_name(struct session *session, struct slice name)
+{
+    if (!check_name(session, name)) {
+        return false;
     }
     mem_free(session->name);
     session->name = name.size == 0 ? NULL : mem_copy_bytes(name.bytes, name.size);
@@ -211,6 +219,9 @@ static bool read_hello_options(struct session *session, const struct slice *argu
             i += 3;
         } else if (slice_is_word(arguments[i], "setname") && left >= 1) {
             *name = arguments[i + 1];
+            if (!check_name(session, *name)) { /* before AUTH can change the user */
+                return false;
+            }
             i += 2;
         } else {
             reply_error_format(&session->reply, "ERR Syntax error in HELLO option '%.*s'",

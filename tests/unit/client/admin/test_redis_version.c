@@ -185,3 +185,12 @@ UNIT_TEST(client_redis_version, acl_log_entries_have_an_id_and_timestamps)
     CU_ASSERT_EQUAL(updated - created, 100);
     four_close();
 }
+
+UNIT_TEST(client_redis_version, a_failed_hello_keeps_the_user)
+{
+    (void)four_open(1);
+    EXPECT(0, "ACL SETUSER other on nopass +acl", "+OK\r\n");
+    EXPECT_PART(0, "HELLO 2 AUTH other x SETNAME a\nb", "-ERR Client names");
+    EXPECT(0, "ACL WHOAMI", "$7\r\ndefault\r\n");
+    four_close();
+}
