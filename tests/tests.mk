@@ -296,6 +296,10 @@ bench-quick: $(BENCHED)    ## run only the main benchmarks (under 3 minutes)
 bench-forwarding: $(BUILD)/quorum $(BUILD)/bench    ## measure the plain port and transactions across shards (3 minutes)
 	@deps/install.sh build test
 	@tests/bench/run.py $(BUILD) build/bench --only forwarding
+.PHONY: bench-steps
+bench-steps: $(BUILD)/quorum    ## compare the prices of metered operations with CPU time, beside Redis
+	@deps/install.sh build test
+	@cd build && ../tests/bench/steps.py $(abspath $(BUILD)/quorum)
 bench-growth: $(BUILD)/quorum $(BUILD)/bench    ## measure a command's cost as nodes, keys and values grow
 	@deps/install.sh build test
 	@tests/bench/growth.py $(BUILD) build/bench
