@@ -21,7 +21,7 @@ struct block {
 enum { COMPARED_BYTES_A_STEP = 64, METERED_BYTES_A_STEP = 8, STEPS_A_POWER = 64 };
 
 /* From LEVEL_CALIBRATED_STEPS on. */
-enum { CALIBRATED_POWER_STEPS = 18, PIECE_BYTES = 512, STEPS_A_PIECE = 4 };
+enum { CALIBRATED_POWER_STEPS = 9, PIECE_BYTES = 512, STEPS_A_PIECE = 4 };
 
 double script_libc_pow(double base, double exponent)
 {

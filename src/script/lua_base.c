@@ -18,7 +18,7 @@
 enum {
     /* A coroutine has an instruction counter of its own, which begins anew. */
     STEPS_A_COROUTINE = 1000,
-    CALIBRATED_COROUTINE_STEPS = 250,
+    CALIBRATED_COROUTINE_STEPS = 160,
     STEPS_AN_ADDRESS = 16, /* that becomes a text */
     /* How long the collector takes for memory in use. */
     STEPS_A_KILOBYTE = 32,

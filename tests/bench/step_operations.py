@@ -107,8 +107,8 @@ COMMANDS = [
     "XAUTOCLAIM stream g c 0 0", "XINFO STREAM stream", "PUBLISH channel a",
 ]
 
-# Quorum copies these values more slowly than Redis. At the speed of Redis, their prices would let
-# an endless loop of such commands run for minutes.
+# Quorum copies these values more slowly than Redis. Their prices also cover fresh pages, without
+# which an endless loop of such commands could run for minutes.
 SLOW_COPIES = {"DEL k; APPEND k TEXT", "DEL k; SETRANGE k 100000 a", "BITOP XOR k long zeros",
                *(f"COPY {key} k REPLACE" for key in ("long", "list", "ints", "small"))}
 

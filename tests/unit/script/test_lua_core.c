@@ -51,7 +51,7 @@ static const struct {
      "('b = b '):rep(1000)",
      "loadstring(s)", 1000000},
     {"local a, b = 1e308, 3e-308", "math.fmod(a, b)", 500},
-    {"local a = 1.1", "a = a ^ a", 18},
+    {"local a = 1.1", "a = a ^ a", 9},
     {"local a = 1e-300", "a = a .. ''", 50},
 };
 
