@@ -95,6 +95,14 @@ enum {
     LEVEL_CALIBRATED_STEPS = 5,
     /* Each shard records the identity and generation of every other shard in its log. */
     LEVEL_GENERATIONS = 5,
+    /* The shard that runs a forwarded command knows how its client was authenticated. */
+    LEVEL_CALLER_ACCESS = 5,
+    /* Followers report the keys that their clients read, so that eviction spares them. */
+    LEVEL_SHARED_RECENCY = 5,
+    /* Expiry removes keys as fast as writes create them. */
+    LEVEL_PACED_EXPIRY = 5,
+    /* Memory limits do not shrink when maxmemory grows, and a command may use all free memory. */
+    LEVEL_MEMORY_ROOM = 5,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 5,
