@@ -248,14 +248,20 @@ void raft_campaign(struct raft *raft, bool leadership_transfer)
     request_votes(raft, &request);
 }
 
-static void pre_campaign(struct raft *raft)
+/* After a timeout. The votes that slow disks are still writing can yet win this term. */
+static void follow_nobody(struct raft *raft)
 {
     bool awaits_late_votes = raft->awaits_late_votes || raft->role == RAFT_CANDIDATE;
     raft->late_votes = raft->role == RAFT_CANDIDATE ? raft->votes : raft->late_votes;
-    raft->election_partner = RAFT_ID_NONE;
     raft_become_follower(raft, raft->hard_state.term, RAFT_ID_NONE);
-    raft->role = RAFT_PRE_CANDIDATE;
     raft->awaits_late_votes = awaits_late_votes;
+}
+
+static void pre_campaign(struct raft *raft)
+{
+    raft->election_partner = RAFT_ID_NONE;
+    follow_nobody(raft);
+    raft->role = RAFT_PRE_CANDIDATE;
     if (record_vote(raft, raft->id, raft->disk_id)) {
         raft_campaign(raft, false);
         return;
@@ -277,7 +283,7 @@ void raft_on_election_deadline(struct raft *raft)
     if (!raft_may_campaign(raft) || raft_skips_campaign(raft) ||
         (raft->role == RAFT_FOLLOWER && is_writing_vote(raft))) {
         /* It does not campaign (M8), but knows that nobody leads. */
-        raft_become_follower(raft, raft->hard_state.term, RAFT_ID_NONE);
+        follow_nobody(raft);
         return;
     }
     if (raft->role == RAFT_CANDIDATE && !raft_hard_state_is_durable(raft)) {

@@ -258,7 +258,7 @@ struct raft {
 
     /* Candidates: bit i is the vote of member i of the configuration. */
     uint32_t votes;
-    /* A pre-candidate whose election has timed out still counts the votes of that term. */
+    /* A node whose election has timed out still counts the votes of that term. */
     bool awaits_late_votes;
     uint32_t late_votes;
 

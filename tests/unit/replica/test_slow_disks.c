@@ -1,5 +1,6 @@
 /* test_slow_disks.c -- elections and commits on slow disks, in simulated time. */
 #include "lib/unit.h"
+#include "replica/leader_priority.h"
 #include "replica/replica_internal.h"
 #include "unit/replica/three_nodes.h"
 
@@ -25,6 +26,27 @@ UNIT_TEST(slow_disks, a_leader_is_elected_within_a_few_writes)
         lab_crash(leader);
         CU_ASSERT_PTR_NOT_NULL(lab_run_to_leader(&lab, 1000 + 8 * delay[1]));
         close_three();
+    }
+}
+
+/* The fast nodes skip timeouts for their priority of 0, while the slow ones write their votes. */
+UNIT_TEST(slow_disks, a_candidate_of_priority_0_counts_late_votes)
+{
+    for (uint64_t seed = 0; seed < 10; seed++) {
+        struct lab_options options = {
+            .nodes_count = 5, .seed = seed, .timers = {.follows_round_trips = true}};
+        for (uint32_t i = 0; i < 5; i++) {
+            options.placements[i] =
+                (struct placement){.is_known = true, .priority = i == 0 ? 100 : i < 3 ? 50 : 0};
+        }
+        lab_open(&lab, &options);
+        lab_run_for(&lab, 3 * LEADER_PRIORITY_FIT_MS);
+        CU_ASSERT_PTR_EQUAL(lab_leader(&lab), &lab.nodes[0]);
+        lab.nodes[1].disk.delay_ms_min = 1100;
+        lab.nodes[2].disk.delay_ms_min = 1100;
+        lab_crash(&lab.nodes[0]);
+        CU_ASSERT_PTR_NOT_NULL(lab_run_to_leader(&lab, 6000));
+        lab_close(&lab);
     }
 }
 
