@@ -123,8 +123,9 @@ def the_old_majority_is_rejected_after_a_recovery(cluster):
     assert control("recover", survivor.data, "--yes")[0] == 0
     survivor.start()
     eventually("the recovered shard writes", lambda: first.ask("SET", "a", 2))
-    for node in lost:
+    for node in lost:  # a node alone may not know that the entries about its shard are committed
         node.start()
+    for node in lost:
         await_rejection(node, "have replaced this shard")
     await_value(first, b"2")
 

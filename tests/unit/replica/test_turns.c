@@ -218,8 +218,10 @@ UNIT_TEST(replica_turns, followers_leave_room_for_the_leaders_own_clients)
     lab_run_for(&lab, 100);
     lab_client_open(&flood, lab_follower(&lab), NULL);
     lab_client_open(&own, leader, NULL);
-    leader->disk.stalls_until_ms = lab.now_ms + 50;
-    lab_client_say(&own, "SET other 1"); /* what comes now gathers behind it */
+    for (uint32_t i = 0; i < lab.nodes_count; i++) { /* the followers would commit without it */
+        lab.nodes[i].disk.stalls_until_ms = lab.now_ms + 50;
+    }
+    lab_client_say(&own, "SET other 1"); /* later writes gather until it is on disk */
     lab_run_for(&lab, 5);
     for (uint32_t i = 0; i < MANY; i++) {
         lab_client_say(&flood, "INCR a");
