@@ -5,6 +5,10 @@
 #
 # Runs SCRATCH/steps.sh, which examples.py has written, in SCRATCH/home.
 set -eo pipefail
+if [ $$ != 1 ] || [ ! -d "$2" ]; then
+    echo "sandbox.sh mounts over /etc and /var, so it runs only under unshare. Use examples.py" >&2
+    exit 2
+fi
 _scratch=$2
 REPO=$(cd "$(dirname "$0")/../.." && pwd)
 export REPO
