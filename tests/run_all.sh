@@ -248,6 +248,7 @@ make_beside manual release "$root/release/make-manual" test-manual
 make_beside "docs of commands and options" release "$root/release/make-manual" test-reference
 make_beside quorumctl release "$root/release/quorumctl" test-quorumctl
 together
+stage "integration alone" "${make[@]}" "BUILD=$root/release" test-integration PART=alone
 stage "sharded upgrade" tests/shards/upgrade_sharded.py "$root/release"
 stage "redis suite (sample)" redis-tests/suite/quick.sh "$root/release" "$root/redis-suite"
 beside "export and import" tests/export/run.sh "$root/release"

@@ -3,8 +3,9 @@
  *     integration QUORUM [NAME]...      QUORUM: the program to test; names may be beginnings
  *
  * KILLS=200 in the environment makes each kill -9 test so many cycles long, CHAOS_SECONDS=600 the
- * one with everything at once so long, and CONSUMERS=100 has so many follow the changes. PART=1/2
- * runs the first of every two tests, 2/2 the others. All that runs hangs on this process by
+ * one with everything at once so long, and CONSUMERS=100 has so many follow the changes. PART=alone
+ * runs the tests that need a machine without other load, PART=1/2 the first of every two other
+ * tests, and PART=2/2 the rest. All that runs hangs on this process by
  * PR_SET_PDEATHSIG and ends with it. Several copies can run side by side. Ends in a line "N passed,
  * N failed", with ", N skipped" when the machine lacks what a test needs.
  */
@@ -342,16 +343,28 @@ static bool is_selected(const struct test *test, int names_count, char **names)
     return names_count == 0;
 }
 
+/* A leader that other load stops for seconds is rightly replaced, and this test then fails. */
+static bool must_run_alone(const struct test *test)
+{
+    return test->run == test_large_values;
+}
+
 /* Whether a test is in the part that PART asks for, if it does. */
 static bool is_in_part(size_t number)
 {
     const char *text = getenv("PART");
     unsigned part = 1, parts = 1;
-    if (text != NULL && (sscanf(text, "%u/%u", &part, &parts) != 2 || part < 1 || part > parts)) {
-        fprintf(stderr, "integration: PART=%s is no part, as 1/2 is\n", text);
+    if (text == NULL) {
+        return true;
+    }
+    if (strcmp(text, "alone") == 0) {
+        return must_run_alone(&tests[number]);
+    }
+    if (sscanf(text, "%u/%u", &part, &parts) != 2 || part < 1 || part > parts) {
+        fprintf(stderr, "integration: PART=%s is neither 'alone' nor a part such as 1/2\n", text);
         exit(2);
     }
-    return number % parts == part - 1;
+    return number % parts == part - 1 && !must_run_alone(&tests[number]);
 }
 
 /* The options are the ones that the tests give, whatever the environment has. */
