@@ -167,6 +167,7 @@ class Original:
         fill(self.client.ask)
         self.first.ask("ACL", "SETUSER", "reader", "on", ">secret", "+get", "~*")
         self.first.ask("CONFIG", "SET", "retry-max-memory", "9000000")
+        self.first.ask("CONFIG", "SET", "maxmemory", "100000000", "maxmemory-policy", "allkeys-lru")
         self.first.ask("FUNCTION", "LOAD", "#!lua name=library\n"
                        "redis.register_function('answer', function() return 42 end)")
         self.script = self.first.ask("SCRIPT", "LOAD", "return 43")
@@ -204,6 +205,7 @@ def test_three_shards_are_restored_into_an_unsharded_cluster(original):
     with Shards(BUILD) as shards:
         restore(shards, original.file, 1)
         assert shards.running(0).shards()["standing"] == "alone"
+        assert shards.running(0).ask("CONFIG", "GET", "maxmemory")[1] == b"300000000"
         original.check_restored(shards)
 
 
@@ -232,7 +234,10 @@ def test_three_shards_are_restored_into_two_which_move_slots(original):
 def test_a_restored_shard_is_refused_by_the_original_cluster(original):
     with Shards(BUILD) as shards:
         node, = shards.prepare(1, f"--shard-of=127.0.0.1:{original.first.raft}")
-        says(restore_node(node, original.file, "--shard", "1/3"), "--shard-of SHARD-0-ADDRESS")
+        done = restore_node(node, original.file, "--shard", "1/3")
+        says(done, "--shard-of SHARD-0-ADDRESS")
+        says(done, "maxmemory is 95.4 MiB, as in the backup")
+        says(done, "maxmemory-policy is allkeys-lru")
         node.start()
         eventually("it is refused", lambda: "another cluster" in (node.shards()["problem"] or ""))
 

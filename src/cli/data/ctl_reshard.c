@@ -11,6 +11,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "cli/data/restore_memory.h"
 #include "storage/file/file_copy.h"
 #include "wire/shard/shard_call.h"
 #include "wire/shard/shard_catalog.h"
@@ -39,6 +40,7 @@ struct resharding {
     struct state_db out;
     struct buf value; /* of the row that is being rewritten */
     uint32_t next_parts_slot;
+    uint32_t new_count; /* of shards */
     bool is_first_shard;
     struct source sources[LIMIT_SHARDS];
 };
@@ -186,6 +188,9 @@ static enum result add_key(struct resharding *resharding, struct source *source)
         row.value = buf_slice(&resharding->value);
     } else if (is_user(&row) && !resharding->is_first_shard) {
         put_copied_user(row.value, &resharding->value);
+        row.value = buf_slice(&resharding->value);
+    } else if (restore_memory_scale(&row, resharding->parts->count, resharding->new_count,
+                                    &resharding->value)) {
         row.value = buf_slice(&resharding->value);
     }
     row.expiry_ms = reshard_shift_time(row.expiry_ms, source->shift_ms);
@@ -356,6 +361,7 @@ enum result ctl_reshard_write(struct ctl_parts *parts, struct reshard_place plac
     static const struct state_store_options owner = {.node_name = "backup"};
     struct resharding *resharding = mem_alloc_zeroed(1, sizeof(*resharding));
     resharding->parts = parts;
+    resharding->new_count = place.count;
     resharding->is_first_shard = place.shard == SHARD_FIRST;
     resharding->meta = parts->dbs[0].meta;
     resharding->next_parts_slot = STATE_ROW_PARTS_SLOT_MIN;

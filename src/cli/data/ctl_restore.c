@@ -13,6 +13,7 @@
 #include "cli/data/ctl_input.h"
 #include "cli/data/ctl_reshard.h"
 #include "cli/data/ctl_until.h"
+#include "cli/data/restore_memory.h"
 #include "storage/offline/backup_file.h"
 
 #define START_HINT                                                                                 \
@@ -110,6 +111,7 @@ static void print_done(const struct offline_restore *restore, const char *file,
     buf_append_format(&out, ", with one member: %s.\n\n" START_HINT, restore->member.name);
     ctl_data_put_start(&out, restore->directory, &restore->member, "");
     ctl_data_put_join(&out, &restore->member);
+    restore_memory_put_note(restore->directory, false, &out);
     ctl_text_flush(&out);
     buf_deinit(&out);
 }
@@ -177,6 +179,7 @@ static void print_resharded(const struct offline_restore *restore, const char *f
     if (place.count > 1) {
         put_other_shards(restore, place, &out);
     }
+    restore_memory_put_note(restore->directory, reshard->parts->count > place.count, &out);
     ctl_text_flush(&out);
     buf_deinit(&out);
 }
