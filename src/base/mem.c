@@ -138,6 +138,11 @@ void mem_discard(void *memory, size_t size)
     }
 }
 
+void mem_avoid_huge_pages(void *memory, size_t size)
+{
+    advise_pages(memory, size, MADV_NOHUGEPAGE);
+}
+
 void mem_unmap(void *memory, size_t size)
 {
     (void)munmap(memory, size);

@@ -51,6 +51,10 @@ void mem_populate(void *memory, size_t size);
  * lost, and they take memory again when they are next touched. */
 void mem_discard(void *memory, size_t size);
 
+/* Excludes a range from transparent huge pages, until a large block is allocated in it. The kernel
+ * would otherwise fill the pages that were returned to the system, to make huge ones. */
+void mem_avoid_huge_pages(void *memory, size_t size);
+
 /* Begins to fetch memory into the cache; any address will do. To gcc a function that does nothing
  * else has no effect, and calls of it are dropped: the empty statement is one. */
 static inline void mem_prefetch(const void *memory)

@@ -331,6 +331,8 @@ OPTION(server, maxmemory_clients, SHARE, "maxmemory-clients", "0", memory, "BYTE
 OPTION(server, compacts_memory, BOOLEAN, "memory-compaction", "yes", memory, "yes|no",
        "move values in the background, so that the memory of deleted data can be returned",
        .flags = CONFIG_MUTABLE)
+OPTION(server, avoids_huge_pages, BOOLEAN, "disable-thp", "yes", memory, "yes|no",
+       "keep transparent huge pages from taking back memory that was returned to the system")
 /* In the order of enum eviction_policy. */
 OPTION(memory, policy, WORD, "maxmemory-policy", "noeviction", memory, "POLICY",
        "what to evict at maxmemory: noeviction, allkeys-lru, allkeys-lfu, allkeys-random, "

@@ -80,6 +80,7 @@ static uint64_t moved_count;
 static uint64_t unmoved_count;
 static bool is_compacting;
 static bool revokes_access;
+static bool allows_huge_pages;
 
 /* ---- Addresses and sizes ---- */
 
@@ -142,6 +143,9 @@ static struct slab *take_empty_slab(struct pool *pool)
     }
     if (pool->newest == NULL || pool->newest + 1 == region_end(pool, pool->newest)) {
         pool->newest = mem_reserve_revoked(REGION_BYTES);
+        if (!allows_huge_pages) {
+            mem_avoid_huge_pages(pool->newest, REGION_BYTES);
+        }
         pool->grants_each = revokes_access;
         mem_grant(pool->newest, revokes_access ? (size_t)1 << pool->slab_bits : REGION_BYTES);
     }
@@ -235,6 +239,11 @@ void slab_trim_all(void)
     while (large_pool.kept_count > 0) {
         trim_pool(&large_pool);
     }
+}
+
+void slab_allow_huge_pages(bool allows)
+{
+    allows_huge_pages = allows;
 }
 
 void slab_revoke_when_trimmed(bool revokes)

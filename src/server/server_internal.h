@@ -148,6 +148,7 @@ struct server {
     uint64_t startup_bytes;           /* on the heap before any data was read */
     struct memory_measurement memory; /* the latest; all 0: no limit was found */
     uint64_t trim_at_ms;              /* the heap is not trimmed before then */
+    uint8_t *heap_begin;              /* where the main heap ended when the node started */
     uint64_t stop_begun_ms;           /* 0: running */
     uint64_t state_saved_index;       /* of the newest snapshot that the replica knows of */
     struct disk_space disk_space;     /* as of the last look */
@@ -197,6 +198,8 @@ void server_state_close(struct server *server);
 void server_memory_begin(struct server *server);
 /* Sets how eagerly the heap returns free pages. is_returning: data has just been removed. */
 void server_memory_tune_heap(struct server *server, bool is_returning);
+/* Returns the free pages of the heap to the system, which can take many milliseconds. */
+void server_memory_trim_heap(const struct server *server);
 void server_memory_watch(struct server *server);
 void server_memory_fit_options(const struct server *server, struct replica_options *options);
 /* Reports to the replica how much memory and disk space a longer snapshot interval may use. */

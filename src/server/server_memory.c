@@ -1,7 +1,9 @@
 /* server_memory.c -- measures the memory of this process for the replica's memory guard. */
 #include <malloc.h>
+#include <unistd.h>
 
 #include "base/logger.h"
+#include "base/mem.h"
 #include "base/queue_memory.h"
 #include "base/slab.h"
 #include "replica/snapshot.h"
@@ -58,8 +60,20 @@ void server_memory_tune_heap(struct server *server, bool is_returning)
     }
 }
 
+void server_memory_trim_heap(const struct server *server)
+{
+    /* Every time, because the heap grows, and large blocks ask for huge pages where they lie. */
+    uint8_t *end = sbrk(0);
+    if (server->config->avoids_huge_pages && end > server->heap_begin) {
+        mem_avoid_huge_pages(server->heap_begin, (size_t)(end - server->heap_begin));
+    }
+    (void)malloc_trim(0);
+}
+
 void server_memory_begin(struct server *server)
 {
+    server->heap_begin = sbrk(0);
+    slab_allow_huge_pages(!server->config->avoids_huge_pages);
     if (memory_limit_own_sources().space_bytes_max != UINT64_MAX) {
         /* The heap of each further thread would reserve 64 MB of the limited address space. */
         (void)mallopt(M_ARENA_MAX, 1);
@@ -109,7 +123,7 @@ static void trim_if_short(struct server *server)
     queue_memory_trim_all();
     if (server->loop.now_ms >= server->trim_at_ms) {
         server->trim_at_ms = server->loop.now_ms + TRIM_INTERVAL_MS;
-        (void)malloc_trim(0);
+        server_memory_trim_heap(server);
     }
 }
 

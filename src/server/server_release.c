@@ -4,8 +4,6 @@
  * The keyspace's housekeeping frees deleted values and returns empty slabs. This file adds early
  * snapshots, compaction and trims of the heap.
  */
-#include <malloc.h>
-
 #include "base/min_max.h"
 #include "base/queue_memory.h"
 #include "kv/keyspace/keyspace_compact.h"
@@ -184,7 +182,7 @@ static uint64_t purge_some(struct server *server)
         step(server, PURGE_STEP_CELLS);
     } else if (!slab_trim()) {
         release_caches(server);
-        (void)malloc_trim(0);
+        server_memory_trim_heap(server);
         release->phase = PURGE_NONE;
         release->purges_done++;
     }
@@ -221,7 +219,7 @@ static void trim_heap(struct server *server)
         if (release_schedule_is_quiet(schedule)) {
             release_caches(server);
         }
-        (void)malloc_trim(0);
+        server_memory_trim_heap(server);
     }
     release_schedule_note_trim(schedule, loop_monotonic_us() - begun_us);
 }

@@ -43,7 +43,6 @@
     X(STRING, bio_cpulist, "bio_cpulist", "", FILE) \
     X(STRING, aof_rewrite_cpulist, "aof_rewrite_cpulist", "", FILE) \
     X(STRING, bgsave_cpulist, "bgsave_cpulist", "", FILE) \
-    X(BOOLEAN, disable_thp, "disable-thp", "yes", FILE) \
     X(BOOLEAN, always_show_logo, "always-show-logo", "no", FILE) \
     X(BOOLEAN, set_proc_title, "set-proc-title", "yes", FILE) \
     X(STRING, proc_title_template, "proc-title-template", \

@@ -1,4 +1,7 @@
 /* test_server_release.c -- a real node that returns memory: by itself, and for MEMORY PURGE. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/cell.h"
@@ -119,4 +122,32 @@ UNIT_TEST(server_release, nothing_moves_while_a_script_is_paused)
     TURN_UNTIL(server_release_is_purged(&node->server, ticket));
     CU_ASSERT(address_of_key(node) != address);
     end();
+}
+
+/* Whether the mapping that holds an address has the flag of MADV_NOHUGEPAGE. */
+static bool avoids_huge_pages(const void *memory)
+{
+    char line[1024];
+    bool is_inside = false;
+    FILE *file = fopen("/proc/self/smaps", "r");
+    CU_ASSERT_PTR_NOT_NULL_FATAL(file);
+    while (fgets(line, sizeof(line), file) != NULL &&
+           !(is_inside && unit_begins(line, "VmFlags:"))) {
+        char *end = NULL;
+        uintptr_t begin = strtoull(line, &end, 16);
+        if (*end == '-') {
+            is_inside =
+                (uintptr_t)memory >= begin && (uintptr_t)memory < strtoull(end + 1, NULL, 16);
+        }
+    }
+    (void)fclose(file);
+    return is_inside && strstr(line, " nh") != NULL;
+}
+
+UNIT_TEST(server_release, slabs_are_excluded_from_huge_pages_if_the_kernel_has_them)
+{
+    void *piece = slab_alloc(PIECE_BYTES);
+    CU_ASSERT_EQUAL(avoids_huge_pages(piece),
+                    access("/sys/kernel/mm/transparent_hugepage", F_OK) == 0);
+    slab_free(piece, PIECE_BYTES);
 }
