@@ -101,7 +101,7 @@ enum {
     LEVEL_SHARED_RECENCY = 5,
     /* Expiry removes keys as fast as writes create them. */
     LEVEL_PACED_EXPIRY = 5,
-    /* Memory limits do not shrink when maxmemory grows, and a command may use all free memory. */
+    /* Every member saves a long string with few copies, so strings may be longer. */
     LEVEL_MEMORY_ROOM = 5,
 
     /* The highest one that this program knows. */

@@ -50,7 +50,10 @@ function judgeSafeLimit(info, add) {
   if (!(safe > 0)) {
     return;
   }
-  if (used >= safe) {
+  if (used >= safe && Number(info.memory_safe_limit_reached) === 0) {
+    add(WARNING, `the data exceeds the safe memory limit of ${member}: writes evict keys until it fits`,
+      `to keep the keys, give ${member} more memory`);
+  } else if (used >= safe) {
     add(PROBLEM, `the data has reached the safe memory limit of ${member}: writes are refused`,
       `delete keys, or give ${member} more memory`);
   } else if (most > safe) {

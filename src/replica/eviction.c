@@ -88,7 +88,7 @@ static uint64_t counted_bytes(const struct replica *replica)
 
 /* ---- Refusing ---- */
 
-static bool has_victims(const struct keyspace *keyspace, enum peer_eviction eviction)
+bool eviction_has_victims(const struct keyspace *keyspace, enum peer_eviction eviction)
 {
     for (uint32_t i = 0; i < LIMIT_DATABASES && eviction != PEER_EVICTS_NOTHING; i++) {
         uint64_t count = eviction == PEER_EVICTS_ALL ? keyspace_keys_count(keyspace, i)
@@ -105,7 +105,7 @@ static bool is_full_for(const struct replica *replica, const struct peer_node_in
 {
     return info != NULL && info->memory_bytes_max != 0 &&
            counted_bytes(replica) > info->memory_bytes_max &&
-           !has_victims(replica->keyspace, info->eviction);
+           !eviction_has_victims(replica->keyspace, info->eviction);
 }
 
 /* Clients know the error by its beginning, which is Redis's. */
@@ -286,21 +286,23 @@ static uint64_t choose(struct replica *replica, uint64_t wanted_bytes, uint64_t 
 uint32_t eviction_put_batch(struct replica *replica, struct buf *payload)
 {
     struct eviction *eviction = &replica->eviction;
-    uint64_t bytes_max = replica->self_info.memory_bytes_max;
-    if (bytes_max == 0 || replica->self_info.eviction == PEER_EVICTS_NOTHING ||
+    if (replica->self_info.eviction == PEER_EVICTS_NOTHING ||
         replica->applied_index < eviction->settled_index) {
         return 0;
     }
-    uint64_t bytes = counted_bytes(replica);
+    uint64_t bytes = keyspace_lasting_bytes(replica->keyspace);
     uint64_t grown_bytes = bytes > eviction->expected_bytes ? bytes - eviction->expected_bytes : 0;
     grown_bytes = eviction->expected_bytes == 0 ? 0 : grown_bytes;
     eviction->expected_bytes = bytes;
-    if (bytes <= bytes_max) {
+    uint64_t due_bytes = eviction_limit_due_bytes(&eviction->limit, bytes);
+    if (due_bytes == 0) {
         return 0;
     }
     uint32_t names_count = 0;
     /* Twice what came in since the last time: so it gets less, however fast that is. */
-    eviction->expected_bytes -= choose(replica, bytes - bytes_max, 2 * grown_bytes, &names_count);
+    uint64_t chosen_bytes = choose(replica, due_bytes, 2 * grown_bytes, &names_count);
+    eviction->expected_bytes -= chosen_bytes;
+    eviction_limit_note_chosen(&eviction->limit, bytes, chosen_bytes);
     if (names_count == 0) {
         return 0;
     }

@@ -1,4 +1,4 @@
-/* eviction.h -- private: what a node does when the keys take more memory than maxmemory.
+/* eviction.h -- private: what a node does when the keys take more memory than they may.
  *
  * What is refused, and which keys go, is decided before the log, never at apply: memory differs a
  * little from node to node. A write that needs memory is refused where its client is, by the
@@ -17,10 +17,12 @@
 
 #include "base/buf.h"
 #include "base/prng.h"
+#include "replica/eviction_limit.h"
 #include "replica/memory_guard.h"
 #include "wire/entry_payload.h"
 
 struct command;
+struct keyspace;
 struct replica;
 struct victim;
 
@@ -34,6 +36,7 @@ struct eviction {
     uint32_t candidates_count;
     uint32_t candidates_capacity;
     struct memory_guard guard;
+    struct eviction_limit limit;
 };
 
 enum { EVICTION_REFUSAL_BYTES = 512 };
@@ -42,9 +45,12 @@ enum { EVICTION_REFUSAL_BYTES = 512 };
 void eviction_options_changed(struct replica *replica);
 void eviction_deinit(struct eviction *eviction);
 
+/* Whether a policy of this kind finds any key to evict. */
+bool eviction_has_victims(const struct keyspace *keyspace, enum peer_eviction eviction);
+
 /* Whether memory is used up, and there is nothing to evict; then text is an error reply that says
  * so, and whose limit it is if it is not this node's. Memory is also used up when the data has
- * reached a member's safe limit (memory_guard.h), whatever the eviction policy. */
+ * reached a member's safe limit (memory_guard.h), because eviction is off or cannot keep up. */
 bool eviction_is_full(const struct replica *replica, char text[EVICTION_REFUSAL_BYTES]);
 
 /* Whether a write has to be refused for want of memory, and then why. flags: the command's, or, of

@@ -10,6 +10,9 @@ enum {
     TIGHT_DIVISOR = 24,
     TIGHT_BUDGET_DIVISOR = 16,
     WAITING_DIVISOR = 4,
+    /* Of a long string: one that the snapshot writes, one that a merge reads, and the old value by
+     * which a single write can exceed the budget. */
+    STRING_COPIES = 3,
 };
 
 static uint64_t bytes_at(const struct replica *replica, uint64_t index)
@@ -41,12 +44,14 @@ static void count_waiting(struct replica *replica)
 static uint64_t budget_bytes(const struct replica *replica)
 {
     uint64_t node_bytes = replica->options.snapshot.node_bytes;
-    uint64_t data_bytes = memory_guard_kept_bytes(replica->keyspace);
+    uint64_t data_bytes = keyspace_lasting_bytes(replica->keyspace);
     uint64_t available_bytes = replica->self_info.memory.available_bytes;
     if (available_bytes != 0 && available_bytes < data_bytes + node_bytes / TIGHT_DIVISOR) {
         return node_bytes / TIGHT_BUDGET_DIVISOR;
     }
-    uint64_t bytes = data_bytes < node_bytes ? (node_bytes - data_bytes) / 2 : 0;
+    uint64_t taken_bytes =
+        data_bytes + STRING_COPIES * keyspace_longest_string_bytes(replica->keyspace);
+    uint64_t bytes = taken_bytes < node_bytes ? (node_bytes - taken_bytes) / 2 : 0;
     return bytes > node_bytes / BUDGET_MIN_DIVISOR ? bytes : node_bytes / BUDGET_MIN_DIVISOR;
 }
 

@@ -3,9 +3,11 @@
 
 #include <stdio.h>
 
+#include "base/level.h"
 #include "base/logger.h"
 #include "base/min_max.h"
 #include "kv/keyspace/keyspace_change.h"
+#include "kv/keyspace/keyspace_compact.h"
 #include "replica/replica_internal.h"
 
 /* Clients recognise the error by this beginning, which is Redis's. */
@@ -25,8 +27,14 @@ enum {
     SMALL_DATA_BYTES_MAX = 64 * MB,
     /* A write exists as client input, in a batch, in the log and as a value at the same time. */
     WRITE_COPIES = 4,
-    /* A string grows by doubling, and saving or loading a snapshot copies it many times. */
-    STRING_COPIES = 16,
+    /* Saving, merging or loading snapshots holds up to this many copies of one string. */
+    STRING_COPIES = 3,
+    /* The reserve covers the copies of a string of up to this part of the capacity. */
+    ORDINARY_STRING_DIVISOR = 16,
+    /* The data may exceed the eviction limit by this part before writes are refused. Less is
+     * allowed below the free memory, or every snapshot would cause evictions. */
+    LAG_DIVISOR = 16,
+    SHORT_LAG_DIVISOR = 64,
     SMALL_WRITE_BYTES = 256 * 1024,
     /* Small elements take up to ten times their size in a command, and all nodes admit writes. */
     PENDING_DIVISOR = 32,
@@ -62,25 +70,31 @@ static uint64_t maxmemory_bytes_max(const struct peer_memory *memory)
                : memory->capacity_bytes;
 }
 
+/* A maxmemory that a member cannot hold counts as the highest that it can. */
+static uint64_t granted_bytes(const struct peer_memory *memory, uint64_t maxmemory_bytes)
+{
+    return min_u64(maxmemory_bytes, maxmemory_bytes_max(memory));
+}
+
+/* Eviction lags behind writes, and must not be mistaken for a lack of memory. */
+static uint64_t with_lag(uint64_t bytes)
+{
+    return bytes + bytes / LAG_DIVISOR;
+}
+
 /* Without maxmemory the data may take half of the capacity, so that a node can keep its old state
  * while it loads a snapshot. */
 uint64_t memory_guard_safe_bytes(const struct peer_memory *memory, uint64_t maxmemory_bytes)
 {
-    uint64_t half = memory->capacity_bytes / 2;
-    if (maxmemory_bytes > maxmemory_bytes_max(memory)) {
-        return half;
-    }
-    /* Eviction lags behind writes, and must not be mistaken for a lack of memory. */
-    return max_u64(half, maxmemory_bytes + maxmemory_bytes / 16);
+    return max_u64(memory->capacity_bytes / 2, with_lag(granted_bytes(memory, maxmemory_bytes)));
 }
 
 /* A maxmemory above the reported capacity still has to leave room for writes, reads and clients. */
 static uint64_t capacity_of(const struct replica *replica, const struct peer_memory *memory)
 {
-    uint64_t maxmemory_bytes = replica->self_info.memory_bytes_max;
-    uint64_t bytes_max = maxmemory_bytes_max(memory);
-    return maxmemory_bytes <= bytes_max && bytes_max > memory->capacity_bytes
-               ? max_u64(memory->capacity_bytes, maxmemory_bytes + maxmemory_bytes / 12)
+    uint64_t granted = granted_bytes(memory, replica->self_info.memory_bytes_max);
+    return maxmemory_bytes_max(memory) > memory->capacity_bytes
+               ? max_u64(memory->capacity_bytes, granted + granted / 12)
                : memory->capacity_bytes;
 }
 
@@ -108,12 +122,6 @@ static uint64_t held_bytes(const struct keyspace *keyspace)
     return stats.memory_bytes;
 }
 
-uint64_t memory_guard_kept_bytes(const struct keyspace *keyspace)
-{
-    uint64_t bytes = keyspace_lasting_bytes(keyspace);
-    return bytes != 0 ? bytes : held_bytes(keyspace);
-}
-
 /* The size that the data can reach in the memory that is free now. This covers what the fixed
  * margins cannot foresee: fragmentation, client buffers, and other processes. */
 static uint64_t available_bytes(const struct replica *replica,
@@ -123,15 +131,15 @@ static uint64_t available_bytes(const struct replica *replica,
     if (replica->is_data_dropped) {
         return 0; /* not known while freed memory is on its way back to the system */
     }
-    /* Memory that a snapshot holds, even that of a flushed database, may stay taken for long. */
-    uint64_t held = keyspace_snapshot_holds_flushed(replica->keyspace)
-                        ? 0
-                        : memory_guard_kept_bytes(replica->keyspace);
+    /* Garbage is freed soon, but a snapshot may hold a flushed database for long. */
+    const struct keyspace *keyspace = replica->keyspace;
+    uint64_t held = keyspace_has_garbage(keyspace) && !keyspace_snapshot_holds_flushed(keyspace)
+                        ? held_bytes(keyspace)
+                        : keyspace_lasting_bytes(keyspace);
     if (replica->receive.restore != NULL) {
         held += held_bytes(replica_restore_keyspace(replica->receive.restore));
     }
-    uint64_t maxmemory_bytes = replica->self_info.memory_bytes_max;
-    uint64_t granted = maxmemory_bytes <= maxmemory_bytes_max(memory) ? maxmemory_bytes : 0;
+    uint64_t granted = granted_bytes(memory, replica->self_info.memory_bytes_max);
     uint64_t margin = min_u64(minus_u64(measurement->usable_bytes, granted) / 8, MARGIN_BYTES_MAX);
     uint64_t small = min_u64(measurement->usable_bytes / 16, SMALL_DATA_BYTES_MAX);
     return max_u64(minus_u64(held + measurement->free_bytes, margin), small);
@@ -172,6 +180,18 @@ bool memory_guard_fits_snapshot(const struct replica *replica, uint64_t file_byt
 
 /* ---- The smallest member ---- */
 
+/* The safe limit, lowered so that a snapshot can copy the longest string. */
+static uint64_t safe_bytes_with_strings(const struct replica *replica,
+                                        const struct peer_memory *memory, uint64_t longest_bytes)
+{
+    uint64_t safe = safe_bytes_of(replica, memory);
+    uint64_t capacity = capacity_of(replica, memory);
+    uint64_t copies = minus_u64(longest_bytes, capacity / ORDINARY_STRING_DIVISOR) * STRING_COPIES;
+    return copies == 0
+               ? safe
+               : min_u64(safe, max_u64(minus_u64(capacity, copies), memory->capacity_bytes / 2));
+}
+
 static void count_member(const struct replica *replica, uint64_t id, struct memory_guard *guard)
 {
     const struct peer_node_info *info = replica_peer_info(replica, id);
@@ -183,7 +203,9 @@ static void count_member(const struct replica *replica, uint64_t id, struct memo
     bool is_current =
         memory->available_bytes != 0 && replica_silent_ms(replica, id) <= REPLICA_SILENT_MS_MAX;
     uint64_t available = is_current ? memory->available_bytes : UINT64_MAX;
-    uint64_t safe = safe_bytes_of(replica, memory);
+    uint64_t safe = safe_bytes_with_strings(replica, memory, guard->longest_string_bytes);
+    guard->planned_bytes = min_u64(guard->planned_bytes, safe);
+    guard->available_bytes = min_u64(guard->available_bytes, available);
     if (!guard->is_known || min_u64(safe, available) < guard->safe_bytes) {
         guard->member = id;
         guard->safe_bytes = min_u64(safe, available);
@@ -195,15 +217,6 @@ static void count_member(const struct replica *replica, uint64_t id, struct memo
         guard->capacity_bytes = capacity;
     }
     guard->is_known = true;
-}
-
-/* While a flushed database is being freed, only the sum of live and flushed data is known. Half of
- * the safe limit is then taken to be flushed. So writes resume at once after FLUSHALL, and repeated
- * flushes of a small database do not switch the guard off. */
-static uint64_t data_bytes(const struct replica *replica, uint64_t safe_bytes)
-{
-    uint64_t bytes = keyspace_lasting_bytes(replica->keyspace);
-    return bytes != 0 ? bytes : minus_u64(held_bytes(replica->keyspace), safe_bytes / 2);
 }
 
 static void log_change(struct replica *replica, struct memory_guard *guard)
@@ -230,10 +243,28 @@ static uint64_t spare_bytes(const struct replica *replica)
     uint64_t maxmemory_bytes = replica->options.memory.bytes_max;
     uint64_t room = guard->is_known ? minus_u64(guard->safe_bytes, guard->data_bytes) : UINT64_MAX;
     if (maxmemory_bytes != 0) {
-        room =
-            min_u64(room, minus_u64(maxmemory_bytes, memory_guard_kept_bytes(replica->keyspace)));
+        room = min_u64(room, minus_u64(maxmemory_bytes, guard->data_bytes));
     }
     return room / 2;
+}
+
+/* With a policy that evicts, writes are admitted while the data is within the eviction limit. That
+ * may be above the safe limit, but never above the memory that is free. */
+static void review_eviction(struct replica *replica, struct memory_guard *guard)
+{
+    uint64_t bytes_max = UINT64_MAX;
+    if (guard->is_known) {
+        bytes_max = min_u64(guard->planned_bytes - guard->planned_bytes / (LAG_DIVISOR + 1),
+                            guard->available_bytes - guard->available_bytes / SHORT_LAG_DIVISOR);
+    }
+    eviction_limit_review(replica, bytes_max);
+    const struct eviction_limit *limit = &replica->eviction.limit;
+    guard->full_bytes = guard->safe_bytes;
+    if (guard->is_known && limit->bytes > limit->target_bytes &&
+        eviction_has_victims(replica->keyspace, replica->self_info.eviction)) {
+        guard->full_bytes =
+            max_u64(guard->safe_bytes, min_u64(with_lag(limit->bytes), guard->available_bytes));
+    }
 }
 
 void memory_guard_turn(struct replica *replica)
@@ -241,12 +272,16 @@ void memory_guard_turn(struct replica *replica)
     struct memory_guard *guard = &replica->eviction.guard;
     const struct raft_configuration *configuration = replica_configuration(replica);
     guard->is_known = false;
+    guard->planned_bytes = UINT64_MAX;
+    guard->available_bytes = UINT64_MAX;
+    guard->longest_string_bytes = keyspace_longest_string_bytes(replica->keyspace);
     for (uint32_t i = 0; i < configuration->members_count; i++) {
         count_member(replica, configuration->members[i].id, guard);
     }
-    guard->data_bytes = guard->is_known ? data_bytes(replica, guard->safe_bytes) : 0;
-    guard->is_full = guard->is_known && guard->data_bytes >= guard->safe_bytes;
-    uint64_t share = minus_u64(guard->safe_bytes, guard->data_bytes) / PENDING_DIVISOR;
+    guard->data_bytes = keyspace_lasting_bytes(replica->keyspace);
+    review_eviction(replica, guard);
+    guard->is_full = guard->is_known && guard->data_bytes >= guard->full_bytes;
+    uint64_t share = minus_u64(guard->full_bytes, guard->data_bytes) / PENDING_DIVISOR;
     guard->pending_bytes_max = min_u64(max_u64(share, PENDING_BYTES_MIN), LIMIT_UNANSWERED_BYTES);
     keyspace_set_spare_bytes(replica->keyspace, spare_bytes(replica));
     log_change(replica, guard);
@@ -262,7 +297,7 @@ const struct memory_guard *memory_guard_of(const struct replica *replica)
 uint64_t memory_guard_room_bytes(const struct replica *replica)
 {
     const struct memory_guard *guard = memory_guard_of(replica);
-    return guard->is_known ? minus_u64(guard->safe_bytes, data_bytes(replica, guard->safe_bytes))
+    return guard->is_known ? minus_u64(guard->full_bytes, keyspace_lasting_bytes(replica->keyspace))
                            : UINT64_MAX;
 }
 
@@ -285,7 +320,8 @@ void memory_guard_describe_full(const struct replica *replica, char *out, size_t
     struct peer_memory memory = memory_of(replica, guard->member);
     char more[96] = "; MEMORY PURGE on it frees fragmented memory";
     if (!guard->is_short) {
-        bool may_raise = guard->safe_bytes < maxmemory_bytes_max(&memory);
+        bool may_raise = guard->safe_bytes < maxmemory_bytes_max(&memory) &&
+                         replica->self_info.memory_bytes_max < maxmemory_bytes_max(&memory);
         (void)snprintf(more, sizeof(more), may_raise ? "; or set maxmemory, up to %llu MB" : "",
                        (u64)maxmemory_bytes_max(&memory) / MB);
     }
@@ -339,7 +375,7 @@ uint64_t memory_guard_clients_bytes_max(const struct replica *replica)
 bool memory_guard_is_overrun(const struct replica *replica)
 {
     const struct memory_guard *guard = memory_guard_of(replica);
-    return guard->is_full && guard->data_bytes >= guard->safe_bytes + guard->safe_bytes / 8;
+    return guard->is_full && guard->data_bytes >= guard->full_bytes + guard->full_bytes / 8;
 }
 
 const char *memory_guard_find_overrun_refusal(struct replica *replica)
@@ -355,8 +391,19 @@ const char *memory_guard_find_overrun_refusal(struct replica *replica)
 uint64_t memory_guard_string_bytes_max(const struct replica *replica)
 {
     const struct memory_guard *guard = memory_guard_of(replica);
-    return guard->is_known ? max_u64(guard->capacity_bytes / STRING_COPIES, SMALL_WRITE_BYTES)
-                           : UINT64_MAX;
+    if (!guard->is_known) {
+        return UINT64_MAX;
+    }
+    uint64_t ordinary = max_u64(guard->capacity_bytes / ORDINARY_STRING_DIVISOR, SMALL_WRITE_BYTES);
+    if (keyspace_level(replica->keyspace) < LEVEL_MEMORY_ROOM) {
+        return ordinary;
+    }
+    uint64_t unused = minus_u64(guard->capacity_bytes, guard->data_bytes);
+    uint64_t fitting = min_u64(ordinary + unused / (1 + STRING_COPIES),
+                               guard->capacity_bytes / (1 + STRING_COPIES));
+    /* An entry's header rounds up to a power of two, so a long limit must be one already. */
+    uint64_t power = UINT64_C(1) << (63 - __builtin_clzll(fitting | 1));
+    return max_u64(max_u64(ordinary, power), guard->longest_string_bytes);
 }
 
 const char *memory_guard_refuse_string(struct replica *replica)

@@ -3,7 +3,8 @@
  * Every member holds all data, so data that outgrows one member kills that member again at each
  * restart. Each node reports its memory limit to the others (struct peer_memory). Writes that need
  * memory are refused on the client's node, before they enter the log, once the data has reached the
- * lowest safe limit of any member. The guard never evicts, and applied entries never consult it.
+ * lowest safe limit of any member. An eviction policy applies a little below that limit
+ * (eviction_limit.h). Applied entries never consult the guard.
  *
  * A member that is down still counts, because it has to hold the data when it returns. A removed
  * member does not count, nor does a member that has reported no limit since this node started.
@@ -27,9 +28,13 @@ enum { MEMORY_GUARD_TEXT_BYTES = 448 };
 struct memory_guard {
     bool is_known;
     bool is_full;
-    bool is_short;              /* the member's free memory sets safe_bytes, not its limit */
-    uint64_t member;            /* the member with the lowest safe limit */
-    uint64_t safe_bytes;        /* what the data may take */
+    bool is_short;            /* the member's free memory sets safe_bytes, not its limit */
+    uint64_t member;          /* the member with the lowest safe limit */
+    uint64_t safe_bytes;      /* what the data may take */
+    uint64_t planned_bytes;   /* the lowest safe limit if free memory is ignored */
+    uint64_t available_bytes; /* the lowest size that a member's free memory allows the data */
+    uint64_t full_bytes;      /* where writes are refused: safe_bytes, or more under eviction */
+    uint64_t longest_string_bytes;
     uint64_t data_bytes;        /* what the data takes */
     uint64_t capacity_member;   /* the member with the lowest capacity */
     uint64_t capacity_bytes;    /* what the data and a write in transit may take */
@@ -53,9 +58,6 @@ struct peer_memory memory_guard_report_of(const struct memory_measurement *measu
 /* What the data may take on a member with this report, under this maxmemory (0: none). */
 uint64_t memory_guard_safe_bytes(const struct peer_memory *memory, uint64_t maxmemory_bytes);
 
-/* keyspace_lasting_bytes, or all that the keyspace holds while that is not known. */
-uint64_t memory_guard_kept_bytes(const struct keyspace *keyspace);
-
 /* Whether this node can load a snapshot file of this size beside its present state. */
 bool memory_guard_fits_snapshot(const struct replica *replica, uint64_t file_bytes);
 
@@ -71,8 +73,8 @@ void memory_guard_turn(struct replica *replica);
 /* The result of the last review; borrowed for the replica's life. */
 const struct memory_guard *memory_guard_of(const struct replica *replica);
 
-/* Bytes by which the data, as keyspace_lasting_bytes counts it, may still grow before it reaches
- * the smallest member's safe limit. 0: it is reached. UINT64_MAX: no limit is known. maxmemory is
+/* Bytes by which the data, as keyspace_lasting_bytes counts it, may still grow before the guard
+ * refuses writes. 0: it refuses them. UINT64_MAX: no limit is known. maxmemory is
  * not part of it. Takes constant time. */
 uint64_t memory_guard_room_bytes(const struct replica *replica);
 
@@ -101,7 +103,7 @@ bool memory_guard_is_overrun(const struct replica *replica);
 /* The error reply for that case, else NULL; valid until the next refusal. */
 const char *memory_guard_find_overrun_refusal(struct replica *replica);
 
-/* The longest string that the smallest member can grow and save; UINT64_MAX: no limit is known. */
+/* The longest string that the smallest member can save; UINT64_MAX: no limit is known. */
 uint64_t memory_guard_string_bytes_max(const struct replica *replica);
 
 /* The error reply for a write that would make a longer string; valid until the next refusal. */

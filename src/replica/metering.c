@@ -2,6 +2,7 @@
 #include "replica/metering.h"
 
 #include "base/level.h"
+#include "base/min_max.h"
 #include "command/meter.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "replica/memory_guard.h"
@@ -21,6 +22,10 @@ static uint64_t find_room_below_maxmemory(const struct replica *replica)
     uint64_t limit = replica->options.memory.bytes_max;
     if (limit == 0) {
         return UINT64_MAX;
+    }
+    const struct eviction_limit *eviction = &replica->eviction.limit;
+    if (eviction->bytes > eviction->target_bytes) {
+        limit = max_u64(limit, eviction->bytes);
     }
     limit += limit / 4 > OVERSHOOT_BYTES_MIN ? limit / 4 : OVERSHOOT_BYTES_MIN;
     uint64_t used = keyspace_lasting_bytes(replica->keyspace);

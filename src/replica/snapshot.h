@@ -57,6 +57,7 @@ struct snapshot_save {
     uint64_t pace_ms;
     uint64_t begun_mutations;
     uint64_t begun_log_bytes;
+    uint64_t begun_data_bytes;
     uint64_t leaving_bytes; /* of the removed keys that it holds until its end */
     uint64_t backlog_bytes; /* told this turn: rows put and not written */
     bool is_held_back;      /* by that, or by the pace */

@@ -20,6 +20,7 @@
 
 #include "base/assert.h"
 #include "base/logger.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "replica/replica_internal.h"
 #include "replica/shard/shard_cut.h"
 
@@ -121,10 +122,17 @@ static void count_entry(struct replica *replica, const struct raft_entry *entry)
     drop_payloads(replica);
 }
 
+static void note_data(struct replica *replica)
+{
+    schedule_note_data(&replica->save.schedule, keyspace_data_bytes(replica->keyspace),
+                       replica->now_ms);
+}
+
 void snapshot_save_note_applied(struct replica *replica, const struct raft_entry *entry)
 {
     count_entry(replica, entry);
     schedule_note_applied(&replica->save.schedule, point_at(replica, entry->index), entry->term);
+    note_data(replica);
 }
 
 void snapshot_save_count_log(struct replica *replica)
@@ -140,6 +148,17 @@ void snapshot_save_count_log(struct replica *replica)
     }
     save->schedule.has_anchor = false; /* a restart continues this node's own intervals */
     save->saved_log_bytes = save->log_bytes;
+}
+
+/* After the data has shrunk, a follower is better served by the snapshot than by a longer log. */
+static void free_space_of_shrunk(struct replica *replica)
+{
+    struct snapshot_save *save = &replica->save;
+    while (save->trailing.bytes > save->begun_data_bytes && save->trailing.index < save->index) {
+        trail_drop_first(replica, &save->trailing);
+    }
+    schedule_reset_peak(&save->schedule, save->begun_data_bytes);
+    note_data(replica);
 }
 
 /* Up to where the log is of no use any more, now that the state up to save.index is durable. */
@@ -238,7 +257,8 @@ static void set_pace(struct replica *replica)
     save->steps = 0;
     save->steps_expected =
         keys / replica->options.snapshot.step_items * 3 / 2; /* empty buckets are looked at, too */
-    save->pace_ms = save->is_wanted ? 0 : pace_ms < PACE_MS_MAX ? pace_ms : PACE_MS_MAX;
+    bool is_prompt = save->is_wanted || save->schedule.is_shrunk;
+    save->pace_ms = is_prompt ? 0 : pace_ms < PACE_MS_MAX ? pace_ms : PACE_MS_MAX;
 }
 
 static bool is_ahead_of_pace(const struct replica *replica)
@@ -279,6 +299,8 @@ static void begin(struct replica *replica)
     keyspace_get_stats(replica->keyspace, &stats);
     save->begun_mutations = stats.mutations;
     save->begun_log_bytes = save->log_bytes;
+    save->begun_data_bytes = keyspace_data_bytes(replica->keyspace);
+    save->meta.gone_percent = schedule_shrunk_percent(&save->schedule, save->begun_data_bytes);
     set_pace(replica);
     schedule_note_begun(&save->schedule);
     if (save->is_wanted) { /* an operator may have asked every member */
@@ -292,23 +314,28 @@ static void begin(struct replica *replica)
 
 /* ---- Middle ---- */
 
-static void encode_step(struct replica *replica)
+/* Returns the bytes that it has encoded. */
+static size_t encode_step(struct replica *replica)
 {
     struct snapshot_save *save = &replica->save;
     save->steps++;
-    buf_clear_and_shrink(&save->rows, 4 * STEP_BYTES);
     bool is_done = keyspace_snapshot_step(replica->keyspace, &save->rows, STEP_BYTES,
                                           replica->options.snapshot.step_items);
-    if (buf_size(&save->rows) > 0) {
-        struct replica_order order = {
-            .type = REPLICA_ORDER_STATE_PUT,
-            .rows = blob_copy_queued(QUEUE_MEMORY_SNAPSHOT, buf_slice(&save->rows))};
+    size_t bytes = buf_size(&save->rows);
+    if (bytes > 0) {
+        struct slice rows = buf_slice(&save->rows);
+        struct replica_order order = {.type = REPLICA_ORDER_STATE_PUT,
+                                      .rows = bytes >= BACKLOG_BYTES_MAX
+                                                  ? blob_take(&save->rows, rows)
+                                                  : blob_copy_queued(QUEUE_MEMORY_SNAPSHOT, rows)};
         (void)orders_keep(&replica->orders, order.rows);
         orders_add(&replica->orders, &order);
     }
     if (is_done) {
         save->phase = SAVE_ENCODED;
     }
+    buf_clear_and_shrink(&save->rows, 4 * STEP_BYTES);
+    return bytes;
 }
 
 /* What changes are encoded ahead of goes on at once if it is much: it would pile up in ever more
@@ -328,8 +355,7 @@ static void encode_some(struct replica *replica)
     }
     size_t bytes = 0;
     do {
-        encode_step(replica);
-        bytes += buf_size(&save->rows);
+        bytes += encode_step(replica);
     } while (has_piled_up(replica) && bytes < AHEAD_TURN_BYTES);
 }
 
@@ -374,8 +400,10 @@ uint64_t snapshot_save_deadline_ms(const struct replica *replica)
     if (save->phase == SAVE_ENCODING) {
         return replica->now_ms + BACKLOG_POLL_MS;
     }
-    bool waits = save->phase == SAVE_IDLE && save->retry_at_ms > replica->now_ms;
-    return waits ? save->retry_at_ms : UINT64_MAX;
+    uint64_t shrunk_at_ms =
+        save->schedule.is_shrunk ? save->schedule.shrunk_ms + SCHEDULE_SHRUNK_MS : 0;
+    uint64_t at_ms = save->retry_at_ms > shrunk_at_ms ? save->retry_at_ms : shrunk_at_ms;
+    return save->phase == SAVE_IDLE && at_ms > replica->now_ms ? at_ms : UINT64_MAX;
 }
 
 void snapshot_save_request(struct replica *replica)
@@ -424,6 +452,9 @@ void replica_on_state_saved(struct replica *replica, uint64_t index)
     save->took_ms = (int64_t)(replica->now_ms - save->begun_ms);
     histogram_add(&save->durations_ms, replica->now_ms - save->begun_ms);
     note_saved(replica, index, save->meta.term);
+    if (save->meta.gone_percent > 0) {
+        free_space_of_shrunk(replica);
+    }
     uint64_t compact_to = compaction_index(replica);
     save->compact_to = compact_to > save->compact_to ? compact_to : save->compact_to;
     logger_log(LOGGER_NOTICE,
@@ -480,6 +511,7 @@ void snapshot_save_start_from(struct replica *replica, uint64_t index, uint64_t 
     save->saved_log_bytes = save->log_bytes;
     save->saved_ms = replica->now_ms;
     save->schedule.term = term;
+    schedule_reset_peak(&save->schedule, keyspace_data_bytes(replica->keyspace));
     schedule_anchor(&save->schedule, point_at(replica, index));
     save->trailing = (struct trail){index, 0};
     save->held = save->trailing;

@@ -38,6 +38,27 @@ void schedule_note_applied(struct snapshot_schedule *schedule, struct schedule_p
     schedule->term = term;
 }
 
+void schedule_note_data(struct snapshot_schedule *schedule, uint64_t data_bytes, uint64_t now_ms)
+{
+    schedule->data_peak_bytes = max_u64(schedule->data_peak_bytes, data_bytes);
+    if (!schedule->is_shrunk) {
+        schedule->shrunk_ms = now_ms;
+    }
+    schedule->is_shrunk =
+        schedule->data_peak_bytes - data_bytes > max_u64(data_bytes, SCHEDULE_SHRUNK_BYTES_MIN);
+}
+
+uint32_t schedule_shrunk_percent(const struct snapshot_schedule *schedule, uint64_t data_bytes)
+{
+    return schedule->is_shrunk ? (uint32_t)(100 - data_bytes * 100 / schedule->data_peak_bytes) : 0;
+}
+
+void schedule_reset_peak(struct snapshot_schedule *schedule, uint64_t data_bytes)
+{
+    schedule->data_peak_bytes = data_bytes;
+    schedule->is_shrunk = false;
+}
+
 /* Whether parts / whole of an interval has passed since a point. */
 static bool has_passed(const struct snapshot_schedule *schedule, const struct schedule_view *view,
                        struct schedule_point since, uint64_t parts, uint64_t whole)
@@ -53,6 +74,9 @@ static bool has_passed(const struct snapshot_schedule *schedule, const struct sc
 bool schedule_take_due(struct snapshot_schedule *schedule, const struct schedule_view *view)
 {
     uint32_t count = view->members_count;
+    if (schedule->is_shrunk && view->now.ms >= schedule->shrunk_ms + SCHEDULE_SHRUNK_MS) {
+        return true;
+    }
     if (schedule->has_anchor && count > 1 &&
         has_passed(schedule, view, schedule->anchor, count - view->position % count, count)) {
         schedule->has_anchor = false;

@@ -10,6 +10,9 @@
  * some entries serve as common anchors. After an anchor, the member at position p of n takes one
  * snapshot when (n - p) / n of an interval has passed. Whole intervals then keep the members apart.
  * An anchor only ever makes a snapshot earlier.
+ *
+ * Only a snapshot frees the disk space of deleted data, and a few short entries can delete all of
+ * it. So a snapshot is also due soon after the data has shrunk to less than half.
  */
 #ifndef QUORUM_REPLICA_SNAPSHOT_SCHEDULE_H
 #define QUORUM_REPLICA_SNAPSHOT_SCHEDULE_H
@@ -24,6 +27,10 @@ enum {
     SCHEDULE_GROWN_BYTES_MAX = 1024 * 1024 * 1024,
     /* Anchors recur, because restarts and slow snapshots move the members' intervals. */
     SCHEDULE_ANCHOR_ENTRIES = 1 << 18,
+    /* Less than this is not worth a snapshot. */
+    SCHEDULE_SHRUNK_BYTES_MIN = 8 * 1024 * 1024,
+    /* The snapshot waits this long, for further deletions or for the data to grow again. */
+    SCHEDULE_SHRUNK_MS = 3000,
 };
 
 /* A position in the applied log, and the time at which this node reached it. */
@@ -46,7 +53,10 @@ struct snapshot_schedule {
     uint64_t running_bytes;  /* the interval that the latest snapshot ended */
     uint64_t term;           /* of the last applied entry */
     struct schedule_point anchor;
-    bool has_anchor; /* the staggered snapshot after the anchor is still to come */
+    bool has_anchor;          /* the staggered snapshot after the anchor is still to come */
+    uint64_t data_peak_bytes; /* the most data since a snapshot last freed disk space */
+    bool is_shrunk;           /* the data is less than half of that */
+    uint64_t shrunk_ms;       /* since when */
 };
 
 /* The situation of a node in one turn. */
@@ -65,6 +75,15 @@ void schedule_resize(struct snapshot_schedule *schedule,
 /* Notes an applied entry. The first entry of a term is an anchor. */
 void schedule_note_applied(struct snapshot_schedule *schedule, struct schedule_point point,
                            uint64_t term);
+
+/* Notes the size of the data, as keyspace_data_bytes counts it. */
+void schedule_note_data(struct snapshot_schedule *schedule, uint64_t data_bytes, uint64_t now_ms);
+
+/* The percentage of the peak by which the data has shrunk, if that is more than half; else 0. */
+uint32_t schedule_shrunk_percent(const struct snapshot_schedule *schedule, uint64_t data_bytes);
+
+/* Notes that the files on disk hold no more than data of this size. */
+void schedule_reset_peak(struct snapshot_schedule *schedule, uint64_t data_bytes);
 
 /* Sets an anchor at a snapshot that other members may have at the same point. */
 void schedule_anchor(struct snapshot_schedule *schedule, struct schedule_point point);

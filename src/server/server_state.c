@@ -14,6 +14,7 @@
 static void commit(struct server *server, const struct replica_state_meta *of_replica)
 {
     struct state_meta meta = state_facts_for_storage(of_replica);
+    meta.gone_percent = of_replica->gone_percent;
     state_store_commit(server->state, &meta);
 }
 

@@ -181,7 +181,13 @@ static void judge_safe_limit(const struct ctl_node *node, struct ctl_findings *o
     if (safe == 0) {
         return;
     }
-    if (used >= safe) {
+    if (used >= safe && ctl_info_number(node->info, "memory_safe_limit_reached", 1) == 0) {
+        ctl_findings_add(out, CTL_WARNING,
+                         "the data exceeds the safe memory limit of %s: writes evict keys until it "
+                         "fits",
+                         member);
+        ctl_findings_remedy(out, "to keep the keys, give %s more memory", member);
+    } else if (used >= safe) {
         ctl_findings_add(out, CTL_PROBLEM,
                          "the data has reached the safe memory limit of %s: writes are refused",
                          member);

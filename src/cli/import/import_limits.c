@@ -1,6 +1,8 @@
 /* import_limits.c -- see import_limits.h. */
 #include "cli/import/import_limits.h"
 
+#include <string.h>
+
 #include "base/level.h"
 #include "base/min_max.h"
 #include "base/number.h"
@@ -34,6 +36,11 @@ static uint64_t read_option(redisContext *node, const char *name)
 static void read_memory(const char *info, struct import_limits *out)
 {
     uint64_t safe = ctl_info_number(info, "memory_safe_limit", 0);
+    char policy[32];
+    if (ctl_info_value(info, "maxmemory_policy", policy, sizeof(policy)) &&
+        strcmp(policy, "noeviction") != 0) {
+        safe -= safe / 17; /* where eviction begins */
+    }
     uint64_t chosen = ctl_info_number(info, "maxmemory", 0);
     uint64_t startup = ctl_info_number(info, "used_memory_startup", 0);
     out->is_maxmemory = safe == 0 || (chosen != 0 && minus_u64(chosen, startup) < safe);

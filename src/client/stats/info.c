@@ -106,8 +106,8 @@ static void memory_limit(struct info *info)
     LINE("memory_safe_limit:%llu\r\nmemory_safe_limit_member:%s\r\n",
          guard->is_known ? (u64)guard->safe_bytes : 0,
          guard->is_known ? replica_node_name(info->replica, guard->member) : "");
-    LINE("memory_safe_limit_used:%llu\r\nmemory_safe_limit_reached:%d\r\n", (u64)guard->data_bytes,
-         guard->is_full);
+    LINE("memory_safe_limit_used:%llu\r\nmemory_safe_limit_reached:%d\r\n",
+         guard->is_known ? (u64)guard->data_bytes : 0, guard->is_full);
 }
 
 /* used_memory is what was allocated at the start and what the keyspace takes, which is kept up to

@@ -211,7 +211,7 @@ void keyspace_discard(struct keyspace *keyspace, const struct spot *spot)
     }
     keyspace_tally(keyspace, spot->database, item, -1);
     dict_remove(&spot->database->dict, spot->link);
-    keyspace->item_bytes -= item_memory(item);
+    keyspace_uncount_item(keyspace, spot->database, item);
     keyspace_resize_data(keyspace, spot->database, item_data_bytes(item), 0);
     garbage_add_item(&keyspace->garbage, item);
 }
@@ -371,22 +371,6 @@ void keyspace_get_stats(const struct keyspace *keyspace, struct keyspace_stats *
         out->memory_bytes += expiry_heap_memory(&database->expiries);
         out->memory_bytes += keyspace_fields_memory(database);
     }
-}
-
-uint64_t keyspace_lasting_bytes(const struct keyspace *keyspace)
-{
-    if (keyspace->garbage.tables != NULL || keyspace->snapshot.detached_count > 0) {
-        return 0;
-    }
-    uint64_t bytes = keyspace->item_bytes;
-    for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
-        const struct database *database = &keyspace->databases[i];
-        bytes -= database->removed.bytes + database->leaving.bytes;
-        bytes += dict_lasting_memory(&database->dict);
-        bytes += expiry_heap_memory(&database->expiries);
-        bytes += keyspace_fields_memory(database);
-    }
-    return bytes - keyspace_budgeted_retry_memory(keyspace);
 }
 
 void keyspace_reset_stats(struct keyspace *keyspace)

@@ -146,8 +146,12 @@ void keyspace_count_evicted_script(struct keyspace *keyspace);
 
 /* Bytes of keys, values and tables that only removing keys would give back: memory_bytes without
  * what is on its way out, what snapshots need for a while, and stored replies that have their own
- * budget. 0 while a flushed database is being freed, for then it is not known. */
+ * budget. A flushed database stops counting at once, although it is freed later. */
 uint64_t keyspace_lasting_bytes(const struct keyspace *keyspace);
+
+/* The length of the longest string that a key holds now, rounded up to a power of two; 0 if no
+ * string has more than 256 KB. */
+uint64_t keyspace_longest_string_bytes(const struct keyspace *keyspace);
 
 /*
  * Lookups. database is below KEYSPACE_DATABASES. The item is borrowed until the next call that

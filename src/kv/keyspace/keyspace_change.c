@@ -97,6 +97,7 @@ bool keyspace_change_end(struct keyspace_change *change)
     uint64_t bytes = item_memory(change->item);
     uint64_t grown = bytes > change->bytes_before ? bytes - change->bytes_before : 0;
     keyspace->item_bytes += bytes - change->bytes_before;
+    keyspace->databases[change->database].memory.item_bytes += bytes - change->bytes_before;
     keyspace->spare_bytes -= grown < keyspace->spare_bytes ? grown : keyspace->spare_bytes;
     if (!is_removed) {
         large_containers_watch(&keyspace->large, keyspace->databases[change->database].slot,

@@ -54,8 +54,17 @@ struct slot_state {
     const void *guard_context;
 };
 
+/* The memory of the items that are in a database. */
+struct database_memory {
+    uint64_t item_bytes;
+    /* Long strings by the power of two that their length rounds up to. */
+    uint32_t string_counts[32];
+    uint32_t string_mask; /* has a bit for each count that is not 0 */
+};
+
 struct database {
     struct dict dict;
+    struct database_memory memory;
     struct walk walk;
     uint32_t slot;               /* where it is stored */
     uint64_t data_bytes;         /* its share of keyspace_data_bytes */
@@ -190,6 +199,13 @@ static inline void keyspace_resize_data(struct keyspace *keyspace, struct databa
     database->data_bytes += bytes - bytes_before;
     keyspace->data_bytes += bytes - bytes_before;
 }
+
+/* Counts the memory of an item that enters or leaves a database (keyspace_memory.c). A string that
+ * grows in place leaves and enters again. */
+void keyspace_count_item(struct keyspace *keyspace, struct database *database,
+                         const struct item *item);
+void keyspace_uncount_item(struct keyspace *keyspace, struct database *database,
+                           const struct item *item);
 
 /* Mixes a mutation into the state hash and counts it. */
 void keyspace_note(struct keyspace *keyspace, const struct mutation *mutation);

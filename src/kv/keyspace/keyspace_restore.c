@@ -143,9 +143,12 @@ static void note_index(struct keyspace *keyspace, uint64_t modified_index)
 
 static enum result restore_part(struct keyspace *keyspace, const struct state_row *row)
 {
-    enum result result =
-        large_containers_restore_part(&keyspace->large, row, &keyspace->item_bytes);
+    struct restored_part part = {0};
+    enum result result = large_containers_restore_part(&keyspace->large, row, &part);
+    keyspace->item_bytes += part.memory_bytes;
     if (result == RESULT_OK) {
+        keyspace->databases[database_of_slot(keyspace, part.database_slot)].memory.item_bytes +=
+            part.memory_bytes;
         note_index(keyspace, row->modified_index);
     }
     return result;

@@ -38,6 +38,9 @@
 /* The buffer for rows encoded ahead is kept up to this size while a snapshot runs. */
 enum { IMAGES_KEEP_BYTES = 4 * 1024 * 1024 };
 
+/* More than an encoded row has beside its key and value. */
+enum { ROW_HEAD_BYTES_MAX = 64 };
+
 /* Buckets that are fetched into the cache together, before they are looked at. */
 enum { PREFETCH_BUCKETS = 16 };
 
@@ -123,6 +126,10 @@ static void encode_item(const struct database *database, struct item *item, stru
         row.value = slice_of(integer, sizeof(integer));
     } else if (value.encoding != value_of_bytes(value.string).encoding) {
         row.type = STATE_ROW_RAW;
+    }
+    if (out->capacity > IMAGES_KEEP_BYTES) {
+        /* Doubling after a long value would reserve as much again. */
+        (void)buf_reserve_sparingly(out, row.key.size + row.value.size + ROW_HEAD_BYTES_MAX);
     }
     state_row_encode(&row, out);
     buf_deinit(&elements);

@@ -13,13 +13,6 @@ void keyspace_stamp(const struct keyspace *keyspace, struct item *item)
     }
 }
 
-static void count_memory(struct keyspace *keyspace, const struct item *item)
-{
-    uint64_t bytes = item_memory(item);
-    keyspace->item_bytes += bytes;
-    keyspace->item_bytes_max = bytes > keyspace->item_bytes_max ? bytes : keyspace->item_bytes_max;
-}
-
 void keyspace_attach(struct keyspace *keyspace, const struct spot *spot, struct item *item,
                      int64_t expiry_ms)
 {
@@ -31,7 +24,7 @@ void keyspace_attach(struct keyspace *keyspace, const struct spot *spot, struct 
         expiry_heap_add(&spot->database->expiries, item, expiry_ms);
     }
     keyspace_watch_fields(keyspace, spot->database, item);
-    count_memory(keyspace, item);
+    keyspace_count_item(keyspace, spot->database, item);
     keyspace_resize_data(keyspace, spot->database, 0, item_data_bytes(item));
 }
 
@@ -57,8 +50,8 @@ static struct item *exchange(struct keyspace *keyspace, const struct spot *spot,
     } else if (item->is_volatile) {
         expiry_heap_add(expiries, item, expiry_ms);
     }
-    count_memory(keyspace, item);
-    keyspace->item_bytes -= item_memory(old);
+    keyspace_count_item(keyspace, spot->database, item);
+    keyspace_uncount_item(keyspace, spot->database, old);
     keyspace_resize_data(keyspace, spot->database, item_data_bytes(old), item_data_bytes(item));
     return old;
 }
@@ -141,9 +134,9 @@ static uint8_t *extend(struct keyspace *keyspace, struct spot *spot, uint64_t si
             return item_bytes(item);
         }
         keyspace_resize_data(keyspace, spot->database, box->size, size);
-        keyspace->item_bytes -= item_memory(item);
+        keyspace_uncount_item(keyspace, spot->database, item);
         uint8_t *bytes = item_extend_box(item, size);
-        count_memory(keyspace, item);
+        keyspace_count_item(keyspace, spot->database, item);
         return bytes;
     }
     char scratch[NUMBER_INT64_BYTES];
@@ -279,7 +272,7 @@ void keyspace_move(struct keyspace *keyspace, uint32_t from_database, struct sli
         expiry_heap_remove(&source.database->expiries, old);
     }
     keyspace_unwatch_fields(keyspace, source.database, old);
-    keyspace->item_bytes -= item_memory(old);
+    keyspace_uncount_item(keyspace, source.database, old);
     keyspace_resize_data(keyspace, source.database, item_data_bytes(old), 0);
     keyspace_tally(keyspace, source.database, old, -1);
     dict_remove(&source.database->dict, source.link);
@@ -315,6 +308,7 @@ static void empty(struct keyspace *keyspace, struct database *database)
     expiry_heap_clear(&database->expiries);
     keyspace_clear_tally(database);
     keyspace_detach(keyspace, database);
+    database->memory = (struct database_memory){0};
 }
 
 void keyspace_flush(struct keyspace *keyspace, uint32_t database)

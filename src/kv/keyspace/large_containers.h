@@ -68,11 +68,16 @@ enum state_row_type large_container_encode_head(const struct container_parts *pa
 struct container *large_containers_restore_head(struct large_containers *large, uint64_t hash_seed,
                                                 const struct state_row *row);
 
-/* Adds the elements of a part's row, and their memory to memory_bytes. RESULT_CORRUPT when they
- * cannot be. */
+/* The memory that a part has added to a value, and the database of that value. */
+struct restored_part {
+    uint32_t database_slot;
+    uint64_t memory_bytes;
+};
+
+/* Adds the elements of a part's row. RESULT_CORRUPT: the row is damaged; out may be set even so. */
 MUST_CHECK enum result large_containers_restore_part(struct large_containers *large,
                                                      const struct state_row *row,
-                                                     uint64_t *memory_bytes);
+                                                     struct restored_part *out);
 
 /* RESULT_CORRUPT when elements are missing. */
 MUST_CHECK enum result large_containers_restore_end(struct large_containers *large);

@@ -131,7 +131,7 @@ static enum result add_part(struct container_parts *parts, uint64_t part,
 }
 
 enum result large_containers_restore_part(struct large_containers *large,
-                                          const struct state_row *row, uint64_t *memory_bytes)
+                                          const struct state_row *row, struct restored_part *out)
 {
     if (!sort_restored(large) || row->type != STATE_ROW_PART || row->key.size != sizeof(uint64_t)) {
         return RESULT_CORRUPT;
@@ -145,7 +145,7 @@ enum result large_containers_restore_part(struct large_containers *large,
     uint64_t before = container_count(container);
     uint64_t bytes_before = container_memory(container);
     enum result result = add_part(parts, part, row);
-    *memory_bytes += container_memory(container) - bytes_before;
+    *out = (struct restored_part){parts->database_slot, container_memory(container) - bytes_before};
     if (result != RESULT_OK || container_count(container) - before > parts->awaited) {
         return RESULT_CORRUPT;
     }

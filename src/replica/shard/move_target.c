@@ -62,7 +62,7 @@ static bool rejects_for_memory(struct replica *replica, uint64_t more_bytes)
     const struct move_report *move = &replica->shards->state.move;
     uint64_t limit = shard_status_memory_limit(replica);
     if (limit == 0 || (more_bytes == 0 && move->chunks == 0) ||
-        memory_guard_kept_bytes(replica->keyspace) + GROWTH * more_bytes <=
+        keyspace_lasting_bytes(replica->keyspace) + GROWTH * more_bytes <=
             limit - limit / RESERVED_PART) {
         return false;
     }

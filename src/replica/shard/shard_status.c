@@ -24,11 +24,8 @@ _Static_assert(2 * IDLE_EVERY_MS < SHARD_SILENT_MS_MAX, "one report may be lost"
 uint64_t shard_status_memory_limit(const struct replica *replica)
 {
     const struct memory_guard *guard = memory_guard_of(replica);
-    uint64_t maxmemory = replica->self_info.memory_bytes_max;
-    uint64_t limit = guard->is_known ? guard->safe_bytes : UINT64_MAX;
-    if (maxmemory != 0) {
-        limit = min_u64(limit, minus_u64(maxmemory, replica->options.memory.startup_bytes));
-    }
+    uint64_t limit = min_u64(guard->is_known ? guard->safe_bytes : UINT64_MAX,
+                             replica->eviction.limit.target_bytes);
     return limit == UINT64_MAX ? 0 : max_u64(limit, 1);
 }
 
@@ -85,7 +82,7 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
                                  .move = state->move,
                                  .is_purging = shards->is_purging,
                                  .has_conflict = catalog_has_conflict(replica),
-                                 .memory_bytes = memory_guard_kept_bytes(replica->keyspace),
+                                 .memory_bytes = keyspace_lasting_bytes(replica->keyspace),
                                  .memory_limit_bytes = shard_status_memory_limit(replica),
                                  .operations = reported->operations};
     if (is_sending || reported->move.number == state->move.number) {

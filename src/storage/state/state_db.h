@@ -161,6 +161,8 @@ struct state_cursor {
     struct state_db *db;
     struct state_row row; /* borrowed until the next call */
     bool is_at_row;       /* false: at the end */
+    bool is_lazy;         /* see state_cursor_begin_lazy */
+    bool is_value_pending;
     struct state_db_totals totals;
     uint64_t parts_count;
     struct buf value; /* put together from parts */
@@ -173,6 +175,13 @@ struct state_cursor {
 MUST_CHECK enum result state_cursor_begin(struct state_cursor *cursor, struct state_db *db);
 MUST_CHECK enum result state_cursor_next(struct state_cursor *cursor);
 void state_cursor_end(struct state_cursor *cursor);
+
+/* For many cursors side by side: a row whose value lies in parts has no value, and is not verified,
+ * until state_cursor_load_value. A row that is left without that call is verified then. */
+MUST_CHECK enum result state_cursor_begin_lazy(struct state_cursor *cursor, struct state_db *db);
+MUST_CHECK enum result state_cursor_load_value(struct state_cursor *cursor);
+/* Frees the memory of a long value. The row's key stays valid. */
+void state_cursor_drop_value(struct state_cursor *cursor);
 
 /* Appends the verified value of the row that has the slot and key of wanted. RESULT_NOT_FOUND, not
  * logged: the file has no such row. */

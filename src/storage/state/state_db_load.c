@@ -8,9 +8,10 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "storage/state/state_db.h"
 
-enum { KEY_TEXT_BYTES = 160, KEY_TEXT_KEY_BYTES = 32 };
+enum { KEY_TEXT_BYTES = 160, KEY_TEXT_KEY_BYTES = 32, KEPT_VALUE_BYTES = 2 * 1024 * 1024 };
 
 /* The key as a message shows it: its beginning, with everything unusual as \xNN. */
 static const char *key_text(struct slice key, char out[KEY_TEXT_BYTES])
@@ -34,6 +35,24 @@ static enum result bad_row(struct state_cursor *cursor, const char *what)
                                key_text(cursor->row.key, text), (unsigned)cursor->row.slot, what);
 }
 
+/* Allocates a long value at once, because growing it would copy it several times. */
+static enum result reserve_parts(struct state_cursor *cursor, size_t part_bytes)
+{
+    static const char *const sql[] = {"SELECT count(*) FROM parts WHERE slot = ?1 AND key = ?2"};
+    sqlite3_stmt *count = NULL;
+    enum result result = sqlite_file_prepare(&cursor->db->file, sql, 1, &count);
+    if (result == RESULT_OK) {
+        sqlite_file_bind_number(count, 1, cursor->row.slot);
+        sqlite_file_bind_bytes(count, 2, cursor->row.key);
+        if (sqlite3_step(count) == SQLITE_ROW) { /* else reading the parts reports the failure */
+            uint64_t bytes = (uint64_t)sqlite3_column_int64(count, 0) * part_bytes;
+            (void)buf_reserve(&cursor->value, minus_u64(bytes, buf_size(&cursor->value)));
+        }
+    }
+    (void)sqlite3_finalize(count);
+    return result;
+}
+
 static enum result load_parts(struct state_cursor *cursor)
 {
     sqlite3_stmt *parts = cursor->parts;
@@ -48,7 +67,11 @@ static enum result load_parts(struct state_cursor *cursor)
         if (sqlite3_column_int64(parts, 0) != expected) {
             result = bad_row(cursor, "lacks a part of its value");
         } else {
+            size_t before = buf_size(&cursor->value);
             buf_append_slice(&cursor->value, part);
+            if (before < KEPT_VALUE_BYTES && before + part.size >= KEPT_VALUE_BYTES) {
+                result = reserve_parts(cursor, part.size);
+            }
             code = sqlite3_step(parts);
         }
     }
@@ -67,6 +90,37 @@ static bool is_type(const struct state_cursor *cursor, sqlite3_int64 type)
     return type >= 0 && type <= STATE_ROW_TYPE_MAX && (!is_removal || cursor->db->holds_changes);
 }
 
+static enum result verify_row(struct state_cursor *cursor)
+{
+    const struct state_row *row = &cursor->row;
+    uint64_t checksum = (uint64_t)sqlite3_column_int64(cursor->rows, 5);
+    if (checksum != state_db_row_checksum(row)) {
+        return bad_row(cursor, "does not match its checksum");
+    }
+    if (!cursor->db->holds_changes && !state_meta_has_slot(&cursor->db->meta, row->slot)) {
+        return bad_row(cursor, "is left over: no database has that slot");
+    }
+    cursor->totals.rows_count++;
+    cursor->totals.rows_sum += checksum;
+    return RESULT_OK;
+}
+
+enum result state_cursor_load_value(struct state_cursor *cursor)
+{
+    if (!cursor->is_value_pending) {
+        return RESULT_OK;
+    }
+    cursor->is_value_pending = false;
+    enum result result = load_parts(cursor);
+    return result == RESULT_OK ? verify_row(cursor) : result;
+}
+
+void state_cursor_drop_value(struct state_cursor *cursor)
+{
+    buf_clear_and_shrink(&cursor->value, KEPT_VALUE_BYTES);
+    cursor->row.value = slice_of(NULL, 0);
+}
+
 static enum result take_row(struct state_cursor *cursor)
 {
     sqlite3_stmt *from = cursor->rows;
@@ -80,25 +134,12 @@ static enum result take_row(struct state_cursor *cursor)
     if (!is_type(cursor, type)) {
         return bad_row(cursor, "has an invalid type");
     }
-    enum result result = RESULT_OK;
     if (sqlite3_column_type(from, 6) == SQLITE_NULL) {
-        result = load_parts(cursor);
-    } else {
-        row->value = sqlite_file_column_bytes(from, 6);
+        cursor->is_value_pending = true;
+        return cursor->is_lazy ? RESULT_OK : state_cursor_load_value(cursor);
     }
-    if (result != RESULT_OK) {
-        return result;
-    }
-    uint64_t checksum = (uint64_t)sqlite3_column_int64(from, 5);
-    if (checksum != state_db_row_checksum(row)) {
-        return bad_row(cursor, "does not match its checksum");
-    }
-    if (!cursor->db->holds_changes && !state_meta_has_slot(&cursor->db->meta, row->slot)) {
-        return bad_row(cursor, "is left over: no database has that slot");
-    }
-    cursor->totals.rows_count++;
-    cursor->totals.rows_sum += checksum;
-    return RESULT_OK;
+    row->value = sqlite_file_column_bytes(from, 6);
+    return verify_row(cursor);
 }
 
 static enum result check_totals(struct state_cursor *cursor)
@@ -127,6 +168,11 @@ static enum result check_totals(struct state_cursor *cursor)
 
 enum result state_cursor_next(struct state_cursor *cursor)
 {
+    enum result result = state_cursor_load_value(cursor);
+    if (result != RESULT_OK) {
+        return result;
+    }
+    state_cursor_drop_value(cursor);
     int code = sqlite3_step(cursor->rows);
     cursor->is_at_row = code == SQLITE_ROW;
     if (code == SQLITE_ROW) {
@@ -154,10 +200,21 @@ static enum result prepare(struct state_cursor *cursor, struct state_db *db, con
     return result;
 }
 
-enum result state_cursor_begin(struct state_cursor *cursor, struct state_db *db)
+static enum result begin(struct state_cursor *cursor, struct state_db *db, bool is_lazy)
 {
     enum result result = prepare(cursor, db, SELECT_ROWS "ORDER BY slot, key");
+    cursor->is_lazy = is_lazy;
     return result == RESULT_OK ? state_cursor_next(cursor) : result;
+}
+
+enum result state_cursor_begin(struct state_cursor *cursor, struct state_db *db)
+{
+    return begin(cursor, db, false);
+}
+
+enum result state_cursor_begin_lazy(struct state_cursor *cursor, struct state_db *db)
+{
+    return begin(cursor, db, true);
 }
 
 enum result state_db_find_row(struct state_db *db, const struct state_row *wanted,

@@ -1,7 +1,8 @@
 /* state_merge.c -- see state_merge.h.
  *
  * The first part is nearly always by far the largest, so the lowest row of the others is looked up
- * only when one of them has moved: a row of the first costs one comparison.
+ * only when one of them has moved: a row of the first costs one comparison. Every part may
+ * have a version of the same long value, so only one such value is in memory at a time.
  */
 #include "storage/state/state_merge.h"
 
@@ -65,6 +66,7 @@ static enum result leave_taken(struct state_merge *merge)
     if (taken == NONE) {
         return RESULT_OK;
     }
+    state_cursor_drop_value(&merge->sources[taken].cursor);
     for (uint32_t i = 0; i < taken && result == RESULT_OK; i++) {
         if (is_at_row(merge, i) && compare(merge, i, taken) == 0) {
             result = state_cursor_next(&merge->sources[i].cursor);
@@ -105,7 +107,7 @@ enum result state_merge_next(struct state_merge *merge, const struct state_row *
         merge->taken = choose(merge);
         *row = merge->taken == NONE ? NULL : &merge->sources[merge->taken].cursor.row;
     } while (*row != NULL && !counts(merge, *row));
-    return RESULT_OK;
+    return *row == NULL ? RESULT_OK : state_cursor_load_value(&merge->sources[merge->taken].cursor);
 }
 
 static struct state_merge *create(uint32_t count)
@@ -120,7 +122,7 @@ static struct state_merge *create(uint32_t count)
 static enum result begin(struct state_merge *merge, enum result result, struct state_merge **out)
 {
     for (uint32_t i = 0; i < merge->count && result == RESULT_OK; i++) {
-        result = state_cursor_begin(&merge->sources[i].cursor, &merge->sources[i].db);
+        result = state_cursor_begin_lazy(&merge->sources[i].cursor, &merge->sources[i].db);
     }
     if (result != RESULT_OK) {
         state_merge_close(merge);

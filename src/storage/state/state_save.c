@@ -168,6 +168,7 @@ enum result state_save_end(struct state_save *save, const struct state_meta *met
     note_dead_databases(save, meta);
     state_tidy_note_removals(save->tidy, save->removals);
     state_tidy_note_slots_gone(save->tidy, save->gone_slots, save->gone_count);
+    state_tidy_note_shrunk(save->tidy, meta->gone_percent);
     save->gone_count = 0;
     /* First, and for good: else it could be found before what comes now, and be taken for its
      * beginning. */

@@ -33,6 +33,8 @@ struct state_meta {
     uint32_t slots[LIMIT_DATABASES]; /* kv/keyspace/keyspace_snapshot.h */
     uint32_t next_slot;
     struct slice replica_state; /* opaque here; at most STATE_REPLICA_STATE_BYTES_MAX */
+    /* For state_store_commit, and not stored: at least this much of the earlier files is gone. */
+    uint32_t gone_percent;
 };
 #define STATE_REPLICA_STATE_BYTES_MAX 4096
 

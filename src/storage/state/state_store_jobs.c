@@ -19,7 +19,11 @@
 #include "storage/state/state_bundle.h"
 #include "storage/state/state_store_internal.h"
 
-enum { LOAD_BLOB_BYTES = 256 * 1024 };
+enum {
+    LOAD_BLOB_BYTES = 256 * 1024,
+    /* Rows of this size hold a long value, of which no needless copy may exist. */
+    LONG_BLOB_BYTES = 8 * 1024 * 1024,
+};
 
 /* ---- Loading ---- */
 
@@ -41,8 +45,10 @@ static enum result hand_over(struct state_store *store, struct blob *rows, enum 
 
 static enum result hand_over_rows(struct load *load)
 {
-    struct blob *rows = blob_copy(buf_slice(&load->rows));
-    load->bytes += buf_size(&load->rows);
+    struct slice bytes = buf_slice(&load->rows);
+    struct blob *rows =
+        bytes.size >= LONG_BLOB_BYTES ? blob_take(&load->rows, bytes) : blob_copy(bytes);
+    load->bytes += bytes.size;
     buf_clear_and_shrink(&load->rows, (size_t)LOAD_BLOB_BYTES * 2);
     return hand_over(load->store, rows, RESULT_OK);
 }
@@ -147,17 +153,29 @@ static void lower_backlog(struct state_store *store, const struct state_job *job
 /* The job stays here until its rows are written. */
 static void put(struct state_store *store, struct state_job *job)
 {
-    lower_backlog(store, job);
     if (store->passes_over) {
+        lower_backlog(store, job);
         hand_back(store, job);
         return;
     }
     state_save_put(&store->save, blob_slice(job->rows));
     job->job.next = store->gathered;
     store->gathered = &job->job;
-    if (!state_save_is_full(&store->save)) {
+    bool is_full = state_save_is_full(&store->save);
+    /* The next long value is not encoded until this one is written. */
+    bool holds_back = is_full && job->rows->size >= LONG_BLOB_BYTES;
+    if (!holds_back) {
+        lower_backlog(store, job);
+    }
+    if (!is_full) {
         worker_wake(store->worker); /* The backlog fell. */
-    } else if (is_done(store, state_save_write(&store->save))) {
+        return;
+    }
+    enum result result = state_save_write(&store->save);
+    if (holds_back) {
+        lower_backlog(store, job);
+    }
+    if (is_done(store, result)) {
         let_go(store);
     }
 }

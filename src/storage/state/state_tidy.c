@@ -93,6 +93,12 @@ void state_tidy_note_slots_gone(struct state_tidy *tidy, const uint32_t *slots, 
     }
 }
 
+void state_tidy_note_shrunk(struct state_tidy *tidy, uint32_t percent)
+{
+    uint64_t bytes = all_bytes(tidy) / 100 * percent;
+    tidy->gone_bytes = bytes > tidy->gone_bytes ? bytes : tidy->gone_bytes;
+}
+
 bool state_tidy_is_urgent(const struct state_tidy *tidy)
 {
     return tidy->gone_bytes > slack_bytes_max(tidy) && tidy->gone_bytes > all_bytes(tidy) / 2;

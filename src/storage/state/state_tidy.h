@@ -43,6 +43,10 @@ void state_tidy_note_live(struct state_tidy *tidy, uint64_t rows, uint64_t bytes
 void state_tidy_note_removals(struct state_tidy *tidy, uint64_t rows);
 void state_tidy_note_slots_gone(struct state_tidy *tidy, const uint32_t *slots, uint32_t count);
 
+/* A save is of data that has shrunk by this percentage. That also covers what the counts above
+ * miss: removed rows that were larger than the average, and values that have become smaller. */
+void state_tidy_note_shrunk(struct state_tidy *tidy, uint32_t percent);
+
 /* A save has come: there may be room again. */
 void state_tidy_wake(struct state_tidy *tidy);
 

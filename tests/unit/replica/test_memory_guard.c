@@ -6,6 +6,7 @@
 
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
+#include "unit/replica/lone.h"
 #include "unit/replica/three_nodes.h"
 
 #define MB (UINT64_C(1) << 20)
@@ -70,7 +71,7 @@ UNIT_TEST(memory_guard, leaves_room_for_two_states_and_keeps_small_nodes_usable)
         CU_ASSERT(2 * safe < limit / 8 * 7);
         CU_ASSERT(limit < 512 * MB || safe + 256 * MB < limit / 8 * 7);
         CU_ASSERT(memory_guard_safe_bytes(&memory, capacity) > capacity);
-        CU_ASSERT_EQUAL(memory_guard_safe_bytes(&memory, limit), safe);
+        CU_ASSERT(memory_guard_safe_bytes(&memory, 2 * limit) < limit);
         CU_ASSERT_EQUAL(memory_guard_safe_bytes(&memory, MB), safe);
     }
 }
@@ -84,11 +85,11 @@ UNIT_TEST(memory_guard, does_nothing_while_no_limit_is_known)
     close_three();
 }
 
-UNIT_TEST(memory_guard, refuses_on_every_node_and_never_evicts)
+UNIT_TEST(memory_guard, refuses_on_every_node_if_no_key_may_be_evicted)
 {
     struct lab_node *small = open_with_small_member(2);
     const struct replica *leader = lab_leader(&lab)->replica;
-    expect(leaders_client(), "QUORUM SET maxmemory-policy allkeys-lru", "+OK\r\n");
+    expect(leaders_client(), "QUORUM SET maxmemory-policy volatile-lru", "+OK\r\n");
     CU_ASSERT_EQUAL(memory_guard_room_bytes(leader),
                     SAFE_BYTES - keyspace_lasting_bytes(leader->keyspace));
     int count = fill();
@@ -159,15 +160,15 @@ UNIT_TEST(memory_guard, refuses_one_write_that_a_member_cannot_take_in)
     CU_ASSERT_PTR_NULL(memory_guard_find_size_refusal(leader, MB / 3));
     const char *refusal = memory_guard_find_size_refusal(leader, MB);
     CU_ASSERT(refusal != NULL && strstr(refusal, "16 MB (cgroup), so one write") != NULL);
-    expect(leaders_client(), "SETRANGE long 262000 x", ":262001\r\n");
+    expect(leaders_client(), "SETRANGE long 524200 x", ":524201\r\n");
     char words[256];
     (void)snprintf(words, sizeof(words), "APPEND long %0200d", 0);
-    CU_ASSERT_PTR_NOT_NULL(strstr(ask(leaders_client(), words), "one string may have 262144"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(ask(leaders_client(), words), "one string may have 524288"));
     CU_ASSERT_PTR_NOT_NULL(strstr(ask(leaders_client(), "SETBIT bits 8000000 1"), OOM));
     close_three();
 }
 
-/* A snapshot that has begun keeps a flushed database, and keyspace_lasting_bytes is 0 meanwhile. */
+/* A snapshot that has begun keeps a flushed database. */
 UNIT_TEST(memory_guard, stays_on_while_a_flushed_database_is_held)
 {
     (void)open_with_small_member(7);
@@ -177,8 +178,8 @@ UNIT_TEST(memory_guard, stays_on_while_a_flushed_database_is_held)
     keyspace_snapshot_begin(leader->keyspace, &meta);
     expect(leaders_client(), "FLUSHALL", "+OK\r\n");
     int count = fill();
-    CU_ASSERT(count > 0 && count < SAFE_BYTES / VALUE_BYTES);
-    CU_ASSERT_EQUAL(keyspace_lasting_bytes(leader->keyspace), 0);
+    CU_ASSERT(count > SAFE_BYTES / VALUE_BYTES / 2 && count <= SAFE_BYTES / VALUE_BYTES + 1);
+    CU_ASSERT_TRUE(keyspace_snapshot_holds_flushed(leader->keyspace));
     keyspace_snapshot_end(leader->keyspace, false);
     close_three();
 }
@@ -201,10 +202,9 @@ UNIT_TEST(memory_guard, allows_a_maxmemory_of_70_percent_of_a_cgroup)
         struct memory_measurement measurement = {PEER_MEMORY_CGROUP, limit, limit, limit};
         struct peer_memory memory = memory_guard_report_of(&measurement);
         CU_ASSERT(memory_guard_safe_bytes(&memory, limit / 10 * 7) > limit / 10 * 7);
-        CU_ASSERT(memory_guard_safe_bytes(&memory, limit / 10 * 9) < limit / 2);
+        CU_ASSERT(memory_guard_safe_bytes(&memory, limit) < limit / 20 * 19);
         memory.source = PEER_MEMORY_RLIMIT_AS;
-        CU_ASSERT(limit > 2048 * MB ||
-                  memory_guard_safe_bytes(&memory, limit / 10 * 7) < limit / 2);
+        CU_ASSERT(limit > 2048 * MB || memory_guard_safe_bytes(&memory, limit) < limit / 10 * 7);
     }
 }
 
@@ -220,7 +220,6 @@ UNIT_TEST(memory_guard, leaves_room_above_a_maxmemory_of_70_percent)
     close_three();
 }
 
-/* keyspace_lasting_bytes is 0 while a table is being freed, as at the end of most snapshots. */
 UNIT_TEST(memory_guard, a_table_that_is_being_freed_does_not_look_like_a_lack_of_memory)
 {
     struct lab_node *leader = open_three(9);
@@ -230,10 +229,131 @@ UNIT_TEST(memory_guard, a_table_that_is_being_freed_does_not_look_like_a_lack_of
     const struct memory_measurement measurement = {PEER_MEMORY_CGROUP, 32 * MB, 32 * MB, 4 * MB};
     lab_begin_turn(leader);
     keyspace_drop_data(keyspace);
-    CU_ASSERT_EQUAL(keyspace_lasting_bytes(keyspace), 0);
+    CU_ASSERT(keyspace_lasting_bytes(keyspace) < VALUE_BYTES);
     memory_guard_measured(leader->replica, &measurement);
     CU_ASSERT(leader->replica->self_info.memory.available_bytes >= data_bytes / 10 * 9);
     lab_crash(leader);
+    close_three();
+}
+
+UNIT_TEST(memory_guard, a_higher_maxmemory_never_lowers_the_safe_limit)
+{
+    for (uint64_t limit = 64 * MB; limit <= 64 * 1024 * MB; limit *= 2) {
+        struct memory_measurement measurement = {PEER_MEMORY_CGROUP, limit, limit, limit};
+        const struct peer_memory memory = memory_guard_report_of(&measurement);
+        for (uint64_t bytes = 0; bytes < 2 * limit; bytes += limit / 64) {
+            CU_ASSERT(memory_guard_safe_bytes(&memory, bytes + limit / 64) >=
+                      memory_guard_safe_bytes(&memory, bytes));
+        }
+    }
+}
+
+static uint64_t evicted_keys(void)
+{
+    return lab_leader(&lab)->replica->eviction.evicted_keys;
+}
+
+static uint64_t leaders_bytes(void)
+{
+    return keyspace_lasting_bytes(lab_leader(&lab)->replica->keyspace);
+}
+
+/* Adds values through a follower, none of which may be refused. */
+static void add_values(int from, int to)
+{
+    for (int i = from; i < to; i++) {
+        char words[64];
+        (void)snprintf(words, sizeof(words), "SETRANGE more:%d %d x", i, VALUE_BYTES);
+        expect(&clients[lab_follower(&lab)->number], words, ":10001\r\n");
+    }
+    lab_run_for(&lab, 100);
+}
+
+UNIT_TEST(memory_guard, a_policy_evicts_at_the_limit_of_the_smallest_member)
+{
+    static const struct {
+        const char *words;
+        uint64_t bytes;
+    } cases[] = {{"QUORUM SET maxmemory 0 maxmemory-policy allkeys-lru", SAFE_BYTES},
+                 {"QUORUM SET maxmemory 99000000 maxmemory-policy allkeys-lru", 2 * MB}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        (void)open_with_small_member(80 + i);
+        expect(leaders_client(), cases[i].words, "+OK\r\n");
+        add_values(0, 300);
+        CU_ASSERT(leaders_bytes() <= cases[i].bytes && leaders_bytes() > cases[i].bytes / 10 * 9);
+        close_three();
+    }
+}
+
+UNIT_TEST(memory_guard, a_member_that_becomes_small_evicts_only_as_clients_write)
+{
+    struct lab_node *small = open_with_small_member(82);
+    measure(small, 1024 * MB, 1024 * MB);
+    expect(leaders_client(), "QUORUM SET maxmemory-policy allkeys-lru", "+OK\r\n");
+    add_values(0, 300);
+    ASSERT_LOGS(measure(small, SMALL_BYTES, SMALL_BYTES), "writes will evict keys", 3);
+    lab_run_for(&lab, 2000);
+    CU_ASSERT_EQUAL(evicted_keys(), 0);
+    add_values(300, 330);
+    CU_ASSERT(evicted_keys() > 30 && evicted_keys() < 90);
+    add_values(330, 600);
+    CU_ASSERT(leaders_bytes() <= SAFE_BYTES && leaders_bytes() > SAFE_BYTES / 10 * 9);
+    close_three();
+}
+
+/* So does a restored or recovered node. The data is in the log, and arrives after the limit. */
+UNIT_TEST(memory_guard, a_restart_with_less_memory_evicts_nothing)
+{
+    (void)open_three(83);
+    expect(leaders_client(), "QUORUM SET maxmemory-policy allkeys-random", "+OK\r\n");
+    add_values(0, 300);
+    for (uint32_t i = 0; i < 3; i++) {
+        lab_crash(&lab.nodes[i]);
+    }
+    for (uint32_t i = 0; i < 3; i++) {
+        lab_start(&lab.nodes[i]);
+        measure(&lab.nodes[i], SMALL_BYTES, SMALL_BYTES);
+    }
+    lab_run_for(&lab, 5000);
+    const struct replica *leader = lab_leader(&lab)->replica;
+    CU_ASSERT_EQUAL(memory_guard_of(leader)->safe_bytes, SAFE_BYTES);
+    CU_ASSERT_EQUAL(keyspace_keys_count(leader->keyspace, 0), 300);
+    close_three();
+}
+
+UNIT_TEST(memory_guard, maxmemory_holds_while_a_flushed_database_is_held)
+{
+    struct replica *leader = open_three(84)->replica;
+    add_values(0, 100);
+    expect(leaders_client(), "QUORUM SET maxmemory 300000", "+OK\r\n");
+    struct keyspace_meta meta;
+    keyspace_snapshot_begin(leader->keyspace, &meta);
+    expect(leaders_client(), "SWAPDB 0 1", "+OK\r\n");
+    CU_ASSERT_EQUAL(fill(), 0);
+    expect(leaders_client(), "FLUSHALL", "+OK\r\n");
+    int count = fill();
+    CU_ASSERT(count > 20 && count <= 30);
+    CU_ASSERT_TRUE(keyspace_snapshot_holds_flushed(leader->keyspace));
+    keyspace_snapshot_end(leader->keyspace, false);
+    close_three();
+}
+
+UNIT_TEST(memory_guard, a_long_string_is_allowed_if_its_copies_fit)
+{
+    struct lab_node *leader = open_three(85);
+    const struct memory_guard *guard = memory_guard_of(leader->replica);
+    measure(leader, 1024 * MB, 1024 * MB);
+    CU_ASSERT_EQUAL(memory_guard_string_bytes_max(leader->replica), 128 * MB);
+    expect(leaders_client(), "QUORUM SET maxmemory 99000000", "+OK\r\n");
+    measure(leader, 64 * MB, 64 * MB); /* a capacity of 14 MB */
+    uint64_t safe_bytes = guard->safe_bytes;
+    expect(leaders_client(), "SETBIT bits 16000000 1", ":0\r\n");
+    expect(leaders_client(), "BITOP NOT other bits", ":2000001\r\n");
+    expect(leaders_client(), "COPY bits third", ":1\r\n");
+    CU_ASSERT(unit_begins(ask(leaders_client(), "SETBIT bits 17000000 1"), OOM));
+    CU_ASSERT(guard->safe_bytes < safe_bytes - 3 * MB);
+    expect(leaders_client(), "DEL bits other third", ":3\r\n");
+    CU_ASSERT_EQUAL(guard->safe_bytes, safe_bytes);
     close_three();
 }
 

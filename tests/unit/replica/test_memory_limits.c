@@ -142,10 +142,10 @@ UNIT_TEST(replica_memory_limits, entries_carry_the_tightest_limits_from_their_le
     CU_ASSERT_EQUAL(next_header().data_bytes_max, base + 164 * MB);
     lone->options.memory.bytes_max = 400 * MB;
     CU_ASSERT_EQUAL(next_header().data_bytes_max, base + 500 * MB);
-    report(2, 16 * (uint64_t)LIMIT_BULK_BYTES, 0);
+    report(2, 4 * (uint64_t)LIMIT_BULK_BYTES, 0);
     CU_ASSERT_EQUAL(next_header().string_bytes_max, 0);
-    report(2, 16 * (uint64_t)LIMIT_BULK_BYTES - 1, 0);
-    CU_ASSERT_EQUAL(next_header().string_bytes_max, LIMIT_BULK_BYTES);
+    report(2, 4 * (uint64_t)LIMIT_BULK_BYTES - 1, 0);
+    CU_ASSERT_EQUAL(next_header().string_bytes_max, LIMIT_BULK_BYTES / 2);
     CU_ASSERT_PTR_NOT_NULL(metering_begin(lone, &meter));
     lone_close();
     lone_open_with(&(struct lone_setup){.members = 3, .level = LEVEL_BUDGETS - 1});

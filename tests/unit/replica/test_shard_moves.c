@@ -333,7 +333,7 @@ UNIT_TEST(shard_moves, eviction_spares_frozen_and_imported_keys)
     (void)freeze();
     for (uint32_t site = 0; site < 2; site++) {
         struct replica *replica = shard_lab_leader(site)->replica;
-        replica->self_info.memory_bytes_max = 1;
+        replica->options.memory.bytes_max = 1;
         replica->shards->decision_term = replica->status.term;
         replica->shards->decision_index = UINT64_MAX; /* so that the target cannot reject */
     }

@@ -64,6 +64,27 @@ UNIT_TEST(replica_snapshot_save, bytes_of_the_log_are_a_reason_too)
     close_all();
 }
 
+UNIT_TEST(replica_snapshot_save, data_that_has_shrunk_to_less_than_half_is_a_reason_too)
+{
+    static const char *const removals[] = {"FLUSHALL", "UNLINK big", "SET big small",
+                                           "PEXPIRE big 100"};
+    for (size_t i = 0; i < sizeof(removals) / sizeof(removals[0]); i++) {
+        open_one(3, 1000000);
+        struct lab_node *node = &lab.nodes[0];
+        const struct snapshot_save *save = snapshot_save_state(node->replica);
+        (void)snapshot_lab_ask(node, "SETRANGE big 9000000 x", 100);
+        lab_run_for(&lab, 2 * SCHEDULE_SHRUNK_MS);
+        uint64_t saves = save->saves;
+        (void)snapshot_lab_ask(node, removals[i], 100);
+        lab_run_for(&lab, SCHEDULE_SHRUNK_MS / 2);
+        CU_ASSERT_EQUAL(save->saves, saves);
+        lab_run_for(&lab, 4 * SCHEDULE_SHRUNK_MS);
+        CU_ASSERT_EQUAL(save->saves, saves + 1);
+        CU_ASSERT_EQUAL(save->meta.gone_percent, 100);
+        close_all();
+    }
+}
+
 /* Payloads in memory, of what is applied and durable. */
 static uint64_t payload_bytes(struct lab_node *node)
 {

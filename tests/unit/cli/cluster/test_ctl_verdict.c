@@ -84,6 +84,9 @@ UNIT_TEST(ctl_verdict, names_the_member_whose_memory_limits_the_data)
     CU_ASSERT_EQUAL(JUDGE(3, SAFE "50\r\nmaxmemory:200\r\n", FOLLOWS, FOLLOWS), CTL_WARNING);
     CU_ASSERT_STRING_EQUAL(text(1), "maxmemory is more than c can hold");
     CU_ASSERT_EQUAL(JUDGE(3, SAFE "100\r\n", FOLLOWS, FOLLOWS), CTL_PROBLEM);
+    CU_ASSERT_EQUAL(JUDGE(3, SAFE "150\r\nmemory_safe_limit_reached:0\r\n", FOLLOWS, FOLLOWS),
+                    CTL_WARNING);
+    CU_ASSERT_PTR_NOT_NULL(strstr(text(1), "writes evict keys"));
     ctl_findings_clear(&findings);
 }
 

@@ -30,6 +30,12 @@ static const struct row {
      NEED_TWO "...",
      "about ... KiB more are needed; give the nodes more memory...",
      ONLY_OPENS},
+    {"f",
+     TWO,
+     {INFO("memory_safe_limit:27200|maxmemory_policy:allkeys-lru|")},
+     NEED_TWO ALLOWS_25 "\n",
+     NULL,
+     LOADS},
     /* Only maxmemory includes the memory of an empty node. */
     {"f",
      TWO,

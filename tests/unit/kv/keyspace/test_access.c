@@ -174,9 +174,6 @@ UNIT_TEST(keyspace_sample, only_what_removing_keys_gives_back_is_lasting)
     keyspace_flush(keyspace, 0);
     CU_ASSERT_EQUAL(keyspace_lasting_bytes(keyspace), 0);
     set(keyspace, "0", KEYSPACE_NEVER);
-    while (keyspace_do_housekeeping(keyspace)) {
-        continue;
-    }
     CU_ASSERT_TRUE(keyspace_lasting_bytes(keyspace) >= item_bytes);
     CU_ASSERT_TRUE(keyspace_lasting_bytes(keyspace) < 2 * item_bytes + 1024);
     keyspace_destroy(keyspace);

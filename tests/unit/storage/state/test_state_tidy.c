@@ -74,6 +74,31 @@ UNIT_TEST(state_tidy, room_of_deleted_data_is_given_back)
     state_fixture_deinit(&fixture);
 }
 
+/* The removed rows count with the size of an average row, which is too small here. */
+UNIT_TEST(state_tidy, space_of_a_few_large_rows_is_given_back)
+{
+    static const uint8_t large[4 * 1024 * 1024];
+    struct state_fixture fixture;
+    state_fixture_init(&fixture);
+    fixture.options.slack_bytes_max = 64 * 1024;
+    CU_ASSERT_EQUAL_FATAL(state_fixture_open(&fixture), RESULT_OK);
+    add_kilobytes(&fixture, 1, 100);
+    state_fixture_add(&fixture, &(struct state_row){.slot = 1,
+                                                    .type = STATE_ROW_STRING,
+                                                    .expiry_ms = INT64_MAX,
+                                                    .modified_index = 1,
+                                                    .key = SLICE_LITERAL("large"),
+                                                    .value = slice_of(large, sizeof(large))});
+    state_fixture_commit(&fixture, 1);
+    state_fixture_remove(&fixture, 1, "large");
+    fixture.meta.gone_percent = 97;
+    state_fixture_commit(&fixture, 2);
+    CU_ASSERT(sizes_of(&fixture).bytes < 1024 * 1024);
+    state_fixture_reload(&fixture);
+    CU_ASSERT_EQUAL(fixture.kept_count, 100);
+    state_fixture_deinit(&fixture);
+}
+
 /* It is not worth writing the rest again. */
 UNIT_TEST(state_tidy, a_little_room_of_deleted_data_is_kept)
 {
