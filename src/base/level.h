@@ -97,10 +97,8 @@ enum {
     LEVEL_GENERATIONS = 5,
     /* The shard that runs a forwarded command knows how its client was authenticated. */
     LEVEL_CALLER_ACCESS = 5,
-    /* Followers report the keys that their clients read, so that eviction spares them. */
+    /* Nodes report the keys that their clients read, so that eviction spares them. */
     LEVEL_SHARED_RECENCY = 5,
-    /* Expiry removes keys as fast as writes create them. */
-    LEVEL_PACED_EXPIRY = 5,
     /* Every member saves a long string with few copies, so strings may be longer. */
     LEVEL_MEMORY_ROOM = 5,
 

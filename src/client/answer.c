@@ -11,17 +11,58 @@
  * and its client closed.
  */
 #include "base/assert.h"
+#include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "client/pipeline.h"
 #include "client/refusal.h"
 #include "client/scripting/script_debug.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "replica/disk_full.h"
 #include "replica/shard/shards.h"
 
-/* False: its client waits on (XREAD). */
-static bool run_read(struct session *session, const struct request *request)
+enum progress {
+    PROGRESS_ANSWERED,
+    PROGRESS_BLOCKED,   /* its client waits on (XREAD) */
+    PROGRESS_MEETS_DUE, /* it has no reply yet: due_reads.h */
+};
+
+static bool may_wait(enum drain_mode mode)
+{
+    return mode == DRAIN_READY || mode == DRAIN_BEHIND_WRITE;
+}
+
+/* Runs the handler of a read. False: it has seen a key that is due, and its reply is void. */
+static bool try_read(struct session *session, const struct request *request,
+                     struct command_context *context, enum drain_mode mode)
+{
+    struct executor *executor = session->executor;
+    struct replica *replica = executor->replica;
+    bool is_local = request->kind == REQUEST_READ_LOCAL;
+    /* Under DRAIN_ALL, the entry of a later write has just moved the clock. */
+    if (mode == DRAIN_ALL || (is_local && !may_wait(mode))) {
+        executor_run(executor, context);
+        return true;
+    }
+    size_t before = buf_size(&session->output);
+    uint64_t begin_us = executor_clock_us(executor);
+    /* A read after a blocking command counts from the end of that command. */
+    due_reads_begin(replica, &session->due, max_u64(request->taken_ms, session->followers.since_ms),
+                    is_local);
+    executor_run_again(executor, context);
+    for (uint32_t i = 1; request->notes_keys && i < context->arguments_count; i++) {
+        (void)keyspace_peek(context->keyspace, context->database, context->arguments[i]);
+    }
+    if (due_reads_end(replica, &session->due) && !session->reply.is_cut) {
+        return false;
+    }
+    executor_count_run(executor, context, before, begin_us);
+    return true;
+}
+
+static enum progress run_read(struct session *session, const struct request *request,
+                              enum drain_mode mode)
 {
     struct executor *executor = session->executor;
     size_t before = buf_size(&session->output);
@@ -40,12 +81,18 @@ static bool run_read(struct session *session, const struct request *request)
     session_begin_lookups(session, request->command);
     resting_begin(executor, session, true, NULL);
     executor->resting.run = &context;
-    executor_run(executor, &context);
+    size_t events_before = buf_size(&executor->events.tape);
+    bool is_valid = try_read(session, request, &context, mode);
     session->answered_index =
         shards_token(executor->replica, replica_shown_index(executor->replica));
     session_release(resting_end(executor, &before)); /* the caller refers to it as well */
     session_end_lookups(session);
     tracking_end_command(executor);
+    if (!is_valid) {
+        buf_truncate(&session->output, before);
+        buf_truncate(&executor->events.tape, events_before);
+        return PROGRESS_MEETS_DUE;
+    }
     executor_show(session, request->command, request->database, context.arguments,
                   context.arguments_count);
     if (request->command->id == COMMAND_CLIENT_SESSION) {
@@ -64,7 +111,7 @@ static bool run_read(struct session *session, const struct request *request)
     if (tells_misses) {
         notify_hand_out(executor); /* behind the reply, or what is left of it */
     }
-    return is_answered;
+    return is_answered ? PROGRESS_ANSWERED : PROGRESS_BLOCKED;
 }
 
 static void fail_read(struct session *session, const struct request *request)
@@ -103,18 +150,18 @@ static void run_node(struct session *session, const struct request *request)
     session->executor->stats.commands[request->command->id].rejected_calls++;
 }
 
-/* False: its client waits on (XREAD). */
-static bool run(struct session *session, const struct request *request)
+static enum progress run(struct session *session, const struct request *request,
+                         enum drain_mode mode)
 {
     if (request_is_read(request)) {
-        return run_read(session, request);
+        return run_read(session, request, mode);
     }
     if (request_has_reply(request)) {
         pipeline_give_reply(session, request);
     } else {
         run_node(session, request);
     }
-    return true;
+    return PROGRESS_ANSWERED;
 }
 
 enum fate { FATE_WAIT, FATE_RUN, FATE_FAIL };
@@ -159,6 +206,20 @@ static enum fate judge(struct session *session, const struct request *request, e
     return FATE_WAIT;
 }
 
+/* What becomes of a read that could run, but has seen a key that is due. */
+static enum fate judge_due(struct session *session, enum drain_mode mode)
+{
+    enum due_state state = due_reads_state(session->executor->replica, &session->due);
+    if (state == DUE_READY || mode == DRAIN_ALL) {
+        return FATE_RUN;
+    }
+    if (state == DUE_WAITS && may_wait(mode)) {
+        session_resume_next_turn(session);
+        return FATE_WAIT;
+    }
+    return session->due.is_local ? FATE_RUN : FATE_FAIL;
+}
+
 /* Whether a read that may be answered waits for room; if it cannot, its fate is another one. */
 static bool has_to_wait(struct session *session, enum drain_mode mode, enum fate *fate)
 {
@@ -197,8 +258,7 @@ static bool is_put_off(struct session *session, const struct request *request, e
         session->awaits_debugger = true;
         return true;
     }
-    bool may_wait = mode == DRAIN_READY || mode == DRAIN_BEHIND_WRITE;
-    return may_wait && long_reads_defer(session, request->command);
+    return may_wait(mode) && long_reads_defer(session, request->command);
 }
 
 void executor_drain(struct session *session, enum drain_mode mode)
@@ -211,6 +271,9 @@ void executor_drain(struct session *session, enum drain_mode mode)
     session->has_held_replies = false;
     while (!blocked_is_parked(session) && session_peek(session, &request)) {
         enum fate fate = judge(session, &request, mode);
+        if (fate == FATE_RUN && session->due.clock_ms != 0) {
+            fate = judge_due(session, mode);
+        }
         if (fate == FATE_WAIT || is_put_off(session, &request, mode, &fate)) {
             break;
         }
@@ -219,12 +282,18 @@ void executor_drain(struct session *session, enum drain_mode mode)
                 session_prefetch(session, replica_keyspace(session->executor->replica));
         }
         session->prefetched_count -= session->prefetched_count > 0;
+        enum progress progress = PROGRESS_ANSWERED;
         if (fate == FATE_FAIL) {
             fail_read(session, &request);
-        } else if (session->is_open && !session->reply.is_cut && !run(session, &request)) {
-            break;
+        } else if (session->is_open && !session->reply.is_cut) {
+            progress = run(session, &request, mode);
         } /* nobody listens to a closed session, or to one that is about to be */
-        session_pop(session, &request);
+        if (progress == PROGRESS_BLOCKED) {
+            break;
+        }
+        if (progress == PROGRESS_ANSWERED) {
+            session_pop(session, &request);
+        }
     }
     executor_answered(session);
 }
@@ -261,6 +330,7 @@ static bool resume_queue(struct session *session)
     }
     uint64_t since_ms = session->transaction.queued_watches > 0 ? session->transaction.queued_ms
                                                                 : session->followers.since_ms;
+    since_ms = max_u64(since_ms, session->due.since_ms);
     if (executor_now_ms(executor) <
         since_ms + replica_options(executor->replica)->request_timeout_ms) {
         return false;

@@ -126,11 +126,16 @@ void session_touch(struct session *session)
     }
 }
 
-void session_resume_later(struct session *session)
+void session_resume_next_turn(struct session *session)
 {
     if (session->is_open && list_is_empty(&session->resumed_link)) {
         list_push_back(&session->executor->resumed, &session->resumed_link);
     }
+}
+
+void session_resume_later(struct session *session)
+{
+    session_resume_next_turn(session);
     session->executor->has_resumed = true;
 }
 
@@ -188,6 +193,7 @@ void session_push(struct session *session, const struct request *request,
     struct request sized = *request;
     sized.bytes = (uint32_t)bytes;
     sized.reply_bytes = (uint32_t)reply.size;
+    sized.taken_ms = executor_now_ms(session->executor);
     sized.writes_before = session->writes_taken;
     uint8_t *at = buf_reserve(&session->requests, sizeof(sized) + bytes);
     memcpy(at, &sized, sizeof(sized));
@@ -267,6 +273,7 @@ void session_pop(struct session *session, const struct request *request)
 {
     note_answered(session);
     session->transaction.queued_watches -= request->notes_keys;
+    session->due = (struct due_wait){0};
     if (request->may_block) {
         session->followers.reads_count--;
         session->followers.since_ms = executor_now_ms(session->executor);

@@ -28,6 +28,7 @@
 #include "client/session_wait.h"
 #include "client/transaction.h"
 #include "command/command.h"
+#include "replica/due_reads.h"
 
 enum { SESSION_ADDRESS_BYTES = 80 };
 
@@ -46,6 +47,7 @@ enum request_kind {
 struct request {
     const struct command *command;
     uint64_t round;
+    uint64_t taken_ms;
     uint64_t writes_before; /* of the session, ever */
     uint32_t bytes;
     uint32_t reply_bytes;
@@ -131,6 +133,7 @@ struct session {
     uint64_t selected_after;  /* writes_taken at the last SELECT outside a transaction */
     uint64_t selecting_write; /* writes_taken after the last EXEC that may change the database */
     struct list resumed_link; /* of those that continue after the entries of this turn */
+    struct due_wait due;      /* of the read at the head of the queue */
     struct followers followers;
     uint64_t write_index;    /* entry of the newest write that was answered; 0: none */
     uint64_t answered_index; /* that the newest answer to a read or write shows; 0: none */
@@ -217,6 +220,8 @@ void session_touch(struct session *session);
 
 /* Has the queue answered again once the entries of this turn are applied. */
 void session_resume_later(struct session *session);
+/* As session_resume_later, but causes no further turn: something else has to. */
+void session_resume_next_turn(struct session *session);
 
 /* Has the connection closed as soon as the network looks at it. */
 void session_kill(struct session *session);

@@ -6,6 +6,7 @@
 #include "base/number.h"
 #include "command/command_events.h"
 #include "kv/keyspace/keyspace_prefetch.h"
+#include "kv/keyspace/keyspace_uses.h"
 
 bool command_check_string_size(struct command_context *context, uint64_t size)
 {
@@ -124,7 +125,9 @@ static const struct item *find(struct command_context *context, uint32_t argumen
     if (context->command->class == COMMAND_CLASS_WRITE) {
         return keyspace_lookup_write(context->keyspace, context->database, key);
     }
-    return keyspace_lookup_read(context->keyspace, context->database, key, access_ms);
+    return context->is_applied
+               ? keyspace_lookup_applied(context->keyspace, context->database, key, access_ms)
+               : keyspace_lookup_read(context->keyspace, context->database, key, access_ms);
 }
 
 const struct item *command_find(struct command_context *context, uint32_t argument)

@@ -11,19 +11,11 @@
 #include "command/stream/stream_wait.h"
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "replica/call/calls_turn.h"
-#include "replica/call/locks.h"
 #include "replica/exec.h"
 #include "replica/replica_internal.h"
 #include "replica/run.h"
 #include "replica/shard/shards.h"
 #include "replica/shard/shards_turn.h"
-
-enum {
-    /* Keys whose time has come that one entry removes: part of the replicated behaviour, so the
-     * same on every node; about half a millisecond of work. What is left is gone for every command
-     * all the same, and the leader appends further entries for it. */
-    APPLY_DUE_KEYS_MAX = 1000,
-};
 
 static bool is_own(const struct replica *replica, const struct batch_header *header)
 {
@@ -312,11 +304,7 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
     keyspace_set_clock(replica->keyspace, header.stamp_ms);
     (void)replica->audience.begin_changes(replica->audience.context);
     keyspace_set_cause(replica->keyspace, CHANGE_BY_NOBODY);
-    if (!header.keeps_due && replica->has_locks) {
-        locks_remove_due(replica, APPLY_DUE_KEYS_MAX);
-    } else if (!header.keeps_due) {
-        (void)keyspace_remove_due(replica->keyspace, APPLY_DUE_KEYS_MAX);
-    }
+    expiry_pace_begin_entry(replica, header.keeps_due);
     replica->audience.end_changes(replica->audience.context);
     struct prng prng;
     prng_init(&prng, header.seed);
@@ -341,6 +329,7 @@ static void apply_payload(struct replica *replica, const struct raft_entry *entr
     case ENTRY_SKIP:   /* skips.h */
         break;
     }
+    expiry_pace_end_entry(replica);
 }
 
 static void apply_configuration(struct replica *replica, const struct raft_entry *entry)
@@ -410,7 +399,7 @@ static bool has_applied_enough(const struct replica *replica, size_t bytes, uint
  */
 static bool apply_some(struct replica *replica)
 {
-    enum { PAUSED_ENTRIES_MAX = 2 };
+    enum { PAUSED_ENTRIES_MAX = 2, EXPIRY_BYTES = LIMIT_TURN_APPLY_BYTES / 4 };
     uint32_t paused_entries = 0;
     size_t bytes = 0;
     uint64_t arguments = replica->arguments_applied;
@@ -428,6 +417,7 @@ static bool apply_some(struct replica *replica)
         bytes += blob_slice(entry->payload).size + sizeof(*entry);
         uint64_t pauses = replica->work.pauses;
         apply_entry(replica, entry);
+        bytes += replica->expiry.has_backlog ? EXPIRY_BYTES : 0; /* it removed all that it may */
         paused_entries += replica->work.pauses != pauses;
         if (replica->work.pauses != pauses && skips_last_to_apply(replica) < last_index) {
             break; /* a later entry was held back during the pause */

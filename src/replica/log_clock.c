@@ -1,6 +1,9 @@
 /* log_clock.c -- the log's clock. */
 #include "replica/log_clock.h"
 
+#include "raft/raft.h"
+#include "wire/entry_payload.h"
+
 enum {
     SLEW_DIVISOR = 2000, /* 500 parts in a million, what adjtime(3) does at most */
     SLEW_STEP_MS = 20,   /* slewed in steps of at least this, or each would round to nothing */
@@ -17,6 +20,21 @@ void log_clock_saw_stamp(struct log_clock *clock, int64_t stamp_ms)
 {
     if (stamp_ms > clock->stamp_ms) {
         clock->stamp_ms = stamp_ms;
+    }
+}
+
+void log_clock_saw_entries(struct log_clock *clock, const struct raft_entry *entries,
+                           uint64_t count)
+{
+    for (uint64_t i = count; i > 0; i--) {
+        const struct raft_entry *entry = &entries[i - 1];
+        struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+        struct entry_header header;
+        if (entry->type == RAFT_ENTRY_COMMAND &&
+            entry_payload_get_header(&reader, &header) == RESULT_OK) {
+            log_clock_saw_stamp(clock, header.stamp_ms);
+            return;
+        }
     }
 }
 

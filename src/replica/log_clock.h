@@ -21,6 +21,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct raft_entry;
+
 struct log_clock {
     int64_t value_us;  /* microseconds, so that slewing does not round away */
     uint64_t as_of_ms; /* monotonic time value_us was true at */
@@ -31,6 +33,10 @@ struct log_clock {
 
 /* A stamp that is in the log (appended, restored or applied). */
 void log_clock_saw_stamp(struct log_clock *clock, int64_t stamp_ms);
+
+/* The entries that a node has recovered from its disk: the last stamp among them counts. */
+void log_clock_saw_entries(struct log_clock *clock, const struct raft_entry *entries,
+                           uint64_t count);
 
 /* A leader's clock came with a message just now. The messages that were under way for the shortest
  * time tell it best: a later one that is behind them by a few milliseconds sets nothing back. */

@@ -230,7 +230,8 @@ static int64_t next_due_ms(const struct replica *replica)
     int64_t due_ms = keyspace_next_expiry(replica->keyspace);
     int64_t clock_ms = keyspace_clock(replica->keyspace);
     /* A lock keeps keys in memory that have expired since it was granted (call/locks.h). */
-    return replica->has_locks && due_ms <= clock_ms ? clock_ms + LOCKED_EVERY_MS : due_ms;
+    bool is_kept = replica->has_locks && !replica->expiry.has_backlog && due_ms <= clock_ms;
+    return is_kept ? clock_ms + LOCKED_EVERY_MS : due_ms;
 }
 
 static bool is_clock_due(const struct replica *replica)
@@ -344,13 +345,38 @@ bool propose_shard_step(struct replica *replica, const struct shard_step *step)
                    stamp_ms);
 }
 
+static void begin_batches(struct replica *replica)
+{
+    buf_clear(&replica->assembly);
+    (void)buf_reserve(&replica->assembly, ENTRY_PAYLOAD_HEADER_BYTES);
+    buf_commit(&replica->assembly, ENTRY_PAYLOAD_HEADER_BYTES);
+}
+
+/* Has raft append the batches that were assembled since begin_batches. */
+static bool propose_batches(struct replica *replica, uint32_t count, int64_t stamp_ms)
+{
+    struct entry_header header = header_of(replica, ENTRY_BATCHES, stamp_ms);
+    header.batches_count = count;
+    metering_set_limits(replica, &header);
+    struct blob *payload = blob_copy_queued(QUEUE_MEMORY_LOG, buf_slice(&replica->assembly));
+    entry_payload_set_header(payload->bytes, &header);
+    return propose(replica, payload, stamp_ms);
+}
+
+/* Appends empty entries, each of which removes expired keys (expiry_pace.h). */
+static void propose_expiry(struct replica *replica, uint32_t count, int64_t stamp_ms)
+{
+    begin_batches(replica);
+    for (uint32_t i = 0; i < count && propose_batches(replica, 0, stamp_ms); i++) {
+        replica->expiry.last_index = replica->status.last_index;
+    }
+}
+
 /* Proposes an entry of what gathered; true when some of it did not fit in. */
 static bool propose_gathered(struct replica *replica, int64_t stamp_ms)
 {
     struct assembly assembly = {0};
-    buf_clear(&replica->assembly);
-    (void)buf_reserve(&replica->assembly, ENTRY_PAYLOAD_HEADER_BYTES);
-    buf_commit(&replica->assembly, ENTRY_PAYLOAD_HEADER_BYTES);
+    begin_batches(replica);
     if (!replica_is_paused(replica)) {
         assembly.evictions_count = eviction_put_batch(replica, &replica->assembly);
     }
@@ -371,12 +397,7 @@ static bool propose_gathered(struct replica *replica, int64_t stamp_ms)
     if (assembly.batches_count == 0 && !is_clock_due(replica)) {
         return false;
     }
-    struct entry_header header = header_of(replica, ENTRY_BATCHES, stamp_ms);
-    header.batches_count = assembly.batches_count;
-    metering_set_limits(replica, &header);
-    struct blob *payload = blob_copy_queued(QUEUE_MEMORY_LOG, buf_slice(&replica->assembly));
-    entry_payload_set_header(payload->bytes, &header);
-    if (!propose(replica, payload, stamp_ms)) {
+    if (!propose_batches(replica, assembly.batches_count, stamp_ms)) {
         return false; /* everything stays where it was, for a later turn */
     }
     settle(replica, &assembly, replica->status.last_index);
@@ -409,11 +430,13 @@ void propose_entries(struct replica *replica)
     }
     uint64_t last_index = replica->status.last_index;
     size_t bytes = 0;
-    bool has_more = true;
+    uint32_t expiry_count = expiry_pace_take_entries(replica);
+    bool has_more = !expiry_pace_holds_writes(replica);
     while (has_more && bytes < LIMIT_TURN_ENTRY_BYTES) {
         has_more = propose_gathered(replica, stamp_ms);
         bytes += buf_size(&replica->assembly);
     }
+    propose_expiry(replica, expiry_count, stamp_ms);
     if (replica->status.last_index > last_index) {
         pace_note_cut(replica);
         throttle_note_cut(replica, bytes);

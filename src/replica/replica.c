@@ -177,6 +177,9 @@ enum result replica_on_message(struct replica *replica, const struct peer_messag
     case PEER_MESSAGE_SKIP_NOTICE:
         skip_survey_on_message(replica, message);
         break;
+    case PEER_MESSAGE_KEYS_USED:
+        recency_receive(replica, &message->keys_used);
+        break;
     case PEER_MESSAGE_SHARD:
         replica_on_shard_message(replica, message->shard);
         break;
@@ -233,6 +236,7 @@ void replica_transfer_leadership(struct replica *replica)
 
 static void ask_reads(struct replica *replica)
 {
+    due_reads_turn(replica);
     uint64_t context = read_rounds_ask(&replica->rounds, replica->now_ms);
     if (context != 0) {
         struct raft_event event = {.type = RAFT_EVENT_READ, .read_context = context};
@@ -264,6 +268,8 @@ static uint64_t next_deadline(const struct replica *replica)
     earlier(&deadline_ms, throttle_deadline_ms(replica));
     earlier(&deadline_ms, give_up_deadline_ms(replica));
     earlier(&deadline_ms, read_rounds_deadline_ms(&replica->rounds));
+    earlier(&deadline_ms, due_reads_deadline_ms(replica));
+    earlier(&deadline_ms, recency_deadline_ms(replica));
     earlier(&deadline_ms, forward_deadline_ms(replica));
     earlier(&deadline_ms, membership_deadline_ms(replica));
     earlier(&deadline_ms, divergence_deadline_ms(replica));
@@ -354,6 +360,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     disk_full_turn(replica);
     replicas_up_turn(replica);
     copies_turn(replica);
+    recency_turn(replica);
     snapshot_receive_turn(replica);
     snapshot_send_turn(replica);
     log_debt_turn(replica);
@@ -433,21 +440,6 @@ uint64_t replica_hash_seed(const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES])
     return hash_bytes(0, slice_of(cluster_id, RAFT_CLUSTER_ID_BYTES));
 }
 
-/* The highest stamp in the recovered log: the clock may not fall below it. */
-static void see_stamps(struct replica *replica, const struct raft_start *start)
-{
-    for (uint64_t i = start->entries_count; i > 0; i--) {
-        const struct raft_entry *entry = &start->entries[i - 1];
-        struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
-        struct entry_header header;
-        if (entry->type == RAFT_ENTRY_COMMAND &&
-            entry_payload_get_header(&reader, &header) == RESULT_OK) {
-            log_clock_saw_stamp(&replica->clock, header.stamp_ms);
-            return;
-        }
-    }
-}
-
 static void init_parts(struct replica *replica, const struct replica_start *start)
 {
     uint64_t seed = start->raft.seed;
@@ -471,7 +463,7 @@ static void init_parts(struct replica *replica, const struct replica_start *star
     quarantine_init(replica, start->applying);
     skips_note_entries(&replica->skips, start->raft.entries, start->raft.entries_count);
     snapshot_save_init(replica);
-    see_stamps(replica, &start->raft);
+    log_clock_saw_entries(&replica->clock, start->raft.entries, start->raft.entries_count);
     if (start->restore != NULL) {
         restore_take(replica, start->restore);
     } else {
@@ -575,6 +567,7 @@ void replica_destroy(struct replica *replica)
     read_rounds_deinit(&replica->rounds);
     inbox_deinit(&replica->inbox);
     eviction_deinit(&replica->eviction);
+    recency_deinit(&replica->recency);
     skips_deinit(&replica->skips);
     work_deinit(replica);
     script_engine_destroy(replica->scripts);

@@ -10,7 +10,9 @@
 #include "replica/copies.h"
 #include "replica/disk_full.h"
 #include "replica/divergence.h"
+#include "replica/due_reads.h"
 #include "replica/eviction.h"
+#include "replica/expiry_pace.h"
 #include "replica/fair_share.h"
 #include "replica/first_users.h"
 #include "replica/leader_priority.h"
@@ -24,6 +26,7 @@
 #include "replica/patience.h"
 #include "replica/quarantine.h"
 #include "replica/read_rounds.h"
+#include "replica/recency.h"
 #include "replica/replica.h"
 #include "replica/replicas_up.h"
 #include "replica/retries.h"
@@ -131,6 +134,9 @@ struct replica {
     struct log_clock clock;
     int64_t proposed_stamp_ms; /* of the newest entry this leader proposed */
     bool keeps_due;            /* its entries leave due keys in memory (DEBUG SET-ACTIVE-EXPIRE) */
+    struct expiry_pace expiry;
+    struct due_reads due_reads;
+    struct recency recency;
 
     /* This node's own clients. */
     struct batches batches;

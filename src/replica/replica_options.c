@@ -69,6 +69,7 @@ void options_changed(struct replica *replica)
     options_follow_changes(replica);
     shared_options_overrule(replica);
     eviction_options_changed(replica);
+    recency_options_changed(replica);
 }
 
 void replica_set_options(struct replica *replica, const struct replica_options *options)

@@ -27,6 +27,14 @@ struct peer_progress {
     uint64_t indexes[LIMIT_MEMBERS];
 };
 
+/* Keys that the sender's clients have read: the records of kv/keyspace/keyspace_uses.h. */
+struct peer_keys_used {
+    bool is_counting;     /* the sender's policy is LFU */
+    struct slice records; /* borrowed */
+};
+
+#define PEER_KEYS_USED_BYTES (20u * 1024)
+
 /* The batch keeps its sequence through every resend. */
 struct peer_forward {
     struct batch_header header;

@@ -88,7 +88,7 @@ SUBCOMMAND(OBJECT_IDLETIME, "object", "idletime", READ, handle_object_idletime, 
         .categories = "keyspace", .key_specs = "RO@2",
         .tips = "nondeterministic_output",
         .syntax = "key@0",
-        .summary = "Returns the seconds since this node last accessed a key.")
+        .summary = "Returns the seconds since the last access to a key that this node knows of.")
 SUBCOMMAND(OBJECT_REFCOUNT, "object", "refcount", READ, handle_object_refcount, 3, 2, 2, 1, RD,
         .since = "2.2.3", .group = "generic", .complexity = "O(1)",
         .categories = "keyspace", .key_specs = "RO@2",

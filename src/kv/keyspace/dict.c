@@ -77,6 +77,15 @@ struct item **dict_find(struct dict *dict, struct slice key, uint64_t hash)
     return NULL;
 }
 
+struct item *dict_find_hash(const struct dict *dict, uint64_t hash)
+{
+    struct item *item = dict->count == 0 ? NULL : *bucket_of(dict, hash);
+    while (item != NULL && (item->tag != tag_of(hash) || dict_hash(dict, item_key(item)) != hash)) {
+        item = item->next;
+    }
+    return item;
+}
+
 void dict_prefetch_bucket(const struct dict *dict, uint64_t hash)
 {
     if (dict->count > 0) {

@@ -43,6 +43,9 @@ uint64_t dict_hash(const struct dict *dict, struct slice key);
 /* Returns the link to the key's item, or NULL. */
 struct item **dict_find(struct dict *dict, struct slice key, uint64_t hash);
 
+/* Returns an item whose key has this hash, or NULL. */
+struct item *dict_find_hash(const struct dict *dict, uint64_t hash);
+
 /* Fetches into the cache what dict_find reads one after the other: the hash's bucket; the first
  * item in it; the second one, if the first is another key's. Each looks at what the one before
  * fetched. */

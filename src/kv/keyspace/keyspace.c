@@ -66,12 +66,13 @@ void keyspace_bury(struct keyspace *keyspace, struct keyspace *old)
     keyspace_set_access(keyspace,
                         &(struct keyspace_access){old->access.is_counting, old->access.log_factor,
                                                   old->access.decay_minutes});
+    keyspace->uses = old->uses;
     mem_free(old);
 }
 
 static void find_due(struct keyspace *keyspace)
 {
-    keyspace->due_ms = keyspace_paused_ms(keyspace) > 0 ? 0 : keyspace->clock_ms;
+    keyspace->expiry.due_ms = keyspace_paused_ms(keyspace) > 0 ? 0 : keyspace->clock_ms;
 }
 
 void keyspace_set_clock(struct keyspace *keyspace, int64_t now_ms)
@@ -102,7 +103,7 @@ int64_t keyspace_paused_ms(const struct keyspace *keyspace)
 
 int64_t keyspace_due_ms(const struct keyspace *keyspace)
 {
-    return keyspace->due_ms;
+    return keyspace->expiry.due_ms;
 }
 
 int64_t keyspace_clock(const struct keyspace *keyspace)
@@ -164,7 +165,8 @@ struct spot keyspace_spot(struct keyspace *keyspace, uint32_t database, struct s
 
 bool keyspace_is_due(const struct keyspace *keyspace, const struct item *item)
 {
-    return (item->is_volatile && item_volatile_const(item)->expiry_ms <= keyspace->due_ms) ||
+    return (item->is_volatile &&
+            expiry_clock_is_due(&keyspace->expiry, item_volatile_const(item)->expiry_ms)) ||
            (item_is_timed(item) && keyspace_fields_are_over(item));
 }
 
@@ -219,7 +221,7 @@ void keyspace_discard(struct keyspace *keyspace, const struct spot *spot)
 static void expire(struct keyspace *keyspace, const struct spot *spot)
 {
     int64_t expiry_ms = keyspace_item_expiry(*spot->link);
-    bool is_due = expiry_ms <= keyspace->due_ms;
+    bool is_due = expiry_ms <= keyspace->expiry.due_ms;
     struct mutation mutation = {
         .kind = is_due ? MUTATION_EXPIRED : MUTATION_DELETE,
         .database = spot->number,
@@ -265,7 +267,7 @@ uint32_t keyspace_remove_due(struct keyspace *keyspace, uint32_t count_max)
     for (; removed < count_max; removed++) {
         struct database *database = earliest_database(keyspace);
         if (database == NULL ||
-            expiry_heap_top(&database->expiries)->expiry_ms > keyspace->due_ms) {
+            expiry_heap_top(&database->expiries)->expiry_ms > keyspace->expiry.due_ms) {
             break;
         }
         uint32_t number = (uint32_t)(database - keyspace->databases);
@@ -306,7 +308,7 @@ int64_t keyspace_next_expiry_ahead(const struct keyspace *keyspace)
         const struct expiry_heap *heap = &keyspace->databases[i].expiries;
         for (uint32_t j = 0; j < heap->count; j++) {
             int64_t expiry_ms = expiry_heap_at(heap, j)->expiry_ms;
-            if (expiry_ms > keyspace->due_ms && expiry_ms < next_ms) {
+            if (expiry_ms > keyspace->expiry.due_ms && expiry_ms < next_ms) {
                 next_ms = expiry_ms;
             }
         }
@@ -405,16 +407,19 @@ void keyspace_set_unnoted(struct keyspace *keyspace, bool is_unnoted)
     keyspace->is_unnoted = is_unnoted;
 }
 
-static void touch(struct keyspace *keyspace, struct item *item, int64_t access_ms)
+/* Returns whether that has changed what is known of the item's use. */
+static bool touch(struct keyspace *keyspace, struct item *item, int64_t access_ms)
 {
     if (keyspace->is_unnoted) {
-        return;
+        return false;
     }
     uint32_t access = access_again(&keyspace->access, item->access, access_ms);
     /* Most reads of a busy key need not write to it. */
-    if (item->access != access) {
-        item->access = access & ACCESS_MASK;
+    if (item->access == access) {
+        return false;
     }
+    item->access = access & ACCESS_MASK;
+    return true;
 }
 
 const struct item *keyspace_lookup_read(struct keyspace *keyspace, uint32_t database,
@@ -428,8 +433,9 @@ const struct item *keyspace_lookup_read(struct keyspace *keyspace, uint32_t data
     }
     keyspace->stats.hits++;
     keyspace_tell(keyspace, KEYSPACE_FOUND, &spot);
-    if (access_ms != KEYSPACE_UNTOUCHED) {
-        touch(keyspace, *spot.link, access_ms);
+    if (access_ms != KEYSPACE_UNTOUCHED && touch(keyspace, *spot.link, access_ms) &&
+        keyspace->uses != NULL) {
+        keyspace_note_use(keyspace, &spot, access_ms);
     }
     return *spot.link;
 }
@@ -445,7 +451,7 @@ const struct item *keyspace_lookup_write(struct keyspace *keyspace, uint32_t dat
         expire(keyspace, &spot);
         return NULL;
     }
-    touch(keyspace, *spot.link, keyspace->clock_ms);
+    (void)touch(keyspace, *spot.link, keyspace->clock_ms);
     return *spot.link;
 }
 

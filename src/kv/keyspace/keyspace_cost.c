@@ -25,6 +25,11 @@ uint64_t keyspace_steps(const struct keyspace *keyspace)
     return keyspace->steps;
 }
 
+uint64_t keyspace_expiry_work(const struct keyspace *keyspace)
+{
+    return keyspace->stats.mutations + keyspace->field_changes * KEYSPACE_FIELD_COST;
+}
+
 /* The size of a flushed database is not known. */
 static bool has_backlog(const struct garbage *garbage)
 {

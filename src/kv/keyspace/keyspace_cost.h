@@ -20,6 +20,12 @@ uint64_t keyspace_item_data_bytes(const struct item *item);
 /* A counter of the work that changes have cost. Only differences are equal on every node. */
 uint64_t keyspace_steps(const struct keyspace *keyspace);
 
+/* Taking an expired field out of its hash takes as long as removing this many keys. */
+#define KEYSPACE_FIELD_COST 4u
+
+/* A counter, in keys, that grows by at least what keyspace_remove_due will need for the changes. */
+uint64_t keyspace_expiry_work(const struct keyspace *keyspace);
+
 /* Call this before allocating bytes in the middle of an entry. If much removed data still waits for
  * housekeeping, some is freed now, so that a loop of writes and deletes cannot pile it up. */
 void keyspace_reclaim(struct keyspace *keyspace, uint64_t bytes);

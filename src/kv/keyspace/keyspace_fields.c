@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "kv/keyspace/keyspace_change.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/sorted_set.h"
 
@@ -37,7 +38,8 @@ void keyspace_watch_fields(struct keyspace *keyspace, struct database *database,
     if (database->timed == NULL) {
         database->timed = sorted_set_operations.create(database->dict.hash_seed);
     }
-    field_expiry_set_clock(hash_table_expiry(hash), &keyspace->due_ms);
+    field_expiry_set_clock(hash_table_expiry(hash), &keyspace->expiry);
+    keyspace->field_changes += container_as_full(item_container(item))->changes;
     set_timed(keyspace, database, item, true);
     (void)sorted_set_put(sorted_set_of(database->timed), item_key(item),
                          (double)hash_table_next_time(hash), &container_limits_default);
@@ -66,7 +68,7 @@ void keyspace_forget_fields(struct keyspace *keyspace, struct database *database
 
 bool keyspace_fields_are_over(const struct item *item)
 {
-    return hash_table_living_count(hash_of(item)) == 0;
+    return hash_table_is_over(hash_of(item));
 }
 
 /* ---- What is due ---- */
@@ -119,7 +121,7 @@ uint32_t keyspace_remove_due_fields(struct keyspace *keyspace, uint32_t keys_max
     uint32_t removed = 0;
     while (removed < count_max) {
         uint32_t number = earliest(keyspace);
-        if (first_time(&keyspace->databases[number]) > keyspace->due_ms) {
+        if (first_time(&keyspace->databases[number]) > keyspace->expiry.due_ms) {
             break;
         }
         removed += remove_some(keyspace, number, count_max - removed);

@@ -25,9 +25,6 @@ void keyspace_forget_fields(struct keyspace *keyspace, struct database *database
 /* Whether no field of a hash that is timed is there any more. */
 bool keyspace_fields_are_over(const struct item *item);
 
-/* Taking a field out of its hash takes as long as removing so many keys. */
-#define KEYSPACE_FIELD_COST 4u
-
 /* Removes fields whose time has come, in the order (earliest time of the hash, database, key), as
  * many as take as long as removing keys_max keys, and returns how many. No key is due. */
 uint32_t keyspace_remove_due_fields(struct keyspace *keyspace, uint32_t keys_max);

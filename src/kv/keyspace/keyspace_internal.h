@@ -22,6 +22,7 @@
 #include "kv/keyspace/removals.h"
 #include "kv/snapshot_window.h"
 #include "kv/state_hash.h"
+#include "kv/types/expiry_clock.h"
 
 /* Keys that were removed and of which the store may hold a row: items without a value. */
 struct removed_keys {
@@ -95,18 +96,27 @@ struct awaited_hash {
     struct item *item;
 };
 
+/* For keyspace_probe.h. */
+struct read_probe {
+    struct expiry_probe expiry;
+    uint64_t hits; /* when it began */
+    uint64_t misses;
+};
+
 struct keyspace {
     struct database databases[KEYSPACE_DATABASES];
     struct garbage garbage;
     struct compact_walk compact_walk;
     int64_t clock_ms;
-    int64_t paused_until_ms; /* expiry is, while the clock is before it */
-    int64_t due_ms;          /* follows from both: keyspace_due_ms */
+    int64_t paused_until_ms;    /* expiry is, while the clock is before it */
+    struct expiry_clock expiry; /* follows from both */
+    struct read_probe probe;
     int64_t epoch_ms;
     uint32_t level;
     uint64_t state_hash;
     uint64_t data_bytes;     /* keyspace_data_bytes */
     uint64_t steps;          /* keyspace_steps */
+    uint64_t field_changes;  /* in hashes with fields that expire */
     uint64_t item_bytes;     /* of all items, also removed keys and those in the garbage */
     uint64_t spare_bytes;    /* keyspace_set_spare_bytes */
     uint64_t unpacked_bytes; /* keyspace_unpacked_bytes */
@@ -121,7 +131,8 @@ struct keyspace {
     uint32_t awaited_count;
     uint32_t awaited_capacity;
     struct access_rule access;
-    bool is_unnoted; /* keyspace_set_unnoted */
+    struct buf *uses; /* keyspace_record_uses */
+    bool is_unnoted;  /* keyspace_set_unnoted */
     struct budgets budgets;
     bool has_budgets; /* else budgets_default apply */
     struct container_limits limits;
@@ -206,6 +217,9 @@ void keyspace_count_item(struct keyspace *keyspace, struct database *database,
                          const struct item *item);
 void keyspace_uncount_item(struct keyspace *keyspace, struct database *database,
                            const struct item *item);
+
+/* For keyspace_uses.h: a read has changed the LRU or LFU data of the item at the spot. */
+void keyspace_note_use(struct keyspace *keyspace, const struct spot *spot, int64_t access_ms);
 
 /* Mixes a mutation into the state hash and counts it. */
 void keyspace_note(struct keyspace *keyspace, const struct mutation *mutation);

@@ -3,11 +3,12 @@
 
 #include "base/assert.h"
 #include "base/cell.h"
+#include "kv/types/expiry_clock.h"
 #include "kv/types/sorted_set.h"
 
 struct field_expiry {
-    struct container *times; /* whole numbers below 2^53: a score holds them exactly */
-    const int64_t *clock_ms; /* NULL: not known yet */
+    struct container *times;          /* whole numbers below 2^53: a score holds them exactly */
+    const struct expiry_clock *clock; /* NULL: not known yet */
     uint64_t hash_seed;
 };
 
@@ -19,9 +20,9 @@ struct field_expiry *field_expiry_create(uint64_t hash_seed)
     return expiry;
 }
 
-void field_expiry_set_clock(struct field_expiry *expiry, const int64_t *clock_ms)
+void field_expiry_set_clock(struct field_expiry *expiry, const struct expiry_clock *clock)
 {
-    expiry->clock_ms = clock_ms;
+    expiry->clock = clock;
 }
 
 static struct container *open_times(struct field_expiry *expiry)
@@ -61,7 +62,7 @@ int64_t field_expiry_get(const struct field_expiry *expiry, struct slice field)
 
 bool field_expiry_is_due(const struct field_expiry *expiry, int64_t time_ms)
 {
-    return expiry->clock_ms != NULL && time_ms <= *expiry->clock_ms;
+    return expiry->clock != NULL && expiry_clock_is_due(expiry->clock, time_ms);
 }
 
 uint64_t field_expiry_count(const struct field_expiry *expiry)
@@ -83,6 +84,24 @@ int64_t field_expiry_first_time(const struct field_expiry *expiry)
     return time_at(expiry, 0);
 }
 
+/* Saves the search for a time while no field is near its own. */
+static bool may_have_due(const struct field_expiry *expiry)
+{
+    return expiry->clock != NULL &&
+           field_expiry_first_time(expiry) <= expiry_clock_horizon_ms(expiry->clock);
+}
+
+bool field_expiry_is_field_due(const struct field_expiry *expiry, struct slice field)
+{
+    return may_have_due(expiry) && field_expiry_is_due(expiry, field_expiry_get(expiry, field));
+}
+
+bool field_expiry_are_all_due(const struct field_expiry *expiry)
+{
+    return may_have_due(expiry) &&
+           field_expiry_is_due(expiry, time_at(expiry, field_expiry_count(expiry) - 1));
+}
+
 bool field_expiry_has_due(const struct field_expiry *expiry)
 {
     return field_expiry_is_due(expiry, field_expiry_first_time(expiry));
@@ -90,9 +109,13 @@ bool field_expiry_has_due(const struct field_expiry *expiry)
 
 uint64_t field_expiry_count_due(const struct field_expiry *expiry)
 {
-    return field_expiry_has_due(expiry) ? sorted_set_below_score(sorted_set_of_const(expiry->times),
-                                                                 (double)*expiry->clock_ms, true)
-                                        : 0;
+    if (!may_have_due(expiry)) {
+        return 0;
+    }
+    uint64_t count = sorted_set_below_score(sorted_set_of_const(expiry->times),
+                                            (double)expiry->clock->due_ms, true);
+    (void)field_expiry_is_due(expiry, time_at(expiry, count)); /* a probe notes the next field */
+    return count;
 }
 
 struct slice field_expiry_first(const struct field_expiry *expiry, struct element *element)

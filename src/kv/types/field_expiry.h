@@ -20,13 +20,14 @@
 #define FIELD_TIME_MAX ((INT64_C(1) << 46) - 1)
 
 struct element;
+struct expiry_clock;
 struct field_expiry;
 
 /* Returns an empty one. hash_seed as for the hash. */
 struct field_expiry *field_expiry_create(uint64_t hash_seed);
 
 /* Has what is due go by a clock, which outlives it. Before that nothing is. */
-void field_expiry_set_clock(struct field_expiry *expiry, const int64_t *clock_ms);
+void field_expiry_set_clock(struct field_expiry *expiry, const struct expiry_clock *clock);
 
 /* Sets the time of a field, or (FIELD_NEVER) forgets it. */
 void field_expiry_set(struct field_expiry *expiry, struct slice field, int64_t time_ms);
@@ -35,6 +36,10 @@ void field_expiry_set(struct field_expiry *expiry, struct slice field, int64_t t
 int64_t field_expiry_get(const struct field_expiry *expiry, struct slice field);
 
 bool field_expiry_is_due(const struct field_expiry *expiry, int64_t time_ms);
+
+/* Whether the time of this field has come, and that of all fields that have a time. */
+bool field_expiry_is_field_due(const struct field_expiry *expiry, struct slice field);
+bool field_expiry_are_all_due(const struct field_expiry *expiry);
 
 /* Whether the time of any field has come. */
 bool field_expiry_has_due(const struct field_expiry *expiry);

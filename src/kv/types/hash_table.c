@@ -72,8 +72,7 @@ static int64_t time_of(const struct hash_table *hash, struct slice field)
 static bool is_due(const struct hash_table *hash, struct slice field)
 {
     const struct field_expiry *expiry = hash_table_expiry(hash);
-    return expiry != NULL && field_expiry_has_due(expiry) &&
-           field_expiry_is_due(expiry, field_expiry_get(expiry, field));
+    return expiry != NULL && field_expiry_is_field_due(expiry, field);
 }
 
 /* The part that the field lies in was encoded with its time, if a snapshot needs it. */
@@ -137,6 +136,14 @@ uint32_t hash_table_living_count(const struct hash_table *hash)
 {
     const struct field_expiry *expiry = hash_table_expiry(hash);
     return hash_table_count(hash) - (expiry == NULL ? 0 : (uint32_t)field_expiry_count_due(expiry));
+}
+
+bool hash_table_is_over(const struct hash_table *hash)
+{
+    const struct field_expiry *expiry = hash_table_expiry(hash);
+    return expiry == NULL ? hash_table_count(hash) == 0
+                          : field_expiry_count(expiry) == hash_table_count(hash) &&
+                                field_expiry_are_all_due(expiry);
 }
 
 bool hash_table_is_living(const struct hash_table *hash, struct slice field)

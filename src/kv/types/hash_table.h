@@ -78,6 +78,8 @@ static inline bool hash_table_is_time(int64_t time_ms)
 
 /* Fields whose time has not come. */
 uint32_t hash_table_living_count(const struct hash_table *hash);
+/* Whether that count is 0. A probe (expiry_clock.h) notes only the last field to expire. */
+bool hash_table_is_over(const struct hash_table *hash);
 
 /* Whether a field of the hash is one of them. Fast when all are. */
 bool hash_table_is_living(const struct hash_table *hash, struct slice field);

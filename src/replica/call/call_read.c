@@ -22,6 +22,7 @@ struct waiting_read {
     struct call_origin origin;
     uint64_t round;
     uint64_t since_ms;
+    struct due_wait due;
     size_t size;
     struct call call; /* borrows from the bytes that follow */
 };
@@ -50,6 +51,7 @@ void call_read_add(struct replica *replica, const struct call_origin *origin,
     struct waiting_read *read = mem_alloc(sizeof(*read) + bytes.size);
     read->origin = *origin;
     read->since_ms = replica->now_ms;
+    read->due = (struct due_wait){0};
     read->size = sizeof(*read) + bytes.size;
     memcpy(read + 1, bytes.bytes, bytes.size);
     bool is_same = call_decode(slice_of(read + 1, bytes.size), &read->call);
@@ -173,9 +175,8 @@ static void look(struct replica *replica, const struct call *call, struct call_a
     answer->clock_ms = keyspace_clock(replica->keyspace) - keyspace_epoch(replica->keyspace);
 }
 
-/* lock is NULL for a CALL_READ. */
-static void answer_read(struct replica *replica, const struct waiting_read *read,
-                        const struct lock *lock)
+/* lock is NULL for a CALL_READ. False: that has to wait for a key to expire. */
+static bool answer_read(struct replica *replica, struct waiting_read *read, const struct lock *lock)
 {
     struct call_answer answer = {.is_read = lock == NULL,
                                  .number = read->call.number,
@@ -186,21 +187,25 @@ static void answer_read(struct replica *replica, const struct waiting_read *read
         look(replica, &read->call, &answer);
         locks_leave(replica);
     } else if (call_gate_admits(replica, &read->call, &answer)) {
+        due_reads_begin(replica, &read->due, read->since_ms, false);
         look(replica, &read->call, &answer);
+        if (due_reads_end(replica, &read->due)) {
+            return false;
+        }
     }
     if (!replica->work.is_ending) {
         call_serve_answer(replica, &read->origin, &answer);
     }
+    return true;
 }
 
 /* Returns whether it needs no further answer. */
-static bool serve_lock(struct replica *replica, const struct waiting_read *read)
+static bool serve_lock(struct replica *replica, struct waiting_read *read)
 {
     const struct call_name name = {read->origin, read->call.number};
     const struct lock *lock = locks_find(replica, &name);
     if (lock != NULL && lock->granted_ms != 0) {
-        answer_read(replica, read, lock);
-        return true;
+        return answer_read(replica, read, lock);
     }
     if (lock != NULL || !call_origins_is_used(replica, &name)) {
         return replica->now_ms - read->since_ms > FORGET_MS;
@@ -230,22 +235,37 @@ static void serve_locks(struct replica *replica)
     }
 }
 
+/* For a read whose round is done. Returns whether it needs no further answer. */
+static bool serve_read(struct replica *replica, struct waiting_read *read)
+{
+    enum due_state state;
+    while ((state = due_reads_state(replica, &read->due)) == DUE_READY) {
+        if (answer_read(replica, read, NULL)) {
+            return true;
+        }
+    }
+    return state == DUE_OVERDUE;
+}
+
 static bool serve_reads(struct replica *replica)
 {
     struct calls *calls = replica->calls;
     uint64_t begin_us = replica_monotonic_us(replica);
-    for (uint32_t count = 1; !list_is_empty(&calls->reads) && !replica->work.is_ending; count++) {
-        struct waiting_read *read = LIST_MEMBER(calls->reads.next, struct waiting_read, link);
+    uint32_t count = 0;
+    for (struct list *link = calls->reads.next;
+         link != &calls->reads && !replica->work.is_ending;) {
+        struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
         enum replica_round_state state = replica_round_state(replica, read->round);
         if (state == REPLICA_ROUND_WAITS) {
             break;
         }
-        if (state == REPLICA_ROUND_DONE) {
-            answer_read(replica, read, NULL);
+        bool is_done = state == REPLICA_ROUND_FAILED || serve_read(replica, read);
+        link = link->next;
+        if (!is_done) {
+            continue;
         }
-        (void)list_pop_front(&calls->reads);
         free_read(calls, read);
-        if (count % 16 == 0 && replica_monotonic_us(replica) - begin_us > TURN_US) {
+        if (++count % 16 == 0 && replica_monotonic_us(replica) - begin_us > TURN_US) {
             return true;
         }
     }

@@ -240,11 +240,11 @@ void locks_leave(struct replica *replica)
     keyspace_set_clock(replica->keyspace, locks->clock_ms);
 }
 
-void locks_remove_due(struct replica *replica, uint32_t count_max)
+uint32_t locks_remove_due(struct replica *replica, uint32_t count_max)
 {
     const struct locks *locks = &replica->calls->locks;
     if (keyspace_next_expiry(replica->keyspace) > keyspace_clock(replica->keyspace)) {
-        return;
+        return 0;
     }
     const struct lock *oldest = NULL;
     for (const struct lock *lock = NULL; (lock = next_lock(locks, lock)) != NULL;) {
@@ -254,8 +254,9 @@ void locks_remove_due(struct replica *replica, uint32_t count_max)
     }
     ASSERT(oldest != NULL);
     locks_enter(replica, oldest);
-    (void)keyspace_remove_due(replica->keyspace, count_max);
+    uint32_t removed = keyspace_remove_due(replica->keyspace, count_max);
     locks_leave(replica);
+    return removed;
 }
 
 /* ---- Life ---- */

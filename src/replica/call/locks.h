@@ -58,6 +58,6 @@ void locks_enter(struct replica *replica, const struct lock *lock);
 void locks_leave(struct replica *replica);
 
 /* As keyspace_remove_due, but keeps the keys that were alive when a lock was granted. */
-void locks_remove_due(struct replica *replica, uint32_t count_max);
+uint32_t locks_remove_due(struct replica *replica, uint32_t count_max);
 
 #endif

@@ -209,19 +209,19 @@ UNIT_TEST(replica_eviction, every_node_deletes_the_same)
     }
 }
 
-UNIT_TEST(replica_eviction, what_is_used_stays)
+UNIT_TEST(replica_eviction, what_is_used_on_any_node_stays)
 {
     static const enum eviction_policy policies[] = {EVICT_ALLKEYS_LRU, EVICT_ALLKEYS_LFU};
-    for (int i = 0; i < 2; i++) {
+    for (int i = 0; i < 4; i++) {
         struct lab_node *leader = open_three(20 + (uint64_t)i);
-        struct lab_client *client = &clients[leader->number];
-        set_all(0, policies[i]);
+        struct lab_client *client = &clients[(i < 2 ? leader : lab_follower(&lab))->number];
+        set_all(0, policies[i % 2]);
         fill(client, 0, KEYS, "");
         lab_run_for(&lab, 5000);
         for (int j = 0; j < 20; j++) {
             use_keys(client, 0, 500);
         }
-        set_all(LIMIT_BYTES, policies[i]);
+        set_all(LIMIT_BYTES, policies[i % 2]);
         lab_run_for(&lab, 1000);
         check_evicted();
         CU_ASSERT_TRUE(count_keys(0, 500) > 490);

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "kv/keyspace/keyspace_change.h"
-#include "kv/keyspace/keyspace_fields.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "kv/types/container_types.h"
 #include "kv/types/hash_table.h"
 #include "lib/unit.h"

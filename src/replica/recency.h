@@ -1,0 +1,33 @@
+/* recency.h -- private: under an LRU or LFU policy, nodes report the keys that their clients read.
+ *
+ * The leader chooses the keys to evict, but a read runs on one node only. Every node sends its
+ * records (keyspace_uses.h) to all other members, so the next leader has them too. They are hints:
+ * they bypass the log, and a lost message is not repeated.
+ */
+#ifndef QUORUM_REPLICA_RECENCY_H
+#define QUORUM_REPLICA_RECENCY_H
+
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "wire/peer_message.h"
+
+struct replica;
+
+struct recency {
+    struct buf records; /* not sent yet */
+    struct buf sent;    /* the messages of this turn borrow from it */
+    uint64_t send_at_ms;
+};
+
+void recency_deinit(struct recency *recency);
+
+/* Starts or stops recording, as the eviction policy requires. */
+void recency_options_changed(struct replica *replica);
+
+void recency_receive(struct replica *replica, const struct peer_keys_used *used);
+
+void recency_turn(struct replica *replica);
+uint64_t recency_deadline_ms(const struct replica *replica);
+
+#endif
