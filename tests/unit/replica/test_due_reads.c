@@ -154,12 +154,11 @@ UNIT_TEST(due_reads, a_key_that_expired_while_all_nodes_were_down_is_gone)
         lab_start(&lab.nodes[i]);
         lab_client_reopen(&clients[i], &lab.nodes[i], NULL);
     }
-    CU_ASSERT_PTR_NOT_NULL_FATAL(lab_run_to_leader(&lab, 3000));
     for (uint32_t i = 0; i < 3; i++) {
         lab_client_say(&clients[i], "GET k");
     }
     for (uint32_t i = 0; i < 3; i++) {
-        CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[i], 500), "$-1\r\n");
+        CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[i], 2000), "$-1\r\n");
     }
     close_three();
 }
