@@ -95,8 +95,8 @@ enum {
     LEVEL_CALIBRATED_STEPS = 5,
     /* Each shard records the identity and generation of every other shard in its log. */
     LEVEL_GENERATIONS = 5,
-    /* The shard that runs a forwarded command knows how its client was authenticated. */
-    LEVEL_CALLER_ACCESS = 5,
+    /* The log records whether any node demands a password or a client certificate. */
+    LEVEL_ACCESS_RULES = 5,
     /* Nodes report the keys that their clients read, so that eviction spares them. */
     LEVEL_SHARED_RECENCY = 5,
     /* Every member saves a long string with few copies, so strings may be longer. */

@@ -70,6 +70,13 @@ uint32_t executor_clients_count(const struct executor *executor);
 /* Whether clients may give commands without a password, as the user "default". */
 bool executor_is_open(const struct executor *executor);
 
+/* Whether that holds for a client with or without a certificate: other nodes may demand one. */
+bool executor_admits(const struct executor *executor, bool has_certificate);
+
+/* The NOAUTH error for a client that this node refuses only because other nodes demand more than
+ * its own options do (replica/access.h); NULL if that is not the reason. */
+const char *executor_explain_refusal(const struct executor *executor);
+
 /* Whether the users of this node's configuration are not in effect yet. */
 bool executor_awaits_users(const struct executor *executor);
 

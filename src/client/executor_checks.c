@@ -13,6 +13,7 @@
 #include "client/size_limit.h"
 #include "client/startup_wait.h"
 #include "client/stats/monitor.h"
+#include "command/command_secret.h"
 #include "replica/command_level.h"
 #include "replica/replicas_up.h"
 #include "replica/shard/definitions.h"
@@ -73,7 +74,8 @@ static void refuse_at_entry(struct session *session, const struct slice *argumen
     size_t before = buf_size(&session->output);
     const struct command *command = command_resolve(arguments, arguments_count, &session->reply);
     if (command != NULL) {
-        reply_error(&session->reply, "NOAUTH Authentication required.");
+        const char *reason = executor_explain_refusal(session->executor);
+        reply_error(&session->reply, reason != NULL ? reason : "NOAUTH Authentication required.");
         audit_note(session, &(struct audit_act){.command = command,
                                                 .arguments = arguments,
                                                 .arguments_count = arguments_count,
@@ -138,6 +140,15 @@ static bool check_queue(struct offer *offer)
 {
     return offer->session->requests_count == 0 ||
            pipeline_admits(offer->session, offer->command, offer->arguments_count) || hold(offer);
+}
+
+static bool check_implied_login(struct offer *offer)
+{
+    const struct slice *password =
+        offer->command != NULL && session_needs_auth(offer->session)
+            ? command_find_requirepass(offer->command, offer->arguments, offer->arguments_count)
+            : NULL;
+    return password == NULL || requirepass_try_login(offer->session, *password) || hold(offer);
 }
 
 static bool check_name_and_login(struct offer *offer)
@@ -318,7 +329,7 @@ bool offer_may_enter(struct offer *offer)
     buf_clear(&executor->scratch);
     struct reply nowhere = {.out = &executor->scratch, .protocol = session->reply.protocol};
     offer->command = command_resolve(offer->arguments, offer->arguments_count, &nowhere);
-    if (!check_queue(offer) || !check_name_and_login(offer)) {
+    if (!check_queue(offer) || !check_implied_login(offer) || !check_name_and_login(offer)) {
         return false;
     }
     session->last_used_ms = executor_now_ms(executor);

@@ -74,8 +74,9 @@ struct executor {
     uint64_t overdue_login_round; /* the last read round that a login stopped waiting for */
     uint64_t users_seen;          /* the generation of the users at the last login_turn */
     bool has_provisional_logins;  /* login.h */
-    bool applies_own_command;     /* the one being applied came from a client of this node */
-    uint64_t slot_losses_seen;    /* shards_losses at the last shard_news_turn */
+    bool has_unconfirmed_logins;
+    bool applies_own_command;  /* the one being applied came from a client of this node */
+    uint64_t slot_losses_seen; /* shards_losses at the last shard_news_turn */
     struct latency latency;
     uint64_t last_us;             /* what the newest command took */
     uint64_t ended_us;            /* when it ended, if the next may begin there: else 0 */

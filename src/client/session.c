@@ -79,10 +79,15 @@ bool session_is_evicted(const struct session *session)
     return session->is_evicted;
 }
 
+bool session_is_local(const struct session *session)
+{
+    return strncmp(session->address, "127.", 4) == 0 || strncmp(session->address, "[::1]", 5) == 0;
+}
+
 bool session_needs_auth(const struct session *session)
 {
     return session->kind != SESSION_SENTINEL && !session->login.is_done &&
-           !acl_users_are_open(replica_users(session->executor->replica));
+           !executor_admits(session->executor, session->has_certificate);
 }
 
 uint32_t session_wrong_passwords(const struct session *session)

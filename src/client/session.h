@@ -34,6 +34,7 @@ struct session_options {
     struct slice user;         /* who was seen to be it (HTTP); empty: as "default", or nobody */
     bool is_local_reader;      /* starts with READONLY in force */
     bool has_tls;
+    bool has_certificate;
     bool stays_on_shard;   /* the session starts with CLIENT ROUTING SHARD set */
     bool is_on_plain_port; /* cluster-enabled does not apply to it */
     struct slice retry_id; /* its write has number 1 under this id (HTTP); empty: none */
@@ -45,6 +46,8 @@ struct session *session_open(struct executor *executor, const struct session_opt
 
 /* The client turns out to use TLS. Only before its first command. */
 void session_note_tls(struct session *session);
+/* The client has presented a valid certificate. Only the first call counts. */
+void session_note_certificate(struct session *session);
 
 /* The client is gone: unanswered requests go on without it, nothing more is written for it, and
  * the owner is not called for again. The pointer is void afterwards. */
@@ -123,5 +126,8 @@ bool session_input_fits(const struct session *session);
 
 /* A command of so many bytes is coming in: it may take long to execute. */
 void session_note_large(struct session *session, uint64_t command_bytes);
+
+/* Whether the client is on this machine's loopback. */
+bool session_is_local(const struct session *session);
 
 #endif

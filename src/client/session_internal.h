@@ -99,6 +99,7 @@ struct session {
     uint64_t awaited_import;  /* the last move for which it has waited in vain: shard/routing.c */
     bool is_local_reader;     /* READONLY */
     bool has_tls;
+    bool has_certificate;
     bool is_on_plain_port;
     bool awaits_debugger; /* its EVAL is the next to be answered: session_debug */
     bool is_no_evict;

@@ -29,6 +29,7 @@ struct session *session_open(struct executor *executor, const struct session_opt
     session->is_open = true;
     session->is_local_reader = options->is_local_reader;
     session->has_tls = options->has_tls;
+    session->has_certificate = options->has_certificate;
     session->is_on_plain_port = options->is_on_plain_port;
     session->least_index = options->least_index;
     if (options->retry_id.size > 0) {
@@ -64,6 +65,16 @@ struct session *session_open(struct executor *executor, const struct session_opt
         executor->clients_count++;
     }
     return session;
+}
+
+void session_note_certificate(struct session *session)
+{
+    if (!session->has_certificate) {
+        session->has_certificate = true;
+        if (!session->login.is_done) {
+            login_begin(session);
+        }
+    }
 }
 
 void session_note_tls(struct session *session)

@@ -5,6 +5,7 @@
 #include "client/admin/node_quarantine.h"
 #include "client/executor_internal.h"
 #include "command/admin/cluster_options.h"
+#include "command/command_secret.h"
 #include "replica/command_level.h"
 
 /* After a wait has timed out, the rest of the pipeline does not wait again for this long. */
@@ -56,9 +57,23 @@ static bool reaches_cluster(const struct session *session, const struct command 
            (command->class == COMMAND_CLASS_READ && !session->is_local_reader);
 }
 
+/* A password of its own choice would let the client in, whatever the cluster turns out to demand.
+ */
+static bool chooses_password(const struct session *session, const struct command *command,
+                             const struct slice *arguments, uint32_t arguments_count)
+{
+    return session->login.is_provisional &&
+           command_find_requirepass(command, arguments, arguments_count) != NULL;
+}
+
 bool startup_wait_lacks_login(const struct session *session, const struct command *command,
                               const struct slice *arguments, uint32_t arguments_count)
 {
+    /* After waiting in vain, a local operator may still protect a node that has no quorum. */
+    if (chooses_password(session, command, arguments, arguments_count) &&
+        !session_is_local(session)) {
+        return true;
+    }
     return session->login.is_provisional &&
            (reaches_cluster(session, command) ||
             (command->id == COMMAND_CONFIG_SET &&
@@ -80,6 +95,7 @@ static bool has_reason(const struct session *session, const struct command *comm
         return false;
     }
     return startup_wait_lacks_login(session, command, arguments, arguments_count) ||
+           chooses_password(session, command, arguments, arguments_count) ||
            command_level_is_expected(replica,
                                      needed_level(session, command, arguments, arguments_count));
 }

@@ -61,3 +61,15 @@ bool command_argument_is_secret(const struct command *command, const struct slic
     return (i > HELLO_OPTIONS && slice_is_word(arguments[i - 1], "auth")) ||
            (i > HELLO_OPTIONS + 1 && slice_is_word(arguments[i - 2], "auth"));
 }
+
+const struct slice *command_find_requirepass(const struct command *command,
+                                             const struct slice *arguments,
+                                             uint32_t arguments_count)
+{
+    for (uint32_t i = 2; command->id == COMMAND_CONFIG_SET && i + 1 < arguments_count; i += 2) {
+        if (slice_is_word(arguments[i], "requirepass")) {
+            return &arguments[i + 1];
+        }
+    }
+    return NULL;
+}

@@ -12,4 +12,9 @@ bool command_argument_is_secret(const struct command *command, const struct slic
 
 #define COMMAND_SECRET_SHOWN "(redacted)"
 
+/* The value that a CONFIG SET gives requirepass; NULL if the command does not set it. */
+const struct slice *command_find_requirepass(const struct command *command,
+                                             const struct slice *arguments,
+                                             uint32_t arguments_count);
+
 #endif

@@ -134,6 +134,8 @@ void connection_secure(struct connection *connection, const struct tls_context *
 
 /* Whether its handshake is still to be finished; nothing is sent or shown before. */
 bool connection_is_shaking(const struct connection *connection);
+/* Whether the other side has presented a certificate from a trusted CA. */
+bool connection_has_certificate(const struct connection *connection);
 
 /* Whether that has lasted for so long that the connection is to be closed. */
 bool connection_shakes_too_long(const struct connection *connection);

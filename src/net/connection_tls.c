@@ -26,6 +26,11 @@ bool connection_is_shaking(const struct connection *connection)
     return connection->tls != NULL && !tls_stream_is_up(connection->tls);
 }
 
+bool connection_has_certificate(const struct connection *connection)
+{
+    return connection->tls != NULL && tls_stream_has_certificate(connection->tls);
+}
+
 bool connection_shakes_too_long(const struct connection *connection)
 {
     return connection_is_shaking(connection) &&

@@ -15,7 +15,6 @@ void announce_to(struct replica *replica, uint64_t peer)
         .type = PEER_MESSAGE_NODE_INFO, .from = replica->self, .to = peer};
     message.node_info = replica->self_info;
     message.node_info.told_more = true;
-    message.node_info.has_password = replica->options.password.size > 0;
     message.node_info.wall_ms = replica->wall_ms;
     round_trips_stamp(replica, peer, &message.node_info.echo);
     outbox_add_message(&replica->outbox, &message);
@@ -32,9 +31,8 @@ void announce_to_all(struct replica *replica)
     replica->announce_at_ms = replica->now_ms + ANNOUNCE_AGAIN_MS;
 }
 
-void announce_received(struct replica *replica, uint64_t id, const struct peer_node_info *info)
+static void keep(struct replica *replica, uint64_t id, const struct peer_node_info *info)
 {
-    replica->priority.has_news = true;
     for (uint32_t i = 0; i < replica->peers_count; i++) {
         if (replica->peers[i].id == id) {
             replica->peers[i].info = *info;
@@ -56,6 +54,18 @@ void announce_received(struct replica *replica, uint64_t id, const struct peer_n
     replica->peers[at].id = id;
     replica->peers[at].info = *info;
     replica->peers[at].told_ms = replica->now_ms;
+}
+
+void announce_received(struct replica *replica, uint64_t id, const struct peer_node_info *info)
+{
+    replica->priority.has_news = true;
+    keep(replica, id, info);
+    access_review(replica);
+    /* A member without a password needs the hash, which the network's greeting lacks. */
+    if (replica->self_info.access.has_password && !info->access.has_password &&
+        raft_configuration_find(replica_configuration(replica), id) != NULL) {
+        announce_to(replica, id);
+    }
 }
 
 void replica_set_client_addresses(struct replica *replica, const struct peer_node_info *info)

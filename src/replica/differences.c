@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/logger.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shards.h"
 
 enum { TEXT_BYTES = 512, VALUE_BYTES = 32 };
 
@@ -21,7 +23,14 @@ struct option {
 
 static bool read_password(const struct peer_node_info *info, char value[VALUE_BYTES])
 {
-    (void)snprintf(value, VALUE_BYTES, "%s", info->has_password ? "set" : "not set");
+    (void)snprintf(value, VALUE_BYTES, "%s", info->access.has_password ? "set" : "not set");
+    return info->told_more;
+}
+
+static bool read_certificate(const struct peer_node_info *info, char value[VALUE_BYTES])
+{
+    (void)snprintf(value, VALUE_BYTES, "%s",
+                   info->access.needs_certificate ? "enforced" : "not enforced");
     return info->told_more;
 }
 
@@ -40,12 +49,14 @@ static bool read_eviction(const struct peer_node_info *info, char value[VALUE_BY
     return info->name[0] != '\0';
 }
 
+#define CERTIFICATE_REMEDY "give all nodes the same value, and close the same plain ports on all"
 #define LEADERS_COUNTS                                                                             \
     "the leader's value applies to all nodes; run CONFIG SET on any node to set one value for all"
 
 static const struct option options[] = {
-    {"requirepass", "a node without a password serves every client that can reach it",
+    {"requirepass", "a node without it demands the others' password; set it on all nodes or none",
      read_password},
+    {"tls-auth-clients", CERTIFICATE_REMEDY, read_certificate},
     /* As long as they are not the cluster's: shared_options.h. */
     {"maxmemory", LEADERS_COUNTS, read_memory},
     {"maxmemory-policy", LEADERS_COUNTS, read_eviction},
@@ -58,7 +69,6 @@ static bool describe(const struct replica *replica, const struct option *option,
     char own[VALUE_BYTES];
     struct peer_node_info self = replica->self_info;
     self.told_more = true;
-    self.has_password = replica->options.password.size > 0;
     (void)option->read(&self, own);
     size_t used = (size_t)snprintf(text, TEXT_BYTES, "%s is %s here", option->name, own);
     const struct raft_member *members[LIMIT_MEMBERS];
@@ -83,16 +93,43 @@ static bool describe(const struct replica *replica, const struct option *option,
     return is_different;
 }
 
+static bool is_compared(const struct replica *replica, const struct option *option)
+{
+    if (option->read == read_certificate) { /* earlier versions do not report it */
+        return keyspace_level(replica->keyspace) >= LEVEL_ACCESS_RULES;
+    }
+    return option->read == read_password || !replica->shared.in_force.has_memory;
+}
+
+/* A program that speaks TLS to this node may be unable to ask the nodes of such a shard itself. */
+static void visit_shards(const struct replica *replica, replica_difference_visitor *visit,
+                         void *context)
+{
+    for (uint32_t i = 0; i < LIMIT_SHARDS && replica->options.needs_certificate; i++) {
+        const struct shard_status *status = shards_status(replica, i);
+        if (status != NULL && status->has_access && status->is_access_complete &&
+            !status->access.needs_certificate && status->roster.count > 0) {
+            char text[TEXT_BYTES];
+            (void)snprintf(text, sizeof(text),
+                           "tls-auth-clients is enforced here, and not enforced on %s of shard "
+                           "%u: " CERTIFICATE_REMEDY,
+                           status->roster.nodes[0].name, i);
+            visit(text, context);
+            return;
+        }
+    }
+}
+
 void replica_visit_differences(const struct replica *replica, replica_difference_visitor *visit,
                                void *context)
 {
     char text[TEXT_BYTES];
     for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
-        bool is_shared = options[i].read != read_password && replica->shared.in_force.has_memory;
-        if (!is_shared && describe(replica, &options[i], text)) {
+        if (is_compared(replica, &options[i]) && describe(replica, &options[i], text)) {
             visit(text, context);
         }
     }
+    visit_shards(replica, visit, context);
     if (replica->membership.strangers[0] != '\0') {
         (void)snprintf(text, sizeof(text),
                        "peers lists %s, which is not in this node's cluster: a node without data "

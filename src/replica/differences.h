@@ -1,9 +1,9 @@
 /* differences.h -- private: options that the nodes of a cluster should have in common, and have
  * not.
  *
- * Each node goes by its own: a password guards only the node that has it, and whoever leads decides
- * how much memory all may use, until that is an option of the cluster (shared_options.h). What the
- * others have they tell (struct peer_node_info).
+ * A node with weaker access options refuses clients that its own options would admit (access.h).
+ * The leader decides how much memory all may use, until that is an option of the cluster
+ * (shared_options.h). The members report their options in struct peer_node_info.
  */
 #ifndef QUORUM_REPLICA_DIFFERENCES_H
 #define QUORUM_REPLICA_DIFFERENCES_H

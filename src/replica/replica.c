@@ -356,6 +356,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     leader_priority_turn(replica);
     announce_turn(replica);
     shared_options_turn(replica);
+    access_turn(replica); /* before provisional logins can be confirmed */
     first_users_turn(replica);
     disk_full_turn(replica);
     replicas_up_turn(replica);

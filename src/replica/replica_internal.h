@@ -4,6 +4,7 @@
 
 #include "command/scripting/script_clock.h"
 #include "kv/keyspace/change_log.h"
+#include "replica/access.h"
 #include "replica/announce.h"
 #include "replica/audience.h"
 #include "replica/batch.h"
@@ -78,6 +79,7 @@ struct replica {
     struct script_clock script_clock;
     struct acl_users *users;
     struct first_users first_users;
+    struct access access;
     struct audience audience;
     struct replica_host host;
     struct replica_options options; /* in force, with defaults filled in */

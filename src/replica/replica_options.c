@@ -70,6 +70,7 @@ void options_changed(struct replica *replica)
     shared_options_overrule(replica);
     eviction_options_changed(replica);
     recency_options_changed(replica);
+    access_review(replica);
 }
 
 void replica_set_options(struct replica *replica, const struct replica_options *options)
@@ -78,7 +79,8 @@ void replica_set_options(struct replica *replica, const struct replica_options *
     options_keep(replica, options);
     options_changed(replica);
     if (before.memory_bytes_max != replica->self_info.memory_bytes_max ||
-        before.eviction != replica->self_info.eviction) {
+        before.eviction != replica->self_info.eviction ||
+        !access_rules_equal(&before.access, &replica->self_info.access)) {
         announce_to_all(replica);
     }
 }

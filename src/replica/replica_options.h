@@ -49,6 +49,7 @@ enum replica_reads {
 
 struct replica_options {
     struct slice password;              /* requirepass; copied; empty: none */
+    bool needs_certificate;             /* as in struct access_rules */
     char shard_of[LIMIT_ADDRESS_BYTES]; /* shard-of; "": none */
     uint32_t bulk_bytes_max;            /* proto-max-bulk-len; 0: LIMIT_BULK_BYTES */
     uint32_t redis_version;             /* redis-version (base/redis_version.h); 0: the default */

@@ -48,7 +48,7 @@ static void init_identity(struct server *server)
     (void)snprintf(info->raft_address, sizeof(info->raft_address), "%s", config->announce_raft);
     config_announce_client_addresses(config, info);
     info->placement = config_placement(config);
-    info->has_password = buf_size(&config->requirepass) > 0;
+    info->access = config_access_rules(config);
     (void)snprintf(info->version, sizeof(info->version), "%s", version_text());
     replica_tell_memory_options(&config->replica.memory, info);
     server->self_id = node_id_of_name(config->id);

@@ -69,7 +69,7 @@ void server_apply_options(struct server *server)
     executor_set_options(executor_of(server->loop.replica), &replica);
     replica_tell_memory_options(&replica.memory, &server->self_info);
     tell_address(server);
-    server->self_info.has_password = buf_size(&config->requirepass) > 0;
+    server->self_info.access = config_access_rules(config);
     server->self_info.placement = config_placement(config);
     peer_net_set_self(server->peers, &server->self_info);
     /* After the new greeting, which lacks what only the replica knows. */

@@ -327,6 +327,11 @@ static void add_alternative_names(const X509 *certificate, struct buf *out)
     GENERAL_NAMES_free(names);
 }
 
+bool tls_stream_has_certificate(const struct tls_stream *stream)
+{
+    return tls_stream_is_up(stream) && SSL_get0_peer_certificate(stream->ssl) != NULL;
+}
+
 void tls_stream_list_names(const struct tls_stream *stream, struct buf *out)
 {
     const X509 *certificate = SSL_get0_peer_certificate(stream->ssl);

@@ -73,6 +73,9 @@ const char *tls_stream_failure(const struct tls_stream *stream);
  * text. */
 bool tls_stream_is_plain(const struct tls_stream *stream);
 
+/* Whether the other side has presented a certificate, which was then verified. */
+bool tls_stream_has_certificate(const struct tls_stream *stream);
+
 /* Appends each name that the other side's certificate has, with a NUL behind it. */
 void tls_stream_list_names(const struct tls_stream *stream, struct buf *out);
 

@@ -42,7 +42,7 @@ void peer_body_put_node_info(struct buf *out, const struct peer_node_info *info)
     bytes_put_u64(out, info->memory_bytes_max);
     bytes_put_u64(out, (uint64_t)info->eviction);
     if (info->told_more) {
-        peer_body_put_flag(out, info->has_password);
+        peer_body_put_flag(out, info->access.has_password);
         bytes_put_u64(out, (uint64_t)info->wall_ms);
         bytes_put_u64(out, info->replicas_up);
         bytes_put_u64(out, info->echo.sent_us);
@@ -64,6 +64,8 @@ void peer_body_put_node_info(struct buf *out, const struct peer_node_info *info)
         peer_body_put_flag(out, info->candidacy.can_lead);
         bytes_put_u64(out, info->candidacy.start_id);
         bytes_put_u64(out, info->candidacy.manual_term);
+        peer_body_put_text(out, info->access.password_hash, ACCESS_HASH_BYTES);
+        peer_body_put_flag(out, info->access.needs_certificate);
     }
 }
 
@@ -94,7 +96,7 @@ static void get_placement(struct bytes_reader *reader, struct placement *out)
 static void get_more_info(struct bytes_reader *reader, struct peer_node_info *out)
 {
     out->told_more = true;
-    out->has_password = peer_body_get_flag(reader);
+    out->access.has_password = peer_body_get_flag(reader);
     out->wall_ms = (int64_t)bytes_get_u64(reader);
     out->replicas_up = (uint32_t)bytes_get_u64(reader);
     if (bytes_left(reader) > 0) { /* An earlier version ends here. */
@@ -125,6 +127,10 @@ static void get_more_info(struct bytes_reader *reader, struct peer_node_info *ou
         out->candidacy.start_id = bytes_get_u64(reader);
         out->candidacy.manual_term = bytes_get_u64(reader);
     }
+    if (bytes_left(reader) > 0) { /* Version 0.3.0 ends here. */
+        peer_body_get_text(reader, out->access.password_hash, ACCESS_HASH_BYTES);
+        out->access.needs_certificate = peer_body_get_flag(reader);
+    }
     (void)bytes_get_bytes(reader, bytes_left(reader));
 }
 
@@ -140,7 +146,7 @@ bool peer_body_get_node_info(struct bytes_reader *reader, struct peer_node_info 
     uint64_t eviction = bytes_get_u64(reader);
     out->eviction = (enum peer_eviction)eviction;
     out->told_more = false;
-    out->has_password = false;
+    out->access = (struct access_rules){0};
     out->wall_ms = 0;
     out->replicas_up = 0;
     out->echo = (struct peer_echo){0};

@@ -136,7 +136,7 @@ MESSAGE_FRAME(FORWARD_REFUSED, 13, 24, 0, URGENT, LEVEL_FIRST,
  *      937    7  zero
  *   and, between nodes that both know level 2 or a later one, behind which a later version may say
  *   more, which is passed over:
- *      944    1  has_password
+ *      944    1  access.has_password
  *      945    7  zero
  *      952    8  wall_ms
  *      960    8  replicas_up
@@ -163,7 +163,10 @@ MESSAGE_FRAME(FORWARD_REFUSED, 13, 24, 0, URGENT, LEVEL_FIRST,
  *     1664    1  candidacy.can_lead
  *     1665    7  zero
  *     1672    8  candidacy.start_id
- *     1680    8  candidacy.manual_term */
+ *     1680    8  candidacy.manual_term
+ *     1688   72  access.password_hash
+ *     1760    1  access.needs_certificate
+ *     1761    7  zero */
 MESSAGE_FRAME(NODE_INFO, 14, 944, 4096, URGENT, LEVEL_FIRST,
               struct peer_node_info, node_info, 0)
 

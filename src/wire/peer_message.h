@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/access_rules.h"
 #include "base/limits.h"
 #include "base/placement.h"
 #include "base/result.h"
@@ -96,7 +97,8 @@ struct peer_node_info {
     /* What follows is neither told to nor by a node that knows only the first level: told_more is
      * false then, and the rest 0. A later version may add to its end. */
     bool told_more;
-    bool has_password;    /* requirepass is set */
+    /* The network's greeting leaves out the hash of the password. */
+    struct access_rules access;
     int64_t wall_ms;      /* its wall clock when it said this, Unix milliseconds */
     uint32_t replicas_up; /* of a leader: how many others are up, and one; 0: it does not say */
     struct peer_echo echo;

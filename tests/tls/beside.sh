@@ -109,5 +109,24 @@ check 'the two together do' prints OK renew server tls-client-cert-file client.c
 check 'another CA is reported' eval 'renew unknown && grep "unknown.crt. fails verification" log2'
 check 'so is another name' eval 'renew other && grep "other.crt. names neither n2 nor localhost" log2'
 
+echo '== a stricter node'
+renew node >/dev/null
+strict=(--tls-port "${secure[1]}" --tls-cert-file node.crt --tls-key-file node.key
+    --tls-ca-cert-file ca.crt --tls-replication required --redis 0 --http 0)
+kill "${pids[1]}" && wait "${pids[1]}"
+"$build/quorum" --id n1 --data data1 --logfile log1 --disk-reserve 0 --cluster-enabled yes \
+    --peers "n1=localhost:${raft[1]},n2=localhost:${raft[2]}" --port "${raft[1]}" "${strict[@]}" \
+    --election-timeout-min 600 --election-timeout-max 1200 2>/dev/null &
+pids[1]=$!
+refusal='NOAUTH.*only clients with a certificate'
+check 'closes the plain port of the other' wait_until 30 has "$refusal" cli "${plain[2]}" GET a
+check 'and its TLS port' has "$refusal" tls "${secure[2]}" GET a
+check 'and HTTP' has "$refusal" curl -s -m 15 "http://localhost:${http[2]}/get?key=a"
+check 'but not for a certificate' wait_until 30 prints 1 tls "${secure[2]}" --cert node.crt --key node.key GET a
+check 'also over HTTPS' has '"value":"1"' \
+    curl -s -m 15 --cacert ca.crt --cert node.crt --key node.key "https://localhost:${https[2]}/get?key=a"
+check 'doctor names the option' has 'tls-auth-clients is enforced here, and not enforced on n2' \
+    ctl doctor --cert node.crt --key node.key
+
 if [ "$checks_failed" -gt 0 ]; then tail -n 25 log?; fi
 checks_end

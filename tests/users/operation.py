@@ -237,6 +237,22 @@ def nodes_with_requirepass_do_not_warn_of_each_other(build: Path) -> None:
         cluster.__exit__()
 
 
+def a_node_without_requirepass_is_closed_and_named(build: Path) -> None:
+    with Cluster(build, 3) as cluster:
+        weak, refusal = cluster.redis[2], "-NOAUTH Authentication required. This node has no"
+        for port in cluster.redis[:2]:
+            assert once(port, "CONFIG", "SET", "requirepass", "pw") == OK
+        wait_until("the third node is closed", lambda: answers(weak, refusal, "GET", "ready"))
+        assert answers(weak, refusal, "CONFIG", "SET", "requirepass", "other")
+        assert answers(weak, "$3", "GET", "ready", user="default")
+        with closing(Http(cluster.http[2], "default")) as web:
+            assert web.ask("/get?key=ready")[0] == 200
+            del web.headers["Authorization"]
+            assert web.ask("/get?key=ready")[0] == 401
+        doctor = cluster.control("doctor", "-p", str(cluster.redis[0]), REDISCLI_AUTH="pw")
+        assert "node-3 has no requirepass, which is weaker" in doctor.stdout, doctor.stdout
+
+
 TESTS = [
     a_file_resets_a_user_once,
     a_reset_waits_for_a_quorum,
@@ -247,4 +263,5 @@ TESTS = [
     a_body_waits_for_the_login,
     http_guesses_are_delayed_and_not_refused,
     nodes_with_requirepass_do_not_warn_of_each_other,
+    a_node_without_requirepass_is_closed_and_named,
 ]

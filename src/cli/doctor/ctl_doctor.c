@@ -7,6 +7,7 @@
 #include "cli/cluster/ctl_verdict.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
+#include "cli/doctor/doctor_access.h"
 #include "cli/doctor/doctor_ask.h"
 #include "cli/doctor/doctor_cluster.h"
 #include "cli/doctor/doctor_config.h"
@@ -54,7 +55,10 @@ static void examine_all(const struct ctl_target *asked, const struct ctl_survey 
     if (ctl_shards_are_several(&shards)) {
         doctor_examine_shards(&shards, examine_cluster, out);
     } else {
+        struct doctor_access access = {0};
         examine_cluster(survey, out);
+        doctor_access_ask(&access, survey, "");
+        doctor_access_finish(&access, out);
     }
     ctl_shard_verdict(&shards, out);
     ctl_shards_release(&shards);
@@ -104,9 +108,9 @@ const struct ctl_command ctl_command_doctor = {
             "The cluster checks cover which nodes respond, how many failures the cluster\n"
             "tolerates, versions and the feature level, connections between the nodes,\n"
             "whether this machine can reach every announced address, disks, clocks,\n"
-            "certificates and unprotected ports. If a node runs on this machine, doctor also\n"
-            "checks the open file limit and the kernel's memory settings. See\n"
-            "docs/monitoring.md.\n\n"
+            "certificates, unprotected ports, and nodes with weaker access options than\n"
+            "others. If a node runs on this machine, doctor also checks the open file limit\n"
+            "and the kernel's memory settings. See docs/monitoring.md.\n\n"
             "In a sharded cluster, doctor checks every shard. It also looks for shards\n"
             "without slots, uneven slots or data, moves that stand still, and nodes whose\n"
             "version or cluster-enabled differs.\n\n"

@@ -7,9 +7,9 @@
 
 #include "base/mem.h"
 #include "cli/cluster/ctl_shard_verdict.h"
-#include "cli/ctl_reply.h"
+#include "cli/doctor/doctor_access.h"
 
-enum { WATCH_LOOKS = 12, WATCH_PAUSE_US = 250000, TEXT_BYTES = 128, ANSWER_SECONDS = 2 };
+enum { WATCH_LOOKS = 12, WATCH_PAUSE_US = 250000, TEXT_BYTES = 128 };
 
 /* A property that all nodes should share: its first value, and the first other one. */
 struct comparison {
@@ -20,7 +20,7 @@ struct comparison {
 struct comparisons {
     struct comparison version;
     struct comparison cluster_enabled;
-    struct comparison password;
+    struct doctor_access access;
 };
 
 static void compare(struct comparison *comparison, uint32_t shard, const struct ctl_node *node,
@@ -55,22 +55,6 @@ static void ask_for_problem(const struct ctl_node *node, struct ctl_findings *ou
     ctl_shards_release(&view);
 }
 
-/* A node that does not tell is left out. */
-static void compare_password(struct comparison *comparison, uint32_t shard,
-                             const struct ctl_node *node)
-{
-    static const char *words[] = {"CONFIG", "GET", "requirepass"};
-    char error[CTL_ERROR_BYTES];
-    redisContext *context = ctl_connect(&node->at, error, sizeof(error));
-    redisReply *reply = context == NULL ? NULL : ctl_call(context, ANSWER_SECONDS, 3, words, error);
-    const redisReply *value = reply == NULL ? NULL : ctl_reply_field(reply, words[2]);
-    if (value != NULL) {
-        compare(comparison, shard, node, value->len > 0 ? "requirepass" : "none");
-    }
-    freeReplyObject(reply);
-    redisFree(context);
-}
-
 static void examine_shard(uint32_t shard, const struct ctl_survey *survey, doctor_examine *examine,
                           struct comparisons *comparisons, struct ctl_findings *out)
 {
@@ -86,9 +70,11 @@ static void examine_shard(uint32_t shard, const struct ctl_survey *survey, docto
         compare(&comparisons->version, shard, node, version);
         compare(&comparisons->cluster_enabled, shard, node,
                 ctl_survey_is_cluster_enabled(node) ? "yes" : "no");
-        compare_password(&comparisons->password, shard, node);
         ask_for_problem(node, &findings);
     }
+    char suffix[TEXT_BYTES];
+    (void)snprintf(suffix, sizeof(suffix), " of shard %u", shard);
+    doctor_access_ask(&comparisons->access, survey, suffix);
     ctl_shard_verdict_address(survey, &findings);
     for (int i = 0; i < findings.count; i++) {
         ctl_findings_add(out, findings.items[i].grade, "shard %u: %s", shard,
@@ -126,7 +112,10 @@ void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *exam
             examine_shard(shards->shards[i].number, survey, examine, &comparisons, out);
         } else {
             ctl_findings_add(out, CTL_PROBLEM, "%s", error);
-            ctl_findings_remedy(out, "start its nodes, or check the addresses that they announce");
+            ctl_findings_remedy(out,
+                                strstr(error, "WRONGPASS") != NULL
+                                    ? "give all nodes the same password (requirepass)"
+                                    : "start its nodes, or check the addresses that they announce");
         }
         ctl_survey_release(survey);
     }
@@ -136,7 +125,6 @@ void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *exam
         &comparisons.cluster_enabled, "has cluster-enabled",
         "use one value on all nodes; plain-port serves ordinary clients beside cluster clients",
         out);
-    judge_comparison(&comparisons.password, "has", "set requirepass on all nodes of all shards",
-                     out);
+    doctor_access_finish(&comparisons.access, out);
     watch_moves(shards, out);
 }

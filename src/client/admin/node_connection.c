@@ -100,6 +100,9 @@ static enum password_verdict authenticate(struct session *session, struct slice 
     case PASSWORD_NO_USERS:
         reply_error(&session->reply, PASSWORD_NO_USERS_REFUSAL);
         break;
+    case PASSWORD_NO_CERTIFICATE:
+        reply_error(&session->reply, PASSWORD_NO_CERTIFICATE_REFUSAL);
+        break;
     case PASSWORD_WAITS:
         break;
     }
@@ -262,10 +265,14 @@ enum execute_result node_hello(struct session *session, const struct slice *argu
         }
     }
     if (session_needs_auth(session)) {
-        reply_error(&session->reply,
-                    "NOAUTH HELLO must be called with the client already authenticated, otherwise "
-                    "the HELLO AUTH <user> <pass> option can be used to authenticate the client "
-                    "and select the RESP protocol version at the same time");
+        const char *reason = executor_explain_refusal(session->executor);
+        reply_error(
+            &session->reply,
+            reason != NULL
+                ? reason
+                : "NOAUTH HELLO must be called with the client already authenticated, otherwise "
+                  "the HELLO AUTH <user> <pass> option can be used to authenticate the client "
+                  "and select the RESP protocol version at the same time");
         return EXECUTE_TAKEN;
     }
     if (name.bytes != NULL && !node_set_name(session, name)) {

@@ -285,8 +285,7 @@ static bool is_allowed(const struct session *session)
 {
     switch ((enum replica_debug_access)replica_options(session->executor->replica)->debug_access) {
     case REPLICA_DEBUG_LOCAL:
-        return strncmp(session->address, "127.", 4) == 0 ||
-               strncmp(session->address, "[::1]", 5) == 0;
+        return session_is_local(session);
     case REPLICA_DEBUG_NO:
         return false;
     case REPLICA_DEBUG_YES:

@@ -1,11 +1,29 @@
 /* executor_access.c -- who may log in and do what, as the network asks it for clients that have no
  * session yet. */
+#include "client/auth/password_check.h"
 #include "client/executor_internal.h"
 #include "command/acl/acl_users.h"
+#include "replica/access.h"
 
 bool executor_is_open(const struct executor *executor)
 {
     return acl_users_are_open(replica_users(executor->replica));
+}
+
+bool executor_admits(const struct executor *executor, bool has_certificate)
+{
+    return executor_is_open(executor) &&
+           (has_certificate || !access_inherits_certificate(executor->replica));
+}
+
+const char *executor_explain_refusal(const struct executor *executor)
+{
+    if (acl_users_inherit_password(replica_users(executor->replica))) {
+        return "NOAUTH Authentication required. This node has no requirepass, but other nodes of "
+               "the cluster do. Log in with their password, and set requirepass on all nodes or "
+               "on none";
+    }
+    return executor_is_open(executor) ? PASSWORD_NO_CERTIFICATE_REFUSAL : NULL;
 }
 
 bool executor_awaits_users(const struct executor *executor)

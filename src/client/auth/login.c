@@ -6,6 +6,7 @@
 #include "client/startup_wait.h"
 #include "client/stats/monitor.h"
 #include "command/acl/acl_users.h"
+#include "replica/access.h"
 #include "replica/shard/definitions.h"
 
 #define DEFAULT SLICE_LITERAL("default")
@@ -18,15 +19,18 @@ static struct acl_users *users_of(const struct session *session)
 /* Admits a client as "default", which has no password as far as this node knows. */
 static void admit(struct session *session)
 {
-    session->login.is_done = replica_knows_users(session->executor->replica);
+    session->login.is_done = access_is_known(session->executor->replica);
     session->login.is_provisional = !session->login.is_done;
     session->executor->has_provisional_logins |= session->login.is_provisional;
+    session->login.is_unconfirmed = session->login.is_provisional ||
+                                    !access_of_cluster(session->executor->replica)->is_complete;
+    session->executor->has_unconfirmed_logins |= session->login.is_unconfirmed;
 }
 
 void login_begin(struct session *session)
 {
     login_end(session);
-    if (acl_users_are_open(users_of(session))) {
+    if (executor_admits(session->executor, session->has_certificate)) {
         admit(session);
     }
 }
@@ -60,6 +64,13 @@ void login_tell(struct session *session)
 {
     session->login.is_told = true;
     audit_login(session, true);
+}
+
+bool login_falls_short(const struct session *session)
+{
+    return acl_users_inherit_password(users_of(session)) ||
+           (executor_is_open(session->executor) &&
+            !executor_admits(session->executor, session->has_certificate));
 }
 
 struct slice login_name(const struct session *session)
@@ -169,12 +180,45 @@ static bool waits_for_others(const struct session *session)
             session->last_command != NULL && session->last_command->id != COMMAND_ACL_LOAD);
 }
 
+/* Undoes the login of a client that has given no password. An idle client gets NOAUTH next. */
+static void withdraw(struct session *session)
+{
+    session->login.is_done = false;
+    session->login.is_provisional = false;
+    session->login.is_unconfirmed = false;
+    if (pubsub_listens(session) || session_monitors(session) || session->tracking.is_on ||
+        change_feed_is_on(session) || export_is_client(session) || session->blocked != NULL ||
+        session->requests_count > 0) {
+        session_kill(session);
+    }
+}
+
+/* Confirms logins once all nodes have reported, or withdraws them if a node demands more. */
+static void settle_unconfirmed(struct executor *executor)
+{
+    struct replica *replica = executor->replica;
+    bool is_weaker =
+        acl_users_inherit_password(replica_users(replica)) || access_inherits_certificate(replica);
+    if (!is_weaker && !(access_of_cluster(replica)->is_complete && access_is_known(replica))) {
+        return;
+    }
+    executor->has_unconfirmed_logins = false;
+    for (struct list *link = executor->sessions.next; link != &executor->sessions;
+         link = link->next) {
+        struct session *session = LIST_MEMBER(link, struct session, link);
+        if (session->is_open && session->login.is_unconfirmed && login_falls_short(session)) {
+            withdraw(session);
+        }
+        session->login.is_unconfirmed = false;
+    }
+}
+
 /* Confirms provisional logins once the users are known, or withdraws them. */
 static void settle_provisional(struct executor *executor)
 {
     const struct acl_user *by_default = acl_users_default(replica_users(executor->replica));
     bool is_open = by_default->is_on && by_default->has_no_password;
-    if (is_open && !replica_knows_users(executor->replica)) {
+    if (is_open && !access_is_known(executor->replica)) {
         return;
     }
     executor->has_provisional_logins = false;
@@ -184,11 +228,11 @@ static void settle_provisional(struct executor *executor)
         if (!session->is_open || !session->login.is_provisional) {
             continue;
         }
-        session->login.is_provisional = false;
-        session->login.is_done = is_open;
-        if (!is_open &&
-            (pubsub_listens(session) || session_monitors(session) || session->tracking.is_on)) {
-            session_kill(session);
+        if (is_open) {
+            session->login.is_provisional = false;
+            session->login.is_done = true;
+        } else {
+            withdraw(session);
         }
     }
 }
@@ -215,6 +259,9 @@ static void close_former_default(struct executor *executor)
 
 void login_turn(struct executor *executor)
 {
+    if (executor->has_unconfirmed_logins) {
+        settle_unconfirmed(executor);
+    }
     if (executor->has_provisional_logins) {
         settle_provisional(executor);
     }

@@ -16,6 +16,8 @@ struct session_login {
     bool is_done; /* it may give commands; else a password is asked for */
     /* It has no password, and the node does not know yet whether the cluster demands one. */
     bool is_provisional;
+    /* It has no password, and some nodes have not reported yet whether they demand one. */
+    bool is_unconfirmed;
     bool is_told; /* the audit log has its begin, and gets its end */
     char *name;   /* of its user; NULL: "default" */
     uint64_t since;
@@ -35,6 +37,9 @@ void login_as(struct session *session, struct slice name);
 
 /* Has the audit log say so, and when it ends. */
 void login_tell(struct session *session);
+
+/* Whether this node would admit the client without a password, were it not for other nodes. */
+bool login_falls_short(const struct session *session);
 
 struct slice login_name(const struct session *session);
 

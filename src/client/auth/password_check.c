@@ -3,6 +3,7 @@
 
 #include "client/executor_internal.h"
 #include "command/acl/acl_users.h"
+#include "replica/access.h"
 #include "replica/quarantine.h"
 #include "replica/round_trips.h"
 
@@ -82,6 +83,16 @@ static bool lacks_user(const struct executor *executor, struct slice user)
              slice_equals(user, SLICE_LITERAL("default")));
 }
 
+static bool lacks_certificate(const struct session *session, struct slice name)
+{
+    const struct replica *replica = session->executor->replica;
+    const struct acl_users *users = replica_users(replica);
+    const struct acl_user *user = acl_users_find(users, name);
+    return !session->has_certificate && access_inherits_certificate(replica) && user != NULL &&
+           (user == acl_users_default(users) ? acl_users_ask_nothing(users)
+                                             : user->has_no_password);
+}
+
 static enum password_verdict await_users(struct session *session, uint64_t now_ms)
 {
     struct password_check *check = &session->wait.password;
@@ -117,6 +128,10 @@ enum password_verdict password_check_decide(struct session *session, struct slic
     if (due_ms > now_ms) {
         audit_refusal(session, user, AUDIT_TOO_MANY_TRIES);
         return PASSWORD_NOT_CHECKED;
+    }
+    if (lacks_certificate(session, user)) {
+        audit_refusal(session, user, "authentication required");
+        return PASSWORD_NO_CERTIFICATE;
     }
     if (executor_accepts(executor, user, password)) {
         return PASSWORD_RIGHT;

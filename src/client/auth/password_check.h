@@ -32,6 +32,8 @@ enum password_verdict {
     PASSWORD_WRONG,
     PASSWORD_NOT_CHECKED, /* the delay would exceed its limits; the error is PASSWORD_REFUSAL */
     PASSWORD_NO_USERS,    /* the error is PASSWORD_NO_USERS_REFUSAL */
+    /* The user needs no password, so the client needs a certificate (replica/access.h). */
+    PASSWORD_NO_CERTIFICATE,
 };
 
 #define PASSWORD_REFUSAL                                                                           \
@@ -41,6 +43,11 @@ enum password_verdict {
 #define PASSWORD_NO_USERS_REFUSAL                                                                  \
     "LOADING this node has not loaded the cluster's users yet, so the password was "               \
     "not checked. Start a majority of the nodes, or finish the upgrade, and try again"
+
+#define PASSWORD_NO_CERTIFICATE_REFUSAL                                                            \
+    "NOAUTH Authentication required. Other nodes of the cluster accept only clients with a "       \
+    "certificate. Present one or log in with a password, and give all nodes the same ports and "   \
+    "tls-auth-clients"
 
 /* Begins or continues a check. Returns true while it waits. Otherwise the node's users are as
  * current as they can be, and the caller must call password_check_decide, end the wait

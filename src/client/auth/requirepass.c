@@ -3,24 +3,11 @@
 
 #include <string.h>
 
+#include "client/auth/password_check.h"
+#include "client/executor_internal.h"
 #include "command/acl/acl_users.h"
-#include "replica/replica.h"
-#include "replica/service.h"
 
 enum { FIRST_RULE = 3 };
-
-static bool is_set_on_a_peer(const struct replica *replica)
-{
-    const struct raft_configuration *configuration = replica_configuration(replica);
-    for (uint32_t i = 0; i < configuration->members_count; i++) {
-        uint64_t member = configuration->members[i].id;
-        const struct peer_node_info *info = replica_peer_info(replica, member);
-        if (member != replica_raft_status(replica)->id && info != NULL && info->has_password) {
-            return true;
-        }
-    }
-    return false;
-}
 
 /* Applies the rules to a copy of "default" that has the password, as it would in Redis. Returns
  * whether that user can then log in, but not with this password. */
@@ -50,13 +37,15 @@ const char *requirepass_find_refusal(const struct replica *replica, const struct
         return NULL;
     }
     const struct acl_users *users = replica_users(replica);
-    char hash[ACL_PASSWORD_BYTES];
-    if (users->own_password.is_set) {
-        memcpy(hash, users->own_password.hash, sizeof(hash));
-    } else if (is_set_on_a_peer(replica)) {
-        memset(hash, '0', sizeof(hash)); /* stands for the peer's password, which is not known */
-    } else {
+    const struct acl_node_password *password =
+        users->own_password.is_set ? &users->own_password : &users->cluster_password;
+    if (!password->is_set) {
         return NULL;
+    }
+    char hash[ACL_PASSWORD_BYTES];
+    memcpy(hash, password->hash, sizeof(hash));
+    if (hash[0] == '\0') {
+        memset(hash, '0', sizeof(hash)); /* stands for a password that is not known */
     }
     if (!would_remove(users, hash, arguments + FIRST_RULE, arguments_count - FIRST_RULE)) {
         return NULL;
@@ -64,4 +53,30 @@ const char *requirepass_find_refusal(const struct replica *replica, const struct
     return "ERR ACL SETUSER cannot remove the password that requirepass sets on a node, so nothing "
            "was changed. Add the new password with ACL SETUSER default >PASSWORD, then run CONFIG "
            "SET requirepass \"\" on every node and remove it from the configuration";
+}
+
+bool requirepass_try_login(struct session *session, struct slice password)
+{
+    const struct slice name = SLICE_LITERAL("default");
+    const struct acl_users *users = replica_users(session->executor->replica);
+    if (!acl_users_inherit_password(users)) {
+        return true;
+    }
+    if (password_check_waits(session)) {
+        return false;
+    }
+    /* Earlier versions report no hash. Until the upgrade ends, a local operator is trusted. */
+    if (users->cluster_password.hash[0] == '\0' && acl_users_default(users)->is_on &&
+        !executor_lacks_users(session->executor) && session_is_local(session) &&
+        password.size > 0) {
+        session_wait_end(session);
+        login_as(session, name);
+        return true;
+    }
+    enum password_verdict verdict = password_check_decide(session, name, password);
+    if (verdict == PASSWORD_RIGHT) {
+        login_as(session, name);
+        login_tell(session);
+    }
+    return verdict != PASSWORD_WAITS;
 }

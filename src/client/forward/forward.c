@@ -88,6 +88,7 @@ static void enqueue(struct session *session, struct forward_item item,
     /* The shard that runs a script adds its own conditions. */
     uint32_t conditions = executor_conditions(session->executor, item.command);
     size_t at = buf_size(&forwarding->items);
+    item.is_unconfirmed = session->login.is_unconfirmed;
     buf_append(&forwarding->items, &item, sizeof(item));
     batch_put_command_with(&forwarding->items, given->database | (conditions & BATCH_IS_REDIS_7_0),
                            given->arguments, given->arguments_count,

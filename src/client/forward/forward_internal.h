@@ -32,8 +32,9 @@ struct forward_item {
     bool has_caching;
     bool may_block;
     bool is_no_touch;
-    bool was_shown; /* at the first try of a command that blocks */
-    bool selects;   /* an EXEC that may change the database */
+    bool is_unconfirmed; /* as its client's login was, which ends with the connection */
+    bool was_shown;      /* at the first try of a command that blocks */
+    bool selects;        /* an EXEC that may change the database */
     uint8_t selected_database;
 
     enum item_state state;

@@ -201,11 +201,21 @@ static void skip_first_try(struct session *session)
     }
 }
 
+static void refuse_unconfirmed(struct session *session)
+{
+    const struct forward_item *item = forward_item_at(&session->forwarding, 0);
+    if (item->is_unconfirmed && item->state == ITEM_WAITS && login_falls_short(session)) {
+        forward_item_fail(&session->forwarding, 0, ITEM_REFUSED,
+                          executor_explain_refusal(session->executor));
+    }
+}
+
 static void start_run(struct session *session)
 {
     struct forwarding *forwarding = &session->forwarding;
     struct executor *executor = session->executor;
     uint64_t now_ms = executor_now_ms(executor);
+    refuse_unconfirmed(session);
     skip_first_try(session);
     if (forward_item_at(forwarding, 0)->state != ITEM_WAITS) {
         forward_answer(session);

@@ -40,7 +40,9 @@ static struct call first_call_of(const struct run *run, const struct share *shar
     const uint32_t admitted = COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
     struct call call = call_of(run, share, kind);
     call.flags |= (run->claims_all ? CALL_CLAIMS_ALL : 0) | (run->is_lent ? CALL_LENDS_KEYS : 0);
-    call.definitions = run->checks_users ? shards_state(run->replica)->definitions + 1 : 0;
+    /* The shard may know of a password that this node has yet to hear of (replica/access.h). */
+    bool needs_current = run->checks_users || head_of(run)->is_unconfirmed;
+    call.definitions = needs_current ? shards_state(run->replica)->definitions + 1 : 0;
     call.command_flags = run->is_read ? 0 : share->command_flags & admitted;
     call.reply_bytes_max = kind == CALL_RUN ? 0 : run->session->reply.bytes_max;
     call.claims = buf_slice(&share->claims);

@@ -150,6 +150,20 @@ void acl_users_set_own_password(struct acl_users *users, struct slice password)
     }
 }
 
+void acl_users_set_cluster_password(struct acl_users *users, bool is_set, struct slice hash)
+{
+    users->cluster_password = (struct acl_node_password){.is_set = is_set};
+    if (hash.size == ACL_PASSWORD_BYTES) {
+        memcpy(users->cluster_password.hash, hash.bytes, hash.size);
+    }
+}
+
+bool acl_users_inherit_password(const struct acl_users *users)
+{
+    return users->cluster_password.is_set && !users->own_password.is_set &&
+           acl_users_default(users)->has_no_password;
+}
+
 const struct acl_user *acl_users_find(const struct acl_users *users, struct slice name)
 {
     bool is_there;
@@ -171,7 +185,8 @@ const struct acl_user *acl_users_nobody(void)
 
 bool acl_users_ask_nothing(const struct acl_users *users)
 {
-    return acl_users_default(users)->has_no_password && !users->own_password.is_set;
+    return acl_users_default(users)->has_no_password && !users->own_password.is_set &&
+           !users->cluster_password.is_set;
 }
 
 bool acl_users_are_open(const struct acl_users *users)
@@ -182,12 +197,14 @@ bool acl_users_are_open(const struct acl_users *users)
 bool acl_users_accept(const struct acl_users *users, struct slice name, struct slice password)
 {
     const struct acl_user *user = acl_users_find(users, name);
-    if (user == NULL || !users->own_password.is_set || !slice_equals(name, DEFAULT)) {
+    const struct acl_node_password *own =
+        acl_users_inherit_password(users) ? &users->cluster_password : &users->own_password;
+    if (user == NULL || !own->is_set || !slice_equals(name, DEFAULT)) {
         return acl_user_accepts(user == NULL ? acl_users_nobody() : user, password);
     }
     char hash[ACL_PASSWORD_BYTES];
     acl_hash_password(password, hash);
-    bool is_own = acl_is_same_hash(hash, users->own_password.hash);
+    bool is_own = acl_is_same_hash(hash, own->hash);
     bool is_his = !user->has_no_password && acl_user_accepts(user, password);
     return user->is_on && (is_own || is_his);
 }

@@ -8,6 +8,11 @@
 /* The first rule of ACL SETUSER in the log, where acl-pubsub-default is allchannels. */
 #define ACL_GIVES_CHANNELS "allchannels-by-default"
 
+struct acl_node_password {
+    bool is_set;
+    char hash[ACL_PASSWORD_BYTES];
+};
+
 struct acl_users {
     struct acl_user **rows;            /* by name */
     const struct acl_user *by_default; /* the row of "default", who gives most commands */
@@ -18,12 +23,10 @@ struct acl_users {
     bool are_awaited;          /* the cluster's first ones are on their way into the log */
     bool gives_channels;       /* acl_users_read passes these two on to each user */
     uint32_t names_level;
-    /* The hash of this node's requirepass, which its clients may log in as "default" with, beside
-     * his passwords in the cluster; they have to. Without is_set: there is none. */
-    struct {
-        bool is_set;
-        char hash[ACL_PASSWORD_BYTES];
-    } own_password;
+    /* This node's requirepass. "default" needs it, or one of the passwords in its rules. */
+    struct acl_node_password own_password;
+    /* The requirepass of other nodes. It stands in if "default" would need no password here. */
+    struct acl_node_password cluster_password;
     bool hides_rules; /* errors of acl_users_read quote no word that may be a password */
 };
 
@@ -36,6 +39,10 @@ void acl_users_load(struct acl_users *users, struct keyspace *keyspace);
 
 /* An empty password: there is none. */
 void acl_users_set_own_password(struct acl_users *users, struct slice password);
+/* If the hash is empty, a password is demanded and none is accepted. */
+void acl_users_set_cluster_password(struct acl_users *users, bool is_set, struct slice hash);
+/* Whether "default" needs a password here only because other nodes have requirepass. */
+bool acl_users_inherit_password(const struct acl_users *users);
 
 /* Borrowed until the generation changes; NULL: there is no such user. */
 const struct acl_user *acl_users_find(const struct acl_users *users, struct slice name);

@@ -53,8 +53,21 @@ static const struct option_row pause_row = {"expiry-paused-until",
                                             offsetof(struct cluster_options, paused_until_ms),
                                             RANGE_LONG, NULL, LEVEL_EXPIRY_PAUSE};
 
+/* What the nodes demand of clients. take_access reads their values. */
+#define NOT_REQUIRED "no"
+static const struct option_row password_row = {.name = "required-password",
+                                               .level = LEVEL_ACCESS_RULES};
+static const struct option_row certificate_row = {.name = "required-certificate",
+                                                  .level = LEVEL_ACCESS_RULES};
+
 static const struct option_row *find_row(struct slice name)
 {
+    if (slice_is_word(name, password_row.name)) {
+        return &password_row;
+    }
+    if (slice_is_word(name, certificate_row.name)) {
+        return &certificate_row;
+    }
     for (uint32_t i = 0; i < ROWS; i++) {
         if (slice_is_word(name, rows[i].name)) {
             return &rows[i];
@@ -63,9 +76,28 @@ static const struct option_row *find_row(struct slice name)
     return NULL;
 }
 
+static bool take_access(const struct option_row *row, struct slice text, struct access_rules *out)
+{
+    if (slice_is_word(text, NOT_REQUIRED)) {
+        return true;
+    }
+    if (row == &certificate_row) {
+        out->needs_certificate = slice_is_word(text, "yes");
+        return out->needs_certificate;
+    }
+    out->has_password = text.size == ACCESS_HASH_DIGITS && memchr(text.bytes, 0, text.size) == NULL;
+    if (out->has_password) {
+        memcpy(out->password_hash, text.bytes, text.size);
+    }
+    return out->has_password;
+}
+
 /* False, with nothing changed: that is no value of the option. */
 static bool take_value(const struct option_row *row, struct slice text, struct cluster_options *out)
 {
+    if (row == &password_row || row == &certificate_row) {
+        return take_access(row, text, &out->access);
+    }
     char *field = (char *)out + row->offset;
     for (uint32_t i = 0; row->words != NULL && row->words[i] != NULL; i++) {
         if (slice_is_word(text, row->words[i])) {
@@ -123,6 +155,8 @@ void cluster_options_read(struct keyspace *keyspace, struct cluster_options *out
         }
     }
     (void)read_option(keyspace, &pause_row, out);
+    (void)read_option(keyspace, &password_row, out);
+    (void)read_option(keyspace, &certificate_row, out);
 }
 
 void cluster_options_follow(struct keyspace *keyspace)
@@ -202,6 +236,16 @@ void cluster_options_change_add_memory(struct cluster_options_change *change, ui
     add_number(change, "maxmemory", (int64_t)bytes_max);
     cluster_options_change_add(change, SLICE_LITERAL("maxmemory-policy"),
                                slice_of_string(eviction_policy_names[policy]));
+}
+
+void cluster_options_change_add_access(struct cluster_options_change *change,
+                                       const struct access_rules *rules)
+{
+    const char *hash = rules->password_hash;
+    cluster_options_change_add(change, slice_of_string(password_row.name),
+                               slice_of_string(hash[0] == '\0' ? NOT_REQUIRED : hash));
+    cluster_options_change_add(change, slice_of_string(certificate_row.name),
+                               slice_of_string(rules->needs_certificate ? "yes" : NOT_REQUIRED));
 }
 
 void cluster_options_change_add_limits(struct cluster_options_change *change,

@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/access_rules.h"
 #include "base/eviction_policy.h"
 #include "base/slice.h"
 #include "kv/container_limits.h"
@@ -25,8 +26,9 @@ struct cluster_options {
     /* False: each node still goes by its own maxmemory (replica/shared_options.h). */
     bool has_memory;
     int64_t memory_bytes_max;
-    uint32_t memory_policy;  /* enum eviction_policy */
-    int64_t paused_until_ms; /* expiry, by the log's clock */
+    uint32_t memory_policy;     /* enum eviction_policy */
+    int64_t paused_until_ms;    /* expiry, by the log's clock */
+    struct access_rules access; /* the nodes keep it up to date themselves: replica/access.h */
 };
 
 /* Those of a keyspace. */
@@ -52,7 +54,7 @@ void cluster_options_keep(struct keyspace *keyspace, struct slice name, struct s
 
 /* ---- Having them set, on all nodes ---- */
 
-enum { CLUSTER_OPTIONS_MAX = 16, CLUSTER_OPTION_BYTES = 24 };
+enum { CLUSTER_OPTIONS_MAX = 16, CLUSTER_OPTION_BYTES = ACCESS_HASH_DIGITS };
 
 /* The arguments of QUORUM SET. Do not copy it. */
 struct cluster_options_change {
@@ -71,6 +73,9 @@ void cluster_options_change_add(struct cluster_options_change *change, struct sl
 /* Adds maxmemory and its policy. */
 void cluster_options_change_add_memory(struct cluster_options_change *change, uint64_t bytes_max,
                                        enum eviction_policy policy);
+/* Adds the demands on clients. A password whose hash is not known counts as none. */
+void cluster_options_change_add_access(struct cluster_options_change *change,
+                                       const struct access_rules *rules);
 /* Adds the limits and budgets that differ from their defaults and exist at a feature level. */
 void cluster_options_change_add_limits(struct cluster_options_change *change,
                                        const struct container_limits *limits,

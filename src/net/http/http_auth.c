@@ -70,10 +70,15 @@ static bool read_credentials(struct http_request *request, struct slice header, 
     return has_password;
 }
 
+static bool is_admitted(const struct http_request *request)
+{
+    return executor_admits(executor_of_request(request),
+                           connection_has_certificate(&request->connection->socket));
+}
+
 static bool needs_no_password(const struct http_request *request)
 {
-    return slice_equals(buf_slice(&request->user), DEFAULT) &&
-           executor_is_open(executor_of_request(request)) &&
+    return slice_equals(buf_slice(&request->user), DEFAULT) && is_admitted(request) &&
            !executor_lacks_users(executor_of_request(request));
 }
 
@@ -96,11 +101,13 @@ static bool is_logged_in(struct http_request *request, struct slice header)
 /* The login waits in a session of its own, like a command. */
 static void begin_login(struct http_request *request)
 {
-    const struct session_options options = {.kind = SESSION_HTTP,
-                                            .owner = request,
-                                            .address = request->connection->address,
-                                            .local_address = "http",
-                                            .descriptor = -1};
+    const struct session_options options = {
+        .kind = SESSION_HTTP,
+        .owner = request,
+        .address = request->connection->address,
+        .local_address = "http",
+        .has_certificate = connection_has_certificate(&request->connection->socket),
+        .descriptor = -1};
     request->session = session_open(executor_of_request(request), &options);
     request->is_logging_in = true;
     http_request_defer(request);
@@ -148,12 +155,13 @@ static void ask_for_password(struct http_request *request, const char *reason)
 
 static bool check_anonymous(struct http_request *request)
 {
-    if (executor_is_open(executor_of_request(request))) {
+    if (is_admitted(request)) {
         buf_append_slice(&request->user, DEFAULT);
         return true;
     }
     http_note_refusal(request, "authentication required");
-    ask_for_password(request, "authentication required");
+    const char *reason = executor_explain_refusal(executor_of_request(request));
+    ask_for_password(request, reason != NULL ? reason : "authentication required");
     return false;
 }
 
@@ -183,6 +191,9 @@ bool http_auth_check(struct http_request *request)
         break;
     case PASSWORD_NO_USERS:
         http_reply_error(request, 503, PASSWORD_NO_USERS_REFUSAL);
+        break;
+    case PASSWORD_NO_CERTIFICATE:
+        ask_for_password(request, PASSWORD_NO_CERTIFICATE_REFUSAL);
         break;
     case PASSWORD_WAITS:
         break;

@@ -148,6 +148,7 @@ void http_command_execute(struct http_request *request)
         .descriptor = -1,
         .user = buf_slice(&request->user),
         .is_local_reader = request->is_local,
+        .has_certificate = connection_has_certificate(&request->connection->socket),
         .stays_on_shard = request->stays_on_shard,
         .retry_id = request->retry_key,
         .least_index = request->least_index,

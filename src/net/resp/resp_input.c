@@ -82,6 +82,9 @@ static size_t execute(struct resp_conn *conn, struct slice bytes)
 {
     size_t done = 0;
     conn->hold = HOLD_NONE;
+    if (connection_has_certificate(&conn->socket)) {
+        session_note_certificate(conn->session);
+    }
     if (conn->is_unchecked) {
         check_protection(conn);
     }

@@ -238,7 +238,7 @@ static void receive_as_first_leader(struct replica *replica, const struct shard_
         settings_find_behind(replica, &level) != RAFT_ID_NONE) {
         answer(replica, join, SHARD_REFUSAL_LEVEL);
     } else if (shard_id_is_zero(&join->cluster) && !join->has_password &&
-               replica->options.password.size > 0) {
+               replica->access.cluster.rules.has_password) {
         answer(replica, join, SHARD_REFUSAL_PASSWORD);
     } else if (roster.count > 0 && shards_is_leading(replica)) {
         take(replica, join, &roster);

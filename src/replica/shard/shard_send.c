@@ -36,7 +36,7 @@ void shard_send_begin(struct replica *replica, enum shard_message_type type, uin
                                     .cluster = shards->state.cluster,
                                     .sender = shards_own_id(replica),
                                     .first = shards_first_id(replica),
-                                    .has_password = replica->options.password.size > 0,
+                                    .has_password = replica->access.cluster.rules.has_password,
                                     .from = shards->state.number,
                                     .to = to,
                                     .body = body};

@@ -84,7 +84,10 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
                                  .has_conflict = catalog_has_conflict(replica),
                                  .memory_bytes = keyspace_lasting_bytes(replica->keyspace),
                                  .memory_limit_bytes = shard_status_memory_limit(replica),
-                                 .operations = reported->operations};
+                                 .operations = reported->operations,
+                                 .has_access = true,
+                                 .access = replica->access.members.rules,
+                                 .is_access_complete = replica->access.members.is_complete};
     if (is_sending || reported->move.number == state->move.number) {
         out->move_keys = is_sending ? shards->source.keys : reported->move_keys;
         out->move_keys_sent = is_sending ? shards->source.keys_sent : reported->move_keys_sent;
@@ -128,6 +131,10 @@ void shard_status_receive(struct replica *replica, const struct shard_message *m
         return;
     }
     definitions_check_history(replica, &status);
+    if (!status.has_access) { /* its leader stands for all its members */
+        status.access.has_password = message->has_password;
+        status.is_access_complete = true;
+    }
     /* Below LEVEL_GENERATIONS, only silence shows that a shard was recovered. */
     bool is_outdated = last != NULL && (status.term < last->term || status.index < last->index) &&
                        (identity_known(replica, message->from) != NULL ||
@@ -137,6 +144,7 @@ void shard_status_receive(struct replica *replica, const struct shard_message *m
         shard_roster_deinit(&status.roster);
     } else {
         keep(replica, message->from, &message->sender, &status);
+        access_review(replica);
     }
 }
 
@@ -189,6 +197,13 @@ static void send_to_all(struct replica *replica)
     }
 }
 
+static bool has_access_news(const struct replica *replica, const struct shard_status *last)
+{
+    const struct access_survey *members = &replica->access.members;
+    return members->is_complete != last->is_access_complete ||
+           !access_rules_equal(&members->rules, &last->access);
+}
+
 /* Whether all nodes should know at once. */
 static bool is_news(const struct shard_status *status, const struct shard_status *last)
 {
@@ -205,7 +220,7 @@ static void report(struct replica *replica, bool is_due)
     struct shard_status status;
     shards_own_status(replica, &status);
     measure_load(replica, &status);
-    bool is_for_all = is_due || is_news(&status, last);
+    bool is_for_all = is_due || is_news(&status, last) || has_access_news(replica, last);
     bool has_more_chunks = status.move.chunks != last->move.chunks;
     bool is_for_first = status.catalog_version != last->catalog_version ||
                         status.definitions != last->definitions ||
@@ -241,7 +256,7 @@ static void report_if_due(struct replica *replica)
     if (is_due || replica->now_ms >= shards->reports.look_at_ms ||
         shards->reports.term != replica->status.term || last->move.number != state->move.number ||
         last->move.phase != state->move.phase || last->move.chunks != state->move.chunks ||
-        last->is_purging != shards->is_purging ||
+        last->is_purging != shards->is_purging || has_access_news(replica, last) ||
         last->catalog_version != shards->catalog->version ||
         last->definitions != state->definitions ||
         last->definitions_staged != state->definitions_staged) {

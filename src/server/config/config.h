@@ -170,6 +170,9 @@ struct placement config_placement(const struct config *config);
 /* Frees all that config holds. */
 void config_deinit(struct config *config);
 
+/* What this node demands of clients, without the hash of the password. */
+struct access_rules config_access_rules(const struct config *config);
+
 /* What this node's replica goes by; the password is borrowed. */
 struct replica_options config_replica_options(const struct config *config);
 

@@ -1,9 +1,11 @@
 /* config_replica.c -- derives the options of the replica from those of the node. */
 #include <stdio.h>
 
+#include "base/access_rules.h"
 #include "base/assert.h"
 #include "base/redis_version.h"
 #include "server/config/config_internal.h"
+#include "tls/tls_context.h"
 
 enum { CLIENTS_BYTES_LEAST = 128 * 1024 };
 
@@ -20,10 +22,23 @@ static uint64_t clients_bytes_max(const struct config *config)
     return is_limit && bytes < CLIENTS_BYTES_LEAST ? CLIENTS_BYTES_LEAST : bytes;
 }
 
+struct access_rules config_access_rules(const struct config *config)
+{
+    /* Without the Redis port, plain-port speaks TLS if there is a tls-port. */
+    bool has_open_port = config->redis != 0 || config->http != 0 ||
+                         (config->plain_port != 0 && config->tls_port == 0);
+    bool has_tls_port = config->tls_port != 0 || config->https != 0;
+    bool is_demanded = config->tls_auth_clients == TLS_DEMAND_CERTIFICATE;
+    return (struct access_rules){.has_password = buf_size(&config->requirepass) > 0,
+                                 .needs_certificate =
+                                     has_tls_port && !has_open_port && is_demanded};
+}
+
 struct replica_options config_replica_options(const struct config *config)
 {
     struct replica_options options = config->replica;
     options.password = buf_slice(&config->requirepass);
+    options.needs_certificate = config_access_rules(config).needs_certificate;
     (void)snprintf(options.shard_of, sizeof(options.shard_of), "%s", config->shard_of);
     options.bulk_bytes_max = (uint32_t)config->proto_max_bulk_bytes;
     bool is_version =

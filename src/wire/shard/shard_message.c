@@ -112,6 +112,12 @@ void shard_status_encode(const struct shard_status *status, struct buf *out)
     bytes_put_varint(out, status->leader);
     bytes_put_varint(out, status->serving);
     shard_roster_encode(&status->roster, out);
+    if (status->has_access) {
+        bytes_put_varint(out, status->access.has_password);
+        bytes_put_slice(out, slice_of_string(status->access.password_hash));
+        bytes_put_varint(out, status->access.needs_certificate);
+        bytes_put_varint(out, status->is_access_complete);
+    }
 }
 
 /* A later version may append fields. */
@@ -137,5 +143,15 @@ bool shard_status_decode(struct slice bytes, struct shard_status *out)
     out->leader = bytes_get_varint(&reader);
     out->serving = shard_number_decode(&reader, 1u << LIMIT_MEMBERS);
     shard_roster_decode(&reader, &out->roster);
+    out->has_access = bytes_left(&reader) > 0;
+    if (out->has_access) {
+        out->access.has_password = shard_number_decode(&reader, 2) == 1;
+        shard_text_decode(&reader, out->access.password_hash, ACCESS_HASH_DIGITS + 1);
+        out->access.needs_certificate = shard_number_decode(&reader, 2) == 1;
+        out->is_access_complete = shard_number_decode(&reader, 2) == 1;
+    }
+    if (reader.bad) {
+        shard_roster_deinit(&out->roster);
+    }
     return !reader.bad;
 }

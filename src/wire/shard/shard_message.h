@@ -12,6 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/access_rules.h"
 #include "wire/shard/shard_generation.h"
 #include "wire/shard/shard_roster.h"
 #include "wire/shard/shard_state.h"
@@ -65,7 +66,7 @@ struct shard_message {
     struct shard_id cluster; /* of the whole; zero: the sender is no shard */
     struct shard_id sender;  /* of the sender's shard */
     struct shard_id first;   /* of shard 0 as the sender knows it; zero: it knows none */
-    bool has_password;       /* the node that wrote it has requirepass */
+    bool has_password; /* the node that wrote it demands its own or the cluster's requirepass */
     uint32_t from;
     uint32_t to;
     char address[LIMIT_ADDRESS_BYTES]; /* the Raft address of the node that wrote it */
@@ -110,6 +111,10 @@ struct shard_status {
     uint64_t leader;  /* the ID of the node; RAFT_ID_NONE: there is none */
     uint32_t serving; /* a bit for each node of the roster that clients may use */
     struct shard_roster roster;
+    /* What its members demand of clients (replica/access.h). Version 0.3.0 does not send it. */
+    bool has_access;
+    struct access_rules access;
+    bool is_access_complete;
 };
 
 void shard_status_encode(const struct shard_status *status, struct buf *out);

@@ -55,7 +55,7 @@ UNIT_TEST(replica_peer_reports, a_difference_is_logged_once_and_only_if_the_valu
 {
     lone_open(3);
     lone_follow(2);
-    lone_receive_info(2, (struct peer_node_info){.has_password = true,
+    lone_receive_info(2, (struct peer_node_info){.access.has_password = true,
                                                  .memory_bytes_max = 5,
                                                  .eviction = PEER_EVICTS_ALL});
     ASSERT_LOGS(differences_review(lone), "the nodes differ", 0);

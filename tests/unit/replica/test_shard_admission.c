@@ -103,15 +103,14 @@ UNIT_TEST(shard_admission, a_wiped_shard_registers_only_after_its_removal)
     shard_lab_close();
 }
 
-UNIT_TEST(shard_admission, a_shard_without_the_password_neither_joins_nor_changes_users)
+UNIT_TEST(shard_admission, a_shard_without_the_password_does_not_join)
 {
     shard_lab_open(2, 1);
-    shard_lab_leader(0)->replica->options.password = SLICE_LITERAL("secret");
-    shard_lab_expect(1, "ACL SETUSER other on", "-ERR shard 0 has requirepass");
+    SET_OPTION(shard_lab_leader(0)->replica, password, SLICE_LITERAL("secret"));
     (void)shard_lab_add(&one_node, shard_lab_leader(0));
     expect_listed(2, "has requirepass");
     CU_ASSERT_EQUAL(shard_lab_state(2)->standing, SHARD_ALONE);
-    shard_lab_leader(2)->replica->options.password = SLICE_LITERAL("secret");
+    SET_OPTION(shard_lab_leader(2)->replica, password, SLICE_LITERAL("secret"));
     shard_lab_run(4000);
     CU_ASSERT_EQUAL(shard_lab_state(2)->standing, SHARD_MEMBER);
     shard_lab_close();

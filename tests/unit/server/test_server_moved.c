@@ -149,9 +149,9 @@ UNIT_TEST(server_moved, other_nodes_learn_whether_a_password_is_set)
     start_pair(a, b);
     const struct replica *other = b->server.loop.replica;
     EXPECT_TEXT(node_set(a, "requirepass secret"), "+OK\r\n");
-    TURN_UNTIL(replica_peer_info(other, a->server.self_id)->has_password);
+    TURN_UNTIL(replica_peer_info(other, a->server.self_id)->access.has_password);
     EXPECT_TEXT(node_set(a, "requirepass _"), "+OK\r\n");
-    TURN_UNTIL(!replica_peer_info(other, a->server.self_id)->has_password);
+    TURN_UNTIL(!replica_peer_info(other, a->server.self_id)->access.has_password);
     nodes_end();
 }
 

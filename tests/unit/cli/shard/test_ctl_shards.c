@@ -181,7 +181,27 @@ UNIT_TEST(ctl_shards, doctor_finds_a_shard_without_requirepass)
     open_even();
     fake.nodes[0].replies[0] = (struct canned_reply){"CONFIG GET", "*2\r\n+requirepass\r\n+x\r\n"};
     fake.nodes[1].replies[0] = (struct canned_reply){"CONFIG GET", "*2\r\n+requirepass\r\n+\r\n"};
-    fake_run("doctor", CTL_NO, "...n of shard 0 has requirepass, but n of shard 1 has none...", "");
+    fake_run("doctor", CTL_NO,
+             "...n of shard 1 has no requirepass, which is weaker than requirepass set on n of "
+             "shard 0...",
+             "");
+    fake_close();
+}
+
+UNIT_TEST(ctl_shards, doctor_names_weaker_options_and_other_passwords)
+{
+    open_even();
+    fake.nodes[0].replies[0] = (struct canned_reply){
+        "CONFIG GET", "*8\r\n+requirepass\r\n+x\r\n+tls-port\r\n+1\r\n+tls-auth-clients\r\n+no\r\n"
+                      "+enable-debug-command\r\n+no\r\n"};
+    fake.nodes[1].replies[0] = (struct canned_reply){
+        "CONFIG GET", "*8\r\n+requirepass\r\n+y\r\n+tls-port\r\n+1\r\n+tls-auth-clients\r\n+yes\r\n"
+                      "+enable-debug-command\r\n+yes\r\n"};
+    fake_run("doctor", CTL_NO,
+             "...n of shard 1 has enable-debug-command yes, which is weaker..."
+             "n of shard 0 has tls-auth-clients no, which is weaker..."
+             "n of shard 1 has another requirepass than n of shard 0...",
+             "");
     fake_close();
 }
 

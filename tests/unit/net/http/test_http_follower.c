@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "lib/set_option.h"
 #include "lib/unit_log.h"
 #include "lib/unit_text.h"
 #include "unit/net/http/test_http_lab.h"
@@ -171,8 +172,11 @@ UNIT_TEST(http_follower, status_lists_only_the_options_that_differ)
     EXPECT_NO_TEXT(answer, "...differences...");
     EXPECT_NO_TEXT(answer, "...\"disk\"...");
     EXPECT_NO_TEXT(answer, "...\"replication\"...");
-    hear_info(&(struct peer_node_info){.has_password = true, .memory_bytes_max = 1000});
-    EXPECT_TEXT(http_lab_ask(&node, GET("/status"), NULL),
+    hear_info(&(struct peer_node_info){.access.has_password = true});
+    EXPECT_TEXT(http_lab_ask(&node, GET("/status"), NULL), "...401...has no requirepass...");
+    SET_OPTION(node.loop.replica, password, SLICE_LITERAL("pw"));
+    hear_info(&(struct peer_node_info){.memory_bytes_max = 1000});
+    EXPECT_TEXT(http_lab_ask(&node, GET("/status") "\r\nAuthorization: Bearer pw", NULL),
                 "...\"differences\":[\"requirepass is ...\",\"maxmemory is 0 here...\"],...");
     http_lab_close(&node);
 }
