@@ -16,6 +16,9 @@ static void commit(struct server *server, const struct replica_state_meta *of_re
     struct state_meta meta = state_facts_for_storage(of_replica);
     meta.gone_percent = of_replica->gone_percent;
     state_store_commit(server->state, &meta);
+    if (meta.gone_percent > 0) {
+        log_store_drop_spares(server->store);
+    }
 }
 
 static struct snapshot_kept kept_of(const struct peer_snapshot *snapshot)

@@ -120,6 +120,10 @@ void log_store_use_files(struct log_store *store);
  * that the log no longer begins in go. */
 void log_store_compact(struct log_store *store, uint64_t index);
 
+/* Removes all spare WALs, and keeps none until the log has filled a further file. For when much
+ * data was deleted, and its disk space is expected back. Done in the thread. */
+void log_store_drop_spares(struct log_store *store);
+
 /* A snapshot up to (index, term) was installed: drops every row; the log is empty and goes on after
  * index. Queued in order: durable before, or together with, anything submitted later. index must
  * not be below a commit index that was submitted. */

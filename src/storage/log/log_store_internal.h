@@ -36,6 +36,7 @@ struct log_spares {
     uint32_t extra;                  /* the next raft_db.extra_spares */
     uint32_t numbers[SPARES_WINDOW]; /* a ring of earlier values of number */
     uint32_t oldest;                 /* position in that ring */
+    uint32_t none_until;             /* none is kept until the file of this number begins */
 };
 
 struct log_store {

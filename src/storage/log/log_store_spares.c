@@ -3,7 +3,7 @@
  * A snapshot after a long interval frees many files at once, and the next interval needs as many.
  * So the store keeps one extra WAL for each file that it began recently. A new file takes a spare
  * WAL first, so the spares never raise the log's peak size. They are removed when the load ends or
- * disk space is short.
+ * disk space is short. After much data was deleted, even the usual ones go.
  */
 #include "storage/log/log_store_internal.h"
 
@@ -31,10 +31,19 @@ void log_spares_tick(struct log_store *store, bool is_room_short)
     }
 }
 
+void log_store_drop_spares(struct log_store *store)
+{
+    worker_lock(store->worker);
+    store->spares.none_until = store->spares.number + 2; /* the current file may be nearly full */
+    worker_unlock(store->worker);
+    worker_rouse(store->worker);
+}
+
 bool log_spares_tend(struct log_store *store)
 {
     worker_lock(store->worker);
     store->db.extra_spares = store->spares.extra;
+    store->db.keeps_no_spares = store->db.number < store->spares.none_until;
     store->spares.number = store->db.number;
     store->spares.count = store->db.spare_wals.count;
     worker_unlock(store->worker);

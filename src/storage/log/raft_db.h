@@ -63,7 +63,7 @@ enum {
 
 enum { RAFT_DB_UNRECORDED_MAX = 64 };
 
-/* Spare WALs that are always kept: as many files as a snapshot of the default interval frees. */
+/* Spare WALs that are usually kept: as many files as a snapshot of the default interval frees. */
 enum { RAFT_DB_SPARE_WALS = 6 };
 
 /* Full files that are open at a time, besides raft.db. */
@@ -127,7 +127,8 @@ struct raft_db {
     struct raft_db_next *next;         /* NULL: none is being prepared */
     struct raft_db_numbers spare_wals; /* of files that are gone */
     uint32_t extra_spares;             /* allowed beyond RAFT_DB_SPARE_WALS */
-    struct kept_log *kept;             /* takes the files that go; NULL: none does */
+    bool keeps_no_spares;
+    struct kept_log *kept; /* takes the files that go; NULL: none does */
     /* The file that is written. */
     struct sqlite_file file;
     uint32_t number;     /* 0: raft.db itself */

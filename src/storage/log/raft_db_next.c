@@ -353,13 +353,18 @@ void raft_db_go_on(struct raft_db *db)
     db->stored_state = db->state;
 }
 
+static uint32_t spares_max(const struct raft_db *db)
+{
+    return db->keeps_no_spares ? 0 : RAFT_DB_SPARE_WALS + db->extra_spares;
+}
+
 /* ---- The end of full files ---- */
 
 static void keep_wal(struct raft_db *db, uint32_t number)
 {
     char path[PATH_MAX];
     raft_db_wal_path(db->directory, number, path);
-    if (db->spare_wals.count < RAFT_DB_SPARE_WALS + db->extra_spares && !has_other_name(path)) {
+    if (db->spare_wals.count < spares_max(db) && !has_other_name(path)) {
         raft_db_numbers_add(&db->spare_wals, number);
     } else {
         remove_file(path);
@@ -370,7 +375,7 @@ bool raft_db_remove_extra_spare(struct raft_db *db)
 {
     char path[PATH_MAX];
     struct raft_db_numbers *spare = &db->spare_wals;
-    if (spare->count <= RAFT_DB_SPARE_WALS + db->extra_spares) {
+    if (spare->count <= spares_max(db)) {
         return false;
     }
     raft_db_wal_path(db->directory, spare->numbers[--spare->count], path);

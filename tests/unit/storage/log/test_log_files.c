@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "lib/unit.h"
@@ -79,9 +78,8 @@ static bool exists(const struct fixture *fixture, const char *name)
 /* Waits until the store's thread has removed a file. */
 static bool goes_away(const struct fixture *fixture, const char *name)
 {
-    struct timespec pause = {.tv_nsec = POLL_MICROSECONDS * 1000};
     for (int i = 0; i < POLLS_MAX && exists(fixture, name); i++) {
-        (void)nanosleep(&pause, NULL);
+        (void)usleep(POLL_MICROSECONDS);
     }
     return !exists(fixture, name);
 }
@@ -160,10 +158,9 @@ static uint64_t read_back(struct fixture *fixture, uint64_t index)
 {
     const struct raft_entry *entries = NULL;
     uint32_t count = 0;
-    struct timespec pause = {.tv_nsec = POLL_MICROSECONDS * 1000};
     log_store_read(fixture->store, index);
     for (int i = 0; i < POLLS_MAX && count == 0; i++) {
-        (void)nanosleep(&pause, NULL);
+        (void)usleep(POLL_MICROSECONDS);
         (void)log_store_completed(fixture->store);
         (void)log_store_get_read(fixture->store, &entries, &count);
     }
@@ -279,8 +276,7 @@ UNIT_TEST(log_files, a_reused_wal_keeps_its_length)
     off_t bytes = 0;
     open_filled(&fixture);
     int wal = reuse_a_wal(&fixture, &bytes);
-    CU_ASSERT(bytes > WAL_BYTES);
-    CU_ASSERT(lseek(wal, 0, SEEK_END) >= bytes);
+    CU_ASSERT(bytes > WAL_BYTES && lseek(wal, 0, SEEK_END) >= bytes);
     (void)close(wal);
     fixture_deinit(&fixture);
 }
@@ -298,24 +294,27 @@ static int count_spare_wals(const struct fixture *fixture)
     return count;
 }
 
-UNIT_TEST(log_files, extra_spare_wals_go_when_the_load_ends_or_space_is_short)
+UNIT_TEST(log_files, spare_wals_go_when_the_load_ends_or_space_is_short_or_data_was_deleted)
 {
-    struct timespec pause = {.tv_nsec = POLL_MICROSECONDS * 1000};
-    for (int is_short = 0; is_short <= 1; is_short++) {
+    enum { LOAD_ENDS, IS_SHORT, IS_DELETED };
+    for (int cause = LOAD_ENDS; cause <= IS_DELETED; cause++) {
+        int kept = cause == IS_DELETED ? 0 : RAFT_DB_SPARE_WALS;
         struct fixture fixture;
         open_filled(&fixture);
         write_from(&fixture, ENTRIES + 1, 2 * ENTRIES);
         (void)log_store_keep(fixture.store, 0, false);
         log_store_compact(fixture.store, 2 * ENTRIES - 1);
-        CU_ASSERT(goes_away(&fixture, "raft.db.12"));
-        CU_ASSERT(count_spare_wals(&fixture) >= 11);
-        for (int second = 0; second < (is_short ? 1 : 2 * SPARES_WINDOW); second++) {
-            (void)log_store_keep(fixture.store, 0, is_short);
+        CU_ASSERT(goes_away(&fixture, "raft.db.12") && count_spare_wals(&fixture) >= 11);
+        for (int second = 0; second < (cause == LOAD_ENDS ? 2 * SPARES_WINDOW : 1); second++) {
+            (void)log_store_keep(fixture.store, 0, cause == IS_SHORT);
         }
-        for (int i = 0; i < POLLS_MAX && count_spare_wals(&fixture) > RAFT_DB_SPARE_WALS; i++) {
-            (void)nanosleep(&pause, NULL);
+        if (cause == IS_DELETED) {
+            log_store_drop_spares(fixture.store);
         }
-        CU_ASSERT(count_spare_wals(&fixture) <= RAFT_DB_SPARE_WALS);
+        for (int i = 0; i < POLLS_MAX && count_spare_wals(&fixture) > kept; i++) {
+            (void)usleep(POLL_MICROSECONDS);
+        }
+        CU_ASSERT(count_spare_wals(&fixture) <= kept);
         fixture_deinit(&fixture);
     }
 }
