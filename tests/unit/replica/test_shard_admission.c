@@ -103,10 +103,12 @@ UNIT_TEST(shard_admission, a_wiped_shard_registers_only_after_its_removal)
     shard_lab_close();
 }
 
-UNIT_TEST(shard_admission, a_shard_without_the_password_does_not_join)
+UNIT_TEST(shard_admission, a_shard_without_the_password_neither_joins_nor_changes_users)
 {
     shard_lab_open(2, 1);
     SET_OPTION(shard_lab_leader(0)->replica, password, SLICE_LITERAL("secret"));
+    /* Shard 1 has not heard of the password yet, and a node of version 0.3.0 never would. */
+    shard_lab_expect(1, "ACL SETUSER other on", "-ERR shard 0 has requirepass");
     (void)shard_lab_add(&one_node, shard_lab_leader(0));
     expect_listed(2, "has requirepass");
     CU_ASSERT_EQUAL(shard_lab_state(2)->standing, SHARD_ALONE);
