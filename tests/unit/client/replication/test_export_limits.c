@@ -389,7 +389,7 @@ UNIT_TEST(client_export_limits, a_follower_is_closed_when_its_backlog_does_not_f
 {
     open_cluster();
     file.state = RDB_STREAM_GOES_ON;
-    NODE->replica->self_info.memory.capacity_bytes = 1000000;
+    NODE->replica->self_info.memory.capacity_bytes = 1100000; /* 100,000 for the value */
     (void)start(NULL, "SYNC");
     unit_log_keep(LOGGER_WARNING);
     for (int i = 0; i < 8; i++) {
