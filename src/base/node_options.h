@@ -138,6 +138,25 @@ OPTION(server, announce_https, STRING, "announce-https", NULL, cluster, "ADDRESS
 OPTION(server, announce_redis, STRING, "announce-redis", NULL, cluster, "ADDRESS",
        "host:port at which Redis clients reach this node",
        .check = config_check_announced_if_any)
+OPTION(server, announce_ip, STRING, "cluster-announce-ip", "", cluster, "HOST",
+       "host at which Redis clients reach this node, unless announce-redis is set",
+       .check = config_check_announced_host, .flags = CONFIG_MUTABLE)
+OPTION(server, announce_port, PORT, "cluster-announce-port", "0", cluster, "PORT",
+       "port at which Redis clients reach this node, unless announce-redis is set; 0: its own",
+       RANGE(0, 65535), .flags = CONFIG_MUTABLE)
+OPTION(server, replica_announce_ip, STRING, "replica-announce-ip", "", cluster, "HOST",
+       "host at which Redis clients reach this node, unless cluster-announce-ip is set",
+       .alias = "slave-announce-ip", .check = config_check_announced_host, .flags = CONFIG_MUTABLE)
+OPTION(server, replica_announce_port, PORT, "replica-announce-port", "0", cluster, "PORT",
+       "port at which Redis clients reach this node, unless cluster-announce-port is set",
+       .alias = "slave-announce-port", RANGE(0, 65535), .flags = CONFIG_MUTABLE)
+OPTION(server, announce_hostname, STRING, "cluster-announce-hostname", "", cluster, "NAME",
+       "host name that Redis clients get with cluster-preferred-endpoint-type hostname",
+       .check = config_check_announced_host, .flags = CONFIG_MUTABLE)
+/* In the order of enum replica_endpoint. */
+OPTION(replica, endpoint_type, WORD, "cluster-preferred-endpoint-type", "ip", cluster, "TYPE",
+       "how Redis Cluster clients are directed to a node: ip, hostname or unknown-endpoint",
+       .flags = CONFIG_MUTABLE, WORDS("ip", "hostname", "unknown-endpoint"))
 OPTION(server, announce_tls_port, PORT, "cluster-announce-tls-port", "0", cluster, "PORT",
        "port at which Redis clients reach this node over TLS; 0: the same as tls-port",
        RANGE(0, 65535), .flags = CONFIG_MUTABLE)
@@ -160,6 +179,9 @@ OPTION(server, plain_port, PORT, "plain-port", "0", clients, "PORT",
 OPTION(replica, redirects, BOOLEAN, "cluster-redirect", "no", clients, "yes|no",
        "followers redirect Redis Cluster clients to the leader with MOVED",
        .flags = CONFIG_MUTABLE)
+OPTION(server, serves_stale_data, BOOLEAN, "replica-serve-stale-data", "yes", clients, "yes|no",
+       "answer local reads while this node has no leader; with no, they get MASTERDOWN",
+       .alias = "slave-serve-stale-data", .flags = CONFIG_MUTABLE)
 OPTION(server, redis_version, STRING, "redis-version", "7.4.0", clients, "VERSION",
        "Redis version that INFO and HELLO report; below 7.2, replies follow Redis 7.0",
        .check = config_check_redis_version, .flags = CONFIG_MUTABLE)

@@ -18,6 +18,7 @@
 #include "command/acl/acl_user.h"
 #include "command/command_wait.h"
 #include "command/meter.h"
+#include "replica/currency.h"
 #include "replica/disk_full.h"
 #include "replica/eviction.h"
 #include "replica/memory_guard.h"
@@ -442,6 +443,21 @@ void executor_run(struct executor *executor, struct command_context *context)
     executor_count_run(executor, context, before, begin_us);
 }
 
+/* A stale value was true at some time, but a missing key may just not be loaded yet. */
+static void run_unless_missing(struct command_context *context)
+{
+    size_t start = buf_size(context->reply->out);
+    struct keyspace_stats before;
+    struct keyspace_stats after;
+    keyspace_get_stats(context->keyspace, &before);
+    command_run(context);
+    keyspace_get_stats(context->keyspace, &after);
+    if (after.misses > before.misses) {
+        buf_truncate(context->reply->out, start);
+        reply_error(context->reply, ERROR_KEY_NOT_LOADED);
+    }
+}
+
 void executor_run_again(struct executor *executor, struct command_context *context)
 {
     size_t before = buf_size(context->reply->out);
@@ -460,7 +476,11 @@ void executor_run_again(struct executor *executor, struct command_context *conte
         struct meter meter;
         replica_meter_read(executor->replica, &meter);
         context->meter = &meter;
-        command_run(context);
+        if (replica_may_miss_keys(executor->replica)) {
+            run_unless_missing(context);
+        } else {
+            command_run(context);
+        }
         context->meter = NULL;
         if (context->needs_renewal) {
             script_renewals_add(&executor->renewals, context);

@@ -15,6 +15,7 @@
 #include "client/stats/monitor.h"
 #include "command/command_secret.h"
 #include "replica/command_level.h"
+#include "replica/currency.h"
 #include "replica/replicas_up.h"
 #include "replica/shard/definitions.h"
 
@@ -311,6 +312,15 @@ static bool check_quarantine(struct offer *offer)
     return error == NULL || refuse(offer, error);
 }
 
+static bool check_local_read(struct offer *offer)
+{
+    const char *error = startup_wait_is_local_read(offer->session, offer->command, offer->arguments,
+                                                   offer->arguments_count)
+                            ? replica_find_local_refusal(replica_of(offer))
+                            : NULL;
+    return error == NULL || is_forwarded(offer) || refuse(offer, error);
+}
+
 static bool check_provisional_login(struct offer *offer)
 {
     struct replica *replica = replica_of(offer);
@@ -362,5 +372,6 @@ bool offer_may_run(struct offer *offer)
     return check_watch(offer) &&           /* WATCH inside MULTI */
            check_state(offer) &&           /* the node waits for a snapshot */
            check_quarantine(offer) &&      /* the node is quarantined */
+           check_local_read(offer) &&      /* LOADING, MASTERDOWN */
            check_provisional_login(offer); /* the users are still not known */
 }

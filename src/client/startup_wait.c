@@ -7,6 +7,7 @@
 #include "command/admin/cluster_options.h"
 #include "command/command_secret.h"
 #include "replica/command_level.h"
+#include "replica/currency.h"
 
 /* After a wait has timed out, the rest of the pipeline does not wait again for this long. */
 enum { GRACE_MS = 1000 };
@@ -80,6 +81,13 @@ bool startup_wait_lacks_login(const struct session *session, const struct comman
              needed_level(session, command, arguments, arguments_count) > LEVEL_FIRST));
 }
 
+bool startup_wait_is_local_read(const struct session *session, const struct command *command,
+                                const struct slice *arguments, uint32_t arguments_count)
+{
+    return session->is_local_reader && (command->flags & COMMAND_FLAG_LOADING) == 0 &&
+           command_read_form(command, arguments, arguments_count)->class == COMMAND_CLASS_READ;
+}
+
 bool startup_wait_is_on(const struct session *session)
 {
     return session_waits_for(session, WAIT_STARTUP);
@@ -96,6 +104,8 @@ static bool has_reason(const struct session *session, const struct command *comm
     }
     return startup_wait_lacks_login(session, command, arguments, arguments_count) ||
            chooses_password(session, command, arguments, arguments_count) ||
+           (replica_is_resuming(replica) &&
+            startup_wait_is_local_read(session, command, arguments, arguments_count)) ||
            command_level_is_expected(replica,
                                      needed_level(session, command, arguments, arguments_count));
 }
@@ -105,8 +115,8 @@ bool startup_wait_holds(struct session *session, const struct command *command,
 {
     const struct replica *replica = session->executor->replica;
     bool is_waiting = startup_wait_is_on(session);
-    bool has_started =
-        keyspace_level(replica_keyspace(replica)) == LEVEL_LATEST && !session->login.is_provisional;
+    bool has_started = keyspace_level(replica_keyspace(replica)) == LEVEL_LATEST &&
+                       !session->login.is_provisional && !replica_is_loading(replica);
     if (!is_waiting && (has_started || session_waits(session))) {
         return false;
     }

@@ -2,7 +2,8 @@
  *
  * A new cluster chooses its feature level just after its first election. A node that starts empty
  * learns the level and the users from the log. A command that depends on either waits for up to
- * request-timeout, as a write waits for a leader, and is refused if the wait was in vain.
+ * request-timeout, as a write waits for a leader, and is refused if the wait was in vain. A local
+ * read waits briefly on a node that has restarted with its data (replica/currency.h).
  */
 #ifndef QUORUM_CLIENT_STARTUP_WAIT_H
 #define QUORUM_CLIENT_STARTUP_WAIT_H
@@ -22,5 +23,9 @@ bool startup_wait_is_on(const struct session *session);
  * provisional (login.h). */
 bool startup_wait_lacks_login(const struct session *session, const struct command *command,
                               const struct slice *arguments, uint32_t arguments_count);
+
+/* Whether the command reads data, on a connection that has asked for local reads. */
+bool startup_wait_is_local_read(const struct session *session, const struct command *command,
+                                const struct slice *arguments, uint32_t arguments_count);
 
 #endif

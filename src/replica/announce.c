@@ -78,21 +78,29 @@ void replica_set_client_addresses(struct replica *replica, const struct peer_nod
     announce_to_all(replica);
 }
 
-/* Only a problem that lasts for two reviews is reported, because a node calls a leader that has
- * just died unreachable until its election timeout expires. */
-void replica_review_service(struct replica *replica)
+/* Clients must not be sent to a replica that refuses their reads. */
+static void announce_service(struct replica *replica)
 {
-    bool was_good = replica->is_ready;
-    replica->is_ready = replica_is_ready_itself(replica);
-    bool is_out = !replica->is_ready && (!was_good || replica->health.is_stopping);
+    bool is_out = replica->is_unready || replica_find_local_refusal(replica) != NULL;
     if (is_out != replica->self_info.is_out_of_service) {
         replica->self_info.is_out_of_service = is_out;
         announce_to_all(replica);
     }
 }
 
+/* Only a problem that lasts for two reviews is reported, because a node calls a leader that has
+ * just died unreachable until its election timeout expires. */
+void replica_review_service(struct replica *replica)
+{
+    bool was_good = replica->is_ready;
+    replica->is_ready = replica_is_ready_itself(replica);
+    replica->is_unready = !replica->is_ready && (!was_good || replica->health.is_stopping);
+    announce_service(replica);
+}
+
 void announce_turn(struct replica *replica)
 {
+    announce_service(replica);
     if (replica->now_ms >= replica->announce_at_ms) {
         differences_review(replica);
         announce_to_all(replica);

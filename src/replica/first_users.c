@@ -23,26 +23,11 @@ bool replica_knows_users(const struct replica *replica)
     return replica->first_users.are_known && !replica->is_state_missing;
 }
 
-static void note_progress(struct replica *replica)
-{
-    struct first_users *first = &replica->first_users;
-    if (replica->is_state_missing) {
-        first->are_known = false;
-        first->awaited_index = 0;
-    } else if (!first->are_known) {
-        if (first->awaited_index == 0) {
-            first->awaited_index = replica->health.committed_index;
-        }
-        first->are_known = replica->applied_index > 0 &&
-                           replica->applied_index >= first->awaited_index &&
-                           replica->applied_term == replica->status.term;
-    }
-}
-
 void first_users_turn(struct replica *replica)
 {
     struct first_users *first = &replica->first_users;
-    note_progress(replica);
+    first->are_known =
+        !replica->is_state_missing && (first->are_known || replica->currency.has_caught_up);
     if (buf_size(&first->lines) == 0 || keyspace_level(replica->keyspace) < LEVEL_USERS ||
         (first->batch != 0 && batches_outcome(&replica->batches, first->batch) == BATCH_WAITS)) {
         return;

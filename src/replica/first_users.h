@@ -9,12 +9,11 @@ struct replica;
 
 /* Zeroed memory: there are none to propose. */
 struct first_users {
-    bool are_known;         /* see replica_knows_users */
-    uint64_t awaited_index; /* until then: the first commit index that a leader reported */
-    struct buf lines;       /* "user NAME RULE...", as QUORUM USERS takes them */
-    uint64_t batch;         /* in which the log was asked to take them; 0: in none yet */
-    uint32_t level;         /* the feature level that their rules need */
-    bool has_warned;        /* that the cluster is below that level */
+    bool are_known;   /* see replica_knows_users */
+    struct buf lines; /* "user NAME RULE...", as QUORUM USERS takes them */
+    uint64_t batch;   /* in which the log was asked to take them; 0: in none yet */
+    uint32_t level;   /* the feature level that their rules need */
+    bool has_warned;  /* that the cluster is below that level */
 };
 
 /* Once a turn: asks the log to take them, until the cluster has users of its own. */

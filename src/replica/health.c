@@ -88,6 +88,8 @@ static void judge_applied(const struct health_facts *facts, char *reason)
     } else if (facts->committed_index > facts->applied_index + HEALTH_BEHIND_MAX) {
         FAIL(reason, "%llu committed entries are not applied yet; up to %d is normal",
              (u64)(facts->committed_index - facts->applied_index), HEALTH_BEHIND_MAX);
+    } else if (facts->is_catching_up && facts->has_leader) {
+        FAIL(reason, "this node has not caught up with the leader since it started");
     }
 }
 
@@ -184,6 +186,7 @@ void replica_get_health_facts(const struct replica *replica, struct health_facts
     out->is_shard_joining = shards_route(replica, 0) == SLOT_UNREGISTERED;
     out->is_shard_removed = shards_state(replica)->standing == SHARD_REMOVED;
     out->is_fetching_state = replica->is_state_missing || replica->receive.phase != RECEIVE_NONE;
+    out->is_catching_up = replica_is_loading(replica);
     out->applied_index = replica->applied_index;
     out->quarantine_index = replica->quarantine.command.position.index;
     out->committed_index = heard > replica->commit_index ? heard : replica->commit_index;
@@ -213,6 +216,7 @@ bool replica_is_ready_itself(const struct replica *replica)
         facts.is_leader_overdue = false;
         facts.reaches_leader = true;
     }
+    facts.is_catching_up = false; /* announce.c reports this at once */
     facts.is_rejected = false;
     facts.is_unconfirmed = false;
     facts.is_shard_joining = false;

@@ -43,6 +43,7 @@ struct health_facts {
     bool is_shard_joining;     /* its cluster waits to become a shard */
     bool is_shard_removed;     /* its shard is no longer part of the sharded cluster */
     bool is_fetching_state;    /* a snapshot is on its way, or its own state is of no use */
+    bool is_catching_up;       /* replica_is_loading */
     uint64_t applied_index;    /* what clients see */
     uint64_t committed_index;  /* the highest that this node has heard of */
     uint64_t quarantine_index; /* the entry that it does not apply; 0: none */

@@ -221,7 +221,8 @@ static void judge_followers(struct replica *replica, bool is_review)
     }
 }
 
-static bool has_proven_fit(const struct replica *replica, const struct priority_member *row)
+static bool is_proven_fit_at(const struct replica *replica, const struct priority_member *row,
+                             uint64_t at_ms)
 {
     /* A leader that crashes has both failed and restarted, which counts once. */
     uint32_t doublings = row->restarts > row->failures ? row->restarts : row->failures;
@@ -229,7 +230,7 @@ static bool has_proven_fit(const struct replica *replica, const struct priority_
                                                                 : LEADER_PRIORITY_FIT_MS;
     wait_ms <<=
         doublings < LEADER_PRIORITY_DOUBLINGS_MAX ? doublings : LEADER_PRIORITY_DOUBLINGS_MAX;
-    return row->is_fit && replica->now_ms >= row->fit_since_ms + wait_ms;
+    return row->is_fit && at_ms >= row->fit_since_ms + wait_ms;
 }
 
 static void hand_over(struct replica *replica)
@@ -240,9 +241,11 @@ static void hand_over(struct replica *replica)
     struct raft_event event = {.type = RAFT_EVENT_TRANSFER, .peer = RAFT_ID_NONE};
     for (uint32_t i = 0; i < LIMIT_MEMBERS; i++) {
         const struct priority_member *row = &state->members[i];
-        if (row->priority > best && has_proven_fit(replica, row)) {
+        /* Waiting one review for a better member saves a second transfer. */
+        if (row->priority > best &&
+            is_proven_fit_at(replica, row, replica->now_ms + LEADER_PRIORITY_REVIEW_MS)) {
             best = row->priority;
-            event.peer = row->id;
+            event.peer = is_proven_fit_at(replica, row, replica->now_ms) ? row->id : RAFT_ID_NONE;
         }
     }
     if (event.peer != RAFT_ID_NONE && replica_step(replica, &event) == RESULT_OK) {

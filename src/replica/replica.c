@@ -349,6 +349,7 @@ enum result replica_end_turn(struct replica *replica, struct replica_ready *read
     complete_reads(replica);
     /* Applying frees batches, and messages to forward borrow from them: so it comes first. */
     bool has_more = work_on_log(replica, answer_and_apply);
+    currency_turn(replica);
     memory_guard_turn(replica);
     skip_request_turn(replica);
     skip_survey_turn(replica);
@@ -549,6 +550,7 @@ enum result replica_create(const struct replica_start *start, uint64_t now_ms, i
     snapshot_send_start_from(replica, &start->transfers);
     snapshot_receive_start_from(replica, &start->transfers);
     replica->first_users.are_known = replica->applied_index > 0;
+    currency_start(replica);
     replica->has_started = true;
     return RESULT_OK;
 }

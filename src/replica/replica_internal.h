@@ -9,6 +9,7 @@
 #include "replica/audience.h"
 #include "replica/batch.h"
 #include "replica/copies.h"
+#include "replica/currency.h"
 #include "replica/disk_full.h"
 #include "replica/divergence.h"
 #include "replica/due_reads.h"
@@ -80,6 +81,7 @@ struct replica {
     struct acl_users *users;
     struct first_users first_users;
     struct access access;
+    struct currency currency;
     struct audience audience;
     struct replica_host host;
     struct replica_options options; /* in force, with defaults filled in */
@@ -187,6 +189,7 @@ struct replica {
     uint64_t leader_changes;
     uint64_t known_leader;
     bool is_ready;             /* at the last look: announce.c */
+    bool is_unready;           /* at the last two looks, or it is stopping */
     uint64_t former_leader;    /* the last one that was lost, or gave way */
     uint64_t former_leader_ms; /* when */
 

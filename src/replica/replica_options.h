@@ -47,12 +47,16 @@ enum replica_reads {
     REPLICA_READS_LEASE,  /* by what they promised, and its clock: raft/lease.c */
 };
 
+/* The host by which Redis Cluster clients are sent to a node: cluster-preferred-endpoint-type. */
+enum replica_endpoint { ENDPOINT_IP, ENDPOINT_HOSTNAME, ENDPOINT_UNKNOWN };
+
 struct replica_options {
     struct slice password;              /* requirepass; copied; empty: none */
     bool needs_certificate;             /* as in struct access_rules */
     char shard_of[LIMIT_ADDRESS_BYTES]; /* shard-of; "": none */
     uint32_t bulk_bytes_max;            /* proto-max-bulk-len; 0: LIMIT_BULK_BYTES */
     uint32_t redis_version;             /* redis-version (base/redis_version.h); 0: the default */
+    bool refuses_stale_reads;           /* replica-serve-stale-data no */
     uint64_t clients_bytes_max;         /* maxmemory-clients; 0: no limit */
     uint64_t
         script_part_steps; /* script_permit.h; for tests, the same on all nodes; 0: 20 million */

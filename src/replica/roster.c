@@ -24,6 +24,13 @@ void roster_redis_address(const struct replica *replica, uint64_t id, bool has_t
     }
 }
 
+bool roster_is_online(const struct replica *replica, const struct raft_progress *progress)
+{
+    const struct peer_node_info *told = replica_peer_info(replica, progress->id);
+    return progress->recently_active && progress->state != RAFT_SNAPSHOT && told != NULL &&
+           !told->is_out_of_service;
+}
+
 /* A leader hears from all others with every heartbeat. */
 static void look_at_progress(const struct replica *replica, struct roster *roster)
 {
@@ -33,7 +40,7 @@ static void look_at_progress(const struct replica *replica, struct roster *roste
         for (uint32_t j = 0; j < roster->count; j++) {
             struct roster_node *node = &roster->nodes[j];
             if (node->member->id == progress[i].id) {
-                node->serves = node->serves && progress[i].recently_active;
+                node->serves = node->serves && roster_is_online(replica, &progress[i]);
                 node->silent_ms = replica_now_ms(replica) - progress[i].last_contact_ms;
                 node->match_index = progress[i].match_index;
             }

@@ -105,6 +105,10 @@ const char *replica_node_http_address(const struct replica *replica, uint64_t id
 
 const char *replica_node_redis_address(const struct replica *replica, uint64_t id)
 {
+    const struct peer_node_info *info = replica_peer_info(replica, id);
+    if (info != NULL && info->redis_address[0] == '\0') {
+        return ""; /* it has closed its Redis ports */
+    }
     return lookup(replica, id, offsetof(struct raft_member, redis_address),
                   offsetof(struct peer_node_info, redis_address));
 }

@@ -98,8 +98,9 @@ bool server_copy_open(struct server *server, const struct raft_configuration *bo
     const struct config *config = server->config;
     const struct raft_configuration *members = replica_configuration(server->loop.replica);
     const struct raft_member *self = raft_configuration_find(members, server->self_id);
-    bool has_moved = self != NULL && !server->founding.is_open &&
-                     config_moved_address(config, CONFIG_RAFT, self->raft_address) != NULL;
+    struct config_move move;
+    server_moved_find(server, &move);
+    bool has_moved = self != NULL && move.addresses.raft_address[0] != '\0';
     /* A move to loopback is never recorded, but a copy on a laptop looks just like that. */
     bool differs = self != NULL && !server->founding.is_open && config_lists_self(config) &&
                    strcmp(config->announce_raft, self->raft_address) != 0;

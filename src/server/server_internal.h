@@ -233,6 +233,7 @@ void server_founding_turn(struct server *server);
  * and when is_moved says so, and those of others that are not reached, once a second. */
 void server_moved_begin(struct server *server);
 void server_moved_tick(struct server *server);
+void server_moved_find(const struct server *server, struct config_move *out);
 
 /* server_starting.c: answers probes before there is a replica. Whatever takes long calls
  * server_starting_turn now and then, with the server. */

@@ -8,33 +8,72 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "base/logger.h"
 #include "base/node_id.h"
 #include "server/server_internal.h"
 
-enum { HINT_MS = 1000 };
+enum { HINT_MS = 1000, MARK_BYTES = 32 };
 
-static void take_address(const struct config *config, enum config_place place, const char *recorded,
-                         char out[LIMIT_ADDRESS_BYTES])
+/* A mark in the data directory says that an option gave an address. Without the mark, the address
+ * would stay on record after the option is removed, like one that an operator has recorded. */
+static const char *name_mark(const char *address, char out[MARK_BYTES])
 {
-    const char *moved = config_moved_address(config, place, recorded);
-    (void)snprintf(out, LIMIT_ADDRESS_BYTES, "%s", moved == NULL ? "" : moved);
+    (void)snprintf(out, MARK_BYTES, "announced-%016llx",
+                   (unsigned long long)hash_bytes(0, slice_of_string(address)));
+    return out;
+}
+
+static bool was_given(const struct server *server, const char *address)
+{
+    char mark[MARK_BYTES];
+    return data_dir_has_mark(server->config->data, name_mark(address, mark));
+}
+
+static void note_given(const struct server *server, const char *moved, const char *announced)
+{
+    char mark[MARK_BYTES];
+    const char *address = moved[0] != '\0' ? moved : announced;
+    if (address[0] != '\0' && !was_given(server, address) &&
+        data_dir_set_mark(server->config->data, name_mark(address, mark)) != RESULT_OK) {
+        logger_log(LOGGER_WARNING, "the address %s will stay on record if its option is removed",
+                   address);
+    }
+}
+
+void server_moved_find(const struct server *server, struct config_move *out)
+{
+    const struct raft_configuration *members = replica_configuration(server->loop.replica);
+    const struct raft_member *self = raft_configuration_find(members, server->self_id);
+    struct config_record record = {.is_alone = members->members_count == 1};
+    if (self != NULL && !server->founding.is_open) {
+        memcpy(record.addresses.raft_address, self->raft_address, LIMIT_ADDRESS_BYTES);
+        memcpy(record.addresses.http_address, self->http_address, LIMIT_ADDRESS_BYTES);
+        memcpy(record.addresses.redis_address, self->redis_address, LIMIT_ADDRESS_BYTES);
+        record.was_http_given = was_given(server, self->http_address);
+        record.was_redis_given = was_given(server, self->redis_address);
+    }
+    config_find_move(server->config, &record, out);
 }
 
 void server_moved_begin(struct server *server)
 {
-    const struct raft_member *recorded =
-        raft_configuration_find(replica_configuration(server->loop.replica), server->self_id);
+    struct config_move move;
     struct raft_member member = {.id = server->self_id};
-    if (recorded == NULL || server->founding.is_open) {
-        return;
+    server_moved_find(server, &move);
+    memcpy(member.raft_address, move.addresses.raft_address, LIMIT_ADDRESS_BYTES);
+    memcpy(member.http_address, move.addresses.http_address, LIMIT_ADDRESS_BYTES);
+    memcpy(member.redis_address, move.addresses.redis_address, LIMIT_ADDRESS_BYTES);
+    if (move.is_http_given) {
+        note_given(server, member.http_address, server->self_info.http_address);
     }
-    take_address(server->config, CONFIG_RAFT, recorded->raft_address, member.raft_address);
-    take_address(server->config, CONFIG_HTTP, recorded->http_address, member.http_address);
-    take_address(server->config, CONFIG_REDIS, recorded->redis_address, member.redis_address);
+    if (move.is_redis_given) {
+        note_given(server, member.redis_address, server->self_info.redis_address);
+    }
     if (member.raft_address[0] != '\0') {
+        const struct raft_configuration *members = replica_configuration(server->loop.replica);
         logger_log(LOGGER_NOTICE, "this node has moved from %s to %s: notifying the cluster",
-                   recorded->raft_address, member.raft_address);
+                   raft_configuration_find(members, member.id)->raft_address, member.raft_address);
     }
     if (member.raft_address[0] != '\0' || member.http_address[0] != '\0' ||
         member.redis_address[0] != '\0') {

@@ -106,9 +106,9 @@ static void describe_self(const struct lab_node *node, struct replica_start *sta
     const struct lab *lab = node->lab;
     (void)snprintf(start->self.name, sizeof(start->self.name), "node-%u", node->number + 1);
     lab_address(lab, node->number, LAB_RAFT_PORT, start->self.raft_address);
+    lab_address(lab, node->number, LAB_REDIS_PORT, start->self.redis_address);
     start->self.placement = lab->options.placements[node->number];
     if (lab->options.shards != NULL) {
-        lab_address(lab, node->number, LAB_REDIS_PORT, start->self.redis_address);
         lab_address(lab, node->number, LAB_HTTP_PORT, start->self.http_address);
         memcpy(start->options.shard_of, lab->options.shard_of, sizeof(start->options.shard_of));
         start->options.is_cluster = lab->options.is_cluster;

@@ -70,9 +70,17 @@ static bool is_node_name(const char *name)
     return size > 0 && size < LIMIT_NODE_NAME_BYTES && strspn(name, allowed) == size;
 }
 
-static void set_address(char out[LIMIT_ADDRESS_BYTES], const char *given, const char *otherwise)
+/* An address that is not given has the host of the Raft address. */
+static void set_address(char out[LIMIT_ADDRESS_BYTES], const char *given, const char *raft,
+                        const char *port)
 {
-    (void)snprintf(out, LIMIT_ADDRESS_BYTES, "%s", given == NULL ? otherwise : given);
+    const char *colon = strrchr(raft, ':');
+    if (given != NULL) {
+        (void)snprintf(out, LIMIT_ADDRESS_BYTES, "%s", given);
+    } else {
+        (void)snprintf(out, LIMIT_ADDRESS_BYTES, "%.*s:%s", colon == NULL ? 0 : (int)(colon - raft),
+                       raft, port);
+    }
 }
 
 static bool prepare(const struct ctl_options *options, const char *state_path,
@@ -83,9 +91,10 @@ static bool prepare(const struct ctl_options *options, const char *state_path,
     member->id = node_id_of_name(options->id);
     member->role = RAFT_VOTER;
     (void)snprintf(member->name, sizeof(member->name), "%s", options->id);
-    set_address(member->raft_address, options->raft, "localhost:9001");
-    set_address(member->http_address, options->http, "localhost:8001");
-    set_address(member->redis_address, options->redis, "localhost:6379");
+    const char *raft = options->raft != NULL ? options->raft : "localhost:9001";
+    (void)snprintf(member->raft_address, sizeof(member->raft_address), "%s", raft);
+    set_address(member->http_address, options->http, raft, "8001");
+    set_address(member->redis_address, options->redis, raft, "6379");
     return ctl_data_draw(&member->disk_id, sizeof(member->disk_id)) &&
            ctl_data_draw(out->cluster_id, sizeof(out->cluster_id));
 }

@@ -3,6 +3,7 @@
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "client/refusal.h"
+#include "replica/currency.h"
 #include "replica/roster.h"
 #include "replica/snapshot.h"
 
@@ -98,12 +99,15 @@ static void reply_replica_role(struct session *session)
     const struct raft_status *status = replica_raft_status(replica);
     struct reply *reply = &session->reply;
     struct address leader;
-    roster_redis_address(replica, replica_last_leader(replica), session->has_tls, &leader);
+    /* A deposed leader must not name itself as its own master. */
+    uint64_t master = replica_follows(replica) ? replica_last_leader(replica) : RAFT_ID_NONE;
+    const char *state = replica_is_loading(replica) ? "sync" : "connected";
+    roster_redis_address(replica, master, session->has_tls, &leader);
     reply_array(reply, 5);
     reply_bulk_string(reply, "slave");
     reply_bulk_string(reply, leader.host);
     reply_integer(reply, leader.port);
-    reply_bulk_string(reply, status->leader == RAFT_ID_NONE ? "connect" : "connected");
+    reply_bulk_string(reply, status->leader == RAFT_ID_NONE ? "connect" : state);
     reply_integer(reply, (int64_t)replica_applied_index(replica));
 }
 
@@ -124,15 +128,21 @@ enum execute_result node_role(struct session *session, const struct slice *argum
     reply_array(reply, 3);
     reply_bulk_string(reply, "master");
     reply_integer(reply, (int64_t)replica_applied_index(replica));
-    reply_array(reply, count);
+    size_t begin = reply_deferred_begin(reply);
+    uint32_t listed = 0;
     for (uint32_t i = 0; i < count; i++) {
         struct address address;
+        if (!roster_is_online(replica, &progress[i])) {
+            continue; /* as in Redis: clients read from the replicas that are listed */
+        }
         roster_redis_address(replica, progress[i].id, session->has_tls, &address);
         reply_array(reply, 3);
         reply_bulk_string(reply, address.host);
         reply_bulk_integer(reply, address.port);
         reply_bulk_integer(reply, (int64_t)progress[i].match_index);
+        listed++;
     }
+    reply_deferred_array(reply, begin, listed);
     return EXECUTE_TAKEN;
 }
 

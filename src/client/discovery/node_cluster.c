@@ -5,8 +5,9 @@
  * only to another shard (shard/routing.h). cluster-redirect makes followers send clients to the
  * leader all the same, which saves writes a hop.
  *
- * While nobody leads, each voter calls itself the master: it takes requests, and they are done as
- * soon as there is a leader. Replies as in Redis 7.0.
+ * During an election, each voter calls itself the master: it takes requests, and they are done as
+ * soon as there is a leader. A node that cannot know the masters refuses to map the slots, so that
+ * clients ask another one.
  */
 #include <stdio.h>
 
@@ -15,6 +16,7 @@
 #include "client/node_commands.h"
 #include "client/refusal.h"
 #include "command/command_keys.h"
+#include "replica/currency.h"
 
 struct view {
     struct session *session;
@@ -23,19 +25,35 @@ struct view {
 
 /* ---- The nodes, in the three forms that clients ask for ---- */
 
-static void reply_slots_node(struct reply *reply, const struct topology_node *node)
+/* The client is to use the host at which it has reached this node. */
+static bool hides_hosts(const struct session *session)
 {
+    return replica_options(session->executor->replica)->endpoint_type == ENDPOINT_UNKNOWN;
+}
+
+static void reply_slots_node(struct session *session, const struct topology_node *node)
+{
+    struct reply *reply = &session->reply;
     reply_array(reply, 4);
-    reply_bulk_string(reply, node->redis.host);
+    if (hides_hosts(session)) {
+        reply_null(reply);
+    } else {
+        reply_bulk_string(reply, node->redis.host);
+    }
     reply_integer(reply, node->redis.port);
     reply_bulk_string(reply, node->id);
-    reply_map(reply, 0);
+    reply_map(reply, hides_hosts(session));
+    if (hides_hosts(session)) {
+        reply_bulk_string(reply, "ip");
+        reply_bulk_string(reply, node->redis.host);
+    }
 }
 
 /* Clients connect to every node that is listed, so only those that serve are. */
-static void reply_slots_range(struct reply *reply, const struct topology_shard *shard,
+static void reply_slots_range(struct session *session, const struct topology_shard *shard,
                               struct slot_range range)
 {
+    struct reply *reply = &session->reply;
     uint32_t replicas = 0;
     for (uint32_t i = 0; i < shard->count; i++) {
         replicas += &shard->nodes[i] != shard->master && shard->nodes[i].serves;
@@ -43,10 +61,10 @@ static void reply_slots_range(struct reply *reply, const struct topology_shard *
     reply_array(reply, 3 + (uint64_t)replicas);
     reply_integer(reply, range.first);
     reply_integer(reply, range.last);
-    reply_slots_node(reply, shard->master);
+    reply_slots_node(session, shard->master);
     for (uint32_t i = 0; i < shard->count; i++) {
         if (&shard->nodes[i] != shard->master && shard->nodes[i].serves) {
-            reply_slots_node(reply, &shard->nodes[i]);
+            reply_slots_node(session, &shard->nodes[i]);
         }
     }
 }
@@ -62,7 +80,7 @@ static void reply_slots(const struct view *view)
             const struct topology_shard *shard = &view->topology.shards[i];
             if (slot_set_has(&shard->slots, slot) &&
                 slot_set_next_range(&shard->slots, slot, &range) && shard->master != NULL) {
-                reply_slots_range(reply, shard, range);
+                reply_slots_range(view->session, shard, range);
                 count++;
             }
         }
@@ -83,7 +101,7 @@ static void reply_shards_node(const struct view *view, const struct topology_sha
     reply_bulk_string(reply, "ip");
     reply_bulk_string(reply, node->redis.host);
     reply_bulk_string(reply, "endpoint");
-    reply_bulk_string(reply, node->redis.host);
+    reply_bulk_string(reply, hides_hosts(view->session) ? "" : node->redis.host);
     reply_bulk_string(reply, "role");
     reply_bulk_string(reply, node == shard->master ? "master" : "replica");
     reply_bulk_string(reply, "replication-offset");
@@ -189,21 +207,23 @@ static void reply_replicas(const struct view *view, struct slice id)
 static void reply_info(const struct view *view)
 {
     const struct topology_shard *own = view->topology.own;
+    const struct replica *replica = view->session->executor->replica;
     uint32_t assigned = 0, failed = 0, nodes = 0, size = 0;
     for (uint32_t i = 0; i < view->topology.count; i++) {
         const struct topology_shard *shard = &view->topology.shards[i];
         uint32_t slots = slot_set_count(&shard->slots);
         assigned += slots;
-        failed += shard == own || shard->has_leader ? 0 : slots;
+        bool is_up = shard == own ? !replica_is_stranded(replica) : shard->has_leader;
+        failed += is_up ? 0 : slots;
         nodes += shard->count;
         size += slots > 0;
     }
+    bool is_ok = own->has_leader && assigned == HASH_SLOTS && !replica_lacks_data(replica);
     struct buf text = {0};
     buf_append_format(&text,
                       "cluster_state:%s\r\ncluster_slots_assigned:%u\r\ncluster_slots_ok:%u\r\n"
                       "cluster_slots_pfail:0\r\ncluster_slots_fail:%u\r\n",
-                      own->has_leader && assigned == HASH_SLOTS ? "ok" : "fail", assigned,
-                      assigned - failed, failed);
+                      is_ok ? "ok" : "fail", assigned, assigned - failed, failed);
     buf_append_format(&text,
                       "cluster_known_nodes:%u\r\ncluster_size:%u\r\ncluster_current_epoch:%llu\r\n"
                       "cluster_my_epoch:%llu\r\n",
@@ -266,9 +286,32 @@ static void reply_id(const struct view *view)
     reply_error(&view->session->reply, ROSTER_ERROR_NO_MEMBER);
 }
 
+/* Redis counts the other masters that report the node as failing. Here only the leader of the
+ * node's own shard reports on it. */
+static void reply_failure_reports(const struct view *view, struct slice id)
+{
+    for (uint32_t i = 0; i < view->topology.count; i++) {
+        const struct topology_shard *shard = &view->topology.shards[i];
+        for (uint32_t j = 0; j < shard->count; j++) {
+            const struct topology_node *node = &shard->nodes[j];
+            if (slice_equals(id, slice_of_string(node->id))) {
+                bool has_reporter =
+                    shard->has_leader && shard->master != NULL && !shard->master->is_self;
+                reply_integer(&view->session->reply,
+                              has_reporter && !node->is_online && !node->is_self);
+                return;
+            }
+        }
+    }
+    reply_error_format(&view->session->reply, "ERR Unknown node %.*s",
+                       (int)(id.size < 128 ? id.size : 128), (const char *)id.bytes);
+}
+
 static void reply_cluster_help(struct session *session)
 {
     static const char *const lines[] = {
+        "COUNT-FAILURE-REPORTS <node-id>",
+        "    Count the other masters that report the node as failing.",
         "COUNTKEYSINSLOT <slot>",
         "    Count the keys of a hash slot.",
         "GETKEYSINSLOT <slot> <count>",
@@ -287,6 +330,8 @@ static void reply_cluster_help(struct session *session)
         "    Describe the nodes, one per line.",
         "REPLICAS <node-id>",
         "    List the replicas of the master.",
+        "SAVECONFIG",
+        "    Do nothing: the cluster's configuration is always on disk.",
         "SHARDS",
         "    Describe the shards and their nodes.",
         "SLOT-STATS SLOTSRANGE <start> <end> | ORDERBY KEY-COUNT [LIMIT <n>] [ASC|DESC]",
@@ -297,12 +342,19 @@ static void reply_cluster_help(struct session *session)
     node_reply_help(session, "CLUSTER", lines, sizeof(lines) / sizeof(lines[0]));
 }
 
-/* A node that has just started may know nobody but itself. Some clients forget all nodes but those
- * that they are told of, and would be lost with this one: they ask another. */
-static bool is_new(const struct view *view)
+/* The error reply of a node that cannot answer truthfully, or NULL. Some clients forget all nodes
+ * but those in the reply, and would be lost with this one. After an error they ask another. */
+static const char *find_refusal(const struct view *view, enum command_id id)
 {
-    return !view->topology.own->has_leader &&
-           replica_last_leader(view->session->executor->replica) == RAFT_ID_NONE;
+    const struct replica *replica = view->session->executor->replica;
+    bool maps_slots = id == COMMAND_CLUSTER_SLOTS || id == COMMAND_CLUSTER_SHARDS;
+    bool lists_nodes = maps_slots || id == COMMAND_CLUSTER_NODES ||
+                       id == COMMAND_CLUSTER_REPLICAS || id == COMMAND_CLUSTER_SLAVES;
+    if (replica_last_leader(replica) == RAFT_ID_NONE ||
+        (maps_slots && replica_is_stranded(replica))) {
+        return ERROR_NO_LEADER;
+    }
+    return lists_nodes && replica_lacks_data(replica) ? ERROR_LOADING : NULL;
 }
 
 /* False: there is no such subcommand here. */
@@ -311,10 +363,13 @@ static bool answer(struct session *session, enum command_id id, const struct sli
     struct view view = {.session = session};
     bool is_known = true;
     topology_look(session->executor->replica, session->has_tls, &view.topology);
-    if (id == COMMAND_ASKING) {
+    const char *refusal = find_refusal(&view, id);
+    if (id == COMMAND_ASKING || id == COMMAND_CLUSTER_SAVECONFIG) {
         reply_ok(&session->reply);
-    } else if (is_new(&view)) {
-        reply_error(&session->reply, ERROR_NO_LEADER);
+    } else if (refusal != NULL) {
+        reply_error(&session->reply, refusal);
+    } else if (id == COMMAND_CLUSTER_COUNT_FAILURE_REPORTS) {
+        reply_failure_reports(&view, arguments[2]);
     } else if (id == COMMAND_CLUSTER_HELP) {
         reply_cluster_help(session);
     } else if (id == COMMAND_CLUSTER_INFO) {
@@ -386,6 +441,7 @@ bool node_cluster_redirects(struct session *session, const struct command *comma
         return false;
     }
     (void)snprintf(error, NODE_MOVED_BYTES, "MOVED %u %s:%u", hash_slot(arguments[key.argument]),
-                   roster.leader->redis.host, roster.leader->redis.port);
+                   hides_hosts(session) ? "" : roster.leader->redis.host,
+                   roster.leader->redis.port);
     return true;
 }

@@ -3,7 +3,9 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "replica/currency.h"
 #include "replica/leader_priority.h"
+#include "replica/service.h"
 #include "replica/shard/shards.h"
 
 static uint16_t port_of(const char *text)
@@ -27,22 +29,35 @@ static uint64_t epoch_of(const struct replica *replica, uint32_t shard, uint64_t
     return shards_catalog(replica) == NULL ? term : term * LIMIT_SHARDS + shard;
 }
 
-/* The master while no leader is known: this node, or a voter if this node is a learner. */
-static const struct roster_node *find_stand_in(const struct roster *roster)
+/* The master while no leader is settled. A voter in an election names itself, because it runs
+ * requests as soon as there is a leader. Any other node names the node that most likely leads. */
+static const struct roster_node *find_stand_in(const struct replica *replica,
+                                               const struct roster *roster)
 {
-    const struct roster_node *self = roster_self(roster);
-    const struct roster_node *voter = NULL;
-    if (self == NULL || self->member->role != RAFT_LEARNER) {
-        return self;
-    }
+    uint64_t leader = replica_raft_status(replica)->leader;
+    bool is_stranded = replica_is_stranded(replica);
+    bool votes = replica_raft_status(replica)->is_voter;
+    const struct roster_node *best = NULL;
+    uint32_t best_merit = 0;
     for (uint32_t i = 0; i < roster->count; i++) {
         const struct roster_node *node = &roster->nodes[i];
-        if (node->member->role == RAFT_VOTER && node->redis.port != 0 &&
-            (voter == NULL || (node->serves && !voter->serves))) {
-            voter = node;
+        uint64_t id = node->member->id;
+        bool is_voter = node->member->role == RAFT_VOTER;
+        uint32_t merit = 0;
+        if (id == leader) {
+            merit = 6;
+        } else if (node->is_self) {
+            merit = is_stranded ? 0 : is_voter && !replica_is_loading(replica) ? 5 : 1;
+        } else if (is_voter) {
+            merit =
+                is_stranded && votes && id == replica_last_leader(replica) ? 4 : 2 + node->serves;
+        }
+        if (node->redis.port != 0 && merit > best_merit) {
+            best = node;
+            best_merit = merit;
         }
     }
-    return voter != NULL ? voter : self; /* only this node accepts Redis clients */
+    return best;
 }
 
 static void look_at_own(const struct replica *replica, bool has_tls, struct topology_shard *out)
@@ -50,7 +65,7 @@ static void look_at_own(const struct replica *replica, bool has_tls, struct topo
     struct roster roster;
     roster_look(replica, has_tls, &roster);
     const struct roster_node *master =
-        roster.leader != NULL ? roster.leader : find_stand_in(&roster);
+        roster.leader != NULL ? roster.leader : find_stand_in(replica, &roster);
     uint32_t number = shards_state(replica)->number;
     const uint8_t *id = replica_configuration(replica)->cluster_id;
     write_id(number, id, RAFT_ID_NONE, out->id);

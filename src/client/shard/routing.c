@@ -50,8 +50,9 @@ void routing_describe(const struct executor *executor, const struct session *ses
         address.port = has_tls ? node->tls_port : address.port;
     }
     if (speaks_cluster(session) && address.port != 0) {
-        (void)snprintf(error, ROUTING_ERROR_BYTES, "MOVED %u %s:%u", slot, address.host,
-                       address.port);
+        bool hides_host = replica_options(executor->replica)->endpoint_type == ENDPOINT_UNKNOWN;
+        (void)snprintf(error, ROUTING_ERROR_BYTES, "MOVED %u %s:%u", slot,
+                       hides_host ? "" : address.host, address.port);
     } else if (shard == SHARD_NONE || speaks_cluster(session)) {
         (void)snprintf(error, ROUTING_ERROR_BYTES, "CLUSTERDOWN Hash slot not served");
     } else if (session != NULL && session->kind == SESSION_HTTP) {

@@ -17,6 +17,7 @@
 #include "command/scripting/script_store.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_retries.h"
+#include "replica/currency.h"
 #include "replica/figures.h"
 #include "replica/health.h"
 #include "replica/leader_priority.h"
@@ -197,7 +198,8 @@ static void persistence(struct info *info)
     const struct host_facts *facts = info->facts;
     struct keyspace_stats stats;
     keyspace_get_stats(replica_keyspace(info->replica), &stats);
-    LINE("loading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:%llu\r\n",
+    LINE("loading:%d\r\nasync_loading:0\r\nrdb_changes_since_last_save:%llu\r\n",
+         replica_is_loading(info->replica),
          (u64)(stats.mutations - info->figures.snapshot_save->saved_mutations));
     snapshots(info);
     /* Raft's log is the append-only file: it has every write before that is acknowledged. */
@@ -306,8 +308,9 @@ static void followers(struct info *info)
     for (uint32_t i = 0; i < count; i++) {
         struct address address;
         roster_redis_address(replica, progress[i].id, info->session->has_tls, &address);
+        const char *state = roster_is_online(replica, &progress[i]) ? "online" : "wait_bgsave";
         LINE("slave%u:ip=%s,port=%u,state=%s,offset=%llu,lag=%llu\r\n", i, address.host,
-             address.port, progress[i].recently_active ? "online" : "unreachable",
+             address.port, progress[i].recently_active ? state : "unreachable",
              (u64)progress[i].match_index,
              (u64)((replica_now_ms(replica) - progress[i].last_contact_ms) / 1000));
     }
@@ -319,14 +322,15 @@ static void link_to_leader(struct info *info)
     const struct replica *replica = info->replica;
     struct address address;
     roster_redis_address(replica, info->figures.raft.leader, info->session->has_tls, &address);
-    bool is_up = info->figures.raft.leader != RAFT_ID_NONE;
+    bool has_leader = info->figures.raft.leader != RAFT_ID_NONE;
+    bool is_up = has_leader && !replica_is_loading(replica);
     uint64_t heard_ms = info->figures.leader_heard_ms;
     long long silent_s =
         heard_ms == 0 ? -1 : (long long)((replica_now_ms(replica) - heard_ms) / 1000);
     LINE("master_host:%s\r\nmaster_port:%u\r\nmaster_link_status:%s\r\n", address.host,
          address.port, is_up ? "up" : "down");
     LINE("master_last_io_seconds_ago:%lld\r\nmaster_sync_in_progress:%d\r\n", silent_s,
-         info->figures.is_fetching_snapshot);
+         info->figures.is_fetching_snapshot || (has_leader && !is_up));
     if (!is_up) {
         LINE("master_link_down_since_seconds:%lld\r\n", silent_s);
     }

@@ -114,7 +114,7 @@ SUBCOMMAND(CLUSTER_RESET, "cluster", "reset", NODE, handle_cluster, -2, 0, 0, 0,
 SUBCOMMAND(CLUSTER_SAVECONFIG, "cluster", "saveconfig", NODE, handle_cluster, 2, 0, 0, 0,
         ADMIN | STALE | NO_ASYNC,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",
-        .summary = "Not supported. In Redis Cluster, it saves the cluster state.")
+        .summary = "Does nothing, because the cluster's configuration is always on disk.")
 SUBCOMMAND(CLUSTER_SET_CONFIG_EPOCH, "cluster", "set-config-epoch", NODE, handle_cluster, 3, 0, 0,
         0, ADMIN | STALE | NO_ASYNC,
         .since = "3.0.0", .group = "cluster", .complexity = "O(1)",

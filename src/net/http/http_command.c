@@ -176,13 +176,13 @@ int http_command_status(struct slice error)
         const char *code;
         int status;
     } CODES[] = {
-        {"WRONGTYPE", 409},    {"CLUSTERDOWN", 503},    {"UNKNOWN", 504},  {"OOM", 507},
-        {"TRYAGAIN", 503},     {"LOADING", 503},        {"MISCONF", 503},  {"READONLY", 503},
-        {"BUSY", 503},         {"DISKFULL", 503},       {"NOPERM", 403},   {"NOAUTH", 401},
-        {"MEMBEREXISTS", 409}, {"CHANGING", 409},       {"NOMEMBER", 404}, {"LASTVOTER", 409},
-        {"GONE", 410},         {"REUSED", 422},         {"DONE", 409},     {"FORGOTTEN", 409},
-        {"NOTCAUGHTUP", 409},  {"TOOMANYMEMBERS", 409}, {"NOQUORUM", 409}, {"NOREPLICAS", 503},
-        {"WRONGSHARD", 421},   {"CROSSSLOT", 400},
+        {"WRONGTYPE", 409},    {"CLUSTERDOWN", 503},    {"UNKNOWN", 504},    {"OOM", 507},
+        {"TRYAGAIN", 503},     {"LOADING", 503},        {"MISCONF", 503},    {"READONLY", 503},
+        {"BUSY", 503},         {"DISKFULL", 503},       {"NOPERM", 403},     {"NOAUTH", 401},
+        {"MEMBEREXISTS", 409}, {"CHANGING", 409},       {"NOMEMBER", 404},   {"LASTVOTER", 409},
+        {"GONE", 410},         {"REUSED", 422},         {"DONE", 409},       {"FORGOTTEN", 409},
+        {"NOTCAUGHTUP", 409},  {"TOOMANYMEMBERS", 409}, {"NOQUORUM", 409},   {"NOREPLICAS", 503},
+        {"WRONGSHARD", 421},   {"CROSSSLOT", 400},      {"MASTERDOWN", 503},
     };
     for (size_t i = 0; i < sizeof(CODES) / sizeof(CODES[0]); i++) {
         if (has_code(error, CODES[i].code)) {

@@ -37,7 +37,8 @@ static bool has_other_shards(const struct replica *replica)
 void shard_identity_locate(struct replica *replica, uint64_t directory, bool is_relocated)
 {
     replica->shards->identity.directory = directory;
-    replica->shards->identity.is_relocated = is_relocated;
+    /* Restored shards are a new cluster, so there is no original that they could be a copy of. */
+    replica->shards->identity.is_relocated = is_relocated && !replica->shards->is_restoring;
     identity_review(replica);
 }
 

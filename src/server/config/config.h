@@ -150,14 +150,25 @@ MUST_CHECK enum config_outcome config_load(int argc, char *const *argv, char *co
                                            struct config *out, struct buf *text);
 
 /* Which of the addresses that this node announces. */
-enum config_place { CONFIG_RAFT, CONFIG_HTTP, CONFIG_REDIS };
-
 /* Whether the operator has set peers, with an entry for this node. */
 bool config_lists_self(const struct config *config);
 
-/* The address that the options give this node in the place of the recorded one; NULL: none. */
-const char *config_moved_address(const struct config *config, enum config_place place,
-                                 const char *recorded);
+/* What the cluster has on record about this node. */
+struct config_record {
+    struct config_member addresses;
+    bool is_alone;       /* it is the only member */
+    bool was_http_given; /* the address came from an option of this node: see config_move */
+    bool was_redis_given;
+};
+
+struct config_move {
+    struct config_member addresses; /* that replace the recorded ones; "": none */
+    bool is_http_given; /* an option gives the address, which should therefore end with it */
+    bool is_redis_given;
+};
+
+void config_find_move(const struct config *config, const struct config_record *record,
+                      struct config_move *out);
 
 struct peer_node_info;
 

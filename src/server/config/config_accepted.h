@@ -81,8 +81,6 @@
     /* Replicas of Redis. */ \
     X(STRING, masteruser, "masteruser", "", SET | CONFIG_SECRET) \
     X(PASSWORD, masterauth, "masterauth", "", SET | CONFIG_SECRET) \
-    X(BOOLEAN, replica_serve_stale_data, "replica-serve-stale-data", "yes", SET, \
-      .alias = "slave-serve-stale-data") \
     X(BOOLEAN, replica_read_only, "replica-read-only", "yes", SET, .alias = "slave-read-only") \
     X(LONG, replica_priority, "replica-priority", "100", SET, .alias = "slave-priority", \
       RANGE(0, INT32_MAX)) \
@@ -117,11 +115,6 @@
       "yes", SET) \
     X(BYTES, cluster_link_sendbuf_limit, "cluster-link-sendbuf-limit", "0", SET, \
       RANGE(0, INT64_MAX)) \
-    X(STRING, cluster_announce_ip, "cluster-announce-ip", "", SET) \
-    X(STRING, cluster_announce_hostname, "cluster-announce-hostname", "", SET) \
-    X(WORD, cluster_preferred_endpoint_type, "cluster-preferred-endpoint-type", "ip", SET, \
-      WORDS("ip", "hostname", "unknown-endpoint")) \
-    X(LONG, cluster_announce_port, "cluster-announce-port", "0", SET, RANGE(0, UINT16_MAX)) \
     X(LONG, cluster_announce_bus_port, "cluster-announce-bus-port", "0", SET, \
       RANGE(0, UINT16_MAX)) \
     /* Of files for other versions of Redis. CONFIG GET shows these only when they are named. */ \

@@ -169,6 +169,21 @@ bool config_check_announced_if_any(struct slice value, struct buf *reason)
     return value.size == 0 || config_check_announced(value, reason);
 }
 
+bool config_check_announced_host(struct slice value, struct buf *reason)
+{
+    if (value.size >= LIMIT_ADDRESS_BYTES - strlen("[]:65535")) {
+        return refuse(reason, value, "is too long for a host");
+    }
+    const uint8_t *colon = find(value, ':');
+    bool is_host = colon == NULL || colon != memrchr(value.bytes, ':', value.size);
+    for (size_t i = 0; i < value.size; i++) {
+        is_host &= value.bytes[i] > ' ' && value.bytes[i] < 127 &&
+                   strchr("/@,[]=", value.bytes[i]) == NULL;
+    }
+    return is_host ||
+           refuse(reason, value, "is not a host; give an IP address or a name, without a port");
+}
+
 bool config_take_address(struct slice *list, struct slice *out)
 {
     if (list->size == 0) {

@@ -347,73 +347,6 @@ static bool add_http_addresses(struct config *config, struct buf *reason)
     return true;
 }
 
-/* Sets an announced address that was left open: told, what peers and peer-http say of this node, or
- * else the port at the host by which the others know it. */
-static void announce(char **field, const char *told, struct slice host, uint16_t port)
-{
-    if ((*field)[0] != '\0' || (told[0] == '\0' && port == 0)) {
-        return;
-    }
-    struct buf address = {0};
-    bool is_v6 = host.size > 0 && memchr(host.bytes, ':', host.size) != NULL;
-    if (told[0] != '\0') {
-        buf_append_format(&address, "%s", told);
-    } else {
-        buf_append_format(&address, is_v6 ? "[%.*s]:%u" : "%.*s:%u", (int)host.size,
-                          (const char *)host.bytes, port);
-    }
-    config_string_set(field, buf_slice(&address));
-    buf_deinit(&address);
-}
-
-/* Where this node can be reached if nothing says so: at the first address that it listens on for
- * the others, when that is one that others may know. */
-static struct slice own_host(const struct config *config)
-{
-    for (uint32_t i = 0; i < config->raft_bind.count; i++) {
-        const char *item = config->raft_bind.items[i];
-        struct slice host = slice_of_string(item);
-        if (item[0] != '-' && strcmp(item, "::*") != 0 && !config_host_is_any(host) &&
-            !config_host_is_loopback(host)) {
-            return host;
-        }
-    }
-    return SLICE_LITERAL("localhost");
-}
-
-/* Where the others send Redis clients. */
-static uint16_t port_of_clients(const struct config *config)
-{
-    bool is_forwarded = config->tls_port != 0 && config->announce_tls_port != 0;
-    return config->redis != 0 ? config->redis
-           : is_forwarded     ? config->announce_tls_port
-                              : config->tls_port;
-}
-
-/* Browsers know the node by the host of its HTTP address, if it has one. */
-static void announce_https(struct config *config)
-{
-    const char *known =
-        config->announce_http[0] != '\0' ? config->announce_http : config->announce_raft;
-    announce(&config->announce_https, "", parsed(known).host, config->https);
-}
-
-static void resolve_announced(struct config *config)
-{
-    struct config_member *self = &config->members[config->self_index];
-    announce(&config->announce_raft, self->raft_address, own_host(config), config->port);
-    /* The pieces borrow from announce_raft, which stays as it is from here on. */
-    struct slice host = parsed(config->announce_raft).host;
-    announce(&config->announce_http, self->http_address, host, config->http);
-    announce_https(config);
-    announce(&config->announce_redis, "", host, port_of_clients(config));
-    announce(&config->announce_sentinel, "", host, config->sentinel_port);
-    copy_text(self->raft_address, LIMIT_ADDRESS_BYTES, slice_of_string(config->announce_raft));
-    copy_text(self->http_address, LIMIT_ADDRESS_BYTES,
-              slice_of_string(config->http == 0 ? "" : config->announce_http));
-    copy_text(self->redis_address, LIMIT_ADDRESS_BYTES, slice_of_string(config->announce_redis));
-}
-
 /* An explicit snapshot-log-bytes is an upper bound, unless the operator also asks for growth. */
 static void resolve_snapshot_growth(struct config *config)
 {
@@ -427,20 +360,7 @@ static void resolve_snapshot_growth(struct config *config)
 void config_derive_anew(struct config *config)
 {
     resolve_snapshot_growth(config);
-    if (!config_is_set(config, "announce-https")) {
-        config->announce_https[0] = '\0';
-        announce_https(config);
-    }
-    if (!config_is_set(config, "announce-redis")) {
-        config->announce_redis[0] = '\0';
-        announce(&config->announce_redis, "", parsed(config->announce_raft).host,
-                 port_of_clients(config));
-    }
-    if (!config_is_set(config, "announce-sentinel")) {
-        config->announce_sentinel[0] = '\0';
-        announce(&config->announce_sentinel, "", parsed(config->announce_raft).host,
-                 config->sentinel_port);
-    }
+    config_announce_anew(config);
 }
 
 /* The Redis ports of the local cluster are known; elsewhere the nodes tell each other. */
@@ -485,7 +405,7 @@ bool config_resolve_members(struct config *config, struct buf *warnings, struct 
     if (!add_peers(config, reason) || !add_http_addresses(config, reason)) {
         return false;
     }
-    resolve_announced(config);
+    config_announce(config);
     if (!config_is_set(config, "peers") && !is_joining(config)) {
         resolve_local_redis(config);
     }

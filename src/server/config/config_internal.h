@@ -171,6 +171,7 @@ bool config_check_name(struct slice value, struct buf *reason);
 bool config_check_zone(struct slice value, struct buf *reason);
 bool config_check_announced(struct slice value, struct buf *reason);
 /* The same, or "". */
+bool config_check_announced_host(struct slice value, struct buf *reason);
 bool config_check_announced_if_any(struct slice value, struct buf *reason);
 bool config_check_join(struct slice value, struct buf *reason);
 bool config_check_shard_of(struct slice value, struct buf *reason);
@@ -282,6 +283,22 @@ void config_derive_anew(struct config *config);
 
 /* Demands between options that each are well-formed. False with a reason. */
 bool config_check_together(const struct config *config, struct buf *reason);
+
+/* config_announce.c: derives the announced addresses that were left open, at the start and after
+ * options have changed. */
+void config_announce(struct config *config);
+void config_announce_anew(struct config *config);
+
+/* What the options of Redis, such as cluster-announce-ip, announce; "" and 0: nothing. */
+const char *config_given_redis_host(const struct config *config);
+uint16_t config_given_redis_port(const struct config *config);
+
+/* Without asking a resolver. localhost, 127.0.0.1 and ::1 are one host. */
+bool config_is_same_host(const char *a, const char *b);
+bool config_may_listen_at(const struct config_list *bind, const char *host);
+
+/* Returns host, or an address in bind if only the Raft port listens at host. */
+const char *config_client_host(const struct config *config, const char *host);
 
 /* config_ports.c: whether no two ports are the same. False with a reason. */
 bool config_has_ports_apart(const struct config *config, struct buf *reason);

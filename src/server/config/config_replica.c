@@ -44,6 +44,7 @@ struct replica_options config_replica_options(const struct config *config)
     bool is_version =
         version_parse_redis(slice_of_string(config->redis_version), &options.redis_version);
     ASSERT(is_version); /* config_check_redis_version has accepted it */
+    options.refuses_stale_reads = !config->serves_stale_data;
     options.clients_bytes_max = clients_bytes_max(config);
     options.audit_events = config->audit_log[0] == '\0' ? 0 : options.audit_events;
     return options;

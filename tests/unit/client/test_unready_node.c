@@ -59,7 +59,7 @@ UNIT_TEST(unready_node, a_new_node_answers_local_commands_at_once)
 {
     static const struct exchange exchanges[] = {
         {"READONLY", OK},
-        {"GET a", "$-1\r\n"},
+        {"GET a", "-LOADING ..."},
         {"CONFIG SET slowlog-max-len 5", OK},
         {"CONFIG SET slowlog-max-len 5 maxmemory", "-ERR ..."},
     };
@@ -167,13 +167,12 @@ UNIT_TEST(unready_node, an_unconfirmed_transaction_is_audited_as_a_write)
     }
 }
 
-UNIT_TEST(unready_node, without_a_leader_a_node_shows_itself_as_the_master)
+UNIT_TEST(unready_node, a_node_that_is_cut_off_shows_its_last_leader_as_failed)
 {
     open_cut_off();
     SET_OPTION(HOME->replica, is_cluster, true);
     lab_run_for(&four.lab, 2000);
-    EXPECT_REPLY(0, "CLUSTER NODES", "... myself,master - 0 0 ... connected 0-16383\n...");
-    EXPECT_REPLY(0, "CLUSTER SHARDS", "...master\r\n...online\r\n...replica...fail...");
+    EXPECT_REPLY(0, "CLUSTER NODES", "... 10.0.0.2:6379@9000 master,fail ... 0-16383\n...");
     EXPECT_REPLY(0, "CLUSTER LINKS", "*0\r\n");
     four_close();
 }
@@ -186,8 +185,8 @@ UNIT_TEST(unready_node, a_removed_node_has_no_id_and_no_slots)
     lab_isolate(HOME);
     lab_run_for(&four.lab, 3000);
     EXPECT_REPLY(0, "CLUSTER MYID", "-ERR This node is not a member of a cluster\r\n");
-    EXPECT_REPLY(0, "CLUSTER SLOTS", "*0\r\n");
-    EXPECT_REPLY(0, "CLUSTER NODES", "... slave,fail - 0 0 ...");
+    EXPECT_REPLY(0, "CLUSTER SLOTS", DOWN);
+    EXPECT_REPLY(0, "CLUSTER NODES", "... master,fail - 0 0 ...");
     EXPECT_REPLY(0, "CLUSTER REPLICAS x", "-ERR No master has the id x...");
     four_close();
 }

@@ -63,6 +63,7 @@ static void restart(struct lab_node *node)
     for (uint32_t i = 0; i < 3; i++) {
         if (i != node->number) {
             lab_begin_turn(&lab.nodes[i]);
+            replica_on_peer_unreachable(lab.nodes[i].replica, lab_id(node->number));
             replica_on_peer_connected(lab.nodes[i].replica, lab_id(node->number), LEVEL_LATEST);
         }
     }

@@ -481,6 +481,7 @@ UNIT_TEST(replica_quarantine, a_member_in_the_middle_of_the_script_needs_no_forc
             }
         }
     }
+    lab_run_for(&lab, 1000); /* the next leader commits the script */
     CU_ASSERT_TRUE(replica_is_paused(lab.nodes[2].replica));
     CU_ASSERT_STRING_EQUAL(order(0, "SKIP", quarantined_at(0), ""), OK);
     CU_ASSERT_EQUAL(supervise(ALL), 0);

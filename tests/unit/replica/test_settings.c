@@ -216,6 +216,7 @@ UNIT_TEST(replica_settings, first_users_are_proposed_from_their_level_on_until_t
 
 static bool knows_users(void)
 {
+    currency_turn(lone);
     first_users_turn(lone);
     return replica_knows_users(lone);
 }

@@ -208,6 +208,7 @@ static void begin_long_copy(void)
     shard_lab_expect(0, "SETRANGE {a}text 900000 x", ":900001\r\n");
     shard_lab_lose_steps(1 << STEP_DATA);
     (void)shard_lab_begin_move(SLOT, 1);
+    shard_lab_run_to_phase(1, MOVE_IMPORTING);
     shard_lab_run(100);
     CU_ASSERT_EQUAL(shard_lab_leader(0)->replica->shards->source.chunks_sent, MOVE_WINDOW);
     CU_ASSERT_EQUAL(shard_lab_state(0)->move.phase, MOVE_EXPORTING);

@@ -90,11 +90,11 @@ UNIT_TEST(client_cluster_mode, who_does_not_serve_is_not_listed)
     lab_run_for(&four.lab, 1000);
     CU_ASSERT_EQUAL(count(four_ask(next, "CLUSTER SLOTS"), ":6379\r\n"), 2);
     CU_ASSERT_EQUAL(count(four_ask(next, "CLUSTER NODES"), "slave,fail "), 1);
-    /* Nobody leads: this node takes requests, and does them later. */
+    /* Without a majority, this node cannot know whether the others have a leader. */
     lab_crash(&four.lab.nodes[last]);
-    lab_run_for(&four.lab, 1000);
+    lab_run_for(&four.lab, 2000);
     CU_ASSERT(has(four_ask(next, "CLUSTER INFO"), "cluster_state:fail\r\n"));
-    CU_ASSERT(has(four_ask(next, "CLUSTER NODES"), "myself,master "));
+    CU_ASSERT(has(four_ask(next, "CLUSTER NODES"), "myself,slave "));
     four_close();
 }
 
@@ -238,7 +238,6 @@ UNIT_TEST(client_cluster_mode, slots_are_those_of_redis)
 
 UNIT_TEST(client_cluster_mode, a_learner_is_not_the_master_even_without_a_leader)
 {
-    static const char SECOND_IS_MASTER[] = "*1\r\n...:16383\r\n*4\r\n$8\r\n10.0.0.2\r\n...";
     (void)four_open(2);
     set_options(false);
     lab_run_for(&four.lab, 1000);
@@ -247,9 +246,8 @@ UNIT_TEST(client_cluster_mode, a_learner_is_not_the_master_even_without_a_leader
     EXPECT_TEXT(four_ask(2, "CLUSTER NODES"), "...myself,slave...");
     lab_crash(&four.lab.nodes[0]);
     lab_run_for(&four.lab, 5000);
-    EXPECT_TEXT(four_ask(1, "CLUSTER NODES"), "...myself,master...");
     EXPECT_TEXT(four_ask(2, "CLUSTER NODES"), "...myself,slave...");
-    EXPECT_TEXT(four_ask(2, "CLUSTER SLOTS"), SECOND_IS_MASTER);
+    EXPECT_TEXT(four_ask(2, "CLUSTER SLOTS"), "-CLUSTERDOWN ...");
     EXPECT_TEXT(four_ask(2, "ROLE"), "...slave...");
     EXPECT_NO_TEXT(four_ask(2, "CLUSTER NODES"), "... master,fail ...");
     lab_crash(&four.lab.nodes[1]);

@@ -171,31 +171,6 @@ UNIT_TEST(config_edges, announced_addresses_follow_ports_that_config_set_changes
     end(&start);
 }
 
-UNIT_TEST(config_edges, a_node_has_moved_only_if_an_option_says_so)
-{
-    static const struct {
-        const char *flags;
-        enum config_place place;
-        const char *recorded, *moved;
-    } cases[] = {
-        {"--announce-redis far:1", CONFIG_REDIS, "", NULL},
-        {"", CONFIG_RAFT, "localhost:1", NULL},
-        {"", CONFIG_REDIS, "localhost:1", NULL},
-        {"--id a --peers a=far:9001", CONFIG_RAFT, "near:9001", "far:9001"},
-        {"--id a --peers b=localhost:2", CONFIG_RAFT, "localhost:1", NULL},
-        {"--id a --peers a=far:9001 --redis 2", CONFIG_REDIS, "near:1", NULL},
-    };
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct start start;
-        load(&start, NULL, cases[i].flags, no_environment);
-        CU_ASSERT_EQUAL_FATAL(start.outcome, CONFIG_RUN);
-        const char *moved = config_moved_address(&start.config, cases[i].place, cases[i].recorded);
-        EXPECT_TEXT(moved == NULL ? "none" : moved,
-                    cases[i].moved == NULL ? "none" : cases[i].moved);
-        end(&start);
-    }
-}
-
 /* ---- Options of the cluster ---- */
 
 UNIT_TEST(config_edges, the_first_change_of_the_policy_brings_maxmemory_along)

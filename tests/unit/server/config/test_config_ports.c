@@ -37,3 +37,34 @@ UNIT_TEST(config_ports, announces_only_the_http_ports_that_are_open)
     info = announced("--https 1 --announce-https far:2");
     CU_ASSERT_STRING_EQUAL(info.https_address, "far:2");
 }
+
+UNIT_TEST(config_ports, announces_what_the_options_of_redis_give)
+{
+    static const char *const cases[][2] = {
+        {"--cluster-announce-ip far", "far:6379"},
+        {"--cluster-announce-ip fd00::1 --cluster-announce-port 2", "[fd00::1]:2"},
+        {"--slave-announce-ip far --replica-announce-port 2", "far:2"},
+        {"--replica-announce-ip near --cluster-announce-ip far", "far:6379"},
+        {"--cluster-announce-ip far --announce-redis near:1", "near:1"},
+        {"--cluster-announce-ip far --cluster-announce-hostname name", "far:6379"},
+        {"--cluster-announce-hostname name --cluster-preferred-endpoint-type hostname",
+         "name:6379"},
+        {"--cluster-announce-port 2 --redis 0", ""},
+        {"--cluster-announce-port 2 --redis 0 --tls-port 1", "localhost:2"},
+        {"--bind 127.0.0.5 --raft-bind 127.0.0.1", "127.0.0.5:6379"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct peer_node_info info = announced(cases[i][0]);
+        CU_ASSERT_STRING_EQUAL(info.redis_address, cases[i][1]);
+    }
+    struct peer_node_info info = announced("--cluster-announce-ip far --sentinel-port 2");
+    CU_ASSERT_STRING_EQUAL(info.sentinel_address, "far:2");
+}
+
+UNIT_TEST(config_ports, an_announced_host_has_no_port)
+{
+    struct start start;
+    load(&start, NULL, "--cluster-announce-ip far:1", no_environment);
+    CU_ASSERT_NOT_EQUAL(start.outcome, CONFIG_RUN);
+    end(&start);
+}
