@@ -78,11 +78,14 @@ void membership_join(struct replica *replica)
 void replica_move(struct replica *replica, const struct raft_member *addresses)
 {
     replica->membership.moved = *addresses;
+    replica->membership.is_move_refused = false;
 }
 
 bool replica_is_moving(const struct replica *replica)
 {
-    return replica->membership.moved.id != RAFT_ID_NONE;
+    const struct membership *membership = &replica->membership;
+    return membership->moved.id != RAFT_ID_NONE &&
+           (!membership->is_move_refused || membership->move_ticket != 0);
 }
 
 /* The leader's answer. What stands in the way may pass: that another member, which has moved, too,
@@ -97,8 +100,10 @@ static void end_move(struct replica *replica, enum result result)
     if (!membership->is_move_refused) {
         membership->is_move_refused = true;
         logger_log(LOGGER_WARNING,
-                   "the cluster has not yet recorded this node's address %s (%s); retrying",
-                   replica->self_info.raft_address, result_text(result));
+                   "the cluster has not yet recorded this node's addresses, %s for Raft and %s "
+                   "for Redis (%s); retrying",
+                   replica->self_info.raft_address, replica->self_info.redis_address,
+                   result_text(result));
     }
     membership->move_at_ms = replica->now_ms + MOVE_AGAIN_MS;
 }

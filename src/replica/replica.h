@@ -134,10 +134,10 @@ void replica_tell_memory_options(const struct replica_memory_options *options,
 void replica_join(struct replica *replica, uint64_t via);
 
 /* This node is at other addresses than the cluster has on record: has the leader record them, as
- * soon as there is one. Empty ones stay as they are. */
+ * soon as there is one. Empty ones stay as they are. The id RAFT_ID_NONE cancels a move. */
 void replica_move(struct replica *replica, const struct raft_member *addresses);
 
-/* Whether it has yet to be recorded. */
+/* Whether a move is under way. One that the leader has refused is retried, but may be replaced. */
 bool replica_is_moving(const struct replica *replica);
 
 /* Takes redis_address, tls_port, sentinel_address and https_address from info, and sends them to

@@ -75,10 +75,10 @@ void server_moved_begin(struct server *server)
         logger_log(LOGGER_NOTICE, "this node has moved from %s to %s: notifying the cluster",
                    raft_configuration_find(members, member.id)->raft_address, member.raft_address);
     }
-    if (member.raft_address[0] != '\0' || member.http_address[0] != '\0' ||
-        member.redis_address[0] != '\0') {
-        replica_move(server->loop.replica, &member);
-    }
+    bool has_moved = member.raft_address[0] != '\0' || member.http_address[0] != '\0' ||
+                     member.redis_address[0] != '\0';
+    member.id = has_moved ? member.id : RAFT_ID_NONE;
+    replica_move(server->loop.replica, &member);
 }
 
 /* Where the list has entries without a name, the node may be at any of these: one after the other

@@ -127,8 +127,10 @@ UNIT_TEST(replica_membership_requests, a_move_is_requested_until_a_leader_has_re
         lone_pass(1);
         CU_ASSERT_EQUAL(membership_deadline_ms(lone), UINT64_MAX);
         CU_ASSERT_EQUAL(asks_after(0) + asks_after(0), 1);
+        CU_ASSERT_TRUE(replica_is_moving(lone));
         answer(RESULT_EXISTS);
         ASSERT_LOGS((void)asks_after(0), "has not yet recorded", refusals == 0);
+        CU_ASSERT_FALSE(replica_is_moving(lone)); /* a corrected address may replace it */
     }
     CU_ASSERT_EQUAL(asks_after(1000) + asks_after(0), 1);
     CU_ASSERT_EQUAL(asks_after(1499) + asks_after(0) + asks_after(0), 0);
