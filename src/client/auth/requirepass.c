@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "client/auth/acl_log.h"
 #include "client/auth/password_check.h"
 #include "client/executor_internal.h"
 #include "command/acl/acl_users.h"
@@ -77,6 +78,8 @@ bool requirepass_try_login(struct session *session, struct slice password)
     if (verdict == PASSWORD_RIGHT) {
         login_as(session, name);
         login_tell(session);
+    } else if (verdict == PASSWORD_WRONG) {
+        acl_log_password(session, name, SLICE_LITERAL("config|set"));
     }
     return verdict != PASSWORD_WAITS;
 }

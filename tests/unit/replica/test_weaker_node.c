@@ -1,6 +1,7 @@
 /* test_weaker_node.c -- a node whose options demand less than the cluster's is no way in. */
 #include "client/session.h"
 #include "lib/unit.h"
+#include "replica/replica_internal.h"
 #include "unit/replica/shard_lab.h"
 
 #define NO_PASSWORD "-NOAUTH Authentication required. This node has no requirepass"
@@ -77,6 +78,7 @@ static void expect_closed(struct lab_node *node)
                                            "QUORUM SET required-password no",
                                            "CONFIG SET requirepass mine",
                                            "CONFIG SET requirepass ''"};
+    node->replica->options.acl_log_entries_max = 8;
     connect_to(node);
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
         expect(commands[i], NO_PASSWORD);
@@ -84,6 +86,7 @@ static void expect_closed(struct lab_node *node)
     expect("AUTH mine", "-WRONGPASS");
     expect("AUTH default mine", "-WRONGPASS");
     expect("AUTH pw", OK);
+    CU_ASSERT_PTR_NOT_NULL(strstr(shard_lab_ask_by(&client, "ACL LOG"), "config|set"));
     expect("GET a", "$6\r\nsecret");
 }
 
