@@ -36,8 +36,10 @@ UNIT_TEST(slow_disks, a_candidate_of_priority_0_counts_late_votes)
         struct lab_options options = {
             .nodes_count = 5, .seed = seed, .timers = {.follows_round_trips = true}};
         for (uint32_t i = 0; i < 5; i++) {
-            options.placements[i] =
-                (struct placement){.is_known = true, .priority = i == 0 ? 100 : i < 3 ? 50 : 0};
+            options.placements[i] = (struct placement){.is_known = true,
+                                                       .priority = i == 0  ? 100
+                                                                   : i < 3 ? 50
+                                                                           : 0};
         }
         lab_open(&lab, &options);
         lab_run_for(&lab, 3 * LEADER_PRIORITY_FIT_MS);

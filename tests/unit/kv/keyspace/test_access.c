@@ -80,7 +80,7 @@ UNIT_TEST(access, a_key_keeps_its_counter_when_its_value_changes)
     set(keyspace, "key", KEYSPACE_NEVER);
     const struct item *item = keyspace_lookup_read(keyspace, 0, key, KEYSPACE_UNTOUCHED);
     CU_ASSERT_EQUAL(keyspace_item_frequency(keyspace, item, 0), 5);
-    item = keyspace_lookup_read(keyspace, 0, key, 0);
+    (void)keyspace_lookup_read(keyspace, 0, key, 0);
     item = keyspace_lookup_read(keyspace, 0, key, 0);
     CU_ASSERT_EQUAL(keyspace_item_frequency(keyspace, item, 0), 7);
     (void)keyspace_lookup_write(keyspace, 0, key);
