@@ -27,6 +27,9 @@ enum {
     SMALL_DATA_BYTES_MAX = 64 * MB,
     /* A write exists as client input, in a batch, in the log and as a value at the same time. */
     WRITE_COPIES = 4,
+    /* Writes in transit and reads may borrow this part of the capacity from the reserve, up to
+     * RESERVE_BYTES_BASE. The same part of that fits into the margin of free memory. */
+    BORROWED_DIVISOR = 4,
     /* Saving, merging or loading snapshots holds up to this many copies of one string. */
     STRING_COPIES = 3,
     /* The reserve covers the copies of a string of up to this part of the capacity. */
@@ -216,6 +219,8 @@ static void count_member(const struct replica *replica, uint64_t id, struct memo
         guard->capacity_member = id;
         guard->capacity_bytes = capacity;
     }
+    guard->borrowed_bytes =
+        min_u64(guard->borrowed_bytes, capacity_of(replica, memory) / BORROWED_DIVISOR);
     guard->is_known = true;
 }
 
@@ -274,6 +279,7 @@ void memory_guard_turn(struct replica *replica)
     guard->is_known = false;
     guard->planned_bytes = UINT64_MAX;
     guard->available_bytes = UINT64_MAX;
+    guard->borrowed_bytes = RESERVE_BYTES_BASE;
     guard->longest_string_bytes = keyspace_longest_string_bytes(replica->keyspace);
     for (uint32_t i = 0; i < configuration->members_count; i++) {
         count_member(replica, configuration->members[i].id, guard);
@@ -299,6 +305,18 @@ uint64_t memory_guard_room_bytes(const struct replica *replica)
     const struct memory_guard *guard = memory_guard_of(replica);
     return guard->is_known ? minus_u64(guard->full_bytes, keyspace_lasting_bytes(replica->keyspace))
                            : UINT64_MAX;
+}
+
+uint64_t memory_guard_transient_bytes(const struct replica *replica)
+{
+    const struct memory_guard *guard = memory_guard_of(replica);
+    if (!guard->is_known) {
+        return UINT64_MAX;
+    }
+    uint64_t unused = minus_u64(guard->capacity_bytes, guard->data_bytes);
+    uint64_t taken = minus_u64(guard->data_bytes, guard->borrowed_bytes / BORROWED_DIVISOR);
+    return min_u64(max_u64(unused, guard->borrowed_bytes),
+                   minus_u64(guard->available_bytes, taken));
 }
 
 uint64_t memory_guard_pending_bytes_max(const struct replica *replica)
@@ -349,12 +367,8 @@ static const char *refuse_size(struct replica *replica, const char *what, uint64
 
 const char *memory_guard_find_size_refusal(struct replica *replica, uint64_t bytes)
 {
-    const struct memory_guard *guard = memory_guard_of(replica);
-    if (bytes <= SMALL_WRITE_BYTES || !guard->is_known) {
-        return NULL;
-    }
-    uint64_t bytes_max = max_u64(minus_u64(guard->capacity_bytes, guard->data_bytes) / WRITE_COPIES,
-                                 SMALL_WRITE_BYTES);
+    uint64_t bytes_max =
+        max_u64(memory_guard_transient_bytes(replica) / WRITE_COPIES, SMALL_WRITE_BYTES);
     return bytes > bytes_max ? refuse_size(replica, "write", bytes_max) : NULL;
 }
 

@@ -38,6 +38,7 @@ struct memory_guard {
     uint64_t data_bytes;        /* what the data takes */
     uint64_t capacity_member;   /* the member with the lowest capacity */
     uint64_t capacity_bytes;    /* what the data and a write in transit may take */
+    uint64_t borrowed_bytes;    /* what the reserve lends when the capacity is used up */
     uint64_t pending_bytes_max; /* see memory_guard_pending_bytes_max */
     uint64_t next_log_ms;       /* a change of is_full is not logged before then */
     bool is_logged_full;
@@ -77,6 +78,11 @@ const struct memory_guard *memory_guard_of(const struct replica *replica);
  * refuses writes. 0: it refuses them. UINT64_MAX: no limit is known. maxmemory is
  * not part of it. Takes constant time. */
 uint64_t memory_guard_room_bytes(const struct replica *replica);
+
+/* Bytes that the copies of a write in transit, or a read, may take for a moment: the unused
+ * capacity, or a part of the reserve if that is more, because a cache stays full.
+ * UINT64_MAX: no limit is known. */
+uint64_t memory_guard_transient_bytes(const struct replica *replica);
 
 /* Bytes of unapplied writes from which on this node stops reading its clients. The bound falls as
  * the data nears the safe limit, so that writes already admitted cannot overshoot it by much. */

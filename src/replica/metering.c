@@ -82,14 +82,9 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter)
 
 static uint64_t find_read_room(void *context)
 {
-    const struct memory_guard *guard = memory_guard_of(context);
-    if (!guard->is_known) {
-        return UINT64_MAX;
-    }
+    uint64_t bytes = memory_guard_transient_bytes(context);
     /* A read frees its memory again, so it may use some of what a snapshot install would need. */
-    return guard->capacity_bytes > guard->data_bytes
-               ? (guard->capacity_bytes - guard->data_bytes) / 2
-               : 0;
+    return bytes == UINT64_MAX ? bytes : bytes / 2;
 }
 
 void replica_meter_read(struct replica *replica, struct meter *meter)

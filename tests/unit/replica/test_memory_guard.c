@@ -285,6 +285,38 @@ UNIT_TEST(memory_guard, a_policy_evicts_at_the_limit_of_the_smallest_member)
     }
 }
 
+UNIT_TEST(memory_guard, a_full_cache_takes_large_values_at_any_maxmemory)
+{
+    static const struct {
+        struct memory_measurement measurement;
+        const char *maxmemory;
+    } cases[] = {
+        {{PEER_MEMORY_RLIMIT_DATA, 64 * MB, 64 * MB, 64 * MB},
+         "14000000"}, /* a capacity of 14 MB */
+        {{PEER_MEMORY_RLIMIT_DATA, 64 * MB, 64 * MB, 64 * MB}, "99000000"},
+        {{PEER_MEMORY_CGROUP, 64 * MB, 64 * MB, 64 * MB}, "99000000"},
+        {{PEER_MEMORY_RAM, 128 * MB, 128 * MB, 20 * MB}, "99000000"}, /* little is free */
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        char words[96];
+        struct lab_node *leader = open_three(86);
+        (void)snprintf(words, sizeof(words), "QUORUM SET maxmemory %s maxmemory-policy allkeys-lru",
+                       cases[i].maxmemory);
+        expect(leaders_client(), words, "+OK\r\n");
+        lab_begin_turn(leader);
+        memory_guard_measured(leader->replica, &cases[i].measurement);
+        for (int key = 0; key < 160; key++) {
+            (void)snprintf(words, sizeof(words), "SETRANGE key:%d 99999 x", key);
+            expect(leaders_client(), words, ":100000\r\n");
+        }
+        lab_run_for(&lab, 100);
+        CU_ASSERT(evicted_keys() > 0);
+        CU_ASSERT_PTR_NULL(memory_guard_find_size_refusal(leader->replica, 800000));
+        CU_ASSERT_PTR_NOT_NULL(memory_guard_find_size_refusal(leader->replica, 2 * MB));
+        close_three();
+    }
+}
+
 UNIT_TEST(memory_guard, a_member_that_becomes_small_evicts_only_as_clients_write)
 {
     struct lab_node *small = open_with_small_member(82);

@@ -126,7 +126,9 @@ UNIT_TEST(replica_memory_limits, a_write_may_take_a_quarter_of_the_room_and_a_re
     CU_ASSERT_PTR_NULL(memory_guard_find_size_refusal(lone, 2 * MB));
     CU_ASSERT_PTR_NOT_NULL(memory_guard_find_size_refusal(lone, 2 * MB + 1));
     CU_ASSERT_EQUAL(read_room(), 4 * MB);
-    report(2, data - 1, 0);
+    report(2, data - 1, 0); /* the reserve lends a quarter of the capacity, if memory is free */
+    CU_ASSERT_EQUAL(read_room(), (data - 1) / 4 / 2);
+    report(2, data - 1, data / 2);
     CU_ASSERT_EQUAL(read_room(), 0);
     lone_close();
 }
