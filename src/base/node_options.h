@@ -140,19 +140,19 @@ OPTION(server, announce_redis, STRING, "announce-redis", NULL, cluster, "ADDRESS
        .check = config_check_announced_if_any)
 OPTION(server, announce_ip, STRING, "cluster-announce-ip", "", cluster, "HOST",
        "host at which Redis clients reach this node, unless announce-redis is set",
-       .check = config_check_announced_host, .flags = CONFIG_MUTABLE)
+       .flags = CONFIG_MUTABLE)
 OPTION(server, announce_port, PORT, "cluster-announce-port", "0", cluster, "PORT",
        "port at which Redis clients reach this node, unless announce-redis is set; 0: its own",
        RANGE(0, 65535), .flags = CONFIG_MUTABLE)
 OPTION(server, replica_announce_ip, STRING, "replica-announce-ip", "", cluster, "HOST",
        "host at which Redis clients reach this node, unless cluster-announce-ip is set",
-       .alias = "slave-announce-ip", .check = config_check_announced_host, .flags = CONFIG_MUTABLE)
+       .alias = "slave-announce-ip", .flags = CONFIG_MUTABLE)
 OPTION(server, replica_announce_port, PORT, "replica-announce-port", "0", cluster, "PORT",
        "port at which Redis clients reach this node, unless cluster-announce-port is set",
        .alias = "slave-announce-port", RANGE(0, 65535), .flags = CONFIG_MUTABLE)
 OPTION(server, announce_hostname, STRING, "cluster-announce-hostname", "", cluster, "NAME",
        "host name that Redis clients get with cluster-preferred-endpoint-type hostname",
-       .check = config_check_announced_host, .flags = CONFIG_MUTABLE)
+       .flags = CONFIG_MUTABLE)
 /* In the order of enum replica_endpoint. */
 OPTION(replica, endpoint_type, WORD, "cluster-preferred-endpoint-type", "ip", cluster, "TYPE",
        "how Redis Cluster clients are directed to a node: ip, hostname or unknown-endpoint",

@@ -6,6 +6,7 @@
 #include "base/logger.h"
 #include "replica/membership.h"
 #include "replica/replica_internal.h"
+#include "replica/roster.h"
 #include "replica/shard/shard_identity.h"
 
 enum {
@@ -98,11 +99,13 @@ static void end_move(struct replica *replica, enum result result)
         return;
     }
     if (!membership->is_move_refused) {
+        const char *redis = membership->moved.redis_address;
         membership->is_move_refused = true;
         logger_log(LOGGER_WARNING,
                    "the cluster has not yet recorded this node's addresses, %s for Raft and %s "
                    "for Redis (%s); retrying",
-                   replica->self_info.raft_address, replica->self_info.redis_address,
+                   replica->self_info.raft_address,
+                   redis[0] != '\0' ? redis : replica->self_info.redis_address,
                    result_text(result));
     }
     membership->move_at_ms = replica->now_ms + MOVE_AGAIN_MS;
@@ -128,12 +131,19 @@ void membership_move(struct replica *replica)
         return;
     }
     if (membership->move_leader != replica->status.leader) {
+        bool has_links = replica_configuration(replica)->members_count != 1;
         membership->move_leader = replica->status.leader;
-        membership->move_at_ms = replica->now_ms + MOVE_SETTLE_MS;
+        membership->move_at_ms = replica->now_ms + (has_links ? MOVE_SETTLE_MS : 0);
     }
     bool is_member = raft_configuration_find(replica_configuration(replica), replica->self) != NULL;
     if (is_member && replica->status.leader != RAFT_ID_NONE &&
         !shard_identity_keeps_addresses(replica) && replica->now_ms >= membership->move_at_ms) {
+        /* The leader knows only recorded addresses, and founders have no Redis address on record.
+         */
+        if (roster_find_other_at(replica, membership->moved.redis_address) != NULL) {
+            end_move(replica, RESULT_EXISTS);
+            return;
+        }
         struct peer_change change = {.kind = PEER_CHANGE_MEMBERS};
         change.change =
             (struct raft_change){.kind = RAFT_CHANGE_ADDRESSES, .member = membership->moved};

@@ -24,6 +24,19 @@ void roster_redis_address(const struct replica *replica, uint64_t id, bool has_t
     }
 }
 
+const struct raft_member *roster_find_other_at(const struct replica *replica, const char *address)
+{
+    const struct raft_configuration *configuration = replica_configuration(replica);
+    for (uint32_t i = 0; i < configuration->members_count && address[0] != '\0'; i++) {
+        const struct raft_member *member = &configuration->members[i];
+        if (member->id != replica_raft_status(replica)->id &&
+            strcmp(replica_node_redis_address(replica, member->id), address) == 0) {
+            return member;
+        }
+    }
+    return NULL;
+}
+
 bool roster_is_online(const struct replica *replica, const struct raft_progress *progress)
 {
     const struct peer_node_info *told = replica_peer_info(replica, progress->id);

@@ -52,6 +52,9 @@ void roster_write_id(uint64_t id, const uint8_t *cluster_id, char out[ROSTER_ID_
 void roster_redis_address(const struct replica *replica, uint64_t id, bool has_tls,
                           struct address *out);
 
+/* The member, other than this node, that has a Redis address; NULL if there is none. */
+const struct raft_member *roster_find_other_at(const struct replica *replica, const char *address);
+
 /* On a leader: whether clients may read from a follower. It responds, and has the data. */
 bool roster_is_online(const struct replica *replica, const struct raft_progress *progress);
 

@@ -76,13 +76,20 @@ uint32_t replica_get_progress(const struct replica *replica, struct raft_progres
     return raft_get_progress(replica->raft, out, capacity);
 }
 
-/* A string that the log records of a member or, where it has none, that the node told itself. */
+/* A string that the log records of a member or, where it has none, that the node told itself. The
+ * record of a restored node may name another cluster, so its move counts before it is recorded. */
 static const char *lookup(const struct replica *replica, uint64_t id, size_t member_offset,
                           size_t info_offset)
 {
     const struct raft_member *member = raft_configuration_find(replica_configuration(replica), id);
     const struct peer_node_info *info = replica_peer_info(replica, id);
+    const struct raft_member *moved = &replica->membership.moved;
     const char *text = member == NULL ? "" : (const char *)member + member_offset;
+    const char *next = (const char *)moved + member_offset;
+    if (member != NULL && moved->id == id && next[0] != '\0' &&
+        replica_configuration(replica)->members_count == 1) {
+        return next;
+    }
     return text[0] != '\0' || info == NULL ? text : (const char *)info + info_offset;
 }
 

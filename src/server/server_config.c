@@ -79,9 +79,12 @@ static bool open_as(struct server *server, const struct config *next, unsigned f
                     struct reply *reply)
 {
     struct buf reason = {0};
-    const char *option = server_audit_allows(server->config, next, &reason)
-                             ? server_listen(server, next, flags, &reason)
-                             : "audit-log";
+    const char *option = config_find_bad_host(server->config, next, &reason);
+    if (option == NULL) {
+        option = server_audit_allows(server->config, next, &reason)
+                     ? server_listen(server, next, flags, &reason)
+                     : "audit-log";
+    }
     if (option != NULL) {
         reply_error_format(reply, CONFIG_SET_FAILED "%.*s", option, (int)buf_size(&reason),
                            (const char *)buf_slice(&reason).bytes);

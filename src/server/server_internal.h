@@ -129,7 +129,9 @@ struct server {
     struct cluster_options cluster_options; /* as this node went by them last */
     struct peer_node_info self_info;
     uint64_t self_id;
-    bool is_moved; /* self_info has another address since server_moved_begin */
+    bool is_moved;           /* self_info has another address since server_moved_begin */
+    bool is_address_settled; /* all members were heard, and none had the Redis address */
+    char taken_address[LIMIT_ADDRESS_BYTES]; /* given by the options, but another member has it */
     struct raft_configuration bootstrap;
     struct server_founding founding;
     struct server_starting starting;
@@ -233,6 +235,8 @@ void server_founding_turn(struct server *server);
  * and when is_moved says so, and those of others that are not reached, once a second. */
 void server_moved_begin(struct server *server);
 void server_moved_tick(struct server *server);
+/* Tells the other nodes where clients reach this one, if that has changed. */
+void server_moved_announce(struct server *server);
 void server_moved_find(const struct server *server, struct config_move *out);
 
 /* server_starting.c: answers probes before there is a replica. Whatever takes long calls

@@ -11,6 +11,8 @@
 #include "base/hash.h"
 #include "base/logger.h"
 #include "base/node_id.h"
+#include "replica/roster.h"
+#include "server/config/config_internal.h"
 #include "server/server_internal.h"
 
 enum { HINT_MS = 1000, MARK_BYTES = 32 };
@@ -68,7 +70,7 @@ void server_moved_begin(struct server *server)
         note_given(server, member.http_address, server->self_info.http_address);
     }
     if (move.is_redis_given) {
-        note_given(server, member.redis_address, server->self_info.redis_address);
+        note_given(server, member.redis_address, server->config->announce_redis);
     }
     if (member.raft_address[0] != '\0') {
         const struct raft_configuration *members = replica_configuration(server->loop.replica);
@@ -79,6 +81,60 @@ void server_moved_begin(struct server *server)
                      member.redis_address[0] != '\0';
     member.id = has_moved ? member.id : RAFT_ID_NONE;
     replica_move(server->loop.replica, &member);
+}
+
+static bool has_heard_all(const struct replica *replica)
+{
+    const struct raft_configuration *members = replica_configuration(replica);
+    for (uint32_t i = 0; i < members->members_count; i++) {
+        if (replica_peer_info(replica, members->members[i].id) == NULL) {
+            return false;
+        }
+    }
+    return members->members_count > 0;
+}
+
+/* While another member has the Redis address that the options give, this node announces the one at
+ * which it listens. The member that had the address first keeps it. */
+static void avoid_taken_address(struct server *server, const char *before)
+{
+    const char *wanted = server->config->announce_redis;
+    char *address = server->self_info.redis_address;
+    const struct raft_member *holder = roster_find_other_at(server->loop.replica, wanted);
+    if (server->is_address_settled && strcmp(wanted, before) == 0) {
+        return;
+    }
+    server->is_address_settled = holder == NULL && has_heard_all(server->loop.replica);
+    if (holder == NULL) {
+        /* A refused move is cancelled even if the announced address stays the same. */
+        server->is_moved = server->is_moved || server->taken_address[0] != '\0';
+        server->taken_address[0] = '\0';
+        return;
+    }
+    config_own_redis_address(server->config, address);
+    if (strcmp(address, wanted) != 0 && strcmp(server->taken_address, wanted) != 0) {
+        (void)snprintf(server->taken_address, LIMIT_ADDRESS_BYTES, "%s", wanted);
+        logger_log(LOGGER_WARNING,
+                   "this node does not announce the Redis address %s, because %s has it; correct "
+                   "announce-redis, cluster-announce-* or replica-announce-* on one of them",
+                   wanted, holder->name);
+    }
+}
+
+void server_moved_announce(struct server *server)
+{
+    struct peer_node_info *info = &server->self_info;
+    const struct peer_node_info before = *info;
+    config_announce_client_addresses(server->config, info);
+    avoid_taken_address(server, before.redis_address);
+    bool is_moved = strcmp(info->redis_address, before.redis_address) != 0;
+    if (is_moved || info->tls_port != before.tls_port ||
+        strcmp(info->sentinel_address, before.sentinel_address) != 0 ||
+        strcmp(info->https_address, before.https_address) != 0) {
+        peer_net_set_self(server->peers, info);
+        replica_set_client_addresses(server->loop.replica, info);
+        server->is_moved = server->is_moved || is_moved;
+    }
 }
 
 /* Where the list has entries without a name, the node may be at any of these: one after the other
@@ -121,6 +177,7 @@ static void tell_strangers(struct server *server)
 void server_moved_tick(struct server *server)
 {
     tell_strangers(server);
+    server_moved_announce(server);
     /* One after the other: whoever changes a port and changes it back means what it was. */
     if (server->is_moved && !replica_is_moving(server->loop.replica)) {
         server->is_moved = false;

@@ -1,8 +1,6 @@
 /* server_options.c -- see server_options.h. */
 #include "server/server_options.h"
 
-#include <string.h>
-
 #include "base/logger.h"
 #include "replica/leader_priority.h"
 #include "replica/replica.h"
@@ -21,20 +19,6 @@ static struct replica_options replica_options_of(const struct server *server)
     options.limits = server->config->replica.limits;
     options.budgets = server->config->replica.budgets;
     return options;
-}
-
-static void tell_address(struct server *server)
-{
-    struct peer_node_info *info = &server->self_info;
-    const struct peer_node_info before = *info;
-    config_announce_client_addresses(server->config, info);
-    bool is_moved = strcmp(info->redis_address, before.redis_address) != 0;
-    if (is_moved || info->tls_port != before.tls_port ||
-        strcmp(info->sentinel_address, before.sentinel_address) != 0 ||
-        strcmp(info->https_address, before.https_address) != 0) {
-        replica_set_client_addresses(server->loop.replica, info);
-        server->is_moved = server->is_moved || is_moved;
-    }
 }
 
 void server_apply_secret(struct server *server)
@@ -68,7 +52,7 @@ void server_apply_options(struct server *server)
     server_memory_fit_options(server, &replica);
     executor_set_options(executor_of(server->loop.replica), &replica);
     replica_tell_memory_options(&replica.memory, &server->self_info);
-    tell_address(server);
+    server_moved_announce(server);
     server->self_info.access = config_access_rules(config);
     server->self_info.placement = config_placement(config);
     peer_net_set_self(server->peers, &server->self_info);

@@ -6,6 +6,9 @@
 #include "base/redis_version.h"
 #include "server/config/config_internal.h"
 
+static const char WILDCARD_ANNOUNCED[] = "is a wildcard address, usable only for listening; "
+                                         "announce a name or an address that others can reach";
+
 static const uint8_t *find(struct slice text, char c)
 {
     return text.size == 0 ? NULL : memchr(text.bytes, c, text.size);
@@ -158,10 +161,7 @@ static bool check_target(struct slice value, const char *advice, struct buf *rea
 
 bool config_check_announced(struct slice value, struct buf *reason)
 {
-    return check_target(value,
-                        "is a wildcard address, usable only for listening; announce a name or an "
-                        "address that others can reach",
-                        reason);
+    return check_target(value, WILDCARD_ANNOUNCED, reason);
 }
 
 bool config_check_announced_if_any(struct slice value, struct buf *reason)
@@ -173,6 +173,9 @@ bool config_check_announced_host(struct slice value, struct buf *reason)
 {
     if (value.size >= LIMIT_ADDRESS_BYTES - strlen("[]:65535")) {
         return refuse(reason, value, "is too long for a host");
+    }
+    if (config_host_is_any(value)) {
+        return refuse(reason, value, WILDCARD_ANNOUNCED);
     }
     const uint8_t *colon = find(value, ':');
     bool is_host = colon == NULL || colon != memrchr(value.bytes, ':', value.size);

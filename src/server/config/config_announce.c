@@ -85,13 +85,57 @@ const char *config_client_host(const struct config *config, const char *host)
 
 /* ---- The options of Redis ---- */
 
+/* In the order of their precedence. Released versions ignored these options, so a value that is no
+ * host must not keep a node from starting. */
+enum { HOST_OPTIONS_COUNT = 3 };
+static const char *const HOST_OPTIONS[HOST_OPTIONS_COUNT] = {
+    "cluster-announce-hostname", "cluster-announce-ip", "replica-announce-ip"};
+
+static struct slice host_option(const struct config *config, uint32_t index)
+{
+    const char *const values[HOST_OPTIONS_COUNT] = {config->announce_hostname, config->announce_ip,
+                                                    config->replica_announce_ip};
+    return slice_of_string(values[index]);
+}
+
 const char *config_given_redis_host(const struct config *config)
 {
-    if (config->replica.endpoint_type == ENDPOINT_HOSTNAME &&
-        config->announce_hostname[0] != '\0') {
-        return config->announce_hostname;
+    struct buf reason = {0};
+    const char *given = "";
+    uint32_t first = config->replica.endpoint_type == ENDPOINT_HOSTNAME ? 0 : 1;
+    for (uint32_t i = first; i < HOST_OPTIONS_COUNT && given[0] == '\0'; i++) {
+        struct slice host = host_option(config, i);
+        if (host.size > 0 && config_check_announced_host(host, &reason)) {
+            given = (const char *)host.bytes;
+        }
     }
-    return config->announce_ip[0] != '\0' ? config->announce_ip : config->replica_announce_ip;
+    buf_deinit(&reason);
+    return given;
+}
+
+void config_warn_of_hosts(const struct config *config, struct buf *warnings)
+{
+    for (uint32_t i = 0; i < HOST_OPTIONS_COUNT; i++) {
+        struct buf reason = {0};
+        if (!config_check_announced_host(host_option(config, i), &reason)) {
+            buf_append_format(warnings, "warning: %s is ignored: %.*s\n", HOST_OPTIONS[i],
+                              (int)buf_size(&reason), (const char *)buf_slice(&reason).bytes);
+        }
+        buf_deinit(&reason);
+    }
+}
+
+const char *config_find_bad_host(const struct config *config, const struct config *next,
+                                 struct buf *reason)
+{
+    for (uint32_t i = 0; i < HOST_OPTIONS_COUNT; i++) {
+        struct slice host = host_option(next, i);
+        if (!slice_equals(host, host_option(config, i)) &&
+            !config_check_announced_host(host, reason)) {
+            return HOST_OPTIONS[i];
+        }
+    }
+    return NULL;
 }
 
 uint16_t config_given_redis_port(const struct config *config)
@@ -136,6 +180,18 @@ static void announce_for_clients(struct config *config)
     host = given_host[0] != '\0' ? given_host : host;
     announce(&config->announce_redis, "", host, port != 0 && given_port != 0 ? given_port : port);
     announce(&config->announce_sentinel, "", host, config->sentinel_port);
+}
+
+void config_own_redis_address(const struct config *config, char out[LIMIT_ADDRESS_BYTES])
+{
+    struct address raft;
+    struct address own = {.port = config->redis != 0 ? config->redis : config->tls_port};
+    char text[LIMIT_ADDRESS_BYTES + 8];
+    (void)address_split(config->announce_raft, &raft);
+    (void)snprintf(own.host, sizeof(own.host), "%s", config_client_host(config, raft.host));
+    address_write(&own, text);
+    (void)snprintf(out, LIMIT_ADDRESS_BYTES, "%.*s", LIMIT_ADDRESS_BYTES - 1,
+                   own.port == 0 ? "" : text);
 }
 
 void config_announce(struct config *config)

@@ -410,6 +410,7 @@ bool config_resolve_members(struct config *config, struct buf *warnings, struct 
         resolve_local_redis(config);
     }
     warn_of_members(config, warnings);
+    config_warn_of_hosts(config, warnings);
     config_warn_unguarded(config, warnings);
     return true;
 }

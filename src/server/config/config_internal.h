@@ -293,6 +293,16 @@ void config_announce_anew(struct config *config);
 const char *config_given_redis_host(const struct config *config);
 uint16_t config_given_redis_port(const struct config *config);
 
+/* Warns of each such option that is ignored because its value is no host. */
+void config_warn_of_hosts(const struct config *config, struct buf *warnings);
+
+/* The name of such an option that next changes to an unusable host, with a reason; or NULL. */
+const char *config_find_bad_host(const struct config *config, const struct config *next,
+                                 struct buf *reason);
+
+/* The Redis address that this node would announce if no option gave one. */
+void config_own_redis_address(const struct config *config, char out[LIMIT_ADDRESS_BYTES]);
+
 /* Without asking a resolver. localhost, 127.0.0.1 and ::1 are one host. */
 bool config_is_same_host(const char *a, const char *b);
 bool config_may_listen_at(const struct config_list *bind, const char *host);

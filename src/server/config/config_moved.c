@@ -107,10 +107,16 @@ static void move_client_port(const struct config *config, const struct config_re
     struct address before = split(port->recorded);
     struct address now = split(port->announced);
     const char *const hosts[] = {before.host, raft_host, now.host};
-    if (before.port == 0 || now.port == 0) {
+    if (now.port == 0) {
         return;
     }
-    if (port->has_given_host) {
+    if (before.port == 0) {
+        /* A founder has no client address on record. Once recovered, it also lacks the list of
+         * peers that gave it its host. */
+        if (record->is_alone && former_raft.port != 0 && !port->has_given_host) {
+            write_move(choose_host(config, hosts + 1, 2), now.port, port->announced, out);
+        }
+    } else if (port->has_given_host) {
         write_move(now.host, now.port, port->recorded, out);
     } else if (is_outdated(config, port, former_raft.host, raft_host)) {
         write_move(choose_host(config, hosts + 1, 2), now.port, port->recorded, out);

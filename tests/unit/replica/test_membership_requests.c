@@ -141,6 +141,29 @@ UNIT_TEST(replica_membership_requests, a_move_is_requested_until_a_leader_has_re
     lone_close();
 }
 
+UNIT_TEST(replica_membership_requests, the_only_member_records_a_move_without_delay)
+{
+    lone_open(1);
+    lone_lead();
+    replica_move(lone, &(struct raft_member){.id = SELF, .redis_address = "far:1"});
+    membership_move(lone);
+    CU_ASSERT_NOT_EQUAL(lone->membership.move_ticket, 0);
+    lone_close();
+}
+
+UNIT_TEST(replica_membership_requests, a_move_waits_for_an_address_that_is_taken_but_not_recorded)
+{
+    lone_open(3);
+    lone_follow(2);
+    lone_receive_info(3, (struct peer_node_info){.redis_address = "far:1"});
+    replica_move(lone, &(struct raft_member){.id = SELF, .redis_address = "far:1"});
+    CU_ASSERT_EQUAL(asks_after(0) + asks_after(300) + asks_after(0), 0);
+    CU_ASSERT_FALSE(replica_is_moving(lone));
+    lone_receive_info(3, (struct peer_node_info){.redis_address = "far:3"});
+    CU_ASSERT_EQUAL(asks_after(1000) + asks_after(0), 1);
+    lone_close();
+}
+
 UNIT_TEST(replica_membership_requests, a_learner_is_promoted_when_it_lacks_at_most_64_entries)
 {
     const struct peer_change promotion = {

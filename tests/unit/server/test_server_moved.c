@@ -13,6 +13,12 @@ static bool has_port(const char *address, uint16_t port)
     return strcmp(address, format("127.0.0.1:%u", port)) == 0;
 }
 
+static bool announces(const struct node *node, const struct node *to, uint16_t port)
+{
+    return has_port(replica_node_redis_address(to->server.loop.replica, node->server.self_id),
+                    port);
+}
+
 static void restart(struct node *node, const char *lines)
 {
     node_stop(node);
@@ -53,6 +59,7 @@ UNIT_TEST(server_moved, a_start_on_another_port_is_recorded)
     node->redis_port = scene_free_port();
     restart(node, lines);
     EXPECT_NO_TEXT(scene_log(), "...moved...");
+    CU_ASSERT(announces(node, node, node->redis_port)); /* before it is recorded */
     await_record(node);
     CU_ASSERT(has_port(record_of(node)->redis_address, node->redis_port));
 
@@ -78,6 +85,50 @@ UNIT_TEST(server_moved, a_port_that_is_changed_and_changed_back_is_recorded_twic
     server_moved_tick(&node->server);
     await_record(node);
     CU_ASSERT(has_port(record_of(node)->redis_address, node->redis_port));
+    nodes_end();
+}
+
+static bool has_told(const struct node *node, const struct node *to, uint16_t port)
+{
+    const struct peer_node_info *info =
+        replica_peer_info(to->server.loop.replica, node->server.self_id);
+    return info != NULL && has_port(info->redis_address, port);
+}
+
+UNIT_TEST(server_moved, the_address_of_another_member_is_announced_only_once_it_is_free)
+{
+    scene_begin();
+    struct node *a = node_create("a");
+    struct node *b = node_create("b");
+    start_pair(a, b);
+    TURN_UNTIL(announces(b, a, b->redis_port));
+    EXPECT_TEXT(node_set(a, format("cluster-announce-port %u", b->redis_port)), "+OK\r\n");
+    EXPECT_TEXT(scene_log(), "...does not announce...because b has it...");
+    CU_ASSERT(has_told(a, a, a->redis_port));
+
+    EXPECT_TEXT(node_set(b, "cluster-announce-port 1"), "+OK\r\n");
+    server_moved_tick(&b->server);
+    TURN_UNTIL(announces(b, a, 1));
+    server_moved_tick(&a->server);
+    TURN_UNTIL(has_told(a, b, b->redis_port));
+
+    restart(a, format("peers %s,%s\ncluster-announce-port 1", node_entry(a), node_entry(b)));
+    TURN_UNTIL(announces(b, a, 1) && !has_told(a, b, b->redis_port));
+    server_moved_tick(&b->server);
+    server_moved_tick(&a->server);
+    CU_ASSERT(has_told(b, b, 1)); /* It had the address first. */
+    TURN_UNTIL(has_told(a, b, a->redis_port));
+    nodes_end();
+}
+
+UNIT_TEST(server_moved, config_set_refuses_a_new_value_that_is_no_host)
+{
+    scene_begin();
+    struct node *node = node_start_alone("replica-announce-ip 0.0.0.0");
+    EXPECT_TEXT(node_set(node, "cluster-announce-ip 0.0.0.0"), "-ERR...announce-ip...wildcard...");
+    EXPECT_TEXT(node_set(node, "cluster-announce-ip far:1"), "-ERR...is not a host...");
+    CU_ASSERT(announces(node, node, node->redis_port));
+    EXPECT_TEXT(node_set(node, "cluster-announce-ip far"), "+OK\r\n");
     nodes_end();
 }
 

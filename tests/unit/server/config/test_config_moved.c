@@ -114,9 +114,21 @@ UNIT_TEST(config_moved, a_restored_node_records_where_it_listens)
         {RESTORED "--bind=127.0.0.5 --redis=7", LOCAL, "127.0.0.5:9001 127.0.0.5:8001 127.0.0.5:7"},
         {RESTORED "--bind=10.0.0.9", REMOTE, "10.0.0.9:9001 10.0.0.9:8001 10.0.0.9:6379"},
         {RESTORED "--bind=0.0.0.0 --port=1 --redis=2", REMOTE, "10.0.0.1:1 - 10.0.0.1:2"},
-        {RESTORED "--bind=0.0.0.0", "10.0.0.1:9001 localhost:8001 -", "- 10.0.0.1:8001 -"},
+        {RESTORED "--bind=0.0.0.0", "10.0.0.1:9001 localhost:8001 -",
+         "- 10.0.0.1:8001 10.0.0.1:6379"},
         {RESTORED "--bind=10.0.0.1", "db:9001 db:8001 db:6379", "- - -"},
         {RESTORED, REMOTE, "- localhost:8001 localhost:6379"},
+    };
+    CHECK(ALONE, cases);
+}
+
+UNIT_TEST(config_moved, a_recovered_founder_keeps_its_host)
+{
+    static const struct move_case cases[] = {
+        {RESTORED "--bind=0.0.0.0 --redis=7", "10.0.0.1:9001 - -", "- 10.0.0.1:8001 10.0.0.1:7"},
+        {RESTORED, "127.0.0.1:9001 - -", "- 127.0.0.1:8001 127.0.0.1:6379"},
+        {RESTORED "--bind=0.0.0.0 --announce-redis=far:1", "db:9001 - -", "- db:8001 -"},
+        {RESTORED, "localhost:9001 - -", "- - -"},
     };
     CHECK(ALONE, cases);
 }

@@ -49,6 +49,8 @@ UNIT_TEST(config_ports, announces_what_the_options_of_redis_give)
         {"--cluster-announce-ip far --cluster-announce-hostname name", "far:6379"},
         {"--cluster-announce-hostname name --cluster-preferred-endpoint-type hostname",
          "name:6379"},
+        {"--cluster-announce-ip far:1", "localhost:6379"},
+        {"--cluster-announce-ip 0.0.0.0 --replica-announce-ip far", "far:6379"},
         {"--cluster-announce-port 2 --redis 0", ""},
         {"--cluster-announce-port 2 --redis 0 --tls-port 1", "localhost:2"},
         {"--bind 127.0.0.5 --raft-bind 127.0.0.1", "127.0.0.5:6379"},
@@ -61,10 +63,8 @@ UNIT_TEST(config_ports, announces_what_the_options_of_redis_give)
     CU_ASSERT_STRING_EQUAL(info.sentinel_address, "far:2");
 }
 
-UNIT_TEST(config_ports, an_announced_host_has_no_port)
+UNIT_TEST(config_ports, an_announced_value_that_is_no_host_gets_a_warning)
 {
-    struct start start;
-    load(&start, NULL, "--cluster-announce-ip far:1", no_environment);
-    CU_ASSERT_NOT_EQUAL(start.outcome, CONFIG_RUN);
-    end(&start);
+    expect_run("--cluster-announce-ip far:1", "cluster-announce-ip is ignored: 'far:1' is not");
+    expect_run("--replica-announce-ip ::", "replica-announce-ip is ignored: '::' is a wildcard");
 }
