@@ -132,6 +132,9 @@ void forward_note_room(struct session *session);
 
 /* Between entries: takes the answers to calls, and starts runs. True: there is more to do. */
 bool forward_turn(struct executor *executor);
+/* While a command is paused: if it is cut off from the log, it may never end, so the writes whose
+ * calls have timed out are answered now. */
+void forward_give_up(struct executor *executor);
 /* Whether commands are under way, other than those that wait for an element. */
 bool forward_owes_answers(const struct executor *executor);
 /* When forward_turn is due again, or UINT64_MAX. */

@@ -291,6 +291,8 @@ void run_lend_nothing(struct run *run, struct reply *reply);
 void run_start(struct run *run);
 /* One of its calls has been answered. */
 void run_note_answer(struct run *run);
+/* Ends a write as UNKNOWN if one of its calls has timed out, without looking at the state. */
+void run_give_up(struct run *run);
 
 /* ---- run_end.c ---- */
 

@@ -280,6 +280,26 @@ bool forward_turn(struct executor *executor)
     return !list_is_empty(&forwarder->ready);
 }
 
+void forward_give_up(struct executor *executor)
+{
+    struct list *sessions = &executor->forwarder.sessions;
+    if (!replica_is_cut_off(executor->replica)) {
+        return;
+    }
+    for (struct list *link = sessions->next; link != sessions;) {
+        struct forwarding *forwarding =
+            &LIST_MEMBER(link, struct session, forwarding.link)->forwarding;
+        link = link->next;
+        /* The reply to a later command that has already run may need the state. */
+        if (forwarding->run != NULL && forwarding->done_count == 0) {
+            run_give_up(forwarding->run);
+            if (forwarding->run->phase == PHASE_OVER) {
+                end_run(forwarding->run);
+            }
+        }
+    }
+}
+
 uint64_t forward_due_ms(const struct executor *executor)
 {
     const struct list *delayed = &executor->forwarder.delayed;

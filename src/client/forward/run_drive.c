@@ -52,6 +52,13 @@ static struct call first_call_of(const struct run *run, const struct share *shar
     return call;
 }
 
+/* The next phase gets at least this part of request-timeout, however long the commands took. */
+static void allow_time(struct run *run, uint32_t divisor)
+{
+    uint64_t least_ms = replica_options(run->replica)->request_timeout_ms / divisor;
+    run->deadline_ms = max_u64(run->deadline_ms, replica_now_ms(run->replica) + least_ms);
+}
+
 static struct open_call *send_call(struct run *run, uint32_t shard, const struct call *call)
 {
     struct open_call *open = calls_open(run->replica, shard, call->kind == CALL_READ, run);
@@ -139,6 +146,7 @@ static void complete(struct run *run)
         struct call call = {.kind = CALL_KEEP};
         add_number(run, &call);
         if (call.reply.size > 0) {
+            allow_time(run, 4);
             calls_close(run->decision);
             run->decision = send_call(run, run->shares[0]->shard, &call);
             run->phase = PHASE_KEEP;
@@ -213,6 +221,7 @@ static void start_unlocked(struct run *run)
 static void recheck(struct run *run)
 {
     run->phase = PHASE_RECHECK;
+    allow_time(run, 4);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         buf_append_slice(&share->watches, share->answer->watches);
@@ -394,8 +403,7 @@ static void after_locks(struct run *run)
         } else if (run->is_computed) {
             run_compute(run);
         }
-        uint64_t least_ms = replica_options(run->replica)->request_timeout_ms / 4;
-        run->deadline_ms = max_u64(run->deadline_ms, replica_now_ms(run->replica) + least_ms);
+        allow_time(run, 4);
         decide(run);
     }
 }
@@ -451,9 +459,7 @@ static void after_decision(struct run *run)
     }
     run->session->executor->forwarder.figures.transactions++;
     run->phase = PHASE_FINISH;
-    run->deadline_ms =
-        max_u64(run->deadline_ms, replica_now_ms(run->replica) +
-                                      replica_options(run->replica)->request_timeout_ms / 2);
+    allow_time(run, 2);
     if (!run->is_read) {
         take_replies(run, run->shares[0], answer);
     }
@@ -483,6 +489,22 @@ void run_start(struct run *run)
         start_locked(run);
     } else {
         start_unlocked(run);
+    }
+}
+
+void run_give_up(struct run *run)
+{
+    for (uint32_t i = 0; i < run->shares_count && !run->is_read; i++) {
+        const struct share *share = run->shares[i];
+        const struct open_call *open = run->phase == PHASE_DIRECT   ? share->first
+                                       : run->phase == PHASE_DECIDE ? run->decision
+                                       : run->phase == PHASE_FINISH ? share->call
+                                                                    : NULL;
+        const struct call_answer *answer = open == NULL ? NULL : calls_answer(open);
+        if (answer != NULL && answer->outcome == CALL_UNKNOWN) {
+            run_end_by(run, answer, share->shard);
+            return;
+        }
     }
 }
 

@@ -99,6 +99,11 @@ static void run_share(struct replica *replica, struct applied_call *applied)
 {
     struct bytes_reader reader = bytes_reader_of(applied->entry.call.commands);
     uint64_t begin_us = applied->is_own ? replica_monotonic_us(replica) : 0;
+    const struct call *call = &applied->entry.call;
+    replica->calls->running = (struct running_call){
+        .name = call->kind == CALL_FINISH ? (struct call_name){call->subject, call->lock}
+                                          : applied->name,
+        .since_ms = replica->now_ms};
     replica->calls->applied_client = applied->entry.call.client;
     raise_token(replica, applied);
     applied->answer.token = shards_token(replica, applied->answer.index);
@@ -114,6 +119,7 @@ static void run_share(struct replica *replica, struct applied_call *applied)
         }
     }
     replica->calls->applied_client = 0;
+    replica->calls->running.name.number = 0;
     applied->answer.took_us = applied->is_own ? replica_monotonic_us(replica) - begin_us : 0;
 }
 

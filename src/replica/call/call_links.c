@@ -2,7 +2,8 @@
  *
  * A link prefers the shard's leader. If its node is silent, the link is down: it sends heartbeats
  * to one node after the other, and holds new calls back, so that they provably fail. Once a node
- * answers, the link sends that node all its open calls.
+ * answers, the link sends that node all its open calls. The echo of a heartbeat may report that
+ * a call is still running, which extends the wait for its answer.
  */
 #include "replica/call/calls_internal.h"
 
@@ -34,6 +35,8 @@ struct open_call {
     bool is_answered;
     bool is_lost; /* a node has answered so, and the others were asked */
     uint32_t sendings;
+    uint64_t reported_number; /* by which a progress report names it */
+    uint64_t first_deadline_ms;
     uint64_t deadline_ms;
     uint64_t resend_ms;
     struct buf bytes; /* the call, and later its answer */
@@ -145,6 +148,10 @@ static void queue_call(struct replica *replica, struct open_call *open, const st
     numbered.catalog = replica->shards->catalog->version;
     call_encode(&numbered, &open->bytes);
     open->is_awaited = true;
+    const struct call_origin origin = calls_origin(replica);
+    bool is_own_finish = call->kind == CALL_FINISH && call_origin_equals(&call->subject, &origin);
+    open->reported_number = is_own_finish ? call->lock : open->number;
+    open->first_deadline_ms = deadline_ms;
     open->deadline_ms = deadline_ms;
     list_push_back(&open->to->unsent, &open->link);
 }
@@ -414,6 +421,25 @@ static void ask_all_nodes(struct replica *replica, struct open_call *open)
     open->deadline_ms = min_u64(open->deadline_ms, replica->now_ms + RESEND_MS);
 }
 
+static void take_progress(struct replica *replica, const struct window *window,
+                          const struct call_answer *report)
+{
+    uint64_t now_ms = replica->now_ms;
+    for (uint64_t i = 0; i < window_size(window); i++) {
+        struct open_call *open = *window_at(window, i);
+        if (open == NULL || !open->is_awaited || open->reported_number != report->index) {
+            continue;
+        }
+        /* Each copy of a read runs anew, so late ones could extend the wait without end. */
+        if (!open->is_read ||
+            minus_u64(now_ms, report->took_us / 1000) <= open->first_deadline_ms) {
+            open->deadline_ms =
+                max_u64(open->deadline_ms, now_ms + replica->options.request_timeout_ms);
+            open->resend_ms = max_u64(open->resend_ms, now_ms + RESEND_MS);
+        }
+    }
+}
+
 static void take_answer(struct replica *replica, struct call_link *link, struct slice bytes)
 {
     struct call_answer answer;
@@ -421,6 +447,10 @@ static void take_answer(struct replica *replica, struct call_link *link, struct 
         return;
     }
     const struct window *window = &link->windows[answer.is_read];
+    if (answer.number == CALL_NUMBER_PROGRESS) {
+        take_progress(replica, window, &answer);
+        return;
+    }
     uint64_t position = answer.number - window->first;
     struct open_call *open = position < window_size(window) ? *window_at(window, position) : NULL;
     if (open == NULL || !open->is_awaited) {

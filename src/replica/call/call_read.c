@@ -175,6 +175,20 @@ static void look(struct replica *replica, const struct call *call, struct call_a
     answer->clock_ms = keyspace_clock(replica->keyspace) - keyspace_epoch(replica->keyspace);
 }
 
+/* The origin may have sent a long read again while it waited. Each copy would take as long. */
+static void drop_later_copies(struct calls *calls, const struct waiting_read *read)
+{
+    const struct list *end = read->call.kind == CALL_READ ? &calls->reads : &calls->lock_reads;
+    for (struct list *link = read->link.next; link != end;) {
+        struct waiting_read *other = LIST_MEMBER(link, struct waiting_read, link);
+        link = link->next;
+        if (other->call.number == read->call.number &&
+            call_origin_equals(&other->origin, &read->origin)) {
+            free_read(calls, other);
+        }
+    }
+}
+
 /* lock is NULL for a CALL_READ. False: that has to wait for a key to expire. */
 static bool answer_read(struct replica *replica, struct waiting_read *read, const struct lock *lock)
 {
@@ -182,6 +196,10 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
                                  .number = read->call.number,
                                  .index = replica->applied_index,
                                  .token = shards_token(replica, replica->applied_index)};
+    uint64_t pauses = replica->work.pauses;
+    bool must_wait = false;
+    replica->calls->running =
+        (struct running_call){{read->origin, read->call.number}, answer.is_read, replica->now_ms};
     if (lock != NULL) {
         locks_enter(replica, lock);
         look(replica, &read->call, &answer);
@@ -189,9 +207,14 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
     } else if (call_gate_admits(replica, &read->call, &answer)) {
         due_reads_begin(replica, &read->due, read->since_ms, false);
         look(replica, &read->call, &answer);
-        if (due_reads_end(replica, &read->due)) {
-            return false;
-        }
+        must_wait = due_reads_end(replica, &read->due);
+    }
+    replica->calls->running.name.number = 0;
+    if (must_wait) {
+        return false;
+    }
+    if (replica->work.pauses != pauses) {
+        drop_later_copies(replica->calls, read);
     }
     if (!replica->work.is_ending) {
         call_serve_answer(replica, &read->origin, &answer);

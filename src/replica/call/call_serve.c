@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 
+#include "base/level.h"
 #include "base/mem.h"
 #include "replica/call/number_set.h"
 #include "replica/memory_guard.h"
@@ -22,6 +23,7 @@ struct caller {
     char address[LIMIT_ADDRESS_BYTES];
     uint64_t heard_ms;
     uint64_t floor;
+    uint64_t reported_pauses; /* work.pauses at the last progress report */
     struct number_set proposed;
     uint64_t proposed_term;
     /* The reads whose large answers may be on their way until that time. */
@@ -129,6 +131,26 @@ void call_serve_answer(struct replica *replica, const struct call_origin *origin
             max_u64(caller->large_until_ms, replica->now_ms + buf_size(bytes) / CALL_BYTES_A_MS);
     }
     call_serve_encoded(replica, origin, buf_slice(bytes));
+}
+
+/* Tells the origin of a long call to keep waiting, unless the call is stuck. */
+static void report_progress(struct replica *replica, struct caller *caller)
+{
+    const struct running_call *running = &replica->calls->running;
+    if (running->name.number == 0 || !call_origin_equals(&running->name.origin, &caller->origin) ||
+        caller->reported_pauses == replica->work.pauses || replica_is_cut_off(replica) ||
+        keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS) {
+        return;
+    }
+    struct buf *report = call_scratch(replica);
+    call_answer_encode(
+        &(struct call_answer){.number = CALL_NUMBER_PROGRESS,
+                              .is_read = running->is_read,
+                              .index = running->name.number,
+                              .took_us = (replica->now_ms - running->since_ms) * 1000},
+        report);
+    bytes_put_slice(&caller->message, buf_slice(report));
+    caller->reported_pauses = replica->work.pauses;
 }
 
 void call_serve_flush(struct replica *replica, bool is_all)
@@ -266,6 +288,7 @@ void call_serve_receive(struct replica *replica, const char *address, struct sli
         call_origins_incarnation(replica, header.origin.node) > header.origin.incarnation;
     if (bytes_left(&reader) == 0 || is_outdated) {
         begin_message(replica, caller);
+        report_progress(replica, caller);
         return;
     }
     while (bytes_left(&reader) > 0 && !reader.bad) {

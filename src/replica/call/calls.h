@@ -50,7 +50,8 @@ uint64_t calls_number(const struct open_call *open);
 bool calls_is_shard_gone(const struct replica *replica, const struct open_call *open);
 
 /* Sends it, once. Its number and catalog are filled in, and it is copied. Unless an answer comes
- * before the monotonic deadline, the outcome is CALL_UNSENT or CALL_UNKNOWN. */
+ * before the monotonic deadline, the outcome is CALL_UNSENT or CALL_UNKNOWN. Each report that the
+ * shard is still running the call moves the deadline to request-timeout from then. */
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
                 uint64_t deadline_ms);
 

@@ -18,6 +18,13 @@ enum {
     CALL_KEEP_BYTES = 256 * 1024,
 };
 
+/* The call whose commands this node is running, as a progress report names it. */
+struct running_call {
+    struct call_name name; /* its number is 0 if there is none */
+    bool is_read;
+    uint64_t since_ms;
+};
+
 struct calls {
     /* As an origin. */
     uint64_t incarnation;
@@ -34,6 +41,7 @@ struct calls {
     struct list lock_reads;    /* that wait for their lock */
     uint64_t reads_bytes;      /* of both */
     uint64_t lock_reads_index; /* the applied index at the last look at them; 0: look again */
+    struct running_call running;
     struct list recoveries;
     uint64_t recover_at_ms;
 

@@ -194,7 +194,14 @@ MUST_CHECK bool call_answer_decode(struct slice bytes, struct call_answer *out);
  *
  * SHARD_MESSAGE_CALLS and SHARD_MESSAGE_ANSWERS have a header, and then a slice for each call or
  * answer. Without any, they are a heartbeat and its echo.
+ *
+ * From LEVEL_CALIBRATED_STEPS on, the echo of a node that is running a call of that origin has a
+ * progress report: an answer with a number that no call has, which older nodes decode and ignore.
+ * Its index is the number of the call, or for a FINISH that of its LOCK, because recovery may have
+ * sent the copy that runs. is_read is that of the call, and took_us is its time so far.
  */
+
+enum { CALL_NUMBER_PROGRESS = 0 };
 
 struct call_header {
     struct call_origin origin;

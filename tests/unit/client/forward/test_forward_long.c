@@ -1,0 +1,145 @@
+/* test_forward_long.c -- forwarded commands that run for longer than request-timeout. */
+#include "lib/unit.h"
+#include "replica/replica_internal.h"
+#include "unit/client/forward/forward_lab.h"
+
+enum { TIMEOUT_MS = 400 };
+
+/* It pauses at each command, and so takes several times TIMEOUT_MS. */
+#define SCRIPT(last) "for\ti=1,1500\tdo\tredis.call('GET',KEYS[1])end\treturn\t" last
+#define WRITE SCRIPT("redis.call('INCR',KEYS[1])")
+#define ENDLESS "while\ttrue\tdo\tend"
+
+static void open_slow(uint32_t nodes_count)
+{
+    forward_lab_open(nodes_count);
+    for (uint32_t site = 0; site < shard_lab.count; site++) {
+        for (uint32_t i = 0; i < nodes_count; i++) {
+            struct replica *replica = shard_lab.labs[site]->nodes[i].replica;
+            replica->work.looks_max = 1;
+            replica->options.request_timeout_ms = TIMEOUT_MS;
+        }
+    }
+}
+
+static void expect_late(const char *commands, const char *replies)
+{
+    uint64_t begin_ms = shard_lab_leader(0)->replica->now_ms;
+    forward_lab_expect(shard_lab_client(0), commands, replies);
+    CU_ASSERT(shard_lab_leader(0)->replica->now_ms - begin_ms > 2 * (uint64_t)TIMEOUT_MS);
+}
+
+/* Returns once the client has waited for much longer than request-timeout. */
+static struct lab_client *begin_endless(const char *command)
+{
+    struct lab_client *client = shard_lab_client(0);
+    lab_client_say(client, command);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 3 * (uint64_t)TIMEOUT_MS), "");
+    return client;
+}
+
+static void expect_error(struct lab_client *client, const char *begin)
+{
+    CU_ASSERT(unit_begins(lab_client_hear(client, 3000), begin));
+}
+
+UNIT_TEST(forward_long, a_client_waits_for_its_script_on_any_shard)
+{
+    open_slow(1);
+    expect_late("EVAL " WRITE " 1 a;GET a", ":1 $1 1");
+    expect_late("EVAL " WRITE " 1 b;GET b", ":1 $1 1");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_long, a_client_waits_for_each_share_of_its_transaction)
+{
+    open_slow(1);
+    expect_late("MULTI;EVAL " WRITE " 1 a;EVAL " WRITE " 1 b;EVAL " WRITE " 1 c;EXEC",
+                "+OK +QUEUED +QUEUED +QUEUED *3 :1 :1 :1");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_long, a_client_waits_for_a_share_that_recovery_has_begun)
+{
+    open_slow(1);
+    struct lab_client *client = shard_lab_client(0);
+    shard_lab_leader(0)->replica->options.request_timeout_ms = 1500;
+    forward_lab_lose_calls(0, 1 << CALL_FINISH);
+    (void)forward_lab_say(client, "MULTI;INCR a;EVAL " WRITE " 1 c;EXEC");
+    (void)lab_client_hear(client, 1600);
+    CU_ASSERT(replica_is_paused(shard_lab_leader(1)->replica));
+    forward_lab_heal();
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 10000), "*2\r\n:1\r\n:1\r\n");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_long, a_long_read_runs_once_although_it_was_sent_again)
+{
+    open_slow(1);
+    struct lab_client *client = shard_lab_client(0);
+    forward_lab_lose_answers(0);
+    lab_client_say(client, "EVAL_RO " SCRIPT("7") " 1 a");
+    while (forward_lab_count(CALL_READ) < 2) {
+        shard_lab_run(1);
+    }
+    forward_lab_heal();
+    CU_ASSERT_STRING_EQUAL(forward_lab_ask(client, "PING"), ":7\r\n+PONG\r\n");
+    CU_ASSERT_FALSE(replica_is_paused(shard_lab_leader(2)->replica));
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_long, a_client_waits_for_its_script_through_a_failover)
+{
+    open_slow(3);
+    struct lab_client *client = shard_lab_client(0);
+    shard_lab_leader(0)->replica->options.request_timeout_ms = 1500;
+    lab_client_say(client, "EVAL " WRITE " 1 a");
+    shard_lab_run(200);
+    lab_crash(shard_lab_leader(2));
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 6000), ":1\r\n");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_long, only_the_client_of_the_script_waits_and_only_while_its_shard_lives)
+{
+    open_slow(1);
+    struct lab_client *client = begin_endless("EVAL " ENDLESS " 1 a");
+    struct lab_client other = {0};
+    lab_client_open(&other, shard_lab_leader(0), NULL);
+    shard_lab_expect_by(&other, "INCR a", "-UNKNOWN");
+    lab_client_deinit(&other);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 0), "");
+    lab_crash(shard_lab_leader(2));
+    expect_error(client, "-UNKNOWN");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_long, a_read_fails_when_its_shard_is_cut_off)
+{
+    open_slow(1);
+    struct lab_client *client = begin_endless("EVAL_RO " ENDLESS " 1 a");
+    lab_shards_cut(shard_lab.labs[2], shard_lab.labs[0], true);
+    expect_error(client, "-CLUSTERDOWN");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_long, a_script_is_unknown_when_its_node_loses_the_majority)
+{
+    for (uint32_t site = 0; site < 2; site++) {
+        open_slow(3);
+        struct lab *lab = shard_lab.labs[site];
+        for (uint32_t i = 0; i < 3; i++) {
+            lab->nodes[i].replica->options.script_part_steps = 5000;
+        }
+        struct lab_node *leader = shard_lab_leader(site);
+        struct lab_client *client =
+            begin_endless(site == 0 ? "EVAL " ENDLESS " 1 b" : "EVAL " ENDLESS " 1 c");
+        for (uint32_t i = 0; i < 3; i++) {
+            if (&lab->nodes[i] != leader) {
+                lab_crash(&lab->nodes[i]);
+            }
+        }
+        expect_error(client, "-UNKNOWN");
+        shard_lab_close();
+    }
+}
