@@ -178,7 +178,7 @@ enum result replica_on_message(struct replica *replica, const struct peer_messag
         skip_survey_on_message(replica, message);
         break;
     case PEER_MESSAGE_KEYS_USED:
-        recency_receive(replica, &message->keys_used);
+        recency_receive(replica, message->from, &message->keys_used);
         break;
     case PEER_MESSAGE_SHARD:
         replica_on_shard_message(replica, message->shard);

@@ -302,12 +302,12 @@ MESSAGE_FRAME(SHARD, 33, 0, LIMIT_SHARD_MESSAGE_BYTES, BULK, LEVEL_SHARDS,
               struct slice, shard, it->size)
 
 /* To all members, under an LRU or LFU policy: keys that were read here (replica/recency.h).
- *        0    1  is_counting
+ *        0    1  1: is_counting, 2: wants_all
  *        1    7  zero
  *   and, for each key:
  *        0    8  hash of the key
  *        8    1  database
- *        9    1  LFU counter */
+ *        9    1  LFU counter, or the code of an idle time */
 MESSAGE_FRAME(KEYS_USED, 34, 8, PEER_KEYS_USED_BYTES, BULK, LEVEL_SHARED_RECENCY,
               struct peer_keys_used, keys_used, it->records.size)
 

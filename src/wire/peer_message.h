@@ -32,6 +32,7 @@ struct peer_progress {
 struct peer_keys_used {
     bool is_counting;     /* the sender's policy is LFU */
     struct slice records; /* borrowed */
+    bool wants_all;       /* the sender has loaded its state, and asks for a record of every key */
 };
 
 #define PEER_KEYS_USED_BYTES (20u * 1024)

@@ -38,6 +38,10 @@ void transfer_sender_destroy(struct transfer_sender *sender);
  * about a millisecond at most. It may append nothing and still have made progress. */
 void transfer_sender_step(struct transfer_sender *sender, struct buf *out, size_t bytes_max);
 
+/* From now on each key is followed by its LRU or LFU data as of now_ms, so call this before each
+ * step. The target must be at LEVEL_SHARED_RECENCY. */
+void transfer_sender_carry_uses(struct transfer_sender *sender, int64_t now_ms);
+
 /* Call it when the keys can no longer change. The expiry times of large values are held back until
  * then. From now on, the sender is level only when it has sent them too. */
 void transfer_sender_finish(struct transfer_sender *sender);

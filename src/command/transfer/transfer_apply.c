@@ -1,10 +1,12 @@
 /* transfer_apply.c -- the target's side of transfer.h. Streams are in apply_stream.c. */
 #include <math.h>
 
+#include "base/level.h"
 #include "command/admin/retry_store.h"
 #include "command/transfer/apply_stream.h"
 #include "command/transfer/transfer.h"
 #include "kv/keyspace/keyspace_change.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
@@ -124,6 +126,28 @@ static bool set_expiry(const struct transfer_target *target, const struct transf
     }
     if (keyspace_lookup_write(target->keyspace, record->database, record->key) != NULL) {
         keyspace_set_expiry(target->keyspace, record->database, record->key, expiry_ms);
+    }
+    return true;
+}
+
+/* The result must not depend on this node's eviction policy. */
+static bool set_use(struct keyspace *keyspace, const struct transfer_record *record,
+                    struct bytes_reader *reader)
+{
+    uint8_t is_counting = bytes_get_u8(reader);
+    uint64_t use = bytes_get_varint(reader);
+    if (keyspace_level(keyspace) < LEVEL_SHARED_RECENCY || reader->bad || bytes_left(reader) > 0 ||
+        is_counting > 1 || (is_counting && use > UINT8_MAX)) {
+        return false;
+    }
+    if (is_counting != keyspace_counts_access(keyspace) ||
+        keyspace_peek(keyspace, record->database, record->key) == NULL) {
+        return true;
+    }
+    if (is_counting) {
+        keyspace_set_frequency(keyspace, record->database, record->key, (uint8_t)use);
+    } else {
+        keyspace_set_idle(keyspace, record->database, record->key, use);
     }
     return true;
 }
@@ -310,6 +334,8 @@ static bool apply_record(const struct transfer_target *target, const struct tran
         return set_range(target, record, &reader);
     case RECORD_ELEMENTS:
         return change_elements(target, record, &reader);
+    case RECORD_USE:
+        return set_use(target->keyspace, record, &reader);
     default:
         return false;
     }

@@ -15,6 +15,8 @@
  *     RANGE       offset, then bytes of a string; the offset is not beyond the string's end
  *     ELEMENTS    u8 type, then operations, each of which begins with its u8 code
  *     REPLIES     time, then a record of retry_store.c; the database is KEYSPACE_RETRIES
+ *     USE         u8 1 and the LFU counter, or u8 0 and the idle seconds; from level 5 on. It
+ *                 changes no replicated state, and a node with the other policy ignores it
  *
  * A large value begins with DELETE, continues with RANGE or ELEMENTS, which create the key when
  * needed, and gets its EXPIRY last. The operations are:
@@ -55,6 +57,7 @@ enum record_kind {
     RECORD_RANGE = 5,
     RECORD_ELEMENTS = 6,
     RECORD_REPLIES = 7,
+    RECORD_USE = 8,
 };
 
 enum record_operation {

@@ -51,6 +51,7 @@ struct transfer_sender {
     struct recorder recorder;
     struct record_queue queue;
     uint64_t large_bytes;
+    int64_t uses_ms; /* see transfer_sender_carry_uses; 0: uses are not sent */
 
     uint32_t database; /* of the walk; KEYSPACE_DATABASES at its end */
     uint64_t cursor;
@@ -258,6 +259,20 @@ static bool is_large(const struct transfer_sender *sender, const struct value *v
             container_count(value->container) * ELEMENT_BYTES_MIN > sender->large_bytes);
 }
 
+static void send_use(struct transfer_sender *sender, uint32_t database, const struct item *item)
+{
+    const struct keyspace *keyspace = sender->keyspace;
+    if (sender->uses_ms == 0 || database >= LIMIT_DATABASES) {
+        return;
+    }
+    bool is_counting = keyspace_counts_access(keyspace);
+    int64_t use = is_counting ? keyspace_item_frequency(keyspace, item, sender->uses_ms)
+                              : keyspace_item_idle_ms(keyspace, item, sender->uses_ms) / 1000;
+    buf_append_byte(&sender->queue.body, is_counting);
+    bytes_put_varint(&sender->queue.body, (uint64_t)use);
+    record_queue_add(&sender->queue, RECORD_USE, database, keyspace_item_key(item));
+}
+
 static void send_key(struct transfer_sender *sender, uint32_t database, const struct item *item)
 {
     struct record_queue *queue = &sender->queue;
@@ -281,6 +296,7 @@ static void send_key(struct transfer_sender *sender, uint32_t database, const st
     sender->whole_count++;
     sender->whole_bytes += key.size + buf_size(&queue->body);
     record_queue_add(queue, kind, database, key);
+    send_use(sender, database, item);
 }
 
 static bool is_half_full(const struct record_queue *queue)
@@ -361,6 +377,7 @@ static void send_expiry_times(struct transfer_sender *sender)
             record_put_time(&queue->body, keyspace_item_expiry(item));
             record_queue_add(queue, RECORD_EXPIRY, followed->value.database, followed->value.key);
         }
+        send_use(sender, followed->value.database, item);
         set_state(sender, followed, FOLLOWED_FINISHED);
     }
 }
@@ -464,6 +481,11 @@ struct transfer_sender *transfer_sender_create(struct keyspace *keyspace,
 void transfer_sender_set_large_bytes(struct transfer_sender *sender, uint64_t bytes)
 {
     sender->large_bytes = bytes;
+}
+
+void transfer_sender_carry_uses(struct transfer_sender *sender, int64_t now_ms)
+{
+    sender->uses_ms = now_ms;
 }
 
 void transfer_sender_finish(struct transfer_sender *sender)

@@ -177,6 +177,12 @@ static bool send_keys(struct replica *replica)
         (source->copied_ms == 0 && !shards_may_walk(replica))) {
         return false;
     }
+    /* Only a shard at level 5 has a generation, and an earlier one would reject the records. */
+    if (recency_is_shared(replica) &&
+        identity_known(replica, replica->shards->state.move_partner) != NULL) {
+        transfer_sender_carry_uses(source->sender,
+                                   log_clock_estimate(&replica->clock, replica->now_ms));
+    }
     transfer_sender_step(source->sender, &source->records,
                          CHUNK_BYTES - buf_size(&source->records) / 2);
     struct transfer_progress progress = transfer_sender_progress(source->sender);

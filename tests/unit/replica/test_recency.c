@@ -1,6 +1,7 @@
 /* test_recency.c -- under LRU and LFU, every node knows of the reads on every other node. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "kv/keyspace/keyspace_uses.h"
 #include "lib/unit.h"
@@ -68,6 +69,63 @@ UNIT_TEST(recency, the_reads_of_all_nodes_add_up_under_lfu)
     for (uint32_t node = 0; node < 3; node++) {
         CU_ASSERT_EQUAL(object(node, "FREQ", "a"), before + 9);
         CU_ASSERT_EQUAL(object(node, "FREQ", "b"), before);
+    }
+    close_three();
+}
+
+static void restart(uint32_t node)
+{
+    expect(&clients[node], "SAVE", "+OK\r\n");
+    lab_client_deinit(&clients[node]);
+    lab_crash(&lab.nodes[node]);
+    lab_start(&lab.nodes[node]);
+    lab_run_for(&lab, 2000);
+    lab_client_open(&clients[node], &lab.nodes[node], NULL);
+}
+
+static void restart_each_node(void)
+{
+    for (uint32_t node = 0; node < 3; node++) {
+        restart(node);
+    }
+}
+
+UNIT_TEST(recency, counters_survive_a_rolling_restart)
+{
+    enum { KEYS = 2500 }; /* more than one step of the walk */
+    char words[64];
+    open_with_policy("allkeys-lfu");
+    for (uint32_t i = 0; i < KEYS; i++) {
+        (void)snprintf(words, sizeof(words), "SET %u 1", i);
+        lab_client_say(&clients[0], words);
+    }
+    lab_run_for(&lab, 3000);
+    (void)lab_client_hear(&clients[0], 0);
+    for (uint32_t i = 0; i < KEYS; i += 100) {
+        (void)snprintf(words, sizeof(words), "%u", i);
+        keyspace_set_frequency(lab.nodes[2].replica->keyspace, 0, slice_of(words, strlen(words)),
+                               100);
+    }
+    restart_each_node();
+    for (uint32_t i = 0; i < KEYS; i += 100) {
+        (void)snprintf(words, sizeof(words), "%u", i);
+        CU_ASSERT(object(i % 3, "FREQ", words) >= 99);
+    }
+    CU_ASSERT(object(0, "FREQ", "2") <= 5);
+    close_three();
+}
+
+UNIT_TEST(recency, idle_times_survive_a_rolling_restart)
+{
+    open_with_policy("allkeys-lru");
+    lab_run_for(&lab, 30000);
+    expect(&clients[0], "GET a", "$1\r\n1\r\n");
+    expect(&clients[0], "SET c 2", "+OK\r\n"); /* the snapshots have this time */
+    restart_each_node();
+    for (uint32_t node = 0; node < 3; node++) {
+        long idle = object(node, "IDLETIME", "b");
+        CU_ASSERT(idle >= 45 && idle <= 60);
+        CU_ASSERT(object(node, "IDLETIME", "a") <= 10);
     }
     close_three();
 }

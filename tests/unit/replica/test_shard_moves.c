@@ -70,6 +70,48 @@ UNIT_TEST(shard_moves, a_key_moves_and_comes_back)
     shard_lab_close();
 }
 
+UNIT_TEST(shard_moves, small_and_large_keys_keep_their_lru_and_lfu_data)
+{
+    for (int is_lfu = 0; is_lfu <= 1; is_lfu++) {
+        open_with_key(1);
+        shard_lab_expect(0,
+                         is_lfu ? "QUORUM SET maxmemory-policy allkeys-lfu"
+                                : "QUORUM SET maxmemory-policy allkeys-lru",
+                         "+OK\r\n");
+        shard_lab_expect(0, "SETRANGE {a}large 99999 x", ":100000\r\n");
+        shard_lab_run(500);
+        struct keyspace *source = shard_lab_leader(0)->replica->keyspace;
+        const struct slice keys[] = {SLICE_LITERAL("a"), SLICE_LITERAL("{a}large")};
+        for (size_t i = 0; i < 2; i++) {
+            if (is_lfu) {
+                keyspace_set_frequency(source, 0, keys[i], 101);
+            } else {
+                keyspace_set_idle(source, 0, keys[i], 100);
+            }
+        }
+        CU_ASSERT_EQUAL(shard_lab_move(SLOT, 1), MOVE_DONE);
+        CU_ASSERT_EQUAL(ask_number(1, is_lfu ? "OBJECT FREQ a" : "OBJECT IDLETIME a") / 10, 10);
+        CU_ASSERT_EQUAL(
+            ask_number(1, is_lfu ? "OBJECT FREQ {a}large" : "OBJECT IDLETIME {a}large") / 10, 10);
+        shard_lab_close();
+    }
+}
+
+UNIT_TEST(shard_moves, a_shard_of_level_4_gets_no_lru_data)
+{
+    const struct lab_options old = {.nodes_count = 1, .seed = 1, .is_cluster = true, .outdated = 1};
+    shard_lab_open(0, 1);
+    shard_lab_add(&old, NULL)->nodes[0].level = LEVEL_SHARDS;
+    shard_lab_run(3000);
+    shard_lab_add(&old, shard_lab_leader(0))->nodes[0].level = LEVEL_SHARDS;
+    shard_lab_run(3000);
+    shard_lab_expect(0, "QUORUM SET maxmemory-policy allkeys-lru", "+OK\r\n");
+    shard_lab_expect(0, "SET a 1", "+OK\r\n");
+    CU_ASSERT_EQUAL(shard_lab_move(SLOT, 1), MOVE_DONE);
+    CU_ASSERT_EQUAL(keyspace_level(shard_lab_leader(1)->replica->keyspace), LEVEL_SHARDS);
+    shard_lab_close();
+}
+
 UNIT_TEST(shard_moves, no_timer_thaws_slots_that_the_target_has_accepted)
 {
     open_with_key(1);
