@@ -104,7 +104,8 @@ check 'its clients stay' is_still_served
 ask '' CONFIG SET port "${free_ports[2]}" >/dev/null
 redis_port=${free_ports[2]}
 check 'so does one that CONFIG SET has given' prints "$redis_port" tcp_port
-check 'HTTP knows it' grep -q ":$redis_port" <(curl -s "http://localhost:${free_ports[1]}/cluster/members")
+is_recorded() { curl -s "http://localhost:${free_ports[1]}/cluster/members" | grep -q ":$redis_port"; }
+check 'HTTP knows it' wait_until 10 is_recorded # the new address goes through the Raft log
 python3 -m http.server --bind 127.0.0.1 "${free_ports[4]}" >/dev/null 2>&1 &
 stranger=$!
 wait_until 10 curl -s "http://127.0.0.1:${free_ports[4]}/"
