@@ -144,6 +144,10 @@ void sim_copy_replace_shard(struct sim_world *world)
         return;
     }
     if (!rolls_back) {
+        /* After a shard has just grown, its new nodes look like an unrelated cluster. */
+        if (2 * shards_roster(witness->replica, shard)->count <= lab->nodes_count) {
+            return;
+        }
         lab_copy_wipe(lab);
     }
     world->labs.filter = NULL;
