@@ -221,6 +221,15 @@ void test_two_far_behind(struct cluster *cluster)
 
 /* ---- Over a bad wire ---- */
 
+/* The size of the snapshot that a node is sending. It exceeds STATE_BYTES by up to a quarter,
+ * depending on how many of its files have been merged. */
+static uint64_t copy_bytes(const struct cluster *cluster, uint32_t node)
+{
+    uint64_t bytes = files_size_of(cluster->nodes[node].data, "snapshot.copy");
+    CHECK(bytes >= STATE_BYTES && bytes < STATE_BYTES / 2 * 3);
+    return bytes;
+}
+
 void test_transfer_resumes(struct cluster *cluster)
 {
     struct tcp_proxy *proxies[CLUSTER_NODES_MAX];
@@ -232,6 +241,8 @@ void test_transfer_resumes(struct cluster *cluster)
     uint64_t begin = tcp_proxy_bytes(proxy);
     tcp_proxy_set_rate(proxy, RATE);
     cluster_launch(cluster, VICTIM);
+    wait_bytes(proxy, begin + STATE_BYTES / 4);
+    uint64_t size = copy_bytes(cluster, peace.leader);
     for (uint32_t part = 1; part <= 3; part++) {
         wait_bytes(proxy, begin + part * (STATE_BYTES / 4));
         tcp_proxy_cut(proxy);
@@ -240,7 +251,7 @@ void test_transfer_resumes(struct cluster *cluster)
     wait_applied(cluster, VICTIM, index);
     uint64_t bytes = tcp_proxy_bytes(proxy) - begin;
     /* Begun anew each time it would be well over twice the state. */
-    if (bytes > STATE_BYTES + STATE_BYTES / 2) {
+    if (bytes > size + STATE_BYTES / 2) {
         FAIL("%llu bytes passed for a state of %u", (unsigned long long)bytes, STATE_BYTES);
     }
     check_peace(cluster, &peace);
@@ -307,11 +318,12 @@ void test_killed_receiver_resumes(struct cluster *cluster)
     fetch_most(cluster, proxies[VICTIM]);
     struct peace peace = get_peace(cluster);
     uint64_t index = cluster_get_number(cluster, peace.leader, "raft_commit_index");
+    uint64_t size = copy_bytes(cluster, peace.leader);
     cluster_kill(cluster, VICTIM);
     cluster_launch(cluster, VICTIM);
     wait_applied(cluster, VICTIM, index);
     check_peace(cluster, &peace);
-    check_resumed(cluster, peace.leader, STATE_BYTES / 2 * 3);
+    check_resumed(cluster, peace.leader, size + STATE_BYTES / 2);
     cluster_check_agreement(cluster);
 }
 
@@ -325,11 +337,12 @@ void test_killed_sender_resumes(struct cluster *cluster)
     uint32_t leader = cluster_wait_leader(cluster);
     uint32_t other = 3 - VICTIM - leader;
     uint64_t index = cluster_get_number(cluster, leader, "raft_commit_index");
+    uint64_t size = copy_bytes(cluster, leader);
     cluster_kill(cluster, other);
     cluster_kill(cluster, leader);
     cluster_launch(cluster, leader);
     wait_applied(cluster, VICTIM, index);
-    check_resumed(cluster, leader, STATE_BYTES / 2);
+    check_resumed(cluster, leader, size - STATE_BYTES / 2);
     cluster_restart(cluster, other);
     cluster_check_agreement(cluster);
 }
