@@ -84,25 +84,10 @@ bool replica_may_miss_keys(const struct replica *replica)
            replica->applied_index < replica->status.last_index;
 }
 
-static bool hears_majority(const struct replica *replica)
-{
-    const struct raft_configuration *configuration = replica_configuration(replica);
-    uint32_t voters = 0;
-    uint32_t heard = 0;
-    for (uint32_t i = 0; i < configuration->members_count; i++) {
-        const struct raft_member *member = &configuration->members[i];
-        if (member->role == RAFT_VOTER) {
-            voters++;
-            heard += member->id == replica->self || replica_is_heard(replica, member->id);
-        }
-    }
-    return heard > voters / 2;
-}
-
 bool replica_is_stranded(const struct replica *replica)
 {
     return replica->status.leader == RAFT_ID_NONE &&
-           (has_long_had_no_leader(replica) || !hears_majority(replica));
+           (has_long_had_no_leader(replica) || !replica_reaches_majority(replica));
 }
 
 static bool is_stale(const struct replica *replica)

@@ -36,26 +36,11 @@ static uint32_t find_row(const struct leader_priority *state, uint64_t id)
 
 /* ---- What this node reports about itself ---- */
 
-static bool reaches_majority(const struct replica *replica)
-{
-    const struct raft_configuration *configuration = replica_configuration(replica);
-    uint32_t voters = 0;
-    uint32_t reached = 0;
-    for (uint32_t i = 0; i < configuration->members_count; i++) {
-        const struct raft_member *member = &configuration->members[i];
-        if (member->role == RAFT_VOTER) {
-            voters++;
-            reached += member->id == replica->self || replica_is_heard(replica, member->id);
-        }
-    }
-    return reached > voters / 2;
-}
-
 static void review_self(struct replica *replica)
 {
     struct peer_candidacy *own = &replica->self_info.candidacy;
-    bool can_lead =
-        replica->status.is_voter && replica_is_ready_itself(replica) && reaches_majority(replica);
+    bool can_lead = replica->status.is_voter && replica_is_ready_itself(replica) &&
+                    replica_reaches_majority(replica);
     /* Peers read can_lead only together with a placement. */
     if (can_lead != own->can_lead && replica->self_info.placement.is_known) {
         own->can_lead = can_lead;

@@ -242,6 +242,9 @@ enum {
     REPLICA_SILENT_MS_MAX = 12000
 }; /* all say something every 5 s (announce.c): two may be lost */
 bool replica_is_heard(const struct replica *replica, uint64_t peer);
+
+/* Whether replica_is_heard holds for a majority of the voters. This node counts as heard. */
+bool replica_reaches_majority(const struct replica *replica);
 /* Since it spoke; UINT64_MAX: it never did. */
 uint64_t replica_silent_ms(const struct replica *replica, uint64_t peer);
 

@@ -70,6 +70,21 @@ bool replica_is_heard(const struct replica *replica, uint64_t peer)
     return link.is_connected && !has_died && silent_ms <= REPLICA_SILENT_MS_MAX;
 }
 
+bool replica_reaches_majority(const struct replica *replica)
+{
+    const struct raft_configuration *configuration = replica_configuration(replica);
+    uint32_t voters = 0;
+    uint32_t reached = 0;
+    for (uint32_t i = 0; i < configuration->members_count; i++) {
+        const struct raft_member *member = &configuration->members[i];
+        if (member->role == RAFT_VOTER) {
+            voters++;
+            reached += member->id == replica->self || replica_is_heard(replica, member->id);
+        }
+    }
+    return reached > voters / 2;
+}
+
 uint32_t replica_get_progress(const struct replica *replica, struct raft_progress *out,
                               uint32_t capacity)
 {

@@ -7,7 +7,7 @@
 #include "kv/types/sorted_set.h"
 
 struct field_expiry {
-    struct container *times;          /* whole numbers below 2^53: a score holds them exactly */
+    struct container *times;          /* integers below 2^53: a score holds them exactly */
     const struct expiry_clock *clock; /* NULL: not known yet */
     uint64_t hash_seed;
 };

@@ -430,7 +430,7 @@ static void take_progress(struct replica *replica, const struct window *window,
         if (open == NULL || !open->is_awaited || open->reported_number != report->index) {
             continue;
         }
-        /* Each copy of a read runs anew, so late ones could extend the wait without end. */
+        /* Each copy of a read runs again, so late ones could extend the wait without end. */
         if (!open->is_read ||
             minus_u64(now_ms, report->took_us / 1000) <= open->first_deadline_ms) {
             open->deadline_ms =

@@ -206,7 +206,7 @@ void config_announce(struct config *config)
     (void)snprintf(self->redis_address, LIMIT_ADDRESS_BYTES, "%s", config->announce_redis);
 }
 
-void config_announce_anew(struct config *config)
+void config_announce_again(struct config *config)
 {
     if (!config_is_set(config, "announce-https")) {
         config->announce_https[0] = '\0';

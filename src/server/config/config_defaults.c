@@ -360,7 +360,7 @@ static void resolve_snapshot_growth(struct config *config)
 void config_derive_anew(struct config *config)
 {
     resolve_snapshot_growth(config);
-    config_announce_anew(config);
+    config_announce_again(config);
 }
 
 /* The Redis ports of the local cluster are known; elsewhere the nodes tell each other. */

@@ -287,7 +287,7 @@ bool config_check_together(const struct config *config, struct buf *reason);
 /* config_announce.c: derives the announced addresses that were left open, at the start and after
  * options have changed. */
 void config_announce(struct config *config);
-void config_announce_anew(struct config *config);
+void config_announce_again(struct config *config);
 
 /* What the options of Redis, such as cluster-announce-ip, announce; "" and 0: nothing. */
 const char *config_given_redis_host(const struct config *config);
