@@ -6,8 +6,8 @@
  *     OPTION(owner, field, type, "name", default, section, "argument", "summary", more)
  *
  * owner    the struct that gets the field: server (struct config, server/config/config.h), replica
- *          (struct replica_options, replica/replica_options.h), memory and snapshot (nested in
- *          that one), limits (struct container_limits, kv/container_limits.h), budgets (struct
+ *          (struct replica_options, replica/settings/replica_options.h), memory and snapshot
+ * (nested in that one), limits (struct container_limits, kv/container_limits.h), budgets (struct
  *          budgets, kv/keyspace/budgets.h)
  * type     the field's type (below) and the syntax of its value (enum config_type)
  * default  as text; NULL if it is derived from other options

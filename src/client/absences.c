@@ -2,7 +2,10 @@
 #include "client/absences.h"
 
 #include "base/mem.h"
+#include "client/blocking/blocked_key_table.h"
 #include "client/executor_internal.h"
+#include "client/pubsub/fanout.h"
+#include "client/transaction.h"
 #include "kv/keyspace/keyspace_peek.h"
 
 /* The prices of looking through the table. */
@@ -22,8 +25,8 @@ void absences_watch(struct executor *executor, struct transaction *transaction, 
     struct absence *absence = mem_alloc(sizeof(*absence));
     *absence = (struct absence){.next = transaction->absences,
                                 .transaction = transaction,
-                                .key = blocked_key_table_add(&executor->absent, database, name),
-                                .keys = &executor->absent};
+                                .key = blocked_key_table_add(executor->absent, database, name),
+                                .keys = executor->absent};
     list_init(&absence->link);
     list_push_back(&absence->key->places, &absence->link);
     transaction->absences = absence;
@@ -51,12 +54,12 @@ static void note(struct executor *executor, struct blocked_key *key)
         absence->transaction->has_changed = true;
         absence->key = NULL;
     }
-    blocked_key_table_settle(&executor->absent, key);
+    blocked_key_table_settle(executor->absent, key);
 }
 
 void absences_note_added(struct executor *executor, uint32_t database, struct slice name)
 {
-    struct blocked_key *key = blocked_key_table_find(&executor->absent, database, name);
+    struct blocked_key *key = blocked_key_table_find(executor->absent, database, name);
     if (key != NULL) {
         note(executor, key);
     }
@@ -65,12 +68,12 @@ void absences_note_added(struct executor *executor, uint32_t database, struct sl
 void absences_look_again(struct executor *executor, uint32_t database)
 {
     struct keyspace *keyspace = replica_keyspace(executor->replica);
-    bool assumes_change = fanout_is_used_up(&executor->fanout, FANOUT_WATCHES);
+    bool assumes_change = fanout_is_used_up(executor->fanout, FANOUT_WATCHES);
     uint64_t steps = 0;
-    for (uint32_t i = 0; i < executor->absent.buckets_count && executor->absent.count > 0; i++) {
+    for (uint32_t i = 0; i < executor->absent->buckets_count && executor->absent->count > 0; i++) {
         steps += BUCKET_STEPS;
         struct blocked_key *next = NULL;
-        for (struct blocked_key *key = executor->absent.buckets[i]; key != NULL; key = next) {
+        for (struct blocked_key *key = executor->absent->buckets[i]; key != NULL; key = next) {
             next = key->next;
             steps += KEY_STEPS + key->name.size / 8;
             if (assumes_change || (key->database == database &&
@@ -79,7 +82,7 @@ void absences_look_again(struct executor *executor, uint32_t database)
             }
         }
     }
-    fanout_charge(&executor->fanout, FANOUT_WATCHES, steps);
+    fanout_charge(executor->fanout, FANOUT_WATCHES, steps);
 }
 
 void absences_note_gap(struct transaction *transaction)

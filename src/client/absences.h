@@ -3,7 +3,7 @@
  * One that comes to be and is gone again before EXEC has left no trace in the keyspace; its client
  * may have read it meanwhile. So it is noted here, on the client's own node, when it comes: that
  * node answers no read before it has applied what the read sees. This is exact for any length of
- * time, but ends when EXEC is sent. The replicated state covers the rest (replica/watches.h).
+ * time, but ends when EXEC is sent. The replicated state covers the rest (replica/apply/watches.h).
  */
 #ifndef QUORUM_CLIENT_ABSENCES_H
 #define QUORUM_CLIENT_ABSENCES_H

@@ -1,9 +1,10 @@
 /* catch_up.c -- see catch_up.h. */
 #include "client/catch_up.h"
 
+#include "client/blocking/followers.h"
 #include "client/executor_internal.h"
 #include "command/admin/cluster_options.h"
-#include "replica/quarantine.h"
+#include "replica/quarantine/quarantine.h"
 
 static bool needs_round(const struct session *session)
 {
@@ -46,6 +47,6 @@ bool catch_up_comes_in_turn(const struct session *session)
 {
     /* As for an attached read, the entry of an unsent write follows every acknowledged one. */
     return session->is_local_reader ||
-           (session->writes_count > 0 && !followers_may_wait(&session->followers) &&
+           (session->writes_count > 0 && !followers_may_wait(session->followers) &&
             !replica_has_sent(session->executor->replica, session->write_batch));
 }

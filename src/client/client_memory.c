@@ -2,8 +2,12 @@
 #include "client/client_memory.h"
 
 #include "client/blocking/blocked_client.h"
+#include "client/blocking/followers.h"
 #include "client/executor_internal.h"
-#include "replica/memory_guard.h"
+#include "client/forward/forward.h"
+#include "client/pubsub/pubsub.h"
+#include "client/stats/client_stats.h"
+#include "client/transaction.h"
 
 enum {
     /* Smaller ones are all alike: replies that come and go do not move a client. */
@@ -22,30 +26,30 @@ void client_memory_init(struct client_memory *memory)
 
 size_t client_memory_of(const struct session *session)
 {
-    return sizeof(*session) + session->input_capacity_bytes + session->output.capacity +
-           session->requests.capacity + session->transaction.commands.capacity +
-           session->transaction.watches.capacity + session->subscriptions.bytes +
-           session->transaction.shard_watches.capacity + session->forwarding.items.capacity +
-           session->forwarding.replies.capacity + session->followers.passed_over.capacity +
-           session->followers.held.capacity +
+    return session->memory->fixed_bytes + session->input_capacity_bytes + session->output.capacity +
+           session->requests.capacity + session->transaction->commands.capacity +
+           session->transaction->watches.capacity + session->subscriptions->bytes +
+           session->transaction->shard_watches.capacity + session->forwarding->items.capacity +
+           session->forwarding->replies.capacity + session->followers->passed_over.capacity +
+           session->followers->held.capacity +
            (session->blocked == NULL ? 0 : session->blocked->bytes);
 }
 
 static uint32_t class_of(const struct session *session)
 {
-    unsigned long long bytes = session->memory.bytes | (ORDERED_BYTES_MIN - 1);
+    unsigned long long bytes = session->memory->bytes | (ORDERED_BYTES_MIN - 1);
     return session->is_no_evict ? 0 : 64 - (uint32_t)__builtin_clzll(bytes);
 }
 
 static void put_in_class(struct session *session, uint32_t class_bits)
 {
-    session->memory.class_bits = class_bits;
-    list_push_back(&session->executor->client_memory.classes[class_bits], &session->memory.link);
+    session->memory->class_bits = class_bits;
+    list_push_back(&session->executor->client_memory->classes[class_bits], &session->memory->link);
 }
 
 void client_memory_begin(struct session *session)
 {
-    list_init(&session->memory.link);
+    list_init(&session->memory->link);
     if (session->kind != SESSION_HTTP) {
         put_in_class(session, 0);
         client_memory_note(session);
@@ -54,12 +58,12 @@ void client_memory_begin(struct session *session)
 
 void client_memory_note(struct session *session)
 {
-    struct session_memory *memory = &session->memory;
+    struct session_memory *memory = session->memory;
     if (list_is_empty(&memory->link)) {
         return;
     }
     uint64_t bytes = client_memory_of(session);
-    session->executor->client_memory.bytes += bytes - memory->bytes;
+    session->executor->clients_bytes += bytes - memory->bytes;
     memory->bytes = bytes;
     uint32_t class_bits = class_of(session);
     if (class_bits != memory->class_bits) {
@@ -70,9 +74,9 @@ void client_memory_note(struct session *session)
 
 void client_memory_end(struct session *session)
 {
-    session->executor->client_memory.bytes -= session->memory.bytes;
-    session->memory.bytes = 0;
-    list_remove(&session->memory.link);
+    session->executor->clients_bytes -= session->memory->bytes;
+    session->memory->bytes = 0;
+    list_remove(&session->memory->link);
 }
 
 static struct session *largest_of(const struct list *class)
@@ -81,8 +85,8 @@ static struct session *largest_of(const struct list *class)
     uint32_t compared = 0;
     for (struct list *link = class->next; link != class && compared < COMPARED_MAX;
          link = link->next) {
-        struct session *session = LIST_MEMBER(link, struct session, memory.link);
-        if (largest == NULL || session->memory.bytes > largest->memory.bytes) {
+        struct session *session = LIST_MEMBER(link, struct session_memory, link)->session;
+        if (largest == NULL || session->memory->bytes > largest->memory->bytes) {
             largest = session;
         }
         compared++;
@@ -100,25 +104,33 @@ static struct session *find_largest(const struct client_memory *memory)
     return largest;
 }
 
-bool client_memory_is_full(const struct executor *executor)
-{
-    uint64_t bytes = executor->client_memory.bytes;
-    return bytes >= memory_guard_clients_bytes_max(executor->replica) &&
-           bytes >= replica_options(executor->replica)->clients_bytes_max;
-}
-
 void executor_evict_clients(struct executor *executor)
 {
-    struct client_memory *memory = &executor->client_memory;
+    struct client_memory *memory = executor->client_memory;
     uint64_t bytes_max = replica_options(executor->replica)->clients_bytes_max;
-    while (bytes_max > 0 ? memory->bytes >= bytes_max : client_memory_is_full(executor)) {
+    while (bytes_max > 0 ? executor->clients_bytes >= bytes_max
+                         : executor_clients_are_too_large(executor)) {
         /* Idle connections are not the cause of a lack of memory. */
         struct session *largest = find_largest(memory);
-        if (largest == NULL || (bytes_max == 0 && largest->memory.bytes < SPARED_BYTES_MAX)) {
+        if (largest == NULL || (bytes_max == 0 && largest->memory->bytes < SPARED_BYTES_MAX)) {
             return;
         }
         largest->is_evicted = true;
-        memory->evicted_clients++;
+        executor->stats->evicted_clients++;
         session_kill(largest);
     }
+}
+
+void session_note_input(struct session *session, uint64_t buffered_bytes, uint64_t capacity_bytes)
+{
+    session->input_buffered_bytes = buffered_bytes;
+    session->input_capacity_bytes = capacity_bytes;
+    client_memory_note(session);
+}
+
+void session_kill(struct session *session)
+{
+    session->is_killed = true;
+    client_memory_end(session);
+    session_touch(session);
 }

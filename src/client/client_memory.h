@@ -27,12 +27,12 @@ enum { CLIENT_MEMORY_CLASSES = 65 };
 
 struct client_memory {
     struct list classes[CLIENT_MEMORY_CLASSES];
-    uint64_t bytes;
-    uint64_t evicted_clients; /* since the start, or CONFIG RESETSTAT */
 };
 
 /* Of one session. */
 struct session_memory {
+    struct session *session;
+    size_t fixed_bytes;  /* of the session itself, with its parts */
     struct list link;    /* in its class; unlinked: it does not count */
     uint64_t bytes;      /* its part of the sum */
     uint32_t class_bits; /* of the class it is in */
@@ -48,9 +48,6 @@ void client_memory_begin(struct session *session);
 
 /* Takes its memory anew; no effect on one that does not count. */
 void client_memory_note(struct session *session);
-
-/* Whether clients take more than the node's memory and maxmemory-clients both allow. */
-bool client_memory_is_full(const struct executor *executor);
 
 /* It counts no more: it is closed, or is about to be. */
 void client_memory_end(struct session *session);

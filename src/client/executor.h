@@ -74,7 +74,7 @@ bool executor_is_open(const struct executor *executor);
 bool executor_admits(const struct executor *executor, bool has_certificate);
 
 /* The NOAUTH error for a client that this node refuses only because other nodes demand more than
- * its own options do (replica/access.h); NULL if that is not the reason. */
+ * its own options do (replica/settings/access.h); NULL if that is not the reason. */
 const char *executor_explain_refusal(const struct executor *executor);
 
 /* Whether the users of this node's configuration are not in effect yet. */

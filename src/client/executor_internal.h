@@ -4,32 +4,12 @@
 
 #include "base/list.h"
 #include "base/prng.h"
-#include "client/auth/acl_log.h"
-#include "client/auth/audit.h"
-#include "client/auth/guesses.h"
-#include "client/blocking/blocked.h"
-#include "client/client_memory.h"
-#include "client/discovery/sentinel.h"
 #include "client/executor.h"
-#include "client/forward/forward_events.h"
-#include "client/long_reads.h"
-#include "client/pubsub/change_feed.h"
-#include "client/pubsub/fanout.h"
-#include "client/pubsub/notify.h"
-#include "client/pubsub/pubsub.h"
-#include "client/pubsub/tracking.h"
-#include "client/readers.h"
 #include "client/reentry.h"
-#include "client/replication/export.h"
-#include "client/scripting/resting.h"
-#include "client/scripting/script_renewals.h"
 #include "client/session_internal.h"
-#include "client/shard/questions.h"
-#include "client/stats/client_stats.h"
-#include "client/stats/latency.h"
-#include "client/stats/slow_log.h"
 #include "command/acl/acl_words.h"
 #include "command/command.h"
+#include "command/command_events.h"
 #include "replica/replica.h"
 #include "replica/service.h"
 
@@ -43,41 +23,42 @@ struct executor {
     uint32_t exec_database; /* of the next part of the EXEC that is being applied */
     uint32_t clients_count;
     uint64_t last_session_id;
-    struct client_memory client_memory;
+    struct client_memory *client_memory;
+    uint64_t clients_bytes;   /* the memory of all sessions: client_memory.h */
     uint64_t pause_until_ms;  /* CLIENT PAUSE: 0 when not paused */
     bool is_pause_for_all;    /* else for writes alone */
     uint32_t held_back_count; /* sessions whose command a pause holds back, or did until it ended */
     struct list monitors;     /* sessions in MONITOR, oldest first */
     uint32_t waiting_count;   /* sessions in WAIT, SAVE and the like */
-    uint32_t slot_walks_count;       /* of those, that look through keys in every turn */
-    struct blocked blocked;          /* sessions in BLPOP and the like */
-    struct blocked_key_table absent; /* keys that are watched and not there: absences.h */
-    struct forwarder forwarder;
-    struct readers readers;
-    struct resting resting;
-    struct long_reads long_reads;
+    uint32_t slot_walks_count;        /* of those, that look through keys in every turn */
+    struct blocked *blocked;          /* sessions in BLPOP and the like */
+    struct blocked_key_table *absent; /* keys that are watched and not there: absences.h */
+    struct forwarder *forwarder;
+    struct readers *readers;
+    struct resting *resting;
+    struct long_reads *long_reads;
     bool has_more_reads; /* than were answered in this turn */
-    struct fanout fanout;
-    struct pubsub pubsub;
-    struct sentinel sentinel;
-    struct tracking tracking;
-    struct forward_events forward_events;
-    struct change_feeds feeds;
-    struct questions questions;
-    struct export export;
-    struct script_renewals renewals;
-    struct slow_log slow_log;
-    struct acl_log acl_log;
-    struct audit audit;
+    struct fanout *fanout;
+    struct pubsub *pubsub;
+    struct sentinel *sentinel;
+    struct tracking *tracking;
+    struct forward_events *forward_events;
+    struct change_feeds *feeds;
+    struct questions *questions;
+    struct export *export;
+    struct script_renewals *renewals;
+    struct slow_log *slow_log;
+    struct acl_log *acl_log;
+    struct audit *audit;
     struct acl_words acl_words;
-    struct guesses guesses;
+    struct guesses *guesses;
     uint64_t overdue_login_round; /* the last read round that a login stopped waiting for */
     uint64_t users_seen;          /* the generation of the users at the last login_turn */
     bool has_provisional_logins;  /* login.h */
     bool has_unconfirmed_logins;
     bool applies_own_command;  /* the one being applied came from a client of this node */
     uint64_t slot_losses_seen; /* shards_losses at the last shard_news_turn */
-    struct latency latency;
+    struct latency *latency;
     uint64_t last_us;             /* what the newest command took */
     uint64_t ended_us;            /* when it ended, if the next may begin there: else 0 */
     uint64_t call_begin_us;       /* when the newest command of a script began */
@@ -90,13 +71,16 @@ struct executor {
     struct slice *arguments; /* decoded from a queue; grows */
     uint32_t arguments_capacity;
     struct prng prng; /* for reads such as RANDOMKEY */
-    struct client_stats stats;
+    struct client_stats *stats;
 };
 
 /* Monotonic milliseconds of this turn. */
 uint64_t executor_now_ms(const struct executor *executor);
 /* Monotonic microseconds, read now. */
 uint64_t executor_clock_us(const struct executor *executor);
+
+/* Whether clients take more than the node's memory and maxmemory-clients both allow. */
+bool executor_clients_are_too_large(const struct executor *executor);
 
 /* A session's command was executed: tells MONITOR and SLOWLOG. */
 void executor_show(const struct session *session, const struct command *command, uint32_t database,

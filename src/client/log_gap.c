@@ -3,7 +3,10 @@
 
 #include "base/logger.h"
 #include "client/absences.h"
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
+#include "client/pubsub/pubsub.h"
+#include "client/pubsub/tracking.h"
 #include "client/stats/monitor.h"
 
 /* A RESP2 connection that only receives the invalidations of another one misses nothing. */
@@ -60,9 +63,9 @@ void log_gap_notify(void *context)
     struct executor *executor = context;
     for (struct list *link = executor->sessions.next; link != &executor->sessions;
          link = link->next) {
-        absences_note_gap(&LIST_MEMBER(link, struct session, link)->transaction);
+        absences_note_gap(LIST_MEMBER(link, struct session, link)->transaction);
     }
-    blocked_forget_pops(&executor->blocked);
+    blocked_forget_pops(executor->blocked);
     log_gap_close_listeners(executor,
                             "this node skipped Raft log entries by installing a snapshot");
 }

@@ -23,9 +23,6 @@ struct redis_version_text node_redis_version(const struct session *session);
  * and that a replica is none. */
 bool node_calls_itself_replica(const struct session *session);
 
-/* executor_support.c */
-bool node_is_in_cluster_mode(const struct session *session);
-
 /* node_cluster.c */
 node_command node_cluster;
 /* Whether another node should get the command, by cluster-redirect; error: MOVED, and where to. */

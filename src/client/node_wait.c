@@ -1,8 +1,9 @@
 /* node_wait.c -- WAIT and WAITAOF, which count the copies of a write, and CLIENT UNBLOCK. */
 #include "base/min_max.h"
 #include "base/number.h"
+#include "client/blocking/blocked.h"
 #include "client/node_commands.h"
-#include "replica/copies.h"
+#include "replica/members/copies.h"
 #include "replica/shard/shards.h"
 
 /* A forwarded write is on a majority of its shard's voters, and this node knows no more. */

@@ -3,11 +3,13 @@
 
 #include "base/level.h"
 #include "base/number.h"
+#include "client/auth/identity.h"
 #include "client/executor_internal.h"
+#include "client/transaction.h"
 #include "command/acl/acl_user.h"
 #include "command/admin/retry_store.h"
 #include "command/command_wait.h"
-#include "replica/command_level.h"
+#include "replica/settings/command_level.h"
 #include "wire/entry_payload.h"
 
 _Static_assert((int)NUMBERING_REFUSAL_BYTES >= (int)COMMAND_LEVEL_REFUSAL_BYTES, "the error fits");
@@ -34,8 +36,8 @@ void numbering_end(struct numbering *numbering)
 void numbering_note_failure(struct session *session)
 {
     if (session->is_stalled || session->input_buffered_bytes > 0) {
-        session->numbering.is_on = true;
-        session->numbering.has_failed = true;
+        session->numbering->is_on = true;
+        session->numbering->has_failed = true;
     }
 }
 
@@ -50,7 +52,7 @@ void numbering_follow(struct session *session, const struct slice *arguments,
         numbering_note_failure(session);
         return;
     }
-    struct numbering *numbering = &session->numbering;
+    struct numbering *numbering = session->numbering;
     numbering_begin(numbering, arguments[2], next);
     if (numbering->is_on) {
         const struct acl_user *user = login_user(session);
@@ -84,7 +86,7 @@ bool numbering_counts(const struct session *session, const struct slice *words,
                       uint32_t words_count)
 {
     const struct command *command = command_lookup_words(words, words_count);
-    if (command == NULL || (session->transaction.is_open && command->id != COMMAND_EXEC)) {
+    if (command == NULL || (session->transaction->is_open && command->id != COMMAND_EXEC)) {
         return false;
     }
     return command->class == COMMAND_CLASS_WRITE || (command->flags & COMMAND_FLAG_WRITE) != 0;
@@ -92,7 +94,7 @@ bool numbering_counts(const struct session *session, const struct slice *words,
 
 static enum number_history find_history(const struct session *session)
 {
-    const struct numbering *numbering = &session->numbering;
+    const struct numbering *numbering = session->numbering;
     if (keyspace_level(replica_keyspace(session->executor->replica)) < LEVEL_RETRY_BUDGET) {
         return NUMBER_BEGINS;
     }
@@ -108,7 +110,7 @@ static enum number_history find_history(const struct session *session)
 
 struct slice numbering_given(struct session *session)
 {
-    struct numbering *numbering = &session->numbering;
+    struct numbering *numbering = session->numbering;
     if (!numbering->is_on) {
         return slice_of(NULL, 0);
     }
@@ -126,7 +128,7 @@ const char *numbering_find_refusal(const struct session *session, const struct c
                                    const struct slice *arguments, uint32_t arguments_count,
                                    char refusal[NUMBERING_REFUSAL_BYTES])
 {
-    if (session->numbering.has_failed) {
+    if (session->numbering->has_failed) {
         return ERROR_NO_SESSION;
     }
     struct command_wait wait;

@@ -2,7 +2,7 @@
  *
  * Each write takes the next one, whatever it is answered, so that client and node count alike. Who
  * does not know what became of writes says on any node from which number on it sends them again:
- * what was done is answered as it was then, the rest is done now (replica/retries.h).
+ * what was done is answered as it was then, the rest is done now (replica/apply/retries.h).
  */
 #ifndef QUORUM_CLIENT_NUMBERING_H
 #define QUORUM_CLIENT_NUMBERING_H

@@ -1,10 +1,9 @@
 /* reentry.h -- private: the only calls from a feature back up into command dispatch.
  *
  * Calls in src/client go downwards:
- *   1. life cycle and dispatch: executor_life.c, session_life.c, executor_audience.c, executor.c,
- *      executor_checks.c, answer.c, node_commands.c
+ *   1. life cycle and dispatch: lifecycle/, request/, node_commands.c
  *   2. features: transactions, blocking commands, pub/sub, logins and so on
- *   3. what every feature uses: session.c, session_wait.c, executor_support.c, stats/client_stats.c
+ *   3. what every feature uses: session.c, session_wait.c, executor.c, stats/client_stats.c
  *
  * A feature that has to run a command or answer queued reads calls one of the functions below.
  * tests/tidy/call_cycles.py ignores these calls, and limits the size of any other call cycle.

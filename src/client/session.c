@@ -1,4 +1,5 @@
-/* session.c -- a session's request queue and its state. session_life.c opens and closes it. */
+/* session.c -- a session's request queue and its state. lifecycle/open_close.c opens and closes it.
+ */
 #include "client/session_internal.h"
 
 #include "base/assert.h"
@@ -6,8 +7,9 @@
 #include "client/executor_internal.h"
 #include "command/acl/acl_users.h"
 #include "kv/keyspace/keyspace_prefetch.h"
-#include "replica/memory_guard.h"
-#include "replica/patience.h"
+#include "replica/call/calls.h"
+#include "replica/resources/memory_guard.h"
+#include "replica/time/patience.h"
 
 enum { SESSION_KEEP_BYTES = 16 * 1024 };
 
@@ -84,22 +86,9 @@ bool session_is_local(const struct session *session)
     return strncmp(session->address, "127.", 4) == 0 || strncmp(session->address, "[::1]", 5) == 0;
 }
 
-bool session_needs_auth(const struct session *session)
-{
-    return session->kind != SESSION_SENTINEL && !session->login.is_done &&
-           !executor_admits(session->executor, session->has_certificate);
-}
-
 uint32_t session_wrong_passwords(const struct session *session)
 {
     return session->wrong_passwords;
-}
-
-void session_note_input(struct session *session, uint64_t buffered_bytes, uint64_t capacity_bytes)
-{
-    session->input_buffered_bytes = buffered_bytes;
-    session->input_capacity_bytes = capacity_bytes;
-    client_memory_note(session);
 }
 
 bool session_input_fits(const struct session *session)
@@ -142,13 +131,6 @@ void session_resume_later(struct session *session)
 {
     session_resume_next_turn(session);
     session->executor->has_resumed = true;
-}
-
-void session_kill(struct session *session)
-{
-    session->is_killed = true;
-    client_memory_end(session);
-    session_touch(session);
 }
 
 bool session_take_silence(struct session *session)
@@ -277,12 +259,7 @@ uint32_t session_prefetch(const struct session *session, const struct keyspace *
 void session_pop(struct session *session, const struct request *request)
 {
     note_answered(session);
-    session->transaction.queued_watches -= request->notes_keys;
     session->due = (struct due_wait){0};
-    if (request->may_block) {
-        session->followers.reads_count--;
-        session->followers.since_ms = executor_now_ms(session->executor);
-    }
     buf_consume(&session->requests, sizeof(*request) + request->bytes);
     if (buf_size(&session->requests) == 0 && session->requests.capacity > SESSION_KEEP_BYTES) {
         buf_deinit(&session->requests);
@@ -302,4 +279,21 @@ void executor_answered(struct session *session)
         }
     }
     session_touch(session);
+}
+
+bool node_is_in_cluster_mode(const struct session *session)
+{
+    return replica_options(session->executor->replica)->is_cluster && !session->is_on_plain_port;
+}
+
+bool forward_is_wanted(const struct session *session)
+{
+    return session->routing != FORWARD_NEVER &&
+           (session->kind == SESSION_HTTP ||
+            (session->kind == SESSION_RESP && !node_is_in_cluster_mode(session)));
+}
+
+bool forward_is_on(const struct session *session)
+{
+    return calls_are_needed(session->executor->replica) && forward_is_wanted(session);
 }

@@ -17,18 +17,10 @@
 
 #include "base/limits.h"
 #include "base/list.h"
-#include "client/auth/login.h"
-#include "client/blocking/followers.h"
-#include "client/client_memory.h"
-#include "client/forward/forward.h"
-#include "client/numbering.h"
-#include "client/pubsub/pubsub.h"
-#include "client/pubsub/tracking.h"
 #include "client/session.h"
 #include "client/session_wait.h"
-#include "client/transaction.h"
 #include "command/command.h"
-#include "replica/due_reads.h"
+#include "replica/read/due_reads.h"
 
 enum { SESSION_ADDRESS_BYTES = 80 };
 
@@ -73,6 +65,13 @@ static inline bool request_has_reply(const struct request *request)
 /* CLIENT REPLY. */
 enum session_reply_mode { SESSION_REPLY_ON, SESSION_REPLY_OFF, SESSION_REPLY_SKIP };
 
+/* CLIENT ROUTING. */
+enum forward_mode {
+    FORWARD_ORDERED,   /* commands take effect in the order in which they were sent */
+    FORWARD_UNORDERED, /* only those for the same key do */
+    FORWARD_NEVER,     /* the connection sees this node's shard alone */
+};
+
 /* SCRIPT DEBUG. Where SYNC was refused, so are the scripts that were to run in it: redis-cli does
  * not look at the answer to SCRIPT DEBUG. */
 enum session_debug_mode { SESSION_DEBUG_NO, SESSION_DEBUG_YES, SESSION_DEBUG_REFUSED };
@@ -94,7 +93,7 @@ struct session {
     bool is_killed;
     bool is_evicted; /* killed for what clients take */
     bool is_stalled;
-    struct session_login login;
+    struct session_login *login;
     uint32_t wrong_passwords; /* that it has sent */
     uint64_t awaited_import;  /* the last move for which it has waited in vain: shard/routing.c */
     bool is_local_reader;     /* READONLY */
@@ -107,6 +106,7 @@ struct session {
     bool is_held_back; /* counted in held_back_count: client_pause.h */
     enum session_reply_mode reply_mode;
     enum session_debug_mode debug_mode;
+    enum forward_mode routing;
     struct reply reply; /* protocol, and output below */
     struct buf output;
     size_t output_hold_bytes; /* from so many on, replies of reads wait */
@@ -135,7 +135,7 @@ struct session {
     uint64_t selecting_write; /* writes_taken after the last EXEC that may change the database */
     struct list resumed_link; /* of those that continue after the entries of this turn */
     struct due_wait due;      /* of the read at the head of the queue */
-    struct followers followers;
+    struct followers *followers;
     uint64_t write_index;    /* entry of the newest write that was answered; 0: none */
     uint64_t answered_index; /* that the newest answer to a read or write shows; 0: none */
     uint64_t least_index;    /* that reads wait for: answer_index.h; 0: for none */
@@ -147,13 +147,13 @@ struct session {
     uint64_t last_used_ms;
     uint64_t input_buffered_bytes;
     uint64_t input_capacity_bytes;
-    struct session_memory memory;
+    struct session_memory *memory;
     const struct command *last_command;
-    struct transaction transaction;
-    struct numbering numbering;
-    struct forwarding forwarding;
-    struct session_subscriptions subscriptions;
-    struct session_tracking tracking;
+    struct transaction *transaction;
+    struct numbering *numbering;
+    struct forwarding *forwarding;
+    struct session_subscriptions *subscriptions;
+    struct session_tracking *tracking;
     struct change_feed *feed;       /* QUORUM CHANGES; NULL: none */
     struct list held_link;          /* of those whose reads blocked_reads.c holds back */
     struct blocked_client *blocked; /* its oldest request waits for elements: blocked.h */
@@ -204,6 +204,14 @@ static inline bool session_waits_for(const struct session *session, enum wait_ki
 {
     return session->wait.kind == kind;
 }
+
+/* Whether the client is served as by a node of Redis Cluster. */
+bool node_is_in_cluster_mode(const struct session *session);
+
+/* Whether the session's client expects one server, and does not just see this node's shard. */
+bool forward_is_wanted(const struct session *session);
+/* Whether its data commands are forwarded now. */
+bool forward_is_on(const struct session *session);
 
 /* Whether MONITOR is in force. */
 static inline bool session_monitors(const struct session *session)

@@ -6,10 +6,8 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "client/executor_internal.h"
-#include "client/pubsub/change_merge.h"
 #include "client/replication/migration.h"
-#include "client/shard/survey.h"
-#include "replica/membership.h"
+#include "replica/members/membership.h"
 #include "replica/shard/definitions.h"
 
 bool session_wait_begin(struct session *session, enum wait_kind kind, uint64_t until_ms)
@@ -59,10 +57,8 @@ void session_wait_end(struct session *session)
     } else if (wait->kind == WAIT_SLOT_WALK) {
         executor->slot_walks_count -= wait->slot_walk.has_begun;
         buf_deinit(&wait->slot_walk.keys);
-    } else if (wait->kind == WAIT_MERGE) {
-        change_merge_destroy(wait->merge);
-    } else if (wait->kind == WAIT_SURVEY) {
-        survey_destroy(wait->survey);
+    } else if (wait->release != NULL) {
+        wait->release(wait);
     } else if (wait->kind == WAIT_MIGRATION) {
         free_migration(replica_host(executor->replica), wait->migration);
     }

@@ -76,8 +76,9 @@ struct shard_request {
 
 struct session_wait {
     enum wait_kind kind;
-    uint64_t until_ms;                     /* the waiting command checks its own deadline */
-    struct definition_request *definition; /* of a wait for shard 0; owned */
+    uint64_t until_ms;                          /* the waiting command checks its own deadline */
+    struct definition_request *definition;      /* of a wait for shard 0; owned */
+    void (*release)(struct session_wait *wait); /* frees the member of the union; may be NULL */
     union {
         struct password_check password;     /* WAIT_PASSWORD */
         bool is_aborted;                    /* WAIT_REPLICAS: by CLIENT UNBLOCK ... ERROR */

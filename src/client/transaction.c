@@ -8,17 +8,16 @@
 #include "client/absences.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
-#include "client/pipeline.h"
-#include "client/reply_weight.h"
-#include "client/scripting/script_calls.h"
+#include "client/numbering.h"
+#include "client/request/pipeline.h"
+#include "client/request/reply_weight.h"
 #include "client/session_internal.h"
-#include "client/stats/monitor.h"
 #include "command/scripting/script_demands.h"
-#include "replica/disk_full.h"
-#include "replica/eviction.h"
-#include "replica/exec.h"
-#include "replica/memory_guard.h"
-#include "replica/watches.h"
+#include "replica/apply/exec.h"
+#include "replica/apply/watches.h"
+#include "replica/resources/disk_full.h"
+#include "replica/resources/eviction.h"
+#include "replica/resources/memory_guard.h"
 #include "wire/entry_payload.h"
 
 enum {
@@ -30,7 +29,7 @@ enum {
 /* The WATCH commands in the queue note no keys any more. */
 static void end_queued_watches(struct session *session, bool are_pinned)
 {
-    struct transaction *transaction = &session->transaction;
+    struct transaction *transaction = session->transaction;
     struct buf *queue = &session->requests;
     uint64_t popped = session->requests_pushed - buf_size(queue);
     size_t offset = transaction->queued_from > popped ? transaction->queued_from - popped : 0;
@@ -50,7 +49,7 @@ static void end_queued_watches(struct session *session, bool are_pinned)
 
 static void unwatch(struct session *session)
 {
-    struct transaction *transaction = &session->transaction;
+    struct transaction *transaction = session->transaction;
     end_queued_watches(session, false);
     absences_forget(transaction);
     buf_deinit(&transaction->watches);
@@ -62,13 +61,13 @@ static void unwatch(struct session *session)
 void transaction_reset(struct session *session)
 {
     unwatch(session);
-    buf_deinit(&session->transaction.commands);
-    session->transaction = (struct transaction){.is_open = false};
+    buf_deinit(&session->transaction->commands);
+    *session->transaction = (struct transaction){.is_open = false};
 }
 
 uint32_t transaction_database(const struct session *session)
 {
-    return session->transaction.selects ? session->transaction.database : session->database;
+    return session->transaction->selects ? session->transaction->database : session->database;
 }
 
 /* A SELECT that was pipelined after the oldest write has run already, and stays in effect. */
@@ -118,7 +117,7 @@ void transaction_note_applied(struct session *session, const struct applied_comm
 const char *transaction_find_database_refusal(const struct session *session,
                                               const struct command *command)
 {
-    if (!session->lacks_database || session->transaction.selects || command->id == COMMAND_EXEC ||
+    if (!session->lacks_database || session->transaction->selects || command->id == COMMAND_EXEC ||
         command->id == COMMAND_CLIENT_SESSION ||
         (command->class == COMMAND_CLASS_NODE && command->id != COMMAND_MIGRATE)) {
         return NULL;
@@ -134,14 +133,14 @@ uint32_t transaction_flags(const struct session *session, const struct command *
                            const struct slice *arguments)
 {
     return command->id == COMMAND_EXEC
-               ? session->transaction.flags
+               ? session->transaction->flags
                : script_demands_flags(replica_keyspace(session->executor->replica), command,
                                       arguments);
 }
 
 bool transaction_takes(const struct session *session, const struct command *command)
 {
-    return session->transaction.is_open && !exec_is_control(command);
+    return session->transaction->is_open && !exec_is_control(command);
 }
 
 static void follow_select(struct transaction *transaction, struct slice argument)
@@ -168,7 +167,7 @@ static const char *gather(struct session *session, const struct command *command
                           const struct slice *arguments, uint32_t arguments_count,
                           char refusal[DISK_REFUSAL_BYTES])
 {
-    struct transaction *transaction = &session->transaction;
+    struct transaction *transaction = session->transaction;
     struct replica *replica = session->executor->replica;
     uint32_t flags = transaction_flags(session, command, arguments);
     /* Gathering takes memory, whatever the command is. Other shards judge their own at EXEC. */
@@ -211,13 +210,13 @@ bool transaction_queue(struct session *session, const struct command *command,
     }
     size_t before = buf_size(&session->output);
     if (error != NULL) {
-        session->transaction.is_aborted = true;
+        session->transaction->is_aborted = true;
         reply_error(&session->reply, error);
     } else {
         reply_status(&session->reply, "QUEUED");
     }
     if (command->id == COMMAND_SELECT) {
-        follow_select(&session->transaction, arguments[1]);
+        follow_select(session->transaction, arguments[1]);
     }
     const struct request request = {.kind = REQUEST_REPLY,
                                     .is_silent = session_take_silence(session)};
@@ -232,11 +231,11 @@ enum execute_result node_multi(struct session *session, const struct slice *argu
 {
     (void)arguments;
     (void)arguments_count;
-    if (session->transaction.is_open) {
+    if (session->transaction->is_open) {
         reply_error(&session->reply, "ERR MULTI calls can not be nested");
         return EXECUTE_TAKEN;
     }
-    session->transaction.is_open = true;
+    session->transaction->is_open = true;
     reply_ok(&session->reply);
     return EXECUTE_TAKEN;
 }
@@ -246,7 +245,7 @@ enum execute_result node_discard(struct session *session, const struct slice *ar
 {
     (void)arguments;
     (void)arguments_count;
-    if (!session->transaction.is_open) {
+    if (!session->transaction->is_open) {
         reply_error(&session->reply, "ERR DISCARD without MULTI");
         return EXECUTE_TAKEN;
     }
@@ -288,7 +287,7 @@ void transaction_refuse_exec(struct session *session, size_t start)
 
 bool transaction_begin_exec(struct session *session, const struct slice *arguments)
 {
-    struct transaction *transaction = &session->transaction;
+    struct transaction *transaction = session->transaction;
     size_t before = buf_size(&session->output);
     bool is_empty = transaction->commands_count == 0 && transaction->watches_count == 0 &&
                     transaction->queued_watches == 0;
@@ -296,7 +295,7 @@ bool transaction_begin_exec(struct session *session, const struct slice *argumen
         reply_error(&session->reply, "ERR EXEC without MULTI");
     } else if (transaction->is_aborted) {
         reply_error(&session->reply, "EXECABORT Transaction discarded because of previous errors.");
-    } else if (transaction->has_changed && !session->numbering.is_on) {
+    } else if (transaction->has_changed && !session->numbering->is_on) {
         reply_null_array(&session->reply);
     } else if (is_empty) {
         reply_array(&session->reply, 0);
@@ -317,7 +316,7 @@ bool transaction_begin_exec(struct session *session, const struct slice *argumen
 
 bool transaction_holds_write(const struct session *session, const struct command *command)
 {
-    const struct transaction *transaction = &session->transaction;
+    const struct transaction *transaction = session->transaction;
     if (command->id != COMMAND_EXEC) {
         return transaction->queued_watches > 0;
     }
@@ -332,7 +331,7 @@ bool transaction_holds_write(const struct session *session, const struct command
 
 void transaction_send(struct session *session, const struct command *exec)
 {
-    struct transaction *transaction = &session->transaction;
+    struct transaction *transaction = session->transaction;
     bool is_forwarded = forward_is_on(session);
     struct buf *watches = is_forwarded ? &transaction->shard_watches : &transaction->watches;
     const struct buf *others = is_forwarded ? &transaction->watches : &transaction->shard_watches;
@@ -368,7 +367,7 @@ static size_t size_of_watches(const struct slice *arguments, uint32_t arguments_
 void transaction_note_watch(struct session *session, const struct slice *arguments,
                             uint32_t arguments_count)
 {
-    struct transaction *transaction = &session->transaction;
+    struct transaction *transaction = session->transaction;
     if (transaction->queued_watches++ == 0) {
         transaction->queued_from = session->requests_pushed;
         transaction->queued_ms = executor_now_ms(session->executor);
@@ -382,14 +381,14 @@ void transaction_note_watch(struct session *session, const struct slice *argumen
 
 void transaction_note_failure(struct session *session, const struct command *command)
 {
-    session->transaction.has_changed |=
-        command->id == COMMAND_WATCH && !session->transaction.is_open;
+    session->transaction->has_changed |=
+        command->id == COMMAND_WATCH && !session->transaction->is_open;
 }
 
 bool transaction_may_watch(const struct session *session, const struct slice *arguments,
                            uint32_t arguments_count)
 {
-    const struct transaction *transaction = &session->transaction;
+    const struct transaction *transaction = session->transaction;
     return buf_size(&transaction->watches) + buf_size(&transaction->shard_watches) +
                size_of_watches(arguments, arguments_count) <=
            WATCHES_BYTES_MAX;
@@ -398,7 +397,7 @@ bool transaction_may_watch(const struct session *session, const struct slice *ar
 bool transaction_watch(struct session *session, uint32_t database, const struct slice *arguments,
                        uint32_t arguments_count)
 {
-    struct transaction *transaction = &session->transaction;
+    struct transaction *transaction = session->transaction;
     struct keyspace *keyspace = replica_keyspace(session->executor->replica);
     if (!transaction_may_watch(session, arguments, arguments_count)) {
         return false;

@@ -7,7 +7,7 @@
  *
  * WATCH is a linearizable read that notes the modification index of each key, 0 if it is not there;
  * whether such a key has existed since is known to the session's node until EXEC is sent
- * (absences.h), and to the replicated state from then on (replica/watches.h).
+ * (absences.h), and to the replicated state from then on (replica/apply/watches.h).
  *
  * A modification index is that of an entry, so WATCH has to look between two entries, and a later
  * write stalls until it has. But if EXEC is taken while WATCH is still in the queue, no index is

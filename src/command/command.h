@@ -2,7 +2,7 @@
  *
  * One row a command or subcommand (commands.h); data commands have their handler here, in the
  * t_*.c files. Commands about the connection or the node have no handler here: the executor
- * (client/executor.c) answers them, by their id.
+ * (client/request/admit.c) answers them, by their id.
  */
 #ifndef QUORUM_COMMAND_COMMAND_H
 #define QUORUM_COMMAND_COMMAND_H

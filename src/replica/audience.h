@@ -126,7 +126,7 @@ struct audience {
     void (*refuse)(void *context, const struct waiter *waiter, struct slice error);
 
     /* In the middle of a command, between begin_command and end_command or in answer_reads: other
-     * work is done until the next turn, which sees the state of no entry (replica/work.h). */
+     * work is done until the next turn, which sees the state of no entry (replica/apply/work.h). */
     void (*pause)(void *context, bool is_begin);
 
     /* Each but the last returns whether there is more to do than one turn has time for. */

@@ -11,8 +11,8 @@
 
 #include "base/histogram.h"
 #include "base/slice.h"
-#include "replica/rdb_stream.h"
 #include "replica/remote_call.h"
+#include "replica/snapshot/rdb_stream.h"
 #include "wire/reply.h"
 
 /* Facts about the process for INFO and the like; the replica knows the rest. */

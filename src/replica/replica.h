@@ -19,8 +19,8 @@
 #include "raft/raft.h"
 #include "replica/audience.h"
 #include "replica/host.h"
-#include "replica/replica_options.h"
-#include "replica/snapshot_orders.h"
+#include "replica/settings/replica_options.h"
+#include "replica/snapshot/snapshot_orders.h"
 #include "wire/peer_message.h"
 
 struct applying_page;
@@ -178,13 +178,13 @@ struct replica_ready {
 /* RESULT_CORRUPT: stop the process (already logged). */
 MUST_CHECK enum result replica_end_turn(struct replica *replica, struct replica_ready *ready);
 
-/* Whether a script takes a rest (replica/work.h), in an entry or in a client's read. The state is
- * that of no entry then: until the script goes on, no client reads it, no snapshot begins or takes
- * its next keys, no other state takes its place, and no batch is given up, for its commands may be
- * those that are being applied. */
+/* Whether a script takes a rest (replica/apply/work.h), in an entry or in a client's read. The
+ * state is that of no entry then: until the script goes on, no client reads it, no snapshot begins
+ * or takes its next keys, no other state takes its place, and no batch is given up, for its
+ * commands may be those that are being applied. */
 bool replica_is_paused(const struct replica *replica);
-/* And whether it waits for a leader that lets it go on (replica/script_permit.h), and has done so
- * for longer than clients do. */
+/* And whether it waits for a leader that lets it go on (replica/apply/script_permit.h), and has
+ * done so for longer than clients do. */
 bool replica_waits_for_log(const struct replica *replica);
 bool replica_is_cut_off(const struct replica *replica);
 

@@ -3,8 +3,8 @@
 
 #include "base/level.h"
 #include "base/redis_version.h"
-#include "replica/batch_requeue.h"
 #include "replica/replica_internal.h"
+#include "replica/write/batch_requeue.h"
 #include "script/script.h"
 
 uint64_t replica_write(struct replica *replica, const struct waiter *waiter,
@@ -73,15 +73,6 @@ uint64_t replica_write_watched(struct replica *replica, uint32_t database,
 enum batch_outcome replica_write_outcome(const struct replica *replica, uint64_t batch)
 {
     return batches_outcome(&replica->batches, batch);
-}
-
-uint32_t replica_conditions(const struct replica *replica)
-{
-    char text[EVICTION_REFUSAL_BYTES];
-    char disk[DISK_REFUSAL_BYTES];
-    return (disk_full_refuses(replica, COMMAND_FLAG_DENYOOM, disk) ? BATCH_DISK_IS_LOW : 0) |
-           (eviction_is_full(replica, text) ? BATCH_IS_FULL : 0) |
-           (replicas_up_are_few(replica) ? BATCH_LACKS_REPLICAS : 0);
 }
 
 uint64_t replica_unanswered_bytes(const struct replica *replica)

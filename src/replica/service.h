@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "replica/audience.h"
-#include "replica/replica_options.h"
+#include "replica/settings/replica_options.h"
 
 struct acl_users;
 struct change_log;

@@ -2,6 +2,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "replica/members/membership.h"
 #include "replica/replica_internal.h"
 
 void *replica_audience(const struct replica *replica)
@@ -98,7 +99,7 @@ static const char *lookup(const struct replica *replica, uint64_t id, size_t mem
 {
     const struct raft_member *member = raft_configuration_find(replica_configuration(replica), id);
     const struct peer_node_info *info = replica_peer_info(replica, id);
-    const struct raft_member *moved = &replica->membership.moved;
+    const struct raft_member *moved = &replica->membership->moved;
     const char *text = member == NULL ? "" : (const char *)member + member_offset;
     const char *next = (const char *)moved + member_offset;
     if (member != NULL && moved->id == id && next[0] != '\0' &&
@@ -151,4 +152,10 @@ void replica_get_status(struct replica *replica, struct replica_status *out)
         .is_state_missing = replica->is_state_missing,
     };
     memcpy(out->cluster_id, replica->applied_configuration.cluster_id, RAFT_CLUSTER_ID_BYTES);
+}
+
+bool replica_owes_answers(const struct replica *replica)
+{
+    return replica->batches.bytes > 0 || replica->membership->requests_count > 0 ||
+           read_rounds_are_waiting(&replica->rounds);
 }

@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "replica/applying_page.h"
+#include "replica/quarantine/applying_page.h"
 
 /* Maps the file for the rest of the process's life, and clears it if the log is new. Returns NULL,
  * with a warning in the log, if that fails: the node then runs without quarantine. */

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "replica/memory_guard.h"
+#include "replica/resources/memory_guard.h"
 
 /* Where to look. A test supplies its own. */
 struct memory_limit_sources {

@@ -14,7 +14,7 @@
 
 #include "base/buf.h"
 #include "net/loop.h"
-#include "replica/rdb_stream.h"
+#include "replica/snapshot/rdb_stream.h"
 
 /* Begins to make one of the state file at path; NULL: it cannot be begun (logged). */
 struct rdb_stream *rdb_writer_begin(struct loop *loop, const char *path,

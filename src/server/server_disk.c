@@ -5,7 +5,7 @@
  */
 #include "base/logger.h"
 #include "base/min_max.h"
-#include "replica/health.h"
+#include "replica/members/health.h"
 #include "replica/service.h"
 #include "server/server_internal.h"
 #include "server/slow_disk.h"

@@ -17,7 +17,7 @@
 #include "base/logger.h"
 #include "base/queue_memory.h"
 #include "net/transport.h"
-#include "replica/health.h"
+#include "replica/members/health.h"
 #include "server/diagnostics.h"
 #include "server/server_internal.h"
 #include "server/server_options.h"

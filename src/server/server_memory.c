@@ -6,7 +6,7 @@
 #include "base/mem.h"
 #include "base/queue_memory.h"
 #include "base/slab.h"
-#include "replica/snapshot.h"
+#include "replica/snapshot/snapshot.h"
 #include "server/memory_limit.h"
 #include "server/server_internal.h"
 #include "server/server_options.h"

@@ -11,7 +11,7 @@
 #include "base/hash.h"
 #include "base/logger.h"
 #include "base/node_id.h"
-#include "replica/roster.h"
+#include "replica/members/roster.h"
 #include "server/config/config_internal.h"
 #include "server/server_internal.h"
 

@@ -2,7 +2,7 @@
 #include "server/server_options.h"
 
 #include "base/logger.h"
-#include "replica/leader_priority.h"
+#include "replica/members/leader_priority.h"
 #include "replica/replica.h"
 #include "server/config/config_cluster.h"
 #include "server/config/config_reload.h"

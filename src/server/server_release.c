@@ -10,7 +10,7 @@
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_snapshot.h"
 #include "replica/service.h"
-#include "replica/snapshot.h"
+#include "replica/snapshot/snapshot.h"
 #include "server/server_internal.h"
 
 enum {

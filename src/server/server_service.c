@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/logger.h"
-#include "replica/health.h"
+#include "replica/members/health.h"
 #include "server/server_internal.h"
 
 enum {

@@ -2,7 +2,7 @@
 #ifndef QUORUM_SERVER_STATE_FACTS_H
 #define QUORUM_SERVER_STATE_FACTS_H
 
-#include "replica/snapshot_orders.h"
+#include "replica/snapshot/snapshot_orders.h"
 #include "storage/state/state_store.h"
 
 /* What is borrowed stays borrowed. */

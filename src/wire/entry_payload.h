@@ -35,9 +35,9 @@
  *        0   24  as above, with version 3 and batches_count 0
  *       24    4  the cluster's level (base/level.h)
  *       28    4  zero
- *       32    8  epoch_ms: what the log's clock shows at Unix time 0 (replica/log_clock.h)
+ *       32    8  epoch_ms: what the log's clock shows at Unix time 0 (replica/time/log_clock.h)
  *
- * or lets a long script go on or end (replica/script_permit.h), and is of format version 4:
+ * or lets a long script go on or end (replica/apply/script_permit.h), and is of format version 4:
  *        0   24  as above, with version 4 and batches_count 0
  *       24    8  index of the script's entry
  *       32    4  part

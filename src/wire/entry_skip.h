@@ -1,4 +1,5 @@
-/* entry_skip.h -- the log entry of QUORUM SKIP (replica/skips.h), of payload format version 5:
+/* entry_skip.h -- the log entry of QUORUM SKIP (replica/quarantine/skips.h), of payload format
+ * version 5:
  *
  *        0   24  the header of entry_payload.h, with batches_count 0
  *       24    8  index of the entry that holds the command

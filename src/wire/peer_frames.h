@@ -1,7 +1,7 @@
 /* peer_frames.h -- all frames between nodes: a row each, with all that is known of it.
  *
  * A new message is a row behind the last one, its struct in peer_message.h, the two functions of
- * its body in a peer_body_*.c file, and what takes it in replica_on_message (replica/replica.c).
+ * its body in a peer_body_*.c file, and what takes it in replica_on_message (replica/turn.c).
  *
  *     MESSAGE_FRAME(ID, number, bytes, more, urgency, level, struct, field, borrowed)
  *
@@ -301,7 +301,7 @@ RAFT_FRAME(DURABLE, 32, 24, 0, URGENT, LEVEL_FOLLOWER_COMMIT, durable)
 MESSAGE_FRAME(SHARD, 33, 0, LIMIT_SHARD_MESSAGE_BYTES, BULK, LEVEL_SHARDS,
               struct slice, shard, it->size)
 
-/* To all members, under an LRU or LFU policy: keys that were read here (replica/recency.h).
+/* To all members, under an LRU or LFU policy: keys that were read here (recency.h).
  *        0    1  1: is_counting, 2: wants_all
  *        1    7  zero
  *   and, for each key:

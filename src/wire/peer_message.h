@@ -69,7 +69,7 @@ enum peer_memory_source {
     PEER_MEMORY_RLIMIT_AS,
 };
 
-/* A node's memory, for replica/memory_guard.h. All 0: the node does not report it. */
+/* A node's memory, for replica/resources/memory_guard.h. All 0: the node does not report it. */
 struct peer_memory {
     enum peer_memory_source source;
     uint64_t limit_bytes;
@@ -77,7 +77,7 @@ struct peer_memory {
     uint64_t available_bytes; /* the largest data that fits now; 0: not measured */
 };
 
-/* What replica/leader_priority.h needs to know about a node. All 0 in a greeting. */
+/* What replica/members/leader_priority.h needs to know about a node. All 0 in a greeting. */
 struct peer_candidacy {
     bool can_lead;        /* it is a ready voter that is connected to a majority */
     uint64_t start_id;    /* differs after each restart */

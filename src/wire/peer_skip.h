@@ -1,5 +1,5 @@
-/* peer_skip.h -- the messages between nodes about QUORUM SKIP; replica/skip_request.h and
- * replica/skips.h describe the protocol, and peer_frames.h the bytes. */
+/* peer_skip.h -- the messages between nodes about QUORUM SKIP; replica/quarantine/skip_request.h
+ * and replica/quarantine/skips.h describe the protocol, and peer_frames.h the bytes. */
 #ifndef QUORUM_WIRE_PEER_SKIP_H
 #define QUORUM_WIRE_PEER_SKIP_H
 

@@ -12,7 +12,7 @@
 
 enum { PATH_BYTES = CLUSTER_PATH_BYTES + 64, TRIES = 3000, TRY_MS = 10 };
 
-/* Both need permits (replica/script_permit.h). The first one runs for seconds. */
+/* Both need permits (replica/apply/script_permit.h). The first one runs for seconds. */
 #define DELETES_LATE "for i = 1, 450000000 do end redis.call('DEL', 'precious')"
 #define WRITES_LATE "for i = 1, 45000000 do end return redis.call('INCR', 'finished')"
 

@@ -3,7 +3,7 @@
 #define QUORUM_LIB_SET_OPTION_H
 
 #include "client/executor.h"
-#include "replica/replica_options.h"
+#include "replica/settings/replica_options.h"
 
 #define SET_OPTION(replica, field, value)                                                          \
     do {                                                                                           \

@@ -14,6 +14,7 @@
 #include "client/executor_internal.h"
 #include "kv/keyspace/keyspace_compact.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/log_debt.h"
 #include "sim/lab_client.h"
 #include "sim/lab_host.h"
 #include "sim/lab_level.h"
@@ -249,11 +250,11 @@ static void end_turn(struct lab_node *node)
     struct lab *lab = node->lab;
     struct replica_ready ready;
     node->applied_before = node->replica->applied_index;
-    bool held_appends = node->replica->debt.holds_appends;
+    bool held_appends = node->replica->debt->holds_appends;
     if (replica_end_turn(node->replica, &ready) != RESULT_OK) {
         lab_fail(lab, "node %u found its log corrupt", node->number + 1);
     }
-    lab->faults.counts[LAB_APPENDS_HELD] += !held_appends && node->replica->debt.holds_appends &&
+    lab->faults.counts[LAB_APPENDS_HELD] += !held_appends && node->replica->debt->holds_appends &&
                                             node->replica->status.role == RAFT_FOLLOWER;
     node->is_in_turn = false;
     note_heavy(node);

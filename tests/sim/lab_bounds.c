@@ -3,10 +3,14 @@
 
 #include <inttypes.h>
 
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 #include "client/session_internal.h"
+#include "client/transaction.h"
 #include "raft/raft_internal.h"
+#include "replica/members/membership.h"
 #include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
 #include "sim/lab.h"
 
 enum {
@@ -51,13 +55,13 @@ void lab_check_bounds(struct lab_node *node, const struct replica_ready *ready)
                  node->number + 1, replica->batches.sent_count, replica->batches.bytes,
                  replica->inbox.bytes);
     }
-    if (executor_of(replica)->blocked.bytes > LIMIT_BLOCKED_BYTES) {
+    if (executor_of(replica)->blocked->bytes > LIMIT_BLOCKED_BYTES) {
         lab_fail(node->lab, "node %u holds %" PRIu64 " bytes of clients that wait for elements",
-                 node->number + 1, executor_of(replica)->blocked.bytes);
+                 node->number + 1, executor_of(replica)->blocked->bytes);
     }
-    if (replica->membership.pending_count > LIMIT_CHANGES_PENDING) {
+    if (replica->membership->pending_count > LIMIT_CHANGES_PENDING) {
         lab_fail(node->lab, "node %u has %u changes of members waiting", node->number + 1,
-                 replica->membership.pending_count);
+                 replica->membership->pending_count);
     }
     check_raft(node);
 }
@@ -73,20 +77,20 @@ static uint64_t bytes_of(const struct raft_entry *entry)
 static void check_kept_log(struct lab_node *node)
 {
     const struct replica *replica = node->replica;
-    if (replica->save.saves == 0) {
+    if (replica->save->saves == 0) {
         return;
     }
     const struct replica_snapshot_options *options = &replica->options.snapshot;
     const struct raft_log *log = &replica->raft->log;
-    uint64_t last = replica->save.index < raft_log_last_index(log) ? replica->save.index
-                                                                   : raft_log_last_index(log);
+    uint64_t last = replica->save->index < raft_log_last_index(log) ? replica->save->index
+                                                                    : raft_log_last_index(log);
     uint64_t bytes = 0;
     uint64_t largest = 0;
     uint64_t first = raft_log_first_index(log);
     /* If a save ends while a script is suspended, its entries are dropped after that script (seed
      * 18602). Until then the limit applies to what the node has decided to keep. */
-    if (replica_is_paused(replica) && replica->save.compact_to >= first) {
-        first = replica->save.compact_to + 1;
+    if (replica_is_paused(replica) && replica->save->compact_to >= first) {
+        first = replica->save->compact_to + 1;
     }
     for (uint64_t index = first; index <= last; index++) {
         uint64_t size = bytes_of(raft_log_at(log, index));
@@ -102,7 +106,7 @@ static void check_kept_log(struct lab_node *node)
         lab_fail(node->lab,
                  "node %u keeps %" PRIu64 " bytes of log behind its snapshot of index %" PRIu64
                  ", not %" PRIu64,
-                 node->number + 1, bytes, replica->save.index, limit);
+                 node->number + 1, bytes, replica->save->index, limit);
     }
 }
 
@@ -133,7 +137,7 @@ void lab_check_memory(struct lab_node *node)
          link = link->next) {
         const struct session *session = LIST_MEMBER(link, struct session, link);
         if (session->requests_count > LIMIT_SESSION_REQUESTS ||
-            buf_size(&session->transaction.commands) > LIMIT_ENTRY_BYTES) {
+            buf_size(&session->transaction->commands) > LIMIT_ENTRY_BYTES) {
             lab_fail(node->lab, "node %u: a session holds %u requests", node->number + 1,
                      session->requests_count);
         }

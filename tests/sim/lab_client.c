@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "client/forward/forward.h"
 #include "client/pubsub/change_feed.h"
 #include "client/session_internal.h"
 #include "wire/entry_payload.h"
@@ -206,7 +207,7 @@ bool lab_clients_have_room(const struct lab_node *node)
     for (struct list *link = clients->next; link != clients; link = link->next) {
         const struct lab_client *client = LIST_MEMBER(link, struct lab_client, link);
         if (client->node == node && client->is_slow &&
-            (client->session->has_held_replies || client->session->forwarding.is_held)) {
+            (client->session->has_held_replies || client->session->forwarding->is_held)) {
             return true;
         }
     }

@@ -7,6 +7,7 @@
 #include "kv/keyspace/keyspace_internal.h"
 #include "raft/raft_internal.h"
 #include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
 #include "sim/lab.h"
 #include "sim/lab_transfer.h"
 
@@ -16,7 +17,7 @@
 static bool may_alter(const struct lab_node *node)
 {
     return lab_is_live(node) && !node->replica->is_state_missing &&
-           !snapshot_save_is_running(&node->replica->save) &&
+           !snapshot_save_is_running(node->replica->save) &&
            node->replica->keyspace->window.applied_index >=
                node->replica->keyspace->snapshot.fresh_index;
 }

@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "replica/applying_page.h"
+#include "replica/quarantine/applying_page.h"
 
 struct lab_node;
 struct replica_host;

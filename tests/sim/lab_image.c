@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/state_row.h"
 #include "replica/replica_internal.h"
 
 void lab_image_deinit(struct lab_image *image)

@@ -2,13 +2,14 @@
 #include "sim/lab_level.h"
 
 #include "replica/replica_internal.h"
+#include "replica/settings/settings.h"
 #include "sim/lab.h"
 
 /* The level that the node has last proposed or applied. */
 static uint32_t proposed_level(const struct replica *replica)
 {
     uint32_t level = keyspace_level(replica->keyspace);
-    uint64_t index = replica->settings.proposed_index;
+    uint64_t index = replica->settings->proposed_index;
     if (index <= replica->applied_index || index > replica->status.last_index) {
         return level;
     }
@@ -46,8 +47,8 @@ static bool is_known_as_outdated(const struct lab_node *leader, const struct lab
 void lab_level_observe(struct lab_node *node)
 {
     struct lab *lab = node->lab;
-    node->replica->settings.levels_behind = LEVEL_LATEST - lab_level(node);
-    if (lab->is_level_raised || node->replica->settings.proposed_index == 0) {
+    node->replica->settings->levels_behind = LEVEL_LATEST - lab_level(node);
+    if (lab->is_level_raised || node->replica->settings->proposed_index == 0) {
         return;
     }
     uint32_t level = proposed_level(node->replica);

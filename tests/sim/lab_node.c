@@ -9,8 +9,11 @@
 #include "client/executor_internal.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/apply/work.h"
 #include "replica/replica_internal.h"
+#include "replica/settings/settings.h"
 #include "replica/shard/shard_identity.h"
+#include "replica/snapshot/snapshot.h"
 #include "sim/lab.h"
 #include "sim/lab_client.h"
 #include "sim/lab_host.h"
@@ -204,7 +207,7 @@ void lab_start(struct lab_node *node)
         replica_on_cluster_found(node->replica);
     }
     /* Scripts rest after as many looks at the time, which stands still in a turn. */
-    node->replica->work.looks_max = 1 + (uint32_t)(node->disk.incarnation % SCRIPT_LOOKS_MAX);
+    node->replica->work->looks_max = 1 + (uint32_t)(node->disk.incarnation % SCRIPT_LOOKS_MAX);
     shard_identity_locate(node->replica, node->directory, false);
     lab_oracle_started(node);
     greet_peers(node);
@@ -267,7 +270,7 @@ void lab_check_replay(struct lab_node *node)
                    (index != applied_index || keyspace_stored_hash(replica->keyspace) ==
                                                   keyspace_stored_hash(node->replica->keyspace));
     /* A script may need to be permitted by an entry behind that one. */
-    bool is_comparable = !replica->work.waits && !lab->allows_divergence;
+    bool is_comparable = !replica->work->waits && !lab->allows_divergence;
     if (!is_same && is_comparable) {
         lab_fail(lab, "node %u: snapshot and log give another state at index %" PRIu64,
                  node->number + 1, index);

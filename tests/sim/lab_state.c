@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
 #include "sim/lab.h"
 #include "sim/lab_transfer.h"
 

@@ -1,5 +1,5 @@
 /* lab_state.h -- a node's simulated state.db, the copy of it and the file being received: carries
- * out a replica's orders (replica/snapshot_orders.h), later and in order.
+ * out a replica's orders (replica/snapshot/snapshot_orders.h), later and in order.
  *
  * state.db is rows in memory. What is not committed is lost at a crash; what becomes of the copy
  * and of what was received: lab_transfer.h. Every image of the state carries the hash of the

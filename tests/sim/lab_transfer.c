@@ -2,6 +2,7 @@
 #include "sim/lab_transfer.h"
 
 #include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
 #include "sim/lab.h"
 
 enum { COPY_LOST_IN = 4 };
@@ -56,7 +57,7 @@ struct replica_transfers lab_transfer_find(const struct lab_state *state)
 void lab_transfer_ended(struct lab_node *node)
 {
     struct lab_state *state = &node->state;
-    uint64_t resumptions = node->replica->receive.resumptions;
+    uint64_t resumptions = node->replica->receive->resumptions;
     node->lab->faults.counts[LAB_TRANSFER_RESUMED] += resumptions > state->resumptions;
     node->lab->faults.counts[LAB_TRANSFER_TAKEN_UP] += state->is_taken_up;
     state->resumptions = resumptions;

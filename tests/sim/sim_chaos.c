@@ -1,8 +1,10 @@
 /* sim_chaos.c -- the faults of a run. */
 #include "sim/sim_chaos.h"
 
-#include "replica/announce.h"
+#include "replica/members/announce.h"
+#include "replica/members/node_info.h"
 #include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
 #include "sim/sim_damage.h"
 
 enum {
@@ -424,8 +426,8 @@ static void strike_transfer(struct sim_chaos *chaos)
     struct sim *sim = chaos->sim;
     for (uint32_t i = 0; i < sim->lab.nodes_count; i++) {
         struct lab_node *node = &sim->lab.nodes[i];
-        bool is_fetching = lab_is_live(node) && node->replica->receive.phase == RECEIVE_FETCHING &&
-                           node->replica->receive.written > 0 && !node->state.is_taken_up;
+        bool is_fetching = lab_is_live(node) && node->replica->receive->phase == RECEIVE_FETCHING &&
+                           node->replica->receive->written > 0 && !node->state.is_taken_up;
         if (is_fetching && chaos->weights[SIM_CRASH] > 0 && below(sim, TRANSFER_STEPS) == 0) {
             sim_chaos_crash(chaos, node);
         }

@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "replica/replica_internal.h"
+#include "replica/step.h"
 
 enum {
     WRONG_BY_HALF = 500,

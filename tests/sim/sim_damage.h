@@ -1,10 +1,10 @@
 /* sim_damage.h -- damage in the randomized simulation that no checksum shows: a node's state
  * differs from the others', or its disk is as it was some time ago.
  *
- * A state that differs has to be noticed by the check (replica/divergence.h): that node, and no
- * other, stops, and is started again without its state; in the calm all agree. Two nodes may become
- * altered, when one has a snapshot from the other: such a run has no calm end, for who is right
- * cannot be told.
+ * A state that differs has to be noticed by the check (replica/quarantine/divergence.h): that node,
+ * and no other, stops, and is started again without its state; in the calm all agree. Two nodes may
+ * become altered, when one has a snapshot from the other: such a run has no calm end, for who is
+ * right cannot be told.
  *
  * A disk goes back only if no majority of the others is without what it had (then nothing may come
  * of it), or a leader is there that knows what it acknowledged (then it has to be told, and must

@@ -9,6 +9,7 @@
 #include "command/command.h"
 #include "replica/replica_internal.h"
 #include "replica/service.h"
+#include "replica/write/fair_share.h"
 #include "sim/sim_route.h"
 
 enum {
@@ -38,7 +39,8 @@ static void check_wait(struct sim_line *line, const struct sim_line_command *com
         limit_ms += lab_by_clock_of(node, node->working_ms - command->taken_ms);
     }
     /* docs/limits.md: the work of the client's own earlier commands does not count. */
-    limit_ms += command->is_postponed ? node->replica->share.extended_ms - command->extended_ms : 0;
+    limit_ms +=
+        command->is_postponed ? node->replica->share->extended_ms - command->extended_ms : 0;
     if (waited_ms > limit_ms) {
         lab_fail(&line->sim->lab, "%s %u on node %u: a command has waited for %" PRIu64 " ms",
                  line->name, line->number, node->number + 1, waited_ms);
@@ -54,7 +56,7 @@ static void on_taken(struct lab_client *client)
             command->is_taken = true;
             command->taken_ms = line->sim->lab.now_ms;
             command->paused_ms = client->node->paused_ms;
-            command->extended_ms = client->node->replica->share.extended_ms;
+            command->extended_ms = client->node->replica->share->extended_ms;
             return;
         }
     }

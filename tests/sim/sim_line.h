@@ -22,7 +22,7 @@ struct sim_line_command {
     bool may_block; /* waits for elements, and for the try under way when its time is over */
     uint64_t taken_ms;
     uint64_t paused_ms;   /* of its node, in all, when it was taken */
-    uint64_t extended_ms; /* likewise: replica/fair_share.h */
+    uint64_t extended_ms; /* likewise: replica/write/fair_share.h */
     bool is_postponed;    /* after an expensive command of its client */
 };
 

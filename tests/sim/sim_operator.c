@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/startup_wait.h"
+#include "client/request/startup_wait.h"
 
 enum {
     PAUSE_MS_MAX = 250,

@@ -20,7 +20,7 @@ struct sim_operator {
     bool is_waiting;
     uint64_t sent_ms;
     uint64_t sent_paused_ms; /* of its node, in all, by then */
-    bool was_held;           /* by client/startup_wait.h, at the last check */
+    bool was_held;           /* by client/request/startup_wait.h, at the last check */
     char words[128];         /* the request that waits */
     uint64_t next_ms;
     uint64_t done;

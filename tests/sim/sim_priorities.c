@@ -2,7 +2,7 @@
 #include "sim/sim_priorities.h"
 
 #include "base/hash.h"
-#include "replica/leader_priority.h"
+#include "replica/members/leader_priority.h"
 
 enum {
     STEP_MS = 100,

@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "linear/checker.h"
 #include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
 #include "sim/sim_clocks.h"
 #include "sim/sim_damage.h"
 #include "sim/sim_distances.h"
@@ -41,7 +42,7 @@ enum {
     /* More when members come back, one after the other. */
     CALM_OPERATED_MS = 20000,
     /* More when a leader was lost while an entry was long to apply: the others were patient with it
-     * (replica/patience.h), and whoever has yet to be answered waits for the next one. */
+     * (replica/time/patience.h), and whoever has yet to be answered waits for the next one. */
     CALM_PATIENT_MS = 10000,
     /* By then every node must be a member again. */
     OPERATED_MS = 15000,
@@ -389,7 +390,7 @@ static void check_rest(struct sim *sim)
     for (uint32_t i = 0; i < sim->lab.nodes_count; i++) {
         turns -= sim->lab.nodes[i].turns;
         turns_max +=
-            snapshot_save_is_running(&sim->lab.nodes[i].replica->save) ? REST_SAVE_TURNS_MAX : 0;
+            snapshot_save_is_running(sim->lab.nodes[i].replica->save) ? REST_SAVE_TURNS_MAX : 0;
     }
     lab_run_for(&sim->lab, REST_MS);
     for (uint32_t i = 0; i < sim->lab.nodes_count; i++) {

@@ -6,10 +6,11 @@
 
 #include "base/min_max.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/call/calls.h"
-#include "replica/disk_full.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/disk_full.h"
 
 const struct shard_catalog *sim_world_catalog(struct sim_world *world)
 {
@@ -107,7 +108,7 @@ void sim_world_count(struct sim_world *world, const struct lab_node *node)
 {
     const struct forward_figures figures = node->replica == NULL
                                                ? (struct forward_figures){0}
-                                               : executor_of(node->replica)->forwarder.figures;
+                                               : executor_of(node->replica)->forwarder->figures;
     const uint64_t now[] = {figures.transactions, figures.conflicts, figures.queued,
                             figures_of(node).recovered};
     uint64_t *counted = world->sites[node->lab->options.site].counted[node->number];

@@ -2,6 +2,7 @@
 #include "sim/sim_upgrade.h"
 
 #include "replica/replica_internal.h"
+#include "replica/settings/settings.h"
 
 enum { PAUSE_MS_MAX = 2000, RUNS_A_UPGRADE = 4, STEPS_A_WAY_BACK = 4 };
 

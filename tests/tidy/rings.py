@@ -1,18 +1,17 @@
 #!/usr/bin/env python3
-"""rings.py -- whether the modules of each room in src include each other downwards; run from the
-root by tidy.sh.
+"""rings.py -- limits the include cycles among the modules of each layer. tidy.sh runs it from the root.
 
-A module is NAME.h with NAME.c, NAME_internal.h and each NAME_*.c that has no header of its own.
-Where there is a NAME_internal.h, all NAME_* share it and are one module. Prints the modules that
-include each other in a ring.
+A module is NAME.h with NAME.c. Where there is a NAME_internal.h, all NAME_* share it and are one
+module. Prints each cycle that is larger than its layer's limit.
 """
 
 import re
 from collections.abc import Iterator
 from pathlib import Path
 
-# Rooms where some do so far. Take a room off when its ring is open; add none.
-HAVE_RINGS = {"base", "cli", "client", "command", "net", "replica", "storage", "wire"}
+# The most modules in one cycle. Other layers have no cycles. Lower these limits; never raise them.
+CYCLE_MODULES_MAX = {"base": 7, "cli": 3, "client": 20, "command": 2, "net": 3, "replica": 20, "storage": 7,
+                     "wire": 2}
 
 INCLUDE = re.compile(r'^#include "(\w+)/(?:\w+/)*(\w+)\.h"', re.MULTILINE)
 
@@ -29,7 +28,7 @@ def module_of(name: str, headers: set[str]) -> str:
     for prefix in reversed(list(prefixes(name))):
         if f"{prefix}_internal" in headers:
             return prefix
-    return next((prefix for prefix in prefixes(name) if prefix in headers), name)
+    return name
 
 
 def included_by_module(room: Path) -> dict[str, set[str]]:
@@ -67,11 +66,9 @@ def rings(room: Path) -> set[tuple[str, ...]]:
 
 def main() -> None:
     for room in sorted(path for path in Path("src").iterdir() if path.is_dir()):
-        found = rings(room)
-        if room.name in HAVE_RINGS and not found:
-            print(f"{room} has no ring any more: take it off the list in tests/tidy/rings.py")
-        for ring in sorted(found) if room.name not in HAVE_RINGS else []:
-            print(f"{room}: these include each other in a ring: {', '.join(ring)}")
+        limit = CYCLE_MODULES_MAX.get(room.name, 1)
+        for ring in sorted(ring for ring in rings(room) if len(ring) > limit):
+            print(f"{room}: {len(ring)} modules include each other, and the limit is {limit}: {', '.join(ring)}")
 
 
 if __name__ == "__main__":

@@ -24,7 +24,7 @@ MUST_CHECK bool reshard_place_parse(const char *text, struct reshard_place *out)
 /* Its even share of the slots. */
 struct slot_range reshard_place_slots(struct reshard_place place);
 
-/* What the log clock of a snapshot shows at Unix time 0 (replica/replicated_state.h). */
+/* What the log clock of a snapshot shows at Unix time 0 (replica/snapshot/replicated_state.h). */
 MUST_CHECK bool reshard_read_epoch(struct slice replica_state, int64_t *epoch_ms);
 
 /* Moves an expiry time to another log clock. STATE_ROW_NEVER stays. */

@@ -14,7 +14,7 @@ enum {
     WHOLE_MAX = 32 << 20,
     PART_MAX = 1 << 20,
     FRAME_BYTES = 1024, /* the other commands in the transaction around a part */
-    /* Several nodes take this much in one write: see client/size_limit.c. */
+    /* Several nodes take this much in one write: see client/request/size_limit.c. */
     SEVERAL_BYTES_A_MS = 16 * 1024,
     SEVERAL_MS_MAX = 10000,
 };

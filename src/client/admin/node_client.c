@@ -1,6 +1,7 @@
 /* node_client.c -- CLIENT: what a connection says of itself and asks for itself. */
 #include "base/mem.h"
 #include "base/number.h"
+#include "client/client_memory.h"
 #include "client/node_commands.h"
 
 static void reply_syntax_error(struct session *session)
@@ -108,12 +109,12 @@ enum execute_result node_client_routing(struct session *session, const struct sl
                                         [FORWARD_UNORDERED] = "unordered",
                                         [FORWARD_NEVER] = "shard"};
     if (arguments_count == 2) {
-        reply_bulk_string(&session->reply, names[session->forwarding.mode]);
+        reply_bulk_string(&session->reply, names[session->routing]);
         return EXECUTE_TAKEN;
     }
     for (enum forward_mode mode = 0; mode <= FORWARD_NEVER && arguments_count == 3; mode++) {
         if (slice_is_word(arguments[2], names[mode])) {
-            session->forwarding.mode = mode;
+            session->routing = mode;
             reply_ok(&session->reply);
             return EXECUTE_TAKEN;
         }

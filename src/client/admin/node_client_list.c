@@ -1,9 +1,15 @@
 /* node_client_list.c -- CLIENT LIST, INFO and KILL: the connections of this node. */
 #include "base/number.h"
 #include "base/quote.h"
+#include "client/auth/identity.h"
 #include "client/blocking/blocked_client.h"
+#include "client/client_memory.h"
 #include "client/client_pause.h"
 #include "client/node_commands.h"
+#include "client/pubsub/pubsub.h"
+#include "client/pubsub/tracking.h"
+#include "client/replication/export.h"
+#include "client/transaction.h"
 #include "command/acl/acl_users.h"
 
 enum { FLAGS_BYTES = 16 };
@@ -17,14 +23,14 @@ static void describe_flags(const struct session *session, char out[FLAGS_BYTES])
     } flags[] = {
         {session_monitors(session), 'O'},
         {export_is_client(session), 'S'},
-        {session->transaction.is_open, 'x'},
+        {session->transaction->is_open, 'x'},
         {pubsub_listens(session), 'P'},
         {blocked_is_shown(session->blocked) || session_waits(session) ||
              client_pause_is_holding(session),
          'b'},
-        {session->tracking.is_on, 't'},
-        {session->tracking.is_redirect_broken, 'R'},
-        {session->tracking.is_broadcast, 'B'},
+        {session->tracking->is_on, 't'},
+        {session->tracking->is_redirect_broken, 'R'},
+        {session->tracking->is_broadcast, 'B'},
         {session->is_local_reader, 'r'},
         {session->is_no_evict, 'e'},
         {session->is_no_touch, 'T'}, /* of Redis 7.2 */
@@ -59,12 +65,13 @@ void node_describe_client(const struct session *session, uint64_t now_ms, struct
         session->descriptor, session->name == NULL ? "" : session->name,
         (unsigned long long)(now_ms - session->created_ms) / 1000,
         (unsigned long long)(now_ms - session->last_used_ms) / 1000, flags, session->database,
-        session->subscriptions.counts[PUBSUB_CHANNEL],
-        session->subscriptions.counts[PUBSUB_PATTERN], session->subscriptions.counts[PUBSUB_SHARD],
-        session->transaction.is_open ? (int)session->transaction.commands_count : -1,
-        session->transaction.watches_count, (unsigned long long)input,
+        session->subscriptions->counts[PUBSUB_CHANNEL],
+        session->subscriptions->counts[PUBSUB_PATTERN],
+        session->subscriptions->counts[PUBSUB_SHARD],
+        session->transaction->is_open ? (int)session->transaction->commands_count : -1,
+        session->transaction->watches_count, (unsigned long long)input,
         (unsigned long long)input_free, buf_size(&session->requests),
-        session->transaction.commands.capacity + session->transaction.watches.capacity,
+        session->transaction->commands.capacity + session->transaction->watches.capacity,
         session->output.capacity, output, output, client_memory_of(session), command);
     quote_append_line(out, login_name(session));
     buf_append_format(out, " redir=%lld resp=%d lib-name=%s lib-ver=%s\n",
@@ -82,15 +89,15 @@ void node_count_clients(const struct executor *executor, struct buf *out)
          link = link->next) {
         const struct session *session = LIST_MEMBER(link, struct session, link);
         subscribers += pubsub_listens(session);
-        watching += session->transaction.watches_count > 0;
-        watched_keys += session->transaction.watches_count;
+        watching += session->transaction->watches_count > 0;
+        watched_keys += session->transaction->watches_count;
     }
     buf_append_format(out,
                       "pubsub_clients:%u\r\nwatching_clients:%u\r\ntotal_watched_keys:%llu\r\n"
                       "total_blocking_keys:%u\r\ntotal_blocking_keys_on_nokey:%u\r\n",
                       subscribers, watching, (unsigned long long)watched_keys,
-                      executor->blocked.keys.count + executor->blocked.forwarded.keys.count,
-                      executor->blocked.group_keys);
+                      executor->blocked->keys.count + executor->blocked->forwarded.keys.count,
+                      executor->blocked->group_keys);
 }
 
 static void reply_text(struct session *session, struct buf *text)

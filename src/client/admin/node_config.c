@@ -5,9 +5,10 @@
 #include "client/catch_up.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/stats/client_stats.h"
 #include "command/admin/cluster_options.h"
-#include "replica/command_level.h"
 #include "replica/figures.h"
+#include "replica/settings/command_level.h"
 
 enum execute_result node_config_get(struct session *session, const struct slice *arguments,
                                     uint32_t arguments_count)
@@ -77,18 +78,18 @@ enum execute_result node_config_resetstat(struct session *session, const struct 
     (void)arguments_count;
     struct executor *executor = session->executor;
     lifetime_keep(executor);
-    memset(executor->stats.commands, 0, sizeof(executor->stats.commands));
-    memset(executor->stats.histograms, 0, sizeof(executor->stats.histograms));
-    memset(executor->stats.errors, 0, sizeof(executor->stats.errors));
-    executor->stats.errors_count = 0;
-    executor->stats.error_replies = 0;
-    executor->stats.wrong_passwords = 0;
-    memset(executor->stats.denials, 0, sizeof(executor->stats.denials));
-    executor->stats.commands_processed = 0;
+    memset(executor->stats->commands, 0, sizeof(executor->stats->commands));
+    memset(executor->stats->histograms, 0, sizeof(executor->stats->histograms));
+    memset(executor->stats->errors, 0, sizeof(executor->stats->errors));
+    executor->stats->errors_count = 0;
+    executor->stats->error_replies = 0;
+    executor->stats->wrong_passwords = 0;
+    memset(executor->stats->denials, 0, sizeof(executor->stats->denials));
+    executor->stats->commands_processed = 0;
     keyspace_reset_stats(replica_keyspace(executor->replica));
     replica_reset_figures(executor->replica);
-    executor->client_memory.evicted_clients = 0;
-    executor->stats.memory_peak_bytes = 0;
+    executor->stats->evicted_clients = 0;
+    executor->stats->memory_peak_bytes = 0;
     latency_reset_turns(executor);
     slab_reset_counts();
     const struct replica_host *host = node_host(session);

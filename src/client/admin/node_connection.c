@@ -5,12 +5,19 @@
 
 #include "base/mem.h"
 #include "base/number.h"
+#include "client/auth/acl_log.h"
+#include "client/auth/login.h"
 #include "client/auth/password_check.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/numbering.h"
+#include "client/pubsub/change_feed.h"
+#include "client/pubsub/pubsub.h"
+#include "client/pubsub/tracking.h"
 #include "client/stats/monitor.h"
+#include "client/transaction.h"
 #include "command/acl/acl_users.h"
-#include "replica/leader_priority.h"
+#include "replica/members/leader_priority.h"
 
 #define WRONG_PASSWORD "WRONGPASS invalid username-password pair or user is disabled."
 
@@ -292,9 +299,9 @@ enum execute_result node_reset(struct session *session, const struct slice *argu
     transaction_select(session, 0);
     session->is_local_reader = false;
     session->is_no_touch = false;
-    session->forwarding.mode = FORWARD_ORDERED;
+    session->routing = FORWARD_ORDERED;
     session->least_index = 0;
-    numbering_end(&session->numbering);
+    numbering_end(session->numbering);
     session->reply_mode = SESSION_REPLY_ON;
     transaction_reset(session);
     tracking_stop(session);

@@ -13,7 +13,7 @@
 #include "kv/keyspace/value_digest.h"
 #include "kv/types/list.h"
 #include "replica/figures.h"
-#include "replica/memory_guard.h"
+#include "replica/resources/memory_guard.h"
 
 /* ---- This node ---- */
 

@@ -2,8 +2,8 @@
  * ACL LOAD. The client is stalled meanwhile, and its command offered again. */
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
-#include "client/refusal.h"
-#include "replica/quarantine.h"
+#include "client/request/refusal.h"
+#include "replica/quarantine/quarantine.h"
 #include "replica/shard/definitions.h"
 #include "replica/shard/shards.h"
 

@@ -7,9 +7,9 @@
 #include "base/number.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
-#include "replica/leader_priority.h"
-#include "replica/member_version.h"
-#include "replica/membership.h"
+#include "replica/members/leader_priority.h"
+#include "replica/members/member_version.h"
+#include "replica/members/membership.h"
 
 /* ---- Errors: each says what is wrong and what helps ---- */
 

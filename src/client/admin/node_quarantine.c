@@ -6,8 +6,8 @@
 #include "base/number.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
-#include "replica/quarantine.h"
-#include "replica/skip_request.h"
+#include "replica/quarantine/quarantine.h"
+#include "replica/quarantine/skip_request.h"
 
 /* ---- Refusals and INFO ---- */
 

@@ -1,4 +1,5 @@
-/* node_quarantine.h -- private: what clients see of a quarantine (replica/quarantine.h). */
+/* node_quarantine.h -- private: what clients see of a quarantine (replica/quarantine/quarantine.h).
+ */
 #ifndef QUORUM_CLIENT_ADMIN_NODE_QUARANTINE_H
 #define QUORUM_CLIENT_ADMIN_NODE_QUARANTINE_H
 

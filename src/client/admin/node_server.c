@@ -2,10 +2,10 @@
 #include "base/address.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
-#include "client/refusal.h"
-#include "replica/currency.h"
-#include "replica/roster.h"
-#include "replica/snapshot.h"
+#include "client/request/refusal.h"
+#include "replica/members/roster.h"
+#include "replica/read/currency.h"
+#include "replica/snapshot/snapshot.h"
 
 /* Raft's log is the append-only file, and what cuts it short is a snapshot. */
 enum execute_result node_bgrewriteaof(struct session *session, const struct slice *arguments,

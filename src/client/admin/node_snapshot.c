@@ -10,12 +10,12 @@
 #include "client/catch_up.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
-#include "client/refusal.h"
+#include "client/request/refusal.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/call/calls.h"
 #include "replica/shard/shard_cut.h"
 #include "replica/shard/shards.h"
-#include "replica/snapshot.h"
+#include "replica/snapshot/snapshot.h"
 
 enum {
     BACKUP_READ_BYTES_MAX = 1024 * 1024,

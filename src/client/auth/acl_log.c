@@ -5,8 +5,11 @@
 
 #include "base/mem.h"
 #include "base/number.h"
+#include "client/auth/identity.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/pubsub/fanout.h"
+#include "client/stats/client_stats.h"
 
 enum {
     /* What is refused again within this counts as one entry. */
@@ -98,10 +101,10 @@ static struct acl_entry *find(const struct acl_log *log, const struct refusal *r
 static void add(struct session *session, const struct refusal *refusal)
 {
     struct executor *executor = session->executor;
-    struct acl_log *log = &executor->acl_log;
+    struct acl_log *log = executor->acl_log;
     uint64_t now_ms = executor_now_ms(executor);
     struct acl_entry *entry = find(log, refusal, now_ms);
-    if (fanout_is_used_up(&executor->fanout, FANOUT_ACL_LOG)) {
+    if (fanout_is_used_up(executor->fanout, FANOUT_ACL_LOG)) {
         if (entry != NULL) {
             entry->count++;
         }
@@ -127,7 +130,7 @@ static void add(struct session *session, const struct refusal *refusal)
     entry->last_ms = now_ms;
     buf_clear(&entry->client);
     node_describe_client(session, now_ms, &entry->client);
-    fanout_charge(&executor->fanout, FANOUT_ACL_LOG, DESCRIPTION_STEPS + buf_size(&entry->client));
+    fanout_charge(executor->fanout, FANOUT_ACL_LOG, DESCRIPTION_STEPS + buf_size(&entry->client));
     while (log->count > replica_options(executor->replica)->acl_log_entries_max) {
         drop(log, LIST_MEMBER(log->entries.previous, struct acl_entry, link));
     }
@@ -140,7 +143,7 @@ void acl_log_denial(struct session *session, const struct acl_denial *denial,
         [ACL_ALLOWED] = "none",       [ACL_NO_COMMAND] = "command", [ACL_NO_KEY] = "key",
         [ACL_NO_CHANNEL] = "channel", [ACL_NO_SORT_OPTION] = "key",
     };
-    session->executor->stats.denials[denial->reason]++;
+    session->executor->stats->denials[denial->reason]++;
     add(session,
         &(struct refusal){reasons[denial->reason], context, denial->object, login_name(session)});
 }
@@ -182,7 +185,7 @@ static void reply_entry(struct reply *reply, const struct acl_entry *entry, uint
 enum execute_result node_acl_log(struct session *session, const struct slice *arguments,
                                  uint32_t arguments_count)
 {
-    struct acl_log *log = &session->executor->acl_log;
+    struct acl_log *log = session->executor->acl_log;
     int64_t wanted = GET_DEFAULT;
     if (arguments_count == 3 && slice_is_word(arguments[2], "reset")) {
         acl_log_deinit(log);

@@ -5,7 +5,10 @@
 
 #include "base/jsonw.h"
 #include "base/utf8.h"
+#include "client/auth/identity.h"
 #include "client/executor_internal.h"
+#include "client/pubsub/fanout.h"
+#include "client/stats/slow_log.h"
 #include "command/acl/acl_user.h"
 #include "command/command_docs.h"
 #include "command/command_secret.h"
@@ -138,7 +141,7 @@ static struct jsonw begin_event(struct audit *audit, const char *event)
 static struct jsonw begin_line(struct executor *executor, const char *event, struct slice user,
                                const char *address, const char *via)
 {
-    struct jsonw line = begin_event(&executor->audit, event);
+    struct jsonw line = begin_event(executor->audit, event);
     if (user.size == 0) {
         jsonw_null(&line, "user");
     } else {
@@ -152,7 +155,7 @@ static struct jsonw begin_line(struct executor *executor, const char *event, str
 static void end_line(const struct executor *executor)
 {
     const struct replica_host *host = replica_host(executor->replica);
-    host->audit(host->context, buf_slice(&executor->audit.line));
+    host->audit(host->context, buf_slice(&executor->audit->line));
 }
 
 static void put_command(struct jsonw *line, const struct audit_act *act)
@@ -209,7 +212,7 @@ static const char *way_of(const struct session *session)
 
 static void tell_omitted(struct executor *executor, uint64_t *count, const char *reason)
 {
-    struct audit *audit = &executor->audit;
+    struct audit *audit = executor->audit;
     if (*count > 0 && audit_events(executor) != 0) {
         struct jsonw line = begin_event(audit, "dropped");
         jsonw_uint(&line, "dropped", *count);
@@ -221,25 +224,25 @@ static void tell_omitted(struct executor *executor, uint64_t *count, const char 
 
 static void report_omitted_calls(struct executor *executor)
 {
-    tell_omitted(executor, &executor->audit.omitted_calls, "a script called too many commands");
+    tell_omitted(executor, &executor->audit->omitted_calls, "a script called too many commands");
 }
 
 void audit_sample(struct executor *executor)
 {
     uint64_t second = executor_now_ms(executor) / 1000;
-    if (second != executor->audit.strangers_second) {
-        tell_omitted(executor, &executor->audit.omitted,
+    if (second != executor->audit->strangers_second) {
+        tell_omitted(executor, &executor->audit->omitted,
                      "too many events per second from unauthenticated clients");
         report_omitted_calls(executor);
-        executor->audit.strangers_second = second;
-        executor->audit.strangers_count = 0;
+        executor->audit->strangers_second = second;
+        executor->audit->strangers_count = 0;
     }
 }
 
 /* Whether there is room for one more line about somebody without a user. */
 static bool admits_stranger(struct executor *executor)
 {
-    struct audit *audit = &executor->audit;
+    struct audit *audit = executor->audit;
     audit_sample(executor);
     if (audit->strangers_count < LIMIT_AUDIT_STRANGERS) {
         audit->strangers_count++;
@@ -256,15 +259,15 @@ void audit_note(const struct session *session, const struct audit_act *act)
 {
     struct executor *executor = session->executor;
     uint32_t wanted = act->events_before | audit_events(executor);
-    const char *event = wanted == 0 ? NULL : find_event(&executor->audit, act, wanted);
+    const char *event = wanted == 0 ? NULL : find_event(executor->audit, act, wanted);
     bool is_stranger = session_needs_auth(session);
     if (event == NULL || (is_stranger && !admits_stranger(executor))) {
         return;
     }
     bool is_call = act->via != NULL && strcmp(act->via, "script") == 0;
-    if (is_call && fanout_is_used_up(&executor->fanout, FANOUT_AUDIT)) {
-        executor->audit.omitted_calls++;
-        executor->audit.omitted_ever++;
+    if (is_call && fanout_is_used_up(executor->fanout, FANOUT_AUDIT)) {
+        executor->audit->omitted_calls++;
+        executor->audit->omitted_ever++;
         return;
     }
     report_omitted_calls(executor);
@@ -274,7 +277,7 @@ void audit_note(const struct session *session, const struct audit_act *act)
     put_command(&line, act);
     put_outcome(&line, act);
     if (is_call) {
-        fanout_charge(&executor->fanout, FANOUT_AUDIT, LINE_STEPS + buf_size(line.out));
+        fanout_charge(executor->fanout, FANOUT_AUDIT, LINE_STEPS + buf_size(line.out));
     }
     end_line(executor);
 }

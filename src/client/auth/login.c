@@ -2,14 +2,19 @@
 #include "client/auth/login.h"
 
 #include "base/mem.h"
+#include "client/auth/acl_log.h"
+#include "client/auth/audit.h"
+#include "client/blocking/followers.h"
 #include "client/executor_internal.h"
-#include "client/startup_wait.h"
-#include "client/stats/monitor.h"
+#include "client/pubsub/change_feed.h"
+#include "client/pubsub/pubsub.h"
+#include "client/pubsub/tracking.h"
+#include "client/replication/export.h"
+#include "client/request/startup_wait.h"
+#include "client/transaction.h"
 #include "command/acl/acl_users.h"
-#include "replica/access.h"
+#include "replica/settings/access.h"
 #include "replica/shard/definitions.h"
-
-#define DEFAULT SLICE_LITERAL("default")
 
 static struct acl_users *users_of(const struct session *session)
 {
@@ -19,12 +24,12 @@ static struct acl_users *users_of(const struct session *session)
 /* Admits a client as "default", which has no password as far as this node knows. */
 static void admit(struct session *session)
 {
-    session->login.is_done = access_is_known(session->executor->replica);
-    session->login.is_provisional = !session->login.is_done;
-    session->executor->has_provisional_logins |= session->login.is_provisional;
-    session->login.is_unconfirmed = session->login.is_provisional ||
-                                    !access_of_cluster(session->executor->replica)->is_complete;
-    session->executor->has_unconfirmed_logins |= session->login.is_unconfirmed;
+    session->login->is_done = access_is_known(session->executor->replica);
+    session->login->is_provisional = !session->login->is_done;
+    session->executor->has_provisional_logins |= session->login->is_provisional;
+    session->login->is_unconfirmed = session->login->is_provisional ||
+                                     !access_of_cluster(session->executor->replica)->is_complete;
+    session->executor->has_unconfirmed_logins |= session->login->is_unconfirmed;
 }
 
 void login_begin(struct session *session)
@@ -37,24 +42,24 @@ void login_begin(struct session *session)
 
 void login_end(struct session *session)
 {
-    if (session->login.is_told) {
+    if (session->login->is_told) {
         audit_login(session, false);
     }
-    mem_free(session->login.name);
-    session->login = (struct session_login){0};
+    mem_free(session->login->name);
+    *session->login = (struct session_login){0};
 }
 
 void login_as(struct session *session, struct slice name)
 {
     bool is_cut_off = !login_may_receive(session);
     login_end(session);
-    session->login.is_done = true;
+    session->login->is_done = true;
     /* As in Redis, a client keeps its subscriptions when it logs in as another user. */
-    session->login.receives_generation = users_of(session)->generation;
-    session->login.is_cut_off = is_cut_off;
-    if (!slice_equals(name, DEFAULT)) {
-        session->login.name = mem_copy_bytes(name.bytes, name.size);
-        session->login.since = acl_users_find(users_of(session), name)->since;
+    session->login->receives_generation = users_of(session)->generation;
+    session->login->is_cut_off = is_cut_off;
+    if (!slice_equals(name, LOGIN_DEFAULT_USER)) {
+        session->login->name = mem_copy_bytes(name.bytes, name.size);
+        session->login->since = acl_users_find(users_of(session), name)->since;
     } else if (acl_users_are_open(users_of(session))) {
         admit(session); /* any password was accepted */
     }
@@ -62,7 +67,7 @@ void login_as(struct session *session, struct slice name)
 
 void login_tell(struct session *session)
 {
-    session->login.is_told = true;
+    session->login->is_told = true;
     audit_login(session, true);
 }
 
@@ -73,32 +78,9 @@ bool login_falls_short(const struct session *session)
             !executor_admits(session->executor, session->has_certificate));
 }
 
-struct slice login_name(const struct session *session)
-{
-    return session->login.name == NULL ? DEFAULT : slice_of_string(session->login.name);
-}
-
-const struct acl_user *login_user(struct session *session)
-{
-    const struct acl_users *users = users_of(session);
-    struct session_login *login = &session->login;
-    if (login->user == NULL || login->generation != users->generation) {
-        const struct acl_user *found = acl_users_find(users, login_name(session));
-        bool is_same = found != NULL && (login->name == NULL || found->since == login->since);
-        login->user = is_same ? found : acl_users_nobody();
-        login->generation = users->generation;
-    }
-    return login->user;
-}
-
-struct slice login_given(const struct session *session)
-{
-    return session->login.name == NULL ? slice_of(NULL, 0) : login_name(session);
-}
-
 bool login_defers_denial(const struct session *session)
 {
-    return session->changes_users || session->is_renamed || followers_may_wait(&session->followers);
+    return session->changes_users || session->is_renamed || followers_may_wait(session->followers);
 }
 
 static bool is_allowed(struct session *session, const struct command *command,
@@ -131,7 +113,7 @@ bool login_allows_now(struct session *session, const struct command *command,
     }
     acl_describe_refusal(&denial, refusal);
     acl_log_denial(session, &denial,
-                   session->transaction.is_open ? ACL_LOG_MULTI : ACL_LOG_TOPLEVEL);
+                   session->transaction->is_open ? ACL_LOG_MULTI : ACL_LOG_TOPLEVEL);
     audit_note(session, &(struct audit_act){.command = command,
                                             .arguments = arguments,
                                             .arguments_count = arguments_count,
@@ -160,7 +142,7 @@ static bool hears_what_it_may(struct session *session)
 
 bool login_may_receive(struct session *session)
 {
-    struct session_login *login = &session->login;
+    struct session_login *login = session->login;
     uint64_t generation = users_of(session)->generation;
     if (login->receives_generation != generation && !login->is_cut_off) {
         login->receives_generation = generation;
@@ -183,10 +165,10 @@ static bool waits_for_others(const struct session *session)
 /* Undoes the login of a client that has given no password. An idle client gets NOAUTH next. */
 static void withdraw(struct session *session)
 {
-    session->login.is_done = false;
-    session->login.is_provisional = false;
-    session->login.is_unconfirmed = false;
-    if (pubsub_listens(session) || session_monitors(session) || session->tracking.is_on ||
+    session->login->is_done = false;
+    session->login->is_provisional = false;
+    session->login->is_unconfirmed = false;
+    if (pubsub_listens(session) || session_monitors(session) || session->tracking->is_on ||
         change_feed_is_on(session) || export_is_client(session) || session->blocked != NULL ||
         session->requests_count > 0) {
         session_kill(session);
@@ -206,10 +188,10 @@ static void settle_unconfirmed(struct executor *executor)
     for (struct list *link = executor->sessions.next; link != &executor->sessions;
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
-        if (session->is_open && session->login.is_unconfirmed && login_falls_short(session)) {
+        if (session->is_open && session->login->is_unconfirmed && login_falls_short(session)) {
             withdraw(session);
         }
-        session->login.is_unconfirmed = false;
+        session->login->is_unconfirmed = false;
     }
 }
 
@@ -225,12 +207,12 @@ static void settle_provisional(struct executor *executor)
     for (struct list *link = executor->sessions.next; link != &executor->sessions;
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
-        if (!session->is_open || !session->login.is_provisional) {
+        if (!session->is_open || !session->login->is_provisional) {
             continue;
         }
         if (is_open) {
-            session->login.is_provisional = false;
-            session->login.is_done = true;
+            session->login->is_provisional = false;
+            session->login->is_done = true;
         } else {
             withdraw(session);
         }
@@ -249,9 +231,9 @@ static void close_former_default(struct executor *executor)
     for (struct list *link = executor->sessions.next; link != &executor->sessions;
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
-        if (session->is_open && session->login.is_done && session->login.name == NULL &&
+        if (session->is_open && session->login->is_done && session->login->name == NULL &&
             session->kind != SESSION_SENTINEL) {
-            session->login.is_done = false;
+            session->login->is_done = false;
             session_kill(session);
         }
     }

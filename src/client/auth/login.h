@@ -6,27 +6,11 @@
 #include <stdint.h>
 
 #include "base/slice.h"
+#include "client/auth/identity.h"
 
-struct acl_user;
 struct command;
 struct executor;
 struct session;
-
-struct session_login {
-    bool is_done; /* it may give commands; else a password is asked for */
-    /* It has no password, and the node does not know yet whether the cluster demands one. */
-    bool is_provisional;
-    /* It has no password, and some nodes have not reported yet whether they demand one. */
-    bool is_unconfirmed;
-    bool is_told; /* the audit log has its begin, and gets its end */
-    char *name;   /* of its user; NULL: "default" */
-    uint64_t since;
-    /* What was found by the name, until users change. */
-    const struct acl_user *user;
-    uint64_t generation;
-    uint64_t receives_generation; /* of the users when login_may_receive last checked */
-    bool is_cut_off;              /* it receives nothing more, and login_turn closes it */
-};
 
 /* How every client begins, and where RESET takes it back to. */
 void login_begin(struct session *session);
@@ -41,11 +25,6 @@ void login_tell(struct session *session);
 /* Whether this node would admit the client without a password, were it not for other nodes. */
 bool login_falls_short(const struct session *session);
 
-struct slice login_name(const struct session *session);
-
-/* The same for the log: without bytes for "default". */
-struct slice login_given(const struct session *session);
-
 /* Whether a denial, or its record in ACL LOG, depends on unanswered requests. login_allows then
  * writes neither a refusal nor a record, and a denied command has to stall. */
 bool login_defers_denial(const struct session *session);
@@ -58,9 +37,6 @@ bool login_allows(struct session *session, const struct command *command,
 /* Like login_allows, but also checks a command that is already in progress. */
 bool login_allows_now(struct session *session, const struct command *command,
                       const struct slice *arguments, uint32_t arguments_count, char *refusal);
-
-/* Whose rights bound it now. */
-const struct acl_user *login_user(struct session *session);
 
 /* Whether the client may still be sent messages, MONITOR lines or the replication stream. A turn
  * may apply many commands after a change of users, so each delivery asks. False is final. */

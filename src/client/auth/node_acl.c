@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/number.h"
+#include "client/auth/login.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
 #include "command/acl/acl_users.h"

@@ -1,11 +1,14 @@
 /* password_check.c -- see password_check.h. */
 #include "client/auth/password_check.h"
 
+#include "client/auth/audit.h"
+#include "client/auth/guesses.h"
 #include "client/executor_internal.h"
+#include "client/stats/client_stats.h"
 #include "command/acl/acl_users.h"
-#include "replica/access.h"
-#include "replica/quarantine.h"
-#include "replica/round_trips.h"
+#include "replica/quarantine/quarantine.h"
+#include "replica/settings/access.h"
+#include "replica/time/round_trips.h"
 
 /* A command of a transaction cannot wait. It runs at its position in the log, where the users are
  * current. */
@@ -116,9 +119,9 @@ enum password_verdict password_check_decide(struct session *session, struct slic
     if (lacks_user(executor, user)) {
         return await_users(session, now_ms);
     }
-    struct guess guess = guesses_identify(&executor->guesses, session->address, user,
+    struct guess guess = guesses_identify(executor->guesses, session->address, user,
                                           executor_knows_user(executor, user), password);
-    uint64_t due_ms = guesses_due_ms(&executor->guesses, guess, now_ms);
+    uint64_t due_ms = guesses_due_ms(executor->guesses, guess, now_ms);
     if (due_ms > now_ms && may_delay(session, due_ms)) {
         session->wait.password.due_ms = due_ms;
         session->is_stalled = true;
@@ -136,9 +139,9 @@ enum password_verdict password_check_decide(struct session *session, struct slic
     if (executor_accepts(executor, user, password)) {
         return PASSWORD_RIGHT;
     }
-    guesses_note_wrong(&executor->guesses, guess, now_ms);
+    guesses_note_wrong(executor->guesses, guess, now_ms);
     audit_refusal(session, user, AUDIT_WRONG_PASSWORD);
     session->wrong_passwords++;
-    executor->stats.wrong_passwords++;
+    executor->stats->wrong_passwords++;
     return PASSWORD_WRONG;
 }

@@ -32,7 +32,7 @@ enum password_verdict {
     PASSWORD_WRONG,
     PASSWORD_NOT_CHECKED, /* the delay would exceed its limits; the error is PASSWORD_REFUSAL */
     PASSWORD_NO_USERS,    /* the error is PASSWORD_NO_USERS_REFUSAL */
-    /* The user needs no password, so the client needs a certificate (replica/access.h). */
+    /* The user needs no password, so the client needs a certificate (replica/settings/access.h). */
     PASSWORD_NO_CERTIFICATE,
 };
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/auth/acl_log.h"
+#include "client/auth/login.h"
 #include "client/auth/password_check.h"
 #include "client/executor_internal.h"
 #include "command/acl/acl_users.h"

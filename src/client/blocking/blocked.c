@@ -9,11 +9,17 @@
 #include "base/mem.h"
 #include "base/redis_version.h"
 #include "client/blocking/blocked_client.h"
+#include "client/blocking/followers.h"
+#include "client/client_memory.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/shard/routing.h"
+#include "client/stats/client_stats.h"
+#include "client/stats/slow_log.h"
 #include "command/command_slots.h"
 #include "command/stream/stream_wait.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/call/calls.h"
 #include "replica/shard/shards.h"
 
 /* NULL: no error, but that there is nothing. */
@@ -48,7 +54,7 @@ void blocked_deinit(struct blocked *blocked)
 
 static struct blocked *blocked_of(const struct session *session)
 {
-    return &session->executor->blocked;
+    return session->executor->blocked;
 }
 
 void blocked_look_at(struct blocked *blocked, struct blocked_key *key)
@@ -106,7 +112,7 @@ struct blocked_client *blocked_create(struct session *session, const struct comm
     client->arguments_count = arguments_count;
     client->bytes = size_of(arguments, arguments_count);
     client->is_silent = is_silent;
-    client->since_ms = session->followers.since_ms;
+    client->since_ms = session->followers->since_ms;
     client->timer_position = BLOCKED_NO_TIMER;
     blocked->bytes += client->bytes;
     session->blocked = client;
@@ -238,7 +244,7 @@ void blocked_leave(struct session *session)
     }
     blocked_remove(client);
     blocked_free(client);
-    session->followers.since_ms = executor_now_ms(session->executor);
+    session->followers->since_ms = executor_now_ms(session->executor);
     if (session->requests_count > 1) {
         session_resume_later(session);
     }
@@ -257,6 +263,7 @@ void blocked_finish(struct blocked_client *client)
     struct request read;
     blocked_leave(session);
     if (session_peek(session, &read)) {
+        followers_note_read_ended(session);
         session_pop(session, &read);
     } else {
         session_pop_write(session);
@@ -300,7 +307,7 @@ static void answer(struct blocked_client *client)
         reply_ending(client, error, &reply);
         executor_count_error(session->executor,
                              slice_of(buf_slice(&bytes).bytes + 1, buf_size(&bytes) - 1));
-        session->executor->stats.commands[client->command->id].failed_calls++;
+        session->executor->stats->commands[client->command->id].failed_calls++;
     } else {
         reply_null_array(&reply);
     }
@@ -425,6 +432,6 @@ void blocked_redirect_where(struct session *session,
 
 uint64_t blocked_due_ms(const struct executor *executor)
 {
-    const struct blocked *blocked = &executor->blocked;
+    const struct blocked *blocked = executor->blocked;
     return blocked->timers_count == 0 ? UINT64_MAX : blocked->timers[0]->due_ms;
 }

@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "client/blocking/blocked_client.h"
+#include "client/blocking/followers.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward_events.h"
 #include "kv/container.h"
@@ -29,7 +30,7 @@ enum {
 
 static struct blocked *blocked_of(const struct blocked_client *client)
 {
-    return &client->session->executor->blocked;
+    return client->session->executor->blocked;
 }
 
 static struct blocked_supply *supply_of(struct blocked_key *key, enum value_type type)
@@ -74,7 +75,7 @@ void blocked_forwarded_describe(struct executor *executor, struct command_event 
 void blocked_forwarded_hear(struct executor *executor, uint32_t shard,
                             const struct command_event *event)
 {
-    struct blocked *blocked = &executor->blocked;
+    struct blocked *blocked = executor->blocked;
     *recent_cell(&blocked->forwarded, event->database, event->key) = executor_now_ms(executor);
     struct blocked_key *key =
         blocked_key_table_find(&blocked->forwarded.keys, event->database, event->key);
@@ -104,7 +105,7 @@ static void doubt_supply(struct blocked_supply *supply)
 
 void blocked_forwarded_doubt(struct executor *executor, uint32_t database)
 {
-    struct blocked *blocked = &executor->blocked;
+    struct blocked *blocked = executor->blocked;
     const struct blocked_key_table *keys = &blocked->forwarded.keys;
     blocked->forwarded.doubt_ms = executor_now_ms(executor);
     for (uint32_t i = 0; i < keys->buckets_count; i++) {
@@ -386,7 +387,7 @@ static void begin_waiting(struct session *session, const struct command *command
                           const struct forward_wait *wait)
 {
     struct executor *executor = session->executor;
-    bool has_room = blocked_has_room(&executor->blocked, wait->arguments, wait->arguments_count);
+    bool has_room = blocked_has_room(executor->blocked, wait->arguments, wait->arguments_count);
     forward_events_want(executor, BLOCKED_FORWARDED_CLASSES);
     const struct command_context run = {.command = command,
                                         .database = wait->database,
@@ -421,6 +422,7 @@ bool blocked_forwarded_adopt(struct blocked_client *client)
         return false;
     }
     if (is_read) {
+        followers_note_read_ended(session);
         session_pop(session, &read);
         session_push_write(session);
     }
@@ -431,7 +433,7 @@ bool blocked_forwarded_adopt(struct blocked_client *client)
                                       .since_ms = client->since_ms};
     forward_adopt(session, client->command, &wait);
     blocked_remove(client);
-    session->executor->blocked.forwarded.doubt_ms = executor_now_ms(session->executor);
+    session->executor->blocked->forwarded.doubt_ms = executor_now_ms(session->executor);
     begin_waiting(session, client->command, &wait);
     blocked_free(client);
     return true;

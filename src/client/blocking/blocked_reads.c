@@ -5,20 +5,21 @@
  * of a client whose own write set it off, and of no other client, wait for the end of it; not for
  * long, for where elements come and go all the time there may be no end.
  */
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 
 enum { HOLD_MS_MAX = 20 };
 
 static bool is_held(const struct executor *executor, const struct session *session)
 {
-    const struct blocked *blocked = &executor->blocked;
+    const struct blocked *blocked = executor->blocked;
     return blocked->tries > 0 && session->write_index >= blocked->stir_index &&
            executor_now_ms(executor) < blocked->stir_ms + HOLD_MS_MAX;
 }
 
 void blocked_note_stir(struct executor *executor)
 {
-    struct blocked *blocked = &executor->blocked;
+    struct blocked *blocked = executor->blocked;
     if (blocked->tries == 0 && list_is_empty(&blocked->ready)) {
         blocked->stir_index = replica_applied_index(executor->replica) + 1;
         blocked->stir_ms = executor_now_ms(executor);
@@ -32,14 +33,14 @@ bool blocked_holds_read(struct session *session)
         return false;
     }
     if (list_is_empty(&session->held_link)) {
-        list_push_back(&executor->blocked.held, &session->held_link);
+        list_push_back(&executor->blocked->held, &session->held_link);
     }
     return true;
 }
 
 void blocked_release_reads(struct executor *executor)
 {
-    struct list *held = &executor->blocked.held;
+    struct list *held = &executor->blocked->held;
     struct list *link = held->next;
     while (link != held) {
         struct session *session = LIST_MEMBER(link, struct session, held_link);
@@ -53,6 +54,6 @@ void blocked_release_reads(struct executor *executor)
 
 uint64_t blocked_release_ms(const struct executor *executor)
 {
-    const struct blocked *blocked = &executor->blocked;
+    const struct blocked *blocked = executor->blocked;
     return list_is_empty(&blocked->held) ? UINT64_MAX : blocked->stir_ms + HOLD_MS_MAX;
 }

@@ -11,7 +11,9 @@
  */
 #include "base/assert.h"
 #include "base/mem.h"
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "command/command_wait.h"
 #include "wire/reply_reader.h"
 
@@ -164,7 +166,7 @@ static void put_back(struct executor *executor, const struct lost_pop *pop)
 
 void blocked_give_back(struct executor *executor)
 {
-    struct list *pops = &executor->blocked.lost_pops;
+    struct list *pops = &executor->blocked->lost_pops;
     uint64_t sender = 0;
     bool has_writes = false;
     for (struct list *link = pops->previous; link != pops;) {

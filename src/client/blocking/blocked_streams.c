@@ -9,7 +9,10 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "client/blocking/blocked_client.h"
+#include "client/client_memory.h"
 #include "client/executor_internal.h"
+#include "client/pubsub/fanout.h"
+#include "client/stats/slow_log.h"
 #include "command/stream/stream_wait.h"
 #include "replica/shard/shards.h"
 
@@ -17,7 +20,7 @@
  * then tells it of every commit at once (propose_note_waiting_node). */
 void blocked_announce(struct executor *executor)
 {
-    struct blocked *blocked = &executor->blocked;
+    struct blocked *blocked = executor->blocked;
     uint64_t leader = replica_last_leader(executor->replica);
     if (!replica_follows(executor->replica) || leader == blocked->announced_to) {
         return;
@@ -68,9 +71,9 @@ void blocked_streams_look(struct blocked_client *client, bool is_held)
         }
         wait_ms = key_ms < wait_ms ? key_ms : wait_ms;
     }
-    blocked_timers_remove(&executor->blocked, client);
+    blocked_timers_remove(executor->blocked, client);
     set_due(client, client->state == BLOCKED_RESTING ? 0 : wait_ms);
-    blocked_timers_add(&executor->blocked, client);
+    blocked_timers_add(executor->blocked, client);
 }
 
 /* ---- Waiting ---- */
@@ -135,7 +138,7 @@ static size_t read_again(struct executor *executor, const struct blocked_place *
     uint64_t strings_before = session->reply.strings_count;
     executor_run_again(executor, &context);
     size_t bytes = buf_size(&session->output) - before;
-    fanout_charge(&executor->fanout, FANOUT_STREAMS,
+    fanout_charge(executor->fanout, FANOUT_STREAMS,
                   fanout_copy_steps(bytes) +
                       STRING_STEPS * (session->reply.strings_count - strings_before));
     client_memory_note(session);
@@ -170,7 +173,7 @@ void blocked_streams_serve(struct executor *executor, struct blocked_key *key)
             if (ending != BLOCKED_STAYS) {
                 blocked_end(client, ending);
             }
-        } else if (fanout_is_used_up(&executor->fanout, FANOUT_STREAMS) ||
+        } else if (fanout_is_used_up(executor->fanout, FANOUT_STREAMS) ||
                    !fanout_has_memory(client->session, longest)) {
             fanout_close(client->session);
         } else {

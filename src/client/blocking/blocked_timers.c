@@ -71,9 +71,9 @@ void blocked_wake_in(struct blocked_client *client, uint64_t wait_ms)
 {
     struct executor *executor = client->session->executor;
     uint64_t due_ms = wait_ms == UINT64_MAX ? UINT64_MAX : executor_now_ms(executor) + wait_ms;
-    blocked_timers_remove(&executor->blocked, client);
+    blocked_timers_remove(executor->blocked, client);
     client->due_ms = min_u64(due_ms, client->deadline_ms);
     if (client->due_ms != UINT64_MAX) {
-        blocked_timers_add(&executor->blocked, client);
+        blocked_timers_add(executor->blocked, client);
     }
 }

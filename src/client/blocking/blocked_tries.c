@@ -1,13 +1,15 @@
 /* blocked_tries.c -- hears of keys that have elements, and has their clients try: see blocked.h. */
 #include "base/mem.h"
+#include "client/auth/identity.h"
 #include "client/blocking/blocked_client.h"
 #include "client/executor_internal.h"
 #include "kv/container.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/call/calls.h"
 
 static struct blocked *blocked_of(const struct session *session)
 {
-    return &session->executor->blocked;
+    return session->executor->blocked;
 }
 
 static void rest(struct blocked_client *client)
@@ -30,7 +32,7 @@ static void redirect_all(struct blocked_key *key)
 /* The command has ended, so serving a key again for another of its events would change nothing. */
 static void serve_once(struct executor *executor, struct blocked_key *key)
 {
-    struct blocked *blocked = &executor->blocked;
+    struct blocked *blocked = executor->blocked;
     key->missed_serving = calls_is_locked(executor->replica, key->name);
     if (key->missed_serving) {
         for (struct list *link = key->places.next; link != &key->places; link = link->next) {
@@ -52,7 +54,7 @@ static void serve_once(struct executor *executor, struct blocked_key *key)
 
 static void look_at_database(struct executor *executor, uint32_t database)
 {
-    struct blocked *blocked = &executor->blocked;
+    struct blocked *blocked = executor->blocked;
     for (uint32_t i = 0; i < blocked->keys.buckets_count; i++) {
         for (struct blocked_key *key = blocked->keys.buckets[i]; key != NULL; key = key->next) {
             if (key->database == database) {
@@ -64,7 +66,7 @@ static void look_at_database(struct executor *executor, uint32_t database)
 
 void blocked_hear(struct executor *executor)
 {
-    struct blocked *blocked = &executor->blocked;
+    struct blocked *blocked = executor->blocked;
     struct bytes_reader tape = bytes_reader_of(buf_slice(&executor->events.tape));
     struct command_event event;
     executor->events.wanted = 0; /* what is looked up here is nobody's affair */
@@ -167,7 +169,7 @@ static uint64_t elements_at(const struct executor *executor, const struct blocke
 static void try_key(struct executor *executor, struct blocked_key *key)
 {
     if (key->missed_serving) {
-        executor->blocked.hearings++;
+        executor->blocked->hearings++;
         serve_once(executor, key);
         return;
     }
@@ -205,7 +207,7 @@ static void look_at_client(struct blocked_client *client, bool is_held)
 
 static void look_at_due(struct executor *executor, bool is_held)
 {
-    struct blocked *blocked = &executor->blocked;
+    struct blocked *blocked = executor->blocked;
     uint64_t now_ms = executor_now_ms(executor);
     uint32_t looks = 0;
     while (blocked_due_ms(executor) <= now_ms && looks < LOOKS_A_TURN) {
@@ -223,7 +225,7 @@ static void look_at_due(struct executor *executor, bool is_held)
 
 bool blocked_turn(struct executor *executor)
 {
-    struct blocked *blocked = &executor->blocked;
+    struct blocked *blocked = executor->blocked;
     bool is_held = replica_is_state_missing(executor->replica) ||
                    replica_is_paused(executor->replica) ||
                    executor->pause_until_ms > executor_now_ms(executor);

@@ -5,13 +5,17 @@
 
 #include "base/assert.h"
 #include "base/level.h"
+#include "client/client_memory.h"
 #include "client/executor_internal.h"
+#include "client/numbering.h"
+#include "client/request/readers.h"
+#include "client/transaction.h"
 #include "command/command_wait.h"
 #include "command/stream/stream_wait.h"
-#include "replica/disk_full.h"
-#include "replica/eviction.h"
-#include "replica/memory_guard.h"
-#include "replica/replicas_up.h"
+#include "replica/members/replicas_up.h"
+#include "replica/resources/disk_full.h"
+#include "replica/resources/eviction.h"
+#include "replica/resources/memory_guard.h"
 #include "wire/entry_payload.h"
 
 enum { WINDOW_MAX = LIMIT_ENTRY_ARGUMENTS };
@@ -41,14 +45,14 @@ static bool has_level(const struct session *session)
 
 static bool may_send(const struct session *session)
 {
-    const struct followers *followers = &session->followers;
+    const struct followers *followers = session->followers;
     return followers->tries_count == 0 || (followers->tries_count < followers->window &&
                                            replica_can_follow(session->executor->replica, session));
 }
 
 bool followers_hold_write(const struct session *session)
 {
-    return session->followers.reads_count > 0 || !may_send(session);
+    return session->followers->reads_count > 0 || !may_send(session);
 }
 
 bool followers_want_read(const struct session *session, const struct slice *arguments,
@@ -58,8 +62,8 @@ bool followers_want_read(const struct session *session, const struct slice *argu
     for (uint32_t i = 0; i < arguments_count; i++) {
         bytes += 1 + arguments[i].size;
     }
-    return session->writes_count > 0 && !session->numbering.is_on && has_level(session) &&
-           bytes <= LIMIT_ENTRY_BYTES_SOFT && session->transaction.queued_watches == 0 &&
+    return session->writes_count > 0 && !session->numbering->is_on && has_level(session) &&
+           bytes <= LIMIT_ENTRY_BYTES_SOFT && session->transaction->queued_watches == 0 &&
            !followers_hold_write(session);
 }
 
@@ -92,7 +96,7 @@ void followers_look_ahead(struct session *session, const struct command *command
 
 static void begin_timeout(struct session *session)
 {
-    struct followers *followers = &session->followers;
+    struct followers *followers = session->followers;
     if (!followers_may_wait(followers)) {
         followers->since_ms = executor_now_ms(session->executor);
     }
@@ -100,7 +104,7 @@ static void begin_timeout(struct session *session)
 
 uint32_t followers_note_taken(struct session *session, bool may_block)
 {
-    struct followers *followers = &session->followers;
+    struct followers *followers = session->followers;
     uint32_t flags = followers->tries_count > 0 ? BATCH_FOLLOWS : 0;
     begin_timeout(session);
     followers->tries_count += may_block;
@@ -110,12 +114,18 @@ uint32_t followers_note_taken(struct session *session, bool may_block)
 void followers_note_read(struct session *session)
 {
     begin_timeout(session);
-    session->followers.reads_count++;
+    session->followers->reads_count++;
+}
+
+void followers_note_read_ended(struct session *session)
+{
+    session->followers->reads_count--;
+    session->followers->since_ms = executor_now_ms(session->executor);
 }
 
 void followers_note_tried(struct session *session, bool is_served)
 {
-    struct followers *followers = &session->followers;
+    struct followers *followers = session->followers;
     followers->tries_count--;
     followers->window += is_served && followers->window < WINDOW_MAX;
     followers->since_ms = executor_now_ms(session->executor);
@@ -127,15 +137,15 @@ void followers_note_tried(struct session *session, bool is_served)
 void followers_renew_reads(struct session *session)
 {
     if (session->is_open && session->requests_count > session->writes_count) {
-        session->followers.round = readers_join(session);
-        session->followers.round_writes = session->writes_taken - session->writes_count;
+        session->followers->round = readers_join(session);
+        session->followers->round_writes = session->writes_taken - session->writes_count;
     }
 }
 
 void followers_hold(struct session *session, const struct waiter *waiter, struct slice command,
                     uint32_t arguments_count)
 {
-    struct followers *followers = &session->followers;
+    struct followers *followers = session->followers;
     const struct kept kept = {
         .waiter = *waiter, .bytes = command.size, .arguments_count = arguments_count};
     buf_append(&followers->passed_over, &kept, sizeof(kept));
@@ -172,7 +182,7 @@ static const char *find_refusal(struct replica *replica, const struct waiter *wa
 static void send_again(struct session *session, const struct kept *kept, const uint8_t *bytes)
 {
     struct executor *executor = session->executor;
-    struct followers *followers = &session->followers;
+    struct followers *followers = session->followers;
     struct buf *command = &executor->scratch;
     uint32_t flags = executor_conditions(executor, command_by_id(kept->waiter.command_id));
     buf_clear(command);
@@ -187,7 +197,7 @@ static void send_again(struct session *session, const struct kept *kept, const u
 /* Returns false if the write would be refused, but earlier ones may still remove the cause. */
 static bool send_first(struct session *session, uint32_t *refusals_count)
 {
-    struct followers *followers = &session->followers;
+    struct followers *followers = session->followers;
     struct replica *replica = session->executor->replica;
     const uint8_t *at = buf_slice(&followers->held).bytes;
     struct kept kept;
@@ -213,7 +223,7 @@ static bool send_first(struct session *session, uint32_t *refusals_count)
 static bool send_held(struct session *session)
 {
     uint32_t refusals_count = 0; /* they are unanswered too, but remove no cause */
-    while (buf_size(&session->followers.held) > 0 && may_send(session)) {
+    while (buf_size(&session->followers->held) > 0 && may_send(session)) {
         if (!send_first(session, &refusals_count)) {
             return false;
         }
@@ -225,7 +235,7 @@ static bool send_held(struct session *session)
 static bool send_in_time(struct session *session)
 {
     struct replica *replica = session->executor->replica;
-    uint64_t since_ms = session->followers.since_ms;
+    uint64_t since_ms = session->followers->since_ms;
     if (since_ms >= executor_now_ms(session->executor)) {
         return send_held(session);
     }
@@ -237,7 +247,7 @@ static bool send_in_time(struct session *session)
 
 bool followers_send(struct session *session)
 {
-    struct followers *followers = &session->followers;
+    struct followers *followers = session->followers;
     if (!followers_are_held(followers) || session->blocked != NULL) {
         return true;
     }

@@ -77,8 +77,9 @@ bool followers_want_read(const struct session *session, const struct slice *argu
 /* A command goes into the batch. Returns the BATCH_* flags for its database. */
 uint32_t followers_note_taken(struct session *session, bool may_block);
 
-/* XREAD BLOCK goes into the session's queue. */
+/* XREAD BLOCK goes into the session's queue, and leaves it. */
 void followers_note_read(struct session *session);
+void followers_note_read_ended(struct session *session);
 
 /* The first try of a blocking command was applied or given up. is_served: it was applied, and the
  * client does not block. */

@@ -14,9 +14,9 @@
 #include "base/hash_slot.h"
 #include "client/discovery/topology.h"
 #include "client/node_commands.h"
-#include "client/refusal.h"
+#include "client/request/refusal.h"
 #include "command/command_keys.h"
-#include "replica/currency.h"
+#include "replica/read/currency.h"
 
 struct view {
     struct session *session;

@@ -11,7 +11,7 @@
 #include "base/number.h"
 #include "client/discovery/slot_stats.h"
 #include "client/node_commands.h"
-#include "client/refusal.h"
+#include "client/request/refusal.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/shard/shards.h"
 

@@ -4,9 +4,10 @@
 #include <stdio.h>
 
 #include "base/glob.h"
+#include "client/auth/login.h"
 #include "client/node_commands.h"
 #include "command/acl/acl_user.h"
-#include "replica/roster.h"
+#include "replica/members/roster.h"
 #include "replica/shard/shards.h"
 
 void sentinel_init(struct sentinel *sentinel, uint64_t seed)
@@ -23,7 +24,7 @@ void sentinel_deinit(struct sentinel *sentinel)
 
 void executor_set_sentinel_name(struct executor *executor, const char *name)
 {
-    (void)snprintf(executor->sentinel.name, sizeof(executor->sentinel.name), "%s", name);
+    (void)snprintf(executor->sentinel->name, sizeof(executor->sentinel->name), "%s", name);
 }
 
 /* A slot that is being moved away still counts as this shard's. */
@@ -46,7 +47,7 @@ struct question {
 
 static bool is_master(const struct question *question, struct slice name)
 {
-    return slice_equals(name, slice_of_string(question->session->executor->sentinel.name));
+    return slice_equals(name, slice_of_string(question->session->executor->sentinel->name));
 }
 
 static void get_master_addr_by_name(struct question *question)
@@ -120,7 +121,7 @@ static void myid(struct question *question)
 /* Nothing is kept that could be forgotten: the answer is how many masters the pattern fits. */
 static void reset(struct question *question)
 {
-    const char *name = question->session->executor->sentinel.name;
+    const char *name = question->session->executor->sentinel->name;
     reply_integer(&question->session->reply,
                   glob_matches(question->arguments[2], slice_of_string(name), false));
 }
@@ -213,7 +214,7 @@ static bool refuses_name(struct question *question)
     reply_error_format(&question->session->reply,
                        "ERR No such master with that name: this cluster is called '%s' "
                        "(sentinel-master-name)",
-                       question->session->executor->sentinel.name);
+                       question->session->executor->sentinel->name);
     return true;
 }
 
@@ -228,7 +229,7 @@ static enum execute_result failover(struct question *question)
         if (refuses_name(question)) {
             return EXECUTE_TAKEN;
         }
-        if (!session->login.is_done) {
+        if (!session->login->is_done) {
             reply_error(&session->reply, "NOAUTH Authentication required.");
             return EXECUTE_TAKEN;
         }
@@ -281,7 +282,7 @@ static void role(struct session *session)
     reply_array(&session->reply, 2);
     reply_bulk_string(&session->reply, "sentinel");
     reply_array(&session->reply, 1);
-    reply_bulk_string(&session->reply, session->executor->sentinel.name);
+    reply_bulk_string(&session->reply, session->executor->sentinel->name);
 }
 
 static void info(struct session *session)
@@ -334,7 +335,7 @@ static void refuse_unknown(struct session *session, struct slice name)
                        "ERR unknown command '%.*s' on the Sentinel port: SENTINEL "
                        "GET-MASTER-ADDR-BY-NAME %s returns the address for data commands",
                        (int)(name.size < 128 ? name.size : 128), (const char *)name.bytes,
-                       session->executor->sentinel.name);
+                       session->executor->sentinel->name);
 }
 
 enum execute_result sentinel_execute(struct session *session, const struct slice *arguments,

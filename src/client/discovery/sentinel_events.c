@@ -8,8 +8,9 @@
  */
 #include <stdio.h>
 
+#include "client/discovery/sentinel.h"
 #include "client/executor_internal.h"
-#include "replica/roster.h"
+#include "replica/members/roster.h"
 
 enum {
     LOOK_AGAIN_MS = 200,
@@ -19,14 +20,14 @@ enum {
 static void publish(struct executor *executor, struct sentinel_audience *audience,
                     const char *channel, const char *message)
 {
-    pubsub_publish(&audience->pubsub, &executor->fanout, false, slice_of_string(channel),
+    pubsub_publish(&audience->pubsub, executor->fanout, false, slice_of_string(channel),
                    slice_of_string(message));
 }
 
 static void publish_master(struct executor *executor, struct sentinel_audience *audience,
                            const char *channel)
 {
-    const struct sentinel *sentinel = &executor->sentinel;
+    const struct sentinel *sentinel = executor->sentinel;
     char text[EVENT_BYTES];
     (void)snprintf(text, sizeof(text), "master %s %s %u", sentinel->name,
                    audience->master.redis.host, audience->master.redis.port);
@@ -36,7 +37,7 @@ static void publish_master(struct executor *executor, struct sentinel_audience *
 static void publish_replica(struct executor *executor, struct sentinel_audience *audience,
                             const char *channel, const struct address *replica)
 {
-    const struct sentinel *sentinel = &executor->sentinel;
+    const struct sentinel *sentinel = executor->sentinel;
     char name[LIMIT_ADDRESS_BYTES + 8];
     char text[EVENT_BYTES];
     address_write(replica, name);
@@ -55,7 +56,7 @@ static bool is_same_address(const struct address *a, const struct address *b)
 static bool tell_master(struct executor *executor, struct sentinel_audience *audience,
                         const struct roster *roster)
 {
-    struct sentinel *sentinel = &executor->sentinel;
+    struct sentinel *sentinel = executor->sentinel;
     struct sentinel_told *told = &audience->master;
     const struct roster_node *leader = roster->leader;
     if (leader == NULL) {
@@ -134,7 +135,7 @@ static void tell(struct executor *executor, struct sentinel_audience *audience, 
 
 void sentinel_turn(struct executor *executor)
 {
-    struct sentinel *sentinel = &executor->sentinel;
+    struct sentinel *sentinel = executor->sentinel;
     const struct replica *replica = executor->replica;
     const struct raft_status *status = replica_raft_status(replica);
     if (replica_peer_info(replica, status->id)->sentinel_address[0] == '\0') {

@@ -3,8 +3,9 @@
  * Clients read some of them by name and go by few: ip, port, flags. The others say what is nearest
  * to their meaning here. In RESP2 maps are flat lists.
  */
+#include "client/discovery/sentinel.h"
 #include "client/executor_internal.h"
-#include "replica/roster.h"
+#include "replica/members/roster.h"
 
 struct fields {
     struct reply *reply;
@@ -102,7 +103,7 @@ void sentinel_tell_master(struct session *session, const struct roster *roster)
 {
     const struct executor *executor = session->executor;
     struct fields fields = begin(session);
-    put_node(&fields, roster->leader, executor->sentinel.name, &roster->leader->redis, "master");
+    put_node(&fields, roster->leader, executor->sentinel->name, &roster->leader->redis, "master");
     put_role(&fields, roster->leader, "master");
     put_number(&fields, "config-epoch", roster->term);
     put_number(&fields, "num-slaves", count_replicas(roster));
@@ -189,6 +190,6 @@ void sentinel_write_info(const struct session *session, const struct roster *ros
         return;
     }
     buf_append_format(out, "master0:name=%s,status=%s,address=%s,slaves=%u,sentinels=%u\r\n",
-                      session->executor->sentinel.name, leader == NULL ? "odown" : "ok", address,
+                      session->executor->sentinel->name, leader == NULL ? "odown" : "ok", address,
                       count_replicas(roster), count_sentinels(roster) + 1);
 }

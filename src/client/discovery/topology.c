@@ -3,8 +3,8 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
-#include "replica/currency.h"
-#include "replica/leader_priority.h"
+#include "replica/members/leader_priority.h"
+#include "replica/read/currency.h"
 #include "replica/service.h"
 #include "replica/shard/shards.h"
 

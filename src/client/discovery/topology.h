@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #include "base/slot_set.h"
-#include "replica/roster.h"
+#include "replica/members/roster.h"
 
 struct topology_node {
     uint64_t member; /* its ID within its shard */

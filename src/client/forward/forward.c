@@ -2,8 +2,13 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/assert.h"
+#include "client/auth/identity.h"
+#include "client/forward/forward_events.h"
 #include "client/node_commands.h"
+#include "client/numbering.h"
+#include "client/pubsub/tracking.h"
 #include "client/scripting/script_debug.h"
+#include "client/transaction.h"
 #include "command/command_slots.h"
 #include "replica/shard/definitions.h"
 
@@ -20,7 +25,7 @@ void forwarding_init(struct forwarding *forwarding)
 static bool reads_locally(const struct session *session, const struct command *command,
                           const struct slice *arguments, uint32_t arguments_count)
 {
-    if (!session->is_local_reader || session->least_index != 0 || session->transaction.is_open ||
+    if (!session->is_local_reader || session->least_index != 0 || session->transaction->is_open ||
         command->class != COMMAND_CLASS_READ || command->id == COMMAND_WATCH ||
         (command->flags & COMMAND_FLAG_BLOCKING) != 0) {
         return false;
@@ -45,7 +50,7 @@ bool forward_takes(const struct session *session, const struct command *command,
         return !reads_locally(session, command, arguments, arguments_count);
     }
     /* Its number is checked where it runs. Other changes go by shard/definition_commands.h. */
-    bool is_numbered_change = session->numbering.is_on && definitions_are_changed_by(command) &&
+    bool is_numbered_change = session->numbering->is_on && definitions_are_changed_by(command) &&
                               command->id != COMMAND_SCRIPT_LOAD;
     return is_numbered_change || command->id == COMMAND_EXEC || command->id == COMMAND_PUBLISH ||
            run_split_is_for_all(command);
@@ -53,7 +58,7 @@ bool forward_takes(const struct session *session, const struct command *command,
 
 bool forward_holds(struct session *session, bool is_forwarded)
 {
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     if (!is_forwarded) {
         forwarding->has_local |= forwarding->count == 0;
         return forwarding->count > 0;
@@ -66,16 +71,16 @@ bool forward_holds(struct session *session, bool is_forwarded)
 
 void forward_make_ready(struct session *session)
 {
-    list_remove(&session->forwarding.next_link);
-    list_push_back(&session->executor->forwarder.ready, &session->forwarding.next_link);
+    list_remove(&session->forwarding->next_link);
+    list_push_back(&session->executor->forwarder->ready, &session->forwarding->next_link);
     replica_want_turn(session->executor->replica);
 }
 
 void forward_note_room(struct session *session)
 {
-    if (session->forwarding.is_held) {
-        session->forwarding.is_held = false;
-        session->forwarding.progress_ms = executor_now_ms(session->executor);
+    if (session->forwarding->is_held) {
+        session->forwarding->is_held = false;
+        session->forwarding->progress_ms = executor_now_ms(session->executor);
         forward_make_ready(session);
     }
 }
@@ -84,11 +89,11 @@ void forward_note_room(struct session *session)
 static void enqueue(struct session *session, struct forward_item item,
                     const struct given_command *given)
 {
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     /* The shard that runs a script adds its own conditions. */
     uint32_t conditions = executor_conditions(session->executor, item.command);
     size_t at = buf_size(&forwarding->items);
-    item.is_unconfirmed = session->login.is_unconfirmed;
+    item.is_unconfirmed = session->login->is_unconfirmed;
     buf_append(&forwarding->items, &item, sizeof(item));
     batch_put_command_with(&forwarding->items, given->database | (conditions & BATCH_IS_REDIS_7_0),
                            given->arguments, given->arguments_count,
@@ -99,7 +104,7 @@ static void enqueue(struct session *session, struct forward_item item,
     forward_item_at(forwarding, at)->bytes = item.bytes;
     if (forwarding->count++ == 0) {
         session_reference(session);
-        list_push_back(&session->executor->forwarder.sessions, &forwarding->link);
+        list_push_back(&session->executor->forwarder->sessions, &forwarding->link);
         forward_make_ready(session);
     }
 }
@@ -107,17 +112,17 @@ static void enqueue(struct session *session, struct forward_item item,
 void forward_push(struct session *session, const struct forwarded_command *given)
 {
     const struct command *command = given->command;
-    bool is_numbered = session->numbering.is_on && command->class == COMMAND_CLASS_WRITE;
+    bool is_numbered = session->numbering->is_on && command->class == COMMAND_CLASS_WRITE;
     struct forward_item item = {.command = command,
                                 .flags = given->flags,
                                 .taken_ms = executor_now_ms(session->executor),
-                                .number = is_numbered ? session->numbering.next : 0,
+                                .number = is_numbered ? session->numbering->next : 0,
                                 .is_silent = session_take_silence(session),
-                                .has_caching = session->tracking.next_has_caching,
+                                .has_caching = session->tracking->next_has_caching,
                                 .may_block = given->may_block,
                                 .is_no_touch = session->is_no_touch,
                                 .selects = session->selecting_write > session->writes_taken,
-                                .selected_database = (uint8_t)session->transaction.database};
+                                .selected_database = (uint8_t)session->transaction->database};
     struct given_command logged = {.database = session->database,
                                    .arguments_count = given->arguments_count,
                                    .arguments = given->arguments,
@@ -144,14 +149,14 @@ struct slice forward_item_command(const struct forwarding *forwarding, size_t at
 const struct command_arguments *forward_decode(struct executor *executor, struct slice command)
 {
     struct bytes_reader reader = bytes_reader_of(command);
-    enum result result = batch_get_command(&reader, &executor->forwarder.arguments);
+    enum result result = batch_get_command(&reader, &executor->forwarder->arguments);
     ASSERT(result == RESULT_OK);
-    return &executor->forwarder.arguments;
+    return &executor->forwarder->arguments;
 }
 
 const struct command *forward_next_part(struct executor *executor, struct bytes_reader *parts)
 {
-    struct command_arguments *part = &executor->forwarder.parts;
+    struct command_arguments *part = &executor->forwarder->parts;
     if (bytes_left(parts) == 0) {
         return NULL;
     }
@@ -184,16 +189,16 @@ void forward_item_fail(struct forwarding *forwarding, size_t at, enum item_state
 
 static void end_parking(struct session *session)
 {
-    ASSERT(session->forwarding.is_parked);
-    session->forwarding.is_parked = false;
-    session->forwarding.progress_ms = executor_now_ms(session->executor);
-    session->forwarding.tries = (struct forward_tries){.count = 0};
+    ASSERT(session->forwarding->is_parked);
+    session->forwarding->is_parked = false;
+    session->forwarding->progress_ms = executor_now_ms(session->executor);
+    session->forwarding->tries = (struct forward_tries){.count = 0};
     forward_make_ready(session);
 }
 
 void forward_try_again(struct session *session, const struct slice *arguments, uint32_t count)
 {
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     const struct forward_item *item = forward_item_at(forwarding, 0);
     struct bytes_reader reader = bytes_reader_of(slice_of(item + 1, item->bytes));
     uint32_t database = (uint32_t)bytes_get_varint(&reader) & ~(uint32_t)BATCH_NAMES_USER;
@@ -205,7 +210,7 @@ void forward_try_again(struct session *session, const struct slice *arguments, u
 
 void forward_end_wait(struct session *session, struct slice reply)
 {
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     size_t reply_at = buf_size(&forwarding->replies);
     buf_append_slice(&forwarding->replies, reply);
     forward_item_end(forwarding, 0, ITEM_WAITED, reply_at);
@@ -215,7 +220,7 @@ void forward_end_wait(struct session *session, struct slice reply)
 void forward_adopt(struct session *session, const struct command *command,
                    const struct forward_wait *wait)
 {
-    ASSERT(session->forwarding.count == 0);
+    ASSERT(session->forwarding->count == 0);
     enqueue(session,
             (struct forward_item){.command = command,
                                   .flags = command->flags,
@@ -228,9 +233,9 @@ void forward_adopt(struct session *session, const struct command *command,
                                     .arguments_count = wait->arguments_count,
                                     .arguments = wait->arguments,
                                     .user = login_given(session)});
-    list_remove(&session->forwarding.next_link);
-    session->forwarding.is_parked = true;
-    session->forwarding.has_local = true;
+    list_remove(&session->forwarding->next_link);
+    session->forwarding->is_parked = true;
+    session->forwarding->has_local = true;
     session->is_unsettled = true;
 }
 
@@ -252,7 +257,7 @@ void forward_push_owed(struct session *session, uint32_t database, const struct 
 void forward_leave(struct session *session)
 {
     forward_note_room(session);
-    if (session->forwarding.is_parked) {
+    if (session->forwarding->is_parked) {
         forward_end_wait(session, SLICE_LITERAL("*-1\r\n"));
     }
 }

@@ -31,13 +31,6 @@ struct forward_wait;
 struct run;
 struct session;
 
-/* CLIENT ROUTING. */
-enum forward_mode {
-    FORWARD_ORDERED,   /* commands take effect in the order in which they were sent */
-    FORWARD_UNORDERED, /* only those for the same key do */
-    FORWARD_NEVER,     /* the connection sees this node's shard alone */
-};
-
 /* What the tries of a session's oldest command have shown. */
 struct forward_tries {
     uint64_t since_ms; /* of the first; 0: there was none */
@@ -51,7 +44,7 @@ struct forward_tries {
 
 /* Of a session. */
 struct forwarding {
-    enum forward_mode mode;
+    struct session *session;
     bool has_local; /* a data command may be under way that was not forwarded */
     bool is_parked; /* the oldest command waits for an element */
     bool is_held;   /* reads wait until the client has taken its replies */
@@ -102,12 +95,8 @@ void forwarder_deinit(struct executor *executor);
 
 void forwarding_init(struct forwarding *forwarding);
 
-/* Whether the session's client expects one server, and does not just see this node's shard. */
-bool forward_is_wanted(const struct session *session);
-/* Whether its data commands are forwarded now. */
-bool forward_is_on(const struct session *session);
-
-/* Whether this one is. The others concern the definitions that all shards share, or this shard. */
+/* Whether a command is forwarded. The others concern the definitions that all shards share, or this
+ * shard. */
 bool forward_takes(const struct session *session, const struct command *command,
                    const struct slice *arguments, uint32_t arguments_count);
 
@@ -123,7 +112,7 @@ struct forwarded_command {
     bool may_block;
 };
 
-/* Queues a command that has passed all checks. EXEC has the arguments of replica/exec.h, with
+/* Queues a command that has passed all checks. EXEC has the arguments of replica/apply/exec.h, with
  * transaction.shard_watches as its watches. */
 void forward_push(struct session *session, const struct forwarded_command *given);
 

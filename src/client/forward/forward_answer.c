@@ -4,9 +4,17 @@
  */
 #include "client/forward/forward_internal.h"
 
+#include "client/auth/audit.h"
+#include "client/blocking/blocked.h"
+#include "client/blocking/followers.h"
 #include "client/forward/forward_events.h"
 #include "client/node_commands.h"
+#include "client/numbering.h"
+#include "client/pubsub/pubsub.h"
+#include "client/pubsub/tracking.h"
+#include "client/stats/client_stats.h"
 #include "client/stats/monitor.h"
+#include "client/transaction.h"
 #include "command/command_slots.h"
 #include "wire/reply_reader.h"
 
@@ -30,7 +38,7 @@ static struct slice reply_of(const struct session *session, const struct answere
 /* 0: it is not known. */
 static uint64_t find_index(struct session *session, const struct forward_item *item, uint32_t shard)
 {
-    const struct run *run = session->forwarding.run;
+    const struct run *run = session->forwarding->run;
     if (shard >= LIMIT_SHARDS ||
         item->map_changes != calls_map_changes(session->executor->replica)) {
         return 0;
@@ -69,7 +77,7 @@ static void track_item(struct session *session, const struct answered *whole)
         return;
     }
     struct bytes_reader parts = bytes_reader_of(whole->arguments->slices[2]);
-    struct answered part = {.item = whole->item, .arguments = &executor->forwarder.parts};
+    struct answered part = {.item = whole->item, .arguments = &executor->forwarder->parts};
     while ((part.command = forward_next_part(executor, &parts)) != NULL) {
         track(session, &part);
     }
@@ -116,9 +124,9 @@ static void put_reply(struct session *session, const struct answered *answered, 
     struct executor *executor = session->executor;
     enum command_id id = answered->command->id;
     if ((id == COMMAND_PUBLISH || id == COMMAND_SPUBLISH) && reply.bytes[0] == ':') {
-        reply_integer(&session->reply, (int64_t)pubsub_receivers(
-                                           &executor->pubsub, &executor->fanout,
-                                           id == COMMAND_SPUBLISH, answered->arguments->slices[1]));
+        reply_integer(&session->reply, (int64_t)pubsub_receivers(executor->pubsub, executor->fanout,
+                                                                 id == COMMAND_SPUBLISH,
+                                                                 answered->arguments->slices[1]));
     } else {
         buf_append_slice(&session->output, reply);
     }
@@ -152,7 +160,7 @@ static void put_exec_reply(struct session *session, const struct answered *whole
     struct executor *executor = session->executor;
     struct bytes_reader parts = bytes_reader_of(whole->arguments->slices[2]);
     struct answered part = {
-        .item = whole->item, .arguments = &executor->forwarder.parts, .is_part = true};
+        .item = whole->item, .arguments = &executor->forwarder->parts, .is_part = true};
     reply_array(&session->reply, reply_take(&reply).count);
     while ((part.command = forward_next_part(executor, &parts)) != NULL) {
         struct slice element = reply_take_whole(&reply);
@@ -185,23 +193,23 @@ static void note_not_run(struct session *session, const struct forward_item *ite
                (item->state == ITEM_UNKNOWN || reply_is_error(reply, "FORGOTTEN"))) {
         transaction_lose_database(session);
     }
-    session->transaction.has_changed |= item->command->id == COMMAND_WATCH;
+    session->transaction->has_changed |= item->command->id == COMMAND_WATCH;
     if (item->command->id == COMMAND_CLIENT_SESSION) {
         numbering_note_failure(session);
     }
     if (item->state == ITEM_UNKNOWN || item->state == ITEM_REFUSED) {
-        session->executor->stats.failed_writes += item->command->class == COMMAND_CLASS_WRITE;
+        session->executor->stats->failed_writes += item->command->class == COMMAND_CLASS_WRITE;
     }
 }
 
 static void note_run(struct session *session, const struct answered *answered)
 {
-    const struct run *run = session->forwarding.run;
-    numbering_note_applied(&session->numbering, answered->item->number);
+    const struct run *run = session->forwarding->run;
+    numbering_note_applied(session->numbering, answered->item->number);
     if (answered->command->id == COMMAND_CLIENT_SESSION) {
         numbering_follow(session, answered->arguments->slices, answered->arguments->count,
                          answered->start);
-        numbering_note_shards(&session->numbering, run->session_last,
+        numbering_note_shards(session->numbering, run->session_last,
                               run->may_lack_session && answered->arguments->count > 3);
     }
 }
@@ -217,15 +225,15 @@ static bool parks(struct session *session, const struct answered *answered, stru
                                       .is_silent = item->is_silent,
                                       .since_ms = item->taken_ms};
     if (item->state != ITEM_RAN || !reply_is_null(reply)) {
-        session->forwarding.is_parked = forward_blocked_stays(session, reply);
-        return session->forwarding.is_parked;
+        session->forwarding->is_parked = forward_blocked_stays(session, reply);
+        return session->forwarding->is_parked;
     }
     if (!item->was_shown) {
         count_and_show(session, answered);
-        forward_item_at(&session->forwarding, 0)->was_shown = true;
+        forward_item_at(session->forwarding, 0)->was_shown = true;
     }
-    session->forwarding.is_parked = forward_blocked_park(session, item->command, &wait);
-    return session->forwarding.is_parked;
+    session->forwarding->is_parked = forward_blocked_park(session, item->command, &wait);
+    return session->forwarding->is_parked;
 }
 
 static void give_reply(struct session *session, const struct answered *answered, struct slice reply)
@@ -240,7 +248,7 @@ static void give_reply(struct session *session, const struct answered *answered,
     }
     if (item->state == ITEM_REFUSED) {
         executor_count_error(session->executor, slice_of(reply.bytes + 1, reply.size - 1));
-        session->executor->stats.commands[item->command->id].rejected_calls++;
+        session->executor->stats->commands[item->command->id].rejected_calls++;
     } else if (!item->was_shown) {
         count_and_show(session, answered);
     }
@@ -255,7 +263,7 @@ static void give_reply(struct session *session, const struct answered *answered,
     }
     session->reply.is_cut |=
         session->reply.bytes_max != 0 && buf_size(&session->output) > session->reply.bytes_max;
-    if (has_run && session->is_open && session->tracking.is_on) {
+    if (has_run && session->is_open && session->tracking->is_on) {
         track_item(session, answered);
     }
 }
@@ -263,7 +271,7 @@ static void give_reply(struct session *session, const struct answered *answered,
 /* False: its client waits. */
 static bool answer_oldest(struct session *session)
 {
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     struct forward_item *item = forward_item_at(forwarding, 0);
     struct slice reply =
         slice_of(buf_slice(&forwarding->replies).bytes + item->reply_at, item->reply_size);
@@ -299,14 +307,14 @@ static bool answer_oldest(struct session *session)
 
 void forward_answer(struct session *session)
 {
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     bool has_answered = false;
     while (forwarding->count > 0 && forward_item_at(forwarding, 0)->state != ITEM_WAITS &&
            answer_oldest(session)) {
         buf_consume(&forwarding->items, forward_item_size(forward_item_at(forwarding, 0)));
         buf_clear(&forwarding->again);
         forwarding->count--;
-        session->executor->forwarder.figures.commands++;
+        session->executor->forwarder->figures.commands++;
         session_pop_write(session);
         has_answered = true;
     }

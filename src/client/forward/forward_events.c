@@ -3,8 +3,13 @@
 
 #include <stdio.h>
 
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 #include "client/log_gap.h"
+#include "client/pubsub/fanout.h"
+#include "client/pubsub/notify.h"
+#include "client/pubsub/pubsub.h"
+#include "client/pubsub/tracking.h"
 #include "replica/shard/shard_events.h"
 #include "replica/shard/shards.h"
 
@@ -37,7 +42,7 @@ static bool is_for_notifications(enum pubsub_kind kind, struct slice name)
 /* The classes that a session would listen to if the node published these notifications. */
 static uint32_t classes_of(const struct session *session, uint32_t notifications)
 {
-    uint32_t classes = session->tracking.is_on ? TRACKING_CLASSES : 0;
+    uint32_t classes = session->tracking->is_on ? TRACKING_CLASSES : 0;
     classes |= pubsub_count(session, PUBSUB_SHARD) > 0 ? NOTIFY_SHARD_MESSAGE : 0;
     if (notifications != 0 && pubsub_has_channel(session, is_for_notifications)) {
         classes |= notifications & NOTIFICATION_CLASSES;
@@ -48,7 +53,7 @@ static uint32_t classes_of(const struct session *session, uint32_t notifications
 static uint32_t classes_of_all(const struct executor *executor, uint32_t notifications)
 {
     uint32_t classes = 0;
-    if (executor->pubsub.subscriptions_count == 0 && executor->tracking.clients_count == 0) {
+    if (executor->pubsub->subscriptions_count == 0 && executor->tracking->clients_count == 0) {
         return 0;
     }
     for (struct list *link = executor->sessions.next; link != &executor->sessions;
@@ -191,24 +196,25 @@ static void hear(void *context, struct shard_place place, const struct command_e
     } else if (event->class == NOTIFY_CHANGED) {
         forward_note_change(executor, place.shard, place.index, event->key);
         /* NOLOOP must not silently end the tracking of a key that was read after this change. */
-        bool is_overtaken = executor->forward_events.changes[place.shard].read_index >= place.index;
+        bool is_overtaken =
+            executor->forward_events->changes[place.shard].read_index >= place.index;
         uint64_t changer = event->name.size == sizeof(uint64_t) && !is_overtaken
                                ? bytes_read_u64(event->name.bytes)
                                : 0;
         tracking_note_foreign_change(executor, event->key, forward_find_changer(executor, changer));
     } else if (event->class == NOTIFY_ALL_READY) {
         /* FLUSHALL has an event for each database. */
-        const struct forward_changes *changes = &executor->forward_events.changes[place.shard];
+        const struct forward_changes *changes = &executor->forward_events->changes[place.shard];
         if (changes->floor != place.index || changes->indexes != NULL) {
             forward_note_floor(executor, place.shard, place.index);
             tracking_tell_shard_changed(executor, place.shard);
         }
         blocked_forwarded_doubt(executor, event->database);
     } else {
-        fanout_renew(&executor->fanout);
-        executor->pubsub.admits = forward_is_on;
+        fanout_renew(executor->fanout);
+        executor->pubsub->admits = forward_is_on;
         notify_publish(executor, event);
-        executor->pubsub.admits = NULL;
+        executor->pubsub->admits = NULL;
     }
 }
 
@@ -257,7 +263,7 @@ void forward_events_take(struct executor *executor)
 
 bool forward_events_turn(struct executor *executor)
 {
-    struct forward_events *events = &executor->forward_events;
+    struct forward_events *events = executor->forward_events;
     const struct shard_catalog *catalog = shards_catalog(executor->replica);
     uint64_t now_ms = executor_now_ms(executor);
     if (catalog != NULL &&
@@ -267,7 +273,7 @@ bool forward_events_turn(struct executor *executor)
         if (is_sharded(executor)) {
             forward_events_want(executor, classes_of_all(executor, executor->notify_classes));
         }
-        if (executor->blocked.forwarded.keys.count > 0) {
+        if (executor->blocked->forwarded.keys.count > 0) {
             forward_events_want(executor, BLOCKED_FORWARDED_CLASSES);
             blocked_announce(executor);
         }
@@ -277,6 +283,6 @@ bool forward_events_turn(struct executor *executor)
 
 uint64_t forward_events_due_ms(const struct executor *executor)
 {
-    return executor->blocked.forwarded.has_news ? executor_now_ms(executor)
-                                                : shard_events_due_ms(executor->replica);
+    return executor->blocked->forwarded.has_news ? executor_now_ms(executor)
+                                                 : shard_events_due_ms(executor->replica);
 }

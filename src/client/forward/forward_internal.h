@@ -4,6 +4,7 @@
 
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
+#include "client/stats/slow_log.h"
 #include "command/stream/stream_read.h"
 #include "replica/call/calls.h"
 #include "replica/shard/shards.h"

@@ -5,6 +5,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward_events.h"
 #include "client/forward/forward_internal.h"
+#include "client/pubsub/tracking.h"
 #include "replica/shard/shard_events.h"
 #include "replica/shard/shards.h"
 
@@ -24,28 +25,28 @@ static uint64_t find_mask(const struct executor *executor)
 
 uint64_t forward_changer_of(const struct session *session)
 {
-    return session->tracking.is_no_loop ? session->tracking.number ^ find_mask(session->executor)
-                                        : 0;
+    return session->tracking->is_no_loop ? session->tracking->number ^ find_mask(session->executor)
+                                         : 0;
 }
 
 uint64_t forward_find_changer(const struct executor *executor, uint64_t changer)
 {
     uint64_t number = changer == 0 ? 0 : changer ^ find_mask(executor);
-    return (uint32_t)number < executor->tracking.places_count &&
-                   tracking_find(&executor->tracking, number) != NULL
+    return (uint32_t)number < executor->tracking->places_count &&
+                   tracking_find(executor->tracking, number) != NULL
                ? number
                : 0;
 }
 
 static uint32_t cell_of(const struct executor *executor, struct slice key)
 {
-    return hash_bytes(executor->tracking.remembered.hash_seed, key) & (FORWARD_RECENT_CELLS - 1);
+    return hash_bytes(executor->tracking->remembered.hash_seed, key) & (FORWARD_RECENT_CELLS - 1);
 }
 
 void forward_note_change(struct executor *executor, uint32_t shard, uint64_t index,
                          struct slice key)
 {
-    struct forward_changes *changes = &executor->forward_events.changes[shard];
+    struct forward_changes *changes = &executor->forward_events->changes[shard];
     if (changes->indexes == NULL) {
         changes->indexes = mem_alloc_zeroed(FORWARD_RECENT_CELLS, sizeof(*changes->indexes));
     }
@@ -54,7 +55,7 @@ void forward_note_change(struct executor *executor, uint32_t shard, uint64_t ind
 
 void forward_note_floor(struct executor *executor, uint32_t shard, uint64_t index)
 {
-    struct forward_changes *changes = &executor->forward_events.changes[shard];
+    struct forward_changes *changes = &executor->forward_events->changes[shard];
     mem_free(changes->indexes);
     *changes = (struct forward_changes){.read_index = changes->read_index, .floor = index};
 }
@@ -64,7 +65,7 @@ static bool may_be_stale(const struct executor *executor, struct slice key,
                          const struct forward_read *read)
 {
     const struct replica *replica = executor->replica;
-    const struct forward_changes *changes = &executor->forward_events.changes[read->shard];
+    const struct forward_changes *changes = &executor->forward_events->changes[read->shard];
     bool is_heard = read->shard == shards_state(replica)->number
                         ? (shard_events_wanted(replica) & NOTIFY_CHANGED) != 0
                         : shard_events_are_heard(replica, read->shard, NOTIFY_CHANGED);
@@ -74,12 +75,12 @@ static bool may_be_stale(const struct executor *executor, struct slice key,
 
 void forward_note_read(struct session *session, struct slice key, const struct forward_read *read)
 {
-    if (!session->is_open || !session->tracking.is_on) {
+    if (!session->is_open || !session->tracking->is_on) {
         return;
     }
     bool has_shard = read->shard < LIMIT_SHARDS;
     if (has_shard) {
-        struct forward_changes *changes = &session->executor->forward_events.changes[read->shard];
+        struct forward_changes *changes = &session->executor->forward_events->changes[read->shard];
         changes->read_index = max_u64(changes->read_index, read->index);
     }
     tracking_note_forwarded_read(session, key, read->has_caching,
@@ -88,7 +89,7 @@ void forward_note_read(struct session *session, struct slice key, const struct f
 
 struct reply *forward_reply_for_push(struct session *session)
 {
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     if (forwarding->run == NULL || buf_size(&forwarding->pushes) >= FORWARD_KEEP_BYTES) {
         return &session->reply;
     }

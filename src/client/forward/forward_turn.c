@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "base/min_max.h"
+#include "client/auth/login.h"
+#include "client/forward/forward_events.h"
 
 enum {
     /* Early queueing would make every other user of a hot key queue too. */
@@ -27,7 +29,7 @@ void forwarder_init(struct forwarder *forwarder)
 /* The session may be freed. */
 static void end_queue(struct session *session)
 {
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     buf_clear_and_shrink(&forwarding->items, FORWARD_KEEP_BYTES);
     buf_deinit(&forwarding->again);
     buf_deinit(&forwarding->pushes);
@@ -38,11 +40,11 @@ static void end_queue(struct session *session)
 
 void forwarder_deinit(struct executor *executor)
 {
-    struct forwarder *forwarder = &executor->forwarder;
+    struct forwarder *forwarder = executor->forwarder;
     for (struct list *link; (link = list_pop_front(&forwarder->sessions)) != NULL;) {
-        struct session *session = LIST_MEMBER(link, struct session, forwarding.link);
-        if (session->forwarding.run != NULL) {
-            run_destroy(session->forwarding.run);
+        struct session *session = LIST_MEMBER(link, struct forwarding, link)->session;
+        if (session->forwarding->run != NULL) {
+            run_destroy(session->forwarding->run);
         }
         end_queue(session);
     }
@@ -63,7 +65,7 @@ static bool is_conflict(enum call_outcome outcome)
 /* Time in the queue counts only while no earlier command succeeds. */
 static uint64_t find_deadline_ms(const struct session *session)
 {
-    const struct forwarding *forwarding = &session->forwarding;
+    const struct forwarding *forwarding = session->forwarding;
     return max_u64(forward_item_at(forwarding, 0)->taken_ms, forwarding->progress_ms) +
            replica_options(session->executor->replica)->request_timeout_ms;
 }
@@ -89,13 +91,13 @@ static void time_out(const struct run *run)
                        "command was not run",
                        run->refusing_shard);
     }
-    run->session->executor->forwarder.figures.timeouts++;
-    forward_item_fail(&run->session->forwarding, 0, ITEM_REFUSED, error);
+    run->session->executor->forwarder->figures.timeouts++;
+    forward_item_fail(run->session->forwarding, 0, ITEM_REFUSED, error);
 }
 
 static void note_conflict(const struct run *run, uint64_t now_ms)
 {
-    struct forwarding *forwarding = &run->session->forwarding;
+    struct forwarding *forwarding = run->session->forwarding;
     struct forward_tries *tries = &forwarding->tries;
     if (run->is_pipeline && run->form != RUN_DIRECT && !run->queues) {
         forwarding->run_limit = run_steps_count(run) / 2;
@@ -112,7 +114,7 @@ static void note_conflict(const struct run *run, uint64_t now_ms)
 static uint64_t follow_refusal(const struct run *run)
 {
     struct executor *executor = run->session->executor;
-    const struct forward_tries *tries = &run->session->forwarding.tries;
+    const struct forward_tries *tries = &run->session->forwarding->tries;
     uint64_t now_ms = executor_now_ms(executor);
     if (run->refusal == CALL_REFUSED) { /* it is tried again by itself */
         return 0;
@@ -126,7 +128,7 @@ static uint64_t follow_refusal(const struct run *run)
         bool took_no_commit = run->is_read && run->form != RUN_LOCKED;
         return !tries->must_queue && (took_no_commit || tries->count >= PROMPT_TRIES);
     }
-    executor->forwarder.figures.redirections += run->refusal == CALL_MOVED;
+    executor->forwarder->figures.redirections += run->refusal == CALL_MOVED;
     return min_u64(tries->count - (run->refusal == CALL_MOVED), DELAY_MS_MAX);
 }
 
@@ -134,12 +136,12 @@ static uint64_t follow_refusal(const struct run *run)
 
 static void go_on(struct session *session, uint64_t delay_ms)
 {
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     if (forwarding->count == 0) {
         end_queue(session);
     } else if (delay_ms > 0) {
         forwarding->wake_ms = executor_now_ms(session->executor) + delay_ms;
-        list_push_back(&session->executor->forwarder.delayed, &forwarding->next_link);
+        list_push_back(&session->executor->forwarder->delayed, &forwarding->next_link);
     } else if (!forwarding->is_parked) {
         forward_make_ready(session);
     }
@@ -148,9 +150,9 @@ static void go_on(struct session *session, uint64_t delay_ms)
 static void end_run(struct run *run)
 {
     struct session *session = run->session;
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     uint64_t delay_ms = 0;
-    session->executor->forwarder.figures.conflicts += is_conflict(run->refusal);
+    session->executor->forwarder->figures.conflicts += is_conflict(run->refusal);
     if (run->refusal != CALL_DONE && forward_item_at(forwarding, 0)->state == ITEM_WAITS) {
         delay_ms = follow_refusal(run);
     } else if (run->refusal == CALL_DONE && forwarding->tries.count == 1) {
@@ -170,7 +172,7 @@ static void end_run(struct run *run)
 
 static bool holds_large_reads(const struct session *session)
 {
-    const struct forwarding *forwarding = &session->forwarding;
+    const struct forwarding *forwarding = session->forwarding;
     if (buf_size(&session->output) < session->output_hold_bytes || !session->is_open) {
         return false;
     }
@@ -186,7 +188,7 @@ static bool holds_large_reads(const struct session *session)
 
 static void skip_first_try(struct session *session)
 {
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     struct forward_item *item = forward_item_at(forwarding, 0);
     if (!item->may_block || item->was_shown || item->state != ITEM_WAITS) {
         return;
@@ -203,16 +205,16 @@ static void skip_first_try(struct session *session)
 
 static void refuse_unconfirmed(struct session *session)
 {
-    const struct forward_item *item = forward_item_at(&session->forwarding, 0);
+    const struct forward_item *item = forward_item_at(session->forwarding, 0);
     if (item->is_unconfirmed && item->state == ITEM_WAITS && login_falls_short(session)) {
-        forward_item_fail(&session->forwarding, 0, ITEM_REFUSED,
+        forward_item_fail(session->forwarding, 0, ITEM_REFUSED,
                           executor_explain_refusal(session->executor));
     }
 }
 
 static void start_run(struct session *session)
 {
-    struct forwarding *forwarding = &session->forwarding;
+    struct forwarding *forwarding = session->forwarding;
     struct executor *executor = session->executor;
     uint64_t now_ms = executor_now_ms(executor);
     refuse_unconfirmed(session);
@@ -238,7 +240,7 @@ static void start_run(struct session *session)
         forwarding->tries.since_us = executor_clock_us(executor);
     }
     if (run->refusal == CALL_DONE && forward_item_at(forwarding, 0)->state == ITEM_WAITS) {
-        executor->forwarder.figures.queued += run->queues;
+        executor->forwarder->figures.queued += run->queues;
         run_start(run);
     } else {
         run->phase = PHASE_OVER;
@@ -250,11 +252,11 @@ static void start_run(struct session *session)
 
 static void wake_delayed(struct executor *executor)
 {
-    struct list *delayed = &executor->forwarder.delayed;
+    struct list *delayed = &executor->forwarder->delayed;
     for (struct list *link = delayed->next; link != delayed;) {
-        struct session *session = LIST_MEMBER(link, struct session, forwarding.next_link);
+        struct session *session = LIST_MEMBER(link, struct forwarding, next_link)->session;
         link = link->next;
-        if (session->forwarding.wake_ms <= executor_now_ms(executor)) {
+        if (session->forwarding->wake_ms <= executor_now_ms(executor)) {
             forward_make_ready(session);
         }
     }
@@ -262,7 +264,7 @@ static void wake_delayed(struct executor *executor)
 
 bool forward_turn(struct executor *executor)
 {
-    struct forwarder *forwarder = &executor->forwarder;
+    struct forwarder *forwarder = executor->forwarder;
     if (list_is_empty(&forwarder->sessions)) {
         return false;
     }
@@ -275,20 +277,19 @@ bool forward_turn(struct executor *executor)
     wake_delayed(executor);
     for (uint32_t i = 0; i < TURN_RUNS_MAX && !list_is_empty(&forwarder->ready); i++) {
         start_run(
-            LIST_MEMBER(list_pop_front(&forwarder->ready), struct session, forwarding.next_link));
+            LIST_MEMBER(list_pop_front(&forwarder->ready), struct forwarding, next_link)->session);
     }
     return !list_is_empty(&forwarder->ready);
 }
 
 void forward_give_up(struct executor *executor)
 {
-    struct list *sessions = &executor->forwarder.sessions;
+    struct list *sessions = &executor->forwarder->sessions;
     if (!replica_is_cut_off(executor->replica)) {
         return;
     }
     for (struct list *link = sessions->next; link != sessions;) {
-        struct forwarding *forwarding =
-            &LIST_MEMBER(link, struct session, forwarding.link)->forwarding;
+        struct forwarding *forwarding = LIST_MEMBER(link, struct forwarding, link);
         link = link->next;
         /* The reply to a later command that has already run may need the state. */
         if (forwarding->run != NULL && forwarding->done_count == 0) {
@@ -302,23 +303,22 @@ void forward_give_up(struct executor *executor)
 
 uint64_t forward_due_ms(const struct executor *executor)
 {
-    const struct list *delayed = &executor->forwarder.delayed;
-    uint64_t due_ms = list_is_empty(&executor->forwarder.ready) ? UINT64_MAX : 0;
+    const struct list *delayed = &executor->forwarder->delayed;
+    uint64_t due_ms = list_is_empty(&executor->forwarder->ready) ? UINT64_MAX : 0;
     if (replica_is_paused(executor->replica)) {
         return UINT64_MAX;
     }
     for (struct list *link = delayed->next; link != delayed; link = link->next) {
-        due_ms = min_u64(
-            due_ms, LIST_MEMBER(link, struct session, forwarding.next_link)->forwarding.wake_ms);
+        due_ms = min_u64(due_ms, LIST_MEMBER(link, struct forwarding, next_link)->wake_ms);
     }
     return due_ms;
 }
 
 bool forward_owes_answers(const struct executor *executor)
 {
-    const struct list *sessions = &executor->forwarder.sessions;
+    const struct list *sessions = &executor->forwarder->sessions;
     for (struct list *link = sessions->next; link != sessions; link = link->next) {
-        if (!LIST_MEMBER(link, struct session, forwarding.link)->forwarding.is_parked) {
+        if (!LIST_MEMBER(link, struct forwarding, link)->is_parked) {
             return true;
         }
     }

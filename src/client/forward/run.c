@@ -2,12 +2,13 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/mem.h"
+#include "client/auth/identity.h"
 
 enum { SPARE_RUNS_MAX = 256 };
 
 struct run *run_create(struct session *session)
 {
-    struct forwarder *forwarder = &session->executor->forwarder;
+    struct forwarder *forwarder = session->executor->forwarder;
     struct list *spare = list_pop_front(&forwarder->spare_runs);
     struct run *run =
         spare == NULL ? mem_alloc_zeroed(1, sizeof(*run)) : LIST_MEMBER(spare, struct run, link);
@@ -52,7 +53,7 @@ static void free_run(struct run *run)
 
 void run_destroy(struct run *run)
 {
-    struct forwarder *forwarder = &run->session->executor->forwarder;
+    struct forwarder *forwarder = run->session->executor->forwarder;
     for (uint32_t i = 0; i < run->shares_count; i++) {
         run->positions[run->shares[i]->shard] = 0;
         clear_share(run->shares[i], FORWARD_KEEP_BYTES);
@@ -154,7 +155,7 @@ void run_add_piece(struct run *run, struct share *share, const struct piece *pie
 
 struct slice *run_words(const struct run *run, size_t count)
 {
-    struct buf *words = &run->session->executor->forwarder.words;
+    struct buf *words = &run->session->executor->forwarder->words;
     buf_clear_and_shrink(words, FORWARD_KEEP_BYTES);
     return (struct slice *)(void *)buf_reserve(words, count * sizeof(struct slice));
 }

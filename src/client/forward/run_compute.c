@@ -103,7 +103,7 @@ static void plan_pop(struct run *run, const struct command *command,
         (void)run_claim(run, arguments->slices[keys.first]);
         return;
     }
-    if (!run->session->forwarding.tries.has_tried_first && !run->has_number && !run->queues) {
+    if (!run->session->forwarding->tries.has_tried_first && !run->has_number && !run->queues) {
         run->form = RUN_DIRECT;
         run->is_computed = false;
         run->is_first_pop = true;
@@ -320,7 +320,7 @@ bool run_compute_plan(struct run *run, const struct command *command,
 
 void run_compute(struct run *run)
 {
-    const struct forwarding *forwarding = &run->session->forwarding;
+    const struct forwarding *forwarding = run->session->forwarding;
     const struct command *command = forward_item_at(forwarding, 0)->command;
     kinds[command->id].compute(
         run, command, forward_decode(run->session->executor, forward_item_command(forwarding, 0)));

@@ -10,8 +10,9 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/min_max.h"
+#include "client/forward/forward_events.h"
 #include "command/admin/retry_store.h"
-#include "replica/retries.h"
+#include "replica/apply/retries.h"
 #include "wire/reply_reader.h"
 
 /* A lock that need not wait is given up after this time, so that the others are not held long. */
@@ -19,7 +20,7 @@ enum { LOCK_MS = 1000 };
 
 static struct forward_item *head_of(const struct run *run)
 {
-    return forward_item_at(&run->session->forwarding, 0);
+    return forward_item_at(run->session->forwarding, 0);
 }
 
 /* ---- Calls ---- */
@@ -40,7 +41,8 @@ static struct call first_call_of(const struct run *run, const struct share *shar
     const uint32_t admitted = COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
     struct call call = call_of(run, share, kind);
     call.flags |= (run->claims_all ? CALL_CLAIMS_ALL : 0) | (run->is_lent ? CALL_LENDS_KEYS : 0);
-    /* The shard may know of a password that this node has yet to hear of (replica/access.h). */
+    /* The shard may know of a password that this node has yet to hear of
+     * (replica/settings/access.h). */
     bool needs_current = run->checks_users || head_of(run)->is_unconfirmed;
     call.definitions = needs_current ? shards_state(run->replica)->definitions + 1 : 0;
     call.command_flags = run->is_read ? 0 : share->command_flags & admitted;
@@ -76,12 +78,12 @@ static void add_number(const struct run *run, struct call *call)
     struct executor *executor = run->session->executor;
     if (run->has_number) {
         const struct command_arguments *arguments =
-            forward_decode(executor, forward_item_command(&run->session->forwarding, 0));
+            forward_decode(executor, forward_item_command(run->session->forwarding, 0));
         bool is_kept = run->has_reply && buf_size(&run->reply) <= RETRY_REPLY_BYTES_MAX &&
                        !run->has_node_parts;
         call->retry = arguments->number;
         call->user = arguments->user;
-        call->request = retries_hash(arguments, &executor->forwarder.parts);
+        call->request = retries_hash(arguments, &executor->forwarder->parts);
         call->reply = is_kept ? buf_slice(&run->reply) : slice_of(NULL, 0);
     }
 }
@@ -255,7 +257,7 @@ static void after_recheck(struct run *run)
             return;
         }
     }
-    run->session->executor->forwarder.figures.validated_reads++;
+    run->session->executor->forwarder->figures.validated_reads++;
     if (run->is_lent) {
         run_lend(run);
     }
@@ -340,7 +342,7 @@ static struct call finish_call_of(const struct run *run, const struct share *sha
 static void decide(struct run *run)
 {
     const struct share *home = run->shares[0];
-    struct buf *finish = &run->session->executor->forwarder.scratch;
+    struct buf *finish = &run->session->executor->forwarder->scratch;
     struct buf participants = {0};
     for (uint32_t i = 1; i < run->shares_count; i++) {
         if (has_work(run, run->shares[i])) {
@@ -457,7 +459,7 @@ static void after_decision(struct run *run)
         fail(run, &copy, run->shares[0]->shard);
         return;
     }
-    run->session->executor->forwarder.figures.transactions++;
+    run->session->executor->forwarder->figures.transactions++;
     run->phase = PHASE_FINISH;
     allow_time(run, 2);
     if (!run->is_read) {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/min_max.h"
+#include "client/transaction.h"
 #include "wire/reply_reader.h"
 
 #define ERROR_UNKNOWN                                                                              \
@@ -18,7 +19,7 @@
 
 static struct forwarding *forwarding_of(const struct run *run)
 {
-    return &run->session->forwarding;
+    return run->session->forwarding;
 }
 
 static void end_item(const struct run *run, size_t at, enum item_state state, size_t reply_at,
@@ -170,7 +171,7 @@ bool run_make_reply(struct run *run)
 
 static void keep_watches(const struct run *run)
 {
-    struct transaction *transaction = &run->session->transaction;
+    struct transaction *transaction = run->session->transaction;
     for (uint32_t i = 0; i < run->shares_count; i++) {
         const struct share *share = run->shares[i];
         bytes_put_varint(&transaction->shard_watches, share->shard);

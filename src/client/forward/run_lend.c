@@ -2,10 +2,12 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/number.h"
+#include "client/auth/identity.h"
+#include "client/scripting/script_renewals.h"
 #include "command/command_slots.h"
 #include "command/scripting/script_demands.h"
+#include "replica/apply/run.h"
 #include "replica/call/lend.h"
-#include "replica/run.h"
 
 /* The database into which COPY or MOVE writes. */
 static uint32_t find_target_database(const struct command *command,
@@ -61,14 +63,14 @@ static void run_one(struct run *run, struct lend_scratch *scratch, const struct 
     context.user = login_user(run->session);
     lend_run(scratch, &context);
     if (context.needs_renewal) {
-        script_renewals_add(&run->session->executor->renewals, &context);
+        script_renewals_add(run->session->executor->renewals, &context);
     }
 }
 
 static void run_item(struct run *run, struct lend_scratch *scratch, struct reply *reply)
 {
     struct executor *executor = run->session->executor;
-    const struct forwarding *forwarding = &run->session->forwarding;
+    const struct forwarding *forwarding = run->session->forwarding;
     const struct command_arguments *arguments =
         forward_decode(executor, forward_item_command(forwarding, 0));
     if (!run->is_exec) {
@@ -81,7 +83,7 @@ static void run_item(struct run *run, struct lend_scratch *scratch, struct reply
         const struct command *part = forward_next_part(executor, &parts);
         if (run_step_at(run, i)->merge != MERGE_LOCAL ||
             !run_merge(run, run_step_at(run, i), reply)) {
-            run_one(run, scratch, part, &executor->forwarder.parts, reply);
+            run_one(run, scratch, part, &executor->forwarder->parts, reply);
         }
     }
 }

@@ -1,10 +1,12 @@
 /* run_plan.c -- cuts a run from the head of a session's queue, and chooses its form. */
 #include "client/forward/forward_internal.h"
 
+#include "client/auth/acl_log.h"
+#include "client/auth/login.h"
 #include "command/acl/acl_user.h"
 #include "command/command_slots.h"
 #include "command/scripting/script_demands.h"
-#include "replica/exec.h"
+#include "replica/apply/exec.h"
 #include "replica/shard/definitions.h"
 
 enum {
@@ -85,8 +87,8 @@ static void claim_keys(struct run *run, struct share *share, const struct comman
 
 static void choose_form(struct run *run, bool is_spread)
 {
-    run->queues = run->session->forwarding.tries.must_queue || (run->claims_all && !run->is_read) ||
-                  (run->claims_all && run->is_exec);
+    run->queues = run->session->forwarding->tries.must_queue ||
+                  (run->claims_all && !run->is_read) || (run->claims_all && run->is_exec);
     if (run->queues || (is_spread && !run->is_read)) {
         run->form = RUN_LOCKED;
     } else {
@@ -109,7 +111,7 @@ static uint32_t place_of_exec(const struct run *run, const struct forward_item *
         place =
             part->class == COMMAND_CLASS_NODE || run_split_is_for_all(part) || is_definition(part)
                 ? PLACE_SEVERAL
-                : join_places(place, place_of(run, part, &executor->forwarder.parts));
+                : join_places(place, place_of(run, part, &executor->forwarder->parts));
     }
     return place;
 }
@@ -117,7 +119,7 @@ static uint32_t place_of_exec(const struct run *run, const struct forward_item *
 /* The shard to which an item goes just as it is, or PLACE_SEVERAL. */
 static uint32_t place_of_item(const struct run *run, size_t at)
 {
-    const struct forwarding *forwarding = &run->session->forwarding;
+    const struct forwarding *forwarding = run->session->forwarding;
     const struct forward_item *item = forward_item_at(forwarding, at);
     const struct command *command = item->command;
     if (command->id == COMMAND_WATCH || run_split_is_for_all(command)) {
@@ -146,11 +148,11 @@ struct cut {
 
 static bool may_join(struct run *run, const struct cut *cut, size_t at, uint32_t shard)
 {
-    const struct forwarding *forwarding = &run->session->forwarding;
+    const struct forwarding *forwarding = run->session->forwarding;
     const struct forward_item *item = forward_item_at(forwarding, at);
     bool stays = shard == cut->shards[0] && cut->first_shard_count == cut->count;
     bool may_spread =
-        forwarding->mode == FORWARD_UNORDERED ||
+        run->session->routing == FORWARD_UNORDERED ||
         (forwarding->run_limit >= SPREAD_COMMANDS_MIN && cut->count < forwarding->run_limit);
     return shard < LIMIT_SHARDS && !runs_alone(item) &&
            item->is_no_touch == forward_item_at(forwarding, 0)->is_no_touch &&
@@ -160,7 +162,7 @@ static bool may_join(struct run *run, const struct cut *cut, size_t at, uint32_t
 
 static void cut_pipeline(struct run *run, uint32_t first_shard, struct cut *cut)
 {
-    const struct forwarding *forwarding = &run->session->forwarding;
+    const struct forwarding *forwarding = run->session->forwarding;
     const struct forward_item *item = forward_item_at(forwarding, 0);
     size_t bytes = item->bytes;
     uint32_t scripts = 0;
@@ -194,14 +196,14 @@ static void cut_pipeline(struct run *run, uint32_t first_shard, struct cut *cut)
 static void add_item(struct run *run, size_t at, uint32_t shard)
 {
     struct executor *executor = executor_of_run(run);
-    const struct forward_item *item = forward_item_at(&run->session->forwarding, at);
-    struct slice command = forward_item_command(&run->session->forwarding, at);
+    const struct forward_item *item = forward_item_at(run->session->forwarding, at);
+    struct slice command = forward_item_command(run->session->forwarding, at);
     const struct command_arguments *arguments = forward_decode(executor, command);
     struct share *share = run_share(run, shard);
     if (item->command->id == COMMAND_EXEC) {
         struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
         for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
-            claim_keys(run, share, part, &executor->forwarder.parts);
+            claim_keys(run, share, part, &executor->forwarder->parts);
         }
     } else {
         claim_keys(run, share, item->command, arguments);
@@ -214,7 +216,7 @@ static void add_item(struct run *run, size_t at, uint32_t shard)
 
 static void plan_pipeline(struct run *run, uint32_t first_shard)
 {
-    const struct forwarding *forwarding = &run->session->forwarding;
+    const struct forwarding *forwarding = run->session->forwarding;
     struct cut cut;
     cut_pipeline(run, first_shard, &cut);
     run->is_pipeline = true;
@@ -223,7 +225,8 @@ static void plan_pipeline(struct run *run, uint32_t first_shard)
         run->is_read &=
             forward_item_at(forwarding, cut.items[i])->command->class == COMMAND_CLASS_READ;
     }
-    choose_form(run, cut.first_shard_count < cut.count && forwarding->mode != FORWARD_UNORDERED);
+    choose_form(run,
+                cut.first_shard_count < cut.count && run->session->routing != FORWARD_UNORDERED);
     for (uint32_t i = 0; i < cut.count; i++) {
         add_item(run, cut.items[i], cut.shards[i]);
     }
@@ -271,7 +274,7 @@ struct survey {
 static struct survey survey_parts(struct run *run, struct slice commands)
 {
     struct executor *executor = executor_of_run(run);
-    const struct command_arguments *arguments = &executor->forwarder.parts;
+    const struct command_arguments *arguments = &executor->forwarder->parts;
     struct survey survey = {.place = PLACE_ANY, .home = PLACE_ANY};
     struct bytes_reader parts = bytes_reader_of(commands);
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
@@ -370,7 +373,7 @@ static void add_part(struct run *run, const struct command *part,
 /* Makes the commands of each share one EXEC, so that they share a budget. */
 static void wrap_shares(struct run *run, const struct command_arguments *whole)
 {
-    struct buf *scratch = &executor_of_run(run)->forwarder.scratch;
+    struct buf *scratch = &executor_of_run(run)->forwarder->scratch;
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         const struct slice words[EXEC_ARGUMENTS] = {SLICE_LITERAL("exec"), SLICE_LITERAL(""),
@@ -408,7 +411,7 @@ static void plan_exec(struct run *run, const struct forward_item *item,
     choose_form(run, join_places(survey.place, survey.home) == PLACE_SEVERAL);
     struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
-        add_part(run, part, &executor->forwarder.parts);
+        add_part(run, part, &executor->forwarder->parts);
     }
     if (!is_watchable || (run->is_lent && (run->claims_all || survey.has_definitions))) {
         struct reply reply = run_begin_reply(run);
@@ -429,7 +432,7 @@ static void plan_exec(struct run *run, const struct forward_item *item,
 
 static void plan_alone(struct run *run)
 {
-    struct forwarding *forwarding = &run->session->forwarding;
+    struct forwarding *forwarding = run->session->forwarding;
     const struct forward_item *item = forward_item_at(forwarding, 0);
     const struct command *command = item->command;
     const struct command_arguments *arguments =
@@ -469,7 +472,7 @@ void run_plan(struct run *run)
         plan_pipeline(run, place);
     }
     if (size_of_shares(run) > CALL_BYTES_MAX) {
-        forward_item_fail(&run->session->forwarding, 0, ITEM_REFUSED, ERROR_TOO_LARGE);
+        forward_item_fail(run->session->forwarding, 0, ITEM_REFUSED, ERROR_TOO_LARGE);
     }
     /* Locks would hold up the healthy shards for nothing. */
     for (uint32_t i = 0; i < run->shares_count; i++) {

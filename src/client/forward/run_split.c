@@ -3,7 +3,7 @@
 
 #include "base/number.h"
 #include "command/scan_options.h"
-#include "replica/run.h"
+#include "replica/apply/run.h"
 
 /* MERGE_LOCAL: the command is not of the kind. */
 static const enum merge merges_of_all[COMMAND_ID_COUNT] = {

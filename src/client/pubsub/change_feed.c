@@ -3,8 +3,8 @@
 
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "client/auth/identity.h"
 #include "client/executor_internal.h"
-#include "client/forward/forward.h"
 #include "client/pubsub/change_merge.h"
 #include "command/acl/acl_user.h"
 #include "replica/shard/shards.h"
@@ -184,7 +184,7 @@ static void wake(void *context)
     struct change_feed *feed = context;
     if (!feed->is_full && !feed->session->is_closing) {
         list_remove(&feed->link);
-        list_push_back(&feed->session->executor->feeds.ready, &feed->link);
+        list_push_back(&feed->session->executor->feeds->ready, &feed->link);
     }
 }
 
@@ -242,7 +242,7 @@ static enum progress advance(struct change_feed *feed, uint32_t *left)
 /* Where it belongs now. */
 static void settle(struct change_feed *feed, enum progress progress)
 {
-    struct change_feeds *feeds = &feed->session->executor->feeds;
+    struct change_feeds *feeds = feed->session->executor->feeds;
     list_remove(&feed->link);
     feed->is_full = progress == FEED_IS_FULL;
     if (progress == FEED_HAS_MORE) {
@@ -260,7 +260,7 @@ static void settle(struct change_feed *feed, enum progress progress)
  * can go on from there though nothing that he wants has changed for ages. */
 static void give_signs_of_life(struct executor *executor)
 {
-    struct change_feeds *feeds = &executor->feeds;
+    struct change_feeds *feeds = executor->feeds;
     uint64_t now_ms = executor_now_ms(executor);
     if (now_ms < feeds->look_at_ms) {
         return;
@@ -294,12 +294,12 @@ static void move_all(struct list *from, struct list *to)
 /* Something was added that the idle ones have not seen. */
 static bool has_news(const struct executor *executor)
 {
-    return replica_changes(executor->replica)->count != executor->feeds.seen;
+    return replica_changes(executor->replica)->count != executor->feeds->seen;
 }
 
 bool change_feeds_turn(struct executor *executor)
 {
-    struct change_feeds *feeds = &executor->feeds;
+    struct change_feeds *feeds = executor->feeds;
     if (feeds->count == 0 || replica_is_paused(executor->replica)) {
         return false;
     }
@@ -327,7 +327,7 @@ bool change_feeds_turn(struct executor *executor)
 
 uint64_t change_feeds_due_ms(const struct executor *executor)
 {
-    const struct change_feeds *feeds = &executor->feeds;
+    const struct change_feeds *feeds = executor->feeds;
     if (replica_is_paused(executor->replica)) {
         return UINT64_MAX;
     }
@@ -340,7 +340,7 @@ uint64_t change_feeds_due_ms(const struct executor *executor)
 
 void change_feed_begin(struct session *session, const struct change_feed_options *options)
 {
-    struct change_feeds *feeds = &session->executor->feeds;
+    struct change_feeds *feeds = session->executor->feeds;
     change_feed_end(session);
     size_t bytes = options->filter.pattern.size;
     struct change_feed *feed = mem_alloc_zeroed(1, sizeof(*feed) + bytes);
@@ -370,7 +370,7 @@ void change_feed_end(struct session *session)
         change_merge_destroy(session->feed->merge);
         mem_free(session->feed);
         session->feed = NULL;
-        session->executor->feeds.count--;
+        session->executor->feeds->count--;
     }
 }
 

@@ -15,7 +15,8 @@ bool fanout_has_memory(const struct session *session, size_t bytes)
         return false; /* its memory may not be counted any more */
     }
     return buf_size(output) + bytes <= SMALL_OUTPUT_BYTES ||
-           output->tail + bytes <= output->capacity || !client_memory_is_full(session->executor);
+           output->tail + bytes <= output->capacity ||
+           !executor_clients_are_too_large(session->executor);
 }
 
 void fanout_close(struct session *session)
@@ -23,14 +24,14 @@ void fanout_close(struct session *session)
     /* Unlike session_kill, this leaves the client's memory counted while it is still allocated. */
     if (!session->is_killed) {
         session->is_killed = true;
-        session->executor->fanout.closed_count++;
+        session->executor->fanout->closed_count++;
         session_touch(session);
     }
 }
 
 void fanout_end_turn(struct executor *executor)
 {
-    struct fanout *fanout = &executor->fanout;
+    struct fanout *fanout = executor->fanout;
     if (fanout->closed_count > 0) {
         logger_log(LOGGER_NOTICE,
                    "closing the connections of listening clients (%u): their messages need more "

@@ -1,9 +1,9 @@
 /* node_changes.c -- QUORUM CHANGES: what is asked for, and whether it can be had. */
 #include "base/number.h"
-#include "client/forward/forward.h"
 #include "client/node_commands.h"
+#include "client/pubsub/change_feed.h"
 #include "client/pubsub/change_merge.h"
-#include "client/refusal.h"
+#include "client/request/refusal.h"
 #include "client/shard/survey.h"
 #include "replica/call/calls.h"
 #include "replica/shard/shards.h"
@@ -155,9 +155,7 @@ static bool find_end(struct session *session, struct change_position *position)
 {
     struct executor *executor = session->executor;
     const struct shard_catalog *catalog = shards_catalog(executor->replica);
-    if (session_wait_begin(session, WAIT_SURVEY, find_deadline_ms(executor))) {
-        session->wait.survey = survey_create(executor);
-    }
+    survey_await(session, find_deadline_ms(executor));
     if (survey_has_cut(session->wait.survey)) {
         position->catalog_version = catalog->version;
         for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
@@ -180,6 +178,11 @@ static bool find_end(struct session *session, struct change_position *position)
     return false;
 }
 
+static void release_merge(struct session_wait *wait)
+{
+    change_merge_destroy(wait->merge);
+}
+
 /* Changes that are gone cause an error if that is known soon, and otherwise a gap. So a shard that
  * is down does not keep the feed from starting. */
 static enum execute_result resume_in_shards(struct session *session,
@@ -200,6 +203,7 @@ static enum execute_result resume_in_shards(struct session *session,
     }
     if (wait->merge == NULL) {
         wait->merge = change_merge_create(executor, &request->position, &request->filter);
+        wait->release = release_merge;
         wait->until_ms = now_ms + PATIENCE_MS;
     }
     char reason[CHANGE_MERGE_REASON_BYTES];

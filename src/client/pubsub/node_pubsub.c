@@ -2,6 +2,7 @@
 #include "base/glob.h"
 #include "base/mem.h"
 #include "client/node_commands.h"
+#include "client/pubsub/pubsub.h"
 
 /* Words of confirmations, by enum pubsub_kind. */
 static const char *const began[PUBSUB_KINDS] = {"subscribe", "psubscribe", "ssubscribe"};
@@ -26,7 +27,7 @@ static enum execute_result subscribe(struct session *session, enum pubsub_kind k
                                      const struct slice *arguments, uint32_t arguments_count)
 {
     for (uint32_t i = 1; i < arguments_count; i++) {
-        if (!pubsub_has_room(session->subscriptions.pubsub, arguments[i])) {
+        if (!pubsub_has_room(session->subscriptions->pubsub, arguments[i])) {
             reply_error(&session->reply, "ERR too many subscriptions on this node; unsubscribe "
                                          "from some, or connect to another node");
             return EXECUTE_TAKEN;
@@ -68,7 +69,7 @@ static enum execute_result unsubscribe(struct session *session, enum pubsub_kind
 void node_sunsubscribe_where(struct session *session,
                              bool (*matches)(const struct executor *executor, struct slice name))
 {
-    uint32_t count = session->subscriptions.counts[PUBSUB_SHARD];
+    uint32_t count = session->subscriptions->counts[PUBSUB_SHARD];
     if (count == 0) {
         return;
     }
@@ -132,7 +133,7 @@ static enum execute_result reply_channels(struct session *session, enum pubsub_k
         node_refuse_subcommand(session, "PUBSUB", arguments[1]);
         return EXECUTE_TAKEN;
     }
-    const struct list *all = &session->executor->pubsub.kinds[kind].all;
+    const struct list *all = &session->executor->pubsub->kinds[kind].all;
     size_t begin = reply_deferred_begin(&session->reply);
     uint64_t count = 0;
     for (struct list *link = all->next; link != all; link = link->next) {
@@ -152,7 +153,7 @@ static enum execute_result reply_counts(struct session *session, enum pubsub_kin
     reply_array(&session->reply, 2 * ((uint64_t)arguments_count - 2));
     for (uint32_t i = 2; i < arguments_count; i++) {
         const struct pubsub_topic *topic =
-            pubsub_find(&session->executor->pubsub, kind, arguments[i]);
+            pubsub_find(session->executor->pubsub, kind, arguments[i]);
         reply_bulk(&session->reply, arguments[i]);
         reply_integer(&session->reply, topic == NULL ? 0 : topic->subscriptions_count);
     }
@@ -189,6 +190,6 @@ enum execute_result node_pubsub_numpat(struct session *session, const struct sli
 {
     (void)arguments;
     (void)arguments_count;
-    reply_integer(&session->reply, session->executor->pubsub.kinds[PUBSUB_PATTERN].count);
+    reply_integer(&session->reply, session->executor->pubsub->kinds[PUBSUB_PATTERN].count);
     return EXECUTE_TAKEN;
 }

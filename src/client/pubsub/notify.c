@@ -2,8 +2,12 @@
 #include "client/pubsub/notify.h"
 
 #include "client/absences.h"
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward_events.h"
 #include "client/log_gap.h"
+#include "client/pubsub/pubsub.h"
+#include "client/pubsub/tracking.h"
 #include "replica/shard/shard_events.h"
 
 enum { TAPE_KEEP_BYTES = 64 * 1024 };
@@ -11,7 +15,7 @@ enum { TAPE_KEEP_BYTES = 64 * 1024 };
 static uint64_t count_receivers(void *context, bool is_sharded, struct slice channel)
 {
     struct executor *executor = context;
-    return pubsub_receivers(&executor->pubsub, &executor->fanout, is_sharded, channel);
+    return pubsub_receivers(executor->pubsub, executor->fanout, is_sharded, channel);
 }
 
 /* ---- What the keyspace tells ---- */
@@ -45,7 +49,7 @@ static void on_keyspace_event(void *context, enum keyspace_event event, uint32_t
         absences_look_again(executor, database);
         return;
     }
-    if (executor->tracking.clients_count > 0) {
+    if (executor->tracking->clients_count > 0) {
         tell_tracking(executor, event, key);
     }
     if (event == KEYSPACE_CHANGED || event == KEYSPACE_EXPIRED) {
@@ -70,21 +74,21 @@ struct command_events *notify_listen(struct executor *executor)
     const uint32_t forwarded = shard_events_asked(executor->replica) |
                                (shard_events_wanted(executor->replica) & BLOCKED_FORWARDED_CLASSES);
     events->wanted = forwarded;
-    if (executor->blocked.clients_count > 0) {
+    if (executor->blocked->clients_count > 0) {
         events->wanted |= NOTIFY_READY | NOTIFY_ALL_READY;
     }
-    if (executor->pubsub.subscriptions_count > 0) {
+    if (executor->pubsub->subscriptions_count > 0) {
         events->wanted |= NOTIFY_MESSAGE | NOTIFY_SHARD_MESSAGE | executor->notify_classes;
     }
-    bool are_absences_watched = executor->absent.count > 0;
-    bool are_caches_told = executor->tracking.clients_count > 0;
+    bool are_absences_watched = executor->absent->count > 0;
+    bool are_caches_told = executor->tracking->clients_count > 0;
     if (are_caches_told) {
         events->wanted |= NOTIFY_ALL_READY;
     }
     events->count_receivers = count_receivers;
     events->context = executor;
     bool is_keyspace_heard =
-        are_absences_watched || are_caches_told || executor->blocked.groups_count > 0 ||
+        are_absences_watched || are_caches_told || executor->blocked->groups_count > 0 ||
         (forwarded & (NOTIFY_READY | NOTIFY_CHANGED)) != 0 ||
         (events->wanted &
          (NOTIFY_EXPIRED | NOTIFY_NEW | NOTIFY_KEY_MISS | NOTIFY_HASH | NOTIFY_GENERIC)) != 0;
@@ -110,7 +114,7 @@ static void publish_event(struct executor *executor, const char *prefix,
     struct buf channel = {0};
     buf_append_format(&channel, "__key%s@%u__:", prefix, (unsigned)event->database);
     buf_append_slice(&channel, is_by_key ? event->key : event->name);
-    pubsub_publish(&executor->pubsub, &executor->fanout, false, buf_slice(&channel),
+    pubsub_publish(executor->pubsub, executor->fanout, false, buf_slice(&channel),
                    is_by_key ? event->name : event->key);
     buf_deinit(&channel);
 }
@@ -119,10 +123,10 @@ void notify_publish(struct executor *executor, const struct command_event *event
 {
     uint32_t classes = replica_options(executor->replica)->notify_classes;
     if ((event->class & (NOTIFY_MESSAGE | NOTIFY_SHARD_MESSAGE)) != 0) {
-        pubsub_publish(&executor->pubsub, &executor->fanout, event->class == NOTIFY_SHARD_MESSAGE,
+        pubsub_publish(executor->pubsub, executor->fanout, event->class == NOTIFY_SHARD_MESSAGE,
                        event->key, event->name);
     } else if ((event->class & executor->notify_classes) != 0 &&
-               executor->pubsub.subscriptions_count > 0) {
+               executor->pubsub->subscriptions_count > 0) {
         if ((classes & NOTIFY_KEYSPACE) != 0) {
             publish_event(executor, "space", event);
         }

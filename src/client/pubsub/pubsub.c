@@ -8,7 +8,11 @@
 #include "base/hash.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "client/auth/login.h"
+#include "client/client_memory.h"
 #include "client/executor_internal.h"
+#include "client/pubsub/fanout.h"
+#include "client/pubsub/tracking.h"
 #include "command/acl/acl_user.h"
 
 enum {
@@ -138,7 +142,7 @@ const struct pubsub_topic *pubsub_find(const struct pubsub *pubsub, enum pubsub_
 
 uint32_t pubsub_count(const struct session *session, enum pubsub_kind kind)
 {
-    const uint32_t *counts = session->subscriptions.counts;
+    const uint32_t *counts = session->subscriptions->counts;
     return kind == PUBSUB_SHARD ? counts[PUBSUB_SHARD]
                                 : counts[PUBSUB_CHANNEL] + counts[PUBSUB_PATTERN];
 }
@@ -159,8 +163,9 @@ bool pubsub_has_room(const struct pubsub *pubsub, struct slice name)
 static struct subscription *find_subscription(const struct session *session, enum pubsub_kind kind,
                                               const struct pubsub_topic *topic)
 {
-    bool in_topic = topic->subscriptions_count < session->subscriptions.counts[kind];
-    const struct list *all = in_topic ? &topic->subscriptions : &session->subscriptions.lists[kind];
+    bool in_topic = topic->subscriptions_count < session->subscriptions->counts[kind];
+    const struct list *all =
+        in_topic ? &topic->subscriptions : &session->subscriptions->lists[kind];
     for (struct list *link = all->next; link != all; link = link->next) {
         struct subscription *subscription =
             in_topic ? LIST_MEMBER(link, struct subscription, topic_link)
@@ -174,7 +179,7 @@ static struct subscription *find_subscription(const struct session *session, enu
 
 void pubsub_subscribe(struct session *session, enum pubsub_kind kind, struct slice name)
 {
-    struct pubsub *pubsub = session->subscriptions.pubsub;
+    struct pubsub *pubsub = session->subscriptions->pubsub;
     struct pubsub_topic *topic = find_or_add(pubsub, kind, name);
     if (find_subscription(session, kind, topic) != NULL) {
         return;
@@ -183,26 +188,26 @@ void pubsub_subscribe(struct session *session, enum pubsub_kind kind, struct sli
     subscription->session = session;
     subscription->topic = topic;
     list_push_back(&topic->subscriptions, &subscription->topic_link);
-    list_push_back(&session->subscriptions.lists[kind], &subscription->session_link);
+    list_push_back(&session->subscriptions->lists[kind], &subscription->session_link);
     topic->subscriptions_count++;
-    session->subscriptions.counts[kind]++;
+    session->subscriptions->counts[kind]++;
     pubsub->subscriptions_count++;
     pubsub->bytes += sizeof(*subscription);
-    session->subscriptions.bytes += sizeof(*subscription);
+    session->subscriptions->bytes += sizeof(*subscription);
 }
 
 static void end_subscription(struct session *session, enum pubsub_kind kind,
                              struct subscription *subscription)
 {
-    struct pubsub *pubsub = session->subscriptions.pubsub;
+    struct pubsub *pubsub = session->subscriptions->pubsub;
     struct pubsub_topic *topic = subscription->topic;
     list_remove(&subscription->topic_link);
     list_remove(&subscription->session_link);
     mem_free(subscription);
-    session->subscriptions.counts[kind]--;
+    session->subscriptions->counts[kind]--;
     pubsub->subscriptions_count--;
     pubsub->bytes -= sizeof(*subscription);
-    session->subscriptions.bytes -= sizeof(*subscription);
+    session->subscriptions->bytes -= sizeof(*subscription);
     if (--topic->subscriptions_count == 0) {
         remove_topic(pubsub, kind, topic);
     }
@@ -210,7 +215,7 @@ static void end_subscription(struct session *session, enum pubsub_kind kind,
 
 void pubsub_unsubscribe(struct session *session, enum pubsub_kind kind, struct slice name)
 {
-    struct pubsub *pubsub = session->subscriptions.pubsub;
+    struct pubsub *pubsub = session->subscriptions->pubsub;
     struct pubsub_topic *topic =
         find(&pubsub->kinds[kind], hash_bytes(pubsub->hash_seed, name), name);
     struct subscription *subscription =
@@ -222,7 +227,7 @@ void pubsub_unsubscribe(struct session *session, enum pubsub_kind kind, struct s
 
 static struct subscription *first_of(const struct session *session, enum pubsub_kind kind)
 {
-    const struct list *all = &session->subscriptions.lists[kind];
+    const struct list *all = &session->subscriptions->lists[kind];
     return list_is_empty(all) ? NULL : LIST_MEMBER(all->next, struct subscription, session_link);
 }
 
@@ -238,7 +243,7 @@ bool pubsub_first(const struct session *session, enum pubsub_kind kind, struct s
 bool pubsub_may_listen(const struct session *session, const struct acl_user *user)
 {
     for (enum pubsub_kind kind = 0; kind < PUBSUB_KINDS; kind++) {
-        const struct list *all = &session->subscriptions.lists[kind];
+        const struct list *all = &session->subscriptions->lists[kind];
         for (struct list *link = all->next; link != all && kind != PUBSUB_PREFIX;
              link = link->next) {
             if (!acl_allows_channel(
@@ -253,7 +258,7 @@ bool pubsub_may_listen(const struct session *session, const struct acl_user *use
 
 void pubsub_get_names(const struct session *session, enum pubsub_kind kind, struct slice *names)
 {
-    const struct list *all = &session->subscriptions.lists[kind];
+    const struct list *all = &session->subscriptions->lists[kind];
     for (struct list *link = all->next; link != all; link = link->next) {
         *names++ = LIST_MEMBER(link, struct subscription, session_link)->topic->name;
     }
@@ -263,7 +268,7 @@ bool pubsub_has_channel(const struct session *session,
                         bool (*passes)(enum pubsub_kind kind, struct slice name))
 {
     for (enum pubsub_kind kind = PUBSUB_CHANNEL; kind <= PUBSUB_PATTERN; kind++) {
-        const struct list *all = &session->subscriptions.lists[kind];
+        const struct list *all = &session->subscriptions->lists[kind];
         for (struct list *link = all->next; link != all; link = link->next) {
             if (passes(kind, LIST_MEMBER(link, struct subscription, session_link)->topic->name)) {
                 return true;
@@ -315,7 +320,7 @@ void pubsub_for_each(const struct pubsub_topic *topic,
 
 static void note_missed(struct session *session)
 {
-    struct session_subscriptions *subscriptions = &session->subscriptions;
+    struct session_subscriptions *subscriptions = session->subscriptions;
     if (list_is_empty(&subscriptions->missed_link)) {
         list_push_back(&subscriptions->pubsub->missed, &subscriptions->missed_link);
     }
@@ -327,7 +332,8 @@ static void unsubscribe_missed(struct pubsub *pubsub)
 {
     struct list *link;
     while ((link = list_pop_front(&pubsub->missed)) != NULL) {
-        struct session *session = LIST_MEMBER(link, struct session, subscriptions.missed_link);
+        struct session *session =
+            LIST_MEMBER(link, struct session_subscriptions, missed_link)->session;
         tracking_stop(session);
         pubsub_leave(session);
     }
@@ -379,7 +385,7 @@ static void hand_out(const struct pubsub_topic *topic, struct fanout *fanout, co
     for (struct list *link = all->next; link != all; link = link->next) {
         struct session *session = LIST_MEMBER(link, struct subscription, topic_link)->session;
         struct reply *reply = &session->reply;
-        const struct pubsub *pubsub = session->subscriptions.pubsub;
+        const struct pubsub *pubsub = session->subscriptions->pubsub;
         if (!login_may_receive(session) || (pubsub->admits != NULL && !pubsub->admits(session))) {
             continue;
         }

@@ -63,6 +63,7 @@ struct pubsub {
 
 /* What a session listens to. */
 struct session_subscriptions {
+    struct session *session;
     struct pubsub *pubsub;           /* whose topics they are */
     struct list lists[PUBSUB_KINDS]; /* oldest first */
     uint32_t counts[PUBSUB_KINDS];

@@ -6,6 +6,8 @@
 #include "base/mem.h"
 #include "base/number.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward_events.h"
+#include "client/pubsub/pubsub.h"
 #include "command/command_keys.h"
 #include "replica/shard/shards.h"
 
@@ -47,8 +49,8 @@ static void add_places(struct tracking *tracking)
 
 uint64_t tracking_number(struct session *session)
 {
-    struct tracking *tracking = &session->executor->tracking;
-    if (session->tracking.number == 0) {
+    struct tracking *tracking = session->executor->tracking;
+    if (session->tracking->number == 0) {
         if (tracking->free_place == 0) {
             add_places(tracking);
         }
@@ -56,21 +58,21 @@ uint64_t tracking_number(struct session *session)
         struct tracking_place *place = &tracking->places[position];
         tracking->free_place = place->next_free;
         place->session = session;
-        session->tracking.number = (uint64_t)place->generation << 32 | position;
+        session->tracking->number = (uint64_t)place->generation << 32 | position;
     }
-    return session->tracking.number;
+    return session->tracking->number;
 }
 
 static void give_number_back(struct session *session)
 {
-    struct tracking *tracking = &session->executor->tracking;
-    uint32_t position = (uint32_t)session->tracking.number;
+    struct tracking *tracking = session->executor->tracking;
+    uint32_t position = (uint32_t)session->tracking->number;
     if (position != 0) {
         struct tracking_place *place = &tracking->places[position];
         *place = (struct tracking_place){.generation = place->generation + 1,
                                          .next_free = tracking->free_place};
         tracking->free_place = position;
-        session->tracking.number = 0;
+        session->tracking->number = 0;
     }
 }
 
@@ -97,8 +99,8 @@ static uint32_t find_length(const struct tracking *tracking, size_t bytes)
 
 static void add_prefix(struct session *session, struct slice prefix)
 {
-    struct tracking *tracking = &session->executor->tracking;
-    bool is_new = pubsub_find(&session->executor->pubsub, PUBSUB_PREFIX, prefix) == NULL;
+    struct tracking *tracking = session->executor->tracking;
+    bool is_new = pubsub_find(session->executor->pubsub, PUBSUB_PREFIX, prefix) == NULL;
     pubsub_subscribe(session, PUBSUB_PREFIX, prefix);
     if (!is_new) {
         return;
@@ -118,8 +120,8 @@ static void add_prefix(struct session *session, struct slice prefix)
 
 static void remove_prefix(struct session *session, struct slice prefix)
 {
-    struct tracking *tracking = &session->executor->tracking;
-    const struct pubsub *pubsub = &session->executor->pubsub;
+    struct tracking *tracking = session->executor->tracking;
+    const struct pubsub *pubsub = session->executor->pubsub;
     size_t bytes = prefix.size;
     if (pubsub_find(pubsub, PUBSUB_PREFIX, prefix)->subscriptions_count == 1) {
         uint32_t position = find_length(tracking, bytes);
@@ -137,8 +139,8 @@ static void remove_prefix(struct session *session, struct slice prefix)
 void tracking_start(struct session *session, const struct session_tracking *wanted,
                     const struct slice *prefixes, uint32_t prefixes_count)
 {
-    struct tracking *tracking = &session->executor->tracking;
-    struct session_tracking *own = &session->tracking;
+    struct tracking *tracking = session->executor->tracking;
+    struct session_tracking *own = session->tracking;
     tracking->clients_count += own->is_on ? 0 : 1;
     tracking->broadcasts_count += wanted->is_broadcast && !own->is_broadcast ? 1 : 0;
     uint64_t number = tracking_number(session);
@@ -166,8 +168,8 @@ static void forget_all(struct tracking *tracking)
 
 void tracking_stop(struct session *session)
 {
-    struct tracking *tracking = &session->executor->tracking;
-    struct session_tracking *own = &session->tracking;
+    struct tracking *tracking = session->executor->tracking;
+    struct session_tracking *own = session->tracking;
     if (!own->is_on) {
         return;
     }
@@ -193,14 +195,14 @@ void tracking_leave(struct session *session)
 
 long long tracking_redirect_shown(const struct session *session)
 {
-    return session->tracking.is_on ? (long long)session->tracking.redirect_id : -1;
+    return session->tracking->is_on ? (long long)session->tracking->redirect_id : -1;
 }
 
 /* ---- Keys ---- */
 
 static bool remembers_reads(const struct session *session, bool is_said)
 {
-    const struct session_tracking *own = &session->tracking;
+    const struct session_tracking *own = session->tracking;
     return own->is_on && !own->is_broadcast && (!own->is_opt_in || is_said) &&
            (!own->is_opt_out || !is_said);
 }
@@ -208,15 +210,16 @@ static bool remembers_reads(const struct session *session, bool is_said)
 void tracking_begin_command(struct executor *executor, struct session *session,
                             const struct command_context *run)
 {
-    struct tracking *tracking = &executor->tracking;
+    struct tracking *tracking = executor->tracking;
     if (tracking->clients_count == 0 || session == NULL) {
         return;
     }
     bool is_script = command_runs_script(run->command);
     bool is_read = is_script || (run->command->flags & COMMAND_FLAG_READONLY) != 0;
-    tracking->changer = session->tracking.number;
-    tracking->reader =
-        is_read && remembers_reads(session, session->tracking.running_has_caching) ? session : NULL;
+    tracking->changer = session->tracking->number;
+    tracking->reader = is_read && remembers_reads(session, session->tracking->running_has_caching)
+                           ? session
+                           : NULL;
     tracking->script = is_script ? run : NULL;
     tracking->logged_read = !is_script && run->command->class == COMMAND_CLASS_WRITE ? run : NULL;
     tracking->script_state = TRACKING_SCRIPT_UNREAD;
@@ -225,8 +228,8 @@ void tracking_begin_command(struct executor *executor, struct session *session,
 static void remember(struct tracking *tracking, struct slice name)
 {
     struct tracked_key *key = tracking_table_add(&tracking->remembered, name);
-    tracking_table_add_client(&tracking->remembered, key, tracking->reader->tracking.number);
-    tracking->reader->tracking.emptied_shards = 0;
+    tracking_table_add_client(&tracking->remembered, key, tracking->reader->tracking->number);
+    tracking->reader->tracking->emptied_shards = 0;
 }
 
 static void remember_declared(struct tracking *tracking)
@@ -264,7 +267,7 @@ static void note_script_read(struct tracking *tracking)
 
 void tracking_note_call(struct executor *executor, const struct command_context *call)
 {
-    struct tracking *tracking = &executor->tracking;
+    struct tracking *tracking = executor->tracking;
     const struct command *command = call->command;
     if ((command->flags & COMMAND_FLAG_READONLY) != 0 && command->class == COMMAND_CLASS_WRITE &&
         tracking->reader != NULL && tracking->script != NULL) {
@@ -275,7 +278,7 @@ void tracking_note_call(struct executor *executor, const struct command_context 
 
 void tracking_end_command(struct executor *executor)
 {
-    struct tracking *tracking = &executor->tracking;
+    struct tracking *tracking = executor->tracking;
     if (tracking->reader != NULL && tracking->logged_read != NULL) {
         remember_keys(tracking, tracking->logged_read);
     }
@@ -290,7 +293,7 @@ void tracking_end_command(struct executor *executor)
 
 void tracking_note_read(struct executor *executor, struct slice name)
 {
-    struct tracking *tracking = &executor->tracking;
+    struct tracking *tracking = executor->tracking;
     if (tracking->reader == NULL) {
         return;
     }
@@ -323,15 +326,15 @@ static void note_change(struct tracking *tracking, struct slice name, uint64_t c
     }
     tracking_table_take(&tracking->remembered, key);
     const struct session *session = tracking_find(tracking, changer & ~TRACKING_FOREIGN);
-    if (session != NULL && session->tracking.is_no_loop) {
-        tracked_key_drop_client(key, session->tracking.number);
+    if (session != NULL && session->tracking->is_no_loop) {
+        tracked_key_drop_client(key, session->tracking->number);
     }
     tracking_tell_later(tracking, key);
 }
 
 void tracking_note_change(struct executor *executor, struct slice name, bool has_expired)
 {
-    struct tracking *tracking = &executor->tracking;
+    struct tracking *tracking = executor->tracking;
     if (tracking->script_state == TRACKING_SCRIPT_REMEMBERED) {
         tracking->script_state = TRACKING_SCRIPT_CHANGED;
     }
@@ -343,8 +346,8 @@ void tracking_note_change(struct executor *executor, struct slice name, bool has
 void tracking_note_all_changed(struct executor *executor)
 {
     const struct replica *replica = executor->replica;
-    executor->tracking.has_all_changed = executor->tracking.clients_count > 0;
-    if (executor->tracking.has_all_changed && shards_catalog(replica) != NULL) {
+    executor->tracking->has_all_changed = executor->tracking->clients_count > 0;
+    if (executor->tracking->has_all_changed && shards_catalog(replica) != NULL) {
         forward_note_floor(executor, shards_state(replica)->number, replica_shown_index(replica));
     }
 }
@@ -355,7 +358,7 @@ static bool is_broadcast_to(const struct session *session, struct slice name)
 {
     struct slice prefixes[TRACKING_PREFIXES_MAX];
     pubsub_get_names(session, PUBSUB_PREFIX, prefixes);
-    for (uint32_t i = 0; i < session->subscriptions.counts[PUBSUB_PREFIX]; i++) {
+    for (uint32_t i = 0; i < session->subscriptions->counts[PUBSUB_PREFIX]; i++) {
         if (prefixes[i].size <= name.size &&
             slice_equals(prefixes[i], slice_of(name.bytes, prefixes[i].size))) {
             return true;
@@ -367,20 +370,20 @@ static bool is_broadcast_to(const struct session *session, struct slice name)
 void tracking_note_forwarded_read(struct session *session, struct slice name, bool has_caching,
                                   bool may_be_stale)
 {
-    struct tracking *tracking = &session->executor->tracking;
-    session->tracking.emptied_shards = 0;
+    struct tracking *tracking = session->executor->tracking;
+    session->tracking->emptied_shards = 0;
     if (may_be_stale) {
-        if (session->tracking.is_broadcast ? is_broadcast_to(session, name)
-                                           : remembers_reads(session, has_caching)) {
+        if (session->tracking->is_broadcast ? is_broadcast_to(session, name)
+                                            : remembers_reads(session, has_caching)) {
             tracking_tell(session, name);
         }
     } else if (remembers_reads(session, has_caching)) {
         struct tracked_key *key = tracking_table_add(&tracking->remembered, name);
-        tracking_table_add_client(&tracking->remembered, key, session->tracking.number);
+        tracking_table_add_client(&tracking->remembered, key, session->tracking->number);
     }
 }
 
 void tracking_note_foreign_change(struct executor *executor, struct slice name, uint64_t changer)
 {
-    note_change(&executor->tracking, name, changer | TRACKING_FOREIGN);
+    note_change(executor->tracking, name, changer | TRACKING_FOREIGN);
 }

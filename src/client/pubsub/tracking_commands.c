@@ -5,6 +5,8 @@
 
 #include "base/number.h"
 #include "client/node_commands.h"
+#include "client/pubsub/pubsub.h"
+#include "client/pubsub/tracking.h"
 
 #define SWITCH_REFUSAL(mode)                                                                       \
     "ERR You can't switch " mode " before disabling tracking for this client, and then "           \
@@ -116,7 +118,7 @@ static int compare_names(const void *a, const void *b)
 /* The session's prefixes, in the order of Redis. */
 static void get_prefixes(const struct session *session, struct prefixes *out)
 {
-    out->count = session->subscriptions.counts[PUBSUB_PREFIX];
+    out->count = session->subscriptions->counts[PUBSUB_PREFIX];
     pubsub_get_names(session, PUBSUB_PREFIX, out->names);
     qsort(out->names, out->count, sizeof(out->names[0]), compare_names);
 }
@@ -145,7 +147,7 @@ static bool check_prefixes(struct session *session, const struct prefixes *wante
                 return false;
             }
         }
-        if (!pubsub_has_room(&session->executor->pubsub, wanted->names[i])) {
+        if (!pubsub_has_room(session->executor->pubsub, wanted->names[i])) {
             reply_error(&session->reply, "ERR too many prefixes on this node");
             return false;
         }
@@ -165,7 +167,7 @@ enum execute_result node_client_tracking(struct session *session, const struct s
         error = "ERR syntax error";
     }
     if (error == NULL && wanted.is_on) {
-        error = check_options(&session->tracking, &wanted, prefixes.count);
+        error = check_options(session->tracking, &wanted, prefixes.count);
     }
     if (error != NULL) {
         reply_error(&session->reply, error);
@@ -189,7 +191,7 @@ enum execute_result node_client_caching(struct session *session, const struct sl
                                         uint32_t arguments_count)
 {
     (void)arguments_count;
-    struct session_tracking *own = &session->tracking;
+    struct session_tracking *own = session->tracking;
     const char *error = NULL;
     if (!own->is_on) {
         error = "ERR CLIENT CACHING can be called only when the client is in tracking mode with "
@@ -225,7 +227,7 @@ enum execute_result node_client_getredir(struct session *session, const struct s
 
 static void reply_flags(struct reply *reply, const struct session *session)
 {
-    const struct session_tracking *own = &session->tracking;
+    const struct session_tracking *own = session->tracking;
     bool is_said = session->is_in_exec ? own->running_has_caching : own->next_has_caching;
     const struct {
         bool is_set;

@@ -4,7 +4,12 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "client/auth/identity.h"
+#include "client/client_memory.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
+#include "client/pubsub/fanout.h"
+#include "client/pubsub/pubsub.h"
 #include "client/pubsub/tracking.h"
 #include "command/acl/acl_user.h"
 #include "replica/shard/shards.h"
@@ -33,7 +38,7 @@ enum {
 static struct reply *begin_message(const struct tracking *tracking, struct session *session,
                                    size_t names_bytes)
 {
-    struct session_tracking *own = &session->tracking;
+    struct session_tracking *own = session->tracking;
     struct session *to = session;
     if (own->redirect_id != 0) {
         to = tracking_find(tracking, own->redirect);
@@ -79,7 +84,7 @@ static struct reply *begin_message(const struct tracking *tracking, struct sessi
 /* A FLUSHALL of a forwarded session empties every shard, and one message is enough for that. */
 static bool needs_null(struct session *session, uint32_t shard)
 {
-    struct session_tracking *own = &session->tracking;
+    struct session_tracking *own = session->tracking;
     uint64_t bit = UINT64_C(1) << shard;
     bool is_needed =
         own->is_broadcast || own->emptied_shards == 0 || (own->emptied_shards & bit) != 0;
@@ -89,12 +94,12 @@ static bool needs_null(struct session *session, uint32_t shard)
 
 static void tell_all_changed(struct executor *executor, uint32_t shard, bool only_broadcasts)
 {
-    struct tracking *tracking = &executor->tracking;
+    struct tracking *tracking = executor->tracking;
     bool is_own = shard == shards_state(executor->replica)->number;
     for (uint32_t i = 1; i < tracking->places_count; i++) {
         struct session *session = tracking->places[i].session;
-        if (session == NULL || !session->tracking.is_on ||
-            (only_broadcasts && !session->tracking.is_broadcast)) {
+        if (session == NULL || !session->tracking->is_on ||
+            (only_broadcasts && !session->tracking->is_broadcast)) {
             continue;
         }
         if (forward_is_on(session) ? needs_null(session, shard) : is_own) {
@@ -116,7 +121,7 @@ void tracking_tell_shard_changed(struct executor *executor, uint32_t shard)
 
 void tracking_tell(struct session *session, struct slice name)
 {
-    struct tracking *tracking = &session->executor->tracking;
+    struct tracking *tracking = session->executor->tracking;
     tracking->room_bytes -= MESSAGE_BYTES + (int64_t)name.size;
     struct reply *reply = begin_message(tracking, session, name.size);
     if (reply != NULL) {
@@ -129,14 +134,14 @@ void tracking_tell(struct session *session, struct slice name)
 static void tell(struct tracking *tracking, uint64_t client, struct slice name)
 {
     struct session *session = tracking_find(tracking, client);
-    if (session != NULL && session->tracking.is_on && !session->tracking.is_broadcast) {
+    if (session != NULL && session->tracking->is_on && !session->tracking->is_broadcast) {
         tracking_tell(session, name);
     }
 }
 
 void tracking_hand_out(struct executor *executor)
 {
-    struct tracking *tracking = &executor->tracking;
+    struct tracking *tracking = executor->tracking;
     if (tracking->has_all_changed) {
         tracking->has_all_changed = false;
         tracking_table_discard(&tracking->remembered, &tracking->garbage);
@@ -160,7 +165,7 @@ void tracking_hand_out(struct executor *executor)
  * more. */
 static bool keep_to_limit(struct executor *executor)
 {
-    struct tracking *tracking = &executor->tracking;
+    struct tracking *tracking = executor->tracking;
     uint64_t keys_max = replica_options(executor->replica)->tracking_keys_max;
     uint64_t count = tracking->remembered.count;
     if (keys_max == 0 || count <= keys_max) {
@@ -230,7 +235,7 @@ static void add_match(struct changes *changes, const struct match *match)
 static uint64_t find_matches(const struct executor *executor, const struct changed_key *key,
                              struct changes *changes)
 {
-    const struct tracking *tracking = &executor->tracking;
+    const struct tracking *tracking = executor->tracking;
     uint64_t clients_count = 0;
     for (uint32_t i = 0; i < tracking->lengths_count; i++) {
         size_t bytes = tracking->lengths[i].bytes;
@@ -238,7 +243,7 @@ static uint64_t find_matches(const struct executor *executor, const struct chang
             break;
         }
         struct slice prefix = slice_of(key->name.bytes, bytes);
-        struct match match = {pubsub_find(&executor->pubsub, PUBSUB_PREFIX, prefix), key};
+        struct match match = {pubsub_find(executor->pubsub, PUBSUB_PREFIX, prefix), key};
         if (match.prefix != NULL) {
             add_match(changes, &match);
             clients_count += match.prefix->subscriptions_count;
@@ -267,7 +272,7 @@ static struct changed_key *add_key(struct changes *changes, uint64_t hash, struc
 /* Takes as many changes as one turn has room for; returns their bytes. */
 static size_t gather(const struct executor *executor, struct changes *changes)
 {
-    const struct tracking *tracking = &executor->tracking;
+    const struct tracking *tracking = executor->tracking;
     struct bytes_reader log = bytes_reader_of(buf_slice(&tracking->changed));
     int64_t room_bytes = ROOM_BYTES;
     for (uint32_t i = 0; i < CHANGES_A_TURN && room_bytes > 0 && bytes_left(&log) > 0; i++) {
@@ -288,7 +293,7 @@ static size_t gather(const struct executor *executor, struct changes *changes)
 /* With NOLOOP, a client does not hear of what it changed itself. */
 static bool concerns(const struct session *session, const struct match *match)
 {
-    const struct session_tracking *own = &session->tracking;
+    const struct session_tracking *own = session->tracking;
     uint64_t changer = match->key->changer;
     return ((changer & TRACKING_FOREIGN) == 0 || forward_is_on(session)) &&
            (!own->is_no_loop || (changer & ~TRACKING_FOREIGN) != own->number);
@@ -341,7 +346,7 @@ static void tell_by_prefix(const struct tracking *tracking, struct changes *chan
 
 static void broadcast(struct executor *executor)
 {
-    struct tracking *tracking = &executor->tracking;
+    struct tracking *tracking = executor->tracking;
     uint32_t places_count = CHANGES_A_TURN * 2;
     struct changes changes = {
         .keys = mem_alloc(CHANGES_A_TURN * sizeof(*changes.keys)),
@@ -358,7 +363,7 @@ static void broadcast(struct executor *executor)
 
 bool tracking_turn(struct executor *executor)
 {
-    struct tracking *tracking = &executor->tracking;
+    struct tracking *tracking = executor->tracking;
     tracking->room_bytes = ROOM_BYTES;
     if (tracking->clients_count == 0 && tracking->first == NULL && tracking->garbage == NULL) {
         return false;

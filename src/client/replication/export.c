@@ -7,10 +7,11 @@
 #include "base/assert.h"
 #include "base/logger.h"
 #include "base/mem.h"
+#include "client/auth/login.h"
 #include "client/executor_internal.h"
-#include "replica/memory_guard.h"
+#include "replica/resources/memory_guard.h"
 #include "replica/shard/shards.h"
-#include "replica/snapshot.h"
+#include "replica/snapshot/snapshot.h"
 
 enum {
     /* Put into an output at a time. */
@@ -37,7 +38,7 @@ static void make_digits(struct executor *executor, char out[EXPORT_ID_BYTES])
 
 static void begin_stream(struct executor *executor)
 {
-    struct export *export = &executor->export;
+    struct export *export = executor->export;
     struct keyspace *keyspace = replica_keyspace(executor->replica);
     uint8_t mark[EFFECTS_MARK_BYTES];
     const struct replica_host *host = replica_host(executor->replica);
@@ -59,7 +60,7 @@ static void begin_stream(struct executor *executor)
 
 static void end_stream(struct executor *executor)
 {
-    struct export *export = &executor->export;
+    struct export *export = executor->export;
     struct keyspace *keyspace = replica_keyspace(executor->replica);
     if (keyspace == export->keyspace) {
         keyspace_set_recorder(keyspace, NULL);
@@ -72,7 +73,7 @@ static void end_stream(struct executor *executor)
 /* Nobody can go on from what the stream had. */
 static void break_stream(struct executor *executor, const char *why)
 {
-    struct export *export = &executor->export;
+    struct export *export = executor->export;
     if (export->clients_count > 0) {
         logger_log(LOGGER_NOTICE, "Redis replicas need a full resync: %s", why);
     }
@@ -86,7 +87,7 @@ static void break_stream(struct executor *executor, const char *why)
 
 void export_end_unit(struct executor *executor)
 {
-    struct export *export = &executor->export;
+    struct export *export = executor->export;
     struct slice commands;
     if (replica_keyspace(executor->replica) != export->keyspace) {
         break_stream(executor, "this node's data was replaced by a snapshot");
@@ -114,7 +115,7 @@ void export_note_message(struct export *export, const struct command_context *ru
 /* The state is that of an index now: whoever gets it goes on from here. */
 static void add_mark(struct executor *executor, uint64_t index)
 {
-    struct export *export = &executor->export;
+    struct export *export = executor->export;
     if (export->marks_count > 0 && export->marks[export->marks_count - 1].index == index) {
         return;
     }
@@ -158,9 +159,9 @@ static void begin_data(struct executor *executor, struct export_client *client,
     client->offset = mark->offset;
     client->phase = EXPORT_DATA;
     client->heard_ms = executor_now_ms(executor);
-    executor->export.whole++;
+    executor->export->whole++;
     if (client->acknowledges) {
-        buf_append_format(&session->output, "+FULLRESYNC %s %" PRIu64 "\r\n", executor->export.id,
+        buf_append_format(&session->output, "+FULLRESYNC %s %" PRIu64 "\r\n", executor->export->id,
                           mark->offset);
     }
     logger_log(LOGGER_NOTICE, "replica %s: full resync with the data at Raft log index %" PRIu64,
@@ -193,8 +194,8 @@ static uint64_t wait_for_copy(struct executor *executor, struct export_client *c
     struct replica *replica = executor->replica;
     const struct peer_snapshot *copy = snapshot_send_copy(replica);
     if (client->index > 0 && copy != NULL && copy->index >= client->index) {
-        const struct export_mark *mark = find_mark(&executor->export, copy->index);
-        const struct export_mark without_stream = {copy->index, executor->export.log.end};
+        const struct export_mark *mark = find_mark(executor->export, copy->index);
+        const struct export_mark without_stream = {copy->index, executor->export->log.end};
         if (mark != NULL || client->wants_data_alone) {
             begin_data(executor, client, mark != NULL ? mark : &without_stream);
             return client->index;
@@ -203,7 +204,7 @@ static uint64_t wait_for_copy(struct executor *executor, struct export_client *c
     }
     if (client->index == 0) {
         client->index = replica_applied_index(replica);
-        client->offset = executor->export.log.end;
+        client->offset = executor->export->log.end;
         add_mark(executor, client->index);
     }
     keep_waiting(executor, client);
@@ -238,7 +239,7 @@ static void note_backlog(struct executor *executor, const struct export_client *
 
 static void serve_clients(struct executor *executor)
 {
-    struct export *export = &executor->export;
+    struct export *export = executor->export;
     uint64_t index = 0;
     for (struct list *link = export->clients.next; link != &export->clients; link = link->next) {
         struct export_client *client = LIST_MEMBER(link, struct export_client, link);
@@ -265,7 +266,7 @@ static void serve_clients(struct executor *executor)
 /* Drops what nobody needs. */
 static void shorten(struct executor *executor)
 {
-    struct export *export = &executor->export;
+    struct export *export = executor->export;
     uint64_t bytes = options_of(executor)->export_backlog_bytes;
     uint64_t offset = export->log.end > bytes ? export->log.end - bytes : 0;
     for (struct list *link = export->clients.next; link != &export->clients; link = link->next) {
@@ -277,7 +278,7 @@ static void shorten(struct executor *executor)
 
 static void ping(struct executor *executor)
 {
-    struct export *export = &executor->export;
+    struct export *export = executor->export;
     uint64_t now_ms = executor_now_ms(executor);
     if (export->clients_count > 0 &&
         now_ms >= export->pinged_ms + options_of(executor)->export_ping_seconds * 1000) {
@@ -288,7 +289,7 @@ static void ping(struct executor *executor)
 
 void export_turn(struct executor *executor)
 {
-    struct export *export = &executor->export;
+    struct export *export = executor->export;
     uint64_t now_ms = executor_now_ms(executor);
     export_note_end(executor, export);
     if (!export->is_on && export->clients_count == 0) {
@@ -353,7 +354,7 @@ static void take_data(struct session *session, struct export_client *client)
 void export_refill(struct session *session)
 {
     struct export_client *client = session->export;
-    const struct export *export = &session->executor->export;
+    const struct export *export = session->executor->export;
     if (session->is_killed || buf_size(&session->output) >= REFILL_BYTES ||
         !login_may_receive(session)) {
         return;
@@ -369,7 +370,7 @@ void export_refill(struct session *session)
 
 uint64_t export_owes(const struct session *session)
 {
-    const struct export *export = &session->executor->export;
+    const struct export *export = session->executor->export;
     bool is_behind = export_is_client(session) && export->is_on && session->export->offset > 0 &&
                      needs_stream(session->export);
     return is_behind ? export->log.end - session->export->offset : 0;
@@ -393,7 +394,7 @@ void export_leave(struct session *session)
         host->rdb_end(host->context, client->rdb);
     }
     if (client->phase != EXPORT_ASKED) {
-        session->executor->export.clients_count--;
+        session->executor->export->clients_count--;
     }
     list_remove(&client->link);
     mem_free(client);

@@ -6,7 +6,7 @@
  * DESIGN.
  *
  *   the data     a Redis database file, made by another process from a copy of a snapshot
- *                (replica/rdb_stream.h), as fast as the client takes it
+ *                (replica/snapshot/rdb_stream.h), as fast as the client takes it
  *   the stream   what each entry did, as commands (command/rdb/effects.h), gathered once for all
  *                replicas in export_log.h; each takes from there when it has taken what it was sent
  *
@@ -27,7 +27,7 @@
 #include "base/list.h"
 #include "client/replication/export_log.h"
 #include "command/rdb/effects.h"
-#include "replica/rdb_stream.h"
+#include "replica/snapshot/rdb_stream.h"
 
 struct command_context;
 struct executor;

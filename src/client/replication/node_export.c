@@ -10,7 +10,6 @@
 #include "client/catch_up.h"
 #include "client/client_memory.h"
 #include "client/node_commands.h"
-#include "client/refusal.h"
 #include "client/replication/export.h"
 #include "replica/shard/shards.h"
 
@@ -144,7 +143,7 @@ static const char *find_obstacle(const struct session *session)
 
 static void begin(struct session *session, enum export_phase phase, bool acknowledges)
 {
-    struct export *export = &session->executor->export;
+    struct export *export = session->executor->export;
     struct export_client *client = client_of(session);
     client->phase = phase;
     client->acknowledges = acknowledges;
@@ -193,7 +192,7 @@ enum execute_result node_psync(struct session *session, const struct slice *argu
     if (!export_is_client(session) && catch_up_holds(session)) {
         return EXECUTE_STALLED;
     }
-    struct export *export = &session->executor->export;
+    struct export *export = session->executor->export;
     const char *obstacle = find_obstacle(session);
     uint64_t offset = 0;
     if (obstacle != NULL) {
@@ -218,7 +217,7 @@ enum execute_result node_psync(struct session *session, const struct slice *argu
 void export_describe(const struct executor *executor, struct buf *out)
 {
     static const char *const phases[] = {"", "wait_bgsave", "send_bulk", "send_bulk", "online"};
-    const struct export *export = &executor->export;
+    const struct export *export = executor->export;
     uint32_t number = 0;
     buf_append_format(out, "export_replicas:%u\r\n", export->clients_count);
     for (const struct list *link = export->clients.next; link != &export->clients;

@@ -13,15 +13,17 @@
 
 #include "base/mem.h"
 #include "base/number.h"
+#include "client/auth/login.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
-#include "client/refusal.h"
+#include "client/numbering.h"
 #include "client/replication/migration.h"
+#include "client/request/refusal.h"
 #include "command/acl/acl_user.h"
 #include "command/migrate_options.h"
-#include "replica/exec.h"
+#include "replica/apply/exec.h"
+#include "replica/apply/watches.h"
 #include "replica/remote_call.h"
-#include "replica/watches.h"
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
 
@@ -296,7 +298,7 @@ static enum execute_result begin(struct session *session)
     struct replica *replica = session->executor->replica;
     const char *refusal = replica_is_state_missing(replica)
                               ? ERROR_STATE_MISSING
-                              : numbering_find_migrate_refusal(&session->numbering);
+                              : numbering_find_migrate_refusal(session->numbering);
     if (refusal != NULL) {
         reply_error(&session->reply, refusal);
         return EXECUTE_TAKEN;

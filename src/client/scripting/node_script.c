@@ -1,6 +1,7 @@
-/* node_script.c -- SCRIPT KILL and FUNCTION KILL: see replica/script_permit.h. */
+/* node_script.c -- SCRIPT KILL and FUNCTION KILL: see replica/apply/script_permit.h. */
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/scripting/resting.h"
 
 #define NOT_BUSY "NOTBUSY No scripts in execution right now."
 #define UNKILLABLE                                                                                 \
@@ -12,7 +13,7 @@
 static enum execute_result kill_script(struct session *session, bool is_function)
 {
     const struct executor *executor = session->executor;
-    const struct resting *resting = &executor->resting;
+    const struct resting *resting = executor->resting;
     bool has_asked = session_waits_for(session, WAIT_SCRIPT_KILL);
     bool is_over = !replica_is_paused(executor->replica) ||
                    !command_runs_script(resting->run->command) ||

@@ -8,12 +8,13 @@
 #include <string.h>
 
 #include "client/executor_internal.h"
+#include "client/pubsub/fanout.h"
 #include "script/script.h"
 
 void resting_begin(struct executor *executor, struct session *client, bool is_heard,
                    const struct waiter *waiter)
 {
-    struct resting *resting = &executor->resting;
+    struct resting *resting = executor->resting;
     resting->client = client;
     replica_note_client(executor->replica, client);
     resting->session = is_heard ? client : NULL;
@@ -25,18 +26,18 @@ void resting_begin(struct executor *executor, struct session *client, bool is_he
     resting->reply_start = resting->session == NULL ? 0 : buf_size(&resting->session->output);
     resting->begun_ms = 0;
     resting->runs++;
-    fanout_renew(&executor->fanout);
+    fanout_renew(executor->fanout);
 }
 
 void resting_note_given_up(struct executor *executor, const struct waiter *waiter)
 {
-    struct resting *resting = &executor->resting;
+    struct resting *resting = executor->resting;
     resting->is_given_up |= replica_is_paused(executor->replica) && waiter == resting->waiter;
 }
 
 struct session *resting_end(struct executor *executor, size_t *reply_start)
 {
-    struct resting *resting = &executor->resting;
+    struct resting *resting = executor->resting;
     if (resting->has_earlier) {
         struct buf *output = &resting->session->output;
         struct slice all = buf_slice(output);
@@ -70,7 +71,7 @@ static void exchange_outputs(struct resting *resting)
 void resting_pause(void *context, bool is_begin)
 {
     struct executor *executor = context;
-    struct resting *resting = &executor->resting;
+    struct resting *resting = executor->resting;
     if (is_begin && resting->begun_ms == 0) {
         resting->begun_ms = executor_now_ms(executor);
     }
@@ -93,7 +94,7 @@ bool resting_is_busy(const struct executor *executor)
 {
     uint64_t threshold_ms = replica_options(executor->replica)->busy_reply_ms;
     return replica_is_paused(executor->replica) && threshold_ms > 0 &&
-           executor_now_ms(executor) - executor->resting.busy_since_ms >= threshold_ms;
+           executor_now_ms(executor) - executor->resting->busy_since_ms >= threshold_ms;
 }
 
 static bool is_of(const struct command *command, const char *container)
@@ -140,7 +141,7 @@ bool resting_answer_stats(struct session *session, const struct command *command
                           const struct slice *arguments, uint32_t arguments_count)
 {
     struct executor *executor = session->executor;
-    const struct resting *resting = &executor->resting;
+    const struct resting *resting = executor->resting;
     if (command->id != COMMAND_FUNCTION_STATS || session->requests_count > 0 ||
         !resting_runs_function(resting)) {
         return false;

@@ -1,4 +1,4 @@
-/* resting.h -- what clients see while a script takes a rest in the middle (replica/work.h).
+/* resting.h -- what clients see while a script takes a rest in the middle (replica/apply/work.h).
  *
  * The client that the script is for gets the replies to what it had asked before, and nothing of
  * the one that is being written. The others wait, as they would if the script ran on; once it has

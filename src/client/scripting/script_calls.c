@@ -1,9 +1,15 @@
 /* script_calls.c -- see script_calls.h. */
 #include "client/scripting/script_calls.h"
 
+#include "client/auth/acl_log.h"
+#include "client/auth/audit.h"
 #include "client/node_commands.h"
+#include "client/pubsub/tracking.h"
+#include "client/replication/export.h"
 #include "client/shard/routing.h"
+#include "client/stats/client_stats.h"
 #include "client/stats/monitor.h"
+#include "client/stats/slow_log.h"
 #include "script/script.h"
 
 static void refused(struct executor *executor, const struct command_context *call)
@@ -12,10 +18,10 @@ static void refused(struct executor *executor, const struct command_context *cal
     executor_count_error(executor, slice_of(text.bytes + 1, text.size - 1));
     if (call->denial.reason != ACL_ALLOWED && call->client != NULL) {
         acl_log_denial((struct session *)(uintptr_t)call->client, &call->denial, ACL_LOG_SCRIPT);
-        audit_note_run(call->client, call, 0, "script", executor->audit.applied_index);
+        audit_note_run(call->client, call, 0, "script", executor->audit->applied_index);
     }
     if (call->command != NULL) {
-        executor->stats.commands[call->command->id].rejected_calls++;
+        executor->stats->commands[call->command->id].rejected_calls++;
     }
 }
 
@@ -23,14 +29,14 @@ static void ended(struct executor *executor, const struct command_context *call)
 {
     /* A script that runs on lent values may yet be thrown away (replica/call/lend.h). */
     if (call->keyspace == replica_keyspace(executor->replica)) {
-        export_note_message(&executor->export, call);
+        export_note_message(executor->export, call);
         routing_note_message(executor, call);
     }
     tracking_note_call(executor, call);
     executor_count_command(executor, call->command, call->reply->out, 0, executor->call_begin_us);
     executor->call_end_steps = script_engine_steps(call->scripts);
     if (call->client != NULL) {
-        audit_note_run(call->client, call, 0, "script", executor->audit.applied_index);
+        audit_note_run(call->client, call, 0, "script", executor->audit->applied_index);
         monitor_show_call(executor, call);
         slow_log_note_call(executor, call);
     }

@@ -9,9 +9,6 @@
 
 #include "client/executor_internal.h"
 
-/* The number of script steps that count as one microsecond. */
-enum { SCRIPT_CALLS_MICROSECOND_STEPS = 100 };
-
 /* Before a command runs: has the executor told what it calls, if it is a script, which MONITOR sees
  * before its commands. */
 void script_calls_listen(struct executor *executor, struct command_context *context);

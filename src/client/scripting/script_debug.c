@@ -1,9 +1,11 @@
 /* script_debug.c -- see script_debug.h. */
 #include "client/scripting/script_debug.h"
 
+#include "client/auth/identity.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
-#include "client/readers.h"
+#include "client/request/readers.h"
+#include "client/transaction.h"
 #include "command/acl/acl_user.h"
 #include "command/meter.h"
 #include "script/debugger.h"
@@ -63,9 +65,9 @@ const char *script_debug_find_refusal(const struct session *session, const struc
     if (session->debug_mode == SESSION_DEBUG_REFUSED) {
         return SYNC_REFUSAL;
     }
-    return session->transaction.is_open ? "ERR A script cannot be debugged in a transaction. Use "
-                                          "SCRIPT DEBUG NO before MULTI"
-                                        : NULL;
+    return session->transaction->is_open ? "ERR A script cannot be debugged in a transaction. Use "
+                                           "SCRIPT DEBUG NO before MULTI"
+                                         : NULL;
 }
 
 /* In the copy of the process. */

@@ -1,9 +1,12 @@
 /* definition_commands.c -- see definition_commands.h. */
 #include "client/shard/definition_commands.h"
 
-#include "client/executor_checks.h"
+#include "client/auth/audit.h"
+#include "client/auth/login.h"
 #include "client/executor_internal.h"
-#include "client/pipeline.h"
+#include "client/numbering.h"
+#include "client/request/checks.h"
+#include "client/request/pipeline.h"
 #include "replica/shard/definitions.h"
 
 bool definition_commands_take(const struct session *session, const struct command *command,
@@ -12,7 +15,7 @@ bool definition_commands_take(const struct session *session, const struct comman
     const struct replica *replica = session->executor->replica;
     /* The stored reply of a numbered write belongs to this shard's log. */
     if (!definitions_are_changed_by(command) || !definitions_are_shared(replica) ||
-        session->numbering.is_on) {
+        session->numbering->is_on) {
         return false;
     }
     /* The next command of a forwarded pipeline may call the script on any shard. */

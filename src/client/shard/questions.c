@@ -75,7 +75,7 @@ void question_send(struct executor *executor, struct shard_question *question,
 {
     struct buf mail = {0};
     if (question->id == 0) {
-        open_question(&executor->questions, question);
+        open_question(executor->questions, question);
     }
     question->sent_ms = executor_now_ms(executor);
     bytes_put_u8(&mail, (uint8_t)kind);
@@ -87,7 +87,7 @@ void question_send(struct executor *executor, struct shard_question *question,
 
 void question_end(struct executor *executor, struct shard_question *question)
 {
-    close_question(&executor->questions, question);
+    close_question(executor->questions, question);
     buf_deinit(&question->answer);
 }
 
@@ -122,7 +122,7 @@ bool asked_has_caught_up(struct executor *executor, struct asked *asked)
 static void read_mail(void *context, const struct shard_mail *mail)
 {
     struct executor *executor = context;
-    struct questions *questions = &executor->questions;
+    struct questions *questions = executor->questions;
     struct bytes_reader reader = bytes_reader_of(mail->body);
     uint8_t kind = bytes_get_u8(&reader);
     uint64_t id = bytes_get_u64(&reader);
@@ -172,7 +172,7 @@ static enum asked_outcome serve(struct executor *executor, struct pending *pendi
 /* Returns how soon to look again. */
 static uint64_t serve_some(struct executor *executor)
 {
-    struct questions *questions = &executor->questions;
+    struct questions *questions = executor->questions;
     struct buf answer = {0};
     uint64_t wait_ms = LOOK_MS;
     uint32_t answers = 0;
@@ -196,7 +196,7 @@ static uint64_t serve_some(struct executor *executor)
 void questions_turn(struct executor *executor)
 {
     enum { FEW = 64 };
-    struct questions *questions = &executor->questions;
+    struct questions *questions = executor->questions;
     uint64_t now_ms = executor_now_ms(executor);
     if (shard_mail_is_waiting(executor->replica)) {
         shard_mail_take(executor->replica, read_mail, executor);
@@ -218,5 +218,5 @@ uint64_t questions_due_ms(const struct executor *executor)
         return UINT64_MAX;
     }
     return shard_mail_is_waiting(executor->replica) ? executor_now_ms(executor)
-                                                    : executor->questions.due_ms;
+                                                    : executor->questions->due_ms;
 }

@@ -5,7 +5,9 @@
 
 #include "base/address.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/node_commands.h"
+#include "client/transaction.h"
 #include "command/command_slots.h"
 #include "replica/call/calls.h"
 #include "replica/shard/shard_identity.h"
@@ -290,7 +292,7 @@ enum routing_verdict routing_check(struct session *session, const struct command
         return judge(session, shards_route(replica, 0), 0, error);
     }
     /* Once the wait is over, the command meets the lock where it runs, and gets TRYAGAIN. */
-    if (meets_lock && !session->transaction.is_open &&
+    if (meets_lock && !session->transaction->is_open &&
         waits(session, replica_options(replica)->request_timeout_ms)) {
         return ROUTING_HOLD;
     }

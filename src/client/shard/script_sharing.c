@@ -2,6 +2,8 @@
 #include "client/shard/script_sharing.h"
 
 #include "client/executor_internal.h"
+#include "client/numbering.h"
+#include "client/transaction.h"
 #include "replica/shard/definitions.h"
 
 static void begin_load(struct session *session, uint32_t argument, struct slice text)
@@ -62,7 +64,7 @@ bool script_sharing_holds(struct session *session, const struct command *command
         return load_scripts(session, command, arguments, 1, 2);
     }
     /* Such a SCRIPT LOAD runs on one shard, and does not wait for the others. */
-    bool is_single = session->numbering.is_on || session->transaction.is_open;
+    bool is_single = session->numbering->is_on || session->transaction->is_open;
     if (id == COMMAND_SCRIPT_EXISTS || (id == COMMAND_SCRIPT_LOAD && is_single)) {
         return load_scripts(session, command, arguments, 2, arguments_count);
     }

@@ -2,17 +2,21 @@
 #include "client/shard/shard_news.h"
 
 #include "client/absences.h"
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 #include "client/log_gap.h"
 #include "client/node_commands.h"
+#include "client/pubsub/fanout.h"
+#include "client/pubsub/pubsub.h"
+#include "client/pubsub/tracking.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
 
 static void deliver(void *context, struct slice channel, struct slice message)
 {
     struct executor *executor = context;
-    fanout_renew(&executor->fanout);
-    pubsub_publish(&executor->pubsub, &executor->fanout, false, channel, message);
+    fanout_renew(executor->fanout);
+    pubsub_publish(executor->pubsub, executor->fanout, false, channel, message);
 }
 
 static bool has_left(const struct executor *executor, struct slice key)
@@ -38,7 +42,7 @@ void shard_news_turn(struct executor *executor)
     for (struct list *link = executor->sessions.next; link != &executor->sessions;
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
-        absences_note_gap(&session->transaction);
+        absences_note_gap(session->transaction);
         if (!forward_is_on(session)) {
             node_sunsubscribe_where(session, has_left);
         }

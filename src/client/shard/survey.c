@@ -194,3 +194,16 @@ uint32_t survey_find_awaited(const struct survey *survey)
     }
     return SHARD_NONE;
 }
+
+static void release_survey(struct session_wait *wait)
+{
+    survey_destroy(wait->survey);
+}
+
+void survey_await(struct session *session, uint64_t until_ms)
+{
+    if (session_wait_begin(session, WAIT_SURVEY, until_ms)) {
+        session->wait.survey = survey_create(session->executor);
+        session->wait.release = release_survey;
+    }
+}

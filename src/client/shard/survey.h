@@ -11,6 +11,8 @@
 
 struct survey;
 
+struct session;
+
 struct survey_answer {
     uint64_t index;
     uint64_t catalog_version;
@@ -22,6 +24,9 @@ struct survey_answer {
 /* For a node that has a catalog. survey_destroy accepts NULL. */
 struct survey *survey_create(struct executor *executor);
 void survey_destroy(struct survey *survey);
+
+/* Begins WAIT_SURVEY with a new survey, unless the session already waits for one. */
+void survey_await(struct session *session, uint64_t until_ms);
 
 /* Goes on, and returns whether every shard has answered, with every slot counted once. Call it
  * every few milliseconds. */

@@ -2,29 +2,28 @@
 #include "client/stats/client_stats.h"
 
 #include "client/executor_internal.h"
-#include "client/scripting/script_calls.h"
 #include "script/script.h"
 
 bool executor_sample(struct executor *executor)
 {
     uint64_t now_ms = executor_now_ms(executor);
-    uint64_t elapsed_ms = now_ms - executor->stats.sampled_ms;
+    uint64_t elapsed_ms = now_ms - executor->stats->sampled_ms;
     if (elapsed_ms < 1000) {
         return false;
     }
     /* CONFIG RESETSTAT resets the counter. */
-    uint64_t since = executor->stats.commands_processed < executor->stats.sampled_commands
+    uint64_t since = executor->stats->commands_processed < executor->stats->sampled_commands
                          ? 0
-                         : executor->stats.commands_processed - executor->stats.sampled_commands;
-    executor->stats.operations_per_second = since * 1000 / elapsed_ms;
-    executor->stats.sampled_ms = now_ms;
-    executor->stats.sampled_commands = executor->stats.commands_processed;
+                         : executor->stats->commands_processed - executor->stats->sampled_commands;
+    executor->stats->operations_per_second = since * 1000 / elapsed_ms;
+    executor->stats->sampled_ms = now_ms;
+    executor->stats->sampled_commands = executor->stats->commands_processed;
     return true;
 }
 
 void executor_count_error(struct executor *executor, struct slice text)
 {
-    executor->stats.error_replies++;
+    executor->stats->error_replies++;
     char code[ERROR_CODE_BYTES];
     size_t size = 0;
     while (size < text.size && size < sizeof(code) - 1 && text.bytes[size] > ' ') {
@@ -34,15 +33,16 @@ void executor_count_error(struct executor *executor, struct slice text)
         code[size] = letter == ':' || letter == '#' || text.bytes[size] > '~' ? '_' : letter;
         size++;
     }
-    error_stats_add(executor->stats.errors, &executor->stats.errors_count, slice_of(code, size), 1);
+    error_stats_add(executor->stats->errors, &executor->stats->errors_count, slice_of(code, size),
+                    1);
 }
 
 uint64_t executor_note_memory(struct executor *executor, const struct host_facts *facts,
                               const struct keyspace_stats *stats)
 {
     uint64_t used_bytes = facts->memory_startup_bytes + stats->memory_bytes;
-    if (used_bytes > executor->stats.memory_peak_bytes) {
-        executor->stats.memory_peak_bytes = used_bytes;
+    if (used_bytes > executor->stats->memory_peak_bytes) {
+        executor->stats->memory_peak_bytes = used_bytes;
     }
     return used_bytes;
 }
@@ -62,8 +62,8 @@ static bool has_script_just_ended(const struct executor *executor, const struct 
 static inline struct slice count_reply(struct executor *executor, const struct command *command,
                                        struct slice text, size_t before)
 {
-    struct command_stats *stats = &executor->stats.commands[command->id];
-    executor->stats.commands_processed++;
+    struct command_stats *stats = &executor->stats->commands[command->id];
+    executor->stats->commands_processed++;
     stats->calls++;
     stats->microseconds += executor->last_us;
     latency_note_command(executor, command, executor->last_us);

@@ -7,6 +7,9 @@
 #include "command/acl/acl_user.h"
 #include "command/command.h"
 
+/* The number of script steps that count as one microsecond. */
+enum { SCRIPT_CALLS_MICROSECOND_STEPS = 100 };
+
 struct keyspace_stats;
 
 /* Clients' traffic as INFO shows it. */
@@ -20,6 +23,7 @@ struct client_stats {
     /* CONFIG RESETSTAT resets these. */
     uint64_t commands_processed;
     uint64_t error_replies;
+    uint64_t evicted_clients;
     uint64_t wrong_passwords;
     uint64_t memory_peak_bytes;               /* the highest used_memory that INFO has seen */
     uint64_t denials[ACL_NO_SORT_OPTION + 1]; /* commands that ACL rules refused, by reason */

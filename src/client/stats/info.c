@@ -7,27 +7,30 @@
 
 #include "base/address.h"
 #include "base/version.h"
-#include "client/admin/node_quarantine.h"
+#include "client/auth/audit.h"
+#include "client/blocking/blocked.h"
 #include "client/client_pause.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/pubsub/change_feed.h"
+#include "client/pubsub/pubsub.h"
+#include "client/pubsub/tracking.h"
+#include "client/replication/export.h"
+#include "client/stats/client_stats.h"
 #include "client/stats/info_allocator.h"
 #include "client/stats/info_keyspace.h"
+#include "client/stats/info_raft.h"
 #include "client/stats/shard_figures.h"
 #include "command/scripting/script_store.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_retries.h"
-#include "replica/currency.h"
 #include "replica/figures.h"
-#include "replica/health.h"
-#include "replica/leader_priority.h"
-#include "replica/member_version.h"
-#include "replica/memory_guard.h"
-#include "replica/replicas_up.h"
-#include "replica/roster.h"
-#include "replica/round_trips.h"
-#include "replica/snapshot.h"
-#include "replica/wall_clocks.h"
+#include "replica/members/leader_priority.h"
+#include "replica/members/replicas_up.h"
+#include "replica/members/roster.h"
+#include "replica/read/currency.h"
+#include "replica/resources/memory_guard.h"
+#include "replica/snapshot/snapshot.h"
 
 struct info {
     struct buf *out;
@@ -86,16 +89,16 @@ static void clients(struct info *info)
     LINE("connected_clients:%u\r\ncluster_connections:%u\r\nmaxclients:%u\r\n",
          info->executor->clients_count, info->figures.peers_count, info->facts->clients_max);
     LINE("blocked_clients:%u\r\ntracking_clients:%u\r\nclients_in_timeout_table:%u\r\n",
-         info->executor->waiting_count + info->executor->blocked.clients_count -
-             info->executor->blocked.settling_count - info_keyspace_count_waiting(info->executor) +
+         info->executor->waiting_count + info->executor->blocked->clients_count -
+             info->executor->blocked->settling_count - info_keyspace_count_waiting(info->executor) +
              client_pause_count(info->executor),
-         info->executor->tracking.clients_count, info->executor->blocked.timers_count);
+         info->executor->tracking->clients_count, info->executor->blocked->timers_count);
     node_count_clients(info->executor, info->out);
     const struct change_log *changes = replica_changes(info->replica);
     char place[CHANGE_PLACE_BYTES];
     change_place_write(change_log_begin(changes), place);
     LINE("change_feeds:%u\r\nchanges_after:%s\r\nchanges_bytes:%llu\r\n",
-         info->executor->feeds.count, place, (u64)changes->bytes);
+         info->executor->feeds->count, place, (u64)changes->bytes);
 }
 
 static void memory_limit(struct info *info)
@@ -126,9 +129,9 @@ static void memory(struct info *info)
     human(text, sizeof(text), facts->memory_resident_bytes);
     LINE("used_memory_rss:%llu\r\nused_memory_rss_human:%s\r\n", (u64)facts->memory_resident_bytes,
          text);
-    human(text, sizeof(text), info->executor->stats.memory_peak_bytes);
+    human(text, sizeof(text), info->executor->stats->memory_peak_bytes);
     LINE("used_memory_peak:%llu\r\nused_memory_peak_human:%s\r\n",
-         (u64)info->executor->stats.memory_peak_bytes, text);
+         (u64)info->executor->stats->memory_peak_bytes, text);
     LINE("used_memory_startup:%llu\r\nused_memory_dataset:%llu\r\n",
          (u64)facts->memory_startup_bytes, (u64)(stats.memory_bytes - facts->memory_startup_bytes));
     human(text, sizeof(text), facts->memory_system_bytes);
@@ -147,7 +150,7 @@ static void memory(struct info *info)
     double used = stats.memory_bytes == 0 ? 1 : (double)stats.memory_bytes;
     LINE("used_memory_peak_perc:%.2f%%\r\n",
          100 * used /
-             (double)(info->executor->stats.memory_peak_bytes + (stats.memory_bytes == 0)));
+             (double)(info->executor->stats->memory_peak_bytes + (stats.memory_bytes == 0)));
     LINE("maxmemory_policy:%s\r\n", eviction_policy_names[options->policy]);
     info_allocator_memory(info->out, stats.memory_bytes, facts->memory_resident_bytes);
     uint64_t counted_bytes =
@@ -159,8 +162,7 @@ static void memory(struct info *info)
     LINE("retry_records:%llu\r\nretry_records_dropped:%llu\r\n",
          (u64)keyspace_keys_count(keyspace, KEYSPACE_RETRIES),
          (u64)keyspace_retry_use(keyspace)->dropped);
-    LINE("mem_clients_slaves:0\r\nmem_clients_normal:%llu\r\n",
-         (u64)info->executor->client_memory.bytes);
+    LINE("mem_clients_slaves:0\r\nmem_clients_normal:%llu\r\n", (u64)info->executor->clients_bytes);
     LINE("mem_allocator:%s\r\nlazyfree_pending_objects:%llu\r\nlazyfreed_objects:%llu\r\n",
          facts->malloc_name, (u64)stats.containers_to_free, (u64)stats.containers_freed);
 }
@@ -224,7 +226,7 @@ static void persistence(struct info *info)
  * second ago). */
 static void sample_traffic(struct info *info)
 {
-    struct traffic_sample *sample = &info->executor->stats.traffic;
+    struct traffic_sample *sample = &info->executor->stats->traffic;
     uint64_t elapsed_ms = replica_now_ms(info->replica) - sample->sampled_ms;
     if (elapsed_ms < 1000) {
         return;
@@ -249,19 +251,19 @@ static void stats_section(struct info *info)
     struct keyspace_stats stats;
     keyspace_get_stats(replica_keyspace(info->replica), &stats);
     LINE("total_connections_received:%llu\r\ntotal_commands_processed:%llu\r\n",
-         (u64)facts->connections_received, (u64)info->executor->stats.commands_processed);
-    LINE("instantaneous_ops_per_sec:%llu\r\n", (u64)info->executor->stats.operations_per_second);
+         (u64)facts->connections_received, (u64)info->executor->stats->commands_processed);
+    LINE("instantaneous_ops_per_sec:%llu\r\n", (u64)info->executor->stats->operations_per_second);
     LINE("total_net_input_bytes:%llu\r\ntotal_net_output_bytes:%llu\r\n",
          (u64)facts->net_input_bytes, (u64)facts->net_output_bytes);
     LINE("total_net_repl_input_bytes:%llu\r\ntotal_net_repl_output_bytes:%llu\r\n",
          (u64)facts->peer_input_bytes, (u64)facts->peer_output_bytes);
     LINE("instantaneous_input_kbps:%.2f\r\ninstantaneous_output_kbps:%.2f\r\n",
-         info->executor->stats.traffic.input_kbps, info->executor->stats.traffic.output_kbps);
+         info->executor->stats->traffic.input_kbps, info->executor->stats->traffic.output_kbps);
     LINE("rejected_connections:%llu\r\nsync_full:0\r\nsync_partial_ok:0\r\nsync_partial_err:0\r\n",
          (u64)facts->connections_rejected);
     LINE("expired_keys:%llu\r\nevicted_keys:%llu\r\nevicted_clients:%llu\r\n",
          (u64)stats.expired_keys, (u64)info->figures.evicted_keys,
-         (u64)info->executor->client_memory.evicted_clients);
+         (u64)info->executor->stats->evicted_clients);
     LINE("expired_subkeys:%llu\r\n", (u64)stats.expired_fields);
     LINE("evicted_scripts:%llu\r\n", (u64)stats.evicted_scripts);
     info_allocator_stats(info->out);
@@ -270,28 +272,28 @@ static void stats_section(struct info *info)
     LINE("expiry_paused_ms:%lld\r\n",
          (long long)keyspace_paused_ms(replica_keyspace(info->executor->replica)));
     LINE("keyspace_hits:%llu\r\nkeyspace_misses:%llu\r\n", (u64)stats.hits, (u64)stats.misses);
-    const struct pubsub_topics *topics = info->executor->pubsub.kinds;
+    const struct pubsub_topics *topics = info->executor->pubsub->kinds;
     LINE("pubsub_channels:%u\r\npubsub_patterns:%u\r\npubsubshard_channels:%u\r\n",
          topics[PUBSUB_CHANNEL].count, topics[PUBSUB_PATTERN].count, topics[PUBSUB_SHARD].count);
     LINE("latest_fork_usec:0\r\ntotal_forks:0\r\nmigrate_cached_sockets:0\r\n");
-    const struct latency *latency = &info->executor->latency;
+    const struct latency *latency = info->executor->latency;
     LINE("loop_turns:%llu\r\nloop_turns_over_5ms:%llu\r\nloop_turn_longest_us:%llu\r\n",
          (u64)latency->turns, (u64)latency->turns_over_5ms, (u64)latency->longest_turn_us);
     LINE("loop_work_longest_us:%llu\r\n", (u64)latency->longest_work_us);
     LINE("eventloop_cycles:%llu\r\neventloop_duration_sum:%llu\r\n", (u64)latency->turns,
          (u64)latency->turns_us);
-    const struct tracking *tracking = &info->executor->tracking;
+    const struct tracking *tracking = info->executor->tracking;
     LINE("tracking_total_keys:%u\r\ntracking_total_items:%llu\r\ntracking_total_prefixes:%u\r\n",
          tracking->remembered.count, (u64)tracking->remembered.clients_count,
          topics[PUBSUB_PREFIX].count);
-    LINE("total_error_replies:%llu\r\n", (u64)info->executor->stats.error_replies);
-    const uint64_t *denials = info->executor->stats.denials;
-    LINE("acl_access_denied_auth:%llu\r\n", (u64)info->executor->stats.wrong_passwords);
+    LINE("total_error_replies:%llu\r\n", (u64)info->executor->stats->error_replies);
+    const uint64_t *denials = info->executor->stats->denials;
+    LINE("acl_access_denied_auth:%llu\r\n", (u64)info->executor->stats->wrong_passwords);
     LINE("acl_access_denied_cmd:%llu\r\nacl_access_denied_key:%llu\r\n",
          (u64)denials[ACL_NO_COMMAND], (u64)(denials[ACL_NO_KEY] + denials[ACL_NO_SORT_OPTION]));
     LINE("acl_access_denied_channel:%llu\r\n", (u64)denials[ACL_NO_CHANNEL]);
     LINE("audit_log_lines:%llu\r\naudit_log_dropped:%llu\r\naudit_log_error:%s\r\n",
-         (u64)facts->audit_lines, (u64)(facts->audit_dropped + info->executor->audit.omitted_ever),
+         (u64)facts->audit_lines, (u64)(facts->audit_dropped + info->executor->audit->omitted_ever),
          facts->audit_error == NULL ? "" : facts->audit_error);
 }
 
@@ -371,7 +373,7 @@ static void modules(struct info *info)
 static void commandstats(struct info *info)
 {
     for (int id = 0; id < COMMAND_ID_COUNT; id++) {
-        const struct command_stats *stats = &info->executor->stats.commands[id];
+        const struct command_stats *stats = &info->executor->stats->commands[id];
         if (stats->calls + stats->rejected_calls + stats->failed_calls > 0) {
             double per_call =
                 stats->calls == 0 ? 0 : (double)stats->microseconds / (double)stats->calls;
@@ -386,8 +388,8 @@ static void commandstats(struct info *info)
 
 static void errorstats(struct info *info)
 {
-    for (uint32_t i = 0; i < info->executor->stats.errors_count; i++) {
-        const struct error_stat *stat = &info->executor->stats.errors[i];
+    for (uint32_t i = 0; i < info->executor->stats->errors_count; i++) {
+        const struct error_stat *stat = &info->executor->stats->errors[i];
         LINE("errorstat_%s:count=%llu\r\n", stat->code, (u64)stat->count);
     }
 }
@@ -408,128 +410,9 @@ static void keyspace(struct info *info)
     info_keyspace_write(info->session, info->out);
 }
 
-static const char *role_word(enum raft_role role)
-{
-    switch (role) {
-    case RAFT_FOLLOWER:
-        return "follower";
-    case RAFT_PRE_CANDIDATE:
-    case RAFT_CANDIDATE:
-        return "candidate";
-    case RAFT_LEADER:
-        return "leader";
-    }
-    return "";
-}
-
-static void raft_nodes(struct info *info)
-{
-    struct replica *replica = info->replica;
-    const struct raft_member *members[LIMIT_MEMBERS];
-    uint32_t members_count = replica_members_by_name(replica, members);
-    struct raft_progress progress[LIMIT_MEMBERS];
-    uint32_t count = replica_get_progress(replica, progress, LIMIT_MEMBERS);
-    LINE("raft_nodes:%u\r\n", members_count);
-    for (uint32_t i = 0; i < members_count; i++) {
-        const struct raft_member *member = members[i];
-        LINE("node%u:id=%s,role=%s,raft=%s,http=%s,redis=%s", i,
-             replica_node_name(replica, member->id), raft_member_role_text(member->role),
-             member->raft_address, replica_node_http_address(replica, member->id),
-             replica_node_redis_address(replica, member->id));
-        for (uint32_t j = 0; j < count; j++) {
-            if (progress[j].id == member->id) {
-                LINE(",match=%llu,reachable=%d", (u64)progress[j].match_index,
-                     progress[j].recently_active);
-            }
-        }
-        const struct peer_node_info *told = replica_peer_info(replica, member->id);
-        if (told != NULL && told->tls_port != 0) {
-            LINE(",tls_port=%u", told->tls_port);
-        }
-        if (told != NULL && told->https_address[0] != '\0') {
-            LINE(",https=%s", told->https_address);
-        }
-        const struct placement *placement = replica_placement(replica, member->id);
-        if (placement->zone[0] != '\0') {
-            LINE(",zone=%s", placement->zone);
-        }
-        if (placement_priority(placement) != PLACEMENT_PRIORITY_DEFAULT) {
-            LINE(",priority=%u", placement->priority);
-        }
-        uint64_t round_trip_us = round_trips_estimate_us(replica, member->id);
-        if (round_trip_us != 0) {
-            LINE(",round_trip_us=%llu", (u64)round_trip_us);
-        }
-        LINE(",version=%s\r\n", member_version_text(replica, member->id));
-    }
-}
-
-struct difference_lines {
-    struct info *info;
-    uint32_t count;
-};
-
-static void write_difference(const char *text, void *context)
-{
-    struct difference_lines *lines = context;
-    struct info *info = lines->info;
-    LINE("raft_difference%u:%s\r\n", lines->count, text);
-    lines->count++;
-}
-
-static void raft_health(struct info *info)
-{
-    char reasons[HEALTH_TEXT_BYTES];
-    replica_describe_health(info->replica, reasons);
-    LINE("raft_is_ready:%s\r\nraft_not_ready_reason:%s\r\n", reasons[0] == '\0' ? "yes" : "no",
-         reasons);
-    LINE("raft_has_state:%s\r\n", replica_is_state_missing(info->replica) ? "no" : "yes");
-}
-
 static void raft(struct info *info)
 {
-    struct replica_status status;
-    replica_get_status(info->replica, &status);
-    LINE("raft_node_id:%s\r\nraft_cluster_id:", replica_node_name(info->replica, status.raft.id));
-    for (int i = 0; i < RAFT_CLUSTER_ID_BYTES; i++) {
-        LINE("%02x", status.cluster_id[i]);
-    }
-    LINE("\r\nraft_role:%s\r\nraft_is_voting:%s\r\nraft_leader_id:%s\r\nraft_term:%llu\r\n",
-         role_word(status.raft.role), status.raft.is_voter ? "yes" : "no", status.leader_name,
-         (u64)status.raft.term);
-    LINE("raft_commit_index:%llu\r\nraft_applied_index:%llu\r\nraft_last_index:%llu\r\n",
-         (u64)status.raft.commit_index, (u64)status.applied_index, (u64)status.raft.last_index);
-    LINE("raft_persisted_index:%llu\r\nraft_first_index:%llu\r\nraft_leader_changes:%llu\r\n",
-         (u64)status.raft.persisted_index, (u64)status.raft.first_index,
-         (u64)status.leader_changes);
-    LINE("raft_follower_commits:%llu\r\n", (u64)status.raft.concluded_count);
-    LINE("raft_clock_ms:%lld\r\nraft_state_hash:%016llx\r\nraft_unanswered_bytes:%llu\r\n",
-         (long long)status.clock_ms, (u64)status.state_hash, (u64)status.unanswered_bytes);
-    const struct raft_member *self =
-        raft_configuration_find(replica_configuration(info->replica), status.raft.id);
-    LINE("raft_member_role:%s\r\nraft_configuration_index:%llu\r\nraft_disk_state:%s\r\n",
-         self == NULL ? "none" : raft_member_role_text(self->role),
-         (u64)status.raft.configuration_index, info->figures.is_disk_low ? "low" : "ok");
-    LINE("raft_leader_priority:%u\r\n",
-         placement_priority(replica_placement(info->replica, status.raft.id)));
-    LINE("raft_level:%u\r\nraft_level_waits_for:%s\r\n",
-         keyspace_level(replica_keyspace(info->replica)), member_version_awaited(info->replica));
-    LINE("raft_clock_epoch_ms:%lld\r\nraft_clock_error_ms:%lld\r\n",
-         (long long)keyspace_epoch(replica_keyspace(info->replica)),
-         (long long)wall_clocks_error_ms(info->replica));
-    LINE("raft_check_index:%llu\r\nraft_check_hash:%016llx\r\n", (u64)info->figures.check_index,
-         (u64)info->figures.check_hash);
-    const struct host_facts *facts = info->facts;
-    LINE("raft_links:%u\r\nraft_links_without_tls:%u\r\nraft_links_without_secret:%u\r\n",
-         facts->links_count, facts->links_without_tls, facts->links_without_secret);
-    struct raft_timers timers = round_trips_timers(info->replica);
-    LINE("raft_election_timeout_min_ms:%u\r\nraft_election_timeout_max_ms:%u\r\n",
-         timers.election_ms_min, timers.election_ms_max);
-    raft_nodes(info);
-    struct difference_lines lines = {info, 0};
-    replica_visit_differences(info->replica, write_difference, &lines);
-    node_quarantine_write_info(info->replica, info->out);
-    raft_health(info);
+    info_raft(info->out, info->replica, &info->figures, info->facts);
 }
 
 static const struct section {

@@ -2,7 +2,6 @@
 #include "client/stats/info_keyspace.h"
 
 #include "client/executor_internal.h"
-#include "client/forward/forward.h"
 #include "client/shard/survey.h"
 #include "replica/shard/shards.h"
 
@@ -17,9 +16,7 @@ bool info_keyspace_holds(struct session *session)
     if (!forward_is_on(session) || !may_stall || replica_is_paused(executor->replica)) {
         return false;
     }
-    if (session_wait_begin(session, WAIT_SURVEY, now_ms + PATIENCE_MS)) {
-        session->wait.survey = survey_create(executor);
-    }
+    survey_await(session, now_ms + PATIENCE_MS);
     return !survey_has_counts(session->wait.survey) && now_ms < session->wait.until_ms;
 }
 

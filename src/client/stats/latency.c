@@ -6,6 +6,7 @@
 #include "base/number.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/stats/client_stats.h"
 
 enum { TURN_LONG_US = 5000, GRAPH_LEVELS = 4 };
 
@@ -27,7 +28,7 @@ static bool is_long(const struct executor *executor, uint64_t us)
 
 static void add_sample(struct executor *executor, enum latency_event event, uint64_t us)
 {
-    struct latency *latency = &executor->latency;
+    struct latency *latency = executor->latency;
     uint64_t ms = us / 1000;
     if (!is_long(executor, us)) {
         return;
@@ -60,10 +61,10 @@ void latency_note_command(struct executor *executor, const struct command *comma
     while (bucket < LATENCY_BUCKETS - 1 && us > latency_bucket_end_us(bucket)) {
         bucket++;
     }
-    executor->stats.histograms[command->id].buckets[bucket]++;
+    executor->stats->histograms[command->id].buckets[bucket]++;
     if (is_long(executor, us)) {
         bool is_fast = (command->flags & COMMAND_FLAG_FAST) != 0;
-        executor->latency.commands_us += us;
+        executor->latency->commands_us += us;
         add_sample(executor, is_fast ? LATENCY_FAST_COMMAND : LATENCY_COMMAND, us);
     }
 }
@@ -71,7 +72,7 @@ void latency_note_command(struct executor *executor, const struct command *comma
 void latency_note_turn(struct executor *executor, uint64_t us, uint64_t writing_us)
 {
     uint64_t work_us = us - writing_us;
-    struct latency *latency = &executor->latency;
+    struct latency *latency = executor->latency;
     latency->turns++;
     latency->turns_us += us;
     latency->turns_over_5ms += us > TURN_LONG_US;
@@ -86,7 +87,7 @@ void latency_note_turn(struct executor *executor, uint64_t us, uint64_t writing_
 
 void latency_reset_turns(struct executor *executor)
 {
-    struct latency *latency = &executor->latency;
+    struct latency *latency = executor->latency;
     latency->turns = 0;
     latency->turns_us = 0;
     latency->turns_over_5ms = 0;
@@ -99,7 +100,7 @@ void latency_reset_turns(struct executor *executor)
 /* Of the calls that clients are told of. */
 static uint64_t count_calls(const struct executor *executor, uint32_t id)
 {
-    const struct latency_histogram *histogram = &executor->stats.histograms[id];
+    const struct latency_histogram *histogram = &executor->stats->histograms[id];
     bool is_told = replica_options(executor->replica)->tracks_latency;
     uint64_t count = 0;
     for (uint32_t bucket = 0; is_told && bucket < LATENCY_BUCKETS; bucket++) {
@@ -129,7 +130,7 @@ void latency_write_percentiles(const struct executor *executor, struct buf *out)
 {
     const struct percentiles *shown = &replica_options(executor->replica)->latency_percentiles;
     for (uint32_t id = 0; id < COMMAND_ID_COUNT; id++) {
-        const struct latency_histogram *histogram = &executor->stats.histograms[id];
+        const struct latency_histogram *histogram = &executor->stats->histograms[id];
         uint64_t count = count_calls(executor, id);
         if (count == 0) {
             continue;
@@ -172,7 +173,7 @@ enum execute_result node_latency_latest(struct session *session, const struct sl
     size_t begin = reply_deferred_begin(&session->reply);
     uint64_t count = 0;
     for (uint32_t event = 0; event < LATENCY_EVENTS; event++) {
-        const struct latency_series *series = &session->executor->latency.series[event];
+        const struct latency_series *series = &session->executor->latency->series[event];
         if (series->count == 0) {
             continue;
         }
@@ -194,7 +195,7 @@ enum execute_result node_latency_history(struct session *session, const struct s
     (void)arguments_count;
     uint32_t event = find_event(arguments[2]);
     const struct latency_series *series =
-        event == LATENCY_EVENTS ? NULL : &session->executor->latency.series[event];
+        event == LATENCY_EVENTS ? NULL : &session->executor->latency->series[event];
     reply_array(&session->reply, series == NULL ? 0 : series->count);
     for (uint32_t i = 0; series != NULL && i < series->count; i++) {
         reply_array(&session->reply, 2);
@@ -209,7 +210,7 @@ enum execute_result node_latency_reset(struct session *session, const struct sli
 {
     int64_t reset = 0;
     for (uint32_t event = 0; event < LATENCY_EVENTS; event++) {
-        struct latency_series *series = &session->executor->latency.series[event];
+        struct latency_series *series = &session->executor->latency->series[event];
         bool is_named = arguments_count == 2;
         for (uint32_t i = 2; i < arguments_count; i++) {
             is_named = is_named || find_event(arguments[i]) == event;
@@ -248,7 +249,7 @@ enum execute_result node_latency_graph(struct session *session, const struct sli
     (void)arguments_count;
     uint32_t event = find_event(arguments[2]);
     const struct latency_series *series =
-        event == LATENCY_EVENTS ? NULL : &session->executor->latency.series[event];
+        event == LATENCY_EVENTS ? NULL : &session->executor->latency->series[event];
     if (series == NULL || series->count == 0) {
         reply_error_format(&session->reply, "ERR No samples available for event '%.*s'",
                            (int)(arguments[2].size < 128 ? arguments[2].size : 128),
@@ -280,7 +281,7 @@ enum execute_result node_latency_doctor(struct session *session, const struct sl
         [LATENCY_LOG_WRITE] = "the disk is slow or busy: see raft_db_fsync_usec_max in INFO",
     };
     _Static_assert(sizeof(advice) / sizeof(advice[0]) == LATENCY_EVENTS, "each event has one");
-    const struct latency *latency = &session->executor->latency;
+    const struct latency *latency = session->executor->latency;
     uint64_t threshold_ms = replica_options(session->executor->replica)->latency_threshold_ms;
     struct buf text = {0};
     if (threshold_ms == 0) {
@@ -309,7 +310,7 @@ enum execute_result node_latency_doctor(struct session *session, const struct sl
 static bool reply_histogram(struct session *session, uint32_t id)
 {
     struct reply *reply = &session->reply;
-    const struct latency_histogram *histogram = &session->executor->stats.histograms[id];
+    const struct latency_histogram *histogram = &session->executor->stats->histograms[id];
     uint64_t count = count_calls(session->executor, id);
     if (count == 0) {
         return false;

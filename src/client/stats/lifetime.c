@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "client/executor_internal.h"
+#include "client/stats/client_stats.h"
 #include "replica/figures.h"
 
 void error_stats_add(struct error_stat stats[ERROR_CODES_MAX], uint32_t *stats_count,
@@ -28,8 +29,8 @@ void error_stats_add(struct error_stat stats[ERROR_CODES_MAX], uint32_t *stats_c
 void lifetime_get_totals(const struct executor *executor, const struct host_facts *facts,
                          struct lifetime_totals *out)
 {
-    const struct lifetime_totals *kept = &executor->stats.lifetime.totals;
-    const struct latency *latency = &executor->latency;
+    const struct lifetime_totals *kept = &executor->stats->lifetime.totals;
+    const struct latency *latency = executor->latency;
     struct keyspace_stats stats;
     keyspace_get_stats(replica_keyspace(executor->replica), &stats);
     struct replica_figures figures;
@@ -39,8 +40,8 @@ void lifetime_get_totals(const struct executor *executor, const struct host_fact
         .misses = kept->misses + stats.misses,
         .expired_keys = kept->expired_keys + stats.expired_keys,
         .evicted_keys = kept->evicted_keys + figures.evicted_keys,
-        .evicted_clients = kept->evicted_clients + executor->client_memory.evicted_clients,
-        .wrong_passwords = kept->wrong_passwords + executor->stats.wrong_passwords,
+        .evicted_clients = kept->evicted_clients + executor->stats->evicted_clients,
+        .wrong_passwords = kept->wrong_passwords + executor->stats->wrong_passwords,
         .turns = kept->turns + latency->turns,
         .turns_over_5ms = kept->turns_over_5ms + latency->turns_over_5ms,
         .connections_received = kept->connections_received + facts->connections_received,
@@ -53,25 +54,25 @@ void lifetime_get_totals(const struct executor *executor, const struct host_fact
 void lifetime_get_command(const struct executor *executor, enum command_id id,
                           struct command_stats *stats, struct latency_histogram *histogram)
 {
-    const struct command_stats *now = &executor->stats.commands[id];
-    *stats = executor->stats.lifetime.commands[id];
+    const struct command_stats *now = &executor->stats->commands[id];
+    *stats = executor->stats->lifetime.commands[id];
     stats->calls += now->calls;
     stats->microseconds += now->microseconds;
     stats->rejected_calls += now->rejected_calls;
     stats->failed_calls += now->failed_calls;
-    *histogram = executor->stats.lifetime.histograms[id];
+    *histogram = executor->stats->lifetime.histograms[id];
     for (uint32_t i = 0; i < LATENCY_BUCKETS; i++) {
-        histogram->buckets[i] += executor->stats.histograms[id].buckets[i];
+        histogram->buckets[i] += executor->stats->histograms[id].buckets[i];
     }
 }
 
 uint32_t lifetime_get_errors(const struct executor *executor,
                              struct error_stat out[ERROR_CODES_MAX])
 {
-    uint32_t count = executor->stats.lifetime.errors_count;
-    memcpy(out, executor->stats.lifetime.errors, sizeof(executor->stats.lifetime.errors));
-    for (uint32_t i = 0; i < executor->stats.errors_count; i++) {
-        const struct error_stat *stat = &executor->stats.errors[i];
+    uint32_t count = executor->stats->lifetime.errors_count;
+    memcpy(out, executor->stats->lifetime.errors, sizeof(executor->stats->lifetime.errors));
+    for (uint32_t i = 0; i < executor->stats->errors_count; i++) {
+        const struct error_stat *stat = &executor->stats->errors[i];
         error_stats_add(out, &count, slice_of_string(stat->code), stat->count);
     }
     return count;
@@ -79,7 +80,7 @@ uint32_t lifetime_get_errors(const struct executor *executor,
 
 void lifetime_keep(struct executor *executor)
 {
-    struct lifetime *lifetime = &executor->stats.lifetime;
+    struct lifetime *lifetime = &executor->stats->lifetime;
     const struct replica_host *host = replica_host(executor->replica);
     struct host_facts facts = {0};
     host->get_facts(host->context, &facts);

@@ -2,6 +2,7 @@
 #include "client/stats/load.h"
 
 #include "client/executor_internal.h"
+#include "client/stats/client_stats.h"
 
 void load_get(struct executor *executor, struct load *out)
 {
@@ -10,7 +11,7 @@ void load_get(struct executor *executor, struct load *out)
     struct keyspace_stats stats;
     host->get_facts(host->context, &facts);
     keyspace_get_stats(replica_keyspace(executor->replica), &stats);
-    *out = (struct load){.commands = executor->stats.commands_processed,
+    *out = (struct load){.commands = executor->stats->commands_processed,
                          .clients = executor->clients_count,
                          .memory_bytes = executor_note_memory(executor, &facts, &stats),
                          .log_commits = facts.storage_commits,

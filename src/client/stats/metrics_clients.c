@@ -1,4 +1,6 @@
 /* metrics_clients.c -- metrics of this node's Redis clients, their traffic, and the event loop. */
+#include "client/auth/audit.h"
+#include "client/blocking/blocked.h"
 #include "client/stats/metrics_internal.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_retries.h"
@@ -13,7 +15,7 @@ static void write_connections(struct metrics *metrics)
                       metrics->facts.clients_max, METRIC_WHOLE);
     metric_text_gauge(text, "quorum_blocked_clients",
                       "Clients that are blocked in a command such as BLPOP or WAIT.",
-                      executor->waiting_count + executor->blocked.clients_count, METRIC_WHOLE);
+                      executor->waiting_count + executor->blocked->clients_count, METRIC_WHOLE);
     metric_text_counter(text, "quorum_connections_received_total",
                         "Connections received from Redis clients.",
                         metrics->totals.connections_received, METRIC_WHOLE);
@@ -33,7 +35,8 @@ static void write_audit_log(struct metrics *metrics)
                         facts->audit_lines, METRIC_WHOLE);
     metric_text_counter(text, "quorum_audit_log_dropped_total",
                         "Lines that are missing from the audit log because its buffer was full.",
-                        facts->audit_dropped + metrics->executor->audit.omitted_ever, METRIC_WHOLE);
+                        facts->audit_dropped + metrics->executor->audit->omitted_ever,
+                        METRIC_WHOLE);
     metric_text_gauge(text, "quorum_audit_log_is_failing",
                       "1 while the audit log cannot be written.", facts->audit_error != NULL,
                       METRIC_WHOLE);

@@ -1,6 +1,7 @@
 /* metrics_commands.c -- metrics of the commands of this node's clients. */
 #include "base/mem.h"
 #include "client/stats/metrics_internal.h"
+#include "client/stats/slow_log.h"
 
 /* Of the buckets that LATENCY HISTOGRAM has, every second one from 16 microseconds to a second. */
 enum { FIRST_BUCKET = 4, LAST_BUCKET = 20, BUCKET_STEP = 2 };
@@ -77,6 +78,6 @@ void metrics_write_commands(struct metrics *metrics)
     mem_free(rows);
     metric_text_counter(text, "quorum_slow_commands_total",
                         "Commands that took slowlog-log-slower-than or longer.",
-                        metrics->executor->slow_log.next_id, METRIC_WHOLE);
+                        metrics->executor->slow_log->next_id, METRIC_WHOLE);
     write_errors(metrics);
 }

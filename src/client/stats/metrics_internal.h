@@ -3,11 +3,12 @@
 #define QUORUM_CLIENT_STATS_METRICS_INTERNAL_H
 
 #include "client/executor_internal.h"
+#include "client/stats/lifetime.h"
 #include "client/stats/metrics.h"
 #include "replica/figures.h"
 #include "replica/replica.h"
 #include "replica/service.h"
-#include "replica/snapshot.h"
+#include "replica/snapshot/snapshot.h"
 #include "wire/metric_text.h"
 
 struct metrics {

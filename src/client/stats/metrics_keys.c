@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "client/stats/metrics_internal.h"
-#include "replica/memory_guard.h"
+#include "replica/resources/memory_guard.h"
 
 static void write_memory(struct metrics *metrics)
 {
@@ -30,7 +30,7 @@ static void write_memory(struct metrics *metrics)
         "1 while the data is at the safe limit and writes that need memory are refused.",
         guard->is_full, METRIC_WHOLE);
     metric_text_gauge(text, "quorum_memory_clients_bytes", "Memory used by client buffers.",
-                      (int64_t)metrics->executor->client_memory.bytes, METRIC_WHOLE);
+                      (int64_t)metrics->executor->clients_bytes, METRIC_WHOLE);
 }
 
 /* An empty database has no sample, but for the first. */

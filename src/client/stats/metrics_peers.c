@@ -1,7 +1,7 @@
 /* metrics_peers.c -- metrics of the links to the other members, and of a leader's followers. */
 #include "base/number.h"
 #include "client/stats/metrics_internal.h"
-#include "replica/round_trips.h"
+#include "replica/time/round_trips.h"
 
 struct peer_row {
     uint64_t id;

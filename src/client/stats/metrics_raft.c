@@ -1,9 +1,10 @@
 /* metrics_raft.c -- metrics of the cluster and its log, as this node sees them. */
 #include "base/level.h"
+#include "client/stats/client_stats.h"
 #include "client/stats/metrics_internal.h"
-#include "replica/leader_priority.h"
-#include "replica/quarantine.h"
-#include "replica/wall_clocks.h"
+#include "replica/members/leader_priority.h"
+#include "replica/quarantine/quarantine.h"
+#include "replica/time/wall_clocks.h"
 
 static void write_members(struct metrics *metrics)
 {
@@ -82,7 +83,7 @@ static void write_proposals(struct metrics *metrics)
     metric_text_counter(text, "quorum_raft_proposals_failed_total",
                         "Writes of this node's clients that were accepted and then failed with "
                         "CLUSTERDOWN or UNKNOWN.",
-                        metrics->executor->stats.failed_writes, METRIC_WHOLE);
+                        metrics->executor->stats->failed_writes, METRIC_WHOLE);
     metric_text_begin(text, METRIC_HISTOGRAM, "quorum_commit_duration_seconds",
                       "Time from the arrival of a write until it is committed and applied on this "
                       "node. The writes of one event-loop iteration are one sample.");

@@ -2,8 +2,13 @@
 #include "client/stats/monitor.h"
 
 #include "base/quote.h"
+#include "client/auth/login.h"
+#include "client/client_memory.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/pubsub/fanout.h"
+#include "client/replication/export.h"
+#include "client/stats/slow_log.h"
 #include "command/command_secret.h"
 
 enum {
@@ -39,7 +44,7 @@ static void append_arguments(struct buf *line, const struct command *command,
 
 static void send_line(struct session *monitor, struct slice line)
 {
-    struct fanout *fanout = &monitor->executor->fanout;
+    struct fanout *fanout = monitor->executor->fanout;
     if (!login_may_receive(monitor)) {
         return;
     }
@@ -69,7 +74,7 @@ static void show(struct executor *executor, const char *address,
                       (int)(now_us % 1000000), (unsigned)shown->database, address);
     append_arguments(&line, shown->command, shown->arguments, shown->arguments_count);
     buf_append_slice(&line, SLICE_LITERAL("\r\n"));
-    fanout_charge(&executor->fanout, FANOUT_MONITORS, LINE_STEPS + buf_size(&line));
+    fanout_charge(executor->fanout, FANOUT_MONITORS, LINE_STEPS + buf_size(&line));
     for (struct list *link = executor->monitors.next; link != &executor->monitors;) {
         struct session *monitor = LIST_MEMBER(link, struct session, monitor_link);
         link = link->next;

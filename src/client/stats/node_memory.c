@@ -1,6 +1,7 @@
 /* node_memory.c -- MEMORY: what takes this node's memory, and whether something is odd about it. */
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/stats/client_stats.h"
 #include "command/scripting/script_store.h"
 #include "script/script.h"
 
@@ -28,7 +29,7 @@ static void gather(const struct session *session, struct memory_facts *facts)
     keyspace_get_stats(keyspace, &facts->keyspace);
     facts->dataset_bytes = facts->keyspace.memory_bytes;
     facts->used_bytes = executor_note_memory(executor, &facts->host, &facts->keyspace);
-    facts->peak_bytes = executor->stats.memory_peak_bytes;
+    facts->peak_bytes = executor->stats->memory_peak_bytes;
     facts->keys = 0;
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
         facts->keys += keyspace_keys_count(keyspace, i);
@@ -58,12 +59,12 @@ enum execute_result node_memory_stats(struct session *session, const struct slic
         {"startup.allocated", facts.host.memory_startup_bytes},
         {"replication.backlog", 0},
         {"clients.slaves", 0},
-        {"clients.normal", executor->client_memory.bytes},
+        {"clients.normal", executor->clients_bytes},
         {"cluster.links", 0},
         {"aof.buffer", 0},
         {"lua.caches", script_engine_memory(replica_scripts(executor->replica)) + scripts.bytes},
         {"functions.caches", 0},
-        {"overhead.total", facts.host.memory_startup_bytes + executor->client_memory.bytes},
+        {"overhead.total", facts.host.memory_startup_bytes + executor->clients_bytes},
         {"keys.count", facts.keys},
         {"keys.bytes-per-key", facts.keys == 0 ? 0 : facts.dataset_bytes / facts.keys},
         {"dataset.bytes", facts.dataset_bytes},
@@ -112,7 +113,7 @@ enum execute_result node_memory_doctor(struct session *session, const struct sli
                 &text, "The process uses much more memory than its data, because deleted "
                        "values have fragmented it. MEMORY PURGE removes the fragmentation.\n");
         }
-        if (session->executor->client_memory.bytes > facts.dataset_bytes / 2) {
+        if (session->executor->clients_bytes > facts.dataset_bytes / 2) {
             buf_append_format(&text, "Client buffers use more than half as much memory as the "
                                      "data. See CLIENT LIST (omem, qbuf) and maxmemory-clients.\n");
         }

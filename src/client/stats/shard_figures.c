@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/executor_internal.h"
+#include "client/stats/lifetime.h"
 #include "replica/shard/shards.h"
 
 typedef unsigned long long u64; /* what %llu takes */
@@ -55,7 +56,7 @@ bool shard_figures_get(const struct executor *executor, struct shard_figures *ou
     out->slots_importing = state->move.phase == MOVE_IMPORTING ? moving : 0;
     out->slots_purging = slot_set_count(&state->purging);
     count_shards(replica, out);
-    out->forwarded = executor->forwarder.figures;
+    out->forwarded = executor->forwarder->figures;
     calls_get_figures(replica, &out->calls);
     struct shard_status own;
     shards_own_status(replica, &own);

@@ -48,7 +48,7 @@ void slow_log_deinit(struct slow_log *log)
 
 void slow_log_options_changed(struct executor *executor)
 {
-    struct slow_log *log = &executor->slow_log;
+    struct slow_log *log = executor->slow_log;
     while (log->count > replica_options(executor->replica)->slowlog_entries_max) {
         drop_oldest(log);
     }
@@ -93,7 +93,7 @@ static struct slow_entry *add_entry(struct executor *executor, const struct sess
                                     const struct command *command, const struct slice *arguments,
                                     uint32_t arguments_count)
 {
-    struct slow_log *log = &executor->slow_log;
+    struct slow_log *log = executor->slow_log;
     const struct replica_options *options = replica_options(executor->replica);
     const struct replica_host *host = replica_host(executor->replica);
     struct slow_entry *entry = mem_alloc_zeroed(1, sizeof(*entry));
@@ -164,7 +164,7 @@ static void reply_entry(struct reply *reply, const struct slow_entry *entry)
 enum execute_result node_slowlog_get(struct session *session, const struct slice *arguments,
                                      uint32_t arguments_count)
 {
-    const struct slow_log *log = &session->executor->slow_log;
+    const struct slow_log *log = session->executor->slow_log;
     int64_t wanted = GET_DEFAULT;
     if (arguments_count > 3) {
         node_refuse_subcommand(session, "SLOWLOG", arguments[1]);
@@ -187,7 +187,7 @@ enum execute_result node_slowlog_len(struct session *session, const struct slice
 {
     (void)arguments;
     (void)arguments_count;
-    reply_integer(&session->reply, (int64_t)session->executor->slow_log.count);
+    reply_integer(&session->reply, (int64_t)session->executor->slow_log->count);
     return EXECUTE_TAKEN;
 }
 
@@ -196,7 +196,7 @@ enum execute_result node_slowlog_reset(struct session *session, const struct sli
 {
     (void)arguments;
     (void)arguments_count;
-    slow_log_deinit(&session->executor->slow_log);
+    slow_log_deinit(session->executor->slow_log);
     reply_ok(&session->reply);
     return EXECUTE_TAKEN;
 }

@@ -23,12 +23,13 @@ struct keyspace;
 struct cluster_options {
     struct container_limits limits; /* container_limits_default where none was set */
     struct budgets budgets;         /* budgets_default where none was set */
-    /* False: each node still goes by its own maxmemory (replica/shared_options.h). */
+    /* False: each node still goes by its own maxmemory (replica/settings/shared_options.h). */
     bool has_memory;
     int64_t memory_bytes_max;
-    uint32_t memory_policy;     /* enum eviction_policy */
-    int64_t paused_until_ms;    /* expiry, by the log's clock */
-    struct access_rules access; /* the nodes keep it up to date themselves: replica/access.h */
+    uint32_t memory_policy;  /* enum eviction_policy */
+    int64_t paused_until_ms; /* expiry, by the log's clock */
+    struct access_rules
+        access; /* the nodes keep it up to date themselves: replica/settings/access.h */
 };
 
 /* Those of a keyspace. */

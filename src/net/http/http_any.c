@@ -3,7 +3,7 @@
  * What a connection would keep between two commands, one request has for itself alone: its user,
  * its database (?db=), whether it reads this node's own state (?local=true). Commands that change
  * nothing else are refused, with what to use in their place. Those that would wait for an element
- * do not (client/executor.c).
+ * do not (client/request/admit.c).
  */
 #include <stdio.h>
 

@@ -1,12 +1,12 @@
-/* http_health.c -- /livez and /readyz: the judgement of replica/health.h, as etcd and Kubernetes
- * tell theirs.
+/* http_health.c -- /livez and /readyz: the judgement of replica/members/health.h, as etcd and
+ * Kubernetes tell theirs.
  *
  * 200 or 503, and as text "ok" or what is wrong; ?verbose lists every check, ?exclude=NAME, as
  * often as wanted, passes one over. Who accepts JSON gets that.
  */
 #include "net/http/http_internal.h"
 #include "net/http/http_line.h"
-#include "replica/health.h"
+#include "replica/members/health.h"
 
 static bool is_excluded(const struct http_query *query, const char *name)
 {

@@ -1,7 +1,7 @@
 /* http_members.c -- /cluster/members, and the routes that change the membership. */
 #include "base/assert.h"
 #include "net/http/http_internal.h"
-#include "replica/member_version.h"
+#include "replica/members/member_version.h"
 #include "replica/service.h"
 
 static const struct raft_progress *find_progress(const struct raft_progress *rows, uint32_t count,

@@ -1,7 +1,7 @@
 /* http_memory.c -- /memory: this node's memory by type and by key prefix, and its largest keys. */
 #include "base/number.h"
 #include "base/utf8.h"
-#include "client/refusal.h"
+#include "client/request/refusal.h"
 #include "client/scripting/resting.h"
 #include "client/stats/memory_sample.h"
 #include "net/http/http_internal.h"

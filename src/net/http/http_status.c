@@ -4,10 +4,10 @@
 
 #include "base/version.h"
 #include "net/http/http_internal.h"
-#include "replica/leader_priority.h"
-#include "replica/member_version.h"
-#include "replica/quarantine.h"
-#include "replica/round_trips.h"
+#include "replica/members/leader_priority.h"
+#include "replica/members/member_version.h"
+#include "replica/quarantine/quarantine.h"
+#include "replica/time/round_trips.h"
 
 const char *http_member_name(const struct http_server *server, const struct raft_member *member,
                              char *spare)

@@ -10,11 +10,15 @@
 
 #include "base/min_max.h"
 #include "command/meter.h"
+#include "replica/apply/exec.h"
+#include "replica/apply/metering.h"
+#include "replica/apply/retries.h"
+#include "replica/apply/run.h"
+#include "replica/apply/watches.h"
+#include "replica/apply/work.h"
 #include "replica/call/decisions.h"
 #include "replica/call/lend.h"
-#include "replica/exec.h"
-#include "replica/run.h"
-#include "replica/watches.h"
+#include "replica/quarantine/quarantine.h"
 
 struct applied_call {
     struct call_name name;
@@ -107,10 +111,10 @@ static void run_share(struct replica *replica, struct applied_call *applied)
     replica->calls->applied_client = applied->entry.call.client;
     raise_token(replica, applied);
     applied->answer.token = shards_token(replica, applied->answer.index);
-    if (applied->entry.call.effects.size > 0 && !replica->quarantine.is_skipping) {
+    if (applied->entry.call.effects.size > 0 && !replica->quarantine->is_skipping) {
         lend_apply(replica, applied->entry.call.effects);
     }
-    while (bytes_left(&reader) > 0 && !replica->work.is_ending &&
+    while (bytes_left(&reader) > 0 && !replica->work->is_ending &&
            batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
         const struct command *command = resolve(&replica->arguments, &applied->reply);
         replica->arguments_applied += replica->arguments.count;
@@ -209,7 +213,7 @@ static struct slice encode_answer(struct replica *replica, struct applied_call *
 static void give_answer(struct replica *replica, struct applied_call *applied,
                         const struct call_name *name)
 {
-    if (replica->work.is_ending || (name == NULL && !applied->is_own)) {
+    if (replica->work->is_ending || (name == NULL && !applied->is_own)) {
         return;
     }
     struct slice bytes = encode_answer(replica, applied);
@@ -335,7 +339,7 @@ uint64_t calls_apply(struct replica *replica, bool is_own, struct prng *prng)
 {
     struct applied_call applied = {.is_own = is_own, .prng = prng};
     const struct call_header *header = &applied.entry.header;
-    if (!call_entry_get(&replica->arguments, &applied.entry) || replica->work.is_ending ||
+    if (!call_entry_get(&replica->arguments, &applied.entry) || replica->work->is_ending ||
         replica->shards->catalog == NULL) {
         return 0;
     }

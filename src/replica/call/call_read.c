@@ -6,9 +6,13 @@
 #include "base/assert.h"
 #include "base/mem.h"
 #include "kv/keyspace/keyspace_peek.h"
+#include "replica/apply/run.h"
+#include "replica/apply/watches.h"
+#include "replica/apply/work.h"
 #include "replica/call/lend.h"
-#include "replica/run.h"
-#include "replica/watches.h"
+#include "replica/quarantine/divergence.h"
+#include "replica/read/due_reads.h"
+#include "replica/time/patience.h"
 
 enum {
     READS_BYTES_MAX = 256 * 1024 * 1024,
@@ -107,7 +111,7 @@ static void run_command(struct replica *replica, const struct call *call, struct
 static void run_commands(struct replica *replica, const struct call *call, struct reply *reply)
 {
     struct bytes_reader reader = bytes_reader_of(call->commands);
-    while (bytes_left(&reader) > 0 && !reply->is_cut && !replica->work.is_ending &&
+    while (bytes_left(&reader) > 0 && !reply->is_cut && !replica->work->is_ending &&
            ((call->flags & CALL_MAY_STOP) == 0 || buf_size(reply->out) < STOP_BYTES) &&
            batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
         run_command(replica, call, reply);
@@ -196,7 +200,7 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
                                  .number = read->call.number,
                                  .index = replica->applied_index,
                                  .token = shards_token(replica, replica->applied_index)};
-    uint64_t pauses = replica->work.pauses;
+    uint64_t pauses = replica->work->pauses;
     bool must_wait = false;
     replica->calls->running =
         (struct running_call){{read->origin, read->call.number}, answer.is_read, replica->now_ms};
@@ -213,10 +217,10 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
     if (must_wait) {
         return false;
     }
-    if (replica->work.pauses != pauses) {
+    if (replica->work->pauses != pauses) {
         drop_later_copies(replica->calls, read);
     }
-    if (!replica->work.is_ending) {
+    if (!replica->work->is_ending) {
         call_serve_answer(replica, &read->origin, &answer);
     }
     return true;
@@ -248,7 +252,7 @@ static void serve_locks(struct replica *replica)
     struct calls *calls = replica->calls;
     calls->lock_reads_index = replica->applied_index;
     for (struct list *link = calls->lock_reads.next;
-         link != &calls->lock_reads && !replica->work.is_ending;) {
+         link != &calls->lock_reads && !replica->work->is_ending;) {
         struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
         bool is_done = serve_lock(replica, read);
         link = link->next;
@@ -276,7 +280,7 @@ static bool serve_reads(struct replica *replica)
     uint64_t begin_us = replica_monotonic_us(replica);
     uint32_t count = 0;
     for (struct list *link = calls->reads.next;
-         link != &calls->reads && !replica->work.is_ending;) {
+         link != &calls->reads && !replica->work->is_ending;) {
         struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
         enum replica_round_state state = replica_round_state(replica, read->round);
         if (state == REPLICA_ROUND_WAITS) {
@@ -299,7 +303,7 @@ bool calls_answer_reads(struct replica *replica)
 {
     struct calls *calls = replica->calls;
     if (list_is_empty(&calls->callers) || replica->is_state_missing || replica->is_data_dropped ||
-        replica->divergence.has_diverged) {
+        replica->divergence->has_diverged) {
         return false;
     }
     if (calls->lock_reads_index != replica->applied_index) {

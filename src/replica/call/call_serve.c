@@ -8,8 +8,12 @@
 
 #include "base/level.h"
 #include "base/mem.h"
+#include "replica/apply/work.h"
 #include "replica/call/number_set.h"
-#include "replica/memory_guard.h"
+#include "replica/members/replicas_up.h"
+#include "replica/resources/disk_full.h"
+#include "replica/resources/eviction.h"
+#include "replica/resources/memory_guard.h"
 
 enum { AWAITED_MS = 1000, FORGET_MS = 60 * 1000, REFUSAL_BYTES = 512 };
 _Static_assert((int)DISK_REFUSAL_BYTES <= REFUSAL_BYTES &&
@@ -138,7 +142,7 @@ static void report_progress(struct replica *replica, struct caller *caller)
 {
     const struct running_call *running = &replica->calls->running;
     if (running->name.number == 0 || !call_origin_equals(&running->name.origin, &caller->origin) ||
-        caller->reported_pauses == replica->work.pauses || replica_is_cut_off(replica) ||
+        caller->reported_pauses == replica->work->pauses || replica_is_cut_off(replica) ||
         keyspace_level(replica->keyspace) < LEVEL_CALIBRATED_STEPS) {
         return;
     }
@@ -150,7 +154,7 @@ static void report_progress(struct replica *replica, struct caller *caller)
                               .took_us = (replica->now_ms - running->since_ms) * 1000},
         report);
     bytes_put_slice(&caller->message, buf_slice(report));
-    caller->reported_pauses = replica->work.pauses;
+    caller->reported_pauses = replica->work->pauses;
 }
 
 void call_serve_flush(struct replica *replica, bool is_all)

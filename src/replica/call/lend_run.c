@@ -11,6 +11,7 @@
 #include "command/scripting/script_store.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "kv/keyspace/keyspace_limits.h"
+#include "replica/apply/work.h"
 #include "replica/call/lend_internal.h"
 #include "replica/replica_internal.h"
 

@@ -19,6 +19,7 @@
 #include "command/scripting/script_store.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/value.h"
+#include "replica/settings/shared_options.h"
 #include "script/digest.h"
 
 #define DEFAULT_ROW SLICE_LITERAL("udefault")

@@ -1,6 +1,7 @@
 /* definitions_rows.c -- definitions as rows of the keyspace's library. */
 #include "replica/shard/definitions_internal.h"
 
+#include "command/admin/cluster_options.h"
 #include "command/scripting/script_store.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_peek.h"

@@ -4,6 +4,7 @@
 #include "replica/shard/definitions_internal.h"
 
 #include "base/mem.h"
+#include "replica/settings/access.h"
 
 enum {
     CALLERS_MAX = 4096,
@@ -68,7 +69,8 @@ void definitions_receive_call(struct replica *replica, const struct shard_messag
     caller->heard_ms = replica->now_ms;
     caller->wants_answer = true;
     /* Anybody may be the default user on such a node, which may run version 0.3.0. */
-    caller->lacks_password = !message->has_password && replica->access.cluster.rules.has_password &&
+    caller->lacks_password = !message->has_password &&
+                             replica->access->cluster.rules.has_password &&
                              slice_equals(call.user, SLICE_LITERAL("default"));
     if (call.words.size > 0 && !caller->has_reply && !caller->lacks_password &&
         replica->now_ms >= caller->propose_ms &&

@@ -9,6 +9,7 @@
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/call/calls.h"
 #include "replica/call/locks.h"
+#include "replica/resources/recency.h"
 
 enum {
     CHUNK_BYTES = 64 * 1024,

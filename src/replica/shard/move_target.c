@@ -1,5 +1,9 @@
 /* move_target.c -- the leader of a move's target puts the source's steps into its log. */
+#include "replica/resources/log_debt.h"
+#include "replica/settings/settings.h"
 #include "replica/shard/shards_internal.h"
+#include "replica/write/pace.h"
+#include "replica/write/throttle.h"
 
 #include <stdio.h>
 
@@ -120,7 +124,7 @@ void move_target_turn(struct replica *replica)
         return;
     }
     bool has_turn = !pace_awaits_disk(replica, shards->turn_index) && !throttle_holds(replica) &&
-                    !replica->debt.holds_writes;
+                    !replica->debt->holds_writes;
     while (buf_size(&target->queue) > 0 && (has_turn || buf_size(&target->queue) <= LAST_BYTES) &&
            propose_first(replica)) {
         has_turn = false;

@@ -2,7 +2,9 @@
 #include "replica/shard/shard_cut.h"
 
 #include "replica/call/calls.h"
+#include "replica/resources/log_debt.h"
 #include "replica/shard/shards_internal.h"
+#include "replica/snapshot/snapshot.h"
 
 enum {
     SETTLE_MS = 2000,
@@ -32,7 +34,7 @@ static void enter(struct replica *replica, enum cut_phase phase)
 static enum cut_answer give_up(struct replica *replica)
 {
     enter(replica, CUT_BROKEN);
-    replica->send.backup.index = 0;
+    replica->send->backup.index = 0;
     return CUT_ANSWER_BROKEN;
 }
 
@@ -54,14 +56,14 @@ enum cut_answer shard_cut_prepare(struct replica *replica)
     struct shard_cut *cut = &replica->shards->cut;
     if (cut->phase == CUT_NONE) {
         cut->term = replica->status.term;
-        replica->save.pace_ms = 0;
+        replica->save->pace_ms = 0;
         enter(replica, CUT_PREPARED);
     }
     if ((cut->phase != CUT_PREPARED && cut->phase != CUT_SETTLING) || !still_leads(replica) ||
         replica->shards->state.standing != SHARD_MEMBER || replica->shards->is_restoring) {
         return give_up(replica);
     }
-    return replica->save.phase == SAVE_IDLE && keyspace_snapshot_may_begin(replica->keyspace)
+    return replica->save->phase == SAVE_IDLE && keyspace_snapshot_may_begin(replica->keyspace)
                ? CUT_ANSWER_DONE
                : CUT_ANSWER_WAIT;
 }
@@ -105,7 +107,7 @@ enum cut_answer shard_cut_hold(struct replica *replica)
             return answer;
         }
         cut->until_ms = replica->now_ms + HOLD_MS;
-        replica->save.retry_at_ms = 0;
+        replica->save->retry_at_ms = 0;
         snapshot_save_request(replica);
         enter(replica, CUT_DRAINING);
     }
@@ -113,7 +115,7 @@ enum cut_answer shard_cut_hold(struct replica *replica)
         return give_up(replica);
     }
     cut->index = replica->status.last_index;
-    if (replica->applied_index != cut->index || !has_snapshot_of(&replica->save, cut->index)) {
+    if (replica->applied_index != cut->index || !has_snapshot_of(replica->save, cut->index)) {
         return CUT_ANSWER_WAIT;
     }
     if (has_decisions(replica)) {
@@ -140,7 +142,7 @@ enum cut_answer shard_cut_resume(struct replica *replica)
         return state == REPLICA_ROUND_WAITS ? CUT_ANSWER_WAIT : give_up(replica);
     }
     cut->until_ms = replica->now_ms + FETCH_MS;
-    replica->send.backup.index = cut->index;
+    replica->send->backup.index = cut->index;
     enter(replica, CUT_FIXED);
     return CUT_ANSWER_DONE;
 }
@@ -167,17 +169,17 @@ bool shard_cut_delays_snapshot(const struct replica *replica)
     if (phase == CUT_DRAINING) {
         return shard_cut_holds_log(replica) && replica->applied_index < replica->status.last_index;
     }
-    return phase != CUT_NONE && phase != CUT_BROKEN && !replica->send.backup.is_begun &&
-           !replica->debt.wants_snapshot;
+    return phase != CUT_NONE && phase != CUT_BROKEN && !replica->send->backup.is_begun &&
+           !replica->debt->wants_snapshot;
 }
 
 /* A backup that has begun keeps its copy, even if somebody else needs a newer one. */
 static void claim_copy(struct replica *replica)
 {
     const struct peer_snapshot *copy = snapshot_send_copy(replica);
-    struct backup *backup = &replica->send.backup;
+    struct backup *backup = &replica->send->backup;
     uint64_t index = replica->shards->cut.index;
-    bool has_failed = replica->save.phase == SAVE_IDLE && replica->save.index < index;
+    bool has_failed = replica->save->phase == SAVE_IDLE && replica->save->index < index;
     if (copy != NULL && copy->index == index) {
         backup->is_begun = true;
         backup->snapshot = *copy;
@@ -199,7 +201,7 @@ static void defer_commits(struct replica *replica)
 void shard_cut_turn(struct replica *replica)
 {
     const struct shard_cut *cut = &replica->shards->cut;
-    struct backup *backup = &replica->send.backup;
+    struct backup *backup = &replica->send->backup;
     if (backup->client == 0) { /* it was idle for too long */
         shard_cut_end(replica);
     } else if (is_settling(replica)) {

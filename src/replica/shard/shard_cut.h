@@ -13,7 +13,7 @@
  * commits by a step in its log, and waits until its records are gone. Any leader that has no use
  * for the deferral ends it.
  *
- * The cut belongs to the backup of replica/snapshot.h, and must be ended with it.
+ * The cut belongs to the backup of replica/snapshot/snapshot.h, and must be ended with it.
  */
 #ifndef QUORUM_REPLICA_SHARD_SHARD_CUT_H
 #define QUORUM_REPLICA_SHARD_SHARD_CUT_H

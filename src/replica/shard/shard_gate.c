@@ -2,7 +2,7 @@
 #include "replica/shard/shards_internal.h"
 
 #include "command/command_slots.h"
-#include "replica/exec.h"
+#include "replica/apply/exec.h"
 
 static bool names_unserved(struct replica *replica, const struct command *command,
                            const struct command_arguments *arguments, uint32_t *slot)

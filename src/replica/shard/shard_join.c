@@ -11,6 +11,8 @@
 
 #include "base/level.h"
 #include "base/logger.h"
+#include "replica/settings/access.h"
+#include "replica/settings/settings.h"
 
 static const char *const problems[SHARD_REFUSALS] = {
     [SHARD_REFUSAL_SELF] = "that address belongs to this cluster itself. Give the Raft address of "
@@ -238,7 +240,7 @@ static void receive_as_first_leader(struct replica *replica, const struct shard_
         settings_find_behind(replica, &level) != RAFT_ID_NONE) {
         answer(replica, join, SHARD_REFUSAL_LEVEL);
     } else if (shard_id_is_zero(&join->cluster) && !join->has_password &&
-               replica->access.cluster.rules.has_password) {
+               replica->access->cluster.rules.has_password) {
         answer(replica, join, SHARD_REFUSAL_PASSWORD);
     } else if (roster.count > 0 && shards_is_leading(replica)) {
         take(replica, join, &roster);

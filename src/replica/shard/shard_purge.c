@@ -7,6 +7,7 @@
 
 #include "kv/keyspace/keyspace_prefetch.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/write/throttle.h"
 
 enum { BUCKETS_A_TURN = 1024, ENTRY_BYTES = 24 * 1024 };
 

@@ -3,6 +3,7 @@
  * The node that has the publisher's connection sends each message, once it is applied, directly to
  * every node of the other shards.
  */
+#include "replica/quarantine/quarantine.h"
 #include "replica/shard/shards_internal.h"
 
 /* Beyond these, messages are dropped, as they are while a link is down. */
@@ -25,7 +26,7 @@ void shards_flush(struct replica *replica)
 
 bool shards_has_run(const struct replica *replica, const struct applied_command *command)
 {
-    return command->is_part || (!replica->quarantine.is_skipping &&
+    return command->is_part || (!replica->quarantine->is_skipping &&
                                 (!replica->arguments.is_numbered || command->new_number != 0));
 }
 

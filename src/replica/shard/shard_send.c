@@ -1,4 +1,5 @@
 /* shard_send.c -- addressing messages to other shards. */
+#include "replica/settings/access.h"
 #include "replica/shard/shards_internal.h"
 
 #include <stdio.h>
@@ -36,7 +37,7 @@ void shard_send_begin(struct replica *replica, enum shard_message_type type, uin
                                     .cluster = shards->state.cluster,
                                     .sender = shards_own_id(replica),
                                     .first = shards_first_id(replica),
-                                    .has_password = replica->access.cluster.rules.has_password,
+                                    .has_password = replica->access->cluster.rules.has_password,
                                     .from = shards->state.number,
                                     .to = to,
                                     .body = body};

@@ -9,8 +9,10 @@
 
 #include "base/mem.h"
 #include "base/min_max.h"
-#include "replica/leader_priority.h"
-#include "replica/roster.h"
+#include "replica/members/leader_priority.h"
+#include "replica/members/roster.h"
+#include "replica/resources/eviction.h"
+#include "replica/settings/access.h"
 
 enum {
     IDLE_EVERY_MS = 3000,
@@ -25,7 +27,7 @@ uint64_t shard_status_memory_limit(const struct replica *replica)
 {
     const struct memory_guard *guard = memory_guard_of(replica);
     uint64_t limit = min_u64(guard->is_known ? guard->safe_bytes : UINT64_MAX,
-                             replica->eviction.limit.target_bytes);
+                             replica->eviction->limit.target_bytes);
     return limit == UINT64_MAX ? 0 : max_u64(limit, 1);
 }
 
@@ -86,8 +88,8 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
                                  .memory_limit_bytes = shard_status_memory_limit(replica),
                                  .operations = reported->operations,
                                  .has_access = true,
-                                 .access = replica->access.members.rules,
-                                 .is_access_complete = replica->access.members.is_complete};
+                                 .access = replica->access->members.rules,
+                                 .is_access_complete = replica->access->members.is_complete};
     if (is_sending || reported->move.number == state->move.number) {
         out->move_keys = is_sending ? shards->source.keys : reported->move_keys;
         out->move_keys_sent = is_sending ? shards->source.keys_sent : reported->move_keys_sent;
@@ -199,7 +201,7 @@ static void send_to_all(struct replica *replica)
 
 static bool has_access_news(const struct replica *replica, const struct shard_status *last)
 {
-    const struct access_survey *members = &replica->access.members;
+    const struct access_survey *members = &replica->access->members;
     return members->is_complete != last->is_access_complete ||
            !access_rules_equal(&members->rules, &last->access);
 }

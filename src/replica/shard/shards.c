@@ -7,6 +7,9 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "replica/call/calls_turn.h"
+#include "replica/quarantine/divergence.h"
+#include "replica/settings/settings.h"
+#include "replica/write/propose.h"
 
 void shards_create(struct replica *replica)
 {
@@ -108,7 +111,7 @@ void shards_apply(struct replica *replica, uint64_t term, struct bytes_reader *r
     struct shard_step step;
     enum result result = shard_step_decode(reader, &step);
     ASSERT(result == RESULT_OK); /* entry_payload_judge has seen it */
-    replica->settings.has_history = true;
+    replica->settings->has_history = true;
     divergence_note_change(replica);
     if (step.type <= STEP_CATALOG) {
         catalog_apply(replica, &step);

@@ -20,7 +20,7 @@
 #include "base/node_options.h"
 #include "base/result.h"
 #include "base/slice.h"
-#include "replica/replica_options.h"
+#include "replica/settings/replica_options.h"
 #include "server/config/config_accepted.h"
 
 /* Rows of the table at most. */

@@ -126,11 +126,11 @@ struct call {
     uint64_t token;           /* the entry's fencing token is to be at least this */
     uint32_t command_flags;   /* COMMAND_FLAG_*, by which the shard admits writes */
     uint64_t reply_bytes_max; /* READ; 0: no limit */
-    uint64_t request;         /* with retry: the hash of the write (replica/retries.h) */
+    uint64_t request;         /* with retry: the hash of the write (replica/apply/retries.h) */
     uint64_t client; /* names the client in the events of its changes, for NOLOOP; 0: nobody */
 
     struct slice claims;
-    struct slice watches;  /* replica/watches.h; the call is refused if one has changed */
+    struct slice watches;  /* replica/apply/watches.h; the call is refused if one has changed */
     struct slice keys;     /* struct call_key */
     struct slice commands; /* as batch_put_command writes them */
     struct slice effects;  /* replica/call/lend.h; applied before the commands */

@@ -111,7 +111,8 @@ struct shard_status {
     uint64_t leader;  /* the ID of the node; RAFT_ID_NONE: there is none */
     uint32_t serving; /* a bit for each node of the roster that clients may use */
     struct shard_roster roster;
-    /* What its members demand of clients (replica/access.h). Version 0.3.0 does not send it. */
+    /* What its members demand of clients (replica/settings/access.h). Version 0.3.0 does not send
+     * it. */
     bool has_access;
     struct access_rules access;
     bool is_access_complete;

@@ -6,8 +6,9 @@
 #include <stdlib.h>
 
 #include "base/mem.h"
-#include "replica/memory_guard.h"
+#include "replica/apply/work.h"
 #include "replica/replica_internal.h"
+#include "replica/resources/memory_guard.h"
 
 static void connect_clients(void)
 {
@@ -82,7 +83,7 @@ void node_states_limit_memory(void)
 void node_states_slow_down(void)
 {
     for (uint32_t i = 0; i < four.lab.nodes_count; i++) {
-        four.lab.nodes[i].replica->work.looks_max = 1;
+        four.lab.nodes[i].replica->work->looks_max = 1;
     }
 }
 

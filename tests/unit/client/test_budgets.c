@@ -4,7 +4,9 @@
 #include "client/executor_internal.h"
 #include "kv/keyspace/keyspace_cost.h"
 #include "lib/unit.h"
+#include "replica/apply/metering.h"
 #include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
 #include "unit/client/budget_lab.h"
 
 enum { ELEMENTS = 2000, MB = 1024 * 1024 };
@@ -264,13 +266,13 @@ UNIT_TEST(budgets, a_fact_of_one_node_does_not_reach_the_state)
 UNIT_TEST(budgets, much_work_brings_a_snapshot_so_that_a_restart_does_not_repeat_it)
 {
     struct lab_node *leader = budget_lab_open(0);
-    uint64_t saved = leader->replica->save.index;
-    leader->replica->metering.unsaved_steps = 499 * BUDGET_LAB_STEPS + BUDGET_LAB_STEPS / 2;
+    uint64_t saved = leader->replica->save->index;
+    leader->replica->metering->unsaved_steps = 499 * BUDGET_LAB_STEPS + BUDGET_LAB_STEPS / 2;
     expect(&clients[0], "SET a 1", "+OK\r\n");
-    CU_ASSERT_EQUAL(leader->replica->save.index, saved);
+    CU_ASSERT_EQUAL(leader->replica->save->index, saved);
     (void)budget_lab_eval(&clients[0], "while true do end");
     lab_run_for(&lab, 1000);
-    CU_ASSERT(leader->replica->save.index > saved);
+    CU_ASSERT(leader->replica->save->index > saved);
     close_three();
 }
 

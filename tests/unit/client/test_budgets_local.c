@@ -1,6 +1,8 @@
 /* test_budgets_local.c -- work that a node counts by itself, outside the replicated budgets. */
 #include "lib/unit.h"
+#include "replica/apply/metering.h"
 #include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
 #include "unit/client/budget_lab.h"
 
 #define ASKS_THE_NODE "redis.call('OBJECT', 'IDLETIME', 'a') "
@@ -41,13 +43,13 @@ UNIT_TEST(budgets_local, scripts_bring_a_snapshot_while_a_member_is_not_upgraded
 {
     budget_lab_open_at_level_3();
     struct replica *replica = lab.nodes[0].replica;
-    uint64_t saved = replica->save.index;
-    replica->metering.unsaved_steps = 499 * BUDGET_LAB_STEPS + BUDGET_LAB_STEPS / 2;
+    uint64_t saved = replica->save->index;
+    replica->metering->unsaved_steps = 499 * BUDGET_LAB_STEPS + BUDGET_LAB_STEPS / 2;
     CU_ASSERT_STRING_EQUAL(budget_lab_eval(&clients[0], "return 1"), ":1\r\n");
     lab_run_for(&lab, 1000);
-    CU_ASSERT_EQUAL(replica->save.index, saved);
+    CU_ASSERT_EQUAL(replica->save->index, saved);
     (void)budget_lab_eval(&clients[0], "for i = 1, 1e6 do end");
     lab_run_for(&lab, 1000);
-    CU_ASSERT(replica->save.index > saved);
+    CU_ASSERT(replica->save->index > saved);
     close_three();
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "lib/unit.h"
+#include "replica/apply/work.h"
 #include "replica/replica_internal.h"
 #include "unit/client/budget_lab.h"
 #include "unit/replica/snapshot_lab.h"
@@ -160,7 +161,7 @@ UNIT_TEST(fair_share, a_write_after_a_long_script_times_out_but_the_script_is_an
     struct lab_client *heavy = &clients[leader->number];
     open_other(leader);
     SET_OPTION(leader->replica, request_timeout_ms, 100);
-    leader->replica->work.looks_max = 1;
+    leader->replica->work->looks_max = 1;
     budget_lab_send(heavy, "EVAL", "for i = 1, 500 do redis.call('INCR', 'n') end return 7");
     lab_client_say(heavy, "INCR n");
     lab_client_say(&other, "SET a 1");
@@ -177,7 +178,7 @@ UNIT_TEST(fair_share, only_its_own_work_extends_the_timeout_of_a_pipeline)
         struct lab_client *heavy = &clients[leader->number];
         SET_OPTION(leader->replica, request_timeout_ms, 200);
         for (uint32_t i = 0; i < 3; i++) {
-            lab.nodes[i].replica->work.looks_max = 200; /* a script takes a few milliseconds */
+            lab.nodes[i].replica->work->looks_max = 200; /* a script takes a few milliseconds */
         }
         heavy->replies_count = 0;
         uint64_t begin_ms = lab.now_ms;
@@ -208,7 +209,7 @@ UNIT_TEST(fair_share, a_read_after_a_long_script_times_out_like_one_during_it)
     lab_isolate(node);
     lab_run_for(&lab, 1000);
     SET_OPTION(node->replica, request_timeout_ms, 50);
-    node->replica->work.looks_max = 1;
+    node->replica->work->looks_max = 1;
     struct lab_client first = {0};
     lab_client_open(&first, node, NULL);
     (void)lab_client_ask(&first, "GET a", 2);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/numbering.h"
 #include "client/session_internal.h"
 #include "lib/unit.h"
 #include "unit/replica/three_nodes.h"
@@ -52,8 +53,8 @@ static uint64_t count_numbers(const char *commands)
         (void)lab_client_ask(client, words, 30);
         commands += size + (commands[size] == ';');
     }
-    bool is_on = client->session != NULL && client->session->numbering.is_on;
-    return is_on ? client->session->numbering.next - 1 : 0; /* QUIT and RESET end the session */
+    bool is_on = client->session != NULL && client->session->numbering->is_on;
+    return is_on ? client->session->numbering->next - 1 : 0; /* QUIT and RESET end the session */
 }
 
 static void expect_numbers(const char *commands, uint64_t count)

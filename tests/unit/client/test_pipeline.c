@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/executor_internal.h"
-#include "client/pipeline.h"
+#include "client/request/pipeline.h"
 #include "lib/set_option.h"
 #include "unit/client/pipelines.h"
 

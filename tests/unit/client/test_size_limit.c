@@ -1,6 +1,6 @@
 /* test_size_limit.c -- proto-max-bulk-len: what a write would make is judged before it is sent. */
 #include "base/mem.h"
-#include "client/size_limit.h"
+#include "client/request/size_limit.h"
 #include "command/command.h"
 #include "lib/unit.h"
 #include "unit/replica/three_nodes.h"

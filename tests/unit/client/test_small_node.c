@@ -2,9 +2,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/client_memory.h"
 #include "client/executor_internal.h"
+#include "client/stats/client_stats.h"
 #include "lib/unit.h"
-#include "replica/memory_guard.h"
+#include "replica/resources/memory_guard.h"
 #include "unit/replica/three_nodes.h"
 
 /* Under this limit, a node has a capacity of 2 MB, and the data may take 1 MB. */
@@ -75,12 +77,12 @@ UNIT_TEST(small_node, the_largest_client_is_closed_without_maxmemory_clients)
     lab_client_open(&large, client->node, NULL);
     session_note_input(client->session, 400 * 1000, 400 * 1000);
     executor_evict_clients(executor);
-    CU_ASSERT_EQUAL(executor->client_memory.evicted_clients, 0);
+    CU_ASSERT_EQUAL(executor->stats->evicted_clients, 0);
     CU_ASSERT_TRUE(session_input_fits(client->session));
     session_note_input(large.session, 700 * 1000, 1200 * 1000);
     CU_ASSERT_FALSE(session_input_fits(large.session));
     executor_evict_clients(executor);
-    CU_ASSERT_EQUAL(executor->client_memory.evicted_clients, 1);
+    CU_ASSERT_EQUAL(executor->stats->evicted_clients, 1);
     expect(client, "PING", "+PONG\r\n");
     lab_client_deinit(&large);
     close_three();

@@ -9,6 +9,7 @@
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_retries.h"
 #include "lib/unit.h"
+#include "replica/apply/retries.h"
 #include "replica/replica_internal.h"
 #include "unit/replica/three_nodes.h"
 
@@ -256,6 +257,6 @@ UNIT_TEST(client_stored_replies, nodes_without_the_client_do_not_build_a_long_re
         lab_client_say(&clients[0], "LRANGE l 0 -1");
     }
     CU_ASSERT(strlen(ask(&clients[0], "EXEC")) > 70000);
-    CU_ASSERT(lab.nodes[1].replica->retries.text.capacity < 16 * 1024);
+    CU_ASSERT(lab.nodes[1].replica->retries->text.capacity < 16 * 1024);
     close_three();
 }

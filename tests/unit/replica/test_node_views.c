@@ -1,8 +1,12 @@
 /* test_node_views.c -- what a replica shows to the reads of its clients and to INFO. */
 #include "base/redis_version.h"
 #include "command/meter.h"
+#include "replica/apply/metering.h"
+#include "replica/apply/work.h"
 #include "replica/figures.h"
-#include "replica/member_version.h"
+#include "replica/members/member_version.h"
+#include "replica/settings/settings.h"
+#include "replica/snapshot/snapshot.h"
 #include "unit/replica/lone.h"
 
 static struct command_context read_context(void)
@@ -38,7 +42,7 @@ UNIT_TEST(replica_node_views, the_entry_of_a_paused_script_is_shown_before_it_is
 {
     lone_open(3);
     lone_follow(2);
-    lone->work.looks_max = 1;
+    lone->work->looks_max = 1;
     uint64_t index = lone_append_words("EVAL while(1)do\tend 0");
     lone_commit(index);
     (void)lone_turn();
@@ -72,7 +76,7 @@ UNIT_TEST(replica_node_views, a_meter_is_overrun_only_if_its_entry_says_so)
     struct meter meter;
     lone_open(3);
     for (uint64_t bytes_max = 0; bytes_max <= 2; bytes_max++) {
-        lone->metering.data_bytes_max = bytes_max;
+        lone->metering->data_bytes_max = bytes_max;
         CU_ASSERT_PTR_NOT_NULL_FATAL(metering_begin(lone, &meter));
         CU_ASSERT_EQUAL(meter.is_overrun, bytes_max == 1);
     }

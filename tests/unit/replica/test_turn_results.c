@@ -1,5 +1,11 @@
 /* test_turn_results.c -- what a start and a turn tell the program around a replica, and how many
  * writes a turn sends. */
+#include "replica/quarantine/divergence.h"
+#include "replica/snapshot/snapshot.h"
+#include "replica/write/fair_share.h"
+#include "replica/write/forward.h"
+#include "replica/write/give_up.h"
+#include "replica/write/propose.h"
 #include "unit/replica/lone.h"
 
 static bool has_more_reads;
@@ -50,7 +56,7 @@ UNIT_TEST(replica_turn_results, the_audience_asks_for_another_turn_unless_the_st
     has_more_follow_ups = false;
     has_more_reads = true;
     CU_ASSERT_TRUE(lone_turn().has_more_work);
-    lone->divergence.has_diverged = true;
+    lone->divergence->has_diverged = true;
     answers = 0;
     lone_commit(lone_append_words("SET a 1"));
     CU_ASSERT_FALSE(lone_turn().has_more_work);
@@ -326,7 +332,7 @@ UNIT_TEST(replica_turn_results, an_origin_has_used_its_share_at_half_a_part_of_a
     open_follower(0);
     lone_run("SET a 1");
     const struct batch_header header = {2, 1, 1, 1, 0};
-    lone->share.steps = 0;
+    lone->share->steps = 0;
     CU_ASSERT_FALSE(fair_share_charge(lone, &header, lone->options.script_part_steps / 2 - 1));
     CU_ASSERT_TRUE(fair_share_charge(lone, &header, 1));
     lone_close();
@@ -355,7 +361,7 @@ UNIT_TEST(replica_turn_results, discarding_the_entry_of_a_jump_gives_up_the_writ
 {
     lone_open(3);
     (void)write_batch();
-    lone->share.requeued_index = 5;
+    lone->share->requeued_index = 5;
     fair_share_discard_from(lone, 6);
     CU_ASSERT(lone->incarnation == 1 && replica_owes_answers(lone));
     fair_share_discard_from(lone, 5);

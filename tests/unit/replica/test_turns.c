@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "client/executor_internal.h"
+#include "client/stats/client_stats.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "sim/lab_client.h"
@@ -41,7 +42,7 @@ static void begin_turn(struct fixture *fixture)
 static uint64_t end_turn(struct fixture *fixture)
 {
     struct replica_ready ready;
-    uint64_t before = executor_of(fixture->replica)->stats.commands_processed;
+    uint64_t before = executor_of(fixture->replica)->stats->commands_processed;
     CU_ASSERT_EQUAL_FATAL(replica_end_turn(fixture->replica, &ready), RESULT_OK);
     for (uint32_t i = 0; i < ready.outgoing.persists_count; i++) {
         fixture->persist_id = ready.outgoing.persists[i].id;
@@ -50,7 +51,7 @@ static uint64_t end_turn(struct fixture *fixture)
     while (executor_next_touched(executor_of(fixture->replica)) != NULL) {
         continue;
     }
-    return executor_of(fixture->replica)->stats.commands_processed - before;
+    return executor_of(fixture->replica)->stats->commands_processed - before;
 }
 
 /* The disk has all that was submitted; false when that was nothing. */

@@ -6,6 +6,7 @@
 
 #include "base/cell.h"
 #include "kv/keyspace/keyspace_snapshot.h"
+#include "replica/apply/work.h"
 #include "replica/replica_internal.h"
 #include "unit/server/node_lab.h"
 
@@ -108,7 +109,7 @@ UNIT_TEST(server_release, nothing_moves_while_a_script_is_paused)
     static const char script[] = "EVAL \"for i = 1, 3000000 do end\" 0\r\n";
     struct node *node = start_with_key("");
     struct replica *replica = node->server.loop.replica;
-    replica->work.looks_max = 1;
+    replica->work->looks_max = 1;
     CU_ASSERT_FATAL(write(node->client, script, strlen(script)) == (ssize_t)strlen(script));
     TURN_UNTIL(replica_is_paused(replica));
     make_slabs_sparse();
@@ -118,7 +119,7 @@ UNIT_TEST(server_release, nothing_moves_while_a_script_is_paused)
         (void)server_release_turn(&node->server);
     }
     CU_ASSERT_EQUAL(address_of_key(node), address);
-    replica->work.looks_max = 0;
+    replica->work->looks_max = 0;
     TURN_UNTIL(server_release_is_purged(&node->server, ticket));
     CU_ASSERT(address_of_key(node) != address);
     end();

@@ -3,7 +3,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "replica/health.h"
+#include "replica/members/health.h"
 #include "unit/server/node_lab.h"
 
 /* Stands in for systemd: a socket in the scene's directory. */

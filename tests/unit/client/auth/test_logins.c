@@ -1,8 +1,10 @@
 /* test_logins.c -- a login sees all acknowledged changes of users, and guessing is delayed. */
 #include <stdio.h>
 
+#include "client/auth/guesses.h"
 #include "client/auth/password_check.h"
 #include "client/executor_internal.h"
+#include "client/stats/client_stats.h"
 #include "command/acl/acl_users.h"
 #include "unit/client/node_states.h"
 
@@ -71,7 +73,7 @@ static void guess(struct lab_client *client, uint32_t number)
 
 static uint64_t checked(const struct lab_client *client)
 {
-    return executor_of(client->node->replica)->stats.wrong_passwords;
+    return executor_of(client->node->replica)->stats->wrong_passwords;
 }
 
 UNIT_TEST(client_logins, guesses_over_many_connections_keep_one_pace)

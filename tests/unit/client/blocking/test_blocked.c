@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
@@ -89,8 +90,8 @@ UNIT_TEST(client_blocked, the_next_one_is_looked_at_when_the_first_takes_nothing
 /* Tries under way at a key. */
 static uint32_t tries_at(const struct lab_node *node, const char *name)
 {
-    const struct blocked_key *key =
-        blocked_key_table_find(&executor_of(node->replica)->blocked.keys, 0, slice_of_string(name));
+    const struct blocked_key *key = blocked_key_table_find(
+        &executor_of(node->replica)->blocked->keys, 0, slice_of_string(name));
     return key == NULL ? 0 : key->tries;
 }
 

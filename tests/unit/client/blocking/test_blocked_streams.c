@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/redis_version.h"
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 #include "lib/set_option.h"
 #include "lib/unit.h"
@@ -224,7 +225,7 @@ UNIT_TEST(client_blocked_streams, a_try_that_finds_no_stream_tells_so)
     lab.network.delay_ms_min = 5;
     lab.network.delay_ms_max = 5;
     lab_client_say(writer, "XADD s 7 f v");
-    const struct blocked *blocked = &executor_of(reader->node->replica)->blocked;
+    const struct blocked *blocked = executor_of(reader->node->replica)->blocked;
     for (int ms = 0; ms < 100 && blocked->tries == 0; ms++) {
         lab_run_for(&lab, 1);
     }

@@ -1,4 +1,5 @@
 /* test_followers.c -- commands that are pipelined after a blocking command. */
+#include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 #include "lib/set_option.h"
 #include "replica/replica_internal.h"
@@ -81,7 +82,7 @@ UNIT_TEST(client_followers, that_read_do_not_use_a_round_from_before_a_failed_po
     pipelines_send(0, "GET g", 1);
     EXPECT_LATER(0, 300, OK);
     node_states_say(1, "RPUSH l a");
-    while (CLIENT(0)->session->executor->blocked.tries == 0) {
+    while (CLIENT(0)->session->executor->blocked->tries == 0) {
         lab_run_for(&four.lab, 1);
     }
     lab_isolate(HOME);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "client/executor.h"
-#include "replica/health.h"
+#include "replica/members/health.h"
 #include "replica/replica.h"
 #include "unit/client/node_states.h"
 

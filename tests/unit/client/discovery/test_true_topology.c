@@ -1,8 +1,8 @@
 /* test_true_topology.c -- what clients learn from, and about, nodes that are cut off or loading. */
 #include <stdio.h>
 
-#include "replica/currency.h"
-#include "replica/health.h"
+#include "replica/members/health.h"
+#include "replica/read/currency.h"
 #include "replica/replica_internal.h"
 #include "unit/client/node_states.h"
 #include "unit/replica/shard_lab.h"
@@ -111,7 +111,7 @@ UNIT_TEST(true_topology, a_loading_node_is_not_offered_for_reads)
     node_states_open_following();
     enable_cluster();
     /* It follows the leader, which has committed more than it has received. */
-    HOME->replica->currency = (struct currency){.awaited_index = 1000};
+    *HOME->replica->currency = (struct currency){.awaited_index = 1000};
     lab_run_for(&four.lab, 200);
     EXPECT_REPLY(0, "CLUSTER SLOTS", LOADING);
     EXPECT_REPLY(0, "CLUSTER NODES", LOADING);
@@ -122,7 +122,7 @@ UNIT_TEST(true_topology, a_loading_node_is_not_offered_for_reads)
     for (uint32_t i = 1; i < 3; i++) {
         CU_ASSERT_EQUAL(node_states_count(four_ask(i, "CLUSTER SLOTS"), ":6379\r\n"), 2);
     }
-    HOME->replica->currency.awaited_index = 1;
+    HOME->replica->currency->awaited_index = 1;
     lab_run_for(&four.lab, 200);
     CU_ASSERT_EQUAL(node_states_count(four_ask(2, "CLUSTER SLOTS"), ":6379\r\n"), 3);
     four_close();

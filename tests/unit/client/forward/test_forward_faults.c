@@ -4,7 +4,9 @@
 
 #include "lib/unit.h"
 #include "lib/unit_log.h"
+#include "replica/quarantine/quarantine.h"
 #include "replica/replica_internal.h"
+#include "replica/time/patience.h"
 #include "unit/client/forward/forward_lab.h"
 
 /* Site 0 drives a transaction whose home is shard 2, and which stays undecided with c locked. */
@@ -271,9 +273,9 @@ UNIT_TEST(forward_faults, a_leader_announces_that_a_forwarded_command_will_take_
     const struct replica *leader = shard_lab_leader(2)->replica;
     forward_lab_expect(client, "SETRANGE a 8000000 x", ":8000001");
     shard_lab_run(3000);
-    uint64_t bytes = leader->patience.bytes;
+    uint64_t bytes = leader->patience->bytes;
     forward_lab_expect(client, "BITOP OR {a}copy a a a", ":8000001");
-    CU_ASSERT(leader->patience.bytes > bytes);
+    CU_ASSERT(leader->patience->bytes > bytes);
     forward_lab_close();
 }
 

@@ -1,5 +1,6 @@
 /* test_forward_long.c -- forwarded commands that run for longer than request-timeout. */
 #include "lib/unit.h"
+#include "replica/apply/work.h"
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
 
@@ -16,7 +17,7 @@ static void open_slow(uint32_t nodes_count)
     for (uint32_t site = 0; site < shard_lab.count; site++) {
         for (uint32_t i = 0; i < nodes_count; i++) {
             struct replica *replica = shard_lab.labs[site]->nodes[i].replica;
-            replica->work.looks_max = 1;
+            replica->work->looks_max = 1;
             replica->options.request_timeout_ms = TIMEOUT_MS;
         }
     }

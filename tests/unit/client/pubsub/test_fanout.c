@@ -3,7 +3,14 @@
 #include <string.h>
 
 #include "base/logger.h"
+#include "client/auth/acl_log.h"
+#include "client/auth/audit.h"
+#include "client/blocking/blocked_key_table.h"
+#include "client/client_memory.h"
 #include "client/executor_internal.h"
+#include "client/pubsub/fanout.h"
+#include "client/stats/client_stats.h"
+#include "client/transaction.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "unit/client/budget_lab.h"
@@ -60,7 +67,7 @@ static void eval_nearly_used_up(enum fanout_work work, const char *body)
         lab_run_for(&lab, 1);
     }
     CU_ASSERT_TRUE(replica_is_paused(executor->replica));
-    executor->fanout.steps[work] = FANOUT_STEPS - 10000;
+    executor->fanout->steps[work] = FANOUT_STEPS - 10000;
     CU_ASSERT_STRING_EQUAL(budget_lab_await(&clients[0], 1), ":7\r\n");
     lab_run_for(&lab, 100);
 }
@@ -121,7 +128,7 @@ UNIT_TEST(client_fanout, small_messages_arrive_while_the_memory_for_clients_is_f
     struct executor *executor = open_lab();
     ask_all("SUBSCRIBE news");
     clients[0].node->replica->self_info.memory.capacity_bytes = 1000;
-    CU_ASSERT_TRUE(client_memory_is_full(executor));
+    CU_ASSERT_TRUE(executor_clients_are_too_large(executor));
     (void)budget_lab_eval(&clients[1], "redis.call('PUBLISH', 'news', string.rep('v', 5000))");
     lab_run_for(&lab, 100);
     CU_ASSERT_EQUAL(count_open(), LISTENERS);
@@ -208,10 +215,10 @@ UNIT_TEST(client_fanout, watched_keys_are_not_searched_beyond_the_allowance)
     struct executor *executor = open_lab();
     expect(&listeners[0], "WATCH a b c", "+OK\r\n");
     eval_nearly_used_up(FANOUT_WATCHES, "redis.call('SWAPDB', 0, 1)");
-    CU_ASSERT_EQUAL(executor->absent.count, 3);
-    CU_ASSERT_FALSE(listeners[0].session->transaction.has_changed);
+    CU_ASSERT_EQUAL(executor->absent->count, 3);
+    CU_ASSERT_FALSE(listeners[0].session->transaction->has_changed);
     eval_nearly_used_up(FANOUT_WATCHES, "for i = 1, 200 do redis.call('SWAPDB', 0, 1) end");
-    CU_ASSERT_EQUAL(executor->absent.count, 0);
+    CU_ASSERT_EQUAL(executor->absent->count, 0);
     CU_ASSERT_FALSE(commits(&listeners[0]));
     close_lab();
 }
@@ -221,11 +228,11 @@ UNIT_TEST(client_fanout, a_watched_key_that_was_added_costs_nothing_more)
     struct executor *executor = open_lab();
     ask_all("WATCH a a b");
     (void)budget_lab_eval(&clients[0], "redis.call('SET', 'a', 1) redis.call('DEL', 'a')");
-    CU_ASSERT_EQUAL(executor->absent.count, 1);
+    CU_ASSERT_EQUAL(executor->absent->count, 1);
     for (uint32_t i = 0; i < LISTENERS; i++) {
         CU_ASSERT_FALSE(commits(&listeners[i]));
     }
-    CU_ASSERT_EQUAL(executor->absent.count, 0);
+    CU_ASSERT_EQUAL(executor->absent->count, 0);
     close_lab();
 }
 
@@ -268,8 +275,8 @@ UNIT_TEST(client_fanout, denied_calls_beyond_the_allowance_add_no_acl_log_entrie
     expect(&clients[0], "ACL SETUSER u on nopass +@all ~k", "+OK\r\n");
     expect(&clients[0], "AUTH u any", "+OK\r\n");
     eval_nearly_used_up(FANOUT_ACL_LOG, "for i = 1, 100 do redis.pcall('GET', i) end");
-    CU_ASSERT(executor->acl_log.count > 0 && executor->acl_log.count < 50);
-    CU_ASSERT_EQUAL(executor->stats.denials[ACL_NO_KEY], 100);
+    CU_ASSERT(executor->acl_log->count > 0 && executor->acl_log->count < 50);
+    CU_ASSERT_EQUAL(executor->stats->denials[ACL_NO_KEY], 100);
     close_lab();
 }
 

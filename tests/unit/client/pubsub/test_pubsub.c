@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/executor_internal.h"
+#include "client/pubsub/pubsub.h"
 #include "replica/replica_internal.h"
 #include "unit/client/four_clients.h"
 
@@ -88,7 +89,7 @@ UNIT_TEST(client_pubsub, nothing_is_left_of_who_leaves)
     (void)four_ask(0, "SUBSCRIBE a b");
     (void)four_ask(0, "PSUBSCRIBE a*");
     (void)four_ask(0, "SSUBSCRIBE s");
-    const struct pubsub *pubsub = &executor_of(four.lab.nodes[0].replica)->pubsub;
+    const struct pubsub *pubsub = executor_of(four.lab.nodes[0].replica)->pubsub;
     CU_ASSERT_EQUAL(pubsub->subscriptions_count, 4);
     lab_client_close(&four.clients[0]);
     CU_ASSERT_EQUAL(pubsub->subscriptions_count, 0);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "client/executor_internal.h"
+#include "client/pubsub/tracking.h"
 #include "lib/set_option.h"
 #include "unit/client/four_clients.h"
 #include "unit/replica/snapshot_lab.h"
@@ -24,7 +25,7 @@ static void open_four(uint64_t seed)
 
 static const struct tracking *tracking_of(uint32_t node)
 {
-    return &executor_of(four.lab.nodes[node].replica)->tracking;
+    return executor_of(four.lab.nodes[node].replica)->tracking;
 }
 
 #define INVALID(count, keys) ">2\r\n$10\r\ninvalidate\r\n*" count "\r\n" keys
@@ -386,7 +387,7 @@ UNIT_TEST(client_tracking, many_messages_are_spread_over_turns)
         (void)lab_client_hear(&readers[i], 20);
     }
     struct executor *executor = executor_of(four.lab.nodes[0].replica);
-    struct tracking *tracking = &executor->tracking;
+    struct tracking *tracking = executor->tracking;
     CU_ASSERT_EQUAL(tracking->remembered.clients_count, KEYS * READERS);
     for (uint32_t i = 0; i < KEYS; i++) {
         tracking_tell_later(tracking, tracking_table_take_any(&tracking->remembered));

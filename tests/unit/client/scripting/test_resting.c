@@ -3,7 +3,10 @@
 
 #include "client/session_internal.h"
 #include "lib/unit.h"
+#include "replica/apply/script_permit.h"
+#include "replica/apply/work.h"
 #include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
 #include "sim/lab_client.h"
 
 static struct lab lab;
@@ -17,7 +20,7 @@ static struct lab_node *open_three(void)
     struct lab_node *node = lab_run_to_leader(&lab, 3000);
     CU_ASSERT_PTR_NOT_NULL_FATAL(node);
     for (uint32_t i = 0; i < 3; i++) {
-        lab.nodes[i].replica->work.looks_max = 1;
+        lab.nodes[i].replica->work->looks_max = 1;
     }
     client = (struct lab_client){0};
     other = (struct lab_client){0};
@@ -193,7 +196,7 @@ UNIT_TEST(resting, a_script_goes_on_as_the_log_says)
     }
     eval("EVAL", "for i = 1, 50000 do end return redis.call('INCR', 'k')");
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&client, 500), ":1\r\n");
-    CU_ASSERT(node->replica->permit.proposed.part >= 9);
+    CU_ASSERT(node->replica->permit->proposed.part >= 9);
     lab_run_for(&lab, 1000);
     for (uint32_t i = 0; i < 3; i++) {
         CU_ASSERT_EQUAL(keyspace_state_hash(lab.nodes[i].replica->keyspace),
@@ -302,8 +305,8 @@ UNIT_TEST(resting, steps_are_those_of_the_entry)
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&client, 500), ":1\r\n");
     CU_ASSERT(unit_begins(
         ask_for(&client, "EVALSHA ffffffffffffffffffffffffffffffffffffffff 0", 20), "-NOSCRIPT "));
-    CU_ASSERT_EQUAL(node->replica->permit.index, node->replica->applied_index);
-    CU_ASSERT_EQUAL(node->replica->permit.steps_before, 0);
+    CU_ASSERT_EQUAL(node->replica->permit->index, node->replica->applied_index);
+    CU_ASSERT_EQUAL(node->replica->permit->steps_before, 0);
     close_three();
 }
 
@@ -352,7 +355,7 @@ UNIT_TEST(resting, a_node_whose_script_waits_fetches_again_after_a_failure)
     }
     CU_ASSERT_TRUE(replica_waits_for_log(behind->replica));
     lab_network_heal(&lab.network);
-    const struct snapshot_receive *receive = &behind->replica->receive;
+    const struct snapshot_receive *receive = behind->replica->receive;
     behind->state.delay_ms_max = 20;
     for (int ms = 0; ms < 5000 && receive->phase != RECEIVE_LOADING; ms++) {
         lab_run_for(&lab, 1);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/executor_internal.h"
+#include "client/stats/client_stats.h"
 #include "command/scripting/script_store.h"
 #include "lib/unit.h"
 #include "unit/client/budget_lab.h"
@@ -83,7 +84,7 @@ UNIT_TEST(script_cache, is_renewed_by_reads_only_when_a_script_is_close_to_evict
 {
     (void)budget_lab_open(0);
     const struct command_stats *renewals =
-        &executor_of(lab.nodes[0].replica)->stats.commands[COMMAND_QUORUM_RENEW_SCRIPTS];
+        &executor_of(lab.nodes[0].replica)->stats->commands[COMMAND_QUORUM_RENEW_SCRIPTS];
     add_both();
     send_new_scripts(248);
     expect(&clients[1], "READONLY", "+OK\r\n");

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/unit.h"
+#include "replica/apply/work.h"
 #include "replica/replica_internal.h"
 #include "unit/client/four_clients.h"
 
@@ -47,11 +48,11 @@ UNIT_TEST(client_script_debug, begins_behind_what_was_asked_before)
     four_close();
 }
 
-/* With a script that rests in the middle (replica/work.h) at every moment of that. */
+/* With a script that rests in the middle (replica/apply/work.h) at every moment of that. */
 UNIT_TEST(client_script_debug, copies_nothing_half_done)
 {
     struct lab_node *leader = four_open(9);
-    leader->replica->work.looks_max = 1;
+    leader->replica->work->looks_max = 1;
     for (uint32_t i = 0; i < 2; i++) {
         lab_client_close(&four.clients[i]);
         lab_client_open(&four.clients[i], leader, NULL);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "client/executor_internal.h"
+#include "client/stats/client_stats.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "sim/lab_client.h"
@@ -50,14 +51,14 @@ UNIT_TEST(client_latency, notes_what_is_over_the_threshold_and_forgets)
     CU_ASSERT_STRING_EQUAL(ask("LATENCY RESET nosuch"), ":0\r\n");
     CU_ASSERT_STRING_EQUAL(ask("LATENCY RESET"), ":1\r\n");
     CU_ASSERT_STRING_EQUAL(ask("LATENCY LATEST"), "*0\r\n");
-    CU_ASSERT_EQUAL(executor->latency.longest_turn_us, 90000);
-    CU_ASSERT_EQUAL(executor->latency.turns_over_5ms, 3);
+    CU_ASSERT_EQUAL(executor->latency->longest_turn_us, 90000);
+    CU_ASSERT_EQUAL(executor->latency->turns_over_5ms, 3);
     latency_note_turn(executor, 100000, 99000); /* the disk was slow */
-    CU_ASSERT_EQUAL(executor->latency.longest_work_us, 90000);
+    CU_ASSERT_EQUAL(executor->latency->longest_work_us, 90000);
     CU_ASSERT_PTR_NOT_NULL(strstr(ask("LATENCY HISTORY log-write"), ":99\r\n"));
     CU_ASSERT_STRING_EQUAL(ask("CONFIG RESETSTAT"), "+OK\r\n");
-    CU_ASSERT_EQUAL(executor->latency.longest_turn_us, 0);
-    CU_ASSERT_EQUAL(executor->latency.turns_over_5ms, 0);
+    CU_ASSERT_EQUAL(executor->latency->longest_turn_us, 0);
+    CU_ASSERT_EQUAL(executor->latency->turns_over_5ms, 0);
     close_one();
 }
 
@@ -110,11 +111,11 @@ UNIT_TEST(client_latency, a_histogram_adds_up_to_the_calls)
     struct executor *executor = open_one();
     SET_OPTION(executor->replica, tracks_latency, true);
     (void)ask("CONFIG RESETSTAT");
-    memset(&executor->stats.commands[COMMAND_GET], 0,
-           sizeof(executor->stats.commands[COMMAND_GET]));
+    memset(&executor->stats->commands[COMMAND_GET], 0,
+           sizeof(executor->stats->commands[COMMAND_GET]));
     static const uint64_t times_us[] = {0, 1, 9, 16, 17, 33, 100000};
     for (size_t i = 0; i < sizeof(times_us) / sizeof(times_us[0]); i++) {
-        executor->stats.commands[COMMAND_GET].calls++;
+        executor->stats->commands[COMMAND_GET].calls++;
         latency_note_command(executor, command_by_id(COMMAND_GET), times_us[i]);
     }
     CU_ASSERT_STRING_EQUAL(ask("LATENCY HISTOGRAM nosuch get"),

@@ -1,7 +1,7 @@
 /* test_memory_report.c -- MEMORY DOCTOR and MEMORY STATS, and the limits of a small node. */
 #include "base/limits.h"
 #include "lib/unit_log.h"
-#include "replica/memory_guard.h"
+#include "replica/resources/memory_guard.h"
 #include "unit/client/node_states.h"
 
 enum { MIB = 1024 * 1024 };

@@ -8,7 +8,7 @@
 #include "lib/set_option.h"
 #include "lib/unit.h"
 #include "lib/unit_text.h"
-#include "replica/health.h"
+#include "replica/members/health.h"
 #include "unit/replica/shard_lab.h"
 
 static const char *info(uint32_t site)

@@ -5,7 +5,7 @@
 
 #include "lib/unit.h"
 #include "net/transport.h"
-#include "replica/health.h"
+#include "replica/members/health.h"
 #include "unit/net/http/test_http_lab.h"
 
 #define ALL_OK "[+]leader ok\n[+]member ok\n[+]applied ok\n[+]disk ok\n[+]clients ok\nok"

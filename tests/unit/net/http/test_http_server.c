@@ -11,6 +11,7 @@
 #include "base/logger.h"
 #include "base/version.h"
 #include "client/executor_internal.h"
+#include "client/stats/client_stats.h"
 #include "lib/unit.h"
 #include "lib/unit_log.h"
 #include "unit/net/http/test_http_lab.h"
@@ -310,11 +311,11 @@ UNIT_TEST(http_server, wrong_passwords_are_counted_and_logged)
     const struct executor *executor = executor_of(node.loop.replica);
     (void)http_lab_ask(&node, GET("/get?key=a"), NULL); /* none at all is not a wrong one */
     (void)http_lab_ask(&node, GET("/get?key=a") "\r\nAuthorization: Bearer s3cret", NULL);
-    CU_ASSERT_EQUAL(executor->stats.wrong_passwords, 0);
+    CU_ASSERT_EQUAL(executor->stats->wrong_passwords, 0);
     for (int i = 0; i < TIMES; i++) {
         (void)http_lab_ask(&node, WRONG, NULL);
     }
-    CU_ASSERT_EQUAL(executor->stats.wrong_passwords, TIMES);
+    CU_ASSERT_EQUAL(executor->stats->wrong_passwords, TIMES);
     http_lab_close(&node);
     uint32_t lines = unit_log_count_kept(": HTTP: wrong password.");
     CU_ASSERT_TRUE(lines > 0);

@@ -4,7 +4,7 @@
 
 #include "lib/unit.h"
 #include "net/descriptor_ranges.h"
-#include "replica/health.h"
+#include "replica/members/health.h"
 #include "unit/net/http/test_http_lab.h"
 
 enum { SLOTS = 4, CROWD = 60 };

@@ -1,6 +1,6 @@
 /* test_http_users.c -- HTTP asks the same gate as Redis clients do, with the same users. */
 #include "lib/unit.h"
-#include "replica/health.h"
+#include "replica/members/health.h"
 #include "replica/replica.h"
 #include "unit/net/http/test_http_lab.h"
 

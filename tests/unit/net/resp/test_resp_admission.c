@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "client/client_memory.h"
 #include "client/executor_internal.h"
 #include "lib/unit_log.h"
 #include "lib/unit_text.h"
@@ -255,7 +256,7 @@ UNIT_TEST(resp_admission, a_client_that_has_read_all_replies_holds_no_large_buff
     (void)resp_lab_hear_bytes(&lab, client, (size_t)READS * REPLY_BYTES, &heard);
     CU_ASSERT_EQUAL(buf_size(&heard), READS * REPLY_BYTES);
     run_turns();
-    CU_ASSERT(executor_of(lab.replica)->client_memory.bytes < 100 * 1000);
+    CU_ASSERT(executor_of(lab.replica)->clients_bytes < 100 * 1000);
     buf_deinit(&commands);
     buf_deinit(&heard);
     (void)close(client);

@@ -1,0 +1,375 @@
+/* answer.c -- the head of a session's queue is answered: requests in their turn, writes that fail.
+ *
+ * DESIGN. The reply of a read is made when the client has room for it: from so many unsent bytes on
+ * (session_set_output_bounds) the next read stays in the queue, and the network has it answered
+ * once it has sent the others (session_refill). It then sees a later state than it might have, and
+ * none that is older than its round or the write before it, in order: that is as linearizable.
+ *
+ * A write that is applied waits for nobody, and takes the reads before it along: their replies are
+ * made whatever room there is. So a write is not taken behind reads that are known to be large
+ * (reply_weight.h). What all this leaves, as EXEC's replies, is cut at the hard limit (reply.h),
+ * and its client closed.
+ */
+#include "base/assert.h"
+#include "base/min_max.h"
+#include "client/auth/login.h"
+#include "client/blocking/blocked.h"
+#include "client/blocking/followers.h"
+#include "client/executor_internal.h"
+#include "client/numbering.h"
+#include "client/pubsub/notify.h"
+#include "client/pubsub/tracking.h"
+#include "client/request/long_reads.h"
+#include "client/request/pipeline.h"
+#include "client/request/refusal.h"
+#include "client/scripting/resting.h"
+#include "client/scripting/script_debug.h"
+#include "client/stats/client_stats.h"
+#include "client/transaction.h"
+#include "command/acl/acl_user.h"
+#include "kv/keyspace/keyspace_peek.h"
+#include "replica/resources/disk_full.h"
+#include "replica/shard/shards.h"
+
+enum progress {
+    PROGRESS_ANSWERED,
+    PROGRESS_BLOCKED,   /* its client waits on (XREAD) */
+    PROGRESS_MEETS_DUE, /* it has no reply yet: due_reads.h */
+};
+
+static bool may_wait(enum drain_mode mode)
+{
+    return mode == DRAIN_READY || mode == DRAIN_BEHIND_WRITE;
+}
+
+/* Runs the handler of a read. False: it has seen a key that is due, and its reply is void. */
+static bool try_read(struct session *session, const struct request *request,
+                     struct command_context *context, enum drain_mode mode)
+{
+    struct executor *executor = session->executor;
+    struct replica *replica = executor->replica;
+    bool is_local = request->kind == REQUEST_READ_LOCAL;
+    /* Under DRAIN_ALL, the entry of a later write has just moved the clock. */
+    if (mode == DRAIN_ALL || (is_local && !may_wait(mode))) {
+        executor_run(executor, context);
+        return true;
+    }
+    size_t before = buf_size(&session->output);
+    uint64_t begin_us = executor_clock_us(executor);
+    /* A read after a blocking command counts from the end of that command. */
+    due_reads_begin(replica, &session->due,
+                    max_u64(request->taken_ms, session->followers->since_ms), is_local);
+    executor_run_again(executor, context);
+    for (uint32_t i = 1; request->notes_keys && i < context->arguments_count; i++) {
+        (void)keyspace_peek(context->keyspace, context->database, context->arguments[i]);
+    }
+    if (due_reads_end(replica, &session->due) && !session->reply.is_cut) {
+        return false;
+    }
+    executor_count_run(executor, context, before, begin_us);
+    return true;
+}
+
+static enum progress run_read(struct session *session, const struct request *request,
+                              enum drain_mode mode)
+{
+    struct executor *executor = session->executor;
+    size_t before = buf_size(&session->output);
+    struct command_context context = {.command = request->command,
+                                      .database = request->database,
+                                      .arguments = session_arguments(session, request, 0),
+                                      .arguments_count = request->arguments_count,
+                                      .reply = &session->reply,
+                                      .client = session};
+    bool tells_misses = (executor->notify_classes & NOTIFY_KEY_MISS) != 0;
+    if (tells_misses || session->tracking->is_on) {
+        (void)notify_listen(executor);
+    }
+    session->tracking->running_has_caching = request->has_caching;
+    tracking_begin_command(executor, session, &context);
+    session_begin_lookups(session, request->command);
+    resting_begin(executor, session, true, NULL);
+    executor->resting->run = &context;
+    size_t events_before = buf_size(&executor->events.tape);
+    bool is_valid = try_read(session, request, &context, mode);
+    session->answered_index =
+        shards_token(executor->replica, replica_shown_index(executor->replica));
+    session_release(resting_end(executor, &before)); /* the caller refers to it as well */
+    session_end_lookups(session);
+    tracking_end_command(executor);
+    if (!is_valid) {
+        buf_truncate(&session->output, before);
+        buf_truncate(&executor->events.tape, events_before);
+        return PROGRESS_MEETS_DUE;
+    }
+    executor_show(session, request->command, request->database, context.arguments,
+                  context.arguments_count);
+    if (request->command->id == COMMAND_CLIENT_SESSION) {
+        numbering_follow(session, context.arguments, context.arguments_count, before);
+    }
+    if (request->notes_keys && !transaction_watch(session, request->database, context.arguments,
+                                                  context.arguments_count)) {
+        buf_truncate(&session->output, before);
+        reply_error(&session->reply, TRANSACTION_ERROR_WATCHES);
+    }
+    if (request->is_silent || !session->is_open) {
+        buf_truncate(&session->output, before);
+    }
+    bool is_answered = !request->may_block || !session->is_open ||
+                       !blocked_begin(session, &context, request->is_silent, before);
+    if (tells_misses) {
+        notify_hand_out(executor); /* behind the reply, or what is left of it */
+    }
+    return is_answered ? PROGRESS_ANSWERED : PROGRESS_BLOCKED;
+}
+
+static void fail_read(struct session *session, const struct request *request)
+{
+    if (!request->is_silent && session->is_open) {
+        char text[DISK_REFUSAL_BYTES];
+        struct replica *replica = session->executor->replica;
+        bool is_held = disk_full_holds_reads(replica, text);
+        reply_error(&session->reply, is_held ? text : refusal_find_reason(replica));
+    }
+    executor_count_error(session->executor, SLICE_LITERAL("CLUSTERDOWN "));
+    session->transaction->has_changed |=
+        request->notes_keys; /* EXEC must not run without the watch */
+    if (request->command->id == COMMAND_CLIENT_SESSION) {
+        numbering_note_failure(session);
+    }
+}
+
+/* The user's permissions may have changed since the command was taken. */
+static void run_node(struct session *session, const struct request *request)
+{
+    const struct slice *arguments = session_arguments(session, request, 0);
+    char refusal[ACL_REFUSAL_BYTES];
+    if (login_allows_now(session, request->command, arguments, request->arguments_count, refusal)) {
+        const struct command *last_taken = session->last_command;
+        session->last_command = request->command; /* CLIENT INFO shows it */
+        bool is_done = executor_answer_node(session, request, arguments);
+        session->last_command = last_taken;
+        ASSERT(is_done);
+        return;
+    }
+    if (!request->is_silent) {
+        reply_error(&session->reply, refusal);
+    }
+    executor_count_error(session->executor, slice_of_string(refusal));
+    session->executor->stats->commands[request->command->id].rejected_calls++;
+}
+
+static enum progress run(struct session *session, const struct request *request,
+                         enum drain_mode mode)
+{
+    if (request_is_read(request)) {
+        return run_read(session, request, mode);
+    }
+    if (request_has_reply(request)) {
+        pipeline_give_reply(session, request);
+    } else {
+        run_node(session, request);
+    }
+    return PROGRESS_ANSWERED;
+}
+
+enum fate { FATE_WAIT, FATE_RUN, FATE_FAIL };
+
+static enum fate judge_by_round(struct session *session, uint64_t round, enum drain_mode mode)
+{
+    enum replica_round_state state = replica_round_state(session->executor->replica, round);
+    if (mode == DRAIN_ALL || state == REPLICA_ROUND_DONE) {
+        return mode == DRAIN_READY && blocked_holds_read(session) ? FATE_WAIT : FATE_RUN;
+    }
+    return mode == DRAIN_GIVE_UP || state == REPLICA_ROUND_FAILED ? FATE_FAIL : FATE_WAIT;
+}
+
+/* What becomes of the request at the head of a queue. */
+static enum fate judge(struct session *session, const struct request *request, enum drain_mode mode)
+{
+    const struct followers *followers = session->followers;
+    const struct replica *replica = session->executor->replica;
+    if (request_is_read(request) &&
+        (replica_is_paused(replica) || replica_is_data_dropped(replica))) {
+        return FATE_FAIL; /* what a script has begun cannot be read, nor can data that is gone */
+    }
+    switch (request->kind) {
+    case REQUEST_READ:
+        return judge_by_round(
+            session, request->round > followers->round ? request->round : followers->round, mode);
+    case REQUEST_READ_ATTACHED: /* at the head: the write before it was applied, or given up */
+        if (session->has_write_failed || mode == DRAIN_GIVE_UP) {
+            return FATE_FAIL;
+        }
+        return request->writes_before == followers->round_writes /* a wait has ended since */
+                   ? judge_by_round(session, followers->round, mode)
+                   : FATE_RUN;
+    case REQUEST_READ_PINNED:
+        return mode == DRAIN_ALL ? FATE_RUN : mode == DRAIN_GIVE_UP ? FATE_FAIL : FATE_WAIT;
+    case REQUEST_READ_LOCAL:
+    case REQUEST_NODE:
+    case REQUEST_DONE:
+    case REQUEST_REPLY:
+        return FATE_RUN;
+    }
+    return FATE_WAIT;
+}
+
+/* What becomes of a read that could run, but has seen a key that is due. */
+static enum fate judge_due(struct session *session, enum drain_mode mode)
+{
+    enum due_state state = due_reads_state(session->executor->replica, &session->due);
+    if (state == DUE_READY || mode == DRAIN_ALL) {
+        return FATE_RUN;
+    }
+    if (state == DUE_WAITS && may_wait(mode)) {
+        session_resume_next_turn(session);
+        return FATE_WAIT;
+    }
+    return session->due.is_local ? FATE_RUN : FATE_FAIL;
+}
+
+/* Whether a read that may be answered waits for room; if it cannot, its fate is another one. */
+static bool has_to_wait(struct session *session, enum drain_mode mode, enum fate *fate)
+{
+    bool is_full = buf_size(&session->output) >= session->output_hold_bytes;
+    if (!is_full || *fate != FATE_RUN || mode == DRAIN_ALL) {
+        return false;
+    }
+    if (mode == DRAIN_GIVE_UP) {
+        *fate = FATE_FAIL;
+        return false;
+    }
+    session->has_held_replies = true;
+    return true;
+}
+
+/* Whether a request that could run is put off. If it cannot be, its fate may be another one. */
+static bool is_put_off(struct session *session, const struct request *request, enum drain_mode mode,
+                       enum fate *fate)
+{
+    if (request_has_reply(request) || (request->kind == REQUEST_NODE && mode == DRAIN_GIVE_UP)) {
+        return false;
+    }
+    if (has_to_wait(session, mode, fate)) {
+        return true;
+    }
+    if (*fate != FATE_RUN) {
+        return false;
+    }
+    if (request->notes_keys && mode != DRAIN_READY) { /* an entry may be half applied */
+        ASSERT(mode != DRAIN_ALL);
+        session_resume_later(session);
+        return true;
+    }
+    if (script_debug_takes(session, request->command)) {
+        session->has_held_replies = true; /* the client has to have the others first */
+        session->awaits_debugger = true;
+        return true;
+    }
+    return may_wait(mode) && long_reads_defer(session, request->command);
+}
+
+void executor_drain(struct session *session, enum drain_mode mode)
+{
+    struct request request;
+    const struct replica *replica = session->executor->replica;
+    if (mode == DRAIN_READY && replica_is_paused(replica) && !replica_is_cut_off(replica)) {
+        return; /* until the script that is at rest has ended */
+    }
+    session->has_held_replies = false;
+    while (!blocked_is_parked(session) && session_peek(session, &request)) {
+        enum fate fate = judge(session, &request, mode);
+        if (fate == FATE_RUN && session->due.clock_ms != 0) {
+            fate = judge_due(session, mode);
+        }
+        if (fate == FATE_WAIT || is_put_off(session, &request, mode, &fate)) {
+            break;
+        }
+        if (session->prefetched_count == 0 && request_is_read(&request)) {
+            session->prefetched_count =
+                session_prefetch(session, replica_keyspace(session->executor->replica));
+        }
+        session->prefetched_count -= session->prefetched_count > 0;
+        enum progress progress = PROGRESS_ANSWERED;
+        if (fate == FATE_FAIL) {
+            fail_read(session, &request);
+        } else if (session->is_open && !session->reply.is_cut) {
+            progress = run(session, &request, mode);
+        } /* nobody listens to a closed session, or to one that is about to be */
+        if (progress == PROGRESS_BLOCKED) {
+            break;
+        }
+        if (progress == PROGRESS_ANSWERED) {
+            session->transaction->queued_watches -= request.notes_keys;
+            if (request.may_block) {
+                followers_note_read_ended(session);
+            }
+            session_pop(session, &request);
+        }
+    }
+    executor_answered(session);
+}
+
+void executor_fail_write(const struct waiter *waiter, const char *error)
+{
+    struct session *session = waiter->client;
+    if (!waiter->is_silent && session->is_open) {
+        reply_error(&session->reply, error);
+    }
+    executor_count_error(session->executor, slice_of_string(error));
+    session->executor->stats->commands[waiter->command_id].failed_calls++;
+    session->executor->stats->failed_writes++;
+    bool was_blocked = blocked_is_parked(session);
+    blocked_leave(session);
+    session_pop_write(session);
+    if (was_blocked) {
+        followers_renew_reads(session);
+    }
+    session->has_write_failed = true;
+    executor_answered(session);
+}
+
+/* Returns false if the session has to be resumed again, because a script is suspended. */
+static bool resume_queue(struct session *session)
+{
+    struct executor *executor = session->executor;
+    if (session == executor->resting->client) {
+        return false;
+    }
+    if (!replica_is_paused(executor->replica) || replica_is_cut_off(executor->replica)) {
+        executor_drain(session, DRAIN_READY);
+        return true;
+    }
+    uint64_t since_ms = session->transaction->queued_watches > 0 ? session->transaction->queued_ms
+                                                                 : session->followers->since_ms;
+    since_ms = max_u64(since_ms, session->due.since_ms);
+    if (executor_now_ms(executor) <
+        since_ms + replica_options(executor->replica)->request_timeout_ms) {
+        return false;
+    }
+    executor_drain(session, DRAIN_GIVE_UP);
+    return true;
+}
+
+void executor_resume(struct executor *executor)
+{
+    uint32_t count = 0;
+    for (struct list *link = executor->resumed.next; link != &executor->resumed;
+         link = link->next) {
+        count++;
+    }
+    executor->has_resumed = false;
+    struct list *link;
+    while (count-- > 0 && (link = list_pop_front(&executor->resumed)) != NULL) {
+        struct session *session = LIST_MEMBER(link, struct session, resumed_link);
+        session_reference(session);
+        bool is_done = resume_queue(session);
+        /* Also while a script is suspended: a write's timeout runs only once it is in a batch. */
+        is_done = followers_send(session) && is_done;
+        if (!is_done && session->is_open && list_is_empty(&session->resumed_link)) {
+            list_push_back(&executor->resumed, &session->resumed_link);
+        }
+        session_release(session);
+    }
+}

@@ -1,0 +1,462 @@
+/* applied.c -- what the replica tells (replica/audience.h) becomes replies, and news for
+ * those who wait or listen.
+ *
+ * For each command of a batch that this node's clients sent: first the reads that the client sent
+ * before it, then the command with its reply into the client's output, then the reads that came
+ * right behind it.
+ */
+#include "client/request/applied.h"
+
+#include "base/assert.h"
+#include "client/auth/acl_log.h"
+#include "client/auth/audit.h"
+#include "client/auth/login.h"
+#include "client/blocking/blocked.h"
+#include "client/blocking/followers.h"
+#include "client/discovery/sentinel.h"
+#include "client/executor_internal.h"
+#include "client/forward/forward_events.h"
+#include "client/log_gap.h"
+#include "client/numbering.h"
+#include "client/pubsub/change_feed.h"
+#include "client/pubsub/fanout.h"
+#include "client/pubsub/notify.h"
+#include "client/pubsub/tracking.h"
+#include "client/replication/export.h"
+#include "client/request/long_reads.h"
+#include "client/request/readers.h"
+#include "client/request/refusal.h"
+#include "client/scripting/resting.h"
+#include "client/scripting/script_calls.h"
+#include "client/scripting/script_renewals.h"
+#include "client/shard/questions.h"
+#include "client/shard/routing.h"
+#include "client/shard/shard_news.h"
+#include "client/stats/client_stats.h"
+#include "client/stats/monitor.h"
+#include "client/stats/slow_log.h"
+#include "client/transaction.h"
+#include "command/acl/acl_user.h"
+#include "replica/shard/shards.h"
+
+/* NULL: it is not from a client of this node, or nobody waits for it any more. */
+static struct session *session_of(const struct applied_command *command)
+{
+    return command->waiter == NULL ? NULL : command->waiter->client;
+}
+
+static void begin_command(void *context, struct applied_command *command)
+{
+    struct executor *executor = context;
+    struct session *session = session_of(command);
+    if (session != NULL && !command->is_part) {
+        executor_drain(session, DRAIN_ALL);
+        if (session->is_open && !command->waiter->is_silent) {
+            command->run.reply = &session->reply;
+        }
+        session->tracking->running_has_caching = command->waiter->has_caching;
+        executor->exec_database = command->run.database;
+    }
+    command->run.events = notify_listen(executor);
+    command->reply_start = buf_size(command->run.reply->out);
+    /* On virtual machines a look at the clock takes a tenth of what a small command does. */
+    if (command->is_call) {
+        executor->ended_us = 0;
+    } else {
+        command->begun_us =
+            executor->ended_us != 0 ? executor->ended_us : executor_clock_us(executor);
+    }
+    if (!command->is_part) {
+        bool is_heard = session != NULL && command->run.reply == &session->reply;
+        resting_begin(executor, session, is_heard, command->waiter);
+    }
+    executor->resting->run = &command->run;
+    command->run.client = session;
+    tracking_begin_command(executor, session, &command->run);
+    if (session != NULL) {
+        session_begin_lookups(session, command->run.command);
+    }
+    executor->audit->applied_index = command->index;
+    executor->applies_own_command = command->waiter != NULL || command->is_own_call;
+    script_calls_listen(executor, &command->run);
+}
+
+/* Whether the client of a blocking command waits on, or was answered that its time is over. */
+static bool waits_on(const struct applied_command *command)
+{
+    const struct command_context *run = &command->run;
+    struct session *session = session_of(command);
+    if ((run->command->flags & COMMAND_FLAG_BLOCKING) == 0) {
+        return false;
+    }
+    if (session != NULL && session->is_open) {
+        bool is_in_output = run->reply == &session->reply;
+        size_t before = is_in_output ? command->reply_start : buf_size(&session->output);
+        if (!command->waiter->may_block) {
+            return blocked_is_parked(session) && blocked_stays(session, run->miss, before);
+        }
+        bool blocks = blocked_begin(session, run, command->waiter->is_silent, before);
+        followers_note_tried(session, !blocks);
+        return blocks;
+    }
+    return false;
+}
+
+/* EXEC's other arguments are ours, and SELECTs may have been among its commands. */
+static void show_to_monitors(const struct session *session, const struct command_context *run)
+{
+    bool is_exec = run->command->id == COMMAND_EXEC;
+    monitor_show(session, run->command, is_exec ? session->executor->exec_database : run->database,
+                 run->arguments, is_exec ? 1 : run->arguments_count);
+}
+
+static void count(struct executor *executor, const struct applied_command *command)
+{
+    if (!command->is_call) { /* its origin does */
+        executor_count_run(executor, &command->run, command->reply_start, command->begun_us);
+    }
+}
+
+static void tell_audit_log(const struct applied_command *command)
+{
+    if (session_of(command) != NULL) {
+        audit_note_run(session_of(command), &command->run, command->reply_start,
+                       command->is_part ? "exec" : NULL, command->index);
+    }
+}
+
+static void end_part(struct executor *executor, const struct applied_command *part)
+{
+    const struct command_context *run = &part->run;
+    count(executor, part);
+    tell_audit_log(part);
+    if (session_of(part) != NULL) {
+        executor_show(session_of(part), run->command, run->database, run->arguments,
+                      run->arguments_count);
+    }
+}
+
+static void note_denial(const struct applied_command *command)
+{
+    if (command->run.denial.reason != ACL_ALLOWED && session_of(command) != NULL) {
+        acl_log_denial(session_of(command), &command->run.denial,
+                       command->is_part ? ACL_LOG_MULTI : ACL_LOG_TOPLEVEL);
+    }
+}
+
+static void end_command(void *context, struct applied_command *command)
+{
+    struct executor *executor = context;
+    const struct command_context *run = &command->run;
+    struct session *session = session_of(command);
+    executor->audit->applied_index = 0;
+    tracking_end_command(executor);
+    note_denial(command);
+    export_note_message(executor->export, run);
+    if (run->command->id == COMMAND_PUBLISH && shards_has_run(executor->replica, command)) {
+        routing_note_message(executor, run);
+    }
+    if (session != NULL) {
+        session_end_lookups(session);
+    }
+    if (command->is_part) {
+        end_part(executor, command);
+        return;
+    }
+    export_note_end(executor, executor->export);
+    struct session *held = resting_end(executor, &command->reply_start);
+    /* Another try of a blocked client's command was counted and shown at the first. */
+    bool is_again = session != NULL && blocked_is_parked(session);
+    if (is_again) {
+        executor->last_us = executor_clock_us(executor) - command->begun_us;
+    } else {
+        count(executor, command);
+    }
+    if (session != NULL && !is_again) {
+        show_to_monitors(session, run);
+    }
+    if (buf_size(&executor->events.tape) > 0) {
+        executor->ended_us = 0; /* telling others takes time that is not the next command's */
+    }
+    blocked_hear(executor);
+    blocked_note_applied(executor->blocked, command);
+    bool is_answered = !waits_on(command);
+    if (is_answered && session != NULL && !is_again) {
+        slow_log_note(session, run->command, run->arguments, run->arguments_count);
+    }
+    if (is_answered) {
+        tell_audit_log(command);
+    }
+    notify_hand_out(executor); /* behind the reply, before those of reads that follow */
+    if (is_answered && session != NULL) {
+        session->write_index = command->index;
+        session->answered_index = command->done_index;
+        numbering_note_applied(session->numbering, command->new_number);
+        transaction_note_applied(session, command);
+        session_pop_write(session);
+        executor_drain(session, DRAIN_BEHIND_WRITE);
+    }
+    if (session != NULL) {
+        session_release(session);
+    }
+    if (held != NULL) {
+        if (session == NULL) { /* it was given up meanwhile */
+            session_end_lookups(held);
+        }
+        session_release(held);
+    }
+}
+
+/* Whether anybody wants the reply or not: what it changes, as the database, stays. */
+static void run_node_command(void *context, struct applied_command *part)
+{
+    struct executor *executor = context;
+    struct session *session = session_of(part);
+    struct command_context *run = &part->run;
+    if (session == NULL || !session->is_open) {
+        return;
+    }
+    size_t before = buf_size(&session->output);
+    if (!acl_allows(login_user(session), run->command, run->arguments, run->arguments_count,
+                    &run->denial)) { /* the user's rules have changed since it was queued */
+        part->reply_start = buf_size(run->reply->out);
+        acl_refuse_part(run->reply, &run->denial);
+        note_denial(part);
+        tell_audit_log(part);
+        return;
+    }
+    if (node_command_find(run->command->id) == NULL) {
+        run->database = executor->exec_database;
+        executor_run(executor, run);
+    } else {
+        session->is_in_exec = true;
+        bool is_done =
+            executor_run_node(session, run->command, run->arguments, run->arguments_count);
+        session->is_in_exec = false;
+        ASSERT(is_done);
+        if (run->reply != &session->reply) { /* it is unwanted, or part of a numbered write */
+            if (!part->waiter->is_silent) {
+                struct slice output = buf_slice(&session->output);
+                buf_append(run->reply->out, output.bytes + before, output.size - before);
+                run->reply->protocol = session->reply.protocol;
+            }
+            buf_truncate(&session->output, before);
+        }
+    }
+    executor_show(session, run->command, executor->exec_database, run->arguments,
+                  run->arguments_count);
+}
+
+static void run_read(void *context, struct command_context *read)
+{
+    struct executor *executor = context;
+    size_t reply_start = 0;
+    (void)notify_listen(executor);
+    resting_begin(executor, NULL, false, NULL);
+    executor->resting->run = read;
+    read->is_forwarded = true;
+    executor_run_again(executor, read);
+    (void)resting_end(executor, &reply_start);
+    if (buf_size(&executor->events.tape) > 0) { /* keymiss */
+        notify_hand_out(executor);
+    }
+}
+
+static void redirect(void *context, struct applied_command *command, uint32_t slot)
+{
+    char error[ROUTING_ERROR_BYTES];
+    routing_describe(context, session_of(command), slot, error);
+    reply_error(command->run.reply, error);
+}
+
+static struct command_events *begin_changes(void *context)
+{
+    struct executor *executor = context;
+    executor->ended_us = 0;
+    fanout_renew(executor->fanout);
+    return notify_listen(executor);
+}
+
+static void end_changes(void *context)
+{
+    struct executor *executor = context;
+    export_note_end(executor, executor->export);
+    blocked_hear(context);
+    notify_hand_out(context);
+}
+
+static void give_up_one(struct executor *executor, const struct waiter *waiter,
+                        enum audience_outcome outcome, const char *error)
+{
+    struct session *session = waiter->client;
+    resting_note_given_up(executor, waiter);
+    if (outcome == AUDIENCE_NOT_DONE) {
+        numbering_note_not_done(session->numbering);
+    }
+    if (waiter->selects && outcome != AUDIENCE_NOT_DONE) {
+        transaction_lose_database(session);
+    }
+    if (waiter->may_block && session->is_open) {
+        followers_note_tried(session, false);
+    }
+    bool is_tried_again = outcome == AUDIENCE_NOT_DONE && blocked_try_dropped(session);
+    if (!is_tried_again) {
+        audit_note(session, &(struct audit_act){.command = command_by_id(waiter->command_id),
+                                                .reply = outcome == AUDIENCE_NOT_DONE
+                                                             ? SLICE_LITERAL("-CLUSTERDOWN")
+                                                             : SLICE_LITERAL("-UNKNOWN")});
+    }
+    if (!is_tried_again && outcome != AUDIENCE_LEAVES) {
+        /* Reads before it have waited at least as long. Attached ones after it lose their place. */
+        executor_drain(session, DRAIN_GIVE_UP);
+        executor_fail_write(waiter, error);
+        executor_drain(session, DRAIN_FAIL);
+    }
+    session_release(session);
+}
+
+static void give_up(void *context, const struct waiter *waiters, uint32_t waiters_count,
+                    enum audience_outcome outcome)
+{
+    struct executor *executor = context;
+    const char *error = outcome == AUDIENCE_NOT_DONE     ? refusal_find_reason(executor->replica)
+                        : outcome == AUDIENCE_REPLY_LOST ? ERROR_REPLY_LOST
+                                                         : ERROR_UNKNOWN_OUTCOME;
+    for (uint32_t i = 0; i < waiters_count; i++) {
+        if (waiters[i].client == NULL) {
+            continue;
+        }
+        if (waiters[i].command_id == COMMAND_XREAD && outcome != AUDIENCE_LEAVES) {
+            /* A read has no effect, whatever becomes of its entry. */
+            give_up_one(executor, &waiters[i], AUDIENCE_NOT_DONE,
+                        refusal_find_reason(executor->replica));
+        } else {
+            give_up_one(executor, &waiters[i], outcome, error);
+        }
+    }
+}
+
+static void pass_over(void *context, const struct waiter *waiter, struct slice command,
+                      uint32_t arguments_count)
+{
+    (void)context;
+    struct session *session = waiter->client;
+    if (session->is_open) {
+        followers_hold(session, waiter, command, arguments_count);
+    }
+    session_release(session);
+}
+
+static void refuse(void *context, const struct waiter *waiter, struct slice error)
+{
+    struct executor *executor = context;
+    struct session *session = waiter->client;
+    executor_drain(session, DRAIN_ALL);
+    if (session->is_open && !waiter->is_silent) {
+        reply_error_format(&session->reply, "%.*s", (int)error.size, (const char *)error.bytes);
+    }
+    executor_count_error(executor, error);
+    executor->stats->commands[waiter->command_id].rejected_calls++;
+    session_pop_write(session);
+    executor_drain(session, DRAIN_BEHIND_WRITE);
+    session_release(session);
+}
+
+static bool answer_reads(void *context)
+{
+    struct executor *executor = context;
+    executor->has_more_reads = readers_serve(executor);
+    long_reads_serve(executor);
+    return executor->has_more_reads;
+}
+
+static bool follow_up(void *context)
+{
+    login_turn(context);
+    blocked_give_back(context);
+    forward_events_take(context);
+    bool has_more = blocked_turn(context);
+    has_more = forward_turn(context) || has_more;
+    executor_resume(context);
+    return has_more;
+}
+
+static bool end_turn(void *context)
+{
+    struct executor *executor = context;
+    if (replica_is_paused(executor->replica)) {
+        readers_give_up(executor);
+        long_reads_give_up(executor);
+        forward_give_up(executor);
+        (void)forward_events_turn(executor);
+        (void)blocked_turn(executor);    /* for those whose time is over */
+        executor_wake_stalled(executor); /* to be told that a script is at work */
+        executor_resume(executor);       /* so that their requests fail in time */
+        return true;
+    }
+    shard_news_turn(executor);
+    blocked_release_reads(executor);
+    export_turn(executor);
+    bool has_more = executor->has_more_reads || readers_serve(executor);
+    executor->has_more_reads = false;
+    has_more = long_reads_end_turn(executor) || has_more;
+    executor->resting->busy_since_ms = 0;
+    has_more = forward_events_turn(executor) || has_more;
+    has_more = forward_turn(executor) || has_more;
+    has_more = tracking_turn(executor) || has_more;
+    questions_turn(executor);
+    has_more = change_feeds_turn(executor) || has_more;
+    has_more = script_renewals_turn(executor->renewals, executor->replica) || has_more;
+    executor_wake_stalled(executor);
+    if (executor_sample(executor)) {
+        audit_sample(executor);
+    }
+    sentinel_turn(executor);
+    fanout_end_turn(executor);
+    return has_more || executor->has_resumed || executor->slot_walks_count > 0;
+}
+
+static uint64_t earlier(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms < b_ms ? a_ms : b_ms;
+}
+
+static uint64_t deadline_ms(const void *context)
+{
+    enum { WAITING_LOOK_MS = 20 }; /* a session in WAIT or SAVE is asked again this often */
+    const struct executor *executor = context;
+    uint64_t now_ms = executor_now_ms(executor);
+    uint64_t due_ms = earlier(blocked_due_ms(executor), blocked_release_ms(executor));
+    due_ms = earlier(due_ms, change_feeds_due_ms(executor));
+    due_ms = earlier(due_ms, forward_due_ms(executor));
+    due_ms = earlier(due_ms, questions_due_ms(executor));
+    due_ms = earlier(due_ms, forward_events_due_ms(executor));
+    if (replica_waits_for_log(executor->replica)) {
+        due_ms = earlier(due_ms, readers_overdue_ms(executor));
+    }
+    if (executor->pause_until_ms > now_ms) {
+        due_ms = earlier(due_ms, executor->pause_until_ms);
+    }
+    return executor->waiting_count > 0 ? earlier(due_ms, now_ms + WAITING_LOOK_MS) : due_ms;
+}
+
+struct audience executor_audience(struct executor *executor)
+{
+    return (struct audience){.context = executor,
+                             .begin_command = begin_command,
+                             .end_command = end_command,
+                             .run_node_command = run_node_command,
+                             .run_read = run_read,
+                             .redirect = redirect,
+                             .begin_changes = begin_changes,
+                             .end_changes = end_changes,
+                             .skip_entries = log_gap_notify,
+                             .give_up = give_up,
+                             .pass_over = pass_over,
+                             .refuse = refuse,
+                             .pause = resting_pause,
+                             .answer_reads = answer_reads,
+                             .follow_up = follow_up,
+                             .end_turn = end_turn,
+                             .deadline_ms = deadline_ms};
+}

@@ -1,0 +1,50 @@
+/* pipeline.h -- private: taking commands while earlier ones of the connection are unanswered.
+ *
+ * DESIGN. A command that stalls costs its connection a round trip through the log, so few do. Reads
+ * and writes join the queue and the batch (session_internal.h). A node command either runs when its
+ * turn comes, or, if later commands are dispatched by what it sets, runs at once and has its reply
+ * queued. QUEUED and refusals are queued in the same way. Statistics, MONITOR, SLOWLOG and the
+ * audit log learn of every command in its turn.
+ *
+ * transaction.h explains WATCH, and blocking/followers.h the writes after a blocking command.
+ */
+#ifndef QUORUM_CLIENT_REQUEST_PIPELINE_H
+#define QUORUM_CLIENT_REQUEST_PIPELINE_H
+
+#include "command/command.h"
+
+struct request;
+struct session;
+
+enum pipeline_rule {
+    PIPELINE_WAITS,   /* for all earlier replies; docs/compatibility.md lists these commands */
+    PIPELINE_DATA,    /* a read or a write */
+    PIPELINE_IN_TURN, /* no later command is dispatched by its effect */
+    PIPELINE_AHEAD,   /* depends on no earlier outcome, and changes only how commands are taken */
+};
+
+enum pipeline_rule pipeline_rule(const struct session *session, const struct command *command,
+                                 uint32_t arguments_count);
+
+/* Whether a command (NULL: an unknown one) may be taken while earlier requests are unanswered. */
+bool pipeline_admits(const struct session *session, const struct command *command,
+                     uint32_t arguments_count);
+
+/* Whether the selected database depends on the outcome of an unanswered EXEC. */
+bool pipeline_awaits_database(const struct session *session);
+
+/* Whether a command reports what PIPELINE_AHEAD commands set. Those then wait for its reply. */
+bool pipeline_inspects_session(const struct command *command);
+
+/* Whether a write may change the permissions of its own client. */
+bool pipeline_changes_users(const struct command *command);
+
+/* Takes a request for which request_has_reply holds. Its reply is in the output from start on, and
+ * moves to the queue if earlier requests are unanswered. */
+void pipeline_take_reply(struct session *session, const struct request *request,
+                         const struct slice *arguments, size_t start);
+
+/* Answers such a request at the head of the queue. */
+void pipeline_give_reply(struct session *session, const struct request *request);
+
+#endif

@@ -1,0 +1,30 @@
+/* exec.h -- private: a transaction as the log has it, and running it on every node.
+ *
+ * It is one command, "exec", with two more arguments: the watches (watches.h), and the commands as
+ * a batch has them. All of it runs, or nothing where a watched key is not as it was. Its commands
+ * share one budget; once that is used up, the rest of them fail.
+ */
+#ifndef QUORUM_REPLICA_APPLY_EXEC_H
+#define QUORUM_REPLICA_APPLY_EXEC_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "command/command.h"
+#include "replica/apply/exec_entry.h"
+
+struct applied_command;
+struct command_arguments;
+struct prng;
+struct replica;
+
+/* What begins and ends transactions, and is never part of one. */
+bool exec_is_control(const struct command *command);
+/* What waits for something other than the keyspace, and has no place in one unit. */
+bool exec_may_wait(const struct replica *replica, const struct command *command);
+
+/* Runs the transaction that replica->arguments hold, with exactly one reply. */
+void exec_run(struct replica *replica, const struct applied_command *whole, struct prng *prng);
+
+#endif

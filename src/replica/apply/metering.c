@@ -1,0 +1,112 @@
+/* metering.c -- see metering.h. */
+#include "replica/apply/metering.h"
+
+#include "base/level.h"
+#include "base/min_max.h"
+#include "command/meter.h"
+#include "kv/keyspace/keyspace_cost.h"
+#include "replica/apply/work.h"
+#include "replica/replica_internal.h"
+#include "replica/resources/eviction.h"
+#include "replica/resources/memory_guard.h"
+#include "replica/snapshot/snapshot.h"
+
+enum {
+    /* As in Redis, a write that was admitted may exceed maxmemory: by a quarter, or by this. */
+    OVERSHOOT_BYTES_MIN = 64 * 1024 * 1024,
+    /* As an entry's data_bytes_max: not even small writes may add data. */
+    OVERRUN_DATA_BYTES_MAX = 1,
+    /* A few seconds. */
+    UNSAVED_STEPS_MAX = 500 * 1000 * 1000,
+};
+
+static uint64_t find_room_below_maxmemory(const struct replica *replica)
+{
+    uint64_t limit = replica->options.memory.bytes_max;
+    if (limit == 0) {
+        return UINT64_MAX;
+    }
+    const struct eviction_limit *eviction = &replica->eviction->limit;
+    if (eviction->bytes > eviction->target_bytes) {
+        limit = max_u64(limit, eviction->bytes);
+    }
+    limit += limit / 4 > OVERSHOOT_BYTES_MIN ? limit / 4 : OVERSHOOT_BYTES_MIN;
+    uint64_t used = keyspace_lasting_bytes(replica->keyspace);
+    return limit > used ? limit - used : 0;
+}
+
+/* A power of two, as in an entry's header; 0: no limit. */
+static uint64_t find_string_bytes_max(const struct replica *replica)
+{
+    uint64_t bytes = memory_guard_string_bytes_max(replica);
+    return bytes < LIMIT_BULK_BYTES ? UINT64_C(1) << (64 - __builtin_clzll(bytes - 1)) : 0;
+}
+
+void metering_set_limits(const struct replica *replica, struct entry_header *header)
+{
+    if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
+        return;
+    }
+    uint64_t room = find_room_below_maxmemory(replica);
+    uint64_t safe_room = memory_guard_room_bytes(replica);
+    room = room < safe_room ? room : safe_room;
+    if (memory_guard_is_overrun(replica)) {
+        header->data_bytes_max = OVERRUN_DATA_BYTES_MAX;
+    } else if (room != UINT64_MAX) {
+        header->data_bytes_max =
+            keyspace_data_bytes(replica->keyspace) + room + OVERRUN_DATA_BYTES_MAX + 1;
+    }
+    header->string_bytes_max = find_string_bytes_max(replica);
+}
+
+uint64_t metering_entry_room(const struct replica *replica)
+{
+    uint64_t limit = replica->metering->data_bytes_max;
+    uint64_t used = keyspace_data_bytes(replica->keyspace);
+    return limit == 0 ? UINT64_MAX : limit > used ? limit - used : 0;
+}
+
+static uint64_t find_entry_room(void *context)
+{
+    return metering_entry_room(context);
+}
+
+struct meter *metering_begin(struct replica *replica, struct meter *meter)
+{
+    static const struct meter_host host = {work_rest, find_entry_room};
+    if (keyspace_level(replica->keyspace) < LEVEL_BUDGETS) {
+        return NULL;
+    }
+    meter_init(meter, replica->keyspace, &host, replica);
+    meter->string_bytes_max = replica->metering->string_bytes_max;
+    meter->is_overrun = replica->metering->data_bytes_max == OVERRUN_DATA_BYTES_MAX;
+    return meter;
+}
+
+static uint64_t find_read_room(void *context)
+{
+    uint64_t bytes = memory_guard_transient_bytes(context);
+    /* A read frees its memory again, so it may use some of what a snapshot install would need. */
+    return bytes == UINT64_MAX ? bytes : bytes / 2;
+}
+
+void replica_meter_read(struct replica *replica, struct meter *meter)
+{
+    static const struct meter_host host = {work_rest, find_read_room};
+    meter_init(meter, replica->keyspace, &host, replica);
+    meter->string_bytes_max = find_string_bytes_max(replica);
+}
+
+void metering_note_steps(struct replica *replica, uint64_t steps)
+{
+    struct metering *metering = replica->metering;
+    if (metering->saved_index != replica->save->index) {
+        metering->saved_index = replica->save->index;
+        metering->unsaved_steps = 0;
+    }
+    metering->unsaved_steps += steps;
+    if (metering->unsaved_steps >= UNSAVED_STEPS_MAX) {
+        metering->unsaved_steps = 0;
+        snapshot_save_request(replica);
+    }
+}

@@ -1,0 +1,40 @@
+/* metering.h -- private: gives every command its meter (command/meter.h), and limits memory.
+ *
+ * Nodes differ in the memory that they have and use, so no node may decide by itself whether an
+ * applied command fits. The leader converts the free memory into a limit for keyspace_data_bytes,
+ * and writes that into each entry. The limit is absolute, so it also holds for entries that were
+ * proposed before earlier ones were applied.
+ */
+#ifndef QUORUM_REPLICA_APPLY_METERING_H
+#define QUORUM_REPLICA_APPLY_METERING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct entry_header;
+struct meter;
+struct replica;
+
+/* All zero at first. */
+struct metering {
+    /* The limits in the header of the entry that is being applied. */
+    uint64_t data_bytes_max;
+    uint64_t string_bytes_max;
+    uint64_t rerun_steps;   /* of the present command's scripts that only this node ran */
+    uint64_t unsaved_steps; /* work that a restart would repeat */
+    uint64_t saved_index;   /* of the snapshot since which they are counted */
+};
+
+/* Sets the limits in the header of the leader's next entry. */
+void metering_set_limits(const struct replica *replica, struct entry_header *header);
+
+/* Bytes by which the entry that is being applied may still grow the data; UINT64_MAX: no limit. */
+uint64_t metering_entry_room(const struct replica *replica);
+
+/* Prepares a meter for a command of the entry. Returns NULL below LEVEL_BUDGETS. */
+struct meter *metering_begin(struct replica *replica, struct meter *meter);
+
+/* Notes the work of applied commands, and asks for a snapshot when a restart would repeat much. */
+void metering_note_steps(struct replica *replica, uint64_t steps);
+
+#endif

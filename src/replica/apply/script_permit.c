@@ -1,0 +1,119 @@
+/* script_permit.c -- see script_permit.h. */
+#include "replica/apply/script_permit.h"
+
+#include "replica/replica_internal.h"
+#include "script/script.h"
+
+void script_permit_begin_entry(struct replica *replica, uint64_t index)
+{
+    struct script_permit *permit = replica->permit;
+    permit->index = index;
+    permit->steps_before = 0;
+    permit->part = 0;
+    permit->read_to = index;
+    permit->is_decided = false;
+    permit->is_orphaned = false;
+}
+
+void script_permit_count(struct replica *replica, bool is_begin)
+{
+    struct script_permit *permit = replica->permit;
+    if (is_begin) {
+        script_engine_forget_last(replica->scripts); /* it may have been a read of this node's */
+    } else {
+        permit->steps_before += script_engine_steps(replica->scripts);
+    }
+    permit->is_counting = is_begin;
+}
+
+/* What an entry says of the present part; false: nothing. */
+static bool speaks(const struct script_permit *permit, const struct raft_entry *entry,
+                   struct entry_script *out)
+{
+    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+    struct entry_header header;
+    return entry->type == RAFT_ENTRY_COMMAND &&
+           entry_payload_get_header(&reader, &header) == RESULT_OK && header.kind == ENTRY_SCRIPT &&
+           entry_payload_get_script(&reader, out) == RESULT_OK && out->index == permit->index &&
+           out->part == permit->part;
+}
+
+/* A leader begins its term with a no-op. Only quorumctl restore and recover begin one with a
+ * configuration, apart from the first entry of a log. */
+static bool begins_new_cluster(const struct raft *raft, uint64_t index)
+{
+    const struct raft_entry *entry = raft_entry_at(raft, index);
+    return entry->type == RAFT_ENTRY_CONFIGURATION &&
+           entry->term > raft_entry_at(raft, index - 1)->term;
+}
+
+/* Looks further into what is committed. */
+static void look_ahead(struct replica *replica)
+{
+    struct script_permit *permit = replica->permit;
+    while (!permit->is_decided && permit->read_to < replica->commit_index) {
+        struct entry_script script;
+        if (speaks(permit, raft_entry_at(replica->raft, ++permit->read_to), &script)) {
+            permit->is_decided = true;
+            permit->ends = script.ends;
+        }
+        permit->is_orphaned |= begins_new_cluster(replica->raft, permit->read_to);
+    }
+}
+
+static uint64_t steps_of_entry(const struct replica *replica)
+{
+    return replica->permit->steps_before + script_engine_steps(replica->scripts);
+}
+
+enum script_verdict script_permit_judge(struct replica *replica)
+{
+    struct script_permit *permit = replica->permit;
+    if (!permit->is_counting || !script_engine_is_running(replica->scripts)) {
+        return SCRIPT_GOES_ON; /* compiling it takes as many steps as this node needs */
+    }
+    while (steps_of_entry(replica) >= (permit->part + 1) * replica->options.script_part_steps) {
+        look_ahead(replica);
+        if (!permit->is_decided) {
+            return SCRIPT_WAITS;
+        }
+        permit->part++;
+        permit->is_decided = false;
+        if (permit->ends && !script_engine_has_written(replica->scripts)) {
+            return SCRIPT_ENDS;
+        }
+    }
+    return SCRIPT_GOES_ON;
+}
+
+bool script_permit_is_due(struct replica *replica, struct entry_script *out)
+{
+    struct script_permit *permit = replica->permit;
+    if (!permit->is_counting) {
+        return false;
+    }
+    look_ahead(replica);
+    *out = (struct entry_script){permit->index, permit->part, permit->kill_index == permit->index};
+    bool is_proposed = permit->proposed_term == replica->status.term &&
+                       permit->proposed.index == out->index && permit->proposed.part == out->part;
+    uint64_t part_steps = replica->options.script_part_steps;
+    uint64_t half = permit->part * part_steps + part_steps / 2;
+    bool is_due =
+        !permit->is_decided && !is_proposed && (out->ends || steps_of_entry(replica) >= half);
+    out->ends |= permit->is_orphaned;
+    return is_due;
+}
+
+void script_permit_proposed(struct replica *replica, const struct entry_script *script)
+{
+    replica->permit->proposed = *script;
+    replica->permit->proposed_term = replica->status.term;
+    if (script->ends) {
+        replica->permit->kill_index = 0;
+    }
+}
+
+void script_permit_kill(struct replica *replica, uint64_t index)
+{
+    replica->permit->kill_index = index;
+}

@@ -1,0 +1,180 @@
+/* work.c -- see work.h. */
+#include "replica/apply/work.h"
+
+#include "base/assert.h"
+#include "base/fiber.h"
+#include "replica/apply/script_permit.h"
+#include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
+#include "script/script.h"
+
+enum {
+    /* As much as Lua and the libraries may nest, many times; pages never touched take no memory. */
+    STACK_BYTES = 16 * 1024 * 1024,
+    SLICE_US = 3000,
+};
+
+static bool is_slice_over(struct replica *replica)
+{
+    struct work *work = replica->work;
+    work->looked_us = replica_monotonic_us(replica);
+    if (work->looks_max != 0) {
+        return ++work->looks >= work->looks_max;
+    }
+    return work->looked_us - work->begun_us >= SLICE_US;
+}
+
+/* A script of the log may have to wait until that permits it to go on. */
+static enum script_verdict await_verdict(struct replica *replica)
+{
+    struct work *work = replica->work;
+    enum script_verdict verdict = script_permit_judge(replica);
+    while (verdict == SCRIPT_WAITS && !work->is_ending) {
+        ASSERT(work->is_running);
+        uint64_t begin_ms = replica->now_ms;
+        work->waits = true;
+        fiber_pause(work->fiber);
+        work->waited_ms += replica->now_ms - begin_ms;
+        verdict = script_permit_judge(replica);
+    }
+    work->waits = false;
+    return verdict;
+}
+
+bool work_rest(void *context)
+{
+    struct replica *replica = context;
+    struct work *work = replica->work;
+    bool is_read = !replica->permit->is_counting;
+    if (work->is_ending || await_verdict(replica) == SCRIPT_ENDS || work->is_ending) {
+        return false;
+    }
+    /* Not while another state is about to take the place of this one. */
+    if (is_slice_over(replica) && work->is_running && !snapshot_receive_holds_apply(replica)) {
+        fiber_pause(work->fiber);
+        work->looked_us = work->begun_us;
+    }
+    bool is_killed = is_read && work->kills_read;
+    work->kills_read = work->kills_read && !is_killed;
+    return !work->is_ending && !is_killed;
+}
+
+void work_init(struct replica *replica)
+{
+    replica->work->fiber = fiber_create(STACK_BYTES);
+    script_engine_set_rest(replica->scripts, work_rest, replica);
+}
+
+static void run(void *context)
+{
+    struct replica *replica = context;
+    replica->work->has_more = replica->work->job(replica);
+}
+
+/* Tells the audience when a pause begins or ends. */
+static void go_on(struct replica *replica, bool is_new)
+{
+    struct work *work = replica->work;
+    const struct audience *audience = &replica->audience;
+    work->begun_us = replica_monotonic_us(replica);
+    work->looks = 0;
+    if (!is_new) {
+        audience->pause(audience->context, false);
+    }
+    work->is_running = true;
+    bool is_paused = is_new ? fiber_run(work->fiber, run, replica) : fiber_resume(work->fiber);
+    work->is_running = false;
+    if (is_paused) {
+        work->pauses++;
+        audience->pause(audience->context, true);
+    }
+}
+
+bool work_do(struct replica *replica, bool (*job)(struct replica *replica))
+{
+    struct work *work = replica->work;
+    bool was_paused = fiber_is_paused(work->fiber);
+    if (!was_paused) {
+        work->job = job;
+        work->waited_ms = 0;
+    }
+    go_on(replica, !was_paused);
+    bool is_paused = fiber_is_paused(work->fiber);
+    return is_paused ? !work->waits : was_paused || work->has_more;
+}
+
+void work_give_up(struct replica *replica)
+{
+    struct work *work = replica->work;
+    work->is_ending = true;
+    script_engine_give_up(replica->scripts, true);
+    if (fiber_is_paused(work->fiber)) {
+        go_on(replica, false);
+    }
+    ASSERT(!fiber_is_paused(work->fiber));
+    script_engine_give_up(replica->scripts, false);
+    work->is_ending = false;
+}
+
+void work_deinit(struct replica *replica)
+{
+    fiber_destroy(replica->work->fiber);
+}
+
+uint64_t replica_looked_us(const struct replica *replica)
+{
+    return replica->work->looked_us;
+}
+
+void replica_note_client(struct replica *replica, const void *client)
+{
+    replica->work->client = client;
+}
+
+bool replica_can_pause(const struct replica *replica)
+{
+    return replica->work->is_running;
+}
+
+/* ---- Killing ---- */
+
+enum script_kill replica_kill_script(struct replica *replica)
+{
+    struct work *work = replica->work;
+    if (!fiber_is_paused(work->fiber) || !script_engine_is_running(replica->scripts)) {
+        return SCRIPT_KILL_NOTHING;
+    }
+    if (!replica->permit->is_counting) {
+        work->kills_read = true;
+        return SCRIPT_KILL_ASKED;
+    }
+    if (script_engine_has_written(replica->scripts)) {
+        return SCRIPT_KILL_TOO_LATE;
+    }
+    uint64_t index = replica->permit->index;
+    if (replica->status.role == RAFT_LEADER) {
+        script_permit_kill(replica, index);
+    } else if (replica->status.leader != RAFT_ID_NONE) {
+        struct peer_message message = {
+            .type = PEER_MESSAGE_SCRIPT_KILL, .from = replica->self, .to = replica->status.leader};
+        message.script_kill = index;
+        outbox_add_message(&replica->outbox, &message);
+    }
+    return SCRIPT_KILL_ASKED;
+}
+
+bool replica_waits_for_log(const struct replica *replica)
+{
+    return replica_is_paused(replica) && replica->work->waits;
+}
+
+bool replica_is_cut_off(const struct replica *replica)
+{
+    return replica_waits_for_log(replica) &&
+           replica->work->waited_ms >= replica->options.request_timeout_ms;
+}
+
+bool replica_is_paused(const struct replica *replica)
+{
+    return fiber_is_paused(replica->work->fiber);
+}

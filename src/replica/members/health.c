@@ -1,0 +1,245 @@
+/* health.c -- see health.h. */
+#include "replica/members/health.h"
+
+#include <stdio.h>
+
+#include "command/acl/acl_users.h"
+#include "replica/quarantine/quarantine.h"
+#include "replica/read/currency.h"
+#include "replica/replica_internal.h"
+#include "replica/shard/shard_identity.h"
+#include "replica/shard/shards.h"
+#include "replica/snapshot/snapshot.h"
+
+typedef unsigned long long u64; /* what %llu takes */
+
+static const char LOADING[] =
+    "the node is still loading its data, or is waiting for its peers to bootstrap the cluster";
+
+/* Returns where the reason goes: an empty one. */
+static char *add(struct health *health, const char *name)
+{
+    struct health_finding *finding = &health->findings[health->findings_count++];
+    finding->name = name;
+    finding->reason[0] = '\0';
+    return finding->reason;
+}
+
+#define FAIL(reason, ...) ((void)snprintf(reason, HEALTH_REASON_BYTES, __VA_ARGS__))
+
+/* ---- Alive ---- */
+
+void health_judge_alive(const struct health_facts *facts, struct health *out)
+{
+    out->findings_count = 0;
+    (void)add(out, "loop");
+    char *disk = add(out, "disk");
+    /* A full disk is none that has failed: it goes on when there is room. */
+    if (!facts->is_disk_full && facts->disk_waited_ms > HEALTH_DISK_DEAD_MS) {
+        FAIL(disk, "the disk has not responded for %llu s", (u64)facts->disk_waited_ms / 1000);
+    }
+}
+
+/* ---- Ready ---- */
+
+static void judge_leader(const struct health_facts *facts, char *reason)
+{
+    if (facts->is_loading) {
+        FAIL(reason, "%s", LOADING);
+    } else if (!facts->has_leader) {
+        FAIL(
+            reason,
+            "no leader is known: an election is in progress, or this node cannot reach a majority");
+    } else if (facts->is_leader_overdue) {
+        FAIL(reason, "the leader has been out of contact for longer than an election timeout; a "
+                     "node may be busy with a long command");
+    } else if (!facts->reaches_leader) {
+        FAIL(reason, "this node receives messages from the leader, but the leader does not receive "
+                     "or answer its requests");
+    }
+}
+
+static void judge_member(const struct health_facts *facts, char *reason)
+{
+    if (facts->is_loading) {
+        FAIL(reason, "%s", LOADING);
+    } else if (!facts->is_member) {
+        FAIL(reason, "%s",
+             facts->was_member ? "this node was removed from its cluster"
+                               : "this node has not been added to a cluster yet");
+    } else if (facts->is_rejected) {
+        FAIL(reason, "this node is a copy or a former node of its shard, or has lost its data; "
+                     "quorumctl doctor says what to do");
+    } else if (facts->is_unconfirmed) {
+        FAIL(reason, "this node is checking its shard's generation with the other shards");
+    } else if (facts->is_shard_joining) {
+        FAIL(reason, "this node's shard has not joined its cluster yet (shard-of)");
+    } else if (facts->is_shard_removed) {
+        FAIL(reason, "this node's shard was removed from its cluster");
+    }
+}
+
+static void judge_applied(const struct health_facts *facts, char *reason)
+{
+    if (facts->is_loading) {
+        FAIL(reason, "%s", LOADING);
+    } else if (facts->quarantine_index != 0) {
+        FAIL(reason, "this node is quarantined: it crashed twice in a command of entry %llu",
+             (u64)facts->quarantine_index);
+    } else if (facts->is_fetching_state) {
+        FAIL(reason, "the state is being fetched from another node");
+    } else if (facts->committed_index > facts->applied_index + HEALTH_BEHIND_MAX) {
+        FAIL(reason, "%llu committed entries are not applied yet; up to %d is normal",
+             (u64)(facts->committed_index - facts->applied_index), HEALTH_BEHIND_MAX);
+    } else if (facts->is_catching_up && facts->has_leader) {
+        FAIL(reason, "this node has not caught up with the leader since it started");
+    }
+}
+
+static void judge_disk(const struct health_facts *facts, char *reason)
+{
+    if (facts->is_disk_low || facts->is_disk_full) {
+        FAIL(reason, "disk space is low: writes that need space are refused");
+    } else if (facts->disk_waited_ms > HEALTH_DISK_SLOW_MS) {
+        FAIL(reason, "the disk has not responded for %llu s", (u64)facts->disk_waited_ms / 1000);
+    }
+}
+
+static void judge_clients(const struct health_facts *facts, char *reason)
+{
+    if (facts->is_loading) {
+        FAIL(reason, "%s", LOADING);
+    } else if (facts->is_stopping) {
+        FAIL(reason, "the node is stopping");
+    } else if (facts->awaits_users) {
+        FAIL(reason, "the users in this node's configuration are not in effect yet");
+    }
+}
+
+void health_judge_ready(const struct health_facts *facts, struct health *out)
+{
+    out->findings_count = 0;
+    judge_leader(facts, add(out, "leader"));
+    judge_member(facts, add(out, "member"));
+    judge_applied(facts, add(out, "applied"));
+    judge_disk(facts, add(out, "disk"));
+    judge_clients(facts, add(out, "clients"));
+}
+
+/* ---- Reading it ---- */
+
+bool health_is_good(const struct health *health)
+{
+    for (uint32_t i = 0; i < health->findings_count; i++) {
+        if (health->findings[i].reason[0] != '\0') {
+            return false;
+        }
+    }
+    return true;
+}
+
+void health_describe(const struct health *health, char *out, size_t out_bytes)
+{
+    size_t used = 0;
+    out[0] = '\0';
+    for (uint32_t i = 0; i < health->findings_count; i++) {
+        const struct health_finding *finding = &health->findings[i];
+        if (finding->reason[0] != '\0' && used < out_bytes) {
+            int size = snprintf(out + used, out_bytes - used, "%s%s: %s", used == 0 ? "" : "; ",
+                                finding->name, finding->reason);
+            used += (size_t)size;
+        }
+    }
+}
+
+/* ---- A node's facts ---- */
+
+/* There is a link to it, and no request that went there has waited for too long. */
+static bool reaches_leader(const struct replica *replica)
+{
+    uint64_t leader = replica->status.leader;
+    if (leader == replica->self || leader == RAFT_ID_NONE) {
+        return leader == replica->self;
+    }
+    struct host_peer link;
+    replica->host.get_peer(replica->host.context, leader, &link);
+    const struct batch *batch = batches_first_sent(&replica->batches);
+    uint64_t round_ms = read_rounds_oldest_ms(&replica->rounds);
+    uint64_t oldest_ms = round_ms == 0 ? replica->now_ms : round_ms;
+    oldest_ms = batch != NULL && batch->opened_ms < oldest_ms ? batch->opened_ms : oldest_ms;
+    return link.is_connected && replica->now_ms - oldest_ms <= HEALTH_LEADER_SILENT_MS;
+}
+
+void replica_get_health_facts(const struct replica *replica, struct health_facts *out)
+{
+    *out = (struct health_facts){.is_loading = replica == NULL};
+    if (replica == NULL) {
+        return;
+    }
+    const struct health_notes *notes = &replica->health;
+    const struct raft_status *status = &replica->status;
+    uint64_t heard = notes->committed_index;
+    out->has_leader = status->leader != RAFT_ID_NONE;
+    out->is_leader_overdue = raft_is_leader_overdue(replica->raft, replica->now_ms);
+    out->reaches_leader = reaches_leader(replica);
+    out->is_member = status->is_member;
+    out->was_member = !status->is_member && replica_configuration(replica)->members_count > 0;
+    out->is_rejected = shard_identity_rejection(replica) != REJECTION_NONE;
+    out->is_unconfirmed = !shard_identity_is_confirmed(replica);
+    out->is_shard_joining = shards_route(replica, 0) == SLOT_UNREGISTERED;
+    out->is_shard_removed = shards_state(replica)->standing == SHARD_REMOVED;
+    out->is_fetching_state = replica->is_state_missing || replica->receive->phase != RECEIVE_NONE;
+    out->is_catching_up = replica_is_loading(replica);
+    out->applied_index = replica->applied_index;
+    out->quarantine_index = replica->quarantine->command.position.index;
+    out->committed_index = heard > replica->commit_index ? heard : replica->commit_index;
+    out->is_disk_low = replica->self_info.is_disk_low;
+    out->is_disk_full = notes->is_disk_full;
+    out->disk_waited_ms = notes->disk_waited_ms;
+    out->is_stopping = notes->is_stopping;
+    out->awaits_users = replica->users->are_awaited;
+}
+
+void replica_describe_health(const struct replica *replica, char out[HEALTH_TEXT_BYTES])
+{
+    struct health_facts facts;
+    struct health health;
+    replica_get_health_facts(replica, &facts);
+    health_judge_ready(&facts, &health);
+    health_describe(&health, out, HEALTH_TEXT_BYTES);
+}
+
+bool replica_is_ready_itself(const struct replica *replica)
+{
+    struct health_facts facts;
+    struct health health;
+    replica_get_health_facts(replica, &facts);
+    if (!facts.has_leader || facts.is_leader_overdue) {
+        facts.has_leader = true;
+        facts.is_leader_overdue = false;
+        facts.reaches_leader = true;
+    }
+    facts.is_catching_up = false; /* announce.c reports this at once */
+    facts.is_rejected = false;
+    facts.is_unconfirmed = false;
+    facts.is_shard_joining = false;
+    facts.is_shard_removed = false;
+    health_judge_ready(&facts, &health);
+    return health_is_good(&health);
+}
+
+void replica_note_disk_hangs(struct replica *replica, bool hangs)
+{
+    replica->health.disk_hangs = hangs;
+}
+
+void replica_note_disk(struct replica *replica, uint64_t waited_ms, bool is_full)
+{
+    replica->health.disk_waited_ms = waited_ms;
+    replica->health.is_disk_full = is_full;
+}
+
+void replica_note_stop(struct replica *replica)
+{
+    replica->health.is_stopping = true;
+}

@@ -1,0 +1,29 @@
+/* node_info.c -- see node_info.h. */
+#include "replica/members/node_info.h"
+
+#include "replica/replica_internal.h"
+#include "replica/time/round_trips.h"
+
+enum { ANNOUNCE_AGAIN_MS = 5000 };
+
+void announce_to(struct replica *replica, uint64_t peer)
+{
+    struct peer_message message = {
+        .type = PEER_MESSAGE_NODE_INFO, .from = replica->self, .to = peer};
+    message.node_info = replica->self_info;
+    message.node_info.told_more = true;
+    message.node_info.wall_ms = replica->wall_ms;
+    round_trips_stamp(replica, peer, &message.node_info.echo);
+    outbox_add_message(&replica->outbox, &message);
+}
+
+void announce_to_all(struct replica *replica)
+{
+    const struct raft_configuration *configuration = replica_configuration(replica);
+    for (uint32_t i = 0; i < configuration->members_count; i++) {
+        if (configuration->members[i].id != replica->self) {
+            announce_to(replica, configuration->members[i].id);
+        }
+    }
+    replica->announce_at_ms = replica->now_ms + ANNOUNCE_AGAIN_MS;
+}

@@ -1,0 +1,118 @@
+/* disk_full.c -- what a node does while its disk, or the leader's, has little room.
+ *
+ * Writes that need room are refused where their client is, before they are proposed: apply is the
+ * same on every node, whatever its disk. What was accepted before goes on, and so does everything
+ * that frees room, reading, and the work of the cluster itself.
+ */
+#include "replica/resources/disk_full.h"
+
+#include <stdio.h>
+
+#include "base/logger.h"
+#include "replica/members/leader_priority.h"
+#include "replica/members/node_info.h"
+#include "replica/replica_internal.h"
+#include "replica/step.h"
+
+enum {
+    HAND_OVER_AGAIN_MS = 3000,
+};
+
+bool disk_full_refuses(const struct replica *replica, uint32_t flags, char text[DISK_REFUSAL_BYTES])
+{
+    if ((flags & COMMAND_FLAG_DENYOOM) == 0) {
+        return false;
+    }
+    uint64_t leader = replica->status.leader;
+    const struct peer_node_info *info = replica_peer_info(replica, leader);
+    bool is_leader_low = info != NULL && info->is_disk_low;
+    if (!replica->self_info.is_disk_low && !is_leader_low) {
+        return false;
+    }
+    uint64_t low = replica->self_info.is_disk_low ? replica->self : leader;
+    (void)snprintf(text, DISK_REFUSAL_BYTES,
+                   "DISKFULL the disk of %s%s has too little free space for this write; nothing "
+                   "was done: free up space there. Reads, DEL and membership changes still work",
+                   low == leader ? "the leader, " : "this node, ", replica_node_name(replica, low));
+    return true;
+}
+
+bool disk_full_holds_reads(const struct replica *replica, char text[DISK_REFUSAL_BYTES])
+{
+    const struct raft_status *status = &replica->status;
+    if (!replica->self_info.is_disk_low || status->leader == RAFT_ID_NONE ||
+        status->leader == replica->self || status->last_index == status->persisted_index) {
+        return false;
+    }
+    (void)snprintf(text, DISK_REFUSAL_BYTES,
+                   "CLUSTERDOWN the disk of this node, %s, is full and cannot store the leader's "
+                   "entries: free up space there, or use another node",
+                   replica_node_name(replica, replica->self));
+    return true;
+}
+
+void replica_set_disk_state(struct replica *replica, enum replica_disk_state state)
+{
+    bool is_low = state == REPLICA_DISK_LOW;
+    if (is_low == replica->self_info.is_disk_low) {
+        return;
+    }
+    replica->self_info.is_disk_low = is_low;
+    replica->hand_over_at_ms = replica->now_ms;
+    replica->role_changed = true; /* what /status says */
+    logger_log(is_low ? LOGGER_WARNING : LOGGER_NOTICE, "%s",
+               is_low ? "disk space is low: writes that need space are refused until space is freed"
+                      : "the disk has enough free space again: all writes are accepted");
+    announce_to_all(replica);
+}
+
+/* The voter with free space that has the highest rank, and then the longest log; or RAFT_ID_NONE.
+ */
+static uint64_t find_heir(const struct replica *replica)
+{
+    struct raft_progress progress[LIMIT_MEMBERS];
+    uint32_t count = replica_get_progress(replica, progress, LIMIT_MEMBERS);
+    uint64_t heir = RAFT_ID_NONE;
+    uint64_t match_index = 0;
+    uint32_t best_rank = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct raft_progress *row = &progress[i];
+        const struct raft_member *member =
+            raft_configuration_find(replica_configuration(replica), row->id);
+        const struct peer_node_info *info = replica_peer_info(replica, row->id);
+        bool is_fit = member != NULL && member->role == RAFT_VOTER && row->recently_active &&
+                      row->state == RAFT_REPLICATE && (info == NULL || !info->is_disk_low);
+        uint32_t rank = leader_priority_rank(replica, row->id);
+        if (is_fit && (rank > best_rank || (rank == best_rank && row->match_index > match_index))) {
+            best_rank = rank;
+            heir = row->id;
+            match_index = row->match_index;
+        }
+    }
+    return heir;
+}
+
+static bool has_to_hand_over(const struct replica *replica)
+{
+    return replica->self_info.is_disk_low && replica->status.role == RAFT_LEADER;
+}
+
+void disk_full_turn(struct replica *replica)
+{
+    if (!has_to_hand_over(replica) || replica->now_ms < replica->hand_over_at_ms) {
+        return;
+    }
+    replica->hand_over_at_ms = replica->now_ms + HAND_OVER_AGAIN_MS;
+    uint64_t heir = find_heir(replica);
+    struct raft_event event = {.type = RAFT_EVENT_TRANSFER, .peer = heir};
+    if (heir != RAFT_ID_NONE && replica_step(replica, &event) == RESULT_OK) {
+        logger_log(LOGGER_NOTICE,
+                   "transferring leadership to %s, because this node is low on disk space",
+                   replica_node_name(replica, heir));
+    }
+}
+
+uint64_t disk_full_deadline_ms(const struct replica *replica)
+{
+    return has_to_hand_over(replica) ? replica->hand_over_at_ms : UINT64_MAX;
+}

@@ -1,0 +1,112 @@
+/* log_debt.c -- see log_debt.h. */
+#include "replica/resources/log_debt.h"
+
+#include "replica/quarantine/skips.h"
+#include "replica/replica_internal.h"
+#include "replica/snapshot/snapshot.h"
+#include "replica/time/patience.h"
+
+enum {
+    /* The budget is at least this part of the node's memory, however large the data is. */
+    BUDGET_MIN_DIVISOR = 8,
+    /* While the data could grow by less than the first part of the memory, it is the second. */
+    TIGHT_DIVISOR = 24,
+    TIGHT_BUDGET_DIVISOR = 16,
+    WAITING_DIVISOR = 4,
+    /* Of a long string: one that the snapshot writes, one that a merge reads, and the old value by
+     * which a single write can exceed the budget. */
+    STRING_COPIES = 3,
+};
+
+static uint64_t bytes_at(const struct replica *replica, uint64_t index)
+{
+    return snapshot_entry_bytes(raft_entry_at(replica->raft, index));
+}
+
+/* Committed entries never change, so each is added once and taken away once. */
+static void count_waiting(struct replica *replica)
+{
+    struct log_debt *debt = replica->debt;
+    uint64_t before_first = replica->status.first_index - 1;
+    uint64_t done = replica->applied_index < replica->status.persisted_index
+                        ? replica->applied_index
+                        : replica->status.persisted_index;
+    done = done > before_first ? done : before_first;
+    if (done >= debt->waiting_to || debt->waiting_from < before_first) {
+        debt->waiting_from = debt->waiting_to = done;
+        debt->waiting_bytes = 0;
+    }
+    while (debt->waiting_from < done) {
+        debt->waiting_bytes -= bytes_at(replica, ++debt->waiting_from);
+    }
+    while (debt->waiting_to < replica->commit_index) {
+        debt->waiting_bytes += bytes_at(replica, ++debt->waiting_to);
+    }
+}
+
+static uint64_t budget_bytes(const struct replica *replica)
+{
+    uint64_t node_bytes = replica->options.snapshot.node_bytes;
+    uint64_t data_bytes = keyspace_lasting_bytes(replica->keyspace);
+    uint64_t available_bytes = replica->self_info.memory.available_bytes;
+    if (available_bytes != 0 && available_bytes < data_bytes + node_bytes / TIGHT_DIVISOR) {
+        return node_bytes / TIGHT_BUDGET_DIVISOR;
+    }
+    uint64_t taken_bytes =
+        data_bytes + STRING_COPIES * keyspace_longest_string_bytes(replica->keyspace);
+    uint64_t bytes = taken_bytes < node_bytes ? (node_bytes - taken_bytes) / 2 : 0;
+    return bytes > node_bytes / BUDGET_MIN_DIVISOR ? bytes : node_bytes / BUDGET_MIN_DIVISOR;
+}
+
+static uint64_t debt_bytes(const struct replica *replica)
+{
+    const struct snapshot_save *save = replica->save;
+    return replica->debt->waiting_bytes + (save->log_bytes - save->saved_log_bytes) +
+           keyspace_snapshot_memory(replica->keyspace) +
+           (save->phase == SAVE_IDLE ? 0 : save->leaving_bytes);
+}
+
+/* A suspended script stops the snapshot, and may need further entries to end. */
+static bool is_saving(const struct replica *replica)
+{
+    return replica->save->phase != SAVE_IDLE && !replica->save->has_failed &&
+           !replica_is_paused(replica) && !snapshot_receive_holds_apply(replica);
+}
+
+/* Whether the waiting entries become fewer without any further entry. */
+static bool is_working_off(const struct replica *replica)
+{
+    if (replica->status.persisted_index < replica->applied_index) {
+        return true;
+    }
+    if (snapshot_receive_holds_apply(replica)) {
+        return snapshot_receive_is_advancing(replica);
+    }
+    return !replica_waits_for_log(replica) && replica->patience->held_from == 0 &&
+           replica->applied_index < skips_last_to_apply(replica);
+}
+
+void log_debt_turn(struct replica *replica)
+{
+    struct log_debt *debt = replica->debt;
+    if (replica->options.snapshot.node_bytes == 0) {
+        return;
+    }
+    count_waiting(replica);
+    uint64_t budget = budget_bytes(replica);
+    uint64_t bytes = debt_bytes(replica);
+    debt->wants_snapshot = bytes > budget / 2;
+    debt->wants_throttle = bytes > budget / 4 * 3 && is_saving(replica);
+    /* Followers can commit without the leader's disk, but the entries wait for it in memory. */
+    bool is_disk_behind = debt->waiting_bytes > budget / WAITING_DIVISOR &&
+                          replica->status.persisted_index < replica->applied_index;
+    debt->holds_writes = is_disk_behind || (bytes > budget && is_saving(replica));
+    debt->holds_appends = debt->holds_writes || (debt->waiting_bytes > budget / WAITING_DIVISOR &&
+                                                 is_working_off(replica));
+}
+
+bool log_debt_ignores(const struct replica *replica, const struct raft_message *message)
+{
+    return replica->debt->holds_appends && message->type == RAFT_MESSAGE_APPEND &&
+           message->from == replica->status.leader && message->term == replica->status.term;
+}

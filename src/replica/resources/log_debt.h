@@ -1,0 +1,44 @@
+/* log_debt.h -- private: keeps the memory that the Raft log costs within the node's limit.
+ *
+ * An entry costs memory until it is applied and durable. After that it still does until a snapshot
+ * covers it: the keyspace remembers removed keys and old values for the snapshot, and a restart
+ * reads the entry again. This sum is the node's debt. Its budget is half of the memory that the
+ * data leaves, or less while the node measures that little memory is free.
+ *
+ * At half of the budget a snapshot begins, and at three quarters the node asks for writes to be
+ * spaced out (throttle.h). Beyond the budget the node takes no new writes until the snapshot is
+ * saved: a leader proposes none, and a follower ignores appends. A follower also ignores them while
+ * committed entries of a quarter of the budget wait to be applied or written.
+ *
+ * To Raft an ignored append is a lost message, which the leader sends again. Heartbeats and votes
+ * are never ignored. A node waits only for work that ends without further entries, so it does not
+ * wait for a snapshot that has failed, or for a script or SKIP that needs the rest of the log.
+ */
+#ifndef QUORUM_REPLICA_RESOURCES_LOG_DEBT_H
+#define QUORUM_REPLICA_RESOURCES_LOG_DEBT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct raft_message;
+struct replica;
+
+/* The result of the last review. All zero at first, and while the node's memory is not known. */
+struct log_debt {
+    /* The committed entries that are not applied or not durable: (waiting_from, waiting_to]. */
+    uint64_t waiting_from;
+    uint64_t waiting_to;
+    uint64_t waiting_bytes;
+    bool wants_snapshot;
+    bool wants_throttle;
+    bool holds_writes;  /* of a leader */
+    bool holds_appends; /* of a follower */
+};
+
+/* Reviews the debt: once a turn, after entries are applied and before the snapshot's turn. */
+void log_debt_turn(struct replica *replica);
+
+/* Whether a message is an append that this node does not take now. */
+bool log_debt_ignores(const struct replica *replica, const struct raft_message *message);
+
+#endif

@@ -1,0 +1,103 @@
+/* command_level.c -- see command_level.h. */
+#include "replica/settings/command_level.h"
+
+#include <stdio.h>
+
+#include "base/level.h"
+#include "command/admin/cluster_options.h"
+#include "replica/replica_internal.h"
+#include "replica/settings/settings.h"
+#include "script/script.h"
+
+/* Whether it runs or keeps scripts, for which this node may lack what they need. */
+static bool is_about_scripts(const struct command *command)
+{
+    return command_runs_script(command) || command->id == COMMAND_SCRIPT_LOAD ||
+           command->id == COMMAND_FUNCTION_LOAD || command->id == COMMAND_FUNCTION_RESTORE;
+}
+
+/* The first member whose greeting named a level from least to most (0: it is not connected). */
+static uint64_t find_member(const struct replica *replica, uint32_t least, uint32_t most)
+{
+    const struct raft_configuration *configuration = replica_configuration(replica);
+    for (uint32_t i = 0; i < configuration->members_count; i++) {
+        uint32_t level = settings_level_of(replica, configuration->members[i].id);
+        if (level >= least && level <= most) {
+            return configuration->members[i].id;
+        }
+    }
+    return RAFT_ID_NONE;
+}
+
+/* The name of a member that keeps the cluster below a level, or NULL. An absent member is blamed
+ * only by a node that is up to date, because any other node may just not have seen the level yet.
+ */
+static const char *find_obstacle(const struct replica *replica, uint32_t level)
+{
+    const struct raft_status *status = &replica->status;
+    bool is_up_to_date = status->leader != RAFT_ID_NONE && replica->applied_term == status->term &&
+                         replica->applied_index >= replica->health.committed_index;
+    uint64_t member = find_member(replica, LEVEL_FIRST, level - 1);
+    if (member == RAFT_ID_NONE && is_up_to_date && replica->settings->has_history) {
+        member = find_member(replica, 0, 0);
+    }
+    return member == RAFT_ID_NONE ? NULL : replica_node_name(replica, member);
+}
+
+bool command_level_is_expected(const struct replica *replica, uint32_t level)
+{
+    return level > keyspace_level(replica->keyspace) &&
+           find_member(replica, LEVEL_FIRST, level - 1) == RAFT_ID_NONE;
+}
+
+static void put_not_reached(struct slice name, uint32_t level,
+                            char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
+{
+    (void)snprintf(refusal, COMMAND_LEVEL_REFUSAL_BYTES,
+                   "CLUSTERDOWN '%.*s' needs feature level %u, and this node has not reached it "
+                   "because it has no leader or lags; nothing was done: try again",
+                   (int)name.size, (const char *)name.bytes, level);
+}
+
+bool command_level_refuses(const struct replica *replica, const struct command *command,
+                           char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
+{
+    uint32_t level = command_level(command);
+    if (is_about_scripts(command) && !script_engine_open(replica->scripts)) {
+        (void)snprintf(refusal, COMMAND_LEVEL_REFUSAL_BYTES, "ERR " SCRIPT_NO_ADDRESSES);
+        return true;
+    }
+    if (level <= keyspace_level(replica->keyspace)) {
+        return false;
+    }
+    const char *awaited = find_obstacle(replica, level);
+    if (awaited == NULL) {
+        put_not_reached(slice_of_string(command->name), level, refusal);
+    } else {
+        (void)snprintf(refusal, COMMAND_LEVEL_REFUSAL_BYTES,
+                       "ERR '%s' is not supported by all nodes yet: %s runs an earlier version of "
+                       "Quorum or is not connected. Upgrade or start that node",
+                       command->name, awaited);
+    }
+    return true;
+}
+
+bool command_level_refuses_option(const struct replica *replica, struct slice name,
+                                  struct slice value, char refusal[COMMAND_LEVEL_REFUSAL_BYTES])
+{
+    uint32_t level = cluster_options_level(name, value);
+    if (level <= keyspace_level(replica->keyspace)) {
+        return false;
+    }
+    const char *awaited = find_obstacle(replica, level);
+    if (awaited == NULL) {
+        put_not_reached(name, level, refusal);
+    } else {
+        (void)snprintf(
+            refusal, COMMAND_LEVEL_REFUSAL_BYTES,
+            "ERR CONFIG SET failed (possibly related to argument '%.*s') - it needs "
+            "feature level %u: finish the upgrade. %s has an earlier version or is not connected",
+            (int)name.size, (const char *)name.bytes, level, awaited);
+    }
+    return true;
+}

@@ -1,0 +1,23 @@
+/* command_level.h -- commands that wait until all nodes know them: see base/level.h. */
+#ifndef QUORUM_REPLICA_SETTINGS_COMMAND_LEVEL_H
+#define QUORUM_REPLICA_SETTINGS_COMMAND_LEVEL_H
+
+#include "command/command.h"
+
+struct replica;
+
+enum { COMMAND_LEVEL_REFUSAL_BYTES = 256 };
+
+/* Whether a level has not taken effect on this node, but may at any moment: no connected member
+ * runs a version that lacks it. */
+bool command_level_is_expected(const struct replica *replica, uint32_t level);
+
+/* Whether a command cannot go into the log yet, with the error. */
+bool command_level_refuses(const struct replica *replica, const struct command *command,
+                           char refusal[COMMAND_LEVEL_REFUSAL_BYTES]);
+
+/* Whether a cluster option cannot be set before the feature level rises, with the error. */
+bool command_level_refuses_option(const struct replica *replica, struct slice name,
+                                  struct slice value, char refusal[COMMAND_LEVEL_REFUSAL_BYTES]);
+
+#endif

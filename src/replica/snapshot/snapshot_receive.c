@@ -1,0 +1,593 @@
+/* snapshot_receive.c -- a node that cannot go on from the log fetches its leader's state.
+ *
+ * DESIGN.
+ *
+ *         offer            all pieces           verified             all rows          installed
+ *   NONE -------> FETCHING ----------> VERIFYING ----------> LOADING ---------> INSTALLING -------+
+ *    ^               |                     |                    |                   |             |
+ *    +---------------+---------------------+--------------------+-------------------+-------------+
+ *        given up: the snapshot is gone, does not verify, does not load, or is not needed any more
+ *
+ * FETCHING keeps a window of pieces asked for, and writes them in order. What has come survives
+ * a broken link, a restart of either end, and a new leader, as long as somebody offers the same
+ * file: the receiver asks for what it lacks. A node that was restarted begins in FETCHING if it has
+ * a part of a snapshot, and nobody to ask until it is offered that. The rows are loaded into a
+ * keyspace of their own while the old one goes on serving; only in INSTALLING nothing is applied,
+ * because whatever is in state.db must be what the keyspace grows from. Then the new state takes
+ * the place of the old one in a single step, and raft is told.
+ *
+ * A node that has no memory for two states frees its databases before it loads the verified file,
+ * and counts as one without a state from then on. Its files do not change before INSTALLING. So
+ * after a crash it starts from its old state, and after a failure it asks for another snapshot.
+ *
+ * The replies of this node's own writes that the snapshot covers are lost: their clients are told
+ * that the outcome is not known, while the old state is still there for the reads between them.
+ */
+#include <inttypes.h>
+
+#include "base/assert.h"
+#include "base/logger.h"
+#include "replica/apply/work.h"
+#include "replica/quarantine/skips.h"
+#include "replica/replica_internal.h"
+#include "replica/resources/memory_guard.h"
+#include "replica/snapshot/snapshot.h"
+#include "replica/step.h"
+#include "replica/time/round_trips.h"
+#include "replica/write/give_up.h"
+
+enum {
+    ASK_AGAIN_MS = 1000,
+    /* A source this silent gives way to another one that offers a snapshot. */
+    SOURCE_SILENT_MS = 2000,
+    PATIENCE_MS_WITHOUT_ROOM = 60 * 1000,
+    WANTED_MS = 1000,
+    TURN_ROWS_BYTES = 256 * 1024,
+    /* Pieces that wait for a disk that is slower than the network: more are not asked for. */
+    BACKLOG_BYTES_MAX = 8 * 1024 * 1024,
+};
+
+bool snapshot_receive_holds_apply(const struct replica *replica)
+{
+    return replica->is_state_missing || replica->receive->phase == RECEIVE_INSTALLING;
+}
+
+static bool is_source_silent(const struct replica *replica)
+{
+    return replica->receive->source == RAFT_ID_NONE ||
+           replica->now_ms >= replica->receive->heard_ms + SOURCE_SILENT_MS;
+}
+
+bool snapshot_receive_is_advancing(const struct replica *replica)
+{
+    enum receive_phase phase = replica->receive->phase;
+    return phase == RECEIVE_FETCHING ? !is_source_silent(replica) : phase != RECEIVE_NONE;
+}
+
+static void forget_pieces(struct snapshot_receive *receive)
+{
+    for (uint32_t i = 0; i < RECEIVE_WINDOW_MAX; i++) {
+        blob_release(receive->slots[i].bytes);
+        receive->slots[i] = (struct receive_slot){0};
+    }
+}
+
+void snapshot_receive_deinit(struct replica *replica)
+{
+    forget_pieces(replica->receive);
+    replica_restore_destroy(replica->receive->restore);
+}
+
+static void give_up(struct replica *replica, const char *reason)
+{
+    struct snapshot_receive *receive = replica->receive;
+    logger_log(LOGGER_NOTICE, "stopped fetching the snapshot at index %" PRIu64 ": %s",
+               receive->snapshot.index, reason);
+    forget_pieces(receive);
+    replica_restore_destroy(receive->restore);
+    receive->restore = NULL;
+    receive->phase = RECEIVE_NONE;
+    orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_DROP);
+}
+
+void snapshot_receive_want(struct replica *replica, uint64_t index)
+{
+    replica->receive->wanted_index = index;
+}
+
+bool snapshot_receive_is_wanted(const struct replica *replica)
+{
+    return replica->receive->wanted_index > replica->applied_index;
+}
+
+/* The state on disk must not go back behind what the node had before it dropped its data. */
+static uint64_t least_index(const struct replica *replica)
+{
+    uint64_t index = replica->receive->dropped_index;
+    return index > replica->receive->wanted_index ? index : replica->receive->wanted_index;
+}
+
+/* Whether a snapshot of that index would bring this node on. */
+static bool is_of_use(const struct replica *replica, uint64_t index)
+{
+    if (index < least_index(replica) || skips_spoil_snapshot(replica, index)) {
+        return false;
+    }
+    return replica->is_state_missing ? index + 1 >= replica->status.first_index
+                                     : index > replica->applied_index;
+}
+
+/* ---- Fetching ---- */
+
+static struct receive_slot *slot_at(struct snapshot_receive *receive, uint64_t offset)
+{
+    return &receive->slots[offset / PEER_SNAPSHOT_PIECE_BYTES % RECEIVE_WINDOW_MAX];
+}
+
+static uint64_t window(const struct replica *replica)
+{
+    uint64_t trip_ms = round_trips_estimate_us(replica, replica->receive->source) / 1000;
+    uint64_t pieces = (1 + trip_ms / RECEIVE_WINDOW_MS) * RECEIVE_WINDOW;
+    return pieces < RECEIVE_WINDOW_MAX ? pieces : RECEIVE_WINDOW_MAX;
+}
+
+static uint32_t piece_bytes(const struct peer_snapshot *snapshot, uint64_t offset)
+{
+    uint64_t left = snapshot->bytes - offset;
+    return left < PEER_SNAPSHOT_PIECE_BYTES ? (uint32_t)left : PEER_SNAPSHOT_PIECE_BYTES;
+}
+
+static bool is_same(const struct peer_snapshot *a, const struct peer_snapshot *b)
+{
+    return a->index == b->index && a->term == b->term && a->bytes == b->bytes && a->hash == b->hash;
+}
+
+/* Whatever was asked for is asked for again. */
+static void ask_anew(struct snapshot_receive *receive)
+{
+    receive->is_broken_off = true;
+    for (uint32_t i = 0; i < RECEIVE_WINDOW_MAX; i++) {
+        receive->slots[i].asked_ms = 0;
+    }
+}
+
+void snapshot_receive_link_changed(struct replica *replica, uint64_t peer)
+{
+    if (replica->receive->phase == RECEIVE_FETCHING && replica->receive->source == peer) {
+        ask_anew(replica->receive);
+    }
+}
+
+static void begin(struct replica *replica, uint64_t from, const struct peer_snapshot *snapshot)
+{
+    struct snapshot_receive *receive = replica->receive;
+    logger_log(LOGGER_NOTICE,
+               "fetching the snapshot at index %" PRIu64 " (%" PRIu64 " bytes) from %s",
+               snapshot->index, snapshot->bytes, replica_node_name(replica, from));
+    forget_pieces(receive);
+    receive->phase = RECEIVE_FETCHING;
+    receive->source = from;
+    receive->snapshot = *snapshot;
+    receive->written = 0;
+    receive->heard_ms = replica->now_ms;
+    receive->is_broken_off = false;
+    struct replica_order order = {.type = REPLICA_ORDER_RECEIVE_BEGIN, .snapshot = *snapshot};
+    orders_add(&replica->orders, &order);
+}
+
+void snapshot_receive_start_from(struct replica *replica, const struct replica_transfers *transfers)
+{
+    struct snapshot_receive *receive = replica->receive;
+    if (transfers->received.index == 0) {
+        return;
+    }
+    receive->phase = RECEIVE_FETCHING;
+    receive->source = RAFT_ID_NONE;
+    receive->snapshot = transfers->received;
+    receive->written = transfers->received_bytes;
+    receive->heard_ms = replica->now_ms;
+    receive->is_broken_off = true;
+    if (receive->written % PEER_SNAPSHOT_PIECE_BYTES != 0 &&
+        receive->written != receive->snapshot.bytes) {
+        give_up(replica, "the part already received used a different chunk size");
+    }
+}
+
+/* Writes what came in order, and has the whole file checked once it is there. */
+static void write_pieces(struct replica *replica)
+{
+    struct snapshot_receive *receive = replica->receive;
+    const struct peer_snapshot *snapshot = &receive->snapshot;
+    while (receive->written < snapshot->bytes) {
+        struct receive_slot *slot = slot_at(receive, receive->written);
+        if (slot->bytes == NULL) {
+            return;
+        }
+        struct replica_order order = {.type = REPLICA_ORDER_RECEIVE_WRITE,
+                                      .bytes = orders_keep(&replica->orders, slot->bytes)};
+        orders_add(&replica->orders, &order);
+        receive->written += order.bytes.size;
+        *slot = (struct receive_slot){0};
+    }
+    struct replica_order order = {.type = REPLICA_ORDER_RECEIVE_VERIFY, .snapshot = *snapshot};
+    orders_add(&replica->orders, &order);
+    receive->phase = RECEIVE_VERIFYING;
+}
+
+static void note_resumption(struct replica *replica)
+{
+    struct snapshot_receive *receive = replica->receive;
+    if (receive->is_broken_off && receive->written > 0) {
+        receive->resumptions++;
+        logger_log(LOGGER_NOTICE,
+                   "resuming the transfer of the snapshot at index %" PRIu64 " from %s: %" PRIu64
+                   " of %" PRIu64 " bytes were already received",
+                   receive->snapshot.index, replica_node_name(replica, receive->source),
+                   receive->written, receive->snapshot.bytes);
+    }
+    receive->is_broken_off = false;
+}
+
+void snapshot_receive_offer(struct replica *replica, uint64_t from,
+                            const struct peer_snapshot *snapshot)
+{
+    struct snapshot_receive *receive = replica->receive;
+    if (replica->status.role == RAFT_LEADER || snapshot->index == 0 || snapshot->bytes == 0 ||
+        !is_of_use(replica, snapshot->index)) {
+        return; /* raft finds by itself that this node can go on from the log */
+    }
+    switch (receive->phase) {
+    case RECEIVE_NONE:
+        begin(replica, from, snapshot);
+        break;
+    case RECEIVE_FETCHING: {
+        bool is_silent = is_source_silent(replica);
+        if (is_same(&receive->snapshot, snapshot)) {
+            if (receive->source != from && is_silent) {
+                receive->source = from;
+                ask_anew(receive);
+                if (receive->written == snapshot->bytes) {
+                    note_resumption(replica);
+                    write_pieces(replica);
+                }
+            }
+        } else if (receive->source == from || is_silent) {
+            begin(replica, from, snapshot);
+        }
+        break;
+    }
+    case RECEIVE_VERIFYING:
+    case RECEIVE_LOADING:
+    case RECEIVE_INSTALLING:
+        break; /* it is as good as there */
+    }
+}
+
+void snapshot_receive_piece(struct replica *replica, uint64_t from,
+                            const struct peer_snapshot_piece *piece)
+{
+    struct snapshot_receive *receive = replica->receive;
+    if (receive->phase != RECEIVE_FETCHING || !is_same(&receive->snapshot, &piece->snapshot)) {
+        return;
+    }
+    if (piece->bytes.size == 0) {
+        if (from == receive->source) {
+            give_up(replica, "the sender no longer has it");
+        }
+        return;
+    }
+    bool is_awaited =
+        piece->offset % PEER_SNAPSHOT_PIECE_BYTES == 0 && piece->offset >= receive->written &&
+        piece->offset < receive->snapshot.bytes &&
+        piece->offset - receive->written < window(replica) * PEER_SNAPSHOT_PIECE_BYTES &&
+        piece->bytes.size == piece_bytes(&receive->snapshot, piece->offset);
+    struct receive_slot *slot = slot_at(receive, piece->offset);
+    if (!is_awaited || slot->bytes != NULL) {
+        return;
+    }
+    note_resumption(replica);
+    receive->heard_ms = replica->now_ms;
+    slot->bytes = blob_copy(piece->bytes);
+    write_pieces(replica);
+}
+
+void replica_note_receive_backlog(struct replica *replica, uint64_t bytes)
+{
+    replica->receive->backlog_bytes = bytes;
+}
+
+static void ask_pieces(struct replica *replica)
+{
+    struct snapshot_receive *receive = replica->receive;
+    if (receive->source == RAFT_ID_NONE) {
+        return;
+    }
+    if (receive->backlog_bytes >= BACKLOG_BYTES_MAX) {
+        receive->heard_ms = replica->now_ms; /* It is this node that is slow, not the source. */
+        return;
+    }
+    uint64_t pieces = window(replica);
+    for (uint64_t i = 0; i < pieces; i++) {
+        uint64_t offset = receive->written + i * PEER_SNAPSHOT_PIECE_BYTES;
+        if (offset >= receive->snapshot.bytes) {
+            return;
+        }
+        struct receive_slot *slot = slot_at(receive, offset);
+        /* While pieces come, the others are on their way, however slowly. */
+        uint64_t last_ms = slot->asked_ms > receive->heard_ms ? slot->asked_ms : receive->heard_ms;
+        uint64_t again_ms = last_ms + ASK_AGAIN_MS + round_trips_allowance_ms(replica);
+        bool is_asked = slot->asked_ms != 0 && replica->now_ms < again_ms;
+        if (slot->bytes != NULL || is_asked) {
+            continue;
+        }
+        slot->asked_ms = replica->now_ms;
+        struct peer_message message = {
+            .type = PEER_MESSAGE_SNAPSHOT_ASK, .from = replica->self, .to = receive->source};
+        message.snapshot_ask = (struct peer_snapshot_ask){receive->snapshot, offset,
+                                                          piece_bytes(&receive->snapshot, offset)};
+        outbox_add_message(&replica->outbox, &message);
+    }
+}
+
+/* ---- Checking and loading ---- */
+
+void replica_on_received_verified(struct replica *replica, enum result result,
+                                  const struct replica_state_meta *meta)
+{
+    struct snapshot_receive *receive = replica->receive;
+    ASSERT(replica->is_in_turn);
+    ASSERT(receive->phase == RECEIVE_VERIFYING);
+    if (result == RESULT_OK &&
+        (meta->index != receive->snapshot.index || meta->term != receive->snapshot.term)) {
+        result = RESULT_CORRUPT;
+    }
+    if (result == RESULT_OK) {
+        result = replica_restore_begin(meta, &receive->restore);
+    }
+    if (result != RESULT_OK) {
+        give_up(replica, result_text(result));
+        return;
+    }
+    receive->is_unsound = false;
+    receive->phase = RECEIVE_LOADING;
+    receive->awaits_room =
+        replica->is_data_dropped || (replica->applied_index > 0 &&
+                                     !memory_guard_fits_snapshot(replica, receive->snapshot.bytes));
+    if (!receive->awaits_room) {
+        orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_LOAD);
+    }
+}
+
+/* A script that waits for further entries never gets them if the others have dropped them. */
+static void give_up_waiting_script(struct replica *replica)
+{
+    if (replica->work->waits) {
+        replica->is_state_missing = true;
+        work_give_up(replica);
+    }
+}
+
+static void drop_data(struct replica *replica)
+{
+    logger_log(LOGGER_NOTICE,
+               "there is no memory for two states: this node frees its data, and serves no clients "
+               "until it has loaded the snapshot at index %" PRIu64,
+               replica->receive->snapshot.index);
+    if (!replica->is_state_missing) {
+        replica->receive->dropped_index = replica->applied_index;
+    }
+    replica->is_state_missing = true;
+    replica->is_data_dropped = true;
+    snapshot_save_abandon(replica);
+    keyspace_drop_data(replica->keyspace);
+    /* The change feed reads the present value of each key that it reports. */
+    change_log_restart(&replica->changes, replica->applied_index + 1);
+}
+
+/* All old data goes first: memory that is only partly freed may not suit the new values. */
+static void make_room(struct replica *replica)
+{
+    struct snapshot_receive *receive = replica->receive;
+    if (!is_of_use(replica, receive->snapshot.index)) {
+        receive->awaits_room = false;
+        give_up(replica, "this node has caught up from the Raft log instead");
+        return;
+    }
+    give_up_waiting_script(replica);
+    if (replica_is_paused(replica)) {
+        return;
+    }
+    if (!replica->is_data_dropped) {
+        drop_data(replica);
+    }
+    if (!keyspace_do_housekeeping(replica->keyspace)) {
+        receive->awaits_room = false;
+        orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_LOAD);
+    }
+}
+
+/* Why the snapshot that was loaded is no good; NULL: it is. */
+static const char *find_objection(const struct replica *replica)
+{
+    const struct snapshot_receive *receive = replica->receive;
+    enum result result = receive->load_result;
+    if (result != RESULT_OK || receive->is_unsound) {
+        return result_text(result == RESULT_OK ? RESULT_CORRUPT : result);
+    }
+    if (!is_of_use(replica, receive->snapshot.index)) {
+        return "this node has caught up from the Raft log instead";
+    }
+    return NULL;
+}
+
+/* No other state takes the place of this one while a script is at work on it. A snapshot that is no
+ * good makes way for the next at once. */
+static void install_if_possible(struct replica *replica)
+{
+    struct snapshot_receive *receive = replica->receive;
+    if (!receive->is_loaded) {
+        return;
+    }
+    const char *objection = find_objection(replica);
+    if (objection != NULL) {
+        receive->is_loaded = false;
+        give_up(replica, objection);
+        return;
+    }
+    give_up_waiting_script(replica);
+    if (!replica_is_paused(replica)) {
+        receive->is_loaded = false;
+        receive->phase = RECEIVE_INSTALLING;
+        orders_add_type(&replica->orders, REPLICA_ORDER_RECEIVE_INSTALL);
+    }
+}
+
+bool replica_on_received_rows(struct replica *replica, struct slice rows, bool is_last,
+                              enum result result)
+{
+    struct snapshot_receive *receive = replica->receive;
+    ASSERT(replica->is_in_turn);
+    ASSERT(receive->phase == RECEIVE_LOADING);
+    if (result == RESULT_OK && !receive->is_unsound) {
+        receive->is_unsound = replica_restore_rows(receive->restore, rows) != RESULT_OK;
+    }
+    if (is_last && result == RESULT_OK && !receive->is_unsound) {
+        receive->is_unsound = replica_restore_end(receive->restore) != RESULT_OK;
+    }
+    if (is_last || result != RESULT_OK) {
+        receive->is_loaded = true;
+        receive->load_result = result;
+        install_if_possible(replica);
+        return false;
+    }
+    receive->turn_bytes += rows.size;
+    return receive->turn_bytes < TURN_ROWS_BYTES;
+}
+
+/* ---- The swap ---- */
+
+/* Of this node's own writes, those the snapshot covers were applied, where they had no replies.
+ * This comes before the swap: a read that was confirmed already, and stood behind one of them, is
+ * answered from the old state, for the new one also has the writes that its client sent behind it.
+ *
+ * A snapshot from behind a removal of this node does not tell any more which they were: it has no
+ * row of this node, or one of later incarnations alone if the node was added again. None of them
+ * may be sent again under another incarnation, as they would be once it is a member (M12). */
+static void give_up_own_batches(struct replica *replica, const struct sequences *sequences)
+{
+    bool is_known = false;
+    for (uint32_t i = 0; i < sequences->count; i++) {
+        const struct sequence_row *row = &sequences->rows[i];
+        bool is_own = row->origin == replica->self;
+        is_known = is_known || (is_own && row->incarnation <= replica->incarnation);
+        if (is_own && row->incarnation == replica->incarnation) {
+            give_up_covered(replica, row->sequence);
+        }
+    }
+    if (!is_known) {
+        give_up_sent(replica);
+    }
+}
+
+static void tell_raft(struct replica *replica, const struct peer_snapshot *snapshot)
+{
+    if (snapshot->index < replica->status.first_index) {
+        return; /* the log begins right behind it: there is nothing to change */
+    }
+    struct raft_event event = {.type = RAFT_EVENT_SNAPSHOT_INSTALLED};
+    event.snapshot =
+        (struct raft_snapshot){snapshot->index, snapshot->term, &replica->applied_configuration};
+    (void)replica_step(replica, &event);
+}
+
+void replica_on_received_installed(struct replica *replica, enum result result)
+{
+    struct snapshot_receive *receive = replica->receive;
+    ASSERT(replica->is_in_turn);
+    ASSERT(receive->phase == RECEIVE_INSTALLING);
+    if (result != RESULT_OK) {
+        snapshot_save_abandon(replica);
+        give_up(replica, result_text(result));
+        return;
+    }
+    struct replica_restore *restore = receive->restore;
+    receive->restore = NULL;
+    receive->phase = RECEIVE_NONE;
+    receive->installs++;
+    replica->is_state_missing = false;
+    give_up_own_batches(replica, &restore->state.sequences);
+    replica->is_data_dropped = false;
+    restore_take(replica, restore);
+    replica->audience.skip_entries(replica->audience.context);
+    skips_note_snapshot(replica->skips);
+    replica->configuration_changed = true;
+    logger_log(LOGGER_NOTICE, "installed the snapshot at index %" PRIu64 " from %s",
+               receive->snapshot.index, replica_node_name(replica, receive->source));
+    tell_raft(replica, &receive->snapshot);
+}
+
+/* ---- A turn ---- */
+
+static void say_state_is_missing(struct replica *replica)
+{
+    struct snapshot_receive *receive = replica->receive;
+    if (receive->wanted_ms != 0 && replica->now_ms < receive->wanted_ms + WANTED_MS) {
+        return;
+    }
+    receive->wanted_ms = replica->now_ms;
+    if (replica->status.role == RAFT_LEADER) {
+        if (!snapshot_receive_is_wanted(replica)) { /* else skip_survey.c chooses a successor */
+            replica_transfer_leadership(replica);   /* to one that can answer */
+        }
+    } else if (replica->status.leader != RAFT_ID_NONE) {
+        struct peer_message message = {.type = PEER_MESSAGE_SNAPSHOT_WANTED,
+                                       .from = replica->self,
+                                       .to = replica->status.leader};
+        message.snapshot_wanted = replica->status.first_index - 1;
+        if (message.snapshot_wanted < least_index(replica)) {
+            message.snapshot_wanted = least_index(replica);
+        }
+        outbox_add_message(&replica->outbox, &message);
+    }
+}
+
+/* What has come is kept for long, unless its room is needed. */
+static uint64_t patience_ms(const struct replica *replica)
+{
+    return replica->self_info.is_disk_low ? PATIENCE_MS_WITHOUT_ROOM : SNAPSHOT_PATIENCE_MS;
+}
+
+void snapshot_receive_turn(struct replica *replica)
+{
+    struct snapshot_receive *receive = replica->receive;
+    if (replica->is_state_missing || snapshot_receive_is_wanted(replica)) {
+        say_state_is_missing(replica);
+    }
+    if (receive->awaits_room) {
+        make_room(replica);
+    }
+    install_if_possible(replica);
+    if (receive->phase != RECEIVE_FETCHING) {
+        return;
+    }
+    if (!is_of_use(replica, receive->snapshot.index)) {
+        give_up(replica, "this node has caught up from the Raft log instead");
+    } else if (replica->now_ms >= receive->heard_ms + patience_ms(replica)) {
+        give_up(replica, "the sender stopped responding");
+    } else {
+        ask_pieces(replica);
+    }
+}
+
+uint64_t snapshot_receive_deadline_ms(const struct replica *replica)
+{
+    const struct snapshot_receive *receive = replica->receive;
+    if (receive->phase == RECEIVE_FETCHING) {
+        return replica->now_ms + ASK_AGAIN_MS;
+    }
+    if (receive->awaits_room) {
+        return replica->now_ms + 1;
+    }
+    bool asks = replica->is_state_missing || snapshot_receive_is_wanted(replica);
+    return asks ? receive->wanted_ms + WANTED_MS : UINT64_MAX;
+}

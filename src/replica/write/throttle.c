@@ -1,0 +1,84 @@
+/* throttle.c -- see throttle.h. */
+#include "replica/write/throttle.h"
+
+#include "replica/members/node_info.h"
+#include "replica/replica_internal.h"
+#include "replica/resources/log_debt.h"
+#include "replica/snapshot/snapshot.h"
+
+enum {
+    /* Of the snapshot interval. A save begins at 4 quarters at the latest, and hurries from 6. */
+    OVERLONG_QUARTERS = 7,
+    RATE_QUARTERS = 1, /* of snapshot-log-bytes, a second */
+    QUEUES_A_SECOND = 2,
+    DELAY_US_MAX = 100 * 1000,
+    IN_STEP_ENTRIES = 256,
+};
+
+static uint64_t quarters_bytes(const struct replica *replica, uint64_t whole, uint64_t quarters)
+{
+    const struct replica_snapshot_options *options = &replica->options.snapshot;
+    uint64_t bytes = whole / 4 * quarters;
+    return bytes > options->throttle_bytes ? bytes : options->throttle_bytes;
+}
+
+/* One that has failed, for want of room, is not helped by waiting. */
+static bool is_save_behind(const struct replica *replica)
+{
+    const struct snapshot_save *save = replica->save;
+    uint64_t interval_bytes = schedule_running_bytes(&save->schedule, &replica->options.snapshot);
+    return save->phase != SAVE_IDLE && !save->has_failed &&
+           save->log_bytes - save->saved_log_bytes >
+               quarters_bytes(replica, interval_bytes, OVERLONG_QUARTERS);
+}
+
+static bool is_follower_behind(const struct replica *replica)
+{
+    struct raft_progress rows[LIMIT_MEMBERS];
+    uint32_t count = raft_get_progress(replica->raft, rows, LIMIT_MEMBERS);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct peer_node_info *info = replica_peer_info(replica, rows[i].id);
+        if (info != NULL && info->is_save_behind && rows[i].recently_active &&
+            replica_member_role(replica, rows[i].id) != RAFT_LEARNER &&
+            rows[i].match_index + IN_STEP_ENTRIES >= replica->commit_index) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void throttle_turn(struct replica *replica)
+{
+    bool is_behind = is_save_behind(replica) || replica->debt->wants_throttle;
+    if (is_behind != replica->self_info.is_save_behind) {
+        replica->self_info.is_save_behind = is_behind;
+        announce_to_all(replica);
+    }
+    replica->throttle->is_on =
+        replica->status.role == RAFT_LEADER && (is_behind || is_follower_behind(replica));
+}
+
+bool throttle_holds(const struct replica *replica)
+{
+    return replica->throttle->is_on && replica->throttle->next_us / 1000 > replica->now_ms;
+}
+
+void throttle_note_cut(struct replica *replica, uint64_t bytes)
+{
+    struct throttle *throttle = replica->throttle;
+    if (!throttle->is_on) {
+        return;
+    }
+    uint64_t rate = quarters_bytes(replica, replica->options.snapshot.log_bytes, RATE_QUARTERS);
+    uint64_t needed = (replica->batches.bytes + replica->inbox.bytes) * QUEUES_A_SECOND;
+    uint64_t delay_us = bytes * 1000000 / (needed > rate ? needed : rate);
+    delay_us = delay_us < DELAY_US_MAX ? delay_us : DELAY_US_MAX;
+    uint64_t now_us = replica->now_ms * 1000;
+    throttle->next_us = (throttle->next_us > now_us ? throttle->next_us : now_us) + delay_us;
+    throttle->delayed_us += delay_us;
+}
+
+uint64_t throttle_deadline_ms(const struct replica *replica)
+{
+    return throttle_holds(replica) ? replica->throttle->next_us / 1000 : UINT64_MAX;
+}
