@@ -239,9 +239,11 @@ test-shard-definitions: $(BUILD)/quorum  ## check that shards share users, funct
 .PHONY: test-whole-cluster
 test-whole-cluster: $(BUILD)/quorum      ## test the plain port, INFO keyspace and the change feed of shards
 	tests/shards/whole_cluster.py $(BUILD)
-.PHONY: test-shard-events
+.PHONY: test-clients test-shard-events
+test-clients: $(BUILD)/quorum $(BUILD)/quorumctl    ## test what clients see, on one shard and on three: TEST=name
+	pytest-3 --build=$(BUILD) tests/clients -k "$(TEST)"
 test-shard-events: $(BUILD)/quorum       ## check blocking commands, notifications and tracking across shards
-	tests/shards/events.py $(BUILD)
+	pytest-3 --build=$(BUILD) tests/clients/test_events.py
 .PHONY: test-backup-shards
 test-backup-shards: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test backups, restores and recovery of shards
 	tests/shards/backup.py $(BUILD)
