@@ -13,6 +13,7 @@
 #include "base/prng.h"
 #include "base/result.h"
 #include "base/slice.h"
+#include "command/command_traits.h"
 #include "kv/keyspace/keyspace.h"
 #include "wire/reply.h"
 
@@ -148,6 +149,37 @@ struct command {
     int32_t first_key; /* 0: none */
     int32_t last_key;  /* negative: from the end */
     int32_t key_step;
+
+    /* A row names the following fields, and omits those that are zero. */
+    enum extent extent;
+    uint32_t level; /* from which on all nodes know it (base/level.h); 0: they always did */
+    /* Its fixed price (command_price.h), which is part of the replicated behaviour. */
+    uint32_t steps;
+    uint32_t argument_steps;
+    bool may_take_long; /* a read that can do much more work than its arguments and reply show */
+    enum pipeline_rule pipeline; /* of a node command */
+    enum across across;
+    enum merge merge; /* of ACROSS_SPLIT and ACROSS_ALL_SHARDS */
+
+    /* What COMMAND INFO, DOCS and HELP show. A text that does not apply is NULL. */
+    const char *since; /* the version of Redis that had it first */
+    const char *group;
+    const char *complexity;
+    const char *categories; /* of ACLs, beside those that flags imply: "keyspace,dangerous" */
+    const char *tips;       /* separated by commas */
+    /* Where keys are and what is done with them, a specification each, separated by spaces:
+     * "RW/access/update@1:-1:2" is flags, the first position, the last one counted from the first
+     * (negative: from the end; default 0) and the step (default 1). "RO/access@1#" is an argument
+     * that says how many keys follow it, "OW/update@STORE+6" is behind a word that comes at a
+     * position or later, "RO/access@STREAMS+1:-1:1:2" the same with the first half of what follows,
+     * and "RO/access@?" is where only the command itself knows. */
+    const char *key_specs;
+    const char *key_notes; /* one a specification, separated by bars */
+    const char *syntax;    /* see command_syntax.h */
+    const char *summary;
+    const char *doc_flags;
+    const char *deprecated_since;
+    const char *replaced_by;
 };
 
 /* Finds a command by name, in any case; NULL when there is none. */

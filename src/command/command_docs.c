@@ -2,7 +2,6 @@
 #include "command/command_docs.h"
 
 #include "base/assert.h"
-#include "base/level.h"
 #include "base/number.h"
 #include "command/later_commands.h"
 
@@ -12,24 +11,6 @@ static const char *const category_names[COMMAND_CATEGORIES] = {
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting",
 };
-
-#define COMMAND(id, name, class, handler, arity, first, last, step, flags, ...)                    \
-    [COMMAND_##id] = {__VA_ARGS__},
-#define SUBCOMMAND(id, container, name, class, handler, arity, first, last, step, flags, ...)      \
-    [COMMAND_##id] = {__VA_ARGS__},
-static const struct command_docs docs[COMMAND_ID_COUNT] = {
-#include "command/table/commands.h"
-};
-
-const struct command_docs *command_docs_of(const struct command *command)
-{
-    return &docs[command->id];
-}
-
-uint32_t command_level(const struct command *command)
-{
-    return docs[command->id].level;
-}
 
 bool command_next_word(const char **text, char separator, struct slice *out)
 {
@@ -141,7 +122,7 @@ static uint32_t find_categories(const struct command *command)
     if ((command->flags & COMMAND_FLAG_FAST) == 0) {
         categories |= category_bit(SLICE_LITERAL("slow"));
     }
-    const char *text = command_docs_of(command)->categories;
+    const char *text = command->categories;
     if (text != NULL && strcmp(text, "scripting") == 0) { /* what runs in it reads */
         categories &= ~category_bit(SLICE_LITERAL("read"));
     }

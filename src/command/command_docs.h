@@ -6,31 +6,6 @@
 
 #include "command/command.h"
 
-/* Static texts; NULL where there is none. */
-struct command_docs {
-    uint32_t level;    /* from which on all nodes know it (base/level.h); 0: they always did */
-    const char *since; /* the version of Redis that had it first */
-    const char *group;
-    const char *complexity;
-    const char *categories; /* of ACLs, beside those that flags imply: "keyspace,dangerous" */
-    const char *tips;       /* separated by commas */
-    /* Where keys are and what is done with them, a specification each, separated by spaces:
-     * "RW/access/update@1:-1:2" is flags, the first position, the last one counted from the first
-     * (negative: from the end; default 0) and the step (default 1). "RO/access@1#" is an argument
-     * that says how many keys follow it, "OW/update@STORE+6" is behind a word that comes at a
-     * position or later, "RO/access@STREAMS+1:-1:1:2" the same with the first half of what follows,
-     * and "RO/access@?" is where only the command itself knows. */
-    const char *key_specs;
-    const char *key_notes; /* one a specification, separated by bars */
-    const char *syntax;    /* see command_syntax.h */
-    const char *summary;
-    const char *doc_flags;
-    const char *deprecated_since;
-    const char *replaced_by;
-};
-
-const struct command_docs *command_docs_of(const struct command *command);
-
 /* One specification of keys, read from key_specs. */
 struct key_spec {
     struct slice flags; /* separated by slashes */

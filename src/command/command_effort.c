@@ -25,95 +25,6 @@ enum {
     LONG_BYTES = 1024 * 1024,
 };
 
-/* What of its keys a command goes through. */
-enum extent {
-    EXTENT_FEW = 0,
-    EXTENT_ALL,      /* everything at every key that it names */
-    EXTENT_TEXTS,    /* the same of strings alone, which are hardly ever long */
-    EXTENT_SMALLEST, /* as many elements as the smallest has */
-    EXTENT_NUMBER,   /* so many elements as the argument behind the key says */
-    EXTENT_RANGE,    /* between two ranks, scores or members, which stand behind the key */
-    EXTENT_ENTRIES,  /* of streams, behind an ID or between two */
-    EXTENT_POINTS,   /* around a place */
-    EXTENT_DATABASE, /* all keys, but not their values */
-    EXTENT_REACH,    /* zeros, up to an offset behind the end */
-    EXTENT_PACKED,   /* what a payload of DUMP holds */
-    EXTENT_PAIRS,    /* each byte of one string with each of another */
-};
-
-static const uint8_t extents[COMMAND_ID_COUNT] = {
-    [COMMAND_BITCOUNT] = EXTENT_ALL,
-    [COMMAND_BITOP] = EXTENT_ALL,
-    [COMMAND_BITPOS] = EXTENT_ALL,
-    [COMMAND_COPY] = EXTENT_ALL,
-    [COMMAND_DELEX] = EXTENT_TEXTS,
-    [COMMAND_DIGEST] = EXTENT_TEXTS,
-    [COMMAND_DUMP] = EXTENT_ALL,
-    [COMMAND_GEORADIUS] = EXTENT_POINTS,
-    [COMMAND_GEORADIUS_RO] = EXTENT_POINTS,
-    [COMMAND_GEORADIUSBYMEMBER] = EXTENT_POINTS,
-    [COMMAND_GEORADIUSBYMEMBER_RO] = EXTENT_POINTS,
-    [COMMAND_GEOSEARCH] = EXTENT_POINTS,
-    [COMMAND_GEOSEARCHSTORE] = EXTENT_POINTS,
-    [COMMAND_GET] = EXTENT_TEXTS,
-    [COMMAND_GETDEL] = EXTENT_TEXTS,
-    [COMMAND_GETEX] = EXTENT_TEXTS,
-    [COMMAND_GETRANGE] = EXTENT_TEXTS,
-    [COMMAND_GETSET] = EXTENT_TEXTS,
-    [COMMAND_HGETALL] = EXTENT_ALL,
-    [COMMAND_HKEYS] = EXTENT_ALL,
-    [COMMAND_HRANDFIELD] = EXTENT_NUMBER,
-    [COMMAND_HVALS] = EXTENT_ALL,
-    [COMMAND_KEYS] = EXTENT_DATABASE,
-    [COMMAND_LCS] = EXTENT_PAIRS,
-    [COMMAND_LPOP] = EXTENT_NUMBER,
-    [COMMAND_LRANGE] = EXTENT_RANGE,
-    [COMMAND_LREM] = EXTENT_ALL,
-    [COMMAND_MGET] = EXTENT_TEXTS,
-    [COMMAND_PFCOUNT] = EXTENT_ALL,
-    [COMMAND_PFMERGE] = EXTENT_ALL,
-    [COMMAND_RESTORE] = EXTENT_PACKED,
-    [COMMAND_RPOP] = EXTENT_NUMBER,
-    [COMMAND_SDIFF] = EXTENT_ALL,
-    [COMMAND_SDIFFSTORE] = EXTENT_ALL,
-    [COMMAND_SETBIT] = EXTENT_REACH,
-    [COMMAND_SETRANGE] = EXTENT_REACH,
-    [COMMAND_SINTER] = EXTENT_SMALLEST,
-    [COMMAND_SINTERCARD] = EXTENT_SMALLEST,
-    [COMMAND_SINTERSTORE] = EXTENT_SMALLEST,
-    [COMMAND_SMEMBERS] = EXTENT_ALL,
-    [COMMAND_SORT] = EXTENT_ALL,
-    [COMMAND_SORT_RO] = EXTENT_ALL,
-    [COMMAND_SPOP] = EXTENT_NUMBER,
-    [COMMAND_SRANDMEMBER] = EXTENT_NUMBER,
-    [COMMAND_SUNION] = EXTENT_ALL,
-    [COMMAND_SUNIONSTORE] = EXTENT_ALL,
-    [COMMAND_XRANGE] = EXTENT_ENTRIES,
-    [COMMAND_XREAD] = EXTENT_ENTRIES,
-    [COMMAND_XREADGROUP] = EXTENT_ENTRIES,
-    [COMMAND_XREVRANGE] = EXTENT_ENTRIES,
-    [COMMAND_ZDIFF] = EXTENT_ALL,
-    [COMMAND_ZDIFFSTORE] = EXTENT_ALL,
-    [COMMAND_ZINTER] = EXTENT_SMALLEST,
-    [COMMAND_ZINTERCARD] = EXTENT_SMALLEST,
-    [COMMAND_ZINTERSTORE] = EXTENT_SMALLEST,
-    [COMMAND_ZPOPMAX] = EXTENT_NUMBER,
-    [COMMAND_ZPOPMIN] = EXTENT_NUMBER,
-    [COMMAND_ZRANDMEMBER] = EXTENT_NUMBER,
-    [COMMAND_ZRANGE] = EXTENT_RANGE,
-    [COMMAND_ZRANGEBYLEX] = EXTENT_RANGE,
-    [COMMAND_ZRANGEBYSCORE] = EXTENT_RANGE,
-    [COMMAND_ZRANGESTORE] = EXTENT_RANGE,
-    [COMMAND_ZREMRANGEBYLEX] = EXTENT_RANGE,
-    [COMMAND_ZREMRANGEBYRANK] = EXTENT_RANGE,
-    [COMMAND_ZREMRANGEBYSCORE] = EXTENT_RANGE,
-    [COMMAND_ZREVRANGE] = EXTENT_RANGE,
-    [COMMAND_ZREVRANGEBYLEX] = EXTENT_RANGE,
-    [COMMAND_ZREVRANGEBYSCORE] = EXTENT_RANGE,
-    [COMMAND_ZUNION] = EXTENT_ALL,
-    [COMMAND_ZUNIONSTORE] = EXTENT_ALL,
-};
-
 struct measure {
     uint64_t bytes; /* with ELEMENT_BYTES an element */
     uint64_t count; /* 0: a string, or nothing */
@@ -222,7 +133,7 @@ static __attribute__((noinline)) uint64_t find_effort(const struct command_conte
 
 uint64_t command_find_effort(const struct command_context *context)
 {
-    enum extent extent = (enum extent)extents[context->command->id];
+    enum extent extent = context->command->extent;
     return extent == EXTENT_FEW && !command_runs_script(context->command)
                ? 0
                : find_effort(context, extent);

@@ -8,9 +8,13 @@
 
 #include "command/command.h"
 
+#define ON_NODE(function) NO_HANDLER
+#define ON_NODE_OR(function, handler) handler
 #define COMMAND(id, name, class, handler, ...) command_handler handler;
 #define SUBCOMMAND(id, container, name, class, handler, ...) command_handler handler;
 #include "command/table/commands.h"
+#undef ON_NODE
+#undef ON_NODE_OR
 #undef COMMAND
 #undef SUBCOMMAND
 

@@ -7,7 +7,7 @@
 /* Channels of the sharded kind are specified like keys, so that clients find their node. */
 bool command_has_keys(const struct command *command)
 {
-    const char *specs = command_docs_of(command)->key_specs;
+    const char *specs = command->key_specs;
     return specs != NULL && strncmp(specs, "not_key", strlen("not_key")) != 0;
 }
 
@@ -163,7 +163,7 @@ void command_keys_begin(struct command_keys *keys, const struct command *command
     if (command->id == COMMAND_MIGRATE) {
         begin_migrate(keys);
     } else if (command_has_keys(command)) {
-        keys->specs = command_docs_of(command)->key_specs;
+        keys->specs = command->key_specs;
     }
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
+#include "base/level.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
 
@@ -35,13 +36,23 @@
 
 /* Declared like a handler, for that is how rows name it, but there is none. */
 #define NO_HANDLER NULL
+#define ON_NODE(function) NULL
+#define ON_NODE_OR(function, handler) handler
 
-#define COMMAND(id, name, class, handler, arity, first, last, step, flags, ...)                    \
-    [COMMAND_##id] = {COMMAND_##id, name, NULL, class, handler, arity, flags, first, last, step},
-#define SUBCOMMAND(id, container, name, class, handler, arity, first, last, step, flags, ...)      \
-    [COMMAND_##id] = {                                                                             \
-        COMMAND_##id, container "|" name, container, class, handler, arity, flags, first, last,    \
-        step},
+#define ROW(i, n, parent, c, h, a, first, last, step, f, ...)                                      \
+    [i] = {.id = (i),                                                                              \
+           .name = (n),                                                                            \
+           .container = (parent),                                                                  \
+           .class = (c),                                                                           \
+           .handler = (h),                                                                         \
+           .arity = (a),                                                                           \
+           .flags = (f),                                                                           \
+           .first_key = (first),                                                                   \
+           .last_key = (last),                                                                     \
+           .key_step = (step),                                                                     \
+           __VA_ARGS__},
+#define COMMAND(id, name, ...) ROW(COMMAND_##id, name, NULL, __VA_ARGS__)
+#define SUBCOMMAND(id, parent, name, ...) ROW(COMMAND_##id, parent "|" name, parent, __VA_ARGS__)
 static const struct command commands[COMMAND_ID_COUNT] = {
 #include "command/table/commands.h"
 };
@@ -147,6 +158,11 @@ uint32_t command_count(void)
         build_index();
     }
     return commands_count;
+}
+
+uint32_t command_level(const struct command *command)
+{
+    return command->level;
 }
 
 bool command_runs_script(const struct command *command)

@@ -46,7 +46,7 @@ static void append_name(const struct command *command, struct buf *out)
 
 static void append_usage(const struct command *command, struct buf *out)
 {
-    const char *syntax = command_docs_of(command)->syntax;
+    const char *syntax = command->syntax;
     append_name(command, out);
     if (syntax != NULL) {
         buf_append_byte(out, ' ');
@@ -65,7 +65,6 @@ static void append_categories(const struct command *command, struct buf *out)
 
 static void append_row(const struct command *command, struct buf *out)
 {
-    const struct command_docs *docs = command_docs_of(command);
     struct buf usage = {0};
     append_usage(command, &usage);
     buf_append_format(out, "| `");
@@ -74,9 +73,9 @@ static void append_row(const struct command *command, struct buf *out)
         buf_append_format(out, "%s%c", byte == '|' ? "\\" : "", byte);
     }
     buf_deinit(&usage);
-    buf_append_format(out, "` | %s", docs->summary);
-    if (docs->replaced_by != NULL) {
-        buf_append_format(out, " Deprecated; use %s.", docs->replaced_by);
+    buf_append_format(out, "` | %s", command->summary);
+    if (command->replaced_by != NULL) {
+        buf_append_format(out, " Deprecated; use %s.", command->replaced_by);
     }
     buf_append_format(out, " |");
     append_categories(command, out);
@@ -90,8 +89,7 @@ void manual_reference_groups(struct buf *out)
         buf_append_format(out, "| Command | Description | ACL categories |\n|---|---|---|\n");
         for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
             const struct command *command = command_by_id(id);
-            if (!is_of_quorum(command) &&
-                strcmp(command_docs_of(command)->group, groups[i].name) == 0) {
+            if (!is_of_quorum(command) && strcmp(command->group, groups[i].name) == 0) {
                 append_row(command, out);
             }
         }
@@ -103,16 +101,15 @@ void manual_reference_own(struct buf *out)
     buf_append_format(out, "| Command | Description |\n|---|---|\n");
     for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
         const struct command *command = command_by_id(id);
-        const struct command_docs *docs = command_docs_of(command);
         if (is_of_quorum(command)) {
             buf_append_format(out, "| [`");
             append_name(command, out);
             buf_append_format(out, "`](#quorum-%s) | %s |\n", command->name + strlen("quorum|"),
-                              docs->summary);
-        } else if (id != COMMAND_QUORUM && strcmp(docs->since, SINCE_QUORUM) == 0) {
+                              command->summary);
+        } else if (id != COMMAND_QUORUM && strcmp(command->since, SINCE_QUORUM) == 0) {
             buf_append_format(out, "| `");
             append_name(command, out);
-            buf_append_format(out, "` | %s |\n", docs->summary);
+            buf_append_format(out, "` | %s |\n", command->summary);
         }
     }
 }
@@ -126,16 +123,15 @@ bool manual_reference_quorum(struct slice subcommand, struct buf *out)
                       (const char *)subcommand.bytes);
         return false;
     }
-    const struct command_docs *docs = command_docs_of(command);
     buf_append_format(out, "### ");
     append_name(command, out);
     buf_append_format(out, "\n\n```text\n");
     append_usage(command, out);
-    buf_append_format(out, "\n```\n\n%s ACL categories:", docs->summary);
+    buf_append_format(out, "\n```\n\n%s ACL categories:", command->summary);
     append_categories(command, out);
     buf_append_format(out, ".\n");
-    if (docs->level != 0) {
-        buf_append_format(out, "It needs [feature level](../upgrade.md) %u.\n", docs->level);
+    if (command->level != 0) {
+        buf_append_format(out, "It needs [feature level](../upgrade.md) %u.\n", command->level);
     }
     return true;
 }

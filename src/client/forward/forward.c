@@ -52,8 +52,8 @@ bool forward_takes(const struct session *session, const struct command *command,
     /* Its number is checked where it runs. Other changes go by shard/definition_commands.h. */
     bool is_numbered_change = session->numbering->is_on && definitions_are_changed_by(command) &&
                               command->id != COMMAND_SCRIPT_LOAD;
-    return is_numbered_change || command->id == COMMAND_EXEC || command->id == COMMAND_PUBLISH ||
-           run_split_is_for_all(command);
+    return is_numbered_change || command->across == ACROSS_TRANSACTION ||
+           command->across == ACROSS_ANY_SHARD || command->across == ACROSS_ALL_SHARDS;
 }
 
 bool forward_holds(struct session *session, bool is_forwarded)

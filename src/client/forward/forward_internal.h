@@ -100,17 +100,6 @@ struct share {
     struct slice replies;             /* those that were not taken yet */
 };
 
-enum merge {
-    MERGE_LOCAL,   /* the reply is known without a shard */
-    MERGE_FIRST,   /* the first error, or else the first reply */
-    MERGE_SUM,     /* of integers */
-    MERGE_ARRAYS,  /* their elements, in order */
-    MERGE_STREAMS, /* the same for XREAD, whose reply may be a map, or nil */
-    MERGE_RANDOM,  /* any reply but nil */
-    MERGE_SCAN,
-    MERGE_SESSION, /* CLIENT SESSION */
-};
-
 /* How the reply to an item, or to a command of its transaction, is made. */
 struct step {
     size_t item;
@@ -245,11 +234,6 @@ void run_plan(struct run *run);
 
 /* ---- run_split.c ---- */
 
-/* Whether a command without keys concerns all shards. */
-bool run_split_is_for_all(const struct command *command);
-/* Whether a command with keys in several shards is the sum of pieces that need no other's result.
- */
-bool run_split_is_possible(const struct command *command);
 /* Checks what the pieces of a command would not notice, such as a missing value. False: the reply
  * has the error. read is set for XREAD and XREADGROUP. */
 MUST_CHECK bool run_split_check(const struct command *command,
@@ -266,8 +250,8 @@ MUST_CHECK bool run_merge(struct run *run, const struct step *step, struct reply
 
 /* ---- run_compute.c ---- */
 
-/* False: the command is not of this kind. */
-bool run_compute_plan(struct run *run, const struct command *command,
+/* Plans a command of ACROSS_POP or a later kind. */
+void run_compute_plan(struct run *run, const struct command *command,
                       const struct command_arguments *arguments);
 /* The shares have the replies to their looks. */
 void run_compute(struct run *run);

@@ -279,49 +279,36 @@ static void compute_xreadgroup(struct run *run, const struct command *command,
 static const struct {
     planner *plan;
     planner *compute;
-} kinds[COMMAND_ID_COUNT] = {
-    [COMMAND_BLMOVE] = {plan_lmove, compute_lmove},
-    [COMMAND_BLMPOP] = {plan_pop, compute_pop},
-    [COMMAND_BLPOP] = {plan_pop, compute_pop},
-    [COMMAND_BRPOP] = {plan_pop, compute_pop},
-    [COMMAND_BRPOPLPUSH] = {plan_lmove, compute_lmove},
-    [COMMAND_BZMPOP] = {plan_pop, compute_pop},
-    [COMMAND_BZPOPMAX] = {plan_pop, compute_pop},
-    [COMMAND_BZPOPMIN] = {plan_pop, compute_pop},
-    [COMMAND_LMOVE] = {plan_lmove, compute_lmove},
-    [COMMAND_LMPOP] = {plan_pop, compute_pop},
-    [COMMAND_MSETNX] = {plan_msetnx, compute_msetnx},
-    [COMMAND_RPOPLPUSH] = {plan_lmove, compute_lmove},
-    [COMMAND_SMOVE] = {plan_smove, compute_smove},
-    [COMMAND_XREADGROUP] = {plan_xreadgroup, compute_xreadgroup},
-    [COMMAND_ZMPOP] = {plan_pop, compute_pop},
+} planners[ACROSS_COUNT] = {
+    [ACROSS_LIST_MOVE] = {plan_lmove, compute_lmove},
+    [ACROSS_POP] = {plan_pop, compute_pop},
+    [ACROSS_IF_ABSENT] = {plan_msetnx, compute_msetnx},
+    [ACROSS_SET_MOVE] = {plan_smove, compute_smove},
+    [ACROSS_GROUP_READ] = {plan_xreadgroup, compute_xreadgroup},
 };
 
-bool run_compute_plan(struct run *run, const struct command *command,
+void run_compute_plan(struct run *run, const struct command *command,
                       const struct command_arguments *arguments)
 {
-    if (kinds[command->id].plan == NULL) {
-        return false;
-    }
+    ASSERT(planners[command->across].plan != NULL);
     struct reply error = {.out = &run->reply};
     struct stream_read read;
     if (!run_split_check(command, arguments, &error, &read)) {
         run->has_reply = true;
         (void)run_claim(run, arguments->slices[find_keys(command, arguments).first]);
-        return true;
+        return;
     }
     run->is_computed = true;
-    kinds[command->id].plan(run, command, arguments);
+    planners[command->across].plan(run, command, arguments);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         run->shares[i]->command_flags |= command->flags;
     }
-    return true;
 }
 
 void run_compute(struct run *run)
 {
     const struct forwarding *forwarding = run->session->forwarding;
     const struct command *command = forward_item_at(forwarding, 0)->command;
-    kinds[command->id].compute(
+    planners[command->across].compute(
         run, command, forward_decode(run->session->executor, forward_item_command(forwarding, 0)));
 }

@@ -109,6 +109,7 @@ static void merge(struct run *run, const struct step *step, const struct pieces 
                   struct reply *reply)
 {
     switch (step->merge) {
+    case MERGE_UNDECLARED:
     case MERGE_LOCAL:
     case MERGE_FIRST:
         buf_append_slice(reply->out, pieces->replies[0]);

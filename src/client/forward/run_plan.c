@@ -108,10 +108,10 @@ static uint32_t place_of_exec(const struct run *run, const struct forward_item *
     uint32_t place = writes && arguments->slices[1].size == 0 ? PLACE_ANY : PLACE_SEVERAL;
     for (const struct command *part;
          place != PLACE_SEVERAL && (part = forward_next_part(executor, &parts)) != NULL;) {
-        place =
-            part->class == COMMAND_CLASS_NODE || run_split_is_for_all(part) || is_definition(part)
-                ? PLACE_SEVERAL
-                : join_places(place, place_of(run, part, &executor->forwarder->parts));
+        place = part->class == COMMAND_CLASS_NODE || part->across == ACROSS_ALL_SHARDS ||
+                        is_definition(part)
+                    ? PLACE_SEVERAL
+                    : join_places(place, place_of(run, part, &executor->forwarder->parts));
     }
     return place;
 }
@@ -122,7 +122,7 @@ static uint32_t place_of_item(const struct run *run, size_t at)
     const struct forwarding *forwarding = run->session->forwarding;
     const struct forward_item *item = forward_item_at(forwarding, at);
     const struct command *command = item->command;
-    if (command->id == COMMAND_WATCH || run_split_is_for_all(command)) {
+    if (command->id == COMMAND_WATCH || command->across == ACROSS_ALL_SHARDS) {
         return PLACE_SEVERAL;
     }
     const struct command_arguments *arguments =
@@ -251,14 +251,16 @@ static void plan_command(struct run *run, const struct command *command,
                          const struct command_arguments *arguments)
 {
     run->is_read = command->class == COMMAND_CLASS_READ;
-    run->claims_all = run_split_is_for_all(command);
+    run->claims_all = command->across == ACROSS_ALL_SHARDS;
     run->needs_user = command->id == COMMAND_CLIENT_SESSION;
     choose_form(run, !run->claims_all);
-    if (run->claims_all || run_split_is_possible(command)) {
+    if (run->claims_all || command->across == ACROSS_SPLIT) {
         run->is_unmetered = !run->is_read;
         run_split(run, command, arguments);
-    } else if (!run_compute_plan(run, command, arguments)) {
+    } else if (command->across == ACROSS_LEND) {
         run_lend_plan(run, command, arguments);
+    } else {
+        run_compute_plan(run, command, arguments);
     }
 }
 
@@ -289,9 +291,9 @@ static struct survey survey_parts(struct run *run, struct slice commands)
             survey.home = calls_find_owner(run->replica, hash_slot(key));
         }
         survey.place = join_places(survey.place, place);
-        survey.needs_lending |= place == PLACE_SEVERAL && !run_split_is_possible(part);
+        survey.needs_lending |= place == PLACE_SEVERAL && part->across != ACROSS_SPLIT;
         survey.has_definitions |= definitions_are_changed_by(part);
-        run->claims_all |= run_split_is_for_all(part);
+        run->claims_all |= part->across == ACROSS_ALL_SHARDS;
         run->needs_user |= uses_other_keys(part) || is_definition(part);
         run->is_read &= part->class == COMMAND_CLASS_READ && !uses_other_keys(part);
     }
@@ -358,7 +360,7 @@ static void add_part(struct run *run, const struct command *part,
         return;
     }
     uint32_t place = is_definition(part) ? SHARD_FIRST : place_of(run, part, arguments);
-    if (place == PLACE_SEVERAL || run_split_is_for_all(part)) {
+    if (place == PLACE_SEVERAL || part->across == ACROSS_ALL_SHARDS) {
         run_split(run, part, arguments);
         return;
     }

@@ -5,36 +5,6 @@
 #include "command/scan_options.h"
 #include "replica/apply/run.h"
 
-/* MERGE_LOCAL: the command is not of the kind. */
-static const enum merge merges_of_all[COMMAND_ID_COUNT] = {
-    [COMMAND_CLIENT_SESSION] = MERGE_SESSION,
-    [COMMAND_DBSIZE] = MERGE_SUM,
-    [COMMAND_FLUSHALL] = MERGE_FIRST,
-    [COMMAND_FLUSHDB] = MERGE_FIRST,
-    [COMMAND_KEYS] = MERGE_ARRAYS,
-    [COMMAND_QUORUM_FORGET_SESSIONS] = MERGE_SUM,
-    [COMMAND_QUORUM_PAUSE_EXPIRY] = MERGE_FIRST,
-    [COMMAND_RANDOMKEY] = MERGE_RANDOM,
-    [COMMAND_SCAN] = MERGE_SCAN,
-    [COMMAND_SWAPDB] = MERGE_FIRST,
-};
-
-static const enum merge merges_of_keys[COMMAND_ID_COUNT] = {
-    [COMMAND_DEL] = MERGE_SUM,       [COMMAND_EXISTS] = MERGE_SUM, [COMMAND_MGET] = MERGE_ARRAYS,
-    [COMMAND_MSET] = MERGE_FIRST,    [COMMAND_TOUCH] = MERGE_SUM,  [COMMAND_UNLINK] = MERGE_SUM,
-    [COMMAND_XREAD] = MERGE_STREAMS,
-};
-
-bool run_split_is_for_all(const struct command *command)
-{
-    return merges_of_all[command->id] != MERGE_LOCAL;
-}
-
-bool run_split_is_possible(const struct command *command)
-{
-    return merges_of_keys[command->id] != MERGE_LOCAL;
-}
-
 /* ---- For all shards ---- */
 
 /* An invalid number is left to the shards, which reply with the error. */
@@ -61,7 +31,7 @@ static void split_for_all(struct run *run, const struct command *command,
                           const struct command_arguments *arguments)
 {
     const struct shard_catalog *catalog = shards_catalog(run->replica);
-    run_add_step(run, 0, merges_of_all[command->id])->number = find_number(command, arguments);
+    run_add_step(run, 0, command->merge)->number = find_number(command, arguments);
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         if (!catalog->shards[shard].exists) {
             continue;
@@ -104,7 +74,7 @@ static struct piece cut_piece(const struct run *run, const struct command_argume
 static void split_by_keys(struct run *run, const struct command *command,
                           const struct command_arguments *arguments, const struct layout *layout)
 {
-    (void)run_add_step(run, 0, merges_of_keys[command->id]);
+    (void)run_add_step(run, 0, command->merge);
     struct share *share = NULL;
     for (uint32_t from = 0, to = 0; to <= layout->count; to++) {
         struct share *next = NULL;
@@ -145,7 +115,7 @@ void run_split(struct run *run, const struct command *command,
 {
     struct buf error = {0};
     struct stream_read read = {.keys_count = 0};
-    if (run_split_is_for_all(command)) {
+    if (command->across == ACROSS_ALL_SHARDS) {
         split_for_all(run, command, arguments);
     } else if (!run_split_check(command, arguments, &(struct reply){.out = &error}, &read)) {
         (void)run_share(run, run->shares_count > 0 ? run->shares[0]->shard : SHARD_FIRST);

@@ -16,13 +16,6 @@
 struct request;
 struct session;
 
-enum pipeline_rule {
-    PIPELINE_WAITS,   /* for all earlier replies; docs/compatibility.md lists these commands */
-    PIPELINE_DATA,    /* a read or a write */
-    PIPELINE_IN_TURN, /* no later command is dispatched by its effect */
-    PIPELINE_AHEAD,   /* depends on no earlier outcome, and changes only how commands are taken */
-};
-
 enum pipeline_rule pipeline_rule(const struct session *session, const struct command *command,
                                  uint32_t arguments_count);
 

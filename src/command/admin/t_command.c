@@ -69,11 +69,11 @@ static void reply_categories(struct reply *reply, const struct command *command)
     }
 }
 
-static void reply_tips(struct reply *reply, const struct command_docs *docs)
+static void reply_tips(struct reply *reply, const struct command *command)
 {
     size_t begin = reply_deferred_begin(reply);
     uint64_t count = 0;
-    const char *text = docs->tips;
+    const char *text = command->tips;
     struct slice tip;
     for (; command_next_word(&text, ',', &tip); count++) {
         reply_bulk(reply, tip);
@@ -134,12 +134,12 @@ static void reply_key_spec(struct reply *reply, const struct key_spec *spec, str
     reply_find_keys(reply, spec);
 }
 
-static void reply_key_specs(struct reply *reply, const struct command_docs *docs)
+static void reply_key_specs(struct reply *reply, const struct command *command)
 {
     size_t begin = reply_deferred_begin(reply);
     uint64_t count = 0;
-    const char *text = docs->key_specs;
-    const char *notes = docs->key_notes;
+    const char *text = command->key_specs;
+    const char *notes = command->key_notes;
     struct key_spec spec;
     for (; command_next_key_spec(&text, &spec); count++) {
         struct slice note = slice_of(NULL, 0);
@@ -152,7 +152,6 @@ static void reply_key_specs(struct reply *reply, const struct command_docs *docs
 /* Subcommands follow their container and have none of their own, so this goes one level deep. */
 static void reply_info(struct reply *reply, const struct command *command)
 {
-    const struct command_docs *docs = command_docs_of(command);
     reply_array(reply, 10);
     reply_bulk_string(reply, command->name);
     reply_integer(reply, command->arity);
@@ -161,8 +160,8 @@ static void reply_info(struct reply *reply, const struct command *command)
     reply_integer(reply, command->last_key);
     reply_integer(reply, command->key_step);
     reply_categories(reply, command);
-    reply_tips(reply, docs);
-    reply_key_specs(reply, docs);
+    reply_tips(reply, command);
+    reply_key_specs(reply, command);
     uint32_t count = command_subcommands_count(command);
     reply_set(reply, count);
     for (uint32_t i = 1; i <= count; i++) {

@@ -35,24 +35,23 @@ static uint64_t reply_subcommands(struct reply *reply, const struct command *com
 
 static void reply_docs(struct reply *reply, const struct command *command)
 {
-    const struct command_docs *docs = command_docs_of(command);
     size_t begin = reply_deferred_begin(reply);
     uint64_t fields = 0;
-    fields += reply_field(reply, "summary", docs->summary);
-    fields += reply_field(reply, "since", docs->since);
-    fields += reply_field(reply, "group", docs->group);
-    fields += reply_field(reply, "complexity", docs->complexity);
-    if (docs->doc_flags != NULL) {
+    fields += reply_field(reply, "summary", command->summary);
+    fields += reply_field(reply, "since", command->since);
+    fields += reply_field(reply, "group", command->group);
+    fields += reply_field(reply, "complexity", command->complexity);
+    if (command->doc_flags != NULL) {
         reply_bulk_string(reply, "doc_flags");
         reply_set(reply, 1);
-        reply_status(reply, docs->doc_flags);
+        reply_status(reply, command->doc_flags);
         fields++;
     }
-    fields += reply_field(reply, "deprecated_since", docs->deprecated_since);
-    fields += reply_field(reply, "replaced_by", docs->replaced_by);
-    if (docs->syntax != NULL) {
+    fields += reply_field(reply, "deprecated_since", command->deprecated_since);
+    fields += reply_field(reply, "replaced_by", command->replaced_by);
+    if (command->syntax != NULL) {
         reply_bulk_string(reply, "arguments");
-        command_syntax_reply(reply, slice_of_string(docs->syntax));
+        command_syntax_reply(reply, slice_of_string(command->syntax));
         fields++;
     }
     fields += reply_subcommands(reply, command);
@@ -103,14 +102,13 @@ static void reply_line(struct reply *reply, struct buf *line)
 /* "NAME arguments" and below it, indented, the summary. */
 static void reply_help_of(struct reply *reply, struct buf *line, const struct command *command)
 {
-    const struct command_docs *docs = command_docs_of(command);
     append_upper(line, command->name + strlen(command->container) + 1);
-    if (docs->syntax != NULL) {
+    if (command->syntax != NULL) {
         buf_append_byte(line, ' ');
-        command_syntax_print(line, slice_of_string(docs->syntax));
+        command_syntax_print(line, slice_of_string(command->syntax));
     }
     reply_line(reply, line);
-    buf_append_format(line, "    %s", docs->summary);
+    buf_append_format(line, "    %s", command->summary);
     reply_line(reply, line);
 }
 

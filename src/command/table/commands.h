@@ -4,13 +4,14 @@
  * (tests/plays/commands) that shows what it answers.
  *
  *     COMMAND(ID, "name", class, handler, arity, first key, last key, key step, flags,
- *             documentation)
+ *             named fields of struct command)
  *     SUBCOMMAND(ID, "container", "name", and so on)
  *
- * A negative last key counts from the end. NO_HANDLER: the executor answers by the id, or there are
- * only subcommands; these stand right behind their container. Short names of flags:
- * command_table.c; what the documentation says and where it is shown: command_docs.h. Beside it,
- * command_effort.c has what takes long with large values.
+ * A negative last key counts from the end. ON_NODE(function) names a function of
+ * client/node_commands.h as the handler. ON_NODE_OR(function, handler) adds a handler for where
+ * no connection is at hand, as in a script. NO_HANDLER marks EXEC and the containers, whose
+ * subcommands follow them directly. command_table.c defines the short names of the flags, and
+ * command_traits.h explains .across, .merge, .pipeline and .extent.
  *
  * Included where COMMAND and SUBCOMMAND are defined; no include guard on purpose.
  */

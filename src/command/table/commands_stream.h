@@ -10,6 +10,7 @@ COMMAND(XACK, "xack", WRITE, handle_xack, -4, 1, 1, 1, WR | FAST,
         .syntax = "key@0 group id...",
         .summary = "Acknowledges entries, which removes them from a consumer group's pending list.")
 COMMAND(XACKDEL, "xackdel", WRITE, handle_xackdel, -6, 1, 1, 1, WR | FAST,
+        .argument_steps = 150,
         .level = LEVEL_LATER_COMMANDS, .since = "8.2.0", .group = "stream",
         .complexity = "O(N*G), N being the IDs, G the consumer groups.",
         .categories = "stream", .key_specs = "RW/update/delete@1",
@@ -30,6 +31,7 @@ COMMAND(XAUTOCLAIM, "xautoclaim", WRITE, handle_xautoclaim, -6, 1, 1, 1, WR | FA
         .summary = "Transfers entries that have been pending for a minimum time to another "
                    "consumer.")
 COMMAND(XCLAIM, "xclaim", WRITE, handle_xclaim, -6, 1, 1, 1, WR | FAST,
+        .argument_steps = 150,
         .since = "5.0.0", .group = "stream",
         .complexity = "O(N*log(M)), N being the IDs, M the pending entries.",
         .categories = "stream", .tips = "nondeterministic_output", .key_specs = "RW/update@1",
@@ -38,11 +40,13 @@ COMMAND(XCLAIM, "xclaim", WRITE, handle_xclaim, -6, 1, 1, 1, WR | FAST,
                   "[JUSTID] [LASTID id]",
         .summary = "Transfers pending entries to another consumer.")
 COMMAND(XDEL, "xdel", WRITE, handle_xdel, -3, 1, 1, 1, WR | FAST,
+        .argument_steps = 150,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the IDs.",
         .categories = "stream", .key_specs = "RW/delete@1",
         .syntax = "key@0 id...",
         .summary = "Removes entries from a stream.")
 COMMAND(XDELEX, "xdelex", WRITE, handle_xdelex, -5, 1, 1, 1, WR | FAST,
+        .argument_steps = 150,
         .level = LEVEL_LATER_COMMANDS, .since = "8.2.0", .group = "stream",
         .complexity = "O(N*G), N being the IDs, G the consumer groups.",
         .categories = "stream", .key_specs = "RW/delete@1",
@@ -53,6 +57,7 @@ COMMAND(XGROUP, "xgroup", READ, NO_HANDLER, -2, 0, 0, 0, 0,
         .since = "5.0.0", .group = "stream", .complexity = "Depends on the subcommand.",
         .summary = "Groups the commands that manage consumer groups.")
 SUBCOMMAND(XGROUP_CREATE, "xgroup", "create", WRITE, handle_xgroup_create, -5, 2, 2, 1, WR | OOM,
+        .steps = 150,
         .since = "5.0.0", .group = "stream", .complexity = "O(1)",
         .categories = "stream", .key_specs = "RW/insert@2",
         .syntax = "key@0 groupname id=id|new_id=$ [MKSTREAM] "
@@ -80,6 +85,7 @@ SUBCOMMAND(XGROUP_HELP, "xgroup", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME
         .categories = "stream",
         .summary = "Lists the subcommands of XGROUP.")
 SUBCOMMAND(XGROUP_SETID, "xgroup", "setid", WRITE, handle_xgroup_setid, -5, 2, 2, 1, WR,
+        .steps = 150,
         .since = "5.0.0", .group = "stream", .complexity = "O(1)",
         .categories = "stream", .key_specs = "RW/update@2",
         .syntax = "key@0 groupname id=id|new_id=$ [entries_read=ENTRIESREAD entries_read:integer]",
@@ -102,6 +108,7 @@ SUBCOMMAND(XINFO_HELP, "xinfo", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME,
         .categories = "stream",
         .summary = "Lists the subcommands of XINFO.")
 SUBCOMMAND(XINFO_STREAM, "xinfo", "stream", READ, handle_xinfo_stream, -3, 2, 2, 1, RD,
+        .steps = 300,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the items listed.",
         .categories = "stream", .key_specs = "RO/access@2",
         .syntax = "key@0 [full=FULL [COUNT count:integer]]",
@@ -112,6 +119,7 @@ COMMAND(XLEN, "xlen", READ, handle_xlen, 2, 1, 1, 1, RD | FAST,
         .syntax = "key@0",
         .summary = "Counts the entries of a stream.")
 COMMAND(XPENDING, "xpending", READ, handle_xpending, -3, 1, 1, 1, RD,
+        .may_take_long = true,
         .since = "5.0.0", .group = "stream",
         .complexity = "O(N), N being the consumers, or the pending entries examined.",
         .categories = "stream", .tips = "nondeterministic_output", .key_specs = "RO/access@1",
@@ -119,11 +127,14 @@ COMMAND(XPENDING, "xpending", READ, handle_xpending, -3, 1, 1, 1, RD,
                   "[consumer]]",
         .summary = "Reports the entries that were delivered but not acknowledged.")
 COMMAND(XRANGE, "xrange", READ, handle_xrange, -4, 1, 1, 1, RD,
+        .steps = 150, .extent = EXTENT_ENTRIES,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the entries read.",
         .categories = "stream", .key_specs = "RO/access@1",
         .syntax = "key@0 start end [COUNT count:integer]",
         .summary = "Reads the stream entries between two IDs.")
 COMMAND(XREAD, "xread", READ, handle_xread, -4, 0, 0, 0, RD | BLOCKING | MOVABLE,
+        .across = ACROSS_SPLIT, .merge = MERGE_STREAMS, .argument_steps = 80,
+        .extent = EXTENT_ENTRIES,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the entries read.",
         .categories = "stream", .key_specs = "RO/access@STREAMS+1:-1:1:2",
         .syntax = "[COUNT count:integer] [BLOCK milliseconds:integer] "
@@ -131,6 +142,7 @@ COMMAND(XREAD, "xread", READ, handle_xread, -4, 0, 0, 0, RD | BLOCKING | MOVABLE
         .summary = "Reads the entries after an ID from one or more streams, and can block for "
                    "them.")
 COMMAND(XREADGROUP, "xreadgroup", WRITE, handle_xreadgroup, -7, 0, 0, 0, WR | BLOCKING | MOVABLE,
+        .across = ACROSS_GROUP_READ, .argument_steps = 80, .extent = EXTENT_ENTRIES,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the entries read.",
         .categories = "stream", .key_specs = "RO/access@STREAMS+4:-1:1:2",
         .syntax = "(group_consumer=GROUP group consumer) [COUNT count:integer] "
@@ -139,11 +151,13 @@ COMMAND(XREADGROUP, "xreadgroup", WRITE, handle_xreadgroup, -7, 0, 0, 0, WR | BL
         .summary = "Delivers each stream entry to one consumer of a group, and can block for "
                    "entries.")
 COMMAND(XREVRANGE, "xrevrange", READ, handle_xrevrange, -4, 1, 1, 1, RD,
+        .steps = 250, .extent = EXTENT_ENTRIES,
         .since = "5.0.0", .group = "stream", .complexity = "O(N), N being the entries read.",
         .categories = "stream", .key_specs = "RO/access@1",
         .syntax = "key@0 end start [COUNT count:integer]",
         .summary = "Reads the stream entries between two IDs, newest first.")
 COMMAND(XSETID, "xsetid", WRITE, handle_xsetid, -3, 1, 1, 1, WR | OOM | FAST,
+        .steps = 250,
         .since = "5.0.0", .group = "stream", .complexity = "O(1)",
         .categories = "stream", .key_specs = "RW/update@1",
         .syntax = "key@0 last-id [entries_added=ENTRIESADDED entries_added:integer] "

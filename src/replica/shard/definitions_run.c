@@ -22,12 +22,7 @@ enum {
 
 bool definitions_are_changed_by(const struct command *command)
 {
-    enum command_id id = command->id;
-    return (command->flags & COMMAND_FLAG_NOSCRIPT) != 0 &&
-           (id == COMMAND_ACL_SETUSER || id == COMMAND_ACL_DELUSER || id == COMMAND_QUORUM_USERS ||
-            id == COMMAND_FUNCTION_LOAD || id == COMMAND_FUNCTION_DELETE ||
-            id == COMMAND_FUNCTION_FLUSH || id == COMMAND_FUNCTION_RESTORE ||
-            id == COMMAND_SCRIPT_LOAD || id == COMMAND_SCRIPT_FLUSH || id == COMMAND_QUORUM_SET);
+    return command->across == ACROSS_DEFINITION;
 }
 
 const char *definitions_find_refusal(const struct replica *replica, const struct command *command)

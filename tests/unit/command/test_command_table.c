@@ -1,9 +1,11 @@
 /* test_command_table.c -- the table's rows agree with each other, and names are found. */
 #include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/buf.h"
 #include "command/command.h"
+#include "command/command_support.h"
 #include "lib/unit.h"
 #include "wire/reply_reader.h"
 
@@ -38,6 +40,31 @@ UNIT_TEST(command_table, finds_no_command_by_a_name_that_only_folds_alike)
     CU_ASSERT_PTR_NULL(command_lookup(SLICE_LITERAL("client|id")));
     CU_ASSERT_PTR_NULL(command_lookup(SLICE_LITERAL("getgetgetgetgetgetget")));
     CU_ASSERT_PTR_NOT_NULL(command_lookup(SLICE_LITERAL("gEt")));
+}
+
+UNIT_TEST(command_table, every_row_declares_how_it_runs_across_shards)
+{
+    for (enum command_id id = 0; id < COMMAND_ID_COUNT; id++) {
+        const struct command *row = command_by_id(id);
+        bool has_several =
+            (row->flags & COMMAND_FLAG_MOVABLEKEYS) != 0 || row->last_key != row->first_key;
+        bool has_keys = has_several || row->first_key > 0;
+        bool is_data = row->class != COMMAND_CLASS_NODE;
+        bool has_choice =
+            is_data ? (has_several || !has_keys) && command_subcommands_count(row) == 0 : has_keys;
+        bool divides_keys =
+            row->across == ACROSS_SPLIT || row->across == ACROSS_LEND || row->across >= ACROSS_POP;
+        bool merges = row->across == ACROSS_SPLIT || row->across == ACROSS_ALL_SHARDS;
+        bool is_right =
+            has_choice == (row->across != ACROSS_UNDECLARED) &&
+            (divides_keys == (has_several && is_data) || row->across == ACROSS_TRANSACTION) &&
+            (merges ? row->merge > MERGE_LOCAL : row->merge == MERGE_UNDECLARED);
+        if (!is_right) {
+            (void)fprintf(stderr, "%s lacks .across or .merge, or they do not fit its keys\n",
+                          row->name);
+        }
+        CU_ASSERT(is_right);
+    }
 }
 
 UNIT_TEST(command_table, classes_agree_with_flags)
