@@ -101,6 +101,8 @@ enum {
     LEVEL_SHARED_RECENCY = 5,
     /* Every member saves a long string with few copies, so strings may be longer. */
     LEVEL_MEMORY_ROOM = 5,
+    /* Nodes of different shards acknowledge calls and answers, and report lagging links. */
+    LEVEL_FLOW_CONTROL = 5,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 5,

@@ -94,6 +94,8 @@ MUST_CHECK enum result replica_on_message(struct replica *replica,
 /* A message that a node of any shard has sent with send_to_shard (host.h). Its bytes are untrusted,
  * and borrowed for the call. */
 void replica_on_shard_message(struct replica *replica, struct slice message);
+/* More bytes of an incomplete message have arrived. begin is its start, without a checked sum. */
+void replica_on_shard_part(struct replica *replica, struct slice begin);
 
 /* Everything handed out up to persist id is durable. */
 void replica_on_persisted(struct replica *replica, uint64_t persist_id);

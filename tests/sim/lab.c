@@ -136,7 +136,9 @@ static void deliver_packets(struct lab_node *node)
     }
     while (lab_network_take(&node->lab->inbound, node->number, node->lab->now_ms, &packet)) {
         struct peer_message message;
-        if (decode(node, buf_slice(&packet.frame), &message) != RESULT_OK) {
+        if (packet.is_part) {
+            replica_on_shard_part(node->replica, buf_slice(&packet.frame));
+        } else if (decode(node, buf_slice(&packet.frame), &message) != RESULT_OK) {
             lab_network_reset(&node->lab->inbound, packet.from, node->number);
         } else if (!lab_is_isolated(node)) {
             replica_on_shard_message(node->replica, message.shard);

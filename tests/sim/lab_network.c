@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 
 enum {
     REPEAT_MS_MAX = 2000,
@@ -142,6 +143,26 @@ static void damage(struct lab_network *network, struct lab_packet *packet, struc
     }
 }
 
+/* Returns when a narrow link has sent the packet. Its receiver sees parts of it until then. */
+static uint64_t transmit(struct lab_network *network, const struct lab_packet *packet, uint32_t to,
+                         uint64_t now_ms)
+{
+    enum { PART_MS = 20, PART_BYTES = 400 };
+    struct slice frame = buf_slice(&packet->frame);
+    uint64_t *free_us = &network->free_us[packet->from][to];
+    uint64_t begin_us = max_u64(*free_us, now_ms * 1000);
+    *free_us = begin_us + frame.size * 1000 / network->bytes_per_ms;
+    for (uint64_t ms = begin_us / 1000 + PART_MS; ms < *free_us / 1000; ms += PART_MS) {
+        struct lab_packet part = {.due_ms = ms + network->distance_ms[packet->from][to],
+                                  .from = packet->from,
+                                  .is_part = true};
+        buf_append(&part.frame, frame.bytes + PEER_FRAME_HEADER_BYTES,
+                   min_u64(frame.size - PEER_FRAME_HEADER_BYTES, PART_BYTES));
+        queue_add(&network->queues[to], &part);
+    }
+    return *free_us / 1000;
+}
+
 void lab_network_send(struct lab_network *network, uint32_t from, uint32_t to,
                       const struct peer_message *message, uint64_t now_ms, struct prng *prng)
 {
@@ -149,6 +170,7 @@ void lab_network_send(struct lab_network *network, uint32_t from, uint32_t to,
     peer_frame_encode(message, &packet.frame);
     network->bytes_sent += buf_size(&packet.frame);
     network->trace = hash_bytes(network->trace, buf_slice(&packet.frame));
+    now_ms = network->bytes_per_ms == 0 ? now_ms : transmit(network, &packet, to, now_ms);
     packet.due_ms = draw_due_ms(network, from, to, now_ms, prng);
     if (prng_below(prng, 1000) < network->repeat_per_mille) {
         struct lab_packet copy = packet;

@@ -17,6 +17,7 @@ struct lab_packet {
     uint64_t order; /* of sending: settles ties */
     uint32_t from;
     bool is_damaged;  /* on the way */
+    bool is_part;     /* only tells that a frame is arriving, and has its first bytes */
     struct buf frame; /* as peer_frame_encode writes it */
 };
 
@@ -45,8 +46,10 @@ struct lab_network {
     uint64_t delay_ms_min;
     uint64_t delay_ms_max;
     uint64_t distance_ms[LAB_NODES_MAX][LAB_NODES_MAX]; /* added to the delay of one link */
-    enum peer_frame_type lost_type; /* frames of this type are lost; 0: none are */
-    bool reorders;                  /* else packets of a link stay in order, as over TCP */
+    uint64_t bytes_per_ms;                          /* of each link between shards; 0: no limit */
+    uint64_t free_us[LAB_NODES_MAX][LAB_NODES_MAX]; /* when such a link has sent all it has */
+    enum peer_frame_type lost_type;                 /* frames of this type are lost; 0: none are */
+    bool reorders; /* else packets of a link stay in order, as over TCP */
 };
 
 void lab_network_deinit(struct lab_network *network);

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/min_max.h"
+#include "wire/shard/shard_message.h"
 
 void lab_shards_open(struct lab_shards *shards, struct lab *lab, const struct lab_options *options,
                      const struct lab_node *joins)
@@ -90,7 +92,10 @@ void lab_shards_send(struct lab_node *from, const char *address, struct slice me
         to->replica == NULL || lab_is_isolated(from)) {
         return;
     }
-    const struct peer_message frame = {.type = PEER_MESSAGE_SHARD, .shard = message};
+    const struct peer_message frame = {
+        .type = PEER_MESSAGE_SHARD,
+        .shard =
+            shard_message_for_level(message, shards->has_old_links ? LEVEL_SHARDS : LEVEL_LATEST)};
     lab_network_send(&to->lab->inbound, link_of(from->lab), to->number, &frame,
                      max_u64(from->lab->now_ms, from->busy_until_ms), &to->lab->prng);
 }

@@ -17,7 +17,8 @@ enum { LAB_SITES_MAX = LIMIT_SHARDS + 1, LAB_GUEST_SITE = 200 };
 struct lab_shards {
     struct lab *labs[LAB_SITES_MAX]; /* by site; the caller's */
     uint32_t count;
-    struct lab *guest; /* one more, at LAB_GUEST_SITE, which count leaves out; or NULL */
+    struct lab *guest;  /* one more, at LAB_GUEST_SITE, which count leaves out; or NULL */
+    bool has_old_links; /* messages arrive as those of version 0.3.0 do */
     /* If set, it sees each message that is sent. The message is lost if it returns false. */
     bool (*filter)(struct lab_node *from, struct lab_node *to, struct slice message);
 };

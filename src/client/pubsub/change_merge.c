@@ -238,7 +238,7 @@ static void fetch(struct change_merge *merge, uint32_t at)
         take_answer(merge, at);
     } else if (source->question.id == 0) {
         ask(merge, at);
-    } else if (executor_now_ms(merge->executor) >= source->question.sent_ms + wait_ms) {
+    } else if (question_is_overdue(merge->executor, &source->question, wait_ms)) {
         ask_next_node(merge, at);
     }
 }

@@ -7,6 +7,7 @@
 #include "client/executor_internal.h"
 #include "client/pubsub/change_batch.h"
 #include "client/shard/survey.h"
+#include "replica/shard/shard_lag.h"
 #include "replica/shard/shard_mail.h"
 
 enum {
@@ -83,6 +84,13 @@ void question_send(struct executor *executor, struct shard_question *question,
     buf_append_slice(&mail, body);
     shard_mail_send_to_node(executor->replica, question->shard, question->node, buf_slice(&mail));
     buf_deinit(&mail);
+}
+
+bool question_is_overdue(const struct executor *executor, const struct shard_question *question,
+                         uint64_t wait_ms)
+{
+    return executor_now_ms(executor) >=
+           question->sent_ms + wait_ms + shard_lag_ms(executor->replica, question->shard, NULL);
 }
 
 void question_end(struct executor *executor, struct shard_question *question)

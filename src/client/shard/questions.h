@@ -41,6 +41,10 @@ struct shard_question {
 void question_send(struct executor *executor, struct shard_question *question,
                    enum question_kind kind, struct slice body);
 
+/* Whether an open question has had no answer for this long, apart from the lag of a busy link. */
+bool question_is_overdue(const struct executor *executor, const struct shard_question *question,
+                         uint64_t wait_ms);
+
 /* Closes the question, and frees its answer. It can then be sent again. */
 void question_end(struct executor *executor, struct shard_question *question);
 

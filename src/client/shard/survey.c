@@ -125,7 +125,7 @@ static bool collect(struct survey *survey)
             take_answer(survey, part);
         }
         part->is_awaited &= shards_catalog(executor->replica)->shards[i].exists;
-        if (part->is_awaited && executor_now_ms(executor) >= part->question.sent_ms + RESEND_MS) {
+        if (part->is_awaited && question_is_overdue(executor, &part->question, RESEND_MS)) {
             part->question.node++;
             question_send(executor, &part->question, QUESTION_SURVEY, slice_of(NULL, 0));
         }

@@ -458,8 +458,14 @@ static size_t room(struct connection *socket)
 static size_t take(struct connection *socket, struct slice bytes)
 {
     struct peer_conn *conn = of(socket);
-    return conn->is_identified ? take_frames(conn, bytes)
-                               : peer_greeting_take(&conn->greeting, bytes);
+    if (!conn->is_identified) {
+        return peer_greeting_take(&conn->greeting, bytes);
+    }
+    size_t used = take_frames(conn, bytes);
+    if (conn->wrong == NULL && peer_hello_is_shard(&conn->hello)) {
+        peer_shard_note_input(conn, slice_of(bytes.bytes + used, bytes.size - used));
+    }
+    return used;
 }
 
 static void on_read(struct connection *socket)

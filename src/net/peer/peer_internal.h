@@ -91,7 +91,8 @@ struct peer_receiver {
     void (*on_part)(struct peer_net *net, uint64_t bytes); /* of a large message: a part came */
     void (*on_connected)(struct peer_net *net, uint64_t peer, uint32_t level);
     void (*on_unreachable)(struct peer_net *net, uint64_t peer);
-    void (*on_cluster_found)(struct peer_net *net); /* a name was adopted */
+    void (*on_cluster_found)(struct peer_net *net);                  /* a name was adopted */
+    void (*on_shard_part)(struct peer_net *net, struct slice begin); /* more of it has arrived */
 };
 
 struct peer_refusals {

@@ -161,8 +161,9 @@ void peer_link_send(struct peer_link *link, const struct peer_message *message)
     bool bulk = !peer_frame_is_urgent(message);
     struct buf *queue = bulk ? &link->bulk : &link->urgent;
     uint64_t queued = peer_link_bulk_bytes(link);
-    /* Bulk waiting in line is no reason to drop a heartbeat: each kind has its own bound. */
-    if (bulk ? queued + bytes > link->net->queue_bytes_max
+    /* Bulk waiting in line is no reason to drop a heartbeat: each kind has its own bound. That of
+     * a shard link is in peer_shard.c. */
+    if (bulk ? !link->is_shard && queued + bytes > link->net->queue_bytes_max
              : buf_size(&link->urgent) + bytes > PEER_URGENT_BYTES_MAX) {
         drop(link);
         return;

@@ -50,8 +50,13 @@ static void on_cluster_found(struct peer_net *net)
     replica_on_cluster_found(net->loop->replica);
 }
 
+static void on_shard_part(struct peer_net *net, struct slice begin)
+{
+    replica_on_shard_part(net->loop->replica, begin);
+}
+
 static const struct peer_receiver replica_receiver = {
-    is_there, on_message, on_part, on_connected, on_unreachable, on_cluster_found};
+    is_there, on_message, on_part, on_connected, on_unreachable, on_cluster_found, on_shard_part};
 
 void peer_net_pay_cluster_found(struct peer_net *net)
 {

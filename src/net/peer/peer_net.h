@@ -174,8 +174,9 @@ enum { PEER_SHARD_LINKS_MAX = LIMIT_SHARDS * (LIMIT_MEMBERS + 1) };
 
 /* Queues a copy of a message for the node of any shard that has this Raft address, and dials it if
  * necessary. The node may be this one, which then gets the message in a later turn. It arrives as
- * PEER_MESSAGE_SHARD. Messages to one address stay in order. They are dropped when the queue is
- * full, when a dial fails or when the connection breaks. */
+ * PEER_MESSAGE_SHARD. Messages to one address stay in order. They are dropped when a dial fails
+ * or the connection breaks. A full queue drops published messages, and takes others up to four
+ * times its limit. */
 void peer_net_send_to_shard(struct peer_net *net, const char *address, struct slice message);
 
 /* Writes out what was queued during the turn: one system call a link where the socket takes it. */

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/logger.h"
 #include "net/peer/peer_internal.h"
 #include "wire/shard/shard_message.h"
@@ -129,6 +130,21 @@ static struct peer_message message_for(const struct peer_link *link, struct slic
     return message_of(shard_message_for_level(bytes, link->answered_level));
 }
 
+/* Senders pace everything but published messages, unless the receiver has version 0.3.0. The
+ * higher limit for paced messages only protects this node's memory. */
+static bool has_room(const struct peer_link *link, const struct peer_message *message)
+{
+    enum { PACED_FACTOR = 4 };
+    uint64_t limit = link->net->shards.queue_bytes_max;
+    uint64_t bytes = buf_size(&link->shard.waiting) + peer_link_bulk_bytes(link) +
+                     peer_frame_bytes_most(message);
+    struct shard_message decoded;
+    return bytes <= limit ||
+           (bytes <= PACED_FACTOR * limit && shard_message_decode(message->shard, &decoded) &&
+            decoded.type != SHARD_MESSAGE_PUBLISH &&
+            (link->state != PEER_LINK_UP || link->answered_level >= LEVEL_FLOW_CONTROL));
+}
+
 static bool send_on_link(struct peer_net *net, const char *address, struct slice bytes)
 {
     uint64_t now_ms = net->loop->now_ms;
@@ -136,8 +152,7 @@ static bool send_on_link(struct peer_net *net, const char *address, struct slice
     struct peer_link *link = find_or_create(net, address);
     struct peer_shard_link *shard = &link->shard;
     mark_used(link);
-    uint64_t queued = buf_size(&shard->waiting) + peer_link_bulk_bytes(link);
-    if (queued + peer_frame_bytes_most(&message) > net->shards.queue_bytes_max) {
+    if (!has_room(link, &message)) {
         return false;
     }
     if (link->state == PEER_LINK_UP) {
@@ -260,6 +275,25 @@ void peer_shard_admit(struct peer_conn *conn)
     list_remove(&conn->in_net);
     list_push_back(&shards->conns, &conn->in_net);
     shards->conns_count++;
+}
+
+void peer_shard_note_input(struct peer_conn *conn, struct slice rest)
+{
+    struct peer_net *net = conn->net;
+    struct slice fragments = buf_slice(&conn->reassembly.bytes);
+    struct bytes_reader reader =
+        bytes_reader_of(fragments.size < conn->reassembly.total ? fragments : rest);
+    struct slice head = bytes_get_bytes(&reader, PEER_FRAME_HEADER_BYTES);
+    struct peer_frame_header header;
+    if (reader.bad || peer_frame_header_decode(head.bytes, &header) != RESULT_OK) {
+        return;
+    }
+    if (header.type == PEER_FRAME_FRAGMENT) {
+        (void)bytes_get_bytes(&reader, PEER_FRAGMENT_HEADER_BYTES + PEER_FRAME_HEADER_BYTES);
+    }
+    if (!reader.bad && net->receiver->is_there(net)) {
+        net->receiver->on_shard_part(net, bytes_get_bytes(&reader, bytes_left(&reader)));
+    }
 }
 
 /* ---- Opening and closing ---- */

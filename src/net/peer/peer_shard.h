@@ -48,7 +48,7 @@ struct peer_shards {
     struct list conns;                       /* struct peer_conn, after the hello */
     uint32_t links_count, conns_count;
     uint32_t count_max;       /* of each list; one more closes the one that was idle longest */
-    uint64_t queue_bytes_max; /* for one address; further messages are dropped */
+    uint64_t queue_bytes_max; /* for one address; see peer_net_send_to_shard */
     struct event sweep;       /* closes idle links; pending only while there are links */
     struct buf own;           /* messages to this node itself, each after its 32-bit size */
     struct event own_event;
@@ -69,5 +69,8 @@ void peer_shard_on_failure(struct peer_link *link, const char *reason);
 
 /* Moves an accepted connection, whose hello is set, to the shard links. It may close others. */
 void peer_shard_admit(struct peer_conn *conn);
+
+/* After each read: reports a message that has partly arrived. rest follows the last whole frame. */
+void peer_shard_note_input(struct peer_conn *conn, struct slice rest);
 
 #endif

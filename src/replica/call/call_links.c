@@ -1,69 +1,11 @@
-/* call_links.c -- the origin's side: sends calls to one node of each shard until they are answered.
- *
- * A link prefers the shard's leader. If its node is silent, the link is down: it sends heartbeats
- * to one node after the other, and holds new calls back, so that they provably fail. Once a node
- * answers, the link sends that node all its open calls. The echo of a heartbeat may report that
- * a call is still running, which extends the wait for its answer.
- */
-#include "replica/call/calls_internal.h"
-
-#include <stdio.h>
+/* call_links.c -- the origin's open calls, their answers and their deadlines. */
+#include "replica/call/call_link.h"
 
 #include "base/assert.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 
-enum {
-    TICK_MS = 50, /* for heartbeats and deadlines */
-    SILENT_MS = 400,
-    DOWN_SILENT_MS = 150, /* for each node that is tried, on top of earlier tries */
-    RESEND_MS = 300,
-    RESEND_MS_MAX = 2000,
-    WANTED_MS = 1000,
-    INCARNATION_SPREAD = 1 << 20,
-};
-
-struct open_call {
-    struct list link; /* among the unsent, or the answered */
-    struct call_link *to;
-    void *owner;
-    uint64_t number;
-    uint32_t target; /* of the link, when the call was opened */
-    bool is_read;
-    bool is_unheard;
-    bool is_awaited; /* calls_send has had it, and there is no answer yet */
-    bool is_answered;
-    bool is_lost; /* a node has answered so, and the others were asked */
-    uint32_t sendings;
-    uint64_t reported_number; /* by which a progress report names it */
-    uint64_t first_deadline_ms;
-    uint64_t deadline_ms;
-    uint64_t resend_ms;
-    struct buf bytes; /* the call, and later its answer */
-    struct call_answer answer;
-};
-
-/* Calls by their numbers. */
-struct window {
-    uint64_t first;
-    struct buf calls; /* pointers; NULL for one that is closed, which the first never is */
-};
-
-struct call_link {
-    uint32_t shard;
-    uint32_t target;
-    struct window windows[2]; /* by is_read */
-    struct list unsent;
-    bool must_send;
-    bool is_down;
-    uint32_t tries;                    /* of nodes, since it went down */
-    char address[LIMIT_ADDRESS_BYTES]; /* "": this node, or none yet */
-    uint64_t chosen_ms;
-    uint64_t asked_ms;    /* of the first message since the last answer; 0: there is none */
-    uint64_t asked_bytes; /* since then */
-    uint64_t tick_ms;
-    uint64_t wanted_ms; /* it stays active until then */
-};
+enum { WANTED_MS = 1000, ASK_ALL_MS = 300, INCARNATION_SPREAD = 1 << 20 };
 
 static uint64_t window_size(const struct window *window)
 {
@@ -84,16 +26,12 @@ static struct call_link *link_of(struct replica *replica, uint32_t shard)
         link->target = call_map_target(replica, shard);
         link->windows[0].first = 1;
         link->windows[1].first = 1;
-        list_init(&link->unsent);
+        list_init(&link->held);
+        list_init(&link->urgent);
         calls->links[shard] = link;
         calls->links_end = shard < calls->links_end ? calls->links_end : shard + 1;
     }
     return calls->links[shard];
-}
-
-static bool is_own(const struct replica *replica, const struct call_link *link)
-{
-    return link->shard == replica->shards->state.number;
 }
 
 static bool is_idle(const struct call_link *link)
@@ -105,6 +43,7 @@ static void retarget(struct call_link *link, uint32_t target)
 {
     link->target = target;
     link->address[0] = '\0';
+    link->node = (struct called_node){.flow = FLOW_UNKNOWN};
     link->is_down = false;
 }
 
@@ -153,7 +92,9 @@ static void queue_call(struct replica *replica, struct open_call *open, const st
     open->reported_number = is_own_finish ? call->lock : open->number;
     open->first_deadline_ms = deadline_ms;
     open->deadline_ms = deadline_ms;
-    list_push_back(&open->to->unsent, &open->link);
+    open->queued_ms = replica->now_ms;
+    open->budget_ms = minus_u64(deadline_ms, replica->now_ms);
+    call_send_queue(open, call);
 }
 
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
@@ -185,12 +126,13 @@ void calls_close(struct open_call *open)
         return;
     }
     struct window *window = &open->to->windows[open->is_read];
+    ASSERT(open->number - window->first < window_size(window));
     *window_at(window, open->number - window->first) = NULL;
     while (window_size(window) > 0 && *window_at(window, 0) == NULL) {
         buf_consume(&window->calls, sizeof(struct open_call *));
         window->first++;
     }
-    list_remove(&open->link);
+    call_send_end(open);
     buf_deinit(&open->bytes);
     mem_free(open);
 }
@@ -205,7 +147,7 @@ static void note_answered(struct replica *replica, struct open_call *open)
 {
     open->is_awaited = false;
     open->is_answered = true;
-    list_remove(&open->link);
+    call_send_end(open);
     if (open->is_unheard) {
         calls_close(open);
     } else if (open->owner != NULL) {
@@ -221,21 +163,25 @@ static void give_up(struct replica *replica, struct open_call *open)
     note_answered(replica, open);
 }
 
-static void queue_again(struct replica *replica, struct open_call *open)
-{
-    (void)replica;
-    if (list_is_empty(&open->link)) {
-        list_push_back(&open->to->unsent, &open->link);
-        open->to->must_send = true;
-    }
-}
-
+/* Time that a call spends on a busy link does not count towards its deadline. */
 static void review(struct replica *replica, struct open_call *open)
 {
-    if (replica->now_ms >= open->deadline_ms) {
+    const struct call_link *link = open->to;
+    uint64_t now_ms = replica->now_ms;
+    uint64_t lag_ms = open->is_lost ? shard_lag_ms(replica, link->shard, NULL) : link->lag_ms;
+    if (!open->is_lost && call_send_is_advancing(open)) {
+        open->deadline_ms = max_u64(open->deadline_ms, now_ms + open->budget_ms);
+        open->first_deadline_ms = max_u64(open->first_deadline_ms, now_ms + open->budget_ms);
+    } else if (lag_ms > 0 && !call_send_is_delivered(open)) {
+        open->deadline_ms += now_ms - max_u64(link->reviewed_ms, open->queued_ms);
+    }
+    if (lag_ms > 0 && now_ms < open->deadline_ms + lag_ms) {
+        open->spared_ms = now_ms + SHARD_LINK_SILENT_MS;
+    }
+    if (now_ms >= max_u64(open->deadline_ms + link->round_trip_ms, open->spared_ms)) {
         give_up(replica, open);
-    } else if (replica->now_ms >= open->resend_ms) {
-        queue_again(replica, open);
+    } else {
+        call_send_review(replica, open);
     }
 }
 
@@ -255,104 +201,7 @@ static void visit_awaited(struct replica *replica, struct call_link *link,
     }
 }
 
-/* ---- Sending ---- */
-
-static struct buf *begin_message(struct replica *replica, const struct call_link *link)
-{
-    struct buf *message = &replica->calls->message;
-    buf_clear_and_shrink(message, CALL_KEEP_BYTES);
-    call_header_put(message, &(struct call_header){.origin = calls_origin(replica),
-                                                   .target = link->target,
-                                                   .mark = link->windows[0].first});
-    return message;
-}
-
-static void send_message(struct replica *replica, struct call_link *link)
-{
-    struct slice body = buf_slice(&replica->calls->message);
-    if (is_own(replica, link)) {
-        call_serve_receive(replica, "", body);
-        return;
-    }
-    shard_send_begin(replica, SHARD_MESSAGE_CALLS, link->shard, body);
-    shard_send_to(replica, link->address);
-    link->asked_ms = link->asked_ms == 0 ? replica->now_ms : link->asked_ms;
-    link->asked_bytes += body.size;
-}
-
-static void send_calls(struct replica *replica, struct call_link *link)
-{
-    while (!list_is_empty(&link->unsent)) {
-        struct buf *message = begin_message(replica, link);
-        while (!list_is_empty(&link->unsent) && buf_size(message) < CALL_MESSAGE_BYTES_SOFT) {
-            struct open_call *open =
-                LIST_MEMBER(list_pop_front(&link->unsent), struct open_call, link);
-            open->sendings++;
-            open->resend_ms = replica->now_ms + buf_size(&open->bytes) / CALL_BYTES_A_MS +
-                              min_u64((uint64_t)RESEND_MS * open->sendings, RESEND_MS_MAX);
-            bytes_put_slice(message, buf_slice(&open->bytes));
-        }
-        replica->calls->has_news |= is_own(replica, link);
-        send_message(replica, link);
-    }
-    link->must_send = false;
-}
-
-static void choose(struct replica *replica, struct call_link *link, const char *address)
-{
-    (void)snprintf(link->address, sizeof(link->address), "%s", address);
-    link->chosen_ms = replica->now_ms;
-    link->asked_ms = 0;
-    link->asked_bytes = 0;
-    visit_awaited(replica, link, queue_again);
-}
-
-static void choose_next(struct replica *replica, struct call_link *link)
-{
-    const struct shard_roster *roster = shards_roster(replica, link->shard);
-    uint32_t next = 0;
-    for (uint32_t i = 0; i < roster->count; i++) {
-        next = strcmp(roster->nodes[i].raft_address, link->address) == 0 ? i + 1 : next;
-    }
-    choose(replica, link,
-           roster->count == 0 ? "" : roster->nodes[next % roster->count].raft_address);
-}
-
-/* Goes to the leader whenever that has reported since the last choice. */
-static void follow_leader(struct replica *replica, struct call_link *link)
-{
-    const struct shard_status *status = shards_status(replica, link->shard);
-    uint64_t heard_ms = replica->shards->contacts[link->shard].heard_ms;
-    bool is_news = status != NULL && heard_ms > link->chosen_ms;
-    for (uint32_t i = 0; is_news && i < status->roster.count; i++) {
-        const struct shard_node *node = &status->roster.nodes[i];
-        if (node->id == status->leader && strcmp(node->raft_address, link->address) != 0) {
-            choose(replica, link, node->raft_address);
-            link->tick_ms = 0;
-        }
-    }
-    link->chosen_ms = is_news ? heard_ms : link->chosen_ms;
-    if (link->address[0] == '\0') {
-        choose_next(replica, link);
-    }
-}
-
-static void tick(struct replica *replica, struct call_link *link)
-{
-    uint64_t patience_ms = link->is_down
-                               ? min_u64((uint64_t)DOWN_SILENT_MS * link->tries, SILENT_MS)
-                               : SILENT_MS + link->asked_bytes / CALL_BYTES_A_MS;
-    if (link->asked_ms != 0 && replica->now_ms - link->asked_ms > patience_ms) {
-        link->is_down = true;
-        link->tries++;
-        choose_next(replica, link);
-    }
-    visit_awaited(replica, link, review);
-    link->must_send = true;
-    link->tick_ms = replica->now_ms + TICK_MS;
-    (void)begin_message(replica, link);
-    send_message(replica, link);
-}
+/* ---- Turns ---- */
 
 static void take_turn(struct replica *replica, struct call_link *link)
 {
@@ -363,21 +212,12 @@ static void take_turn(struct replica *replica, struct call_link *link)
         retarget(link, target);
         return;
     }
-    if (is_own(replica, link)) {
-        bool was_down = link->is_down;
-        link->is_down = !call_serve_is_ready(replica);
-        if (was_down && !link->is_down) {
-            visit_awaited(replica, link, queue_again);
-        }
-    } else {
-        follow_leader(replica, link);
+    call_send_choose_node(replica, link);
+    if (replica->now_ms >= link->tick_ms || link->has_loss) {
+        visit_awaited(replica, link, review);
+        call_send_heartbeat(replica, link);
     }
-    if (replica->now_ms >= link->tick_ms) {
-        tick(replica, link);
-    }
-    if (link->must_send && !link->is_down) {
-        send_calls(replica, link);
-    }
+    call_send_calls(replica, link);
     replica->calls->due_ms = min_u64(replica->calls->due_ms, link->tick_ms);
 }
 
@@ -399,7 +239,7 @@ void call_links_turn(struct replica *replica)
 bool calls_can_reach(struct replica *replica, uint32_t shard)
 {
     struct call_link *link = link_of(replica, shard);
-    if (is_own(replica, link)) {
+    if (call_link_is_own(replica, link)) {
         return call_serve_is_ready(replica);
     }
     link->wanted_ms = link->is_down ? replica->now_ms + WANTED_MS : link->wanted_ms;
@@ -418,7 +258,7 @@ static void ask_all_nodes(struct replica *replica, struct open_call *open)
     shard_send_begin(replica, SHARD_MESSAGE_CALLS, open->to->shard, buf_slice(message));
     shard_send_to_nodes(replica, open->to->shard);
     open->is_lost = true;
-    open->deadline_ms = min_u64(open->deadline_ms, replica->now_ms + RESEND_MS);
+    open->deadline_ms = min_u64(open->deadline_ms, replica->now_ms + ASK_ALL_MS);
 }
 
 static void take_progress(struct replica *replica, const struct window *window,
@@ -430,12 +270,12 @@ static void take_progress(struct replica *replica, const struct window *window,
         if (open == NULL || !open->is_awaited || open->reported_number != report->index) {
             continue;
         }
-        /* Each copy of a read runs again, so late ones could extend the wait without end. */
-        if (!open->is_read ||
-            minus_u64(now_ms, report->took_us / 1000) <= open->first_deadline_ms) {
+        /* A read whose answer is lost runs again, which could extend the wait without end. */
+        if (!open->is_read || minus_u64(now_ms, report->took_us / 1000) <=
+                                  open->first_deadline_ms + open->to->lag_ms) {
             open->deadline_ms =
                 max_u64(open->deadline_ms, now_ms + replica->options.request_timeout_ms);
-            open->resend_ms = max_u64(open->resend_ms, now_ms + RESEND_MS);
+            open->waiting_ms = now_ms;
         }
     }
 }
@@ -451,6 +291,8 @@ static void take_answer(struct replica *replica, struct call_link *link, struct 
         take_progress(replica, window, &answer);
         return;
     }
+    uint64_t *lowest = &link->lowest_answered[answer.is_read];
+    *lowest = *lowest == 0 ? answer.number : min_u64(*lowest, answer.number);
     uint64_t position = answer.number - window->first;
     struct open_call *open = position < window_size(window) ? *window_at(window, position) : NULL;
     if (open == NULL || !open->is_awaited) {
@@ -484,11 +326,10 @@ static void begin_incarnation(struct replica *replica, uint64_t known)
     }
 }
 
-void call_links_receive(struct replica *replica, uint32_t shard, const char *address,
-                        struct slice body)
+void call_links_receive(struct replica *replica, const struct shard_message *message)
 {
-    struct call_link *link = replica->calls->links[shard];
-    struct bytes_reader reader = bytes_reader_of(body);
+    struct call_link *link = replica->calls->links[message->from];
+    struct bytes_reader reader = bytes_reader_of(message->body);
     const struct call_origin origin = calls_origin(replica);
     struct call_header header;
     call_header_get(&reader, &header);
@@ -500,16 +341,9 @@ void call_links_receive(struct replica *replica, uint32_t shard, const char *add
         begin_incarnation(replica, header.mark);
         return;
     }
+    call_send_note_answers(replica, link, message, bytes_left(&reader) > 0);
     while (bytes_left(&reader) > 0 && !reader.bad) {
         take_answer(replica, link, bytes_get_slice(&reader));
-    }
-    if (link->is_down && !is_own(replica, link)) {
-        link->is_down = false;
-        link->tries = 0;
-        choose(replica, link, address);
-    } else if (strcmp(address, link->address) == 0) {
-        link->asked_ms = 0;
-        link->asked_bytes = 0;
     }
 }
 

@@ -45,12 +45,12 @@ static void announce_effort(struct replica *replica, struct slice commands)
     }
 }
 
-void call_read_add(struct replica *replica, const struct call_origin *origin,
+bool call_read_add(struct replica *replica, const struct call_origin *origin,
                    const struct call *call, struct slice bytes)
 {
     struct calls *calls = replica->calls;
     if (calls->reads_bytes > READS_BYTES_MAX) {
-        return; /* the origin sends it again */
+        return false;
     }
     struct waiting_read *read = mem_alloc(sizeof(*read) + bytes.size);
     read->origin = *origin;
@@ -69,10 +69,12 @@ void call_read_add(struct replica *replica, const struct call_origin *origin,
         calls->lock_reads_index = 0;
         list_push_back(&calls->lock_reads, &read->link);
     }
+    return true;
 }
 
 static void free_read(struct calls *calls, struct waiting_read *read)
 {
+    call_serve_end_read(calls, &read->origin, &read->call);
     calls->reads_bytes -= read->size;
     list_remove(&read->link);
     mem_free(read);
@@ -179,20 +181,6 @@ static void look(struct replica *replica, const struct call *call, struct call_a
     answer->clock_ms = keyspace_clock(replica->keyspace) - keyspace_epoch(replica->keyspace);
 }
 
-/* The origin may have sent a long read again while it waited. Each copy would take as long. */
-static void drop_later_copies(struct calls *calls, const struct waiting_read *read)
-{
-    const struct list *end = read->call.kind == CALL_READ ? &calls->reads : &calls->lock_reads;
-    for (struct list *link = read->link.next; link != end;) {
-        struct waiting_read *other = LIST_MEMBER(link, struct waiting_read, link);
-        link = link->next;
-        if (other->call.number == read->call.number &&
-            call_origin_equals(&other->origin, &read->origin)) {
-            free_read(calls, other);
-        }
-    }
-}
-
 /* lock is NULL for a CALL_READ. False: that has to wait for a key to expire. */
 static bool answer_read(struct replica *replica, struct waiting_read *read, const struct lock *lock)
 {
@@ -200,7 +188,6 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
                                  .number = read->call.number,
                                  .index = replica->applied_index,
                                  .token = shards_token(replica, replica->applied_index)};
-    uint64_t pauses = replica->work->pauses;
     bool must_wait = false;
     replica->calls->running =
         (struct running_call){{read->origin, read->call.number}, answer.is_read, replica->now_ms};
@@ -216,9 +203,6 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
     replica->calls->running.name.number = 0;
     if (must_wait) {
         return false;
-    }
-    if (replica->work->pauses != pauses) {
-        drop_later_copies(replica->calls, read);
     }
     if (!replica->work->is_ending) {
         call_serve_answer(replica, &read->origin, &answer);
@@ -265,6 +249,10 @@ static void serve_locks(struct replica *replica)
 /* For a read whose round is done. Returns whether it needs no further answer. */
 static bool serve_read(struct replica *replica, struct waiting_read *read)
 {
+    if (!call_serve_has_room(replica, &read->origin)) {
+        read->since_ms = replica->now_ms;
+        return false;
+    }
     enum due_state state;
     while ((state = due_reads_state(replica, &read->due)) == DUE_READY) {
         if (answer_read(replica, read, NULL)) {

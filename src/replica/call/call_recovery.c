@@ -128,16 +128,23 @@ static bool follow(struct replica *replica, const struct recovery *recovery)
 /* Returns how many go on. */
 static uint32_t follow_all(struct replica *replica)
 {
-    struct list *recoveries = &replica->calls->recoveries;
+    struct calls *calls = replica->calls;
+    struct list *recoveries = &calls->recoveries;
     uint32_t count = 0;
     for (struct list *link = recoveries->next; link != recoveries;) {
         struct recovery *recovery = LIST_MEMBER(link, struct recovery, link);
         link = link->next;
         if (follow(replica, recovery)) {
             free_recovery(recovery);
-        } else {
-            count++;
+            continue;
         }
+        /* On a busy link its calls outlast ASK_MS, and a second recovery would repeat them. */
+        struct call_record *record = call_table_find(
+            recovery->is_lock ? &calls->locks.table : &calls->decisions, &recovery->name);
+        if (record != NULL) {
+            record->recover_ms = max_u64(record->recover_ms, replica->now_ms + LOOK_MS);
+        }
+        count++;
     }
     return count;
 }

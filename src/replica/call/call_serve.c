@@ -1,6 +1,7 @@
 /* call_serve.c -- a node of the called shard proposes calls as its own writes, and answers them.
  *
  * Any node can do so, and none needs anything from the one that the origin has called before.
+ * Reads wait while the origin has yet to acknowledge CALL_WINDOW_BYTES of answers to earlier ones.
  */
 #include "replica/call/calls_internal.h"
 
@@ -20,27 +21,47 @@ _Static_assert((int)DISK_REFUSAL_BYTES <= REFUSAL_BYTES &&
                    (int)EVICTION_REFUSAL_BYTES <= REFUSAL_BYTES,
                "every refusal fits");
 
+/* An answer that is queued or on its way. */
+struct sent_answer {
+    /* The number of its message. Version 0.3.0 acknowledges none, so for such a caller this is the
+     * time by which the answer should have arrived. */
+    uint64_t until;
+    uint64_t number;
+    uint32_t bytes;
+    bool is_read;
+};
+
 /* An origin that has called this node. */
 struct caller {
     struct list link;
     struct call_origin origin;
+    uint32_t shard;
     char address[LIMIT_ADDRESS_BYTES];
     uint64_t heard_ms;
     uint64_t floor;
     uint64_t reported_pauses; /* work.pauses at the last progress report */
     struct number_set proposed;
     uint64_t proposed_term;
-    /* The reads whose large answers may be on their way until that time. */
-    struct number_set large_reads;
-    uint64_t large_until_ms;
     struct buf message; /* the answers that are not sent yet, after their header */
+    size_t header_bytes;
+    /* Flow control. The sets are indexed by is_read, and further copies of their calls are dropped.
+     */
+    struct shard_flow flow;        /* echo_ms is 0 for version 0.3.0 */
+    struct number_set queued[2];   /* the calls in call_read.c */
+    struct number_set answered[2]; /* the calls in unacknowledged */
+    struct buf unacknowledged;     /* struct sent_answer, oldest first */
+    uint64_t read_bytes;           /* of its answers to reads */
 };
 
 static void free_caller(struct caller *caller)
 {
     list_remove(&caller->link);
     number_set_deinit(&caller->proposed);
-    number_set_deinit(&caller->large_reads);
+    for (uint32_t i = 0; i < 2; i++) {
+        number_set_deinit(&caller->queued[i]);
+        number_set_deinit(&caller->answered[i]);
+    }
+    buf_deinit(&caller->unacknowledged);
     buf_deinit(&caller->message);
     mem_free(caller);
 }
@@ -67,8 +88,9 @@ static struct caller *find_caller(const struct calls *calls, const struct call_o
 bool call_serve_is_awaited(const struct replica *replica, const struct call_name *name)
 {
     const struct caller *caller = find_caller(replica->calls, &name->origin);
-    return caller != NULL && replica->now_ms - caller->heard_ms < AWAITED_MS &&
-           caller->floor <= name->number;
+    return caller != NULL && caller->floor <= name->number &&
+           replica->now_ms - caller->heard_ms <
+               AWAITED_MS + shard_lag_ms(replica, caller->shard, caller->address);
 }
 
 bool call_serve_is_ready(const struct replica *replica)
@@ -76,6 +98,65 @@ bool call_serve_is_ready(const struct replica *replica)
     return replica->status.leader != RAFT_ID_NONE && !replica->is_state_missing &&
            !replica->is_data_dropped && !shard_join_refuses_keys(replica) &&
            shard_identity_is_confirmed(replica);
+}
+
+/* ---- Flow control ---- */
+
+bool call_serve_has_room(const struct replica *replica, const struct call_origin *origin)
+{
+    const struct caller *caller = find_caller(replica->calls, origin);
+    return caller == NULL || caller->flow.echo_ms == 0 || caller->read_bytes < CALL_WINDOW_BYTES;
+}
+
+void call_serve_end_read(struct calls *calls, const struct call_origin *origin,
+                         const struct call *call)
+{
+    struct caller *caller = find_caller(calls, origin);
+    if (caller != NULL) {
+        number_set_remove(&caller->queued[call->kind == CALL_READ], call->number);
+    }
+}
+
+static void note_answer(const struct replica *replica, struct caller *caller, struct slice bytes)
+{
+    struct call_answer answer;
+    if (call_answer_decode(bytes, &answer) &&
+        number_set_add(&caller->answered[answer.is_read], answer.number)) {
+        const struct sent_answer sent = {
+            .until = caller->flow.echo_ms != 0 ? caller->flow.number + 1
+                                               : replica->now_ms + bytes.size / CALL_BYTES_A_MS,
+            .number = answer.number,
+            .bytes = (uint32_t)bytes.size,
+            .is_read = answer.is_read};
+        buf_append(&caller->unacknowledged, &sent, sizeof(sent));
+        caller->read_bytes += sent.is_read ? sent.bytes : 0;
+    }
+}
+
+static void note_message(const struct replica *replica, struct caller *caller,
+                         const struct shard_message *message, bool has_calls)
+{
+    struct shard_flow *flow = &caller->flow;
+    if (message->flow.number > flow->acknowledged + has_calls) {
+        flow->lost = message->flow.number - has_calls;
+    }
+    flow->acknowledged = max_u64(flow->acknowledged, message->flow.number);
+    flow->echo_ms = message->sent_ms;
+    /* A higher number than any that was sent is from before a restart of this node. */
+    uint64_t acknowledged = message->sent_ms == 0 ? replica->now_ms
+                            : message->flow.acknowledged <= flow->number
+                                ? message->flow.acknowledged
+                                : 0;
+    while (buf_size(&caller->unacknowledged) > 0) {
+        struct sent_answer sent;
+        memcpy(&sent, buf_slice(&caller->unacknowledged).bytes, sizeof(sent));
+        if (sent.until > acknowledged) {
+            return;
+        }
+        number_set_remove(&caller->answered[sent.is_read], sent.number);
+        caller->read_bytes -= sent.is_read ? sent.bytes : 0;
+        buf_consume(&caller->unacknowledged, sizeof(sent));
+    }
 }
 
 /* ---- Answers ---- */
@@ -88,16 +169,22 @@ static void begin_message(struct replica *replica, struct caller *caller)
             .target = call_map_target(replica, replica->shards->state.number),
             .mark = call_origins_incarnation(replica, caller->origin.node)};
         call_header_put(&caller->message, &header);
+        caller->header_bytes = buf_size(&caller->message);
     }
 }
 
 static void send_message(struct replica *replica, struct caller *caller)
 {
     struct slice body = buf_slice(&caller->message);
+    caller->flow.number += body.size > caller->header_bytes;
+    caller->flow.is_paused = replica_is_paused(replica);
     if (caller->address[0] == '\0') {
-        call_links_receive(replica, replica->shards->state.number, "", body);
+        call_links_receive(replica, &(struct shard_message){.sent_ms = replica->now_ms,
+                                                            .flow = caller->flow,
+                                                            .from = replica->shards->state.number,
+                                                            .body = body});
     } else {
-        shard_send_begin(replica, SHARD_MESSAGE_ANSWERS, 0, body);
+        shard_send_begin_flow(replica, SHARD_MESSAGE_ANSWERS, 0, body, &caller->flow);
         shard_send_to(replica, caller->address);
     }
     buf_clear_and_shrink(&caller->message, CALL_KEEP_BYTES);
@@ -111,6 +198,7 @@ void call_serve_encoded(struct replica *replica, const struct call_origin *origi
         return;
     }
     begin_message(replica, caller);
+    note_answer(replica, caller, answer);
     bytes_put_slice(&caller->message, answer);
     replica->calls->served++;
     if (buf_size(&caller->message) >= CALL_MESSAGE_BYTES_SOFT && caller->address[0] != '\0') {
@@ -123,17 +211,6 @@ void call_serve_answer(struct replica *replica, const struct call_origin *origin
 {
     struct buf *bytes = call_scratch(replica);
     call_answer_encode(answer, bytes);
-    struct caller *caller = answer->is_read && buf_size(bytes) >= CALL_MESSAGE_BYTES_SOFT
-                                ? find_caller(replica->calls, origin)
-                                : NULL;
-    if (caller != NULL) {
-        if (replica->now_ms >= caller->large_until_ms) {
-            number_set_deinit(&caller->large_reads);
-        }
-        (void)number_set_add(&caller->large_reads, answer->number);
-        caller->large_until_ms =
-            max_u64(caller->large_until_ms, replica->now_ms + buf_size(bytes) / CALL_BYTES_A_MS);
-    }
     call_serve_encoded(replica, origin, buf_slice(bytes));
 }
 
@@ -240,14 +317,16 @@ static void take_call(struct replica *replica, struct caller *caller,
     if (!call_decode(bytes, &call)) {
         return;
     }
-    if (call.kind == CALL_READ && replica->now_ms < caller->large_until_ms &&
-        number_set_has(&caller->large_reads, call.number)) {
-        return; /* a second copy would only delay the first */
+    bool is_read = call.kind == CALL_READ;
+    if (number_set_has(&caller->answered[is_read], call.number)) {
+        return;
     }
-    if (call.kind == CALL_READ || call.kind == CALL_LOCK) {
-        call_read_add(replica, &caller->origin, &call, bytes);
+    if ((is_read || call.kind == CALL_LOCK) &&
+        !number_set_has(&caller->queued[is_read], call.number) &&
+        call_read_add(replica, &caller->origin, &call, bytes)) {
+        (void)number_set_add(&caller->queued[is_read], call.number);
     }
-    if (call.kind == CALL_READ) {
+    if (is_read) {
         return;
     }
     const struct call_name name = {caller->origin, call.number};
@@ -263,9 +342,9 @@ static void take_call(struct replica *replica, struct caller *caller,
     }
 }
 
-void call_serve_receive(struct replica *replica, const char *address, struct slice body)
+void call_serve_receive(struct replica *replica, const struct shard_message *message)
 {
-    struct bytes_reader reader = bytes_reader_of(body);
+    struct bytes_reader reader = bytes_reader_of(message->body);
     struct call_header header;
     call_header_get(&reader, &header);
     if (reader.bad || !call_serve_is_ready(replica) ||
@@ -278,13 +357,16 @@ void call_serve_receive(struct replica *replica, const char *address, struct sli
         caller->origin = header.origin;
         list_push_back(&replica->calls->callers, &caller->link);
     }
-    if (strcmp(caller->address, address) != 0) {
-        (void)snprintf(caller->address, sizeof(caller->address), "%s", address);
+    if (strcmp(caller->address, message->address) != 0) {
+        (void)snprintf(caller->address, sizeof(caller->address), "%s", message->address);
     }
     if (caller->proposed_term != replica->status.term) { /* a batch may have been dropped */
         caller->proposed_term = replica->status.term;
         number_set_deinit(&caller->proposed);
+        caller->flow.lost = caller->flow.acknowledged;
     }
+    note_message(replica, caller, message, bytes_left(&reader) > 0);
+    caller->shard = message->from;
     caller->heard_ms = replica->now_ms;
     caller->floor = header.mark > caller->floor ? header.mark : caller->floor;
     number_set_add_below(&caller->proposed, caller->floor);

@@ -69,9 +69,9 @@ void calls_receive(struct replica *replica, const struct shard_message *message)
         return; /* its sender is no member any more */
     }
     if (message->type == SHARD_MESSAGE_CALLS) {
-        call_serve_receive(replica, message->address, message->body);
+        call_serve_receive(replica, message);
     } else {
-        call_links_receive(replica, message->from, message->address, message->body);
+        call_links_receive(replica, message);
     }
 }
 

@@ -3,7 +3,8 @@
  * A call (wire/shard/shard_call.h) goes to one shard, and is sent again to its nodes until one of
  * them answers. The shard's log applies it at most once.
  *
- *     call_links.c      the origin sends calls, and takes their answers
+ *     call_links.c      the origin's open calls, their answers and their deadlines
+ *     call_send.c       when the origin sends them, and to which node
  *     call_serve.c      a node of the called shard proposes them, and sends the answers
  *     call_read.c       it answers reads, and granted locks, from its state
  *     call_apply.c      a call at its place in the log
@@ -51,7 +52,8 @@ bool calls_is_shard_gone(const struct replica *replica, const struct open_call *
 
 /* Sends it, once. Its number and catalog are filled in, and it is copied. Unless an answer comes
  * before the monotonic deadline, the outcome is CALL_UNSENT or CALL_UNKNOWN. Each report that the
- * shard is still running the call moves the deadline to request-timeout from then. */
+ * shard is still running the call moves the deadline to request-timeout from then. Time on a busy
+ * link does not count. */
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
                 uint64_t deadline_ms);
 

@@ -14,6 +14,8 @@ struct call_link;
 enum {
     /* A message takes no further call or answer once it has this size. */
     CALL_MESSAGE_BYTES_SOFT = 1024 * 1024,
+    /* Of unanswered calls on a link, and of unacknowledged answers to the reads of a caller. */
+    CALL_WINDOW_BYTES = 4 * 1024 * 1024,
     CALL_BYTES_A_MS = 16 * 1024, /* large messages get more time */
     CALL_KEEP_BYTES = 256 * 1024,
 };
@@ -88,9 +90,8 @@ void call_map_correct(struct replica *replica, const struct call_answer *answer)
 
 /* ---- call_links.c ---- */
 
-/* address is that of the node that has answered; "": this node. */
-void call_links_receive(struct replica *replica, uint32_t shard, const char *address,
-                        struct slice body);
+/* The address of the message is "" if this node has answered. */
+void call_links_receive(struct replica *replica, const struct shard_message *message);
 void call_links_turn(struct replica *replica);
 void call_links_destroy(struct replica *replica);
 
@@ -98,8 +99,13 @@ void call_links_destroy(struct replica *replica);
 
 /* Whether this node can propose calls and answer reads now. */
 bool call_serve_is_ready(const struct replica *replica);
-/* address is that of the origin; "": this node. */
-void call_serve_receive(struct replica *replica, const char *address, struct slice body);
+/* The address of the message is "" if this node is the origin. */
+void call_serve_receive(struct replica *replica, const struct shard_message *message);
+/* Whether an origin has acknowledged enough answers that its next read may run. */
+bool call_serve_has_room(const struct replica *replica, const struct call_origin *origin);
+/* A call has left the queue of call_read.c, so that another copy may enter it. */
+void call_serve_end_read(struct calls *calls, const struct call_origin *origin,
+                         const struct call *call);
 /* Queues an answer for an origin, if that has called this node. */
 void call_serve_answer(struct replica *replica, const struct call_origin *origin,
                        const struct call_answer *answer);
@@ -120,8 +126,9 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
 
 /* ---- call_read.c ---- */
 
-/* Copies a CALL_READ or CALL_LOCK, to answer it when its round is done or its lock is granted. */
-void call_read_add(struct replica *replica, const struct call_origin *origin,
+/* Copies a CALL_READ or CALL_LOCK, to answer it when its round is done or its lock is granted.
+ * False: the queue is full, and the origin has to send it again. */
+bool call_read_add(struct replica *replica, const struct call_origin *origin,
                    const struct call *call, struct slice bytes);
 void call_read_destroy(struct calls *calls);
 

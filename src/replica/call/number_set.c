@@ -56,6 +56,22 @@ bool number_set_add(struct number_set *set, uint64_t number)
     return true;
 }
 
+void number_set_remove(struct number_set *set, uint64_t number)
+{
+    if (!number_set_has(set, number)) {
+        return;
+    }
+    uint32_t at = find(set, number);
+    const struct number_range after = {number + 1, set->ranges[at].end};
+    set->ranges[at].end = number;
+    if (set->ranges[at].first == number) {
+        memmove(set->ranges + at, set->ranges + at + 1, (--set->count - at) * sizeof(after));
+    }
+    if (after.first < after.end) {
+        add_range(set, after);
+    }
+}
+
 void number_set_add_below(struct number_set *set, uint64_t end)
 {
     if (end > number_set_floor(set)) {

@@ -23,6 +23,7 @@ void number_set_deinit(struct number_set *set);
 bool number_set_has(const struct number_set *set, uint64_t number);
 /* False: it was in the set already. */
 bool number_set_add(struct number_set *set, uint64_t number);
+void number_set_remove(struct number_set *set, uint64_t number);
 /* Adds all numbers below end. */
 void number_set_add_below(struct number_set *set, uint64_t end);
 

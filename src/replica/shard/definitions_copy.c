@@ -128,14 +128,15 @@ static void spread(struct replica *replica, uint32_t shard, const struct shard_s
     if (sent->from != from || status->definitions >= sent->version) {
         *sent = (struct definitions_sent){.from = from};
     }
-    if (replica->now_ms >= sent->due_ms) {
+    uint64_t lag_ms = shard_lag_ms(replica, shard, NULL);
+    if (replica->now_ms >= sent->due_ms + lag_ms) {
         size_t size = begin_copy(replica, shard, status->definitions, from);
         sent->version = version;
         sent->due_ms = replica->now_ms + size / BYTES_PER_MS +
                        (sent->attempts < EAGER_ATTEMPTS ? SHARD_RESEND_MS : SHARD_RETRY_MS);
         shard_send_to_leader(replica, shard, sent->attempts++);
     }
-    shards_wake_at(replica, sent->due_ms);
+    shards_wake_at(replica, sent->due_ms + lag_ms);
 }
 
 void definitions_copy_turn(struct replica *replica)

@@ -277,9 +277,10 @@ void definitions_request_turn(struct replica *replica)
         if (replica->now_ms >= request->until_ms || is_too_large(request)) {
             continue;
         }
-        if (replica->now_ms >= request->resend_ms) {
+        uint64_t lag_ms = shard_lag_ms(replica, SHARD_FIRST, NULL);
+        if (replica->now_ms >= request->resend_ms + lag_ms) {
             send_call(replica, request);
         }
-        shards_wake_at(replica, min_u64(request->resend_ms, request->until_ms));
+        shards_wake_at(replica, min_u64(request->resend_ms + lag_ms, request->until_ms));
     }
 }

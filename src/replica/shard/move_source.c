@@ -48,7 +48,8 @@ static void decide(struct replica *replica, enum shard_step_type type, enum move
 static bool is_resend_due(struct replica *replica)
 {
     struct move_source *source = &replica->shards->source;
-    bool is_due = replica->now_ms >= source->resend_ms;
+    uint64_t lag_ms = shard_lag_ms(replica, replica->shards->state.move_partner, NULL);
+    bool is_due = replica->now_ms >= source->resend_ms + lag_ms;
     if (is_due) {
         source->resend_ms = replica->now_ms + SHARD_RESEND_MS;
     }
@@ -220,7 +221,8 @@ static enum move_outcome find_failure(struct replica *replica)
     if (move == NULL || move->is_cancelled) {
         return MOVE_CANCELLED;
     }
-    if (replica->now_ms - source->progress_ms > STALLED_MS ||
+    if (replica->now_ms - source->progress_ms >
+            STALLED_MS + shard_lag_ms(replica, shards->state.move_partner, NULL) ||
         (source->frozen_ms != 0 && replica->now_ms - source->frozen_ms > FROZEN_MS)) {
         return MOVE_TIMED_OUT;
     }

@@ -159,8 +159,11 @@ static void take_message(struct replica *replica, const struct shard_listener *l
         return;
     }
     if (link->position != 0 && span.from > link->position) {
-        link->has_missed = true;
-        link->due_ms = min_u64(link->due_ms, link->sent_ms + REPEAT_MS);
+        /* On a busy link, this message may be older than the last request to send again. */
+        if (replica->now_ms >= link->missed_ms + shard_lag_ms(replica, shard, NULL)) {
+            link->has_missed = true;
+            link->due_ms = min_u64(link->due_ms, link->sent_ms + REPEAT_MS);
+        }
         return;
     }
     lose(replica, listener, shard, link->classes & ~complete_after(&span, link->position));
@@ -215,7 +218,8 @@ void shard_events_take(struct replica *replica, const struct shard_listener *lis
     buf_clear_and_shrink(&follower->received, EVENT_KEEP_BYTES);
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         struct event_link *link = &follower->links[shard];
-        if (link->exists && !link->is_silent && replica->now_ms >= link->heard_ms + SILENT_MS) {
+        if (link->exists && !link->is_silent &&
+            replica->now_ms >= link->heard_ms + SILENT_MS + shard_lag_ms(replica, shard, NULL)) {
             link->is_silent = true;
             listener->note_break(listener->context, (struct shard_place){shard, link->position},
                                  SHARD_BREAK_SILENT, link->classes);
@@ -230,7 +234,9 @@ static void renew(struct replica *replica, uint32_t shard)
     struct shards *shards = replica->shards;
     struct event_link *link = &shards->follower.links[shard];
     /* While a script is paused, messages wait here unread. */
-    bool asks_all = !replica_is_paused(replica) && replica->now_ms >= link->heard_ms + PATIENCE_MS;
+    bool asks_all =
+        !replica_is_paused(replica) &&
+        replica->now_ms >= link->heard_ms + PATIENCE_MS + shard_lag_ms(replica, shard, NULL);
     buf_clear_and_shrink(&shards->body, EVENT_KEEP_BYTES);
     bytes_put_varint(&shards->body, shards->follower.classes);
     bytes_put_varint(&shards->body, link->position);
@@ -238,6 +244,7 @@ static void renew(struct replica *replica, uint32_t shard)
                                         (asks_all ? FOLLOW_ASKS_ALL : 0u));
     shard_send_begin(replica, SHARD_MESSAGE_FOLLOW, shard, buf_slice(&shards->body));
     shard_send_to_nodes(replica, shard);
+    link->missed_ms = link->has_missed ? replica->now_ms : link->missed_ms;
     link->has_missed = false;
     link->sent_ms = replica->now_ms;
     link->due_ms = replica->now_ms + RENEW_MS;

@@ -9,6 +9,8 @@ enum {
     LEASE_MS = 10000,
     /* A message ends with the entry that reaches this size. */
     MESSAGE_BYTES = 512 * 1024,
+    /* At most two windows are unconfirmed, so that a slow follower does not fill its link. */
+    WINDOW_BYTES = 8 * 1024 * 1024,
     LEASES_MAX = LIMIT_SHARDS * LIMIT_MEMBERS,
 };
 
@@ -152,6 +154,7 @@ void shard_event_source_receive(struct replica *replica, const struct shard_mess
         lease->offset = 0;
     }
     lease->confirmed = position == 0 ? lease->confirmed : position;
+    lease->checkpoint = position == 0 ? 0 : min_u64(lease->checkpoint, lease->sent);
     lease->shard = message->from;
     lease->asks_all = (flags & FOLLOW_ASKS_ALL) != 0;
     lease->until_ms = classes == 0 ? 0 : replica->now_ms + LEASE_MS;
@@ -212,7 +215,14 @@ static bool send_events(struct replica *replica, struct event_lease *lease)
 {
     struct buf records = {0};
     struct buf *body = &replica->shards->body;
-    uint64_t to = gather(replica, lease, &records);
+    if (lease->window_bytes >= WINDOW_BYTES && lease->confirmed >= lease->checkpoint) {
+        lease->checkpoint = lease->sent;
+        lease->window_bytes = 0;
+    }
+    bool is_held = lease->window_bytes >= WINDOW_BYTES;
+    uint64_t to =
+        is_held ? min_u64(lease->sent, replica->applied_index) : gather(replica, lease, &records);
+    lease->window_bytes += buf_size(&records);
     if (buf_size(&records) > 0 || lease->is_owed) {
         buf_clear_and_shrink(body, EVENT_KEEP_BYTES);
         put_header(replica, lease, to, body);
@@ -223,7 +233,7 @@ static bool send_events(struct replica *replica, struct event_lease *lease)
         lease->is_owed = false;
     }
     buf_deinit(&records);
-    return to < replica->applied_index;
+    return !is_held && to < replica->applied_index;
 }
 
 bool shard_event_source_turn(struct replica *replica)

@@ -36,9 +36,11 @@ struct event_lease {
     uint32_t shard;
     uint32_t classes;
     uint64_t until_ms;
-    uint64_t confirmed; /* the follower's position */
-    uint64_t sent;      /* the next message begins after this index */
-    uint64_t offset;    /* in all bytes ever recorded: no record before it is still to be sent */
+    uint64_t confirmed;    /* the follower's position */
+    uint64_t sent;         /* the next message begins after this index */
+    uint64_t offset;       /* in all bytes ever recorded: no record before it is still to be sent */
+    uint64_t checkpoint;   /* the follower has to confirm it before it gets a further window */
+    uint64_t window_bytes; /* sent since the checkpoint */
     bool asks_all;
     bool is_owed; /* a message, even without events */
 };
@@ -64,7 +66,8 @@ struct event_link {
     uint64_t asked_ms; /* since when a wanted class is missing */
     uint64_t heard_ms;
     uint64_t sent_ms;
-    uint64_t due_ms; /* of the next renewal */
+    uint64_t due_ms;    /* of the next renewal */
+    uint64_t missed_ms; /* of the last renewal with FOLLOW_HAS_MISSED */
     bool has_missed;
     bool is_silent;
 };

@@ -31,8 +31,16 @@ static const char *raft_address_of(const struct replica *replica, uint64_t id)
 void shard_send_begin(struct replica *replica, enum shard_message_type type, uint32_t to,
                       struct slice body)
 {
+    shard_send_begin_flow(replica, type, to, body, &(struct shard_flow){.number = 0});
+}
+
+void shard_send_begin_flow(struct replica *replica, enum shard_message_type type, uint32_t to,
+                           struct slice body, const struct shard_flow *flow)
+{
     struct shards *shards = replica->shards;
     struct shard_message message = {.position = identity_position(replica),
+                                    .sent_ms = replica->now_ms,
+                                    .flow = *flow,
                                     .type = type,
                                     .cluster = shards->state.cluster,
                                     .sender = shards_own_id(replica),

@@ -179,6 +179,10 @@ static void receive_for_leader(struct replica *replica, const struct shard_messa
 static void receive_from_cluster(struct replica *replica, const struct shard_message *message)
 {
     const struct shards *shards = replica->shards;
+    shard_lag_note_arrival(replica, message, true);
+    if (message->type == SHARD_MESSAGE_LAG) {
+        return;
+    }
     if (!is_from_member(shards, message)) {
         /* A removed shard learns of it this way. It may not know the present leader. */
         if (shards->state.number == SHARD_FIRST) {
@@ -254,6 +258,14 @@ void replica_on_shard_message(struct replica *replica, struct slice bytes)
         receive_for_leader(replica, &message); /* its first catalog */
     } else if (shards->state.standing == SHARD_REMOVED && message.type == SHARD_MESSAGE_ANSWERS) {
         calls_receive(replica, &message);
+    }
+}
+
+void replica_on_shard_part(struct replica *replica, struct slice begin)
+{
+    struct shard_message message;
+    if (shard_message_decode(begin, &message) && is_of_cluster(replica->shards, &message)) {
+        shard_lag_note_arrival(replica, &message, false);
     }
 }
 

@@ -6,6 +6,7 @@
 #include "replica/shard/identity_internal.h"
 #include "replica/shard/shard_cut.h"
 #include "replica/shard/shard_events_internal.h"
+#include "replica/shard/shard_lag.h"
 #include "replica/shard/shards.h"
 #include "replica/shard/shards_turn.h"
 
@@ -28,6 +29,7 @@ struct shard_contact {
     struct shard_id id; /* of the shard that has sent the status */
     struct shard_status status;
     uint32_t asks;
+    struct node_lag lags[LIMIT_MEMBERS];
     /* On the leader of shard 0. */
     bool is_unchecked; /* the status may have another roster than the catalog */
     uint64_t catalog_sent_version;
@@ -164,6 +166,8 @@ void shard_store_token(struct replica *replica);
 /* Prepares a message of this node. Each function below then sends it. */
 void shard_send_begin(struct replica *replica, enum shard_message_type type, uint32_t to,
                       struct slice body);
+void shard_send_begin_flow(struct replica *replica, enum shard_message_type type, uint32_t to,
+                           struct slice body, const struct shard_flow *flow);
 void shard_send_begin_step(struct replica *replica, uint32_t to, const struct shard_step *step);
 /* The same for one that is passed on. False: it has travelled too far. */
 bool shard_send_begin_relay(struct replica *replica, const struct shard_message *message);

@@ -13,6 +13,12 @@ static void put_extension(const struct shard_message *message, struct buf *out)
     bytes_put_u8(out, 0); /* the size */
     size_t start = buf_size(out);
     generation_position_encode(&message->position, out);
+    bytes_put_varint(out, message->sent_ms);
+    bytes_put_varint(out, message->flow.number);
+    bytes_put_varint(out, message->flow.acknowledged);
+    bytes_put_varint(out, message->flow.lost);
+    bytes_put_varint(out, message->flow.echo_ms);
+    bytes_put_varint(out, message->flow.is_paused);
     ASSERT(buf_size(out) - start < ONE_BYTE_VARINT_END);
     out->bytes[out->head + start - 1] = (uint8_t)(buf_size(out) - start);
 }
@@ -71,6 +77,16 @@ bool shard_message_decode(struct slice bytes, struct shard_message *out)
     struct bytes_reader extended = bytes_reader_of(extension);
     if (extension.size > 0) {
         generation_position_decode(&extended, &out->position);
+    }
+    out->sent_ms = 0;
+    out->flow = (struct shard_flow){.number = 0};
+    if (bytes_left(&extended) > 0) {
+        out->sent_ms = bytes_get_varint(&extended);
+        out->flow.number = bytes_get_varint(&extended);
+        out->flow.acknowledged = bytes_get_varint(&extended);
+        out->flow.lost = bytes_get_varint(&extended);
+        out->flow.echo_ms = bytes_get_varint(&extended);
+        out->flow.is_paused = bytes_get_varint(&extended) != 0;
     }
     return is_known && !reader.bad && !extended.bad;
 }

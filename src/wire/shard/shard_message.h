@@ -3,8 +3,9 @@
  * Bytes: u8 format 1, the fields of struct shard_message in their order, and the body up to the
  * end. Numbers are varints, and the address is a slice. A node ignores types that it does not know.
  *
- * The position is not among them. It comes first, in an extension: u8 format 2 and a slice, to
- * which later versions may append. A link leaves the extension out for a node of version 0.3.0.
+ * The position, sent_ms and the flow are not among them. They come first, in an extension: u8
+ * format 2 and a slice, to which later versions may append. A link leaves the extension out for a
+ * node of version 0.3.0.
  */
 #ifndef QUORUM_WIRE_SHARD_SHARD_MESSAGE_H
 #define QUORUM_WIRE_SHARD_SHARD_MESSAGE_H
@@ -41,6 +42,7 @@ enum shard_message_type {
     SHARD_MESSAGE_INQUIRY,
     SHARD_MESSAGE_RECORD,
     SHARD_MESSAGE_ADMIT, /* for the sender's own leader: a u64, the generation to exceed */
+    SHARD_MESSAGE_LAG,   /* replica/shard/shard_lag.h; for any node: a varint, in milliseconds */
     SHARD_MESSAGE_TYPES,
 };
 
@@ -58,9 +60,21 @@ enum shard_refusal {
     SHARD_REFUSALS,
 };
 
+/* Flow control of CALLS and ANSWERS between two nodes. Each direction numbers its messages. */
+struct shard_flow {
+    uint64_t number;       /* from 1; a heartbeat or an echo repeats the last one */
+    uint64_t acknowledged; /* the last number that has arrived from the other node */
+    /* Only in ANSWERS. */
+    uint64_t lost;    /* calls in messages up to this number may have been lost */
+    uint64_t echo_ms; /* sent_ms of the last message from the origin */
+    bool is_paused;   /* the sender is in the middle of a long command */
+};
+
 struct shard_message {
     /* The last entry that the sender has applied. Without the extension, only the group is set. */
     struct generation_position position;
+    uint64_t sent_ms; /* on the sender's monotonic clock; 0: the sender has no flow control */
+    struct shard_flow flow;
     enum shard_message_type type;
     uint32_t hops;           /* how often it was passed on */
     struct shard_id cluster; /* of the whole; zero: the sender is no shard */

@@ -307,23 +307,6 @@ UNIT_TEST(forward_faults, info_and_the_slow_log_show_transactions_conflicts_and_
     forward_lab_close();
 }
 
-UNIT_TEST(forward_faults, a_large_reply_is_not_made_again_while_it_travels)
-{
-    forward_lab_open(1);
-    struct lab_client *client = shard_lab_client(0);
-    struct keyspace_stats stats;
-    forward_lab_expect(client, "SETRANGE a 16000000 x", ":16000001");
-    forward_lab_lose_answers(0);
-    lab_client_say(client, "GET a");
-    shard_lab_run(950);
-    keyspace_get_stats(shard_lab_leader(2)->replica->keyspace, &stats);
-    CU_ASSERT(forward_lab_count(CALL_READ) > 1);
-    CU_ASSERT_EQUAL(stats.hits, 1);
-    forward_lab_heal();
-    CU_ASSERT_NSTRING_EQUAL(lab_client_hear(client, 3000), "$16000001", 9);
-    forward_lab_close();
-}
-
 UNIT_TEST(forward_faults, a_large_reply_of_a_share_that_the_home_has_finished_is_kept)
 {
     forward_lab_open(1);

@@ -98,8 +98,14 @@ static void on_cluster_found(struct peer_net *net)
     recorder_of(net)->clusters_found_count++;
 }
 
-static const struct peer_receiver lab_receiver = {is_there,     on_message,     on_part,
-                                                  on_connected, on_unreachable, on_cluster_found};
+static void on_shard_part(struct peer_net *net, struct slice begin)
+{
+    CU_ASSERT(begin.size < 2 || begin.bytes[1] == begin.bytes[0] + 1); /* as the test's messages */
+    recorder_of(net)->part_bytes = begin.size;
+}
+
+static const struct peer_receiver lab_receiver = {
+    is_there, on_message, on_part, on_connected, on_unreachable, on_cluster_found, on_shard_part};
 
 /* ---- The lab ---- */
 

@@ -10,6 +10,7 @@
 #include "net/peer/peer_internal.h"
 #include "unit/net/peer/test_peer_lab.h"
 #include "unit/net/tls_client.h"
+#include "wire/shard/shard_message.h"
 
 enum { PATIENCE_ROUNDS = 12 }; /* of lab_run_until, about a minute in all */
 
@@ -137,6 +138,7 @@ UNIT_TEST(peer_shard, small_and_fragmented_messages_arrive_in_order)
             expect_record(to, round * COUNT + i, slice_of(bytes + i, sizes[i]));
         }
     }
+    CU_ASSERT(to->recorder.part_bytes > 0);
     CU_ASSERT_EQUAL(lab->nodes[0].recorder.connected_count, 0);
     CU_ASSERT_EQUAL(to->net->identified_count + to->net->unidentified_count, 0);
     CU_ASSERT_EQUAL(lab->lines_count, 0);
@@ -198,7 +200,7 @@ UNIT_TEST(peer_shard, an_outage_is_logged_once_and_drops_what_waited)
     lab_close(lab);
 }
 
-UNIT_TEST(peer_shard, a_full_queue_drops_further_messages)
+UNIT_TEST(peer_shard, a_full_queue_drops_further_messages_but_not_answers)
 {
     static const uint8_t bytes[3000];
     struct lab *lab = open_shards(2);
@@ -213,6 +215,15 @@ UNIT_TEST(peer_shard, a_full_queue_drops_further_messages)
         CU_ASSERT(wait_count(lab, &to->recorder.records_count, 2));
         expect_record(to, 1, SLICE_LITERAL("small"));
     }
+    struct buf answers = {0};
+    shard_message_encode(&(struct shard_message){.type = SHARD_MESSAGE_ANSWERS,
+                                                 .body = slice_of(bytes, sizeof(bytes))},
+                         &answers);
+    for (uint32_t i = 0; i < 3; i++) {
+        send_bytes(from, lab->nodes[1].address, buf_slice(&answers));
+    }
+    CU_ASSERT(wait_count(lab, &lab->nodes[1].recorder.records_count, 5));
+    buf_deinit(&answers);
     lab_close(lab);
 }
 

@@ -1,0 +1,106 @@
+/* call_link.h -- private: an origin's link to one shard, for call_links.c and call_send.c. */
+#ifndef QUORUM_REPLICA_CALL_CALL_LINK_H
+#define QUORUM_REPLICA_CALL_CALL_LINK_H
+
+#include "replica/call/calls_internal.h"
+
+struct open_call {
+    struct list link; /* among the held, the urgent or the answered */
+    struct call_link *to;
+    void *owner;
+    uint64_t number;
+    uint32_t target; /* of the link, when the call was opened */
+    bool is_read;
+    bool is_unheard;
+    bool is_awaited; /* calls_send has had it, and there is no answer yet */
+    bool is_answered;
+    bool is_lost;             /* a node has answered so, and the others were asked */
+    uint64_t reported_number; /* by which a progress report names it */
+    uint64_t queued_ms;
+    uint64_t budget_ms; /* the time that calls_send has given it */
+    uint64_t first_deadline_ms;
+    uint64_t deadline_ms;
+    uint64_t spared_ms; /* its answer may be on a busy link, so it stays open until then */
+    struct buf bytes;   /* the call, and later its answer */
+    struct call_answer answer;
+    /* For call_send.c. */
+    bool is_lock;
+    uint32_t sendings;
+    uint64_t message;      /* the number of the last message that had it */
+    uint64_t window_bytes; /* its part of unanswered_bytes */
+    uint64_t waiting_ms;   /* since when nothing explains that it has no answer */
+};
+
+/* Calls by their numbers. */
+struct window {
+    uint64_t first;
+    struct buf calls; /* pointers; NULL for one that is closed, which the first never is */
+};
+
+/* The node that has the link's calls. */
+struct called_node {
+    char address[LIMIT_ADDRESS_BYTES];
+    enum { FLOW_UNKNOWN, FLOW_CONTROLLED, FLOW_ABSENT } flow; /* absent in version 0.3.0 */
+    bool is_paused;
+    uint64_t delivered; /* the last message that it has acknowledged */
+    uint64_t received;  /* the last message from it */
+    uint64_t unacknowledged_bytes;
+};
+
+struct call_link {
+    uint32_t shard;
+    uint32_t target;
+    struct window windows[2]; /* by is_read */
+    /* By is_read: the lowest number that was answered since the last review; 0: none. */
+    uint64_t lowest_answered[2];
+    uint64_t reviewed_ms;
+    uint64_t tick_ms;
+    uint64_t wanted_ms; /* it stays active until then */
+    /* The choice of a node. */
+    bool is_down;
+    uint32_t tries;                    /* of nodes, since it went down */
+    char address[LIMIT_ADDRESS_BYTES]; /* for heartbeats; "": this node, or none yet */
+    uint64_t chosen_ms;
+    uint64_t asked_ms;    /* of the first message since the last answer; 0: there is none */
+    uint64_t asked_bytes; /* since then */
+    /* Flow control. */
+    struct called_node node;
+    struct list held;   /* unsent calls that need room in the window */
+    struct list urgent; /* unsent calls that do not */
+    bool must_send;
+    bool has_loss; /* lost has grown since the last review */
+    uint64_t sent; /* the number of the last message with calls */
+    uint64_t lost; /* the calls of messages up to this number are sent again */
+    uint64_t unanswered_bytes;
+    uint64_t round_trip_ms; /* without the lag */
+    uint64_t lag_ms;        /* shard_lag_ms in this turn; 0 while the link is down */
+};
+
+static inline bool call_link_is_own(const struct replica *replica, const struct call_link *link)
+{
+    return link->shard == replica->shards->state.number;
+}
+
+/* ---- call_send.c ---- */
+
+/* Queues an encoded call for its first sending. */
+void call_send_queue(struct open_call *open, const struct call *call);
+/* The call is answered or closed. It leaves its list and the window. */
+void call_send_end(struct open_call *open);
+
+/* Whether the last message with this call has left the network, as far as the origin can tell. */
+bool call_send_is_delivered(const struct open_call *open);
+/* Whether calls that it has to wait for were answered since the last review. */
+bool call_send_is_advancing(const struct open_call *open);
+
+/* The steps of a turn, in their order. The second and third form a review of all awaited calls. */
+void call_send_choose_node(struct replica *replica, struct call_link *link);
+void call_send_review(struct replica *replica, struct open_call *open);
+void call_send_heartbeat(struct replica *replica, struct call_link *link);
+void call_send_calls(struct replica *replica, struct call_link *link);
+
+/* A valid SHARD_MESSAGE_ANSWERS has arrived. Without answers, it is the echo of a heartbeat. */
+void call_send_note_answers(struct replica *replica, struct call_link *link,
+                            const struct shard_message *message, bool has_answers);
+
+#endif

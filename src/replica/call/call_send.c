@@ -1,0 +1,304 @@
+/* call_send.c -- decides when an origin sends its calls, and to which node of their shard.
+ *
+ * A link prefers the shard's leader. If its node is silent, the link is down: it sends heartbeats
+ * to one node after the other, and holds new calls back, so that they provably fail. The first
+ * node that answers gets all open calls.
+ *
+ * New calls wait while CALL_WINDOW_BYTES are unanswered. Messages are numbered and acknowledged
+ * (struct shard_flow), and a call is sent again after a gap or a change of the node or its leader.
+ * A node may also drop a call that it has received, so a timer with backoff remains for those.
+ */
+#include "replica/call/call_link.h"
+
+#include <stdio.h>
+
+#include "base/min_max.h"
+
+enum {
+    TICK_MS = 50,         /* for heartbeats and deadlines */
+    DOWN_SILENT_MS = 150, /* for each node that is tried, on top of earlier tries */
+    RESEND_MS = 300,
+    RESEND_DOUBLINGS_MAX = 3,
+    ROUND_TRIP_MS_MAX = 2000,
+    /* After this many bytes of answers, the acknowledgement does not wait for a heartbeat. */
+    ACKNOWLEDGE_BYTES = CALL_WINDOW_BYTES / 8,
+};
+
+/* ---- One call ---- */
+
+void call_send_queue(struct open_call *open, const struct call *call)
+{
+    /* Decisions and the calls after them must pass a full window, so that locks always end. */
+    bool is_decision =
+        call->participants.size > 0 || call->token != 0 || (call->flags & CALL_HOLDS_LOCK) != 0;
+    open->is_lock = call->kind == CALL_LOCK;
+    bool is_held = open->is_read || open->is_lock || (call->kind == CALL_RUN && !is_decision);
+    list_push_back(is_held ? &open->to->held : &open->to->urgent, &open->link);
+}
+
+static void leave_window(struct open_call *open)
+{
+    open->to->unanswered_bytes -= open->window_bytes;
+    open->window_bytes = 0;
+}
+
+void call_send_end(struct open_call *open)
+{
+    list_remove(&open->link);
+    leave_window(open);
+}
+
+bool call_send_is_delivered(const struct open_call *open)
+{
+    const struct called_node *node = &open->to->node;
+    return open->sendings > 0 && (node->flow == FLOW_ABSENT || open->message <= node->delivered);
+}
+
+bool call_send_is_advancing(const struct open_call *open)
+{
+    const uint64_t *lowest = open->to->lowest_answered;
+    if (open->sendings == 0) {
+        return lowest[0] != 0 || lowest[1] != 0;
+    }
+    /* A node holds reads back in their order. Version 0.3.0 shows no other sign of progress. */
+    return (open->is_read || open->to->node.flow == FLOW_ABSENT) && lowest[open->is_read] != 0 &&
+           lowest[open->is_read] < open->number;
+}
+
+void call_send_review(struct replica *replica, struct open_call *open)
+{
+    struct call_link *link = open->to;
+    if (!list_is_empty(&open->link)) {
+        return; /* it is queued */
+    }
+    bool is_delivered = call_send_is_delivered(open);
+    if (!is_delivered || link->node.is_paused || call_send_is_advancing(open)) {
+        open->waiting_ms = replica->now_ms;
+    }
+    if (is_delivered && open->is_lock) {
+        leave_window(open); /* it may wait for another transaction */
+    }
+    uint64_t wait_ms =
+        (RESEND_MS + 2 * link->round_trip_ms + buf_size(&open->bytes) / CALL_BYTES_A_MS)
+        << min_u64(open->sendings - 1, RESEND_DOUBLINGS_MAX);
+    if (open->message <= link->lost ||
+        replica->now_ms >= open->waiting_ms + wait_ms + link->lag_ms) {
+        list_push_back(&link->urgent, &open->link);
+    }
+}
+
+/* ---- Messages ---- */
+
+static struct buf *begin_message(struct replica *replica, const struct call_link *link)
+{
+    struct buf *message = &replica->calls->message;
+    buf_clear_and_shrink(message, CALL_KEEP_BYTES);
+    call_header_put(message, &(struct call_header){.origin = calls_origin(replica),
+                                                   .target = link->target,
+                                                   .mark = link->windows[0].first});
+    return message;
+}
+
+static void send_message(struct replica *replica, struct call_link *link)
+{
+    struct slice body = buf_slice(&replica->calls->message);
+    bool is_called = strcmp(link->address, link->node.address) == 0;
+    const struct shard_flow flow = {.number = link->sent,
+                                    .acknowledged = is_called ? link->node.received : 0};
+    link->node.unacknowledged_bytes = 0;
+    if (call_link_is_own(replica, link)) {
+        call_serve_receive(replica, &(struct shard_message){.sent_ms = replica->now_ms,
+                                                            .flow = flow,
+                                                            .from = link->shard,
+                                                            .body = body});
+        return;
+    }
+    shard_send_begin_flow(replica, SHARD_MESSAGE_CALLS, link->shard, body, &flow);
+    shard_send_to(replica, link->address);
+    link->asked_ms = link->asked_ms == 0 ? replica->now_ms : link->asked_ms;
+    link->asked_bytes += body.size;
+}
+
+void call_send_heartbeat(struct replica *replica, struct call_link *link)
+{
+    link->lowest_answered[0] = link->lowest_answered[1] = 0;
+    link->has_loss = false;
+    link->must_send = true;
+    link->reviewed_ms = replica->now_ms;
+    link->tick_ms = replica->now_ms + TICK_MS;
+    (void)begin_message(replica, link);
+    send_message(replica, link);
+}
+
+/* The last call may exceed the window, so a call of any size gets through. */
+static bool has_room(const struct call_link *link)
+{
+    return !list_is_empty(&link->held) && link->unanswered_bytes < CALL_WINDOW_BYTES;
+}
+
+static bool has_calls(const struct call_link *link)
+{
+    return !list_is_empty(&link->urgent) || has_room(link);
+}
+
+static void put_call(struct replica *replica, struct call_link *link, struct buf *message)
+{
+    bool is_held = list_is_empty(&link->urgent);
+    struct open_call *open =
+        LIST_MEMBER(list_pop_front(is_held ? &link->held : &link->urgent), struct open_call, link);
+    if (is_held) {
+        open->window_bytes = buf_size(&open->bytes);
+        link->unanswered_bytes += open->window_bytes;
+    }
+    open->sendings++;
+    open->message = link->sent;
+    open->waiting_ms = replica->now_ms;
+    bytes_put_slice(message, buf_slice(&open->bytes));
+}
+
+void call_send_calls(struct replica *replica, struct call_link *link)
+{
+    if (link->is_down) {
+        return;
+    }
+    bool is_due =
+        link->must_send || has_room(link) || link->node.unacknowledged_bytes >= ACKNOWLEDGE_BYTES;
+    while (is_due && (has_calls(link) || link->node.unacknowledged_bytes >= ACKNOWLEDGE_BYTES)) {
+        struct buf *message = begin_message(replica, link);
+        link->sent += has_calls(link);
+        while (has_calls(link) && buf_size(message) < CALL_MESSAGE_BYTES_SOFT) {
+            put_call(replica, link, message);
+        }
+        replica->calls->has_news |= call_link_is_own(replica, link);
+        send_message(replica, link);
+    }
+    link->must_send = false;
+}
+
+/* ---- Nodes ---- */
+
+static void note_loss(struct call_link *link, uint64_t message)
+{
+    message = min_u64(message, link->sent);
+    link->has_loss |= message > link->lost;
+    link->lost = max_u64(link->lost, message);
+}
+
+static void choose(struct replica *replica, struct call_link *link, const char *address)
+{
+    (void)snprintf(link->address, sizeof(link->address), "%s", address);
+    link->chosen_ms = replica->now_ms;
+    link->asked_ms = 0;
+    link->asked_bytes = 0;
+}
+
+/* Moves the calls to the chosen node. One that was merely slow still has them. */
+static void adopt_node(struct call_link *link)
+{
+    if (!link->is_down && strcmp(link->address, link->node.address) != 0) {
+        link->node = (struct called_node){.flow = FLOW_UNKNOWN};
+        memcpy(link->node.address, link->address, sizeof(link->address));
+        note_loss(link, link->sent);
+    }
+}
+
+static void choose_next(struct replica *replica, struct call_link *link)
+{
+    const struct shard_roster *roster = shards_roster(replica, link->shard);
+    uint32_t next = 0;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        next = strcmp(roster->nodes[i].raft_address, link->address) == 0 ? i + 1 : next;
+    }
+    choose(replica, link,
+           roster->count == 0 ? "" : roster->nodes[next % roster->count].raft_address);
+}
+
+/* Goes to the leader whenever that has reported since the last choice. */
+static void follow_leader(struct replica *replica, struct call_link *link)
+{
+    const struct shard_status *status = shards_status(replica, link->shard);
+    uint64_t heard_ms = replica->shards->contacts[link->shard].heard_ms;
+    bool is_news = status != NULL && heard_ms > link->chosen_ms;
+    for (uint32_t i = 0; is_news && i < status->roster.count; i++) {
+        const struct shard_node *node = &status->roster.nodes[i];
+        if (node->id == status->leader && strcmp(node->raft_address, link->address) != 0) {
+            choose(replica, link, node->raft_address);
+            link->tick_ms = 0;
+        }
+    }
+    link->chosen_ms = is_news ? heard_ms : link->chosen_ms;
+    if (link->address[0] == '\0') {
+        choose_next(replica, link);
+    }
+}
+
+static bool is_silent(const struct replica *replica, const struct call_link *link)
+{
+    /* Version 0.3.0 does not report that a large message is arriving. */
+    uint64_t transfer_ms =
+        link->node.flow == FLOW_CONTROLLED ? 0 : link->asked_bytes / CALL_BYTES_A_MS;
+    uint64_t patience_ms =
+        link->is_down ? min_u64((uint64_t)DOWN_SILENT_MS * link->tries, SHARD_LINK_SILENT_MS)
+                      : SHARD_LINK_SILENT_MS + link->round_trip_ms + link->lag_ms + transfer_ms;
+    return link->asked_ms != 0 && replica->now_ms - link->asked_ms > patience_ms;
+}
+
+void call_send_choose_node(struct replica *replica, struct call_link *link)
+{
+    if (call_link_is_own(replica, link)) {
+        link->is_down = !call_serve_is_ready(replica);
+        note_loss(link, link->is_down ? link->sent : 0);
+        return;
+    }
+    follow_leader(replica, link);
+    if (replica->now_ms >= link->tick_ms) {
+        link->lag_ms = link->is_down ? 0 : shard_lag_ms(replica, link->shard, link->address);
+        if (is_silent(replica, link)) {
+            link->is_down = true;
+            link->tries++;
+            choose_next(replica, link);
+        }
+    }
+    adopt_node(link);
+}
+
+/* Queues and stalls inflate single samples, so the estimate falls at once and rises slowly. */
+static void measure_round_trip(struct replica *replica, struct call_link *link, uint64_t echo_ms)
+{
+    uint64_t lag_ms = shard_lag_ms(replica, link->shard, link->address);
+    uint64_t sample_ms =
+        min_u64(minus_u64(minus_u64(replica->now_ms, echo_ms), lag_ms), ROUND_TRIP_MS_MAX);
+    link->round_trip_ms = min_u64(sample_ms, (7 * link->round_trip_ms + sample_ms) / 8);
+}
+
+void call_send_note_answers(struct replica *replica, struct call_link *link,
+                            const struct shard_message *message, bool has_answers)
+{
+    const struct shard_flow *flow = &message->flow;
+    struct called_node *node = &link->node;
+    bool is_own = call_link_is_own(replica, link);
+    if (link->is_down && !is_own) {
+        link->is_down = false;
+        link->tries = 0;
+        choose(replica, link, message->address);
+        adopt_node(link);
+        note_loss(link, message->sent_ms == 0 ? link->sent : 0); /* it reports no gaps */
+    }
+    if (strcmp(message->address, node->address) != 0) {
+        return;
+    }
+    link->asked_ms = 0;
+    link->asked_bytes = 0;
+    node->flow = message->sent_ms == 0 ? FLOW_ABSENT : FLOW_CONTROLLED;
+    if (node->flow == FLOW_ABSENT) {
+        return;
+    }
+    note_loss(link, flow->number == node->received + has_answers ? flow->lost : flow->acknowledged);
+    node->received = flow->number;
+    node->delivered = flow->acknowledged;
+    node->is_paused = flow->is_paused;
+    node->unacknowledged_bytes += message->body.size;
+    if (!has_answers && !is_own) {
+        measure_round_trip(replica, link, flow->echo_ms);
+    }
+}

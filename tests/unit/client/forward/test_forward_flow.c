@@ -1,0 +1,155 @@
+/* test_forward_flow.c -- narrow and long links between shards cause waiting, not resends. */
+#include "base/mem.h"
+#include "lib/unit.h"
+#include "replica/replica_internal.h"
+#include "unit/client/forward/forward_lab.h"
+
+enum { CLIENTS = 24, VALUE_BYTES = 300000, LARGE_BYTES = 5000000, BYTES_PER_MS = 500 };
+
+static struct lab_client clients[CLIENTS];
+
+/* The key a has a value of VALUE_BYTES, and the window holds 14 of those. */
+static void open_narrow(uint32_t nodes_count, uint64_t distance_ms)
+{
+    forward_lab_open(nodes_count);
+    shard_lab_expect(2, "SETRANGE a 299999 x", ":300000");
+    for (uint32_t site = 0; site < shard_lab.count; site++) {
+        struct lab_network *inbound = &shard_lab.labs[site]->inbound;
+        inbound->bytes_per_ms = BYTES_PER_MS;
+        for (uint32_t i = 0; i < shard_lab.count * nodes_count; i++) {
+            inbound->distance_ms[i / nodes_count][i % nodes_count] = distance_ms;
+        }
+    }
+}
+
+static void set(struct lab_client *client, const char *key, size_t size)
+{
+    void *value = mem_alloc_zeroed(1, size);
+    lab_client_send(
+        client, (struct slice[]){SLICE_LITERAL("SET"), slice_of_string(key), slice_of(value, size)},
+        3);
+    mem_free(value);
+}
+
+static void start_clients(bool is_read)
+{
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        lab_client_open(&clients[i], shard_lab_leader(0), NULL);
+        is_read ? lab_client_say(&clients[i], "GET a") : set(&clients[i], "a", VALUE_BYTES);
+    }
+}
+
+static void expect_reply(struct lab_client *client, const char *begin)
+{
+    for (uint32_t i = 0; i < 300 && buf_size(&client->replies) == 0; i++) {
+        shard_lab_run(100);
+    }
+    CU_ASSERT(unit_begins(lab_client_hear(client, 0), begin));
+}
+
+static void end_clients(const char *begin)
+{
+    for (uint32_t i = 0; i < CLIENTS; i++) {
+        expect_reply(&clients[i], begin);
+        lab_client_deinit(&clients[i]);
+    }
+}
+
+static uint64_t count_reads_run(void)
+{
+    struct keyspace_stats stats;
+    keyspace_get_stats(shard_lab_leader(2)->replica->keyspace, &stats);
+    return stats.hits;
+}
+
+UNIT_TEST(forward_flow, reads_wait_for_acknowledgements_and_run_once)
+{
+    for (uint64_t distance_ms = 0; distance_ms <= 400; distance_ms += 400) {
+        open_narrow(1, distance_ms);
+        start_clients(true);
+        shard_lab_run(1000);
+        CU_ASSERT_EQUAL(count_reads_run(), 14);
+        end_clients("$300000");
+        CU_ASSERT_EQUAL(count_reads_run(), CLIENTS);
+        CU_ASSERT(distance_ms > 0 || forward_lab_count(CALL_READ) <= 2 * CLIENTS);
+        forward_lab_close();
+    }
+}
+
+UNIT_TEST(forward_flow, writes_wait_for_answers_and_are_sent_once)
+{
+    for (uint64_t distance_ms = 0; distance_ms <= 150; distance_ms += 150) {
+        open_narrow(3, distance_ms);
+        start_clients(false);
+        shard_lab_run(1000);
+        CU_ASSERT_EQUAL(forward_lab_count(CALL_RUN), 14);
+        end_clients("+OK");
+        CU_ASSERT_EQUAL(forward_lab_count(CALL_RUN), CLIENTS);
+        forward_lab_close();
+    }
+}
+
+UNIT_TEST(forward_flow, one_long_message_delays_calls_in_both_directions_but_fails_none)
+{
+    open_narrow(1, 0);
+    set(shard_lab_client(0), "a", LARGE_BYTES);
+    shard_lab_run(100);
+    shard_lab_expect(2, "INCR b", ":1");
+    expect_reply(shard_lab_client(0), "+OK");
+    lab_client_say(shard_lab_client(0), "GET a");
+    shard_lab_run(100);
+    shard_lab_expect(2, "INCR b", ":2");
+    expect_reply(shard_lab_client(0), "$5000000");
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_RUN), 3);
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_READ), 1);
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_flow, a_transaction_finishes_although_the_window_is_full)
+{
+    open_narrow(1, 20);
+    lab_client_say(shard_lab_client(0), "MSET {a}x 1 c 1");
+    forward_lab_run_to_lock(1);
+    lab_client_open(&clients[0], shard_lab_leader(0), NULL);
+    set(&clients[0], "{c}x", LARGE_BYTES);
+    shard_lab_run(200);
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_FINISH), 1);
+    expect_reply(shard_lab_client(0), "+OK");
+    lab_client_deinit(&clients[0]);
+    CU_ASSERT(forward_lab_count(CALL_FINISH) <= 2); /* the home's recovery sends one */
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_flow, a_node_that_stops_in_the_middle_of_a_message_is_noticed)
+{
+    open_narrow(1, 0);
+    start_clients(true);
+    shard_lab_run(1000);
+    CU_ASSERT(calls_can_reach(shard_lab_leader(0)->replica, 2));
+    lab_shards_cut(shard_lab.labs[2], shard_lab.labs[0], true);
+    shard_lab_run(500);
+    CU_ASSERT_FALSE(calls_can_reach(shard_lab_leader(0)->replica, 2));
+    end_clients("-CLUSTERDOWN");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_flow, calls_to_an_old_node_wait_while_its_answers_arrive)
+{
+    open_narrow(1, 0);
+    shard_lab.has_old_links = true;
+    start_clients(true);
+    end_clients("$300000");
+    CU_ASSERT_EQUAL(count_reads_run(), CLIENTS);
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_flow, a_move_sends_its_chunks_once)
+{
+    open_narrow(1, 0);
+    struct lab_network *inbound = &shard_lab.labs[1]->inbound;
+    uint64_t before = inbound->bytes_sent;
+    inbound->bytes_per_ms = 100;
+    CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 1), MOVE_DONE);
+    CU_ASSERT(inbound->bytes_sent - before < VALUE_BYTES * 3 / 2);
+    forward_lab_close();
+}
