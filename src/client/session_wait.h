@@ -40,7 +40,7 @@ enum wait_kind {
     WAIT_SLOT,          /* the end of a move: shard/routing.h */
     WAIT_EVENTS,        /* the other shards to send their events: forward/forward_events.h */
     WAIT_SHARD_REQUEST, /* QUORUM MOVE-SLOTS and the other requests to shard 0 */
-    WAIT_DEFINITIONS,   /* shard/definition_commands.h */
+    WAIT_DEFINITIONS,   /* a new shard to receive the cluster's users */
     WAIT_SCRIPT_LOAD,   /* shard/script_sharing.h */
 };
 

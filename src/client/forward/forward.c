@@ -7,6 +7,7 @@
 #include "client/node_commands.h"
 #include "client/numbering.h"
 #include "client/pubsub/tracking.h"
+#include "client/request/pipeline.h"
 #include "client/scripting/script_debug.h"
 #include "client/transaction.h"
 #include "command/command_slots.h"
@@ -42,6 +43,11 @@ static bool reads_locally(const struct session *session, const struct command *c
 bool forward_takes(const struct session *session, const struct command *command,
                    const struct slice *arguments, uint32_t arguments_count)
 {
+    if (definitions_are_changed_by(command)) { /* a cluster client's numbers belong to its shard */
+        return command->id != COMMAND_SCRIPT_LOAD &&
+               (forward_is_on(session) ||
+                (!session->numbering->is_on && definitions_are_shared(session->executor->replica)));
+    }
     if (command->class == COMMAND_CLASS_NODE || !forward_is_on(session) ||
         script_debug_takes(session, command)) {
         return false;
@@ -49,11 +55,8 @@ bool forward_takes(const struct session *session, const struct command *command,
     if (command->first_key > 0 || (command->flags & COMMAND_FLAG_MOVABLEKEYS) != 0) {
         return !reads_locally(session, command, arguments, arguments_count);
     }
-    /* Its number is checked where it runs. Other changes go by shard/definition_commands.h. */
-    bool is_numbered_change = session->numbering->is_on && definitions_are_changed_by(command) &&
-                              command->id != COMMAND_SCRIPT_LOAD;
-    return is_numbered_change || command->across == ACROSS_TRANSACTION ||
-           command->across == ACROSS_ANY_SHARD || command->across == ACROSS_ALL_SHARDS;
+    return command->across == ACROSS_TRANSACTION || command->across == ACROSS_ANY_SHARD ||
+           command->across == ACROSS_ALL_SHARDS;
 }
 
 bool forward_holds(struct session *session, bool is_forwarded)
@@ -130,6 +133,8 @@ void forward_push(struct session *session, const struct forwarded_command *given
     if (command->class == COMMAND_CLASS_WRITE) {
         logged.number = numbering_given(session);
     }
+    logged.database |= forward_is_wanted(session) ? 0 : BATCH_IS_FOR_SHARD;
+    session->changes_users |= pipeline_changes_users(command);
     enqueue(session, item, &logged);
     session_push_write(session);
     session->is_unsettled |=

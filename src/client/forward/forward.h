@@ -13,6 +13,7 @@
  *     run_merge.c        makes one reply from the replies to such pieces
  *     run_compute.c      commands whose shares follow from a look at locked keys
  *     run_lend.c         commands that run here, on the values that the shards lend
+ *     run_define.c       changes that all shards must have before they are answered
  *     run_drive.c        the calls of a run
  */
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_H
@@ -95,8 +96,7 @@ void forwarder_deinit(struct executor *executor);
 
 void forwarding_init(struct forwarding *forwarding);
 
-/* Whether a command is forwarded. The others concern the definitions that all shards share, or this
- * shard. */
+/* Whether a command is forwarded. A change of the shared definitions is, also a cluster client's. */
 bool forward_takes(const struct session *session, const struct command *command,
                    const struct slice *arguments, uint32_t arguments_count);
 

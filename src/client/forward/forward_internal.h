@@ -125,6 +125,7 @@ enum run_phase {
     PHASE_FINISH,
     PHASE_RECORD, /* a numbered write that changes nothing gets its number all the same */
     PHASE_KEEP,
+    PHASE_SPREAD, /* run_define.c */
     PHASE_OVER,
 };
 
@@ -149,6 +150,7 @@ struct run {
     bool is_unmetered;
     bool has_number; /* the home checks it; else the commands have theirs */
     bool has_node_parts;
+    bool changes_definitions;
     bool has_reply;        /* reply is known before the shares run */
     uint32_t shares_count; /* the first is the home */
 
@@ -160,6 +162,8 @@ struct run {
     uint64_t token;
     enum call_outcome refusal; /* CALL_DONE: there was none */
     uint32_t refusing_shard;
+    uint64_t first_index; /* of shard 0's last answer */
+    struct definition_request *change;
     /* Of CLIENT SESSION: the highest number that is done, and whether a record may be missing. */
     uint64_t session_last;
     bool may_lack_session;
@@ -269,6 +273,13 @@ void run_lend_nothing(struct run *run, struct reply *reply);
 #define ERROR_LENT_TOO_LARGE                                                                       \
     "CROSSSLOT the keys are in different shards, and their values exceed 1 MB. Nothing was "       \
     "changed. Give the keys the same hash tag, as in {user1}.a and {user1}.b"
+
+/* ---- run_define.c ---- */
+
+/* Sends the oldest command, and returns true, if it is a change that cannot go by a call. */
+bool run_define_by_message(struct run *run);
+/* For a run that is over. True: the reply waits for other shards, so call this again later. */
+bool run_define_waits(struct run *run);
 
 /* ---- run_drive.c ---- */
 

@@ -152,6 +152,10 @@ static void end_run(struct run *run)
     struct session *session = run->session;
     struct forwarding *forwarding = session->forwarding;
     uint64_t delay_ms = 0;
+    if (run_define_waits(run)) {
+        go_on(session, 1);
+        return;
+    }
     session->executor->forwarder->figures.conflicts += is_conflict(run->refusal);
     if (run->refusal != CALL_DONE && forward_item_at(forwarding, 0)->state == ITEM_WAITS) {
         delay_ms = follow_refusal(run);
@@ -160,6 +164,9 @@ static void end_run(struct run *run)
             (uint32_t)min_u64(max_u64(forwarding->run_limit, 1) * 2, RUN_SPREAD_COMMANDS_MAX);
     }
     forward_answer(session);
+    if (run->change != NULL) {
+        login_turn(session->executor); /* the client may have deleted its own user */
+    }
     if (session->is_open && buf_size(&forwarding->pushes) > 0) {
         buf_append_slice(&session->output, buf_slice(&forwarding->pushes));
         session_touch(session);
@@ -217,6 +224,10 @@ static void start_run(struct session *session)
     struct forwarding *forwarding = session->forwarding;
     struct executor *executor = session->executor;
     uint64_t now_ms = executor_now_ms(executor);
+    if (forwarding->run != NULL) { /* PHASE_SPREAD */
+        end_run(forwarding->run);
+        return;
+    }
     refuse_unconfirmed(session);
     skip_first_try(session);
     if (forward_item_at(forwarding, 0)->state != ITEM_WAITS) {

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "client/auth/identity.h"
+#include "replica/shard/definitions.h"
 
 enum { SPARE_RUNS_MAX = 256 };
 
@@ -59,6 +60,7 @@ void run_destroy(struct run *run)
         clear_share(run->shares[i], FORWARD_KEEP_BYTES);
     }
     calls_close(run->decision);
+    definitions_end_request(run->change);
     if (forwarder->spare_runs_count == SPARE_RUNS_MAX) {
         free_run(run);
         return;

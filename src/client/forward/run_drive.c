@@ -97,6 +97,7 @@ static void take_replies(struct run *run, struct share *share, const struct call
         share->replies = has_run ? share->replies : slice_of(NULL, 0);
     }
     run->token = max_u64(run->token, answer->token);
+    run->first_index = share->shard == SHARD_FIRST ? answer->index : run->first_index;
 }
 
 /* ---- Endings ---- */
@@ -543,6 +544,7 @@ void run_note_answer(struct run *run)
     case PHASE_KEEP:
         run_end_item(run, ITEM_RAN);
         return;
+    case PHASE_SPREAD:
     case PHASE_OVER:
         return;
     }

@@ -125,6 +125,9 @@ static uint32_t place_of_item(const struct run *run, size_t at)
     if (command->id == COMMAND_WATCH || command->across == ACROSS_ALL_SHARDS) {
         return PLACE_SEVERAL;
     }
+    if (is_definition(command)) {
+        return SHARD_FIRST;
+    }
     const struct command_arguments *arguments =
         forward_decode(executor_of_run(run), forward_item_command(forwarding, at));
     uint32_t place = command->id == COMMAND_EXEC ? place_of_exec(run, item, arguments)
@@ -132,10 +135,10 @@ static uint32_t place_of_item(const struct run *run, size_t at)
     return place == PLACE_ANY ? default_shard(run, item) : place;
 }
 
-/* A script that only reads is not logged, and a command that blocks holds up the later ones. */
+/* A script that only reads is not logged, and a command that waits holds up the later ones. */
 static bool runs_alone(const struct forward_item *item)
 {
-    return item->may_block ||
+    return item->may_block || is_definition(item->command) ||
            (item->command->class == COMMAND_CLASS_READ && uses_other_keys(item->command));
 }
 
@@ -209,6 +212,7 @@ static void add_item(struct run *run, size_t at, uint32_t shard)
         claim_keys(run, share, item->command, arguments);
     }
     share->command_flags |= item->flags;
+    run->changes_definitions |= is_definition(item->command);
     buf_append_slice(&share->commands, command);
     (void)run_add_step(run, at, MERGE_FIRST);
     run_note_piece(run, share);
@@ -294,6 +298,7 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         survey.needs_lending |= place == PLACE_SEVERAL && part->across != ACROSS_SPLIT;
         survey.has_definitions |= definitions_are_changed_by(part);
         run->claims_all |= part->across == ACROSS_ALL_SHARDS;
+        run->changes_definitions |= is_definition(part);
         run->needs_user |= uses_other_keys(part) || is_definition(part);
         run->is_read &= part->class == COMMAND_CLASS_READ && !uses_other_keys(part);
     }
@@ -467,6 +472,9 @@ static size_t size_of_shares(const struct run *run)
 
 void run_plan(struct run *run)
 {
+    if (run_define_by_message(run)) {
+        return;
+    }
     uint32_t place = place_of_item(run, 0);
     if (place == PLACE_SEVERAL) {
         plan_alone(run);

@@ -24,7 +24,6 @@
 #include "client/scripting/script_calls.h"
 #include "client/scripting/script_debug.h"
 #include "client/scripting/script_renewals.h"
-#include "client/shard/definition_commands.h"
 #include "client/shard/routing.h"
 #include "client/shard/script_sharing.h"
 #include "client/stats/client_stats.h"
@@ -67,11 +66,6 @@ static const struct slice *hide_passwords(struct executor *executor, const struc
 
 static enum execute_result take(struct offer *offer)
 {
-    if (session_waits_for(offer->session, WAIT_DEFINITIONS) &&
-        definition_commands_resume(offer->session, offer->arguments, offer->arguments_count,
-                                   &offer->result)) {
-        return offer->result;
-    }
     if (!offer_may_enter(offer)) {
         return offer->result;
     }
@@ -280,10 +274,6 @@ static enum execute_result execute_write(struct session *session, const struct c
     if (disk_full_refuses(replica, command->id == COMMAND_EXEC ? 0 : flags, refusal) ||
         eviction_refuses(replica, command, flags, refusal)) {
         return executor_refuse(session, command, refusal);
-    }
-    if ((command->flags & COMMAND_FLAG_NOSCRIPT) != 0 &&
-        definition_commands_take(session, command, arguments)) {
-        return definition_commands_send(session, arguments, arguments_count);
     }
     if (!has_room_for_writes(replica)) {
         return replica_is_stuck(replica)

@@ -294,12 +294,38 @@ static bool check_protocol(struct offer *offer)
                          "HELLO before MULTI");
 }
 
+/* A new shard's own users must not reach shard 0, where the same names may stand for others. */
 static bool check_definitions(struct offer *offer)
 {
-    const char *error = offer->session->transaction->is_open && !forward_is_on(offer->session)
+    struct session *session = offer->session;
+    if (!definitions_are_changed_by(offer->command) || offer->command->id == COMMAND_SCRIPT_LOAD) {
+        return true;
+    }
+    if (definitions_are_awaited(replica_of(offer))) {
+        (void)(session->requests_count == 0 && session_wait_for_definitions(session));
+        return hold(offer);
+    }
+    const char *error = session->transaction->is_open && !forward_is_on(session)
                             ? definitions_find_refusal(replica_of(offer), offer->command)
                             : NULL;
     return error == NULL || refuse(offer, error);
+}
+
+/* The wait ends before the other checks, because the users may have been replaced. */
+static bool check_new_shard(struct offer *offer)
+{
+    struct session *session = offer->session;
+    if (!session_waits_for(session, WAIT_DEFINITIONS)) {
+        return true;
+    }
+    if (!definitions_are_awaited(replica_of(offer))) {
+        session_wait_end(session);
+        return true;
+    }
+    return executor_now_ms(session->executor) < session->wait.until_ms
+               ? hold(offer)
+               : refuse_now(offer, "CLUSTERDOWN this new shard has not received the cluster's "
+                                   "users yet. The command was not run");
 }
 
 static bool check_watch(struct offer *offer)
@@ -347,7 +373,7 @@ bool offer_may_enter(struct offer *offer)
     buf_clear(&executor->scratch);
     struct reply nowhere = {.out = &executor->scratch, .protocol = session->reply.protocol};
     offer->command = command_resolve(offer->arguments, offer->arguments_count, &nowhere);
-    if (!check_queue(offer) || !check_implied_login(offer) || !check_name_and_login(offer)) {
+    if (!check_new_shard(offer) || !check_queue(offer) || !check_implied_login(offer) || !check_name_and_login(offer)) {
         return false;
     }
     session->last_used_ms = executor_now_ms(executor);

@@ -2,7 +2,6 @@
 #include "client/shard/script_sharing.h"
 
 #include "client/executor_internal.h"
-#include "client/numbering.h"
 #include "client/transaction.h"
 #include "replica/shard/definitions.h"
 
@@ -31,6 +30,14 @@ static bool find_unshared(struct replica *replica, const struct command *command
                                               : definitions_find_evaluated(replica, argument, text);
 }
 
+/* A cluster client loads its scripts on every shard, so its pipelines need not wait. */
+static bool shares(const struct session *session, const struct command *command)
+{
+    return forward_is_on(session) ||
+           (command->id == COMMAND_SCRIPT_LOAD && session->requests_count == 0 &&
+            !session->transaction->is_open && definitions_are_shared(session->executor->replica));
+}
+
 /* Loads the scripts of the arguments from first up to end. */
 static bool load_scripts(struct session *session, const struct command *command,
                          const struct slice *arguments, uint32_t first, uint32_t end)
@@ -41,7 +48,7 @@ static bool load_scripts(struct session *session, const struct command *command,
         }
         first = session->wait.argument + 1;
         session_wait_end(session);
-    } else if (session_waits(session) || !forward_is_on(session)) {
+    } else if (session_waits(session) || !shares(session, command)) {
         return false; /* a command that waits for something else has passed already */
     }
     for (uint32_t i = first; i < end; i++) {
@@ -63,9 +70,7 @@ bool script_sharing_holds(struct session *session, const struct command *command
     if (id == COMMAND_EVALSHA || id == COMMAND_EVALSHA_RO) {
         return load_scripts(session, command, arguments, 1, 2);
     }
-    /* Such a SCRIPT LOAD runs on one shard, and does not wait for the others. */
-    bool is_single = session->numbering->is_on || session->transaction->is_open;
-    if (id == COMMAND_SCRIPT_EXISTS || (id == COMMAND_SCRIPT_LOAD && is_single)) {
+    if (id == COMMAND_SCRIPT_EXISTS || id == COMMAND_SCRIPT_LOAD) {
         return load_scripts(session, command, arguments, 2, arguments_count);
     }
     if ((id == COMMAND_EVAL || id == COMMAND_EVAL_RO) && forward_is_on(session)) {

@@ -1,8 +1,8 @@
 /* script_sharing.h -- private: a plain client's EVALSHA finds the script of its EVAL on any shard.
  *
- * When a command names such a script by its digest for the first time, the node loads the script on
- * all shards, as SCRIPT LOAD does. It also does so before a SCRIPT LOAD that has a number or is in
- * MULTI. The command is stalled meanwhile.
+ * Before SCRIPT LOAD, and when a command first names such a script by its digest, the node loads the
+ * script on all shards. The command is stalled meanwhile. SCRIPT LOAD then runs in this shard's log,
+ * so it also works while shard 0 is down.
  */
 #ifndef QUORUM_CLIENT_SHARD_SCRIPT_SHARING_H
 #define QUORUM_CLIENT_SHARD_SCRIPT_SHARING_H

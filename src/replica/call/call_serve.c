@@ -15,6 +15,7 @@
 #include "replica/resources/disk_full.h"
 #include "replica/resources/eviction.h"
 #include "replica/resources/memory_guard.h"
+#include "replica/shard/definitions.h"
 
 enum { AWAITED_MS = 1000, FORGET_MS = 60 * 1000, REFUSAL_BYTES = 512 };
 _Static_assert((int)DISK_REFUSAL_BYTES <= REFUSAL_BYTES &&
@@ -264,6 +265,9 @@ static const char *find_refusal(struct replica *replica, const struct call *call
         return text;
     }
     const char *error = replicas_up_find_refusal(replica, any, call->command_flags);
+    if (error == NULL && replica->calls->sender_lacks_password) {
+        error = definitions_find_password_refusal(replica, call->commands);
+    }
     return error != NULL || call->kind == CALL_LOCK
                ? error
                : memory_guard_find_size_refusal(replica, call->commands.size);

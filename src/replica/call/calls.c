@@ -63,13 +63,21 @@ struct call_origin calls_origin(const struct replica *replica)
                                 replica->calls->incarnation};
 }
 
+uint64_t calls_applied_node(const struct replica *replica)
+{
+    const struct call_name *name = &replica->calls->running.name;
+    return name->number == 0 ? 0 : name->origin.node;
+}
+
 void calls_receive(struct replica *replica, const struct shard_message *message)
 {
     if (message->address[0] == '\0') {
         return; /* its sender is no member any more */
     }
     if (message->type == SHARD_MESSAGE_CALLS) {
+        replica->calls->sender_lacks_password = !message->has_password;
         call_serve_receive(replica, message);
+        replica->calls->sender_lacks_password = false;
     } else {
         call_links_receive(replica, message);
     }

@@ -79,6 +79,8 @@ bool calls_is_locked(const struct replica *replica, struct slice key);
 
 /* The client of the call whose commands or effects are being applied; else 0. */
 uint64_t calls_applied_client(const struct replica *replica);
+/* The node that has sent the call whose commands are being applied; else 0. */
+uint64_t calls_applied_node(const struct replica *replica);
 
 struct call_figures {
     uint64_t locks;          /* granted */

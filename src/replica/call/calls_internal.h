@@ -44,6 +44,7 @@ struct calls {
     uint64_t reads_bytes;      /* of both */
     uint64_t lock_reads_index; /* the applied index at the last look at them; 0: look again */
     struct running_call running;
+    bool sender_lacks_password; /* of the message that is being received */
     struct list recoveries;
     uint64_t recover_at_ms;
 

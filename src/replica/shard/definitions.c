@@ -7,17 +7,16 @@ struct definitions *definitions_create(void)
 {
     struct definitions *definitions = mem_alloc_zeroed(1, sizeof(*definitions));
     list_init(&definitions->requests);
-    list_init(&definitions->callers);
     return definitions;
 }
 
 void definitions_destroy(struct definitions *definitions)
 {
-    definitions_end_request(definitions->offer);
-    while (list_pop_front(&definitions->requests) != NULL) {
-        /* Their owners end them later. */
+    /* The owners end their requests later, but the calls end with the replica. */
+    for (struct list *link; (link = list_pop_front(&definitions->requests)) != NULL;) {
+        LIST_MEMBER(link, struct definition_request, link)->call = NULL;
     }
-    definitions_forget_callers(definitions);
+    definitions_end_request(definitions->offer);
     definitions_forget_evaluated(definitions);
     mem_free(definitions);
 }
@@ -34,8 +33,5 @@ void definitions_turn(struct replica *replica)
     definitions_request_turn(replica);
     if (replica->shards->state.number == SHARD_FIRST && shards_is_leading(replica)) {
         definitions_copy_turn(replica);
-        definitions_serve_turn(replica);
-    } else {
-        definitions_forget_callers(replica->shards->definitions);
     }
 }

@@ -5,8 +5,8 @@
  * SCRIPT LOAD is the exception: a script is named by its text, so any shard may load one at once.
  * Its leader then offers the script to shard 0.
  *
- *     definitions_request.c   any node takes a command to shard 0, and waits for all shards
- *     definitions_serve.c     the leader of shard 0 proposes it, and answers
+ *     definitions_request.c   a node takes its own command to shard 0, and waits for all shards
+ *     definitions_message.c   the transport of version 0.3.0, in place of a call
  *     definitions_run.c       such a command at its place in a log
  *     definitions_copy.c      the leader of shard 0 sends what another shard lacks
  *     definitions_apply.c     that shard applies it
@@ -24,7 +24,10 @@ struct definition_request;
 struct replica;
 
 /* Whether a command of the log changes definitions. */
-bool definitions_are_changed_by(const struct command *command);
+static inline bool definitions_are_changed_by(const struct command *command)
+{
+    return command->across == ACROSS_DEFINITION;
+}
 
 /* Whether there are other shards, or this cluster is about to become one. Otherwise nothing below
  * needs to be asked. */
@@ -61,16 +64,27 @@ enum definition_outcome {
     DEFINITION_NOT_DONE, /* and it never will be */
 };
 
-/* Takes a command to shard 0, where it runs at most once. Only its arguments and user are used, and
- * they are copied. The caller ends the request with definitions_end_request. */
+/* Whether a change goes to shard 0 as an ordinary call. If not, it needs definitions_begin_request.
+ * Restored shards take no calls until all are admitted. In a call, version 0.3.0 does not put
+ * options into effect, and does not notice the repeated command of a cluster client. */
+bool definitions_go_by_call(const struct replica *replica, const struct command *command,
+                            bool is_for_shard);
+
+/* The error for a call of a node without requirepass, if it begins with a change by "default". */
+const char *definitions_find_password_refusal(const struct replica *replica, struct slice commands);
+
+/* Copies a command and takes it to shard 0, where it runs at most once. Its database is 0, or
+ * BATCH_IS_FOR_SHARD. The caller ends the request with definitions_end_request. */
 struct definition_request *definitions_begin_request(struct replica *replica,
                                                      const struct given_command *given);
-/* The same for a SCRIPT LOAD of the node itself, which needs no permission. */
+/* Begins a SCRIPT LOAD of the node itself, which needs no permission, and waits briefly. */
 struct definition_request *definitions_begin_load(struct replica *replica, struct slice text);
+/* Only waits for all shards, after a call has got this reply at this index of shard 0's log. */
+struct definition_request *definitions_begin_wait(struct replica *replica, struct slice reply,
+                                                  uint64_t index);
 void definitions_end_request(struct definition_request *request);
 
-/* Unless the request waits, appends the reply for its client: that of the command, or an error.
- * SCRIPT LOAD does not wait long, and is done as soon as this shard has the script. */
+/* Unless the request waits, appends the reply for its client: that of the command, or an error. */
 enum definition_outcome definitions_hear(struct replica *replica,
                                          const struct definition_request *request,
                                          struct reply *reply);

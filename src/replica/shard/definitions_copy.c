@@ -22,7 +22,7 @@ struct selection {
 };
 
 /* Each generation has a history of its own. */
-static uint64_t own_history(const struct replica *replica)
+uint64_t definitions_own_history(const struct replica *replica)
 {
     const struct shard_generation own = identity_own(replica);
     return hash_bytes(own.nonce, slice_of(own.group.bytes, sizeof(own.group.bytes))) | 1;
@@ -31,7 +31,7 @@ static uint64_t own_history(const struct replica *replica)
 void definitions_check_history(const struct replica *replica, struct shard_status *status)
 {
     if (replica->shards->state.number == SHARD_FIRST && status->definitions_history != 0 &&
-        status->definitions_history != own_history(replica)) {
+        status->definitions_history != definitions_own_history(replica)) {
         status->definitions = 0;
         status->definitions_staged = 0;
     }
@@ -93,7 +93,7 @@ static size_t begin_copy(struct replica *replica, uint32_t shard, uint64_t base,
 {
     struct selection selection = {.from = from};
     struct shard_step step = {.type = STEP_DEFINITIONS,
-                              .request = own_history(replica),
+                              .request = definitions_own_history(replica),
                               .move = base,
                               .token = from,
                               .definitions = replica->shards->state.definitions};

@@ -21,6 +21,28 @@ enum { DEFINITIONS_COMMAND_BYTES_MAX = 64 * 1024 * 1024 };
 #define DEFINITIONS_TOO_LARGE                                                                      \
     "ERR in a sharded cluster, a command that changes users or functions may have at most 64 MB"
 
+#define DEFINITIONS_NO_PASSWORD                                                                    \
+    "ERR shard 0 has requirepass, and this node has none. Set requirepass on every node of every " \
+    "shard"
+
+struct definition_request {
+    struct list link;
+    bool loads_script;
+    bool may_have_run;
+    uint64_t until_ms;
+    uint64_t due_ms;
+    uint32_t attempts;
+    struct buf command; /* as in a call, or as in a DEFINE message */
+    struct open_call *call;
+    uint64_t id; /* of its DEFINE messages; 0: it goes by a call */
+    uint64_t ticket;
+    struct buf user;
+    struct buf reply; /* empty until the command has run */
+    uint64_t index;   /* of shard 0's log; its state has the change from there on */
+    uint64_t version; /* that all shards must reach; 0: it is not known yet */
+    uint32_t lacking; /* a shard that has not confirmed the change; SHARD_NONE: all have */
+};
+
 /* What the leader of shard 0 has last sent to a shard. */
 struct definitions_sent {
     uint64_t version;
@@ -37,9 +59,7 @@ struct definitions {
     uint32_t offers_failed;
     uint64_t load_failed_ms; /* when a SCRIPT LOAD last waited in vain; 0: none has */
     uint32_t load_lacking;   /* for this shard */
-    /* definitions_serve.c */
-    struct list callers;
-    /* definitions_run.c: the forwarded command that is being applied */
+    /* definitions_run.c: the command of a DEFINE message that is being applied */
     bool is_forwarded;
     uint64_t forwarded_request;
     uint64_t forwarded_node;
@@ -82,14 +102,19 @@ uint64_t definitions_next_ticket(const struct replica *replica);
 /* Sets the version and the reply of an answer, if its request has run. */
 void definitions_find_answer(const struct replica *replica, struct definition_answer *answer);
 
+/* Whether shard 0 refuses this user's changes from a node without requirepass. */
+bool definitions_need_password(const struct replica *replica, struct slice user);
+
 /* Adds a call to this node's writes. */
 void definitions_propose(struct replica *replica, const struct definition_call *call);
 
 /* ---- The rest of definitions_*.c ---- */
 
 void definitions_request_turn(struct replica *replica);
-void definitions_serve_turn(struct replica *replica);
-void definitions_forget_callers(struct definitions *definitions);
+void definitions_note_reply(struct definition_request *request, struct slice reply, uint64_t index);
+/* The first shard from this number on that has not reported the version, or SHARD_NONE. */
+uint32_t definitions_find_lacking(const struct replica *replica, uint64_t version, uint32_t from);
+void definitions_send_message(struct replica *replica, struct definition_request *request);
 void definitions_forget_evaluated(struct definitions *definitions);
 void definitions_copy_turn(struct replica *replica);
 

@@ -1,34 +1,17 @@
-/* definitions_request.c -- takes a command to shard 0, and waits until all shards have its change.
- *
- * A request first asks for a ticket. The command leaves this node only after that, so a request
- * that finds no leader is provably not done.
+/* definitions_request.c -- takes a command of this node to shard 0, and waits until all shards have
+ * a change. The reports of the shards' leaders show that, and a waiting node asks for them.
  */
 #include "replica/shard/definitions_internal.h"
 
-#include "base/hash.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "command/scripting/script_store.h"
+#include "replica/call/calls.h"
 #include "script/digest.h"
 
-/* SCRIPT LOAD waits at most so long for the other shards. */
+/* The longest time that SCRIPT LOAD waits for the other shards. */
 enum { SCRIPT_WAIT_MS = 1000 };
-
-struct definition_request {
-    struct list link;
-    bool loads_script;
-    uint64_t id;
-    uint64_t until_ms;
-    uint64_t resend_ms;
-    uint32_t attempts;
-    struct buf user;
-    struct buf words;
-    /* As answered. */
-    uint64_t ticket;
-    uint64_t version;
-    uint32_t lacking;
-    struct buf reply;
-};
 
 bool definitions_are_awaited(const struct replica *replica)
 {
@@ -70,51 +53,61 @@ bool definitions_want_script(const struct replica *replica, struct slice text)
             shards_silent_ms(replica, SHARD_FIRST) <= SHARD_SILENT_MS_MAX);
 }
 
-/* ---- Sending ---- */
+/* ---- Requests ---- */
 
-static bool is_too_large(const struct definition_request *request)
+bool definitions_go_by_call(const struct replica *replica, const struct command *command,
+                            bool is_for_shard)
 {
-    return buf_size(&request->words) > DEFINITIONS_COMMAND_BYTES_MAX;
+    bool has_level = replica->shards->state.number == SHARD_FIRST
+                         ? keyspace_level(replica->keyspace) >= LEVEL_DEFINITION_CALLS
+                         : shard_identity_generation(replica, SHARD_FIRST) != 0;
+    return !replica->shards->is_restoring &&
+           (has_level || (!is_for_shard && command->id != COMMAND_QUORUM_SET));
 }
 
-static void send_call(struct replica *replica, struct definition_request *request)
+static struct definition_request *add_request(struct replica *replica)
 {
-    enum { BYTES_PER_MS = 64 * 1024 };
-    struct shard_id shard = shards_own_id(replica);
-    struct definition_call call = {
-        .request = request->id,
-        .ticket = request->ticket,
-        .node = hash_bytes(replica->self, slice_of(shard.bytes, sizeof(shard.bytes)))};
-    if (request->ticket != 0 && buf_size(&request->reply) == 0) {
-        call.user = buf_slice(&request->user);
-        call.words = buf_slice(&request->words);
-    }
-    struct buf body = {0};
-    definition_call_encode(&call, &body);
-    shard_send_begin(replica, SHARD_MESSAGE_DEFINE, SHARD_FIRST, buf_slice(&body));
-    shard_send_to_leader(replica, SHARD_FIRST, request->attempts++);
-    request->resend_ms = replica->now_ms + SHARD_RESEND_MS + call.words.size / BYTES_PER_MS;
-    buf_deinit(&body);
+    struct definition_request *request = mem_alloc_zeroed(1, sizeof(*request));
+    request->until_ms = replica->now_ms + replica->options.request_timeout_ms;
+    list_push_back(&replica->shards->definitions->requests, &request->link);
+    replica->has_new_requests = true;
+    shards_wake_at(replica, replica->now_ms);
+    return request;
+}
+
+void definitions_note_reply(struct definition_request *request, struct slice reply, uint64_t index)
+{
+    buf_append_slice(&request->reply, reply);
+    request->index = index;
+    request->lacking = reply.bytes[0] == '-' ? SHARD_NONE : SHARD_FIRST;
+    request->attempts = 0;
+    request->due_ms = 0;
+}
+
+struct definition_request *definitions_begin_wait(struct replica *replica, struct slice reply,
+                                                  uint64_t index)
+{
+    struct definition_request *request = add_request(replica);
+    definitions_note_reply(request, reply, index);
+    return request;
 }
 
 struct definition_request *definitions_begin_request(struct replica *replica,
                                                      const struct given_command *given)
 {
-    struct definition_request *request = mem_alloc_zeroed(1, sizeof(*request));
-    uint64_t wait_ms = replica->options.request_timeout_ms;
-    request->loads_script =
-        command_lookup_words(given->arguments, given->arguments_count)->id == COMMAND_SCRIPT_LOAD;
-    request->id = shards_new_request(replica);
-    request->until_ms =
-        replica->now_ms + (request->loads_script ? min_u64(wait_ms, SCRIPT_WAIT_MS) : wait_ms);
-    buf_append_slice(&request->user,
-                     given->user.bytes == NULL ? SLICE_LITERAL("default") : given->user);
-    for (uint32_t i = 0; i < given->arguments_count; i++) {
-        bytes_put_slice(&request->words, given->arguments[i]);
+    const struct command *command = command_lookup_words(given->arguments, given->arguments_count);
+    struct definition_request *request = add_request(replica);
+    if (definitions_go_by_call(replica, command, given->database == BATCH_IS_FOR_SHARD)) {
+        batch_put_command_with(&request->command, given->database, given->arguments,
+                               given->arguments_count, &(struct command_tail){.user = given->user});
+    } else {
+        request->id = shards_new_request(replica);
+        buf_append_slice(&request->user,
+                         given->user.bytes == NULL ? SLICE_LITERAL("default") : given->user);
+        bytes_put_slices(&request->command, given->arguments, given->arguments_count);
     }
-    list_push_back(&replica->shards->definitions->requests, &request->link);
-    if (!is_too_large(request)) {
-        send_call(replica, request);
+    if (buf_size(&request->command) > DEFINITIONS_COMMAND_BYTES_MAX) {
+        definitions_note_reply(request, SLICE_LITERAL("-" DEFINITIONS_TOO_LARGE "\r\n"), 0);
     }
     return request;
 }
@@ -124,7 +117,10 @@ struct definition_request *definitions_begin_load(struct replica *replica, struc
     const struct slice words[] = {SLICE_LITERAL("SCRIPT"), SLICE_LITERAL("LOAD"), text};
     const struct given_command given = {
         .arguments_count = 3, .arguments = words, .user = SLICE_LITERAL("")};
-    return definitions_begin_request(replica, &given);
+    struct definition_request *request = definitions_begin_request(replica, &given);
+    request->loads_script = true;
+    request->until_ms = min_u64(request->until_ms, replica->now_ms + SCRIPT_WAIT_MS);
+    return request;
 }
 
 void definitions_end_request(struct definition_request *request)
@@ -132,59 +128,105 @@ void definitions_end_request(struct definition_request *request)
     if (request != NULL) {
         list_remove(&request->link);
         buf_deinit(&request->user);
-        buf_deinit(&request->words);
+        calls_close(request->call);
+        buf_deinit(&request->command);
         buf_deinit(&request->reply);
         mem_free(request);
     }
 }
 
-/* ---- Answers ---- */
-
-void definitions_receive_answer(struct replica *replica, struct slice body)
+/* A call that has provably not run, for example because of a lock, is followed by another. */
+static void drive_call(struct replica *replica, struct definition_request *request)
 {
-    struct list *requests = &replica->shards->definitions->requests;
-    struct definition_answer answer;
-    if (!definition_answer_decode(body, &answer)) {
+    const struct call_answer *answer = request->call == NULL ? NULL : calls_answer(request->call);
+    if (request->call == NULL && replica->now_ms >= request->due_ms &&
+        calls_can_reach(replica, SHARD_FIRST)) {
+        request->call = calls_open(replica, SHARD_FIRST, false, NULL);
+        request->may_have_run = true;
+        calls_send(replica, request->call,
+                   &(struct call){.kind = CALL_RUN, .commands = buf_slice(&request->command)},
+                   request->until_ms);
+    } else if (answer != NULL && answer->replies.size > 0) {
+        definitions_note_reply(request, answer->replies, answer->index);
+    } else if (answer != NULL && answer->outcome >= CALL_MOVED && answer->outcome != CALL_LOST &&
+               answer->outcome != CALL_UNKNOWN) {
+        calls_close(request->call);
+        request->call = NULL;
+        request->may_have_run = false;
+    }
+    if (replica->now_ms >= request->due_ms && buf_size(&request->reply) == 0) {
+        request->due_ms = replica->now_ms + SHARD_RESEND_MS;
+    }
+}
+
+uint32_t definitions_find_lacking(const struct replica *replica, uint64_t version, uint32_t from)
+{
+    const struct shards *shards = replica->shards;
+    const struct shard_status *first = shards_status(replica, SHARD_FIRST);
+    uint64_t history = first == NULL ? 0 : first->definitions_history;
+    for (uint32_t i = from; i < LIMIT_SHARDS; i++) {
+        const struct shard_status *status = shards_status(replica, i);
+        bool has_it = i == shards->state.number
+                          ? shards->state.definitions >= version
+                          : status != NULL && status->definitions >= version &&
+                                (history == 0 || status->definitions_history == history);
+        if (shards->catalog->shards[i].exists && !has_it) {
+            return i;
+        }
+    }
+    return SHARD_NONE;
+}
+
+/* The first report of shard 0 that covers the command's entry has the version to wait for. */
+static void watch_shards(struct replica *replica, struct definition_request *request)
+{
+    enum { DOUBLINGS_MAX = 7 };
+    const struct shard_state *state = &replica->shards->state;
+    const struct shard_status *first = shards_status(replica, SHARD_FIRST);
+    if (request->version == 0 && state->number == SHARD_FIRST) {
+        request->version = replica->applied_index >= request->index ? state->definitions : 0;
+    } else if (request->version == 0 && first != NULL && first->index >= request->index) {
+        request->version = first->definitions;
+    }
+    uint64_t version = request->version == 0 ? UINT64_MAX : request->version;
+    request->lacking = definitions_find_lacking(replica, version, SHARD_FIRST);
+    if (replica->now_ms < request->due_ms) {
         return;
     }
-    for (struct list *link = requests->next; link != requests; link = link->next) {
-        struct definition_request *request = LIST_MEMBER(link, struct definition_request, link);
-        bool has_reply = buf_size(&request->reply) > 0;
-        if (request->id != answer.request) {
-            continue;
-        }
-        if (request->ticket == 0 && replica->now_ms < request->until_ms) {
-            request->ticket = answer.ticket;
-            request->attempts--; /* the same way again */
-            send_call(replica, request);
-        } else if (answer.reply.size > 0 && !(has_reply && request->lacking == SHARD_NONE)) {
-            request->version = answer.version;
-            request->lacking = answer.lacking;
-            buf_clear(&request->reply);
-            buf_append_slice(&request->reply, answer.reply);
+    for (uint32_t i = request->lacking; i != SHARD_NONE;
+         i = definitions_find_lacking(replica, version, i + 1)) {
+        if (i != state->number) {
+            shard_send_begin(replica, SHARD_MESSAGE_ASK, i, slice_of(NULL, 0));
+            shard_send_to_leader(replica, i, request->attempts);
         }
     }
+    request->due_ms = replica->now_ms + (1u << min_u64(request->attempts++, DOUBLINGS_MAX));
 }
 
-/* Whether the command has run, and this node shows its change. */
-static bool has_arrived(const struct replica *replica, const struct definition_request *request)
+enum definition_outcome definitions_hear(struct replica *replica,
+                                         const struct definition_request *request,
+                                         struct reply *reply)
 {
-    return buf_size(&request->reply) > 0 && replica->shards->state.definitions >= request->version;
-}
-
-static enum definition_outcome give_up(const struct replica *replica,
-                                       const struct definition_request *request,
-                                       struct reply *reply)
-{
-    if (buf_size(&request->reply) > 0) {
+    bool has_run = buf_size(&request->reply) > 0;
+    if (has_run && request->lacking == SHARD_NONE) {
+        buf_append_slice(reply->out, buf_slice(&request->reply));
+        return DEFINITION_DONE;
+    }
+    if (replica->now_ms < request->until_ms) {
+        return DEFINITION_WAITS;
+    }
+    if (request->loads_script) {
+        replica->shards->definitions->load_failed_ms = replica->now_ms;
+        replica->shards->definitions->load_lacking = request->lacking;
+    }
+    if (has_run) {
         reply_error_format(reply,
                            "UNKNOWN shard 0 has made the change, but shard %u has not confirmed "
                            "it. That shard gets it as soon as it has a leader and can be reached",
-                           request->lacking == SHARD_NONE ? replica->shards->state.number
-                                                          : request->lacking);
+                           request->lacking);
         return DEFINITION_PARTLY;
     }
-    if (request->ticket != 0) {
+    if (request->may_have_run) {
         reply_error(reply, "UNKNOWN shard 0 has not confirmed the change in time. If it makes the "
                            "change, all shards get it");
         return DEFINITION_UNKNOWN;
@@ -194,40 +236,13 @@ static enum definition_outcome give_up(const struct replica *replica,
     return DEFINITION_NOT_DONE;
 }
 
-enum definition_outcome definitions_hear(struct replica *replica,
-                                         const struct definition_request *request,
-                                         struct reply *reply)
-{
-    if (is_too_large(request)) {
-        reply_error(reply, DEFINITIONS_TOO_LARGE);
-        return DEFINITION_DONE;
-    }
-    bool is_here = has_arrived(replica, request);
-    if (!is_here || request->lacking != SHARD_NONE) {
-        if (replica->now_ms < request->until_ms) {
-            return DEFINITION_WAITS;
-        }
-        if (request->loads_script) {
-            struct definitions *definitions = replica->shards->definitions;
-            definitions->load_failed_ms = replica->now_ms;
-            definitions->load_lacking =
-                is_here && request->lacking < LIMIT_SHARDS ? request->lacking : SHARD_FIRST;
-        }
-        if (!request->loads_script || !is_here) {
-            return give_up(replica, request, reply);
-        }
-    }
-    buf_append_slice(reply->out, buf_slice(&request->reply));
-    return DEFINITION_DONE;
-}
-
 /* ---- Scripts that were loaded on this shard ---- */
 
 static void end_offer(struct replica *replica)
 {
     struct definitions *definitions = replica->shards->definitions;
     const struct definition_request *offer = definitions->offer;
-    bool is_taken = has_arrived(replica, offer) && offer->version != 0;
+    bool is_taken = offer->version != 0 && replica->shards->state.definitions >= offer->version;
     if (!is_taken && replica->now_ms < offer->until_ms) {
         return;
     }
@@ -274,13 +289,17 @@ void definitions_request_turn(struct replica *replica)
     }
     for (struct list *link = requests->next; link != requests; link = link->next) {
         struct definition_request *request = LIST_MEMBER(link, struct definition_request, link);
-        if (replica->now_ms >= request->until_ms || is_too_large(request)) {
+        if (replica->now_ms >= request->until_ms || request->lacking == SHARD_NONE) {
             continue;
         }
-        uint64_t lag_ms = shard_lag_ms(replica, SHARD_FIRST, NULL);
-        if (replica->now_ms >= request->resend_ms + lag_ms) {
-            send_call(replica, request);
+        if (buf_size(&request->reply) == 0 && request->id == 0) {
+            drive_call(replica, request);
+        } else if (buf_size(&request->reply) == 0 && replica->now_ms >= request->due_ms) {
+            definitions_send_message(replica, request);
         }
-        shards_wake_at(replica, min_u64(request->resend_ms + lag_ms, request->until_ms));
+        if (buf_size(&request->reply) > 0 && request->lacking != SHARD_NONE) {
+            watch_shards(replica, request);
+        }
+        shards_wake_at(replica, min_u64(request->due_ms, request->until_ms));
     }
 }

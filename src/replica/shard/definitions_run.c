@@ -1,15 +1,19 @@
 /* definitions_run.c -- a command that changes definitions, at its place in the log of a shard.
  *
- * A forwarded command is in an ordinary batch, so permissions, budgets and quarantine apply to it.
- * One more word precedes it there: MARK, and the request, ticket and node of its call, a u64 each.
+ * The command of a DEFINE message is in an ordinary batch, after one more word: MARK, and the
+ * request, ticket and node of the message, a u64 each.
  */
 #include "replica/shard/definitions_internal.h"
 
+#include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "command/meter.h"
 #include "command/scripting/function_store.h"
 #include "kv/value.h"
+#include "replica/call/calls.h"
+#include "replica/settings/access.h"
+#include "replica/settings/shared_options.h"
 #include "script/digest.h"
 
 #define MARK SLICE_LITERAL("forwarded:")
@@ -19,11 +23,6 @@ enum {
     REMEMBERED_REQUESTS = 1024,
     ANSWER_KEY_BYTES = 2 + sizeof(uint64_t),
 };
-
-bool definitions_are_changed_by(const struct command *command)
-{
-    return command->across == ACROSS_DEFINITION;
-}
 
 const char *definitions_find_refusal(const struct replica *replica, const struct command *command)
 {
@@ -38,7 +37,28 @@ const char *definitions_find_refusal(const struct replica *replica, const struct
                  "this command outside MULTI and not as a numbered write, or send it to shard 0";
 }
 
-/* ---- Forwarded commands ---- */
+/* Anybody may be the default user on such a node. */
+bool definitions_need_password(const struct replica *replica, struct slice user)
+{
+    return replica->access->cluster.rules.has_password &&
+           (user.bytes == NULL || slice_equals(user, SLICE_LITERAL("default")));
+}
+
+const char *definitions_find_password_refusal(const struct replica *replica, struct slice commands)
+{
+    struct command_arguments first = {.count = 0};
+    struct bytes_reader reader = bytes_reader_of(commands);
+    bool is_read = replica->access->cluster.rules.has_password &&
+                   batch_get_command(&reader, &first) == RESULT_OK;
+    const struct command *command =
+        is_read ? command_lookup_words(first.slices, first.count) : NULL;
+    bool is_refused = command != NULL && definitions_are_changed_by(command) &&
+                      definitions_need_password(replica, first.user);
+    command_arguments_deinit(&first);
+    return is_refused ? DEFINITIONS_NO_PASSWORD : NULL;
+}
+
+/* ---- The commands of DEFINE messages ---- */
 
 static struct slice answer_key(uint64_t request, uint8_t key[ANSWER_KEY_BYTES])
 {
@@ -152,9 +172,25 @@ void definitions_end_forwarded(struct replica *replica)
  * DEFINITIONS_LAST_ROW: the version after the command, its digest, and its nodes, a u64 each.
  */
 
+static bool has_call_level(const struct replica *replica)
+{
+    return keyspace_level(replica->keyspace) >= LEVEL_DEFINITION_CALLS;
+}
+
+/* The node of the command's client, if that may be a cluster client; else 0. */
+static uint64_t find_sender(const struct replica *replica)
+{
+    const struct definitions *definitions = replica->shards->definitions;
+    if (definitions->is_forwarded) {
+        return definitions->forwarded_node;
+    }
+    return has_call_level(replica) && replica->arguments.is_for_shard ? calls_applied_node(replica)
+                                                                      : 0;
+}
+
 static bool may_be_repeated(const struct replica *replica, const struct command *command)
 {
-    return replica->shards->definitions->is_forwarded &&
+    return find_sender(replica) != 0 &&
            (command->id == COMMAND_ACL_SETUSER || command->id == COMMAND_FUNCTION_DELETE ||
             command->id == COMMAND_FUNCTION_RESTORE);
 }
@@ -177,7 +213,7 @@ static void describe(const struct replica *replica, const struct command_context
 /* Records the command's node if it is a repetition. */
 static bool take_repetition(struct replica *replica, const struct command_context *run)
 {
-    uint64_t node = replica->shards->definitions->forwarded_node;
+    uint64_t node = find_sender(replica);
     struct slice last = definitions_read(replica, DEFINITIONS_LAST_ROW);
     struct buf row = {0};
     describe(replica, run, &row);
@@ -201,7 +237,7 @@ static void note_last(struct replica *replica, const struct command_context *run
     struct buf row = {0};
     if (may_be_repeated(replica, run->command)) {
         describe(replica, run, &row);
-        bytes_put_u64(&row, replica->shards->definitions->forwarded_node);
+        bytes_put_u64(&row, find_sender(replica));
     }
     definitions_write(replica, DEFINITIONS_LAST_ROW, buf_slice(&row));
     buf_deinit(&row);
@@ -282,6 +318,8 @@ static void run_change(struct replica *replica, struct command_context *run)
 {
     const char *refusal = definitions_find_refusal(replica, run->command);
     bool has_others = shard_catalog_count(replica->shards->catalog) > 1;
+    bool is_plain = has_call_level(replica) && !replica->arguments.is_for_shard &&
+                    !replica->shards->definitions->is_forwarded;
     if (refusal != NULL) {
         reply_error(run->reply, refusal);
     } else if (run->command->id == COMMAND_SCRIPT_LOAD) {
@@ -290,7 +328,7 @@ static void run_change(struct replica *replica, struct command_context *run)
         reply_error(run->reply, DEFINITIONS_TOO_LARGE);
     } else if (may_be_repeated(replica, run->command) && take_repetition(replica, run)) {
         reply_ok(run->reply);
-    } else if (!has_others || !take_same_library(run)) {
+    } else if (!has_others || is_plain || !take_same_library(run)) {
         command_run(run);
         /* A FUNCTION RESTORE that fails has written the libraries again. */
         if (!has_failed(run) || run->command->id == COMMAND_FUNCTION_RESTORE) {
@@ -298,6 +336,9 @@ static void run_change(struct replica *replica, struct command_context *run)
         }
         if (!has_failed(run)) {
             note_last(replica, run);
+        }
+        if (run->command->id == COMMAND_QUORUM_SET && has_call_level(replica)) {
+            shared_options_changed(replica); /* apply.c does not see the commands of calls */
         }
     }
 }

@@ -80,7 +80,7 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
                                      shards->catalog == NULL ? 0 : shards->catalog->version,
                                  .definitions = state->definitions,
                                  .definitions_staged = state->definitions_staged,
-                                 .definitions_history = state->definitions_history,
+                                 .definitions_history = state->number == SHARD_FIRST ? definitions_own_history(replica) : state->definitions_history,
                                  .move = state->move,
                                  .is_purging = shards->is_purging,
                                  .has_conflict = catalog_has_conflict(replica),
