@@ -36,6 +36,7 @@ struct executor {
     struct forwarder *forwarder;
     struct readers *readers;
     struct resting *resting;
+    struct remote_scripts *remote_scripts;
     struct long_reads *long_reads;
     bool has_more_reads; /* than were answered in this turn */
     struct fanout *fanout;

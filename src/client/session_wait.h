@@ -74,6 +74,11 @@ struct shard_request {
     uint32_t attempts;
 };
 
+struct script_target {
+    uint64_t node; /* as in scripting/remote_scripts.h; 0: this node */
+    uint64_t run;  /* a value of its resting.runs */
+};
+
 struct session_wait {
     enum wait_kind kind;
     uint64_t until_ms;                          /* the waiting command checks its own deadline */
@@ -84,7 +89,7 @@ struct session_wait {
         bool is_aborted;                    /* WAIT_REPLICAS: by CLIENT UNBLOCK ... ERROR */
         uint64_t batch;                     /* WAIT_LOG_WRITE */
         struct snapshot_wait snapshot;      /* WAIT_SNAPSHOT */
-        uint64_t script_run;                /* WAIT_SCRIPT_KILL: a value of resting.runs */
+        struct script_target script;        /* WAIT_SCRIPT_KILL */
         uint64_t skip_request;              /* WAIT_SKIP */
         uint64_t round;                     /* WAIT_CHANGES, WAIT_CATCH_UP */
         uint64_t ticket;                    /* WAIT_MEMBERSHIP; 0: the outcome has been collected */

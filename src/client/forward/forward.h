@@ -96,7 +96,8 @@ void forwarder_deinit(struct executor *executor);
 
 void forwarding_init(struct forwarding *forwarding);
 
-/* Whether a command is forwarded. A change of the shared definitions is, also a cluster client's. */
+/* Whether a command is forwarded. A change of the shared definitions is, also a cluster client's.
+ */
 bool forward_takes(const struct session *session, const struct command *command,
                    const struct slice *arguments, uint32_t arguments_count);
 

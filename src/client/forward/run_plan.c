@@ -3,6 +3,7 @@
 
 #include "client/auth/acl_log.h"
 #include "client/auth/login.h"
+#include "client/scripting/remote_scripts.h"
 #include "command/acl/acl_user.h"
 #include "command/command_slots.h"
 #include "command/scripting/script_demands.h"
@@ -470,6 +471,33 @@ static size_t size_of_shares(const struct run *run)
     return bytes;
 }
 
+/* As on one server, a command waits for a long script, and gets BUSY at the threshold. A report
+ * from before the command's turn does not count, because the script may have ended since. */
+static void meet_long_script(struct run *run, uint32_t shard)
+{
+    struct executor *executor = executor_of_run(run);
+    struct forwarding *forwarding = run->session->forwarding;
+    const struct forward_item *item = forward_item_at(forwarding, 0);
+    const struct remote_script *script = remote_scripts_of_shard(executor, shard);
+    if (script == NULL || shard == shards_state(run->replica)->number ||
+        run->refusal != CALL_DONE || item->state != ITEM_WAITS) {
+        return;
+    }
+    if (remote_script_is_busy(executor, script) && !item->was_shown &&
+        script->heard_ms > item->taken_ms && script->heard_ms > forwarding->progress_ms) {
+        struct buf error = {0};
+        reply_error(&(struct reply){.out = &error}, resting_refusal(script->kind));
+        run_end_by(run,
+                   &(struct call_answer){.outcome = CALL_REFUSED, .replies = buf_slice(&error)},
+                   shard);
+        buf_deinit(&error);
+    } else {
+        forwarding->progress_ms = executor_now_ms(executor);
+        forwarding->tries.is_alone = true;
+        run_refuse(run, CALL_UNSENT, shard);
+    }
+}
+
 void run_plan(struct run *run)
 {
     if (run_define_by_message(run)) {
@@ -489,5 +517,6 @@ void run_plan(struct run *run)
         if (!calls_can_reach(run->replica, run->shares[i]->shard)) {
             run_refuse(run, CALL_UNSENT, run->shares[i]->shard);
         }
+        meet_long_script(run, run->shares[i]->shard);
     }
 }

@@ -23,7 +23,7 @@
 #include "client/request/applied.h"
 #include "client/request/long_reads.h"
 #include "client/request/readers.h"
-#include "client/scripting/resting.h"
+#include "client/scripting/remote_scripts.h"
 #include "client/scripting/script_renewals.h"
 #include "client/shard/questions.h"
 #include "client/stats/client_stats.h"
@@ -39,6 +39,7 @@ struct whole_executor {
     struct forwarder forwarder;
     struct readers readers;
     struct resting resting;
+    struct remote_scripts remote_scripts;
     struct long_reads long_reads;
     struct fanout fanout;
     struct pubsub pubsub;
@@ -68,6 +69,7 @@ static struct executor *allocate(void)
     executor->forwarder = &whole->forwarder;
     executor->readers = &whole->readers;
     executor->resting = &whole->resting;
+    executor->remote_scripts = &whole->remote_scripts;
     executor->long_reads = &whole->long_reads;
     executor->fanout = &whole->fanout;
     executor->pubsub = &whole->pubsub;
@@ -119,6 +121,7 @@ static void deinit(struct executor *executor)
     forward_events_deinit(executor->forward_events);
     pubsub_deinit(executor->pubsub);
     sentinel_deinit(executor->sentinel);
+    remote_scripts_deinit(executor->remote_scripts);
     questions_deinit(executor->questions);
     export_deinit(executor->export);
     slow_log_deinit(executor->slow_log);

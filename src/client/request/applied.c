@@ -388,6 +388,7 @@ static bool end_turn(void *context)
         readers_give_up(executor);
         long_reads_give_up(executor);
         forward_give_up(executor);
+        questions_turn(executor);
         (void)forward_events_turn(executor);
         (void)blocked_turn(executor);    /* for those whose time is over */
         executor_wake_stalled(executor); /* to be told that a script is at work */

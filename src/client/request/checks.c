@@ -15,7 +15,7 @@
 #include "client/request/refusal.h"
 #include "client/request/size_limit.h"
 #include "client/request/startup_wait.h"
-#include "client/scripting/resting.h"
+#include "client/scripting/remote_scripts.h"
 #include "client/scripting/script_debug.h"
 #include "client/shard/routing.h"
 #include "client/stats/monitor.h"
@@ -189,11 +189,13 @@ static bool check_busy(struct offer *offer)
 {
     struct session *session = offer->session;
     struct executor *executor = session->executor;
+    if (offer->command->id == COMMAND_FUNCTION_STATS && session->requests_count == 0 &&
+        remote_scripts_answer_stats(session, offer->command, offer->arguments,
+                                    offer->arguments_count)) {
+        return answered(offer);
+    }
     if (resting_allows(session, offer->command)) {
         return true;
-    }
-    if (resting_answer_stats(session, offer->command, offer->arguments, offer->arguments_count)) {
-        return answered(offer);
     }
     bool is_cut_off = replica_is_cut_off(executor->replica);
     if (!is_cut_off && !resting_is_busy(executor)) {
@@ -201,7 +203,7 @@ static bool check_busy(struct offer *offer)
     }
     size_t before = buf_size(&session->output);
     (void)refuse(offer, is_cut_off ? refusal_find_reason(executor->replica)
-                                   : resting_refusal(executor->resting));
+                                   : resting_refusal(resting_kind(executor->resting)));
     if (offer->command->id == COMMAND_EXEC && buf_size(&session->output) > before) {
         transaction_refuse_exec(session, before);
     }
@@ -373,7 +375,8 @@ bool offer_may_enter(struct offer *offer)
     buf_clear(&executor->scratch);
     struct reply nowhere = {.out = &executor->scratch, .protocol = session->reply.protocol};
     offer->command = command_resolve(offer->arguments, offer->arguments_count, &nowhere);
-    if (!check_new_shard(offer) || !check_queue(offer) || !check_implied_login(offer) || !check_name_and_login(offer)) {
+    if (!check_new_shard(offer) || !check_queue(offer) || !check_implied_login(offer) ||
+        !check_name_and_login(offer)) {
         return false;
     }
     session->last_used_ms = executor_now_ms(executor);

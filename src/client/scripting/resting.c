@@ -118,42 +118,23 @@ bool resting_allows(const struct session *session, const struct command *command
            (may_look && command->id != COMMAND_DEBUG);
 }
 
-bool resting_runs_function(const struct resting *resting)
+enum resting_kind resting_kind(const struct resting *resting)
 {
-    enum command_id id = resting->run->command->id;
-    return id == COMMAND_FCALL || id == COMMAND_FCALL_RO;
+    const struct command *command = resting->run->command;
+    return command->id == COMMAND_FCALL || command->id == COMMAND_FCALL_RO ? RESTING_FUNCTION
+           : command_runs_script(command)                                  ? RESTING_SCRIPT
+                                                                           : RESTING_COMMAND;
 }
 
-const char *resting_refusal(const struct resting *resting)
+const char *resting_refusal(enum resting_kind kind)
 {
-    if (!command_runs_script(resting->run->command)) {
+    if (kind == RESTING_COMMAND) {
         return "BUSY Redis is busy running a long command. It ends within command-max-steps: try "
                "again.";
     }
-    return resting_runs_function(resting)
+    return kind == RESTING_FUNCTION
                ? "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN "
                  "NOSAVE."
                : "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN "
                  "NOSAVE.";
-}
-
-bool resting_answer_stats(struct session *session, const struct command *command,
-                          const struct slice *arguments, uint32_t arguments_count)
-{
-    struct executor *executor = session->executor;
-    const struct resting *resting = executor->resting;
-    if (command->id != COMMAND_FUNCTION_STATS || session->requests_count > 0 ||
-        !resting_runs_function(resting)) {
-        return false;
-    }
-    struct command_context context = {.command = command,
-                                      .database = session->database,
-                                      .arguments = arguments,
-                                      .arguments_count = arguments_count,
-                                      .reply = &session->reply,
-                                      .running = resting->run,
-                                      .running_ms = executor_now_ms(executor) - resting->begun_ms};
-    executor_run(executor, &context);
-    session_touch(session);
-    return true;
 }

@@ -60,12 +60,10 @@ bool resting_is_busy(const struct executor *executor);
  * is refused. */
 bool resting_allows(const struct session *session, const struct command *command);
 
-/* Whether it is at rest in a function of FCALL, and what clients are refused with. */
-bool resting_runs_function(const struct resting *resting);
-const char *resting_refusal(const struct resting *resting);
-
-/* Answers FUNCTION STATS while a function is at rest; false: no function is. */
-bool resting_answer_stats(struct session *session, const struct command *command,
-                          const struct slice *arguments, uint32_t arguments_count);
+/* What is at rest. Other nodes get these numbers. */
+enum resting_kind { RESTING_NONE, RESTING_COMMAND, RESTING_SCRIPT, RESTING_FUNCTION };
+enum resting_kind resting_kind(const struct resting *resting);
+/* The BUSY error for it. */
+const char *resting_refusal(enum resting_kind kind);
 
 #endif

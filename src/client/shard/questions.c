@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "client/executor_internal.h"
 #include "client/pubsub/change_batch.h"
+#include "client/scripting/remote_scripts.h"
 #include "client/shard/survey.h"
 #include "replica/shard/shard_lag.h"
 #include "replica/shard/shard_mail.h"
@@ -135,10 +136,15 @@ static void read_mail(void *context, const struct shard_mail *mail)
     uint8_t kind = bytes_get_u8(&reader);
     uint64_t id = bytes_get_u64(&reader);
     struct slice body = bytes_get_bytes(&reader, bytes_left(&reader));
-    if (reader.bad || kind > QUESTION_CHANGES) {
+    if (reader.bad || kind > QUESTION_SCRIPT_KILL) {
         return;
     }
-    if (kind == QUESTION_ANSWER) {
+    const struct shard_mail rest = {mail->shard, mail->address, body};
+    if (kind == QUESTION_SCRIPT_REPORT) {
+        remote_scripts_take_report(executor, &rest, id);
+    } else if (kind == QUESTION_SCRIPT_KILL) {
+        remote_scripts_take_kill(executor, &rest, id);
+    } else if (kind == QUESTION_ANSWER) {
         take_answer(questions, mail->shard, id, body);
     } else if (questions->asked_count < ASKED_MAX) {
         struct pending *pending = mem_alloc(sizeof(*pending) + body.size);
@@ -208,6 +214,10 @@ void questions_turn(struct executor *executor)
     uint64_t now_ms = executor_now_ms(executor);
     if (shard_mail_is_waiting(executor->replica)) {
         shard_mail_take(executor->replica, read_mail, executor);
+    }
+    remote_scripts_turn(executor);
+    if (replica_is_paused(executor->replica)) {
+        return;
     }
     if (questions->asked_count == 0) {
         questions->due_ms = UINT64_MAX;

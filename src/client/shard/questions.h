@@ -22,6 +22,9 @@ enum question_kind {
     QUESTION_ANSWER,
     QUESTION_SURVEY,  /* survey.h */
     QUESTION_CHANGES, /* pubsub/change_batch.h */
+    /* scripting/remote_scripts.h, from LEVEL_SCRIPT_REPORTS on. These get no QUESTION_ANSWER. */
+    QUESTION_SCRIPT_REPORT,
+    QUESTION_SCRIPT_KILL,
 };
 
 /* ---- Asking ---- */
@@ -80,7 +83,8 @@ struct questions {
 void questions_init(struct questions *questions, uint64_t seed);
 void questions_deinit(struct questions *questions);
 
-/* At the end of a turn: takes answers, and gives those that are ready. */
+/* At the end of a turn: takes answers, and gives those that are ready. While a command is paused,
+ * the questions wait. */
 void questions_turn(struct executor *executor);
 uint64_t questions_due_ms(const struct executor *executor);
 

@@ -1,8 +1,8 @@
 /* script_sharing.h -- private: a plain client's EVALSHA finds the script of its EVAL on any shard.
  *
- * Before SCRIPT LOAD, and when a command first names such a script by its digest, the node loads the
- * script on all shards. The command is stalled meanwhile. SCRIPT LOAD then runs in this shard's log,
- * so it also works while shard 0 is down.
+ * Before SCRIPT LOAD, and when a command first names such a script by its digest, the node loads
+ * the script on all shards. The command is stalled meanwhile. SCRIPT LOAD then runs in this shard's
+ * log, so it also works while shard 0 is down.
  */
 #ifndef QUORUM_CLIENT_SHARD_SCRIPT_SHARING_H
 #define QUORUM_CLIENT_SHARD_SCRIPT_SHARING_H

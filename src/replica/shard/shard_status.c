@@ -74,22 +74,23 @@ void shards_own_status(const struct replica *replica, struct shard_status *out)
     const struct shard_state *state = &shards->state;
     const struct shard_status *reported = &shards->contacts[state->number].status;
     bool is_sending = shards->source.move == state->move.number && shards_is_leading(replica);
-    *out = (struct shard_status){.term = replica->status.term,
-                                 .index = replica->applied_index,
-                                 .catalog_version =
-                                     shards->catalog == NULL ? 0 : shards->catalog->version,
-                                 .definitions = state->definitions,
-                                 .definitions_staged = state->definitions_staged,
-                                 .definitions_history = state->number == SHARD_FIRST ? definitions_own_history(replica) : state->definitions_history,
-                                 .move = state->move,
-                                 .is_purging = shards->is_purging,
-                                 .has_conflict = catalog_has_conflict(replica),
-                                 .memory_bytes = keyspace_lasting_bytes(replica->keyspace),
-                                 .memory_limit_bytes = shard_status_memory_limit(replica),
-                                 .operations = reported->operations,
-                                 .has_access = true,
-                                 .access = replica->access->members.rules,
-                                 .is_access_complete = replica->access->members.is_complete};
+    *out = (struct shard_status){
+        .term = replica->status.term,
+        .index = replica->applied_index,
+        .catalog_version = shards->catalog == NULL ? 0 : shards->catalog->version,
+        .definitions = state->definitions,
+        .definitions_staged = state->definitions_staged,
+        .definitions_history = state->number == SHARD_FIRST ? definitions_own_history(replica)
+                                                            : state->definitions_history,
+        .move = state->move,
+        .is_purging = shards->is_purging,
+        .has_conflict = catalog_has_conflict(replica),
+        .memory_bytes = keyspace_lasting_bytes(replica->keyspace),
+        .memory_limit_bytes = shard_status_memory_limit(replica),
+        .operations = reported->operations,
+        .has_access = true,
+        .access = replica->access->members.rules,
+        .is_access_complete = replica->access->members.is_complete};
     if (is_sending || reported->move.number == state->move.number) {
         out->move_keys = is_sending ? shards->source.keys : reported->move_keys;
         out->move_keys_sent = is_sending ? shards->source.keys_sent : reported->move_keys_sent;

@@ -10,6 +10,8 @@ enum { TIMEOUT_MS = 400 };
 #define SCRIPT(last) "for\ti=1,1500\tdo\tredis.call('GET',KEYS[1])end\treturn\t" last
 #define WRITE SCRIPT("redis.call('INCR',KEYS[1])")
 #define ENDLESS "while\ttrue\tdo\tend"
+#define BUSY(what)                                                                                 \
+    "-BUSY Redis is busy running a script. You can only call " what " KILL or SHUTDOWN NOSAVE."
 
 static void open_slow(uint32_t nodes_count)
 {
@@ -107,11 +109,56 @@ UNIT_TEST(forward_long, only_the_client_of_the_script_waits_and_only_while_its_s
     struct lab_client *client = begin_endless("EVAL " ENDLESS " 1 a");
     struct lab_client other = {0};
     lab_client_open(&other, shard_lab_leader(0), NULL);
-    shard_lab_expect_by(&other, "INCR a", "-UNKNOWN");
+    shard_lab_leader(0)->replica->options.busy_reply_ms = 3000;
+    forward_lab_expect(&other, "INCR b;INCR a;INCR c", ":1 " BUSY("SCRIPT") " :1");
     lab_client_deinit(&other);
     CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 0), "");
     lab_crash(shard_lab_leader(2));
     expect_error(client, "-UNKNOWN");
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_long, any_node_kills_a_script_of_any_shard)
+{
+    static const char *const scripts[] = {"EVAL " ENDLESS " 1 a", "EVAL_RO " ENDLESS " 1 a",
+                                          "EVAL_RO " ENDLESS " 0"};
+    open_slow(3);
+    for (uint32_t i = 0; i < 3; i++) {
+        shard_lab.labs[2]->nodes[i].replica->options.script_part_steps = 50000;
+    }
+    for (uint32_t i = 0; i < 9; i++) {
+        struct lab_client killer = {0};
+        lab_client_open(&killer, lab_follower(shard_lab.labs[i / 3]), NULL);
+        struct lab_client *client = begin_endless(scripts[i % 3]);
+        forward_lab_expect(&killer, "FUNCTION KILL;SCRIPT KILL", BUSY("SCRIPT") " +OK");
+        expect_error(client, "-ERR Script killed by user");
+        shard_lab_expect_by(&killer, "INCR a", ":");
+        shard_lab_expect_by(&killer, "SCRIPT KILL", "-NOTBUSY");
+        lab_client_deinit(&killer);
+    }
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_long, any_node_sees_a_function_of_another_shard)
+{
+    const struct slice load[] = {
+        SLICE_LITERAL("FUNCTION"), SLICE_LITERAL("LOAD"),
+        SLICE_LITERAL("#!lua name=lib\nredis.register_function('spin', function(keys, words) "
+                      "redis.call(words[1], keys[1]) " ENDLESS " end)")};
+    open_slow(1);
+    struct lab_client *other = shard_lab_client(1);
+    other->node->replica->options.busy_reply_ms = 100;
+    lab_client_send(other, load, 3);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(other, 300), "$3\r\nlib\r\n");
+    struct lab_client *client = begin_endless("FCALL spin 1 a GET");
+    shard_lab_expect_by(other, "FUNCTION STATS",
+                        "*4\r\n$14\r\nrunning_script\r\n*6\r\n$4\r\nname\r\n$4\r\nspin\r\n");
+    forward_lab_expect(other, "GET a;SCRIPT KILL;FUNCTION KILL;GET a",
+                       BUSY("FUNCTION") " " BUSY("FUNCTION") " +OK $-1");
+    expect_error(client, "-ERR Script killed by user");
+    shard_lab_expect_by(other, "FUNCTION STATS", "*4\r\n$14\r\nrunning_script\r\n$-1");
+    (void)begin_endless("FCALL spin 1 a INCR");
+    shard_lab_expect_by(other, "FUNCTION KILL", "-UNKILLABLE");
     shard_lab_close();
 }
 

@@ -1,12 +1,14 @@
 /* test_shard_definitions.c -- users, functions, scripts and options are the same on all shards. */
 #include <stdio.h>
 
+#include "base/level.h"
 #include "command/acl/acl_users.h"
 #include "command/admin/cluster_options.h"
 #include "command/scripting/script_store.h"
+#include "lib/set_option.h"
 #include "lib/unit.h"
 #include "replica/service.h"
-#include "unit/replica/shard_lab.h"
+#include "unit/client/forward/forward_lab.h"
 
 #define OK "+OK\r\n"
 /* The lab splits commands at spaces, and Lua also accepts tabs. */
@@ -70,6 +72,22 @@ static void open_shards(uint32_t shards_count, uint32_t nodes_count)
 {
     shard_lab_open(shards_count, nodes_count);
     for (uint32_t site = 1; site < shards_count; site++) {
+        await_version(site);
+    }
+}
+
+/* Shard 0 stays at the level of version 0.3.0, so cluster clients' changes go by DEFINE. */
+static void open_old_shards(uint32_t shards_count, uint32_t nodes_count)
+{
+    shard_lab_open(0, 0);
+    const struct lab_options old = {
+        .nodes_count = nodes_count, .seed = 1, .is_cluster = true, .outdated = 1};
+    struct lab_node *node = &shard_lab_add(&old, NULL)->nodes[0];
+    node->level = LEVEL_SHARDS;
+    lab_crash(node);
+    lab_start(node);
+    for (uint32_t site = 1; site < shards_count; site++) {
+        (void)shard_lab_grow(nodes_count);
         await_version(site);
     }
 }
@@ -223,9 +241,59 @@ UNIT_TEST(shard_definitions, a_pipeline_keeps_its_order)
     shard_lab_close();
 }
 
-UNIT_TEST(shard_definitions, a_command_may_be_sent_to_every_shard_in_turn)
+UNIT_TEST(shard_definitions, a_plain_client_gets_the_replies_of_one_server)
 {
-    open_shards(3, 1);
+    forward_lab_open(1);
+    for (uint32_t site = 0; site < 3; site++) {
+        uint32_t next = (site + 1) % 3;
+        load_library(site, "f", 1, "$3\r\nlib");
+        load_library(next, "f", 1, "-ERR Library 'lib' already exists");
+        shard_lab_expect(site, "FUNCTION DELETE lib", OK);
+        shard_lab_expect(next, "FUNCTION DELETE lib", "-ERR Library not found");
+        forward_lab_expect(shard_lab_client(site), "MULTI;ACL SETUSER ann >old;INCR a;EXEC",
+                           site == 0   ? "+OK +QUEUED +QUEUED *2 +OK :1"
+                           : site == 1 ? "+OK +QUEUED +QUEUED *2 +OK :2"
+                                       : "+OK +QUEUED +QUEUED *2 +OK :3");
+        shard_lab_expect(site, "ACL SETUSER ann <old", OK);
+        shard_lab_expect(next, "ACL SETUSER ann <old", "-ERR");
+    }
+    forward_lab_close();
+}
+
+UNIT_TEST(shard_definitions, transactions_and_numbered_changes_wait_for_all_shards)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(1);
+    shard_lab_lose_steps(1u << STEP_DEFINITIONS);
+    (void)forward_lab_say(client, "MULTI;ACL SETUSER ann;EXEC");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 500), OK "+QUEUED\r\n");
+    shard_lab_lose_steps(0);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 1000), "*1\r\n" OK);
+    shard_lab_lose_steps(1u << STEP_DEFINITIONS);
+    shard_lab_expect(1, "CLIENT SESSION me", ":1");
+    shard_lab_expect(1, "ACL DELUSER ann", "-UNKNOWN shard 0 has made the change");
+    shard_lab_lose_steps(0);
+    forward_lab_expect(client, "CLIENT SESSION me 1;ACL DELUSER ann", ":1 :1");
+    CU_ASSERT(find_user(2, "ann") == NULL);
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_definitions, shard_0_refuses_a_node_that_does_not_know_its_password)
+{
+    for (uint32_t is_old = 0; is_old < 2; is_old++) {
+        (is_old ? open_old_shards : open_shards)(2, 1);
+        shard_lab_expect(1, "PING", "+PONG");
+        lose_messages(1u << SHARD_MESSAGE_STATUS | 1u << SHARD_MESSAGE_STEP);
+        lab_begin_turn(shard_lab_leader(0));
+        SET_OPTION(shard_lab_leader(0)->replica, password, SLICE_LITERAL("pw"));
+        shard_lab_run(1000);
+        shard_lab_expect(1, "ACL SETUSER eve", "-ERR shard 0 has requirepass");
+        shard_lab_close();
+    }
+}
+
+static void send_to_every_shard(void)
+{
     shard_lab_expect(0, "ACL SETUSER ann >old", OK);
     for (uint32_t site = 0; site < 3; site++) {
         shard_lab_expect(site, "ACL SETUSER ann <old (+get)", OK);
@@ -240,7 +308,19 @@ UNIT_TEST(shard_definitions, a_command_may_be_sent_to_every_shard_in_turn)
         shard_lab_expect(site, "FUNCTION DELETE lib", OK);
     }
     shard_lab_expect(2, "FUNCTION DELETE lib", "-ERR Library not found");
+    shard_lab_expect(1, "QUORUM SET hash-max-listpack-entries 9", OK);
+    CU_ASSERT_EQUAL(replica_cluster_options(shard_lab_leader(0)->replica)->limits.hash_fields_max,
+                    9);
     shard_lab_close();
+}
+
+UNIT_TEST(shard_definitions, a_cluster_client_may_send_a_command_to_every_shard_in_turn)
+{
+    open_shards(3, 1);
+    lose_messages(1u << SHARD_MESSAGE_DEFINE);
+    send_to_every_shard();
+    open_old_shards(3, 1);
+    send_to_every_shard();
 }
 
 UNIT_TEST(shard_definitions, only_clients_of_a_deleted_user_are_closed)
@@ -308,7 +388,7 @@ UNIT_TEST(shard_definitions, scripts_load_while_shard_0_is_away)
     shard_lab_expect(1, "MULTI", OK);
     shard_lab_expect(1, "SCRIPT LOAD return\t2", "+QUEUED");
     shard_lab_expect(1, "EXEC", "*1\r\n$40");
-    shard_lab_expect(1, "ACL SETUSER ann", "-CLUSTERDOWN shard 0 keeps");
+    shard_lab_expect(1, "ACL SETUSER ann", "-CLUSTERDOWN shard 0 has no leader");
     shard_lab_expect(2, "SCRIPT LOAD return\t3", "$40");
     cut(0, 1, false);
     shard_lab_run(15000);
@@ -330,7 +410,7 @@ static bool loses_replies(struct lab_node *from, struct lab_node *to, struct sli
 
 UNIT_TEST(shard_definitions, a_new_leader_gives_the_first_reply)
 {
-    open_shards(2, 3);
+    open_old_shards(2, 3);
     shard_lab_expect(1, "ACL SETUSER ann", OK);
     lose_messages(1u << SHARD_MESSAGE_DEFINED);
     shard_lab.filter = loses_replies;
@@ -380,7 +460,7 @@ static bool records_call(struct lab_node *from, struct lab_node *to, struct slic
 
 UNIT_TEST(shard_definitions, a_duplicate_does_not_run_after_its_answer_is_forgotten)
 {
-    open_shards(2, 1);
+    open_old_shards(2, 1);
     lose_messages(1u << SHARD_MESSAGE_DEFINE);
     shard_lab.filter = records_call;
     shard_lab_expect(1, "ACL SETUSER ann", OK);
