@@ -42,3 +42,19 @@ bool executor_clients_are_too_large(const struct executor *executor)
     return bytes >= memory_guard_clients_bytes_max(executor->replica) &&
            bytes >= replica_options(executor->replica)->clients_bytes_max;
 }
+
+struct session *executor_next_touched(struct executor *executor)
+{
+    struct list *link = list_pop_front(&executor->touched);
+    return link == NULL ? NULL : LIST_MEMBER(link, struct session, touched_link);
+}
+
+bool executor_has_touched(const struct executor *executor)
+{
+    return !list_is_empty(&executor->touched);
+}
+
+uint32_t executor_clients_count(const struct executor *executor)
+{
+    return executor->clients_count;
+}

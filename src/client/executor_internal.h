@@ -48,6 +48,7 @@ struct executor {
     struct questions *questions;
     struct export *export;
     struct script_renewals *renewals;
+    struct trace_writer *trace;
     struct slow_log *slow_log;
     struct acl_log *acl_log;
     struct audit *audit;
@@ -83,10 +84,6 @@ uint64_t executor_clock_us(const struct executor *executor);
 /* Whether clients take more than the node's memory and maxmemory-clients both allow. */
 bool executor_clients_are_too_large(const struct executor *executor);
 
-/* A session's command was executed: tells MONITOR and SLOWLOG. */
-void executor_show(const struct session *session, const struct command *command, uint32_t database,
-                   const struct slice *arguments, uint32_t arguments_count);
-
 /* The arguments of one write may have so many bytes: more fits into no entry. What is before it in
  * its batch and in its entry has up to 1 MB each, if a leader of an earlier version cuts them, and
  * there are headers. */
@@ -96,17 +93,9 @@ void executor_show(const struct session *session, const struct command *command,
  * under which every node runs it (BATCH_IS_FULL and others, wire/entry_payload.h). */
 uint32_t executor_conditions(const struct executor *executor, const struct command *command);
 
-/* Runs, counts and shows a node command whose turn has come. Returns false if it waits and must be
- * offered again. */
-bool executor_answer_node(struct session *session, const struct request *request,
-                          const struct slice *arguments);
-
 /* Continues the sessions of session_resume_later. Call it between two entries, or while a script is
  * suspended. */
 void executor_resume(struct executor *executor);
-
-/* Answers a write with an error; every read before it must be answered already. */
-void executor_fail_write(const struct waiter *waiter, const char *error);
 
 /* After answers: wakes the network, and the session if it was stalled. */
 void executor_answered(struct session *session);

@@ -16,17 +16,14 @@
 struct executor;
 struct session;
 
-/* Runs a command that does not change this node's state, and counts it. */
+/* Runs a command that does not change this node's state. The caller completes it. */
 void executor_run(struct executor *executor, struct command_context *context);
 
-/* Like executor_run, but does not count the command. Used to retry a blocked client's command. */
-void executor_run_again(struct executor *executor, struct command_context *context);
-
-/* Runs and counts a node command. Returns false if it waits and must be offered again. */
+/* Runs and completes a node command. Returns false if it waits and must be offered again. */
 bool executor_run_node(struct session *session, const struct command *command,
                        const struct slice *arguments, uint32_t arguments_count);
 
-/* Adds a write that has passed all checks to the batch of this event-loop iteration. */
+/* Hands a write that has passed all checks to its transport. */
 void executor_send_write(struct session *session, const struct command *command,
                          const struct slice *arguments, uint32_t arguments_count);
 

@@ -20,6 +20,7 @@
 #include "client/session.h"
 #include "client/session_wait.h"
 #include "command/command.h"
+#include "replica/audience.h"
 #include "replica/read/due_reads.h"
 
 enum { SESSION_ADDRESS_BYTES = 80 };
@@ -60,6 +61,16 @@ static inline bool request_is_read(const struct request *request)
 static inline bool request_has_reply(const struct request *request)
 {
     return request->kind >= REQUEST_DONE;
+}
+
+/* What request_complete needs of a request in the queue. */
+static inline struct waiter session_waiter_of(const struct request *request)
+{
+    return (struct waiter){.command_id =
+                               request->command == NULL ? 0 : (uint16_t)request->command->id,
+                           .is_silent = request->is_silent,
+                           .may_block = request->may_block,
+                           .notes_keys = request->notes_keys};
 }
 
 /* CLIENT REPLY. */

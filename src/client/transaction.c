@@ -101,15 +101,13 @@ void transaction_lose_database(struct session *session)
     session->lacks_database |= !has_later_select(session);
 }
 
-void transaction_note_applied(struct session *session, const struct applied_command *command)
+void transaction_follow_earlier_run(struct session *session, enum earlier_run earlier_run,
+                                    uint32_t database)
 {
-    if (!command->waiter->selects) {
-        return;
-    }
     /* The reply of an EXEC that did not run its commands is short, and so is always stored. */
-    if (command->earlier_run == EARLIER_RUN_DONE) {
-        select_for_exec(session, command->waiter->selected_database);
-    } else if (command->earlier_run == EARLIER_RUN_FORGOTTEN) {
+    if (earlier_run == EARLIER_RUN_DONE) {
+        select_for_exec(session, database);
+    } else if (earlier_run == EARLIER_RUN_FORGOTTEN) {
         transaction_lose_database(session);
     }
 }

@@ -24,9 +24,9 @@
 #include "base/buf.h"
 #include "base/slice.h"
 #include "command/command.h"
+#include "replica/audience.h"
 
 struct absence;
-struct applied_command;
 struct session;
 
 /* Zeroed memory is none. */
@@ -65,9 +65,10 @@ void transaction_select(struct session *session, uint32_t database);
  * are refused until the client selects a database. */
 void transaction_lose_database(struct session *session);
 
-/* The session's oldest write is answered from the log. If it is a resent EXEC with SELECT, the
- * database follows from its earlier run. */
-void transaction_note_applied(struct session *session, const struct applied_command *command);
+/* The session's oldest write, an EXEC that selects this database, is answered. If it was resent,
+ * the connection's database follows from its earlier run. */
+void transaction_follow_earlier_run(struct session *session, enum earlier_run earlier_run,
+                                    uint32_t database);
 
 /* The error for a command that needs the database while that is unknown, or NULL. */
 const char *transaction_find_database_refusal(const struct session *session,

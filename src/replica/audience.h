@@ -29,11 +29,12 @@
 struct waiter {
     void *client;    /* NULL: nobody, or nobody any more */
     uint64_t sender; /* the client's ID, which stays when the client is gone; 0: the node itself */
-    uint32_t flags;  /* of the command, if it may be passed over */
+    uint32_t flags;  /* of the command */
     uint16_t command_id;
     bool is_silent;   /* does not want the reply */
     bool has_caching; /* CLIENT CACHING applies to the command */
     bool may_block;   /* the first try of a command such as BLPOP */
+    bool notes_keys;  /* a WATCH whose transaction has not ended */
     bool selects;     /* an EXEC that may change its connection's database */
     uint8_t selected_database;
 };

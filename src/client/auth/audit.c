@@ -283,25 +283,24 @@ void audit_note(const struct session *session, const struct audit_act *act)
 }
 
 void audit_note_run(const struct session *session, const struct command_context *run,
-                    size_t reply_start, const char *via, uint64_t index)
+                    struct audit_act act)
 {
-    if (audit_events(session->executor) == 0) {
-        return;
-    }
     char denial[ACL_REFUSAL_BYTES];
-    struct slice replies = buf_slice(run->reply->out);
-    struct audit_act act = {.command = run->command,
-                            .arguments = run->arguments,
-                            .arguments_count = run->arguments_count,
-                            .via = via,
-                            .index = index,
-                            .reply =
-                                slice_of(replies.bytes + reply_start, replies.size - reply_start)};
+    act.command = run->command;
+    act.arguments_count = run->command->id == COMMAND_EXEC ? 1 : run->arguments_count;
     if (run->denial.reason != ACL_ALLOWED) {
         acl_describe_refusal(&run->denial, denial);
         act.denied = denial;
     }
     audit_note(session, &act);
+}
+
+void audit_omit_calls(struct executor *executor, uint64_t count)
+{
+    if ((audit_events(executor) & AUDIT_WRITES) != 0) {
+        executor->audit->omitted_calls += count;
+        executor->audit->omitted_ever += count;
+    }
 }
 
 void audit_login(const struct session *session, bool is_begin)

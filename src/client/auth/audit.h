@@ -55,9 +55,12 @@ struct audit_act {
 /* Tells it if the options ask for it. */
 void audit_note(const struct session *session, const struct audit_act *act);
 
-/* The same of a data command that has run, or was not for want of a right. */
+/* The same, with the command and any denial taken from its run. */
 void audit_note_run(const struct session *session, const struct command_context *run,
-                    size_t reply_start, const char *via, uint64_t index);
+                    struct audit_act act);
+
+/* A script on another node has called more commands than its trace holds. */
+void audit_omit_calls(struct executor *executor, uint64_t count);
 
 /* A session's user has given his password, or is not its user any more. */
 void audit_login(const struct session *session, bool is_begin);

@@ -8,6 +8,7 @@
  */
 #include "base/assert.h"
 #include "base/mem.h"
+#include "client/auth/audit.h"
 #include "client/blocking/blocked_client.h"
 #include "client/client_memory.h"
 #include "client/executor_internal.h"
@@ -136,7 +137,11 @@ static size_t read_again(struct executor *executor, const struct blocked_place *
     uint64_t last_us = executor->last_us; /* of the command that put something there */
     uint64_t begin_us = executor_clock_us(executor);
     uint64_t strings_before = session->reply.strings_count;
-    executor_run_again(executor, &context);
+    executor_run(executor, &context);
+    if (context.denial.reason != ACL_ALLOWED) {
+        audit_note_run(context.client, &context,
+                       (struct audit_act){.arguments = context.arguments});
+    }
     size_t bytes = buf_size(&session->output) - before;
     fanout_charge(executor->fanout, FANOUT_STREAMS,
                   fanout_copy_steps(bytes) +

@@ -6,8 +6,8 @@
 #include "client/forward/forward_events.h"
 #include "client/node_commands.h"
 #include "client/numbering.h"
-#include "client/pubsub/tracking.h"
 #include "client/request/pipeline.h"
+#include "client/request/request.h"
 #include "client/scripting/script_debug.h"
 #include "client/transaction.h"
 #include "command/command_slots.h"
@@ -112,20 +112,16 @@ static void enqueue(struct session *session, struct forward_item item,
     }
 }
 
-void forward_push(struct session *session, const struct forwarded_command *given)
+void forward_push(struct session *session, const struct admitted *given,
+                  const struct waiter *waiter)
 {
     const struct command *command = given->command;
     bool is_numbered = session->numbering->is_on && command->class == COMMAND_CLASS_WRITE;
     struct forward_item item = {.command = command,
-                                .flags = given->flags,
                                 .taken_ms = executor_now_ms(session->executor),
+                                .waiter = *waiter,
                                 .number = is_numbered ? session->numbering->next : 0,
-                                .is_silent = session_take_silence(session),
-                                .has_caching = session->tracking->next_has_caching,
-                                .may_block = given->may_block,
-                                .is_no_touch = session->is_no_touch,
-                                .selects = session->selecting_write > session->writes_taken,
-                                .selected_database = (uint8_t)session->transaction->database};
+                                .is_no_touch = session->is_no_touch};
     struct given_command logged = {.database = session->database,
                                    .arguments_count = given->arguments_count,
                                    .arguments = given->arguments,
@@ -201,6 +197,11 @@ static void end_parking(struct session *session)
     forward_make_ready(session);
 }
 
+uint64_t forward_taken_ms(const struct session *session)
+{
+    return forward_item_at(session->forwarding, 0)->taken_ms;
+}
+
 void forward_try_again(struct session *session, const struct slice *arguments, uint32_t count)
 {
     struct forwarding *forwarding = session->forwarding;
@@ -226,18 +227,18 @@ void forward_adopt(struct session *session, const struct command *command,
                    const struct forward_wait *wait)
 {
     ASSERT(session->forwarding->count == 0);
-    enqueue(session,
-            (struct forward_item){.command = command,
-                                  .flags = command->flags,
-                                  .taken_ms = wait->since_ms,
-                                  .is_silent = wait->is_silent,
-                                  .may_block = true,
-                                  .is_no_touch = session->is_no_touch,
-                                  .was_shown = true},
-            &(struct given_command){.database = wait->database,
-                                    .arguments_count = wait->arguments_count,
-                                    .arguments = wait->arguments,
-                                    .user = login_given(session)});
+    enqueue(
+        session,
+        (struct forward_item){
+            .command = command,
+            .waiter = {.flags = command->flags, .is_silent = wait->is_silent, .may_block = true},
+            .taken_ms = wait->since_ms,
+            .is_no_touch = session->is_no_touch,
+            .was_shown = true},
+        &(struct given_command){.database = wait->database,
+                                .arguments_count = wait->arguments_count,
+                                .arguments = wait->arguments,
+                                .user = login_given(session)});
     list_remove(&session->forwarding->next_link);
     session->forwarding->is_parked = true;
     session->forwarding->has_local = true;
@@ -250,7 +251,7 @@ void forward_push_owed(struct session *session, uint32_t database, const struct 
     enqueue(session,
             (struct forward_item){.command = command_lookup_words(arguments, arguments_count),
                                   .taken_ms = executor_now_ms(session->executor),
-                                  .is_silent = true,
+                                  .waiter.is_silent = true,
                                   .was_shown = true},
             &(struct given_command){.database = database,
                                     .arguments_count = arguments_count,

@@ -1,4 +1,4 @@
-/* forward.h -- private: a sharded cluster as one server, for clients that do not know of shards.
+/* forward.h -- private: the transport for plain clients of several shards (request/request.h).
  *
  * DESIGN. Every data command of such a client joins its session's forward queue, whichever shard
  * has the keys. For the order of replies it counts as a write (session_internal.h). The queue is
@@ -7,7 +7,7 @@
  *
  *     forward.c          which commands are taken, and the queue
  *     forward_turn.c     starts runs, and decides what follows a refusal
- *     forward_answer.c   gives the client its replies, and counts and shows its commands
+ *     deliver.c          puts the replies into the output, and completes the commands
  *     run_plan.c         cuts a run from the queue, and divides it into a share for each shard
  *     run_split.c        commands that fall into pieces
  *     run_merge.c        makes one reply from the replies to such pieces
@@ -27,10 +27,12 @@
 #include "command/command.h"
 #include "wire/entry_payload.h"
 
+struct admitted;
 struct executor;
 struct forward_wait;
 struct run;
 struct session;
+struct waiter;
 
 /* What the tries of a session's oldest command have shown. */
 struct forward_tries {
@@ -54,6 +56,7 @@ struct forwarding {
     uint32_t run_limit;  /* commands in a run over several shards */
     struct buf items;    /* struct forward_item */
     struct buf replies;
+    struct buf traces; /* of those replies: scripting/trace.h */
     struct buf again;  /* what stands for the oldest command: forward_try_again */
     struct buf pushes; /* invalidations that follow the replies of the run */
     struct reply to_pushes;
@@ -88,6 +91,8 @@ struct forwarder {
     struct command_arguments parts;     /* of its transaction */
     struct buf words;                   /* struct slice, of a piece that is put together */
     struct buf scratch;
+    struct buf read_keys; /* forward_gather_reads */
+    bool lacks_read_keys;
 };
 
 void forwarder_init(struct forwarder *forwarder);
@@ -105,17 +110,10 @@ bool forward_takes(const struct session *session, const struct command *command,
  * because the queue is full. */
 bool forward_holds(struct session *session, bool is_forwarded);
 
-struct forwarded_command {
-    const struct command *command;
-    uint32_t flags; /* transaction_flags */
-    const struct slice *arguments;
-    uint32_t arguments_count;
-    bool may_block;
-};
-
 /* Queues a command that has passed all checks. EXEC has the arguments of replica/apply/exec.h, with
  * transaction.shard_watches as its watches. */
-void forward_push(struct session *session, const struct forwarded_command *given);
+void forward_push(struct session *session, const struct admitted *given,
+                  const struct waiter *waiter);
 
 /* The client has taken its replies, so that there is room for more. */
 void forward_note_room(struct session *session);
@@ -137,6 +135,9 @@ struct reply *forward_reply_for_push(struct session *session);
 /* ---- For a command that blocks ---- */
 
 /* After a try that found nothing, the queue waits until one of these is called. */
+
+/* When the oldest command was taken. */
+uint64_t forward_taken_ms(const struct session *session);
 
 /* Tries the oldest command again with these arguments, which are copied. */
 void forward_try_again(struct session *session, const struct slice *arguments, uint32_t count);

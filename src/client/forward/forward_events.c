@@ -152,8 +152,7 @@ void forward_events_give_change(struct executor *executor, struct slice key, boo
                                 .name = slice_of(name, changer == 0 ? 0 : sizeof(name)),
                                 .key = key});
     if ((shard_events_wanted(executor->replica) & NOTIFY_CHANGED) != 0) {
-        struct shard_place place = own_place(executor);
-        forward_note_change(executor, place.shard, place.index, key);
+        forward_note_change(executor, own_place(executor), key, changer);
     }
 }
 
@@ -194,18 +193,15 @@ static void hear(void *context, struct shard_place place, const struct command_e
     if (event->class == NOTIFY_READY) {
         blocked_forwarded_hear(executor, place.shard, event);
     } else if (event->class == NOTIFY_CHANGED) {
-        forward_note_change(executor, place.shard, place.index, event->key);
-        /* NOLOOP must not silently end the tracking of a key that was read after this change. */
-        bool is_overtaken =
-            executor->forward_events->changes[place.shard].read_index >= place.index;
-        uint64_t changer = event->name.size == sizeof(uint64_t) && !is_overtaken
-                               ? bytes_read_u64(event->name.bytes)
-                               : 0;
-        tracking_note_foreign_change(executor, event->key, forward_find_changer(executor, changer));
+        uint64_t changer =
+            event->name.size == sizeof(uint64_t) ? bytes_read_u64(event->name.bytes) : 0;
+        forward_note_change(executor, place, event->key, changer);
+        tracking_note_foreign_change(executor, event->key, forward_find_changer(executor, changer),
+                                     forward_is_overtaken(executor, place));
     } else if (event->class == NOTIFY_ALL_READY) {
         /* FLUSHALL has an event for each database. */
         const struct forward_changes *changes = &executor->forward_events->changes[place.shard];
-        if (changes->floor != place.index || changes->indexes != NULL) {
+        if (changes->floor != place.index || changes->cells != NULL) {
             forward_note_floor(executor, place.shard, place.index);
             tracking_tell_shard_changed(executor, place.shard);
         }

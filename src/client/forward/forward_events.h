@@ -20,15 +20,23 @@
 #include "client/forward/forward.h"
 #include "command/command_events.h"
 #include "replica/call/calls.h"
+#include "replica/shard/shard_events.h"
 
 /* Cells of a table of recent events; a power of two. */
 enum { FORWARD_RECENT_CELLS = 2048 };
 
+/* The last changes of the keys that share a cell. */
+struct forward_cell {
+    uint64_t index;
+    uint64_t changer; /* who has made all changes after other_index */
+    uint64_t other_index;
+};
+
 /* What a node knows about the changes of one shard. */
 struct forward_changes {
-    uint64_t read_index; /* the newest entry that a tracked read has reflected */
+    uint64_t read_index; /* a tracked read may have seen the changes of entries up to this one */
     uint64_t floor;      /* any key may have changed up to this index */
-    uint64_t *indexes;   /* of the last change, for each cell; NULL: there was none */
+    struct forward_cell *cells; /* NULL: there was no change since */
 };
 
 /* Of an executor. Zeroed memory is valid. */
@@ -71,23 +79,17 @@ void forward_blocked_leave(struct session *session);
 
 /* ---- CLIENT TRACKING ---- */
 
-struct forward_read {
-    uint32_t shard;
-    uint64_t index; /* the last entry of that shard's log whose changes the reply reflects fully */
-    bool has_caching;
-};
-
-/* For each key that a session with tracking has read, right after the reply is in the output. */
-void forward_note_read(struct session *session, struct slice key, const struct forward_read *read);
-
 /* What the calls of a session say about their client (call.client); 0 unless it has NOLOOP. */
 uint64_t forward_changer_of(const struct session *session);
 /* The tracking number for such a value; 0: it is not of an open session of this node. */
 uint64_t forward_find_changer(const struct executor *executor, uint64_t changer);
 
-/* An entry of a shard has changed a key. */
-void forward_note_change(struct executor *executor, uint32_t shard, uint64_t index,
-                         struct slice key);
+/* An entry of a shard has changed a key. changer is as in its call. */
+void forward_note_change(struct executor *executor, struct shard_place place, struct slice key,
+                         uint64_t changer);
+
+/* Whether a tracked read that has seen the changes of an entry may have been answered already. */
+bool forward_is_overtaken(const struct executor *executor, struct shard_place place);
 
 /* Any key of a shard may have changed up to that index. */
 void forward_note_floor(struct executor *executor, uint32_t shard, uint64_t index);

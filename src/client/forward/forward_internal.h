@@ -25,18 +25,13 @@ enum item_state {
 /* It is followed by its command, as batch_put_command_with writes it. */
 struct forward_item {
     const struct command *command;
+    struct waiter waiter;
     uint32_t bytes; /* of that command */
-    uint32_t flags;
     uint64_t taken_ms;
     uint64_t number; /* of a numbered write; else 0 */
-    bool is_silent;
-    bool has_caching;
-    bool may_block;
     bool is_no_touch;
     bool is_unconfirmed; /* as its client's login was, which ends with the connection */
     bool was_shown;      /* at the first try of a command that blocks */
-    bool selects;        /* an EXEC that may change the database */
-    uint8_t selected_database;
 
     enum item_state state;
     size_t reply_at; /* in forwarding.replies */
@@ -171,6 +166,7 @@ struct run {
     /* A spare run keeps the memory of these. */
     struct list link;
     struct buf reply;
+    struct buf trace; /* of the scripts that have run here, on lent values */
     struct buf tape;
     struct buf steps;
     struct share *shares[LIMIT_SHARDS];
@@ -301,9 +297,22 @@ void run_end_item(struct run *run, enum item_state state);
 /* Ends all items, or refuses the run, because a call has not succeeded. */
 void run_end_by(struct run *run, const struct call_answer *answer, uint32_t shard);
 
-/* ---- forward_answer.c ---- */
+/* ---- deliver.c ---- */
 
-/* Answers the oldest items that have ended. */
-void forward_answer(struct session *session);
+/* Completes the oldest items that have ended. */
+void forward_deliver(struct session *session);
+
+/* ---- forward_tracking.c ---- */
+
+struct trace;
+
+/* Whether the traces of a run's scripts need the arguments of their calls. */
+bool run_traces_arguments(const struct run *run);
+
+/* A command of an item has run for a client with tracking. Notes the keys that it has read. */
+void forward_gather_reads(struct session *session, const struct command_context *run,
+                          const struct trace *trace);
+/* Tracks those keys, once the item's whole reply is in the output. */
+void forward_track_reads(struct session *session, const struct forward_item *item);
 
 #endif

@@ -32,6 +32,7 @@ static void end_queue(struct session *session)
     struct forwarding *forwarding = session->forwarding;
     buf_clear_and_shrink(&forwarding->items, FORWARD_KEEP_BYTES);
     buf_deinit(&forwarding->again);
+    buf_deinit(&forwarding->traces);
     buf_deinit(&forwarding->pushes);
     list_remove(&forwarding->link);
     list_remove(&forwarding->next_link);
@@ -53,6 +54,7 @@ void forwarder_deinit(struct executor *executor)
     command_arguments_deinit(&forwarder->parts);
     buf_deinit(&forwarder->words);
     buf_deinit(&forwarder->scratch);
+    buf_deinit(&forwarder->read_keys);
 }
 
 /* ---- Refusals ---- */
@@ -147,6 +149,18 @@ static void go_on(struct session *session, uint64_t delay_ms)
     }
 }
 
+/* The replies of later commands may have to wait for the next run. */
+static void keep_traces(const struct run *run)
+{
+    struct buf *traces = &run->session->forwarding->traces;
+    buf_append_slice(traces, buf_slice(&run->trace));
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        if (run->shares[i]->answer != NULL) {
+            buf_append_slice(traces, run->shares[i]->answer->trace);
+        }
+    }
+}
+
 static void end_run(struct run *run)
 {
     struct session *session = run->session;
@@ -163,7 +177,8 @@ static void end_run(struct run *run)
         forwarding->run_limit =
             (uint32_t)min_u64(max_u64(forwarding->run_limit, 1) * 2, RUN_SPREAD_COMMANDS_MAX);
     }
-    forward_answer(session);
+    keep_traces(run);
+    forward_deliver(session);
     if (run->change != NULL) {
         login_turn(session->executor); /* the client may have deleted its own user */
     }
@@ -197,7 +212,7 @@ static void skip_first_try(struct session *session)
 {
     struct forwarding *forwarding = session->forwarding;
     struct forward_item *item = forward_item_at(forwarding, 0);
-    if (!item->may_block || item->was_shown || item->state != ITEM_WAITS) {
+    if (!item->waiter.may_block || item->was_shown || item->state != ITEM_WAITS) {
         return;
     }
     const struct command_arguments *arguments =
@@ -231,7 +246,7 @@ static void start_run(struct session *session)
     refuse_unconfirmed(session);
     skip_first_try(session);
     if (forward_item_at(forwarding, 0)->state != ITEM_WAITS) {
-        forward_answer(session);
+        forward_deliver(session);
         go_on(session, 0);
         return;
     }

@@ -47,6 +47,7 @@ static void free_run(struct run *run)
         mem_free(run->shares[i]);
     }
     buf_deinit(&run->reply);
+    buf_deinit(&run->trace);
     buf_deinit(&run->tape);
     buf_deinit(&run->steps);
     mem_free(run);
@@ -66,6 +67,7 @@ void run_destroy(struct run *run)
         return;
     }
     buf_clear_and_shrink(&run->reply, FORWARD_KEEP_BYTES);
+    buf_deinit(&run->trace);
     buf_clear_and_shrink(&run->tape, FORWARD_KEEP_BYTES);
     buf_clear_and_shrink(&run->steps, FORWARD_KEEP_BYTES);
     forwarder->spare_runs_count++;

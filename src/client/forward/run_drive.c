@@ -30,7 +30,10 @@ static struct call call_of(const struct run *run, const struct share *share, enu
     const struct session *session = run->session;
     uint32_t flags = share->flags | (session->reply.protocol == REPLY_RESP3 ? CALL_RESP3 : 0) |
                      (head_of(run)->is_no_touch ? CALL_NO_TOUCH : 0) |
-                     (run->is_unmetered ? CALL_IS_UNMETERED : 0);
+                     (run->is_unmetered ? CALL_IS_UNMETERED : 0) | CALL_WANTS_TRACE;
+    if ((share->flags & CALL_HAS_SCRIPT) != 0 && run_traces_arguments(run)) {
+        flags |= CALL_TRACES_ARGUMENTS;
+    }
     return (struct call){.kind = kind, .flags = flags, .client = forward_changer_of(session)};
 }
 

@@ -81,7 +81,7 @@ static void end_refused(struct run *run, const struct call_answer *answer, uint3
     }
     for (uint32_t i = 0; i < run_steps_count(run) && run->shares_count == 1; i++) {
         const struct forward_item *item = forward_item_at(forwarding, run_step_at(run, i)->item);
-        if ((item->flags & admitted) != (share->command_flags & admitted)) {
+        if ((item->waiter.flags & admitted) != (share->command_flags & admitted)) {
             break;
         }
         refuse_item(run, run_step_at(run, i)->item, answer->replies);

@@ -3,7 +3,9 @@
 
 #include "base/number.h"
 #include "client/auth/identity.h"
+#include "client/scripting/script_calls.h"
 #include "client/scripting/script_renewals.h"
+#include "client/scripting/trace.h"
 #include "command/command_slots.h"
 #include "command/scripting/script_demands.h"
 #include "replica/apply/run.h"
@@ -58,12 +60,18 @@ void run_lend_plan(struct run *run, const struct command *command,
 static void run_one(struct run *run, struct lend_scratch *scratch, const struct command *command,
                     const struct command_arguments *arguments, struct reply *reply)
 {
+    struct executor *executor = run->session->executor;
     struct command_context context = run_context(command, arguments, NULL, reply);
     context.is_full = context.lacks_replicas = context.is_disk_low = false; /* LOCK has checked */
     context.user = login_user(run->session);
+    if (command_runs_script(command)) {
+        script_calls_listen(executor, &context);
+        trace_begin(executor, &run->trace, run_traces_arguments(run));
+    }
     lend_run(scratch, &context);
+    trace_end(executor, &context);
     if (context.needs_renewal) {
-        script_renewals_add(run->session->executor->renewals, &context);
+        script_renewals_add(executor->renewals, &context);
     }
 }
 
@@ -114,6 +122,7 @@ void run_lend(struct run *run)
         refusal = lend_refusal(scratch);
     }
     if (refusal != NULL) {
+        buf_clear(&run->trace); /* none of those calls takes effect */
         reply = run_begin_reply(run);
         reply_error(&reply, refusal);
     }

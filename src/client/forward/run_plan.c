@@ -105,7 +105,7 @@ static uint32_t place_of_exec(const struct run *run, const struct forward_item *
 {
     struct executor *executor = executor_of_run(run);
     struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
-    bool writes = (item->flags & (COMMAND_FLAG_WRITE | COMMAND_FLAG_MAY_REPLICATE)) != 0;
+    bool writes = (item->waiter.flags & (COMMAND_FLAG_WRITE | COMMAND_FLAG_MAY_REPLICATE)) != 0;
     uint32_t place = writes && arguments->slices[1].size == 0 ? PLACE_ANY : PLACE_SEVERAL;
     for (const struct command *part;
          place != PLACE_SEVERAL && (part = forward_next_part(executor, &parts)) != NULL;) {
@@ -139,7 +139,7 @@ static uint32_t place_of_item(const struct run *run, size_t at)
 /* A script that only reads is not logged, and a command that waits holds up the later ones. */
 static bool runs_alone(const struct forward_item *item)
 {
-    return item->may_block || is_definition(item->command) ||
+    return item->waiter.may_block || is_definition(item->command) ||
            (item->command->class == COMMAND_CLASS_READ && uses_other_keys(item->command));
 }
 
@@ -212,7 +212,7 @@ static void add_item(struct run *run, size_t at, uint32_t shard)
     } else {
         claim_keys(run, share, item->command, arguments);
     }
-    share->command_flags |= item->flags;
+    share->command_flags |= item->waiter.flags;
     run->changes_definitions |= is_definition(item->command);
     buf_append_slice(&share->commands, command);
     (void)run_add_step(run, at, MERGE_FIRST);

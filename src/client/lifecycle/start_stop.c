@@ -25,6 +25,7 @@
 #include "client/request/readers.h"
 #include "client/scripting/remote_scripts.h"
 #include "client/scripting/script_renewals.h"
+#include "client/scripting/trace.h"
 #include "client/shard/questions.h"
 #include "client/stats/client_stats.h"
 #include "client/stats/latency.h"
@@ -50,6 +51,7 @@ struct whole_executor {
     struct questions questions;
     struct export export;
     struct script_renewals renewals;
+    struct trace_writer trace;
     struct slow_log slow_log;
     struct acl_log acl_log;
     struct audit audit;
@@ -80,6 +82,7 @@ static struct executor *allocate(void)
     executor->questions = &whole->questions;
     executor->export = &whole->export;
     executor->renewals = &whole->renewals;
+    executor->trace = &whole->trace;
     executor->slow_log = &whole->slow_log;
     executor->acl_log = &whole->acl_log;
     executor->audit = &whole->audit;
@@ -124,6 +127,7 @@ static void deinit(struct executor *executor)
     remote_scripts_deinit(executor->remote_scripts);
     questions_deinit(executor->questions);
     export_deinit(executor->export);
+    trace_deinit(executor->trace);
     slow_log_deinit(executor->slow_log);
     acl_log_deinit(executor->acl_log);
     audit_deinit(executor->audit);

@@ -313,7 +313,8 @@ void tracking_tell_later(struct tracking *tracking, struct tracked_key *key)
     tracking->last = key;
 }
 
-static void note_change(struct tracking *tracking, struct slice name, uint64_t changer)
+static void note_change(struct tracking *tracking, struct slice name, uint64_t changer,
+                        bool is_overtaken)
 {
     if (tracking->broadcasts_count > 0 &&
         buf_size(&tracking->changed) <= TRACKING_CHANGED_BYTES_MAX) {
@@ -326,8 +327,12 @@ static void note_change(struct tracking *tracking, struct slice name, uint64_t c
     }
     tracking_table_take(&tracking->remembered, key);
     const struct session *session = tracking_find(tracking, changer & ~TRACKING_FOREIGN);
-    if (session != NULL && session->tracking->is_no_loop) {
-        tracked_key_drop_client(key, session->tracking->number);
+    /* NOLOOP must not end the tracking of a key that was read after this change. */
+    if (session != NULL && session->tracking->is_no_loop &&
+        tracked_key_drop_client(key, session->tracking->number) && is_overtaken) {
+        tracking_table_add_client(&tracking->remembered,
+                                  tracking_table_add(&tracking->remembered, name),
+                                  session->tracking->number);
     }
     tracking_tell_later(tracking, key);
 }
@@ -340,7 +345,12 @@ void tracking_note_change(struct executor *executor, struct slice name, bool has
     }
     uint64_t caller = calls_applied_client(executor->replica);
     uint64_t changer = caller == 0 ? tracking->changer : forward_find_changer(executor, caller);
-    note_change(tracking, name, has_expired ? 0 : changer);
+    const struct replica *replica = executor->replica;
+    bool is_overtaken =
+        caller != 0 &&
+        forward_is_overtaken(executor, (struct shard_place){.shard = shards_state(replica)->number,
+                                                            .index = replica_shown_index(replica)});
+    note_change(tracking, name, has_expired ? 0 : changer, is_overtaken);
 }
 
 void tracking_note_all_changed(struct executor *executor)
@@ -372,7 +382,7 @@ void tracking_note_forwarded_read(struct session *session, struct slice name, bo
 {
     struct tracking *tracking = session->executor->tracking;
     session->tracking->emptied_shards = 0;
-    if (may_be_stale) {
+    if (may_be_stale && session->tracking->is_on) {
         if (session->tracking->is_broadcast ? is_broadcast_to(session, name)
                                             : remembers_reads(session, has_caching)) {
             tracking_tell(session, name);
@@ -383,7 +393,15 @@ void tracking_note_forwarded_read(struct session *session, struct slice name, bo
     }
 }
 
-void tracking_note_foreign_change(struct executor *executor, struct slice name, uint64_t changer)
+void tracking_note_unknown_reads(struct session *session, bool has_caching)
 {
-    note_change(executor->tracking, name, changer | TRACKING_FOREIGN);
+    if (remembers_reads(session, has_caching)) {
+        tracking_tell_all(session);
+    }
+}
+
+void tracking_note_foreign_change(struct executor *executor, struct slice name, uint64_t changer,
+                                  bool is_overtaken)
+{
+    note_change(executor->tracking, name, changer | TRACKING_FOREIGN, is_overtaken);
 }

@@ -155,8 +155,11 @@ void tracking_note_all_changed(struct executor *executor);
 /* Remembers a key. may_be_stale: the client gets an invalidation for it at once. */
 void tracking_note_forwarded_read(struct session *session, struct slice name, bool has_caching,
                                   bool may_be_stale);
-/* A key of another shard has changed. */
-void tracking_note_foreign_change(struct executor *executor, struct slice name, uint64_t changer);
+/* The client has read keys that cannot be remembered, and so gets an invalidation of all keys. */
+void tracking_note_unknown_reads(struct session *session, bool has_caching);
+/* A key of another shard has changed. is_overtaken: as forward_is_overtaken. */
+void tracking_note_foreign_change(struct executor *executor, struct slice name, uint64_t changer,
+                                  bool is_overtaken);
 /* Tells the forwarded sessions that all keys of another shard may have changed. */
 void tracking_tell_shard_changed(struct executor *executor, uint32_t shard);
 
@@ -164,6 +167,9 @@ void tracking_tell_shard_changed(struct executor *executor, uint32_t shard);
 
 /* Tells one client that a key has changed. */
 void tracking_tell(struct session *session, struct slice name);
+
+/* Tells one client that any key may have changed. */
+void tracking_tell_all(struct session *session);
 
 /* Takes over a key that was taken out of the remembered ones, for its clients to be told. */
 void tracking_tell_later(struct tracking *tracking, struct tracked_key *key);

@@ -219,10 +219,12 @@ void tracking_table_add_client(struct tracking_table *table, struct tracked_key 
     *place = client;
 }
 
-void tracked_key_drop_client(struct tracked_key *key, uint64_t client)
+bool tracked_key_drop_client(struct tracked_key *key, uint64_t client)
 {
     uint64_t *place = key->clients_capacity == 0 ? &key->client : find_place(key, client);
-    *place = *place == client ? 0 : *place;
+    bool is_there = *place == client;
+    *place = is_there ? 0 : *place;
+    return is_there;
 }
 
 /* ---- Garbage ---- */

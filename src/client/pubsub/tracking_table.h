@@ -59,8 +59,9 @@ void tracking_table_take(struct tracking_table *table, struct tracked_key *key);
 /* Takes any key out, in turn; NULL when there is none. */
 struct tracked_key *tracking_table_take_any(struct tracking_table *table);
 
-/* Of a key that was taken out: it concerns that client no more; the others keep their positions. */
-void tracked_key_drop_client(struct tracked_key *key, uint64_t client);
+/* Of a key that was taken out: it concerns that client no more; the others keep their positions.
+ * Returns whether the key had that client. */
+bool tracked_key_drop_client(struct tracked_key *key, uint64_t client);
 void tracked_key_free(struct tracked_key *key);
 
 /* Empties a table at once, however many keys it has: they are garbage, which begins as NULL, and

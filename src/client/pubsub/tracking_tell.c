@@ -92,6 +92,14 @@ static bool needs_null(struct session *session, uint32_t shard)
     return is_needed;
 }
 
+void tracking_tell_all(struct session *session)
+{
+    struct reply *reply = begin_message(session->executor->tracking, session, 0);
+    if (reply != NULL) {
+        reply_null(reply);
+    }
+}
+
 static void tell_all_changed(struct executor *executor, uint32_t shard, bool only_broadcasts)
 {
     struct tracking *tracking = executor->tracking;
@@ -103,10 +111,7 @@ static void tell_all_changed(struct executor *executor, uint32_t shard, bool onl
             continue;
         }
         if (forward_is_on(session) ? needs_null(session, shard) : is_own) {
-            struct reply *reply = begin_message(tracking, session, 0);
-            if (reply != NULL) {
-                reply_null(reply);
-            }
+            tracking_tell_all(session);
         }
     }
 }

@@ -77,7 +77,7 @@ static void put_restore(struct session *session, const struct item *item, struct
     reply_bulk_string(out, "RESTORE");
     reply_bulk(out, key);
     reply_bulk_integer(out, expiry_ms == KEYSPACE_NEVER ? 0 : left_ms);
-    executor_run_again(session->executor, &context);
+    executor_run(session->executor, &context);
     if (replaces) {
         reply_bulk_string(out, "REPLACE");
     }

@@ -1,4 +1,4 @@
-/* answer.c -- the head of a session's queue is answered: requests in their turn, writes that fail.
+/* answer.c -- the head of a session's queue is answered: each request in its turn.
  *
  * DESIGN. The reply of a read is made when the client has room for it: from so many unsent bytes on
  * (session_set_output_bounds) the next read stays in the queue, and the network has it answered
@@ -12,14 +12,13 @@
  */
 #include "base/assert.h"
 #include "base/min_max.h"
-#include "client/auth/login.h"
 #include "client/blocking/blocked.h"
 #include "client/blocking/followers.h"
 #include "client/executor_internal.h"
-#include "client/numbering.h"
 #include "client/pubsub/notify.h"
 #include "client/pubsub/tracking.h"
 #include "client/request/long_reads.h"
+#include "client/request/node.h"
 #include "client/request/pipeline.h"
 #include "client/request/refusal.h"
 #include "client/scripting/resting.h"
@@ -54,33 +53,32 @@ static bool try_read(struct session *session, const struct request *request,
         executor_run(executor, context);
         return true;
     }
-    size_t before = buf_size(&session->output);
-    uint64_t begin_us = executor_clock_us(executor);
     /* A read after a blocking command counts from the end of that command. */
     due_reads_begin(replica, &session->due,
                     max_u64(request->taken_ms, session->followers->since_ms), is_local);
-    executor_run_again(executor, context);
+    executor_run(executor, context);
     for (uint32_t i = 1; request->notes_keys && i < context->arguments_count; i++) {
         (void)keyspace_peek(context->keyspace, context->database, context->arguments[i]);
     }
-    if (due_reads_end(replica, &session->due) && !session->reply.is_cut) {
-        return false;
-    }
-    executor_count_run(executor, context, before, begin_us);
-    return true;
+    return !due_reads_end(replica, &session->due) || session->reply.is_cut;
 }
 
 static enum progress run_read(struct session *session, const struct request *request,
                               enum drain_mode mode)
 {
     struct executor *executor = session->executor;
-    size_t before = buf_size(&session->output);
+    const struct waiter waiter = session_waiter_of(request);
     struct command_context context = {.command = request->command,
                                       .database = request->database,
                                       .arguments = session_arguments(session, request, 0),
                                       .arguments_count = request->arguments_count,
                                       .reply = &session->reply,
                                       .client = session};
+    struct completion done = {.state = REQUEST_RAN,
+                              .transport = TRANSPORT_DIRECT,
+                              .waiter = &waiter,
+                              .run = &context,
+                              .reply_start = buf_size(&session->output)};
     bool tells_misses = (executor->notify_classes & NOTIFY_KEY_MISS) != 0;
     if (tells_misses || session->tracking->is_on) {
         (void)notify_listen(executor);
@@ -91,32 +89,24 @@ static enum progress run_read(struct session *session, const struct request *req
     resting_begin(executor, session, true, NULL);
     executor->resting->run = &context;
     size_t events_before = buf_size(&executor->events.tape);
+    uint64_t begin_us = executor_clock_us(executor);
     bool is_valid = try_read(session, request, &context, mode);
-    session->answered_index =
-        shards_token(executor->replica, replica_shown_index(executor->replica));
-    session_release(resting_end(executor, &before)); /* the caller refers to it as well */
+    done.took_us = executor_measure(executor, request->command, begin_us);
+    done.token = shards_token(executor->replica, replica_shown_index(executor->replica));
+    session_release(resting_end(executor, &done.reply_start)); /* the caller refers to it as well */
     session_end_lookups(session);
     tracking_end_command(executor);
     if (!is_valid) {
-        buf_truncate(&session->output, before);
+        buf_truncate(&session->output, done.reply_start);
         buf_truncate(&executor->events.tape, events_before);
         return PROGRESS_MEETS_DUE;
     }
-    executor_show(session, request->command, request->database, context.arguments,
-                  context.arguments_count);
-    if (request->command->id == COMMAND_CLIENT_SESSION) {
-        numbering_follow(session, context.arguments, context.arguments_count, before);
-    }
     if (request->notes_keys && !transaction_watch(session, request->database, context.arguments,
                                                   context.arguments_count)) {
-        buf_truncate(&session->output, before);
+        buf_truncate(&session->output, done.reply_start);
         reply_error(&session->reply, TRANSACTION_ERROR_WATCHES);
     }
-    if (request->is_silent || !session->is_open) {
-        buf_truncate(&session->output, before);
-    }
-    bool is_answered = !request->may_block || !session->is_open ||
-                       !blocked_begin(session, &context, request->is_silent, before);
+    bool is_answered = request_complete(session, &done);
     if (tells_misses) {
         notify_hand_out(executor); /* behind the reply, or what is left of it */
     }
@@ -125,38 +115,11 @@ static enum progress run_read(struct session *session, const struct request *req
 
 static void fail_read(struct session *session, const struct request *request)
 {
-    if (!request->is_silent && session->is_open) {
-        char text[DISK_REFUSAL_BYTES];
-        struct replica *replica = session->executor->replica;
-        bool is_held = disk_full_holds_reads(replica, text);
-        reply_error(&session->reply, is_held ? text : refusal_find_reason(replica));
-    }
-    executor_count_error(session->executor, SLICE_LITERAL("CLUSTERDOWN "));
-    session->transaction->has_changed |=
-        request->notes_keys; /* EXEC must not run without the watch */
-    if (request->command->id == COMMAND_CLIENT_SESSION) {
-        numbering_note_failure(session);
-    }
-}
-
-/* The user's permissions may have changed since the command was taken. */
-static void run_node(struct session *session, const struct request *request)
-{
-    const struct slice *arguments = session_arguments(session, request, 0);
-    char refusal[ACL_REFUSAL_BYTES];
-    if (login_allows_now(session, request->command, arguments, request->arguments_count, refusal)) {
-        const struct command *last_taken = session->last_command;
-        session->last_command = request->command; /* CLIENT INFO shows it */
-        bool is_done = executor_answer_node(session, request, arguments);
-        session->last_command = last_taken;
-        ASSERT(is_done);
-        return;
-    }
-    if (!request->is_silent) {
-        reply_error(&session->reply, refusal);
-    }
-    executor_count_error(session->executor, slice_of_string(refusal));
-    session->executor->stats->commands[request->command->id].rejected_calls++;
+    char text[DISK_REFUSAL_BYTES];
+    struct replica *replica = session->executor->replica;
+    const char *error = disk_full_holds_reads(replica, text) ? text : refusal_find_reason(replica);
+    const struct waiter waiter = session_waiter_of(request);
+    request_fail(session, &waiter, REQUEST_NOT_RUN, slice_of_string(error));
 }
 
 static enum progress run(struct session *session, const struct request *request,
@@ -168,7 +131,7 @@ static enum progress run(struct session *session, const struct request *request,
     if (request_has_reply(request)) {
         pipeline_give_reply(session, request);
     } else {
-        run_node(session, request);
+        node_answer_queued(session, request);
     }
     return PROGRESS_ANSWERED;
 }
@@ -308,25 +271,6 @@ void executor_drain(struct session *session, enum drain_mode mode)
             session_pop(session, &request);
         }
     }
-    executor_answered(session);
-}
-
-void executor_fail_write(const struct waiter *waiter, const char *error)
-{
-    struct session *session = waiter->client;
-    if (!waiter->is_silent && session->is_open) {
-        reply_error(&session->reply, error);
-    }
-    executor_count_error(session->executor, slice_of_string(error));
-    session->executor->stats->commands[waiter->command_id].failed_calls++;
-    session->executor->stats->failed_writes++;
-    bool was_blocked = blocked_is_parked(session);
-    blocked_leave(session);
-    session_pop_write(session);
-    if (was_blocked) {
-        followers_renew_reads(session);
-    }
-    session->has_write_failed = true;
     executor_answered(session);
 }
 

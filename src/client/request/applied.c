@@ -8,7 +8,6 @@
 #include "client/request/applied.h"
 
 #include "base/assert.h"
-#include "client/auth/acl_log.h"
 #include "client/auth/audit.h"
 #include "client/auth/login.h"
 #include "client/blocking/blocked.h"
@@ -26,16 +25,15 @@
 #include "client/request/long_reads.h"
 #include "client/request/readers.h"
 #include "client/request/refusal.h"
+#include "client/request/request.h"
 #include "client/scripting/resting.h"
 #include "client/scripting/script_calls.h"
 #include "client/scripting/script_renewals.h"
+#include "client/scripting/trace.h"
 #include "client/shard/questions.h"
 #include "client/shard/routing.h"
 #include "client/shard/shard_news.h"
 #include "client/stats/client_stats.h"
-#include "client/stats/monitor.h"
-#include "client/stats/slow_log.h"
-#include "client/transaction.h"
 #include "command/acl/acl_user.h"
 #include "replica/shard/shards.h"
 
@@ -81,67 +79,35 @@ static void begin_command(void *context, struct applied_command *command)
     script_calls_listen(executor, &command->run);
 }
 
-/* Whether the client of a blocking command waits on, or was answered that its time is over. */
-static bool waits_on(const struct applied_command *command)
+/* Returns whether the command's client has its reply. */
+static bool complete(struct executor *executor, const struct applied_command *command,
+                     bool is_again, uint64_t took_us)
 {
-    const struct command_context *run = &command->run;
     struct session *session = session_of(command);
-    if ((run->command->flags & COMMAND_FLAG_BLOCKING) == 0) {
+    if (session == NULL) { /* the origin of a call counts its commands */
+        if (!command->is_call) {
+            executor_count_run(executor, &command->run, command->reply_start, took_us);
+        }
         return false;
     }
-    if (session != NULL && session->is_open) {
-        bool is_in_output = run->reply == &session->reply;
-        size_t before = is_in_output ? command->reply_start : buf_size(&session->output);
-        if (!command->waiter->may_block) {
-            return blocked_is_parked(session) && blocked_stays(session, run->miss, before);
-        }
-        bool blocks = blocked_begin(session, run, command->waiter->is_silent, before);
-        followers_note_tried(session, !blocks);
-        return blocks;
-    }
-    return false;
+    return request_complete(session, &(struct completion){.state = REQUEST_RAN,
+                                                          .transport = TRANSPORT_DIRECT,
+                                                          .waiter = command->waiter,
+                                                          .run = &command->run,
+                                                          .reply_start = command->reply_start,
+                                                          .took_us = took_us,
+                                                          .index = command->index,
+                                                          .token = command->done_index,
+                                                          .new_number = command->new_number,
+                                                          .earlier_run = command->earlier_run,
+                                                          .is_part = command->is_part,
+                                                          .is_again = is_again});
 }
 
-/* EXEC's other arguments are ours, and SELECTs may have been among its commands. */
-static void show_to_monitors(const struct session *session, const struct command_context *run)
+static uint64_t measure(struct executor *executor, const struct applied_command *command)
 {
-    bool is_exec = run->command->id == COMMAND_EXEC;
-    monitor_show(session, run->command, is_exec ? session->executor->exec_database : run->database,
-                 run->arguments, is_exec ? 1 : run->arguments_count);
-}
-
-static void count(struct executor *executor, const struct applied_command *command)
-{
-    if (!command->is_call) { /* its origin does */
-        executor_count_run(executor, &command->run, command->reply_start, command->begun_us);
-    }
-}
-
-static void tell_audit_log(const struct applied_command *command)
-{
-    if (session_of(command) != NULL) {
-        audit_note_run(session_of(command), &command->run, command->reply_start,
-                       command->is_part ? "exec" : NULL, command->index);
-    }
-}
-
-static void end_part(struct executor *executor, const struct applied_command *part)
-{
-    const struct command_context *run = &part->run;
-    count(executor, part);
-    tell_audit_log(part);
-    if (session_of(part) != NULL) {
-        executor_show(session_of(part), run->command, run->database, run->arguments,
-                      run->arguments_count);
-    }
-}
-
-static void note_denial(const struct applied_command *command)
-{
-    if (command->run.denial.reason != ACL_ALLOWED && session_of(command) != NULL) {
-        acl_log_denial(session_of(command), &command->run.denial,
-                       command->is_part ? ACL_LOG_MULTI : ACL_LOG_TOPLEVEL);
-    }
+    return command->is_call ? 0
+                            : executor_measure(executor, command->run.command, command->begun_us);
 }
 
 static void end_command(void *context, struct applied_command *command)
@@ -151,7 +117,9 @@ static void end_command(void *context, struct applied_command *command)
     struct session *session = session_of(command);
     executor->audit->applied_index = 0;
     tracking_end_command(executor);
-    note_denial(command);
+    if (command->is_call) {
+        trace_end(executor, run);
+    }
     export_note_message(executor->export, run);
     if (run->command->id == COMMAND_PUBLISH && shards_has_run(executor->replica, command)) {
         routing_note_message(executor, run);
@@ -160,39 +128,25 @@ static void end_command(void *context, struct applied_command *command)
         session_end_lookups(session);
     }
     if (command->is_part) {
-        end_part(executor, command);
+        (void)complete(executor, command, false, measure(executor, command));
         return;
     }
     export_note_end(executor, executor->export);
     struct session *held = resting_end(executor, &command->reply_start);
-    /* Another try of a blocked client's command was counted and shown at the first. */
+    uint64_t took_us = measure(executor, command);
     bool is_again = session != NULL && blocked_is_parked(session);
-    if (is_again) {
-        executor->last_us = executor_clock_us(executor) - command->begun_us;
-    } else {
-        count(executor, command);
-    }
-    if (session != NULL && !is_again) {
-        show_to_monitors(session, run);
-    }
     if (buf_size(&executor->events.tape) > 0) {
         executor->ended_us = 0; /* telling others takes time that is not the next command's */
     }
     blocked_hear(executor);
     blocked_note_applied(executor->blocked, command);
-    bool is_answered = !waits_on(command);
-    if (is_answered && session != NULL && !is_again) {
-        slow_log_note(session, run->command, run->arguments, run->arguments_count);
-    }
-    if (is_answered) {
-        tell_audit_log(command);
+    bool is_answered = complete(executor, command, is_again, took_us);
+    if (session != NULL && session->is_open && command->waiter->may_block) {
+        followers_note_tried(session, is_answered);
     }
     notify_hand_out(executor); /* behind the reply, before those of reads that follow */
     if (is_answered && session != NULL) {
         session->write_index = command->index;
-        session->answered_index = command->done_index;
-        numbering_note_applied(session->numbering, command->new_number);
-        transaction_note_applied(session, command);
         session_pop_write(session);
         executor_drain(session, DRAIN_BEHIND_WRITE);
     }
@@ -210,41 +164,31 @@ static void end_command(void *context, struct applied_command *command)
 /* Whether anybody wants the reply or not: what it changes, as the database, stays. */
 static void run_node_command(void *context, struct applied_command *part)
 {
-    struct executor *executor = context;
     struct session *session = session_of(part);
     struct command_context *run = &part->run;
     if (session == NULL || !session->is_open) {
         return;
     }
-    size_t before = buf_size(&session->output);
     if (!acl_allows(login_user(session), run->command, run->arguments, run->arguments_count,
                     &run->denial)) { /* the user's rules have changed since it was queued */
         part->reply_start = buf_size(run->reply->out);
         acl_refuse_part(run->reply, &run->denial);
-        note_denial(part);
-        tell_audit_log(part);
+        (void)complete(context, part, false, 0);
         return;
     }
-    if (node_command_find(run->command->id) == NULL) {
-        run->database = executor->exec_database;
-        executor_run(executor, run);
-    } else {
-        session->is_in_exec = true;
-        bool is_done =
-            executor_run_node(session, run->command, run->arguments, run->arguments_count);
-        session->is_in_exec = false;
-        ASSERT(is_done);
-        if (run->reply != &session->reply) { /* it is unwanted, or part of a numbered write */
-            if (!part->waiter->is_silent) {
-                struct slice output = buf_slice(&session->output);
-                buf_append(run->reply->out, output.bytes + before, output.size - before);
-                run->reply->protocol = session->reply.protocol;
-            }
-            buf_truncate(&session->output, before);
+    size_t before = buf_size(&session->output);
+    session->is_in_exec = true;
+    bool is_done = executor_run_node(session, run->command, run->arguments, run->arguments_count);
+    session->is_in_exec = false;
+    ASSERT(is_done);
+    if (run->reply != &session->reply) { /* it is unwanted, or part of a numbered write */
+        if (!part->waiter->is_silent) {
+            struct slice output = buf_slice(&session->output);
+            buf_append(run->reply->out, output.bytes + before, output.size - before);
+            run->reply->protocol = session->reply.protocol;
         }
+        buf_truncate(&session->output, before);
     }
-    executor_show(session, run->command, executor->exec_database, run->arguments,
-                  run->arguments_count);
 }
 
 static void run_read(void *context, struct command_context *read)
@@ -255,7 +199,8 @@ static void run_read(void *context, struct command_context *read)
     resting_begin(executor, NULL, false, NULL);
     executor->resting->run = read;
     read->is_forwarded = true;
-    executor_run_again(executor, read);
+    executor_run(executor, read);
+    trace_end(executor, read);
     (void)resting_end(executor, &reply_start);
     if (buf_size(&executor->events.tape) > 0) { /* keymiss */
         notify_hand_out(executor);
@@ -285,31 +230,40 @@ static void end_changes(void *context)
     notify_hand_out(context);
 }
 
+/* Every read before the write must be answered already. */
+static void fail_write(const struct waiter *waiter, enum request_state state, const char *error)
+{
+    struct session *session = waiter->client;
+    bool was_blocked = blocked_is_parked(session);
+    request_fail(session, waiter, state, slice_of_string(error));
+    blocked_leave(session);
+    session_pop_write(session);
+    if (was_blocked) {
+        followers_renew_reads(session);
+    }
+    session->has_write_failed = true;
+    executor_answered(session);
+}
+
 static void give_up_one(struct executor *executor, const struct waiter *waiter,
                         enum audience_outcome outcome, const char *error)
 {
     struct session *session = waiter->client;
+    enum request_state state = outcome == AUDIENCE_NOT_DONE ? REQUEST_NOT_RUN : REQUEST_UNKNOWN;
     resting_note_given_up(executor, waiter);
-    if (outcome == AUDIENCE_NOT_DONE) {
+    if (state == REQUEST_NOT_RUN) {
         numbering_note_not_done(session->numbering);
-    }
-    if (waiter->selects && outcome != AUDIENCE_NOT_DONE) {
-        transaction_lose_database(session);
     }
     if (waiter->may_block && session->is_open) {
         followers_note_tried(session, false);
     }
-    bool is_tried_again = outcome == AUDIENCE_NOT_DONE && blocked_try_dropped(session);
-    if (!is_tried_again) {
+    if (outcome == AUDIENCE_LEAVES) { /* only the audit log is still told */
         audit_note(session, &(struct audit_act){.command = command_by_id(waiter->command_id),
-                                                .reply = outcome == AUDIENCE_NOT_DONE
-                                                             ? SLICE_LITERAL("-CLUSTERDOWN")
-                                                             : SLICE_LITERAL("-UNKNOWN")});
-    }
-    if (!is_tried_again && outcome != AUDIENCE_LEAVES) {
+                                                .reply = SLICE_LITERAL("-UNKNOWN")});
+    } else if (state == REQUEST_UNKNOWN || !blocked_try_dropped(session)) {
         /* Reads before it have waited at least as long. Attached ones after it lose their place. */
         executor_drain(session, DRAIN_GIVE_UP);
-        executor_fail_write(waiter, error);
+        fail_write(waiter, state, error);
         executor_drain(session, DRAIN_FAIL);
     }
     session_release(session);
@@ -349,14 +303,10 @@ static void pass_over(void *context, const struct waiter *waiter, struct slice c
 
 static void refuse(void *context, const struct waiter *waiter, struct slice error)
 {
-    struct executor *executor = context;
+    (void)context;
     struct session *session = waiter->client;
     executor_drain(session, DRAIN_ALL);
-    if (session->is_open && !waiter->is_silent) {
-        reply_error_format(&session->reply, "%.*s", (int)error.size, (const char *)error.bytes);
-    }
-    executor_count_error(executor, error);
-    executor->stats->commands[waiter->command_id].rejected_calls++;
+    request_fail(session, waiter, REQUEST_REFUSED, error);
     session_pop_write(session);
     executor_drain(session, DRAIN_BEHIND_WRITE);
     session_release(session);

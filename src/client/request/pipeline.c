@@ -1,10 +1,9 @@
 /* pipeline.c -- see pipeline.h. */
 #include "client/request/pipeline.h"
 
-#include "client/auth/audit.h"
 #include "client/executor_internal.h"
 #include "client/numbering.h"
-#include "client/stats/client_stats.h"
+#include "client/request/request.h"
 #include "client/transaction.h"
 
 /* A client is held back while its queue takes this many bytes. */
@@ -90,30 +89,19 @@ bool pipeline_changes_users(const struct command *command)
 static void finish(struct session *session, const struct request *request,
                    const struct slice *arguments, size_t start)
 {
-    struct executor *executor = session->executor;
-    struct slice output = buf_slice(&session->output);
-    struct slice reply = output.size == start ? slice_of(NULL, 0)
-                                              : slice_of(output.bytes + start, output.size - start);
-    if (request->kind == REQUEST_DONE) {
-        executor_count_command(executor, request->command, &session->output, start,
-                               executor_clock_us(executor));
-        if (request->command->class == COMMAND_CLASS_NODE) {
-            audit_note(session, &(struct audit_act){.command = request->command,
-                                                    .arguments = arguments,
-                                                    .arguments_count = request->arguments_count,
-                                                    .reply = reply});
-        }
-        executor_show(session, request->command, request->database, arguments,
-                      request->arguments_count);
-    } else if (reply.size > 0 && reply.bytes[0] == '-') {
-        executor_count_error(executor, slice_of(reply.bytes + 1, reply.size - 1));
-        if (request->command != NULL) {
-            executor->stats->commands[request->command->id].rejected_calls++;
-        }
-    }
-    if (request->is_silent) {
-        buf_truncate(&session->output, start);
-    }
+    const struct waiter waiter = session_waiter_of(request);
+    const struct command_context run = {.command = request->command,
+                                        .database = request->database,
+                                        .arguments = arguments,
+                                        .arguments_count = request->arguments_count,
+                                        .reply = &session->reply};
+    (void)request_complete(
+        session,
+        &(struct completion){.state = request->kind == REQUEST_DONE ? REQUEST_RAN : REQUEST_REFUSED,
+                             .transport = TRANSPORT_NODE,
+                             .waiter = &waiter,
+                             .run = &run,
+                             .reply_start = start});
 }
 
 void pipeline_take_reply(struct session *session, const struct request *request,

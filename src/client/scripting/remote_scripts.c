@@ -8,6 +8,7 @@
 #include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "client/shard/questions.h"
+#include "client/stats/client_stats.h"
 #include "client/transaction.h"
 #include "replica/call/calls.h"
 #include "replica/shard/shard_identity.h"
@@ -237,7 +238,9 @@ bool remote_scripts_answer_stats(struct session *session, const struct command *
         }
     }
     if (context.running != NULL) {
+        size_t before = buf_size(&session->output);
         executor_run(executor, &context);
+        executor_count_run(executor, &context, before, 0);
         session_touch(session);
     }
     command_arguments_deinit(&call);

@@ -4,41 +4,71 @@
 #include "client/auth/acl_log.h"
 #include "client/auth/audit.h"
 #include "client/node_commands.h"
+#include "client/pubsub/fanout.h"
 #include "client/pubsub/tracking.h"
 #include "client/replication/export.h"
+#include "client/scripting/trace.h"
 #include "client/shard/routing.h"
 #include "client/stats/client_stats.h"
 #include "client/stats/monitor.h"
 #include "client/stats/slow_log.h"
+#include "replica/call/calls.h"
 #include "script/script.h"
 
-static void refused(struct executor *executor, const struct command_context *call)
+/* session is NULL if the script's client is not on this node. */
+static void report(struct executor *executor, struct session *session,
+                   const struct traced_call *traced, const struct command_context *call,
+                   uint64_t index)
 {
-    struct slice text = buf_slice(call->reply->out);
-    executor_count_error(executor, slice_of(text.bytes + 1, text.size - 1));
-    if (call->denial.reason != ACL_ALLOWED && call->client != NULL) {
-        acl_log_denial((struct session *)(uintptr_t)call->client, &call->denial, ACL_LOG_SCRIPT);
-        audit_note_run(call->client, call, 0, "script", executor->audit->applied_index);
+    struct slice reply = buf_slice(call->reply->out);
+    bool is_denied = call->denial.reason != ACL_ALLOWED;
+    bool is_known = call->command != NULL;
+    executor->last_us = traced->took_us;
+    if (traced->has_run && is_known) {
+        executor_count_run(executor, call, 0, traced->took_us);
+    } else if (reply.size > 0) {
+        executor_count_error(executor, slice_of(reply.bytes + 1, reply.size - 1));
+        if (is_known) {
+            executor->stats->commands[call->command->id].rejected_calls++;
+        }
     }
-    if (call->command != NULL) {
-        executor->stats->commands[call->command->id].rejected_calls++;
+    if (session == NULL || !is_known || !(traced->has_run || is_denied)) {
+        return;
+    }
+    if (is_denied) {
+        acl_log_denial(session, &call->denial, ACL_LOG_SCRIPT);
+    }
+    if (audit_events(executor) != 0) {
+        audit_note_run(
+            session, call,
+            (struct audit_act){.arguments = traced->has_arguments ? call->arguments : NULL,
+                               .via = "script",
+                               .index = index,
+                               .reply = reply});
+    }
+    if (traced->has_run && traced->has_arguments) {
+        monitor_show_call(executor, call);
+        slow_log_note_call(executor, call);
     }
 }
 
-static void ended(struct executor *executor, const struct command_context *call)
+static void end_call(struct executor *executor, const struct command_context *call, bool has_run)
 {
-    /* A script that runs on lent values may yet be thrown away (replica/call/lend.h). */
-    if (call->keyspace == replica_keyspace(executor->replica)) {
-        export_note_message(executor->export, call);
-        routing_note_message(executor, call);
+    uint64_t took_us = 0;
+    if (has_run) {
+        /* A script that runs on lent values may yet be thrown away (replica/call/lend.h). */
+        if (call->keyspace == replica_keyspace(executor->replica)) {
+            export_note_message(executor->export, call);
+            routing_note_message(executor, call);
+        }
+        tracking_note_call(executor, call);
+        took_us = executor_measure(executor, call->command, executor->call_begin_us);
+        executor->call_end_steps = script_engine_steps(call->scripts);
     }
-    tracking_note_call(executor, call);
-    executor_count_command(executor, call->command, call->reply->out, 0, executor->call_begin_us);
-    executor->call_end_steps = script_engine_steps(call->scripts);
-    if (call->client != NULL) {
-        audit_note_run(call->client, call, 0, "script", executor->audit->applied_index);
-        monitor_show_call(executor, call);
-        slow_log_note_call(executor, call);
+    if (!trace_call(executor, call, has_run, took_us)) {
+        report(executor, (struct session *)(uintptr_t)call->client,
+               &(struct traced_call){.has_run = has_run, .has_arguments = true, .took_us = took_us},
+               call, executor->audit->applied_index);
     }
 }
 
@@ -50,10 +80,8 @@ static void note(const struct command_context *call, enum command_moment moment)
         executor->call_begin_us = replica_looked_us(executor->replica);
         return;
     case COMMAND_ENDED:
-        ended(executor, call);
-        return;
     case COMMAND_REFUSED:
-        refused(executor, call);
+        end_call(executor, call, moment == COMMAND_ENDED);
         return;
     }
 }
@@ -84,5 +112,38 @@ void script_calls_listen(struct executor *executor, struct command_context *cont
     if (context->client != NULL) {
         context->ask_node = ask_node;
         monitor_show_script(context->client, context);
+    } else if (context->is_forwarded) {
+        bool wants_arguments = false;
+        struct buf *records = calls_trace(executor->replica, &wants_arguments);
+        trace_begin(executor, records, wants_arguments);
     }
+}
+
+void script_calls_replay(struct session *session, const struct command_context *script,
+                         const struct trace *trace, uint64_t index)
+{
+    struct executor *executor = session->executor;
+    if (!command_runs_script(script->command)) {
+        return;
+    }
+    fanout_renew(executor->fanout);
+    monitor_show_script(session, script);
+    if (trace == NULL) {
+        return;
+    }
+    struct trace calls = *trace;
+    struct reply error = {.out = &executor->scratch};
+    for (struct traced_call call; trace_next(executor, &calls, &call);) {
+        buf_clear(error.out);
+        buf_append_slice(error.out, call.error);
+        const struct command_context run = {.command = call.command,
+                                            .database = call.database,
+                                            .arguments = call.arguments,
+                                            .arguments_count = call.arguments_count,
+                                            .denial = call.denial,
+                                            .reply = &error};
+        report(executor, session, &call, &run, index);
+    }
+    executor->stats->commands_processed += trace->omitted;
+    audit_omit_calls(executor, trace->omitted);
 }

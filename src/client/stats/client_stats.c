@@ -58,57 +58,30 @@ static bool has_script_just_ended(const struct executor *executor, const struct 
            replica_looked_us(replica) <= executor->ended_us;
 }
 
-/* Counts a call that took executor->last_us. Returns the text of an error reply, or nothing. */
-static inline struct slice count_reply(struct executor *executor, const struct command *command,
-                                       struct slice text, size_t before)
-{
-    struct command_stats *stats = &executor->stats->commands[command->id];
-    executor->stats->commands_processed++;
-    stats->calls++;
-    stats->microseconds += executor->last_us;
-    latency_note_command(executor, command, executor->last_us);
-    if (text.size == before || text.bytes[before] != '-') {
-        return slice_of(NULL, 0);
-    }
-    stats->failed_calls++;
-    return slice_of(text.bytes + before + 1, text.size - before - 1);
-}
-
-static struct slice count_call(struct executor *executor, const struct command *command,
-                               const struct buf *out, size_t before, uint64_t begin_us)
+uint64_t executor_measure(struct executor *executor, const struct command *command,
+                          uint64_t begin_us)
 {
     if (!has_script_just_ended(executor, command)) {
         executor->ended_us = executor_clock_us(executor);
     }
-    executor->last_us = executor->ended_us - begin_us;
-    return count_reply(executor, command, buf_slice(out), before);
-}
-
-void executor_count_took(struct executor *executor, const struct command *command,
-                         struct slice reply, uint64_t took_us)
-{
-    executor->last_us = took_us;
-    struct slice error = count_reply(executor, command, reply, 0);
-    if (error.size > 0) {
-        executor_count_error(executor, error);
-    }
-}
-
-void executor_count_command(struct executor *executor, const struct command *command,
-                            const struct buf *out, size_t before, uint64_t begin_us)
-{
-    struct slice error = count_call(executor, command, out, before, begin_us);
-    if (error.size > 0) {
-        executor_count_error(executor, error);
-    }
+    return executor->ended_us - begin_us;
 }
 
 void executor_count_run(struct executor *executor, const struct command_context *run, size_t before,
-                        uint64_t begin_us)
+                        uint64_t took_us)
 {
-    const struct command *named = command_as_named(run->command, run->arguments);
-    struct slice error = count_call(executor, named, run->reply->out, before, begin_us);
-    if (error.size > 0 && !run->repeats_error) {
-        executor_count_error(executor, error);
+    const struct command *command = command_as_named(run->command, run->arguments);
+    struct command_stats *stats = &executor->stats->commands[command->id];
+    struct slice text = buf_slice(run->reply->out);
+    executor->stats->commands_processed++;
+    stats->calls++;
+    stats->microseconds += took_us;
+    latency_note_command(executor, command, took_us);
+    if (text.size > before && text.bytes[before] == '-') {
+        stats->failed_calls++;
+        if (!run->repeats_error) {
+            executor_count_error(executor,
+                                 slice_of(text.bytes + before + 1, text.size - before - 1));
+        }
     }
 }

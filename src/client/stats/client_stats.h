@@ -46,17 +46,13 @@ struct client_stats {
 uint64_t executor_note_memory(struct executor *executor, const struct host_facts *facts,
                               const struct keyspace_stats *stats);
 
-/* Counts a command that ran from begin_us until now and replied to out from offset before on. */
-void executor_count_command(struct executor *executor, const struct command *command,
-                            const struct buf *out, size_t before, uint64_t begin_us);
+/* Returns the time of a command that began at begin_us and has just ended. */
+uint64_t executor_measure(struct executor *executor, const struct command *command,
+                          uint64_t begin_us);
 
-/* Like executor_count_command, for a data command that has run. */
+/* Counts a command that has run. Its reply begins at the offset before. */
 void executor_count_run(struct executor *executor, const struct command_context *run, size_t before,
-                        uint64_t begin_us);
-
-/* The same for a command that has run elsewhere. */
-void executor_count_took(struct executor *executor, const struct command *command,
-                         struct slice reply, uint64_t took_us);
+                        uint64_t took_us);
 
 /* Updates the command rate that INFO shows, at most once a second. Returns whether it did. */
 bool executor_sample(struct executor *executor);

@@ -8,7 +8,6 @@
 #include "client/node_commands.h"
 #include "client/pubsub/fanout.h"
 #include "client/replication/export.h"
-#include "client/stats/slow_log.h"
 #include "command/command_secret.h"
 
 enum {
@@ -86,7 +85,8 @@ static void show(struct executor *executor, const char *address,
 void monitor_show(const struct session *session, const struct command *command, uint32_t database,
                   const struct slice *arguments, uint32_t arguments_count)
 {
-    if (!list_is_empty(&session->executor->monitors) && command->id != COMMAND_QUIT &&
+    if (!list_is_empty(&session->executor->monitors) && session->kind != SESSION_SENTINEL &&
+        command->id != COMMAND_QUIT &&
         (command->flags & (COMMAND_FLAG_ADMIN | COMMAND_FLAG_SKIP_MONITOR)) == 0) {
         const struct command_context shown = {.command = command,
                                               .database = database,
@@ -104,13 +104,6 @@ void monitor_show_script(const struct session *session, const struct command_con
 void monitor_show_call(struct executor *executor, const struct command_context *call)
 {
     show(executor, "lua", call);
-}
-
-void executor_show(const struct session *session, const struct command *command, uint32_t database,
-                   const struct slice *arguments, uint32_t arguments_count)
-{
-    monitor_show(session, command, database, arguments, arguments_count);
-    slow_log_note(session, command, arguments, arguments_count);
 }
 
 bool monitor_refuses(const struct session *session, const struct command *command)

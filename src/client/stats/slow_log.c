@@ -122,14 +122,15 @@ static void note(struct executor *executor, const struct session *session,
     }
 }
 
-void slow_log_note_spread(const struct session *session, const struct command *command,
-                          const struct slice *arguments, uint32_t arguments_count,
-                          struct slow_spread spread)
+void slow_log_note_spread(const struct session *session, const struct command_context *run,
+                          uint32_t arguments_count, struct slow_spread spread)
 {
-    if (is_slow(session->executor)) {
+    if (spread.shards == 0) {
+        note(session->executor, session, run->command, run->arguments, arguments_count);
+    } else if (is_slow(session->executor)) {
         char text[64];
         struct slow_entry *entry =
-            add_entry(session->executor, session, command, arguments, arguments_count);
+            add_entry(session->executor, session, run->command, run->arguments, arguments_count);
         (void)snprintf(text, sizeof(text), "(shards: %u, tries: %u)", spread.shards, spread.tries);
         reply_bulk_string(&(struct reply){.out = &entry->arguments}, text);
         entry->arguments_count++;

@@ -40,11 +40,10 @@ struct slow_spread {
     uint32_t tries;
 };
 
-/* The same for one that involved several shards or took locks, which may be EXEC. A further
- * argument gives these numbers. */
-void slow_log_note_spread(const struct session *session, const struct command *command,
-                          const struct slice *arguments, uint32_t arguments_count,
-                          struct slow_spread spread);
+/* The same. Unless spread is zero, the command involved several shards or took locks. It is then
+ * kept even if it is EXEC, with a further argument that gives these numbers. */
+void slow_log_note_spread(const struct session *session, const struct command_context *run,
+                          uint32_t arguments_count, struct slow_spread spread);
 
 /* The same for a command that a script called. */
 void slow_log_note_call(struct executor *executor, const struct command_context *call);

@@ -107,7 +107,9 @@ static void run_share(struct replica *replica, struct applied_call *applied)
     replica->calls->running = (struct running_call){
         .name = call->kind == CALL_FINISH ? (struct call_name){call->subject, call->lock}
                                           : applied->name,
-        .since_ms = replica->now_ms};
+        .since_ms = replica->now_ms,
+        .flags = call->flags};
+    buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
     replica->calls->applied_client = applied->entry.call.client;
     raise_token(replica, applied);
     applied->answer.token = shards_token(replica, applied->answer.index);
@@ -124,6 +126,7 @@ static void run_share(struct replica *replica, struct applied_call *applied)
     }
     replica->calls->applied_client = 0;
     replica->calls->running.name.number = 0;
+    applied->answer.trace = buf_slice(&replica->calls->trace);
     applied->answer.took_us = applied->is_own ? replica_monotonic_us(replica) - begin_us : 0;
 }
 

@@ -154,7 +154,9 @@ static void look(struct replica *replica, const struct call *call, struct call_a
                           .bytes_max = has_limit ? call->reply_bytes_max : CALL_BYTES_MAX};
     uint64_t begin_us = replica_monotonic_us(replica);
     buf_clear_and_shrink(out, CALL_KEEP_BYTES);
+    buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
     run_commands(replica, call, &reply);
+    answer->trace = buf_slice(&replica->calls->trace);
     answer->took_us = replica_monotonic_us(replica) - begin_us;
     answer->is_cut = reply.is_cut || buf_size(out) > CALL_BYTES_MAX;
     size_t replies_end = answer->is_cut ? 0 : buf_size(out);
@@ -189,8 +191,8 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
                                  .index = replica->applied_index,
                                  .token = shards_token(replica, replica->applied_index)};
     bool must_wait = false;
-    replica->calls->running =
-        (struct running_call){{read->origin, read->call.number}, answer.is_read, replica->now_ms};
+    replica->calls->running = (struct running_call){
+        {read->origin, read->call.number}, answer.is_read, replica->now_ms, read->call.flags};
     if (lock != NULL) {
         locks_enter(replica, lock);
         look(replica, &read->call, &answer);

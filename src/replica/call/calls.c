@@ -32,6 +32,7 @@ void calls_destroy(struct replica *replica)
     locks_deinit(&calls->locks);
     decisions_deinit(&calls->decisions);
     buf_deinit(&calls->replies);
+    buf_deinit(&calls->trace);
     buf_deinit(&calls->answer);
     command_arguments_deinit(&calls->arguments);
     buf_deinit(&calls->scratch);
@@ -115,4 +116,13 @@ void calls_get_figures(const struct replica *replica, struct call_figures *out)
         .decisions = calls->decisions.count,
         .served = calls->served,
         .recovered = calls->recovered};
+}
+
+struct buf *calls_trace(struct replica *replica, bool *wants_arguments)
+{
+    const struct running_call *running = &replica->calls->running;
+    *wants_arguments = (running->flags & CALL_TRACES_ARGUMENTS) != 0;
+    return running->name.number != 0 && (running->flags & CALL_WANTS_TRACE) != 0
+               ? &replica->calls->trace
+               : NULL;
 }

@@ -82,6 +82,9 @@ uint64_t calls_applied_client(const struct replica *replica);
 /* The node that has sent the call whose commands are being applied; else 0. */
 uint64_t calls_applied_node(const struct replica *replica);
 
+/* Where the commands of the running call write their trace; NULL: none runs, or it wants none. */
+struct buf *calls_trace(struct replica *replica, bool *wants_arguments);
+
 struct call_figures {
     uint64_t locks;          /* granted */
     uint64_t queued_locks;   /* waiting for earlier ones */

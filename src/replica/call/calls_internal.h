@@ -25,6 +25,7 @@ struct running_call {
     struct call_name name; /* its number is 0 if there is none */
     bool is_read;
     uint64_t since_ms;
+    uint32_t flags; /* of the call */
 };
 
 struct calls {
@@ -61,6 +62,7 @@ struct calls {
     uint64_t due_ms;
     bool has_news;                      /* for the same node, since calls_turn began */
     struct buf replies;                 /* of the call that runs */
+    struct buf trace;                   /* of that call */
     struct buf answer;                  /* to it */
     struct command_arguments arguments; /* of a call that has just come */
     struct buf scratch;

@@ -151,7 +151,8 @@ void call_answer_encode(const struct call_answer *answer, struct buf *out)
     const uint64_t numbers[] = {answer->outcome, bits,          answer->number,
                                 answer->index,   answer->token, (uint64_t)answer->clock_ms,
                                 answer->slot,    answer->owner, answer->took_us};
-    const struct slice slices[] = {answer->replies, answer->watches, answer->lent, answer->slots};
+    const struct slice slices[] = {answer->replies, answer->watches, answer->lent, answer->slots,
+                                   answer->trace};
     put_fields(out, numbers, sizeof(numbers) / sizeof(numbers[0]), slices,
                sizeof(slices) / sizeof(slices[0]));
 }
@@ -174,6 +175,7 @@ bool call_answer_decode(struct slice bytes, struct call_answer *out)
     out->watches = get_slice(&reader);
     out->lent = get_slice(&reader);
     out->slots = get_slice(&reader);
+    out->trace = get_slice(&reader);
     return is_whole(&reader);
 }
 

@@ -107,6 +107,9 @@ enum {
     CALL_HOLDS_LOCK = 1 << 7,   /* RUN: its transaction has a lock here, which ends with it */
     CALL_NO_TOUCH = 1 << 8,     /* CLIENT NO-TOUCH */
     CALL_HAS_SCRIPT = 1 << 9,   /* its commands need the conditions of BATCH_IS_FULL and others */
+    /* The answer has a trace. Older nodes ignore both flags, and older origins never set them. */
+    CALL_WANTS_TRACE = 1 << 10,
+    CALL_TRACES_ARGUMENTS = 1 << 11,
 };
 
 struct call {
@@ -185,6 +188,7 @@ struct call_answer {
     struct slice watches;
     struct slice lent;
     struct slice slots; /* as slot_set_encode writes them */
+    struct slice trace; /* client/scripting/trace.h */
 };
 
 void call_answer_encode(const struct call_answer *answer, struct buf *out);

@@ -1,0 +1,195 @@
+/* deliver.c -- puts the replies of forwarded commands into the output, in their order, and hands
+ * each command to request_complete. */
+#include "client/forward/forward_internal.h"
+
+#include "base/assert.h"
+#include "client/blocking/blocked.h"
+#include "client/blocking/followers.h"
+#include "client/numbering.h"
+#include "client/pubsub/pubsub.h"
+#include "client/pubsub/tracking.h"
+#include "client/request/request.h"
+#include "client/scripting/trace.h"
+#include "replica/apply/run.h"
+#include "wire/reply_reader.h"
+
+/* The error of a refused item says whether a shard has judged the command. */
+static enum request_state state_of(const struct forward_item *item, struct slice reply)
+{
+    static const enum request_state states[] = {[ITEM_RAN] = REQUEST_RAN,
+                                                [ITEM_REPEATED] = REQUEST_REPEATED,
+                                                [ITEM_REFUSED] = REQUEST_REFUSED,
+                                                [ITEM_UNKNOWN] = REQUEST_UNKNOWN,
+                                                [ITEM_WAITED] = REQUEST_WAITED};
+    bool has_timed_out = reply_is_error(reply, "CLUSTERDOWN") || reply_is_error(reply, "TRYAGAIN");
+    return item->state == ITEM_REFUSED && has_timed_out ? REQUEST_NOT_RUN : states[item->state];
+}
+
+static bool is_array(struct slice reply)
+{
+    return reply.bytes[0] == '*' && !reply_is_null(reply);
+}
+
+static enum earlier_run earlier_run_of(const struct forward_item *item, struct slice reply)
+{
+    if (item->state != ITEM_REPEATED) {
+        return EARLIER_RUN_OTHER;
+    }
+    return reply_is_error(reply, "FORGOTTEN")                 ? EARLIER_RUN_FORGOTTEN
+           : reply_is_error(reply, "DONE") || is_array(reply) ? EARLIER_RUN_DONE
+                                                              : EARLIER_RUN_OTHER;
+}
+
+/* PUBLISH counts the subscribers of the client's node, wherever it has run. */
+static void put_reply(struct session *session, const struct command_context *run,
+                      struct slice reply)
+{
+    struct executor *executor = session->executor;
+    enum command_id id = run->command->id;
+    if ((id == COMMAND_PUBLISH || id == COMMAND_SPUBLISH) && reply.bytes[0] == ':') {
+        reply_integer(&session->reply,
+                      (int64_t)pubsub_receivers(executor->pubsub, executor->fanout,
+                                                id == COMMAND_SPUBLISH, run->arguments[1]));
+    } else {
+        buf_append_slice(&session->output, reply);
+    }
+}
+
+/* Completes an item, or a command of its transaction, whose reply is in the output. */
+static bool complete(struct session *session, struct command_context *run, struct slice reply,
+                     struct completion done)
+{
+    struct trace trace;
+    bool may_have_trace = command_runs_script(run->command) || reply_is_error(reply, "NOPERM");
+    if (may_have_trace && trace_take(&session->forwarding->traces, run, &trace)) {
+        done.trace = &trace;
+    }
+    done.run = run;
+    bool is_answered = request_complete(session, &done);
+    if (is_answered && done.state == REQUEST_RAN && session->tracking->is_on) {
+        forward_gather_reads(session, run, done.trace);
+    }
+    return is_answered;
+}
+
+/* The commands about the connection or its node run now, in their places. */
+static void put_exec_reply(struct session *session, const struct command_context *exec,
+                           struct slice reply, const struct completion *whole)
+{
+    struct executor *executor = session->executor;
+    const struct command_arguments *arguments = &executor->forwarder->parts;
+    struct bytes_reader parts = bytes_reader_of(exec->arguments[2]);
+    reply_array(&session->reply, reply_take(&reply).count);
+    for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
+        struct slice element = reply_take_whole(&reply);
+        if (element.size == 0) {
+            return;
+        }
+        executor->exec_database = arguments->database;
+        if (part->class == COMMAND_CLASS_NODE && element.bytes[0] != '-') {
+            if (!session->is_open) {
+                continue;
+            }
+            session->is_in_exec = true;
+            (void)executor_run_node(session, part, arguments->slices, arguments->count);
+            session->is_in_exec = false;
+            continue;
+        }
+        struct command_context run = run_context(part, arguments, NULL, &session->reply);
+        const struct completion done = {.state = REQUEST_RAN,
+                                        .transport = TRANSPORT_CALLS,
+                                        .waiter = whole->waiter,
+                                        .reply_start = buf_size(&session->output),
+                                        .index = whole->index,
+                                        .is_part = true};
+        put_reply(session, &run, element);
+        (void)complete(session, &run, element, done);
+    }
+}
+
+static struct completion completion_of(const struct session *session,
+                                       const struct forward_item *item, struct slice reply)
+{
+    return (struct completion){.state = state_of(item, reply),
+                               .transport = TRANSPORT_CALLS,
+                               .waiter = &item->waiter,
+                               .reply_start = buf_size(&session->output),
+                               .took_us = item->took_us,
+                               .index =
+                                   item->command->class == COMMAND_CLASS_WRITE ? item->token : 0,
+                               .token = item->token,
+                               .new_number = item->state == ITEM_RAN ? item->number : 0,
+                               .spread = item->spread,
+                               .earlier_run = earlier_run_of(item, reply),
+                               .is_again = item->was_shown};
+}
+
+/* False: its client waits. */
+static bool deliver_oldest(struct session *session)
+{
+    struct executor *executor = session->executor;
+    struct forwarding *forwarding = session->forwarding;
+    struct forward_item *item = forward_item_at(forwarding, 0);
+    struct slice reply =
+        slice_of(buf_slice(&forwarding->replies).bytes + item->reply_at, item->reply_size);
+    ASSERT(session->writes_count > 0 && forwarding->done_count > 0);
+    if (session->requests_count > session->writes_count) {
+        executor_drain(session, DRAIN_ALL);
+    }
+    const struct command_arguments *arguments =
+        forward_decode(executor, slice_of(item + 1, item->bytes));
+    struct command_context run = run_context(item->command, arguments, NULL, &session->reply);
+    const struct completion done = completion_of(session, item, reply);
+    forwarding->done_count--;
+    forwarding->tries = (struct forward_tries){.count = 0};
+    if (done.state < REQUEST_REFUSED) {
+        forwarding->progress_ms = executor_now_ms(executor);
+    }
+    executor->exec_database = run.database;
+    if (done.state == REQUEST_RAN && item->command->id == COMMAND_EXEC && is_array(reply)) {
+        put_exec_reply(session, &run, reply, &done);
+    } else {
+        put_reply(session, &run, reply);
+    }
+    forwarding->is_parked = !complete(session, &run, reply, done);
+    if (forwarding->is_parked) {
+        item->state = ITEM_WAITS;
+        item->was_shown = true;
+        return false;
+    }
+    forward_track_reads(session, item);
+    if (done.state == REQUEST_RAN && item->command->id == COMMAND_CLIENT_SESSION) {
+        numbering_note_shards(session->numbering, forwarding->run->session_last,
+                              forwarding->run->may_lack_session && arguments->count > 3);
+    }
+    if (item->waiter.may_block && done.state == REQUEST_RAN && !session->is_open &&
+        session->writes_count == 1) {
+        blocked_give_back_forwarded(session, item->command, arguments, reply);
+    }
+    return true;
+}
+
+void forward_deliver(struct session *session)
+{
+    struct forwarding *forwarding = session->forwarding;
+    bool has_answered = false;
+    while (forwarding->count > 0 && forward_item_at(forwarding, 0)->state != ITEM_WAITS &&
+           deliver_oldest(session)) {
+        buf_consume(&forwarding->items, forward_item_size(forward_item_at(forwarding, 0)));
+        buf_clear(&forwarding->again);
+        forwarding->count--;
+        session->executor->forwarder->figures.commands++;
+        session_pop_write(session);
+        has_answered = true;
+    }
+    if (forwarding->done_count == 0) {
+        buf_clear_and_shrink(&forwarding->replies, FORWARD_KEEP_BYTES);
+        buf_clear_and_shrink(&forwarding->traces, FORWARD_KEEP_BYTES);
+    }
+    if (has_answered && forwarding->has_local) { /* they came after a command that was adopted */
+        followers_renew_reads(session);
+    }
+    if (has_answered) {
+        executor_drain(session, DRAIN_BEHIND_WRITE);
+    }
+}

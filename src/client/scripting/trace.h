@@ -1,0 +1,73 @@
+/* trace.h -- private: what a forwarded command has done besides replying.
+ *
+ * The client's node counts, shows and audits a command, but only the node that runs it sees its
+ * denial, or the commands that a script calls. That node writes a record for each such command into
+ * the answer of its call. A record is found by a hash of its command's arguments.
+ *
+ * The records of one call have a bounded size. Beyond it, calls first lose their arguments, and are
+ * then only counted.
+ */
+#ifndef QUORUM_CLIENT_SCRIPTING_TRACE_H
+#define QUORUM_CLIENT_SCRIPTING_TRACE_H
+
+#include "base/bytes.h"
+#include "command/command.h"
+#include "wire/entry_payload.h"
+
+struct executor;
+
+/* Of an executor. Zeroed memory is valid. */
+struct trace_writer {
+    struct buf *out; /* for the record of the script that runs; NULL: it gets none */
+    bool wants_arguments;
+    bool lacks_keys;
+    uint64_t omitted;
+    struct buf calls;
+    struct command_arguments arguments; /* of the call that was read last */
+};
+
+void trace_deinit(struct trace_writer *writer);
+
+/* ---- Writing ---- */
+
+/* Whether MONITOR, the audit log or the slow log would show the arguments of a script's calls. */
+bool trace_wants_arguments(const struct executor *executor);
+
+/* A script begins, whose record goes to out. NULL: it gets none. */
+void trace_begin(struct executor *executor, struct buf *out, bool wants_arguments);
+
+/* The script has called a command, which has run or was refused. False: it gets no record. */
+bool trace_call(struct executor *executor, const struct command_context *call, bool has_run,
+                uint64_t took_us);
+
+/* Any forwarded command has ended. Writes its record, if it needs one. */
+void trace_end(struct executor *executor, const struct command_context *run);
+
+/* ---- Reading ---- */
+
+struct trace {
+    struct bytes_reader calls;
+    uint64_t omitted; /* calls after those */
+    bool lacks_keys;  /* the script has read keys that its calls do not name */
+};
+
+/* Finds and uses up the record of a command, and sets the command's denial and repeats_error. The
+ * results borrow from the records. False: there is none. */
+bool trace_take(struct buf *records, struct command_context *run, struct trace *out);
+
+struct traced_call {
+    const struct command *command; /* NULL: it is unknown */
+    uint32_t database;
+    const struct slice *arguments;
+    uint32_t arguments_count;
+    struct acl_denial denial;
+    bool has_run;
+    bool has_arguments; /* else they are only the command's name */
+    uint64_t took_us;
+    struct slice error; /* the beginning of an error reply, or nothing */
+};
+
+/* The arguments are valid until the next call. */
+bool trace_next(struct executor *executor, struct trace *trace, struct traced_call *out);
+
+#endif

@@ -1,0 +1,79 @@
+"""test_script_calls.py -- the client's node sees what a script calls, wherever the script runs."""
+
+import json
+
+import pytest
+
+from lib.cluster import eventually
+
+SCRIPT = "redis.call('incr', KEYS[1]) return redis.call('del', KEYS[1])"
+RENEWAL = "redis.call('pexpire', KEYS[1], 60000) return redis.call('get', KEYS[1])"
+
+
+@pytest.mark.parametrize("owners", [[0], [2], [1, 2]], ids=["own", "other", "two"])
+@pytest.mark.parametrize("in_multi", [False, True], ids=["alone", "multi"])
+def test_calls_are_shown_counted_and_audited(cluster, tmp_path, owners, in_multi):
+    admin, monitor, client = cluster.client(), cluster.client(), cluster.client()
+    keys, log = [cluster.key_in(shard) for shard in owners], tmp_path / "audit.log"
+    admin.ask("ACL", "SETUSER", "app", "on", ">p", "~*", "+@all", "-del")
+    client.ask("AUTH", "app", "p")
+    admin.ask("CONFIG", "SET", "audit-log", log, "audit-log-events", "denied writes")
+    admin.ask("ACL", "LOG", "RESET")
+    admin.ask("CONFIG", "RESETSTAT")
+    monitor.ask("MONITOR")
+    script = ("EVAL", SCRIPT, len(keys), *keys)
+    for words in [("MULTI",), script, ("GET", keys[0]), ("EXEC",)] if in_multi else [script]:
+        client(*words)
+    client("ECHO", "end")
+
+    shown = []
+    while b'"end"' not in (line := monitor.read()):
+        shown.append(line.split(b'"')[1].decode().lower())
+    assert shown == (["multi", "eval", "incr", "get", "exec"] if in_multi else ["eval", "incr"])
+    assert [(entry[1], entry[5], entry[7]) for entry in admin.ask("ACL", "LOG")] == [(1, b"lua", b"del")]
+    stats = admin.info("all")
+    assert stats["cmdstat_incr"].startswith("calls=1,") and "rejected_calls=1" in stats["cmdstat_del"]
+    assert stats["total_error_replies"] == "1"
+
+    def audited():
+        records = [json.loads(line) for line in log.read_text().splitlines()]
+        return [(record["command"], record["arguments"], record["user"], record["outcome"])
+                for record in records if record.get("via") == "script"]
+    eventually("both calls are audited", lambda: len(audited()) >= 2)
+    assert audited() == [("incr", keys[:1], "app", "done"), ("del", keys[:1], "app", "denied")]
+
+
+def tracker(cluster, *options):
+    client = cluster.client(protocol=3)
+    client.ask("CLIENT", "TRACKING", "ON", *options)
+    return client
+
+
+@pytest.mark.parametrize("owner", [0, 2])
+def test_noloop_hides_only_the_changes_of_its_own_scripts(cluster, owner):
+    key, mark = cluster.key_in(owner, "lock"), cluster.key_in(owner, "mark")
+    other = cluster.client()
+    other.ask("SET", key, "mine")
+    client = tracker(cluster, "NOLOOP")
+    for _ in range(20):
+        assert client("EVAL", RENEWAL, 1, key) == b"mine"
+    assert client("GET", mark) is None
+    other.ask("SET", mark, 1)  # its event follows those of the renewals
+    assert client.read() == [b"invalidate", [mark.encode()]]
+    other.ask("DEL", key)
+    assert client.read() == [b"invalidate", [key.encode()]]
+
+
+def test_keys_that_a_script_reads_are_tracked_without_being_declared(cluster):
+    tag = cluster.key_in(2)
+    client = tracker(cluster)
+    client.ask("EVAL_RO", "return redis.call('get', KEYS[1] .. 'more')", 1, f"{{{tag}}}")
+    cluster.client().ask("SET", f"{{{tag}}}more", 1)
+    assert client.read() == [b"invalidate", [f"{{{tag}}}more".encode()]]
+
+
+def test_a_script_with_more_calls_than_a_trace_holds_is_counted(cluster):
+    client = cluster.client()
+    client.ask("CONFIG", "RESETSTAT")
+    client.ask("EVAL", "for i = 1, 60000 do redis.call('incr', KEYS[1]) end", 1, cluster.key_in(2, "many"))
+    assert int(client.info("stats")["total_commands_processed"]) >= 60000
