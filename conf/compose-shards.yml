@@ -1,12 +1,14 @@
 # compose-shards.yml -- three shards of three nodes on one machine, with one volume per node.
 #
 #     docker-compose -f conf/compose-shards.yml up -d --build
-#     redis-cli -c -p 6379 SET hello world
+#     redis-cli -p 7379 SET hello world                     (any Redis client)
+#     redis-cli -c -p 6379 GET hello                        (a Redis Cluster client)
 #     docker-compose -f conf/compose-shards.yml down        (-v also deletes the data)
 #
 # The service rebalance spreads the slots evenly and then exits. The nodes have no password, so the
 # ports are published on the loopback address only. To use other ports, set REDIS_PORT_1,
-# HTTP_PORT_1 and so on. Set any option of conf/quorum.conf as QUORUM_OPTION in x-options.
+# PLAIN_PORT_1, HTTP_PORT_1 and so on. Set any option of conf/quorum.conf as QUORUM_OPTION in
+# x-options.
 
 x-image: &image
   image: ${IMAGE:-quorum}
@@ -26,6 +28,7 @@ x-options: &options
   # The hosts shard-N-0 to shard-N-2 bootstrap shard N (docker-entrypoint.sh).
   FOUNDERS: "3"
   QUORUM_CLUSTER_ENABLED: "yes"
+  QUORUM_PLAIN_PORT: "6380"
 
 services:
   shard-0-0:
@@ -35,7 +38,10 @@ services:
       <<: *options
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_1:-6379}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_1:-8001}
-    ports: ["127.0.0.1:${REDIS_PORT_1:-6379}:6379", "127.0.0.1:${HTTP_PORT_1:-8001}:8001"]
+    ports:
+      - "127.0.0.1:${REDIS_PORT_1:-6379}:6379"
+      - "127.0.0.1:${PLAIN_PORT_1:-7379}:6380"
+      - "127.0.0.1:${HTTP_PORT_1:-8001}:8001"
     volumes: ["shard-0-0:/data"]
 
   shard-0-1:
@@ -45,7 +51,10 @@ services:
       <<: *options
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_2:-6380}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_2:-8002}
-    ports: ["127.0.0.1:${REDIS_PORT_2:-6380}:6379", "127.0.0.1:${HTTP_PORT_2:-8002}:8001"]
+    ports:
+      - "127.0.0.1:${REDIS_PORT_2:-6380}:6379"
+      - "127.0.0.1:${PLAIN_PORT_2:-7380}:6380"
+      - "127.0.0.1:${HTTP_PORT_2:-8002}:8001"
     volumes: ["shard-0-1:/data"]
 
   shard-0-2:
@@ -55,7 +64,10 @@ services:
       <<: *options
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_3:-6381}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_3:-8003}
-    ports: ["127.0.0.1:${REDIS_PORT_3:-6381}:6379", "127.0.0.1:${HTTP_PORT_3:-8003}:8001"]
+    ports:
+      - "127.0.0.1:${REDIS_PORT_3:-6381}:6379"
+      - "127.0.0.1:${PLAIN_PORT_3:-7381}:6380"
+      - "127.0.0.1:${HTTP_PORT_3:-8003}:8001"
     volumes: ["shard-0-2:/data"]
 
   # Each shard registers through the previous one, so that its number matches its name.
@@ -67,7 +79,10 @@ services:
       QUORUM_SHARD_OF: shard-0-0:9001
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_4:-6382}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_4:-8004}
-    ports: ["127.0.0.1:${REDIS_PORT_4:-6382}:6379", "127.0.0.1:${HTTP_PORT_4:-8004}:8001"]
+    ports:
+      - "127.0.0.1:${REDIS_PORT_4:-6382}:6379"
+      - "127.0.0.1:${PLAIN_PORT_4:-7382}:6380"
+      - "127.0.0.1:${HTTP_PORT_4:-8004}:8001"
     volumes: ["shard-1-0:/data"]
 
   shard-1-1:
@@ -78,7 +93,10 @@ services:
       QUORUM_SHARD_OF: shard-0-0:9001
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_5:-6383}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_5:-8005}
-    ports: ["127.0.0.1:${REDIS_PORT_5:-6383}:6379", "127.0.0.1:${HTTP_PORT_5:-8005}:8001"]
+    ports:
+      - "127.0.0.1:${REDIS_PORT_5:-6383}:6379"
+      - "127.0.0.1:${PLAIN_PORT_5:-7383}:6380"
+      - "127.0.0.1:${HTTP_PORT_5:-8005}:8001"
     volumes: ["shard-1-1:/data"]
 
   shard-1-2:
@@ -89,7 +107,10 @@ services:
       QUORUM_SHARD_OF: shard-0-0:9001
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_6:-6384}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_6:-8006}
-    ports: ["127.0.0.1:${REDIS_PORT_6:-6384}:6379", "127.0.0.1:${HTTP_PORT_6:-8006}:8001"]
+    ports:
+      - "127.0.0.1:${REDIS_PORT_6:-6384}:6379"
+      - "127.0.0.1:${PLAIN_PORT_6:-7384}:6380"
+      - "127.0.0.1:${HTTP_PORT_6:-8006}:8001"
     volumes: ["shard-1-2:/data"]
 
   shard-2-0:
@@ -100,7 +121,10 @@ services:
       QUORUM_SHARD_OF: shard-1-0:9001
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_7:-6385}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_7:-8007}
-    ports: ["127.0.0.1:${REDIS_PORT_7:-6385}:6379", "127.0.0.1:${HTTP_PORT_7:-8007}:8001"]
+    ports:
+      - "127.0.0.1:${REDIS_PORT_7:-6385}:6379"
+      - "127.0.0.1:${PLAIN_PORT_7:-7385}:6380"
+      - "127.0.0.1:${HTTP_PORT_7:-8007}:8001"
     volumes: ["shard-2-0:/data"]
 
   shard-2-1:
@@ -111,7 +135,10 @@ services:
       QUORUM_SHARD_OF: shard-1-0:9001
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_8:-6386}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_8:-8008}
-    ports: ["127.0.0.1:${REDIS_PORT_8:-6386}:6379", "127.0.0.1:${HTTP_PORT_8:-8008}:8001"]
+    ports:
+      - "127.0.0.1:${REDIS_PORT_8:-6386}:6379"
+      - "127.0.0.1:${PLAIN_PORT_8:-7386}:6380"
+      - "127.0.0.1:${HTTP_PORT_8:-8008}:8001"
     volumes: ["shard-2-1:/data"]
 
   shard-2-2:
@@ -122,7 +149,10 @@ services:
       QUORUM_SHARD_OF: shard-1-0:9001
       QUORUM_ANNOUNCE_REDIS: localhost:${REDIS_PORT_9:-6387}
       QUORUM_ANNOUNCE_HTTP: localhost:${HTTP_PORT_9:-8009}
-    ports: ["127.0.0.1:${REDIS_PORT_9:-6387}:6379", "127.0.0.1:${HTTP_PORT_9:-8009}:8001"]
+    ports:
+      - "127.0.0.1:${REDIS_PORT_9:-6387}:6379"
+      - "127.0.0.1:${PLAIN_PORT_9:-7387}:6380"
+      - "127.0.0.1:${HTTP_PORT_9:-8009}:8001"
     volumes: ["shard-2-2:/data"]
 
   rebalance:

@@ -55,7 +55,10 @@ storage:
 
 # Options of conf/quorum.conf for every node, for example 'maxmemory: 700mb'.
 options:
+  # Port 6379 serves Redis Cluster clients.
   cluster-enabled: "yes"
+  # This port serves all other Redis clients, for any key. The Service has it too, unless it is 0.
+  plain-port: 6380
 
 # A Job that spreads the slots evenly after the installation, and whenever 'shards' changes.
 rebalance:

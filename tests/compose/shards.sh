@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# shards.sh -- starts conf/compose-shards.yml, and uses its shards from the host with redis-cli -c.
+# shards.sh -- starts conf/compose-shards.yml, and uses its shards from the host with redis-cli.
 # Without a running Docker engine, the test counts as skipped.
 #
 #     tests/compose/shards.sh build/release        the directory with quorumctl
@@ -14,9 +14,11 @@ cd "$(dirname "$0")/../.." || exit 1
 quorum_image || give_up 'the image does not build'
 export IMAGE=$image
 
-find_free_ports 18 30000 2000
+find_free_ports 27 30000 2000
 redis=("${free_ports[@]:0:9}")
 for i in {1..9}; do export "REDIS_PORT_$i=${redis[i - 1]}" "HTTP_PORT_$i=${free_ports[i + 8]}"; done
+plain=("${free_ports[@]:18}")
+for i in {1..9}; do export "PLAIN_PORT_$i=${plain[i - 1]}"; done
 nodes=(shard-{0,1,2}-{0,1,2})
 
 # Docker would pass the name of a container that is not running on to the host's resolver.
@@ -60,7 +62,8 @@ bring_up
 check 'a cluster client writes' prints "$(yes OK | head -n 100)" for_keys "${redis[0]}" 'SET key-& &'
 for i in {0..8}; do
     check "and reads through ${nodes[i]}" has_all_keys "${redis[i]}"
-    check "which belongs to shard $((i / 3))" prints $((i / 3)) number_of "${redis[i]}"
+    check "as does a plain client" prints $'1\n2\n3' redis-cli -p "${plain[i]}" MGET key-{1,2,3}
+    check "and the node belongs to shard $((i / 3))" prints $((i / 3)) number_of "${redis[i]}"
 done
 check 'quorumctl status on the host reaches the other shards' \
     wait_until 60 has '^shard-2-2 .* ok$' "$build/quorumctl" status -p "${redis[0]}"

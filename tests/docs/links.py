@@ -11,7 +11,7 @@ sys.dont_write_bytecode = True
 
 from pages import ROOT, all_pages, prose_of  # noqa: E402
 
-READMES = [ROOT / folder / "README.md" for folder in (".", "conf", "redis-tests", "src", "tests")]
+READMES = [ROOT / folder / "README.md" for folder in (".", "conf", "docs", "redis-tests", "src", "tests")]
 LINK = re.compile(r"\]\((?!https?:)([^)#\s]*)(?:#([^)\s]*))?\)")
 PATH = re.compile(r"`((?:src|tests|redis-tests|conf|deps|docs)/[\w./-]+)[` ]")
 
@@ -42,14 +42,14 @@ def faults_of(page, linked_by_readme):
             yield f"there is no file {path}"
     if page not in READMES:
         if page not in linked_by_readme:
-            yield "README.md does not link to this page"
+            yield "docs/README.md does not link to this page"
         if found := re.search(r"(?m)^\n {4,}(?![-*|] |\d+\. )(\S.*)", read(page)):
             yield f"examples.py does not run an indented block; use a fenced one: {found[1]}"
 
 
 def main():
-    linked = {target for target, _ in links_of(ROOT / "README.md")}
-    pages = READMES + all_pages()
+    linked = {target for target, _ in links_of(ROOT / "docs/README.md")}
+    pages = sorted({*READMES, *all_pages()})
     failed = 0
     for page in pages:
         faults = list(faults_of(page, linked))

@@ -131,6 +131,12 @@ class Rendering(unittest.TestCase):
             for selector in (policy["podSelector"], peers["from"][0]["podSelector"]):
                 self.assertEqual(selected(objects, selector["matchLabels"]), nodes)
 
+    def test_plain_clients_have_a_port_unless_it_is_0(self) -> None:
+        for objects, expected in ((rendered("default"), {6379, 6380, 8001}),
+                                  (render({"options": {"plain-port": "7000"}}), {6379, 7000, 8001}),
+                                  (render({"options": {"plain-port": 0}}), {6379, 8001})):
+            self.assertEqual({port["port"] for port in objects["Service", "quorum"]["spec"]["ports"]}, expected)
+
     def test_the_monitor_scrapes_each_node_once_even_if_it_is_not_ready(self) -> None:
         objects = rendered("everything")
         monitor = objects["ServiceMonitor", "quorum"]["spec"]

@@ -128,6 +128,7 @@ check 'redis-cli finds all slots covered' wait_until 60 has 'All 16384 slots cov
     rcli --cluster check "quorum-1-0.$domain:6379"
 check 'a cluster client writes' prints "$(yes OK | head -n 100)" for_keys quorum-1-1 'SET key-& &'
 check 'and reads through another shard' has_all_keys quorum-2-0
+check 'a plain client sees all shards' prints 100 rcli -h "quorum-1-2.$domain" -p 6380 DBSIZE
 for shard in 0 1 2; do
     node=quorum-$shard-0.$domain
     check "shard $shard has some of the keys" has '^[1-9][0-9]$' rcli -h "$node" DBSIZE

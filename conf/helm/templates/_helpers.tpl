@@ -114,6 +114,11 @@ securityContext:
 {{- end }}
 {{- end -}}
 
+{{/* The port for plain clients, or nothing. */}}
+{{- define "quorum.plainPort" -}}
+{{- with int (get (.Values.options | default dict) "plain-port") }}{{ . }}{{ end -}}
+{{- end -}}
+
 {{/* Rejects what values.schema.json cannot express. */}}
 {{- define "quorum.validate" -}}
 {{- if gt (int .Values.founders) (int .Values.replicas) -}}

@@ -11,6 +11,9 @@ spec:
   ingress:
     - ports:
         - {port: redis}
+        {{- with include "quorum.plainPort" . }}
+        - {port: redis-plain}
+        {{- end }}
         - {port: {{ include "quorum.apiName" . }}}
     - from:
         - podSelector:

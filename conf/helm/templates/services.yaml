@@ -9,6 +9,9 @@ spec:
   selector: {{- include "quorum.nodeLabels" . | nindent 4 }}
   ports:
     - {name: redis, port: 6379, targetPort: redis}
+    {{- with include "quorum.plainPort" . }}
+    - {name: redis-plain, port: {{ . }}, targetPort: redis-plain}
+    {{- end }}
     - {name: {{ $api }}, port: {{ include "quorum.apiPort" . }}, targetPort: {{ $api }}}
 ---
 apiVersion: v1

@@ -65,6 +65,9 @@ spec:
             {{- end }}
           ports:
             - {name: redis, containerPort: 6379}
+            {{- with include "quorum.plainPort" . }}
+            - {name: redis-plain, containerPort: {{ . }}}
+            {{- end }}
             - {name: {{ include "quorum.apiName" . }}, containerPort: {{ include "quorum.apiPort" . }}}
             - {name: raft, containerPort: 9001}
           # Loading a large data set can take minutes.
