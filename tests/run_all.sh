@@ -13,6 +13,7 @@ cd "$(dirname "$0")/.." || exit 1
 root=${BUILD_ROOT:-build}
 logs=$root/test-logs
 make=(make --no-print-directory "-j$(nproc)")
+pytest=(pytest-3 "--build=$root/release")
 selected=("$@")
 # A stage that hangs fails after this time, and the others still run.
 stage_seconds=900
@@ -271,7 +272,7 @@ beside "live import (random)" tests/import_live/search.py "$root/release" 1 3
 beside "shard definitions" tests/shards/definitions.py "$root/release"
 beside "whole cluster" tests/shards/whole_cluster.py "$root/release"
 beside "copied disks" tests/shards/copies.py "$root/release"
-beside clients pytest-3 "--build=$root/release" tests/clients
+beside clients "${pytest[@]}" tests/clients
 beside "import into shards" tests/shards/import.py "$root/release"
 beside "tls clients" tests/tls/run.sh "$root/release"
 beside "tls hardened" tests/tls/hardened.sh "$root/release"

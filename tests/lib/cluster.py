@@ -13,6 +13,7 @@ import itertools
 import os
 import random
 import re
+import resource
 import signal
 import socket
 import subprocess
@@ -20,6 +21,7 @@ import tempfile
 import time
 import urllib.request
 from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
@@ -27,12 +29,14 @@ from typing import Any
 from .resp import PATIENCE_SECONDS, Client, Error, ReplyError, fields
 
 __all__ = ["PATIENCE_SECONDS", "SLOTS", "Client", "Cluster", "Error", "Follower", "Node",
-           "ReplyError", "environment", "eventually", "fields", "free_port", "redis_server",
-           "slot_of", "wait_until"]
+           "ReplyError", "environment", "eventually", "fields", "free_port", "quorumctl",
+           "redis_server", "released_build", "slot_of", "wait_until"]
 
 SLOTS = 16384
-# The kernel kills the process when the thread that started it ends.
+# The kernel kills the process when the thread that started it ends, so one thread starts all nodes.
 DIES_WITH_PARENT = ["setpriv", "--pdeathsig=KILL"]
+_starter = ThreadPoolExecutor(1)
+PORTS = range(*map(int, os.environ.get("BENCH_PORTS", "10000-30000").split("-")))
 _reservations: list[socket.socket] = []
 
 
@@ -41,8 +45,10 @@ def free_port() -> int:
 
     The ports are below the kernel's range for outgoing connections.
     """
-    while True:
-        port = random.SystemRandom().randrange(10000, 30000)
+    # Each reservation takes a file descriptor.
+    resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
+    for _ in range(10 * len(PORTS)):
+        port = random.SystemRandom().choice(PORTS)
         reservation = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         try:
             reservation.bind(f"\0quorum-test-port-{port}".ljust(108, "\0"))
@@ -53,6 +59,7 @@ def free_port() -> int:
             continue
         _reservations.append(reservation)
         return port
+    raise OSError(f"no port in {PORTS} is free")
 
 
 def environment(**more: str) -> dict[str, str]:
@@ -83,6 +90,22 @@ def eventually(what: str, condition: Callable[[], Any]) -> Any:
 def slot_of(key: str) -> int:
     tag, closed, _ = key.partition("{")[2].partition("}")
     return binascii.crc_hqx((tag if tag and closed else key).encode(), 0) % SLOTS
+
+
+def quorumctl(build: Path, *arguments: Any, **variables: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([build / "quorumctl", *map(str, arguments)], stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True, timeout=5 * PATIENCE_SECONDS,
+                          env=environment(**variables), check=False)
+
+
+def released_build(commit: str) -> Path | None:
+    """Builds a release once, and returns the directory of its programs. None: no Git history."""
+    done = subprocess.run([Path(__file__).with_name("released.sh"), commit], text=True,
+                          stdout=subprocess.PIPE, check=False)
+    if done.returncode == 3:
+        return None
+    done.check_returncode()
+    return Path(done.stdout.strip()) / "build/release"
 
 
 @contextmanager
@@ -126,9 +149,9 @@ class Node:
         """Does not wait. The options apply to this start only."""
         assert not self.is_running(), f"{self.data.name} is already running"
         with self.log_file.open("ab") as log:
-            self.process = subprocess.Popen(
-                [*DIES_WITH_PARENT, *self.command(), *options], stdin=subprocess.DEVNULL,
-                stdout=log, stderr=log, env=environment(**self.environment))
+            self.process = _starter.submit(
+                subprocess.Popen, [*DIES_WITH_PARENT, *self.command(), *options], stdout=log, stderr=log,
+                stdin=subprocess.DEVNULL, env=environment(**self.environment)).result()
 
     def is_running(self) -> bool:
         return self.process is not None and self.process.poll() is None
@@ -221,16 +244,19 @@ class Cluster:
     cluster_enabled  Node.port serves cluster clients, and Node.plain serves plain clients
     first_leads      the first node of a shard leads, because the others wait 10 s for an election
     login            the arguments of AUTH for the harness's own connections
+    directory        keeps the nodes' data and logs, which otherwise end with the 'with' block
     """
 
     def __init__(self, build: Path | str, shards: int = 1, nodes: int | Sequence[int] = 1,
                  options: Sequence[str] = (), *, spread: bool = True, cluster_enabled: bool = False,
-                 first_leads: bool = False, login: Sequence[str] = ()) -> None:
+                 first_leads: bool = False, login: Sequence[str] = (),
+                 directory: Path | str | None = None) -> None:
         self.build, self.options, self.login = Path(build).resolve(), list(options), login
         self._spread, self._cluster_enabled, self._first_leads = spread, cluster_enabled, first_leads
         self.cleanup = ExitStack()  # is closed after the nodes are killed
-        self.directory = Path(self.cleanup.enter_context(
+        self.directory = Path(directory or self.cleanup.enter_context(
             tempfile.TemporaryDirectory(prefix="quorum-test-")))
+        self.directory.mkdir(parents=True, exist_ok=True)
         self.shards: list[list[Node]] = []
         for size in [nodes] * shards if isinstance(nodes, int) else nodes[:shards]:
             self.prepare(size)
@@ -364,11 +390,9 @@ class Cluster:
     def control(self, *arguments: Any, **variables: str) -> subprocess.CompletedProcess[str]:
         """Runs quorumctl. It connects to shard 0 unless the arguments name a port."""
         words = [str(argument) for argument in arguments]
-        if "-p" not in words and any(node.is_running() for node in self.shards[0]):
+        if "-p" not in words and words[0] not in ("log", "recover", "restore", "verify"):
             words += ["-p", str(self.running().port)]
-        return subprocess.run([self.build / "quorumctl", *words], stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=5 * PATIENCE_SECONDS,
-                              env=environment(**variables), check=False)
+        return quorumctl(self.build, *words, **variables)
 
 
 class Follower:

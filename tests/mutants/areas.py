@@ -48,7 +48,7 @@ INTEGRATION = {
     "smallest member": "server/*memory* replica/memory_guard*",
 }
 
-# Other commands, in which BUILD stands for the directory of the programs.
+# Other commands, in which BUILD stands for the directory of the programs, and PYTEST for pytest.
 COMMANDS = {
     "BUILD/sim-storage --seed 1 --seeds 40 --exhaustive 0": "storage/*",
     "tests/reload/run.sh BUILD": "server/config_* server/server_config* server/pid_file*",
@@ -124,8 +124,8 @@ def area_checks(root):
         stage = killers.Program(name, [f"{build}/integration", f"{build}/quorum", part])
         yield Check(name, stage, programs, patterns, sources)
     for command, patterns in COMMANDS.items():
-        words = command.replace("BUILD", build).split()
-        name = next(word for word in words if "/" in word)
+        words = command.replace("PYTEST", "pytest-3 -x --build=BUILD").replace("BUILD", build).split()
+        name = next(word for word in words if "/" in word and word[0] != "-")
         is_built = name.startswith(build)
         yield Check(name, killers.Program(name, words), [name] if is_built else programs, patterns,
                     [] if is_built else [os.path.join(root, name)])
