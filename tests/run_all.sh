@@ -269,8 +269,6 @@ beside users tests/users/run.py "$root/release"
 beside "audit log" tests/audit/run.sh "$root/release"
 beside "live import" tests/import_live/run.py "$root/release"
 beside "live import (random)" tests/import_live/search.py "$root/release" 1 3
-beside "shard definitions" tests/shards/definitions.py "$root/release"
-beside "whole cluster" tests/shards/whole_cluster.py "$root/release"
 beside "copied disks" tests/shards/copies.py "$root/release"
 beside clients "${pytest[@]}" tests/clients
 beside "import into shards" tests/shards/import.py "$root/release"

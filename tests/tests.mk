@@ -235,10 +235,10 @@ test-upgrade-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## upgrade 0.2.0 and 
 	tests/shards/upgrade_sharded.py $(BUILD)
 .PHONY: test-shard-definitions
 test-shard-definitions: $(BUILD)/quorum  ## check that shards share users, functions, scripts and options
-	tests/shards/definitions.py $(BUILD)
+	pytest-3 --build=$(BUILD) tests/clients/test_shared_definitions.py
 .PHONY: test-whole-cluster
 test-whole-cluster: $(BUILD)/quorum      ## test the plain port, INFO keyspace and the change feed of shards
-	tests/shards/whole_cluster.py $(BUILD)
+	pytest-3 --build=$(BUILD) tests/clients/test_whole_cluster.py
 .PHONY: test-clients test-shard-events
 test-clients: $(BUILD)/quorum $(BUILD)/quorumctl    ## test what clients see, on one shard and on three: TEST=name
 	pytest-3 --build=$(BUILD) tests/clients -k "$(TEST)"
