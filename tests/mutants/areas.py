@@ -60,8 +60,9 @@ COMMANDS = {
     "tests/import/files.py BUILD": "cli/import_* cli/ctl_import* command/rdb* command/dump*",
     "tests/import_live/run.py BUILD": "cli/import_* cli/ctl_import*",
     "tests/import_live/search.py BUILD 1 3": "cli/import_*",
-    "tests/users/run.py BUILD": "*/*user* */*acl* */*password* */*login* server/server_founding* "
-                                "cli/ctl_conn*",
+    "PYTEST tests/users/test_permissions.py": "*/*user* */*acl*",
+    "PYTEST tests/users/test_operation.py": "*/*user* */*acl* */*password* */*login* "
+                                            "server/server_founding* cli/ctl_conn*",
     "tests/tools/quorumctl.py BUILD": "cli/*",
     "tests/tools/manual.py BUILD": "manual/*",
     "tests/tls/check_config.sh BUILD": "server/*check* server/config* server/main.c tls/*",

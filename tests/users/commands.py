@@ -160,7 +160,7 @@ EQUIVALENTS = {
 
 # Commands that ignore key patterns, as in Redis, or act on the whole node. "-@dangerous" denies them.
 DANGEROUS = """
-flushall flushdb swapdb keys sync psync monitor shutdown replicaof slaveof failover
+flushall flushdb swapdb keys sync psync monitor shutdown replicaof slaveof failover slowlog|get
 quorum|forget-sessions quorum|pause-expiry quorum|renew-scripts quorum|retry quorum|skip
 """.split()
 
@@ -182,7 +182,7 @@ latency|doctor,graph,help,histogram,history,latest,reset
 memory|doctor,help,malloc-stats,purge,stats module|help,list,load,loadex,unload
 pubsub|channels,help,numpat,numsub,shardchannels,shardnumsub
 quorum|changes,help,members,shards script|debug,exists,flush,help,kill,load
-slowlog|get,help,len,reset
+slowlog|help,len,reset
 object|help xgroup|help xinfo|help
 asking auth bgrewriteaof bgsave dbsize discard echo exec hello info lastsave lolwut multi pfselftest
 ping punsubscribe quit readonly readwrite replconf reset role save select sunsubscribe time

@@ -5,7 +5,7 @@ import http.client
 import json
 from contextlib import closing
 
-from nodes import PATIENCE_SECONDS, resp
+from lib.cluster import PATIENCE_SECONDS, Client
 
 Words = list[str]
 
@@ -18,12 +18,12 @@ class Resp:
     """Replies are their raw bytes, as text."""
 
     def __init__(self, port: int, user: str = "") -> None:
-        self.connection = resp.Connection(port, 2, PATIENCE_SECONDS)
+        self.connection = Client(port)
         if user:
             assert self.ask("AUTH", user, "pw") == "+OK\r\n"
 
     def pipeline(self, commands: list[Words]) -> list[str]:
-        replies = self.connection.ask([encode(words) for words in commands])
+        replies = self.connection.pipeline(map(encode, commands), raw=True)
         return [reply.decode("latin1") for reply in replies]
 
     def ask(self, *words: str) -> str:
@@ -31,7 +31,7 @@ class Resp:
 
     def receive(self) -> str:
         """The next reply or message, without sending anything."""
-        return self.connection.read().decode("latin1")
+        return self.connection.read_raw().decode("latin1")
 
     def close(self) -> None:
         self.connection.close()
