@@ -266,7 +266,6 @@ beside "quorumctl rebalance" tests/shards/control.py "$root/release"
 beside openapi tests/openapi/run.py "$root/release"
 beside "cluster clients" redis-tests/shards/clients.py "$root/release"
 beside users "${pytest[@]}" tests/users
-beside "audit log" tests/audit/run.sh "$root/release"
 beside "live import" tests/import_live/run.py "$root/release"
 beside "live import (random)" tests/import_live/search.py "$root/release" 1 3
 beside "copied disks" tests/shards/copies.py "$root/release"

@@ -52,7 +52,7 @@ INTEGRATION = {
 COMMANDS = {
     "BUILD/sim-storage --seed 1 --seeds 40 --exhaustive 0": "storage/*",
     "tests/reload/run.sh BUILD": "server/config_* server/server_config* server/pid_file*",
-    "tests/audit/run.sh BUILD": "*/*audit*",
+    "PYTEST tests/clients/test_audit.py": "*/*audit*",
     "tests/tls/run.sh BUILD": "tls/tls_* */*_tls.c",
     "tests/tls/links.sh BUILD": "net/peer_tls* net/peer_refusal* server/server_tls*",
     "tests/tls/secret.sh BUILD": "*/*_secret.c net/peer_proving* wire/peer_proof*",
