@@ -125,7 +125,7 @@ quarantine-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/quorum-fatal
 test-quarantine: quarantine-programs     ## test recovery from commands that crash nodes, and QUORUM SKIP
 	tests/quarantine/quarantine.py $(BUILD)
 test-careless: $(BUILD)/quorum $(BUILD)/quorumctl ## send careless requests to nodes with different options: SEED=1 ROUNDS=2
-	tests/careless/run.py $(BUILD) $(or $(SEED),1) $(ROUNDS)
+	SEED=$(SEED) ROUNDS=$(ROUNDS) pytest-3 --build=$(BUILD) tests/careless
 .PHONY: test-manual test-quorumctl
 test-manual: $(BUILD)/make-manual        ## test the generator of the manual pages
 	tests/tools/manual.py $(BUILD)

@@ -3,12 +3,9 @@
 Each mistake_ method returns commands that one connection sends at once.
 """
 
-import sys
-from pathlib import Path
 from random import Random
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "redis-tests" / "side_by_side"))
-from generate import Generator  # noqa: E402
+from generate import Generator
 
 Command = list[bytes]
 
@@ -76,7 +73,8 @@ def words(text: str) -> Command:
 
 
 def script(text: str | bytes, *arguments: bytes, name: bytes = b"EVAL") -> Command:
-    return [name, text.encode() if isinstance(text, str) else text, b"0", *arguments]
+    """The declared key takes the script to the shard of the keys that it uses."""
+    return [name, text.encode() if isinstance(text, str) else text, b"1", b"runs", *arguments]
 
 
 def transaction(commands: list[Command]) -> list[Command]:

@@ -69,7 +69,7 @@ COMMANDS = {
     "tests/tls/beside.sh BUILD": "server/server_listen* server/server_host* net/http_* "
                                  "client/sentinel* client/roster*",
     "tests/tls/hardened.sh BUILD": "cli/* server/* tls/*",
-    "tests/careless/run.py BUILD 1": "*/*memory* */*meter* */*budget*",
+    "PYTEST tests/careless/test_careless.py": "*/*memory* */*meter* */*budget*",
     "tests/files/run.py BUILD": "server/descriptors* net/descriptor_* storage/file_*",
     "tests/quarantine/quarantine.py BUILD": "*/*quarantine* */*skip* server/applying_file*",
     "tests/contract/contract.py check BUILD": "client/info* client/metrics* net/http_status* "
