@@ -263,7 +263,7 @@ beside files tests/files/run.py "$root/release"
 beside "import of files" tests/import/files.py "$root/release"
 beside "memory estimates" tests/estimates/run.py "$root/release"
 beside "quorumctl rebalance" tests/shards/control.py "$root/release"
-beside openapi tests/openapi/run.py "$root/release"
+beside openapi "${pytest[@]}" tests/openapi
 beside "cluster clients" redis-tests/shards/clients.py "$root/release"
 beside users "${pytest[@]}" tests/users
 beside "live import" tests/import_live/run.py "$root/release"

@@ -1,6 +1,8 @@
 """description.py -- reads the OpenAPI file, and validates HTTP exchanges against it."""
 
+import http.client
 import json
+from contextlib import closing
 from pathlib import Path
 
 from jsonschema import Draft202012Validator
@@ -85,3 +87,41 @@ def validate_reply(path, status, headers, body):
         validate(json.loads(body), content["schema"])
     elif kind == "text/event-stream":
         validate_events(body.decode(), content["x-events"])
+
+
+class Node:
+    """Sends requests to one node, and validates every reply."""
+
+    def __init__(self, port):
+        self.port = port
+        self.succeeded = set()  # the paths that have returned 200
+        self.index = 0  # X-Quorum-Index of the latest reply
+
+    def ask(self, status, target, body=None, headers=None, method=None):
+        path = target.split("?")[0]
+        method = method or operation(path)[0]
+        data = body if body is None or isinstance(body, bytes) else json.dumps(body)
+        with closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=30)) as connection:
+            connection.request(method, target, data, headers or {})
+            reply = connection.getresponse()
+            is_feed = reply.headers.get_content_type() == "text/event-stream"
+            content = read_events(reply) if is_feed else reply.read()
+        allowed = status if isinstance(status, tuple) else (status,)
+        assert reply.status in allowed, f"{method} {target}: {reply.status} {content[:300]}"
+        validate_reply(path, reply.status, reply.headers, content)
+        self.index = int(reply.headers.get("X-Quorum-Index", 0))
+        if status == 200:
+            self.succeeded.add(path)
+            if body is not None and not isinstance(body, bytes):
+                request = operation(path)[1]["requestBody"]["content"]["application/json"]
+                validate(body, request["schema"])
+        return content
+
+
+def read_events(reply):
+    """Reads a change feed up to the event of FLUSHDB, which has no key, and that of a binary key."""
+    lines = []
+    while not all(part in b"".join(lines) for part in (b'"key":null', b"keyEncoding")):
+        lines.append(reply.readline())
+        assert lines[-1], f"the feed ended early: {lines}"
+    return b"".join(lines)

@@ -1,6 +1,6 @@
 /* http_openapi.c -- /openapi.json: the description of this API, embedded in the program.
  *
- * openapi.json is edited by hand. tests/openapi/run.py compares it with the router, with the code
+ * openapi.json is edited by hand. tests/openapi compares it with the router, with the code
  * that writes replies, and with real replies.
  */
 #include "net/http/http_internal.h"

@@ -1,6 +1,6 @@
-"""shard_routes.py -- the data routes on three shards, asked for keys of other shards.
+"""test_data_routes.py -- the data routes, asked for the keys of any shard.
 
-Each step gets one node of each shard. The keys OWN[0], OWN[1] and OWN[2] belong to these shards.
+With three shards, nodes[N] and the key OWN[N] belong to shard N. With one, they are the same node.
 """
 
 import base64
@@ -9,9 +9,19 @@ import json
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
-OWN = ("bar", "foo", "c")
-SLOTS = {1: "12182", 2: "7365"}  # of foo and c; shard 0 keeps the rest
+import pytest
+
+from description import Node
+
+CLUSTER = {"options": ["--http-max-body=1mb"]}
+OWN = ("bar", "c", "foo")
 FAR, FARTHER = OWN[1:]  # for the node of shard 0
+
+
+@pytest.fixture
+def nodes(cluster):
+    cluster.client().ask("FLUSHALL")
+    return [Node(cluster.running(shard).http) for shard in range(3)]
 
 
 def command(node, *words, query="", headers=None):
@@ -26,7 +36,7 @@ def get(node, key, query=""):
     return json.loads(node.ask(200, f"/get?key={key}&{query}"))
 
 
-def every_node_serves_every_key(nodes):
+def test_every_node_serves_every_key(nodes):
     for (number, writer), key in itertools.product(enumerate(nodes), OWN):
         value = f"{key} through {number}"
         writer.ask(200, "/put", {"key": key, "value": value, "ttl": 1000})
@@ -42,7 +52,7 @@ def every_node_serves_every_key(nodes):
             reader.ask(404, f"/get?key={key}&ttl=true&local=true")
 
 
-def a_value_comes_with_its_own_ttl(nodes):
+def test_a_value_comes_with_its_own_ttl(nodes):
     """/get sends PTTL and GET, and no write may come between them."""
     large = "x" * 300_000  # more than a shard answers for one part of a pipeline
     is_over = threading.Event()
@@ -67,7 +77,7 @@ def a_value_comes_with_its_own_ttl(nodes):
         writer.result()
 
 
-def commands_span_shards(nodes):
+def test_commands_span_shards(nodes):
     node = nodes[0]
     assert command(node, "MSET", OWN[0], "0", FAR, "1", FARTHER, "2") == "OK"
     for reader, query in itertools.product(nodes, ("", "local=true")):
@@ -92,7 +102,7 @@ def commands_span_shards(nodes):
     assert command(node, "XREAD", "BLOCK", "0", "STREAMS", FAR, "$", query="db=4") is None
 
 
-def a_retry_runs_once_on_any_node(nodes):
+def test_a_retry_runs_once_on_any_node(nodes):
     command(nodes[0], "RPUSH", FAR, "first", "second")
     for node in nodes:
         assert command(node, "INCR", OWN[0], headers={"Idempotency-Key": "one shard"}) == 1
@@ -108,17 +118,15 @@ def a_retry_runs_once_on_any_node(nodes):
     nodes[2].ask(422, f"/delete?key={FAR}", headers={"Idempotency-Key": "put"})
 
 
-def errors_have_their_status(nodes):
+def test_errors_have_their_status(nodes, shards):
     """http-max-body is 1 MB."""
     node = nodes[0]
     command(node, "RPUSH", FAR, "element")
     node.ask(409, f"/get?key={FAR}&ttl=true")
     assert error_code(node, 409, "INCR", FAR) == "WRONGTYPE"
     command(node, "SETRANGE", FARTHER, "2000000", "x")
-    assert error_code(node, 400, "RENAME", FARTHER, FAR) == "CROSSSLOT"
-    undeclared = f"return redis.call('GET', '{OWN[0]}')"
-    assert error_code(node, 400, "EVAL", undeclared, "2", FAR, OWN[0] + "2") == "CROSSSLOT"
-    assert b"too large" in node.ask(400, "/cmd", ["GET", FARTHER])
+    status, text = (500, b"was executed") if shards == 1 else (400, b"too large")  # docs/http-api.md
+    assert text in node.ask(status, "/cmd", ["GET", FARTHER])
     assert b"was executed" in node.ask(500, "/cmd", ["GETDEL", FARTHER])
     node.ask(404, f"/get?key={FARTHER}")
     command(node, "ACL", "SETUSER", "narrow", "on", ">secret", f"~{FARTHER}", "+@all")
@@ -128,8 +136,17 @@ def errors_have_their_status(nodes):
     assert error_code(node, 403, "DEL", FARTHER, FAR, headers=narrow) == "NOPERM"
 
 
-def a_lost_shard_affects_only_its_keys(nodes):
-    """Shard 2 is down."""
+@pytest.mark.one_topology(3, "only shards have these limits")
+def test_the_limits_of_shards_have_their_status(nodes):
+    command(nodes[0], "SETRANGE", FARTHER, "2000000", "x")
+    assert error_code(nodes[0], 400, "RENAME", FARTHER, FAR) == "CROSSSLOT"
+    undeclared = f"return redis.call('GET', '{OWN[0]}')"
+    assert error_code(nodes[0], 400, "EVAL", undeclared, "2", FAR, FARTHER) == "CROSSSLOT"
+
+
+@pytest.mark.one_topology(3, "a shard dies")
+def test_a_lost_shard_affects_only_its_keys(cluster, nodes):
+    cluster.running(2).kill()
     node = nodes[0]
     command(node, "CONFIG", "SET", "request-timeout", "500")
     for query in ("", "ttl=true", "local=true"):
@@ -139,7 +156,4 @@ def a_lost_shard_affects_only_its_keys(nodes):
     assert error_code(node, 503, "CLIENT", "SESSION", "name") == "CLUSTERDOWN"
     command(node, "CONFIG", "SET", "request-timeout", "5000")
     node.ask(200, "/put", {"key": FAR}, {"Idempotency-Key": "without shard 2"})
-
-
-STEPS = (every_node_serves_every_key, a_value_comes_with_its_own_ttl, commands_span_shards,
-         a_retry_runs_once_on_any_node, errors_have_their_status)
+    cluster.nodes[2].restart()
