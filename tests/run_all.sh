@@ -259,7 +259,7 @@ beside "docs links" tests/docs/links.py
 beside "docs of INFO and metrics" tests/docs/reference.py "$root/release"
 beside reload tests/reload/run.sh "$root/release"
 beside careless "${pytest[@]}" tests/careless
-beside files tests/files/run.py "$root/release"
+beside files "${pytest[@]}" tests/files
 beside "import of files" tests/import/files.py "$root/release"
 beside "memory estimates" tests/estimates/run.py "$root/release"
 beside "quorumctl rebalance" tests/shards/control.py "$root/release"

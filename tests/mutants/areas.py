@@ -70,7 +70,7 @@ COMMANDS = {
                                  "client/sentinel* client/roster*",
     "tests/tls/hardened.sh BUILD": "cli/* server/* tls/*",
     "PYTEST tests/careless/test_careless.py": "*/*memory* */*meter* */*budget*",
-    "tests/files/run.py BUILD": "server/descriptors* net/descriptor_* storage/file_*",
+    "PYTEST tests/files/test_files.py": "server/descriptors* net/descriptor_* storage/file_*",
     "tests/quarantine/quarantine.py BUILD": "*/*quarantine* */*skip* server/applying_file*",
     "tests/contract/contract.py check BUILD": "client/info* client/metrics* net/http_status* "
                                               "server/server_host* server/config* cli/ctl_options*",

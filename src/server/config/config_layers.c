@@ -171,7 +171,7 @@ static bool is_of_a_service(struct slice name, const char *value)
 /* Whether a variable that names no option is meant for another program. */
 static bool is_for_another_program(struct slice name, const char *value)
 {
-    /* What quorumctl reads. tests/files/run.py fails if a variable is missing here. */
+    /* What quorumctl reads. tests/files/test_files.py fails if a variable is missing here. */
     static const char *const QUORUMCTL[] = {"source-password", "user"};
     for (size_t i = 0; i < sizeof(QUORUMCTL) / sizeof(QUORUMCTL[0]); i++) {
         if (slice_is_word(name, QUORUMCTL[i])) {
