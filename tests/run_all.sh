@@ -260,17 +260,16 @@ beside "docs of INFO and metrics" tests/docs/reference.py "$root/release"
 beside reload tests/reload/run.sh "$root/release"
 beside careless "${pytest[@]}" tests/careless
 beside files "${pytest[@]}" tests/files
-beside "import of files" tests/import/files.py "$root/release"
-beside "memory estimates" tests/estimates/run.py "$root/release"
+beside "import of files" "${pytest[@]}" tests/import
+beside "memory estimates" "${pytest[@]}" tests/estimates
 beside "quorumctl rebalance" tests/shards/control.py "$root/release"
 beside openapi "${pytest[@]}" tests/openapi
 beside "cluster clients" redis-tests/shards/clients.py "$root/release"
 beside users "${pytest[@]}" tests/users
-beside "live import" tests/import_live/run.py "$root/release"
-beside "live import (random)" tests/import_live/search.py "$root/release" 1 3
+beside "live import" "${pytest[@]}" tests/import_live
 beside "copied disks" tests/shards/copies.py "$root/release"
 beside clients "${pytest[@]}" tests/clients
-beside "import into shards" tests/shards/import.py "$root/release"
+beside "import into shards" "${pytest[@]}" tests/shards/test_shard_import.py
 beside "tls clients" tests/tls/run.sh "$root/release"
 beside "tls hardened" tests/tls/hardened.sh "$root/release"
 beside "tls beside plain" tests/tls/beside.sh "$root/release"

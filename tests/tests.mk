@@ -208,12 +208,12 @@ test-moving: $(BUILD)/quorum $(BUILD)/quorumctl    ## test Redis replicas, and a
 	tests/export/run.sh $(BUILD)
 .PHONY: test-estimates
 test-estimates: $(BUILD)/quorum $(BUILD)/quorumctl    ## compare MEMORY USAGE and the import's estimate with used_memory: SIZES="1 20 5000"
-	tests/estimates/run.py $(BUILD)
+	pytest-3 --build=$(BUILD) -s tests/estimates
 .PHONY: test-import-live import-search
 test-import-live: $(BUILD)/quorum $(BUILD)/quorumctl    ## test imports from a running Redis: cut-over, Sentinel, redirects
-	tests/import_live/run.py $(BUILD)
+	pytest-3 --build=$(BUILD) tests/import_live/test_import_live.py
 import-search: $(BUILD)/quorum $(BUILD)/quorumctl    ## run live imports under random commands and faults: SEED=1 RUNS=50
-	tests/import_live/search.py $(BUILD) $(or $(SEED),1) $(or $(RUNS),50)
+	SEED=$(SEED) RUNS=$(or $(RUNS),50) pytest-3 --build=$(BUILD) -s tests/import_live/test_import_search.py
 test-links: $(BUILD)/quorum              ## turn on TLS and the cluster secret in a running cluster, node by node
 	tests/tls/links.sh $(BUILD)
 	tests/tls/secret.sh $(BUILD)
@@ -229,7 +229,7 @@ test-compose-shards: $(BUILD)/quorumctl  ## test conf/compose-shards.yml, if a c
 	tests/compose/shards.sh $(BUILD)
 .PHONY: test-import-shards
 test-import-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## test imports into shards, and from a whole Redis Cluster
-	tests/shards/import.py $(BUILD)
+	pytest-3 --build=$(BUILD) tests/shards/test_shard_import.py
 test-upgrade-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## upgrade 0.2.0 and add shards; upgrade three shards of 0.3.0
 	tests/shards/upgrade.py $(BUILD)
 	tests/shards/upgrade_sharded.py $(BUILD)

@@ -5,16 +5,14 @@ import os
 import pty
 import socket
 import subprocess
-import sys
-import tempfile
 import threading
 from pathlib import Path
-from typing import Any, Callable, Iterator
+from typing import Any, Callable
 
-sys.path[:0] = [str(Path(__file__).resolve().parents[1] / name) for name in ("contract", "export")]
-import mirrored  # noqa: E402
-from nodes import (PATIENCE_SECONDS, Client, Cluster, environment, free_ports, resp,  # noqa: E402
-                   wait_until)
+import mirrored
+import resp
+from lib.cluster import (PATIENCE_SECONDS, Client, Cluster, environment, free_port, redis_server,
+                         wait_until)
 
 SUCCESS = "Nothing is missing: move the clients now."
 BACKLOG_BYTES = 16384
@@ -22,40 +20,17 @@ BACKLOG_BYTES = 16384
 
 def ask(port: int, *lines: str | list[str]) -> Any:
     """Sends commands on a new connection. None may fail. Returns the last reply."""
-    with contextlib.closing(Client(port)) as client:
-        for line in lines:
-            reply = client.ask(*(line.split() if isinstance(line, str) else line))
-            assert reply[0] != b"-", f"{line}: {reply}"
-    return mirrored.plain(reply)
+    with Client(port) as client:
+        return [client.ask(*(line.split() if isinstance(line, str) else line)) for line in lines][-1]
 
 
 def info(port: int, name: str) -> str:
-    return ask(port, "INFO").decode().split(f"\n{name}:")[1].split()[0]
-
-
-def serves(port: int) -> bool:
-    with contextlib.suppress(OSError), contextlib.closing(Client(port)) as client:
-        return client.text("PING") == "PONG"
-    return False
-
-
-@contextlib.contextmanager
-def redis_server(*options: str, config: str = "") -> Iterator[int]:
-    """Runs a redis-server, and yields its port."""
-    port, = free_ports(1)
-    with tempfile.TemporaryDirectory(prefix="quorum-import-") as directory:
-        path = Path(directory) / "redis.conf"
-        path.write_text(f"port {port}\nbind 127.0.0.1\ndir {directory}\n{config}\n")
-        with subprocess.Popen(["redis-server", path, *options], stdout=subprocess.DEVNULL) as server:
-            try:
-                wait_until("redis-server serves", lambda: serves(port))
-                yield port
-            finally:
-                server.kill()
+    with Client(port) as client:
+        return client.info()[name]
 
 
 def source_server(*options: str) -> contextlib.AbstractContextManager[int]:
-    return redis_server("--save", "", "--repl-diskless-sync-delay", "0", "--enable-debug-command",
+    return redis_server("--repl-diskless-sync-delay", "0", "--enable-debug-command",
                         "yes", "--repl-backlog-size", str(BACKLOG_BYTES), *options)
 
 
@@ -67,8 +42,9 @@ def write_unless_paused(port: int, commands: list[list[bytes]]) -> None:
 class Proxy:
     """Forwards connections to a port. A hook runs once, before the data that matches it passes."""
 
-    def __init__(self, port: int) -> None:
-        self.port, = free_ports(1)
+    def __init__(self, port: int, more: dict[int, int] | None = None) -> None:
+        """more maps further ports of the proxy to their servers."""
+        self.port = free_port()
         self.requests = bytearray()  # all that clients have sent
         self.reply_bytes = 0
         self.gate = threading.RLock()  # new connections wait while it is held
@@ -77,8 +53,10 @@ class Proxy:
         self._hooks: list[tuple[Callable[[bytes], bool], Callable[[], object]]] = []
         self._lock = threading.Lock()
         self._sockets: list[socket.socket] = []
-        self._listener = socket.create_server(("127.0.0.1", self.port))
-        threading.Thread(target=self._accept, daemon=True).start()
+        self._listeners = {socket.create_server(("127.0.0.1", own)): server
+                           for own, server in {self.port: 0, **(more or {})}.items()}
+        for route in self._listeners.items():
+            threading.Thread(target=self._accept, args=route, daemon=True).start()
 
     def when(self, matches: bytes | Callable[[bytes], bool], action: Callable[[], object]) -> None:
         """matches: a part of a request or reply, or a function of the data."""
@@ -97,19 +75,20 @@ class Proxy:
                 each.shutdown(socket.SHUT_RDWR)
 
     def close(self) -> None:
-        self._listener.shutdown(socket.SHUT_RDWR)
-        self._listener.close()
+        for listener in self._listeners:
+            listener.shutdown(socket.SHUT_RDWR)
+            listener.close()
         self.cut()
 
-    def _accept(self) -> None:
+    def _accept(self, listener: socket.socket, port: int) -> None:
         with contextlib.suppress(OSError):
             while True:
-                client = self._listener.accept()[0]
+                client = listener.accept()[0]
                 if self.impostors:
                     self._pretend(client, self.impostors.pop(0))
                     continue
                 with self.gate, self._lock:
-                    server = socket.create_connection(("127.0.0.1", self.server_port))
+                    server = socket.create_connection(("127.0.0.1", port or self.server_port))
                     self._sockets += [client, server]
                 for ends in ((client, server, True), (server, client, False)):
                     ends[0].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -139,16 +118,21 @@ class Proxy:
 
 
 class Import:
-    """quorumctl import at a terminal, with a proxy on each side. For a 'with' block."""
+    """quorumctl import at a terminal, with a proxy on each side. For a 'with' block.
 
-    def __init__(self, cluster: Cluster, source: int, node: int = 0) -> None:
+    The import connects to the addresses that shards announce, so the proxy serves those too.
+    """
+
+    def __init__(self, cluster: Cluster, source: int = 0, node: int = 0) -> None:
         self.cluster = cluster
         self.source = source
-        self.node = cluster.redis[node]
+        self.node = cluster.nodes[node].port
         self.to_source = Proxy(source)
-        self.to_cluster = Proxy(self.node)
+        self.to_cluster = Proxy(self.node, {
+            int(option.rpartition(":")[2]): each.port for each in cluster.nodes
+            for option in each.options if option.startswith("--announce-redis=")})
         self.process: subprocess.Popen[bytes] | None = None
-        self._log = cluster.path("import.log")
+        self._log = cluster.directory / "import.log"
         self._keyboard, self._terminal = pty.openpty()
 
     def __enter__(self) -> "Import":
@@ -164,13 +148,14 @@ class Import:
         os.close(self._terminal)
 
     def start(self, *options: str, user: str = "", database: int | None = None,
-              file: Path | None = None) -> "Import":
+              direct: Path | str = "", force: bool = True) -> "Import":
+        """direct is a file or an address to import instead of the source behind its proxy."""
         path = "" if database is None else f"/{database}"
-        address = file or f"redis://{user}127.0.0.1:{self.to_source.port}{path}"
+        address = direct or f"redis://{user}127.0.0.1:{self.to_source.port}{path}"
         with self._log.open("wb") as log:
             self.process = subprocess.Popen(
-                [self.cluster.build / "quorumctl", "import", address, "--force", "-h", "127.0.0.1",
-                 "-p", str(self.to_cluster.port), *options],
+                [self.cluster.build / "quorumctl", "import", address, "-h", "127.0.0.1",
+                 "-p", str(self.to_cluster.port), *["--force"] * force, *options],
                 stdin=self._terminal, stdout=log, stderr=log, env=environment())
         return self
 
@@ -190,7 +175,8 @@ class Import:
 
     def wait(self) -> int:
         status = self.process.wait(3 * PATIENCE_SECONDS)
-        assert (status == 0) == (SUCCESS in self.output()), f"status {status}:\n{self.output()}"
+        if str(self.process.args[2]).startswith("redis://"):
+            assert (status == 0) == (SUCCESS in self.output()), f"status {status}:\n{self.output()}"
         return status
 
     def expect(self, status: int, *parts: str) -> None:

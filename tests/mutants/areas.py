@@ -57,9 +57,9 @@ COMMANDS = {
     "tests/tls/links.sh BUILD": "net/peer_tls* net/peer_refusal* server/server_tls*",
     "tests/tls/secret.sh BUILD": "*/*_secret.c net/peer_proving* wire/peer_proof*",
     "tests/export/run.sh BUILD": "*/*export* */rdb* command/effects* cli/import_*",
-    "tests/import/files.py BUILD": "cli/import_* cli/ctl_import* command/rdb* command/dump*",
-    "tests/import_live/run.py BUILD": "cli/import_* cli/ctl_import*",
-    "tests/import_live/search.py BUILD 1 3": "cli/import_*",
+    "PYTEST tests/import/test_import_files.py": "cli/import_* cli/ctl_import* command/rdb* command/dump*",
+    "PYTEST tests/import_live/test_import_live.py": "cli/import_* cli/ctl_import*",
+    "PYTEST tests/import_live/test_import_search.py": "cli/import_*",
     "PYTEST tests/users/test_permissions.py": "*/*user* */*acl*",
     "PYTEST tests/users/test_operation.py": "*/*user* */*acl* */*password* */*login* "
                                             "server/server_founding* cli/ctl_conn*",

@@ -1,8 +1,4 @@
-#!/usr/bin/env python3
-"""files.py -- quorumctl import of files: bad input removes nothing, and good input arrives whole.
-
-    tests/import/files.py BUILD [TEST]...        BUILD: the directory with quorum and quorumctl
-"""
+"""test_import_files.py -- quorumctl import: bad files remove nothing, and good files arrive whole."""
 
 import gzip
 import lzma
@@ -10,14 +6,15 @@ import os
 import shutil
 import struct
 import subprocess
-import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from inputs import YEAR_2100_MS, aof, call, key, length, library, listpack, rdb, redis_server
-from inputs import payload, string, text
-from nodes import PATIENCE_SECONDS, Client, Cluster, environment, wait_until
-from runner import run_tests
+import pytest
+
+from inputs import YEAR_2100_MS, aof, key, length, library, listpack, payload, rdb, string, text
+from lib.cluster import PATIENCE_SECONDS, Client, Cluster, environment, redis_server
 
 PRICE = "redis.register_function('price', function() return %d end)"
 GOOD = rdb(string(b"a"), string(b"b"))
@@ -34,17 +31,16 @@ OPTIONS = {
 class Rig:
     """A cluster, and a directory of its own for each test."""
 
-    def __init__(self, cluster: Cluster, name: str) -> None:
+    def __init__(self, cluster: Cluster, directory: Path) -> None:
         self.cluster = cluster
-        self.client = cluster.clients[-1]
-        self.directory = cluster.path(name)
-        self.directory.mkdir()
+        self.client = cluster.nodes[-1].client()
+        self.directory = directory
         for option, value in OPTIONS.items():
             self("CONFIG", "SET", option, value)
         self.empty()
 
     def __call__(self, *command: object) -> Any:
-        return call(self.client, *command)
+        return self.client.ask(*command)
 
     def empty(self) -> None:
         self("FLUSHALL")
@@ -65,7 +61,7 @@ class Rig:
 
     def run(self, line: str, status: int = 0, says: str = "") -> None:
         """Runs a line of bash in which "import" is quorumctl's."""
-        program = f'"{self.cluster.build}/quorumctl" import -p {self.cluster.redis[-1]}'
+        program = f'"{self.cluster.build}/quorumctl" import -p {self.cluster.nodes[-1].port}'
         done = subprocess.run(
             ["bash", "-c", f'import() {{ {program} "$@"; }}; {line}'],
             cwd=self.directory,
@@ -93,11 +89,21 @@ class Rig:
         self.write("input", data)
         self.refuses("import input", says)
 
+    @contextmanager
+    def redis(self, *options: str) -> Iterator[tuple[Client, int]]:
+        with redis_server("--dir", self.directory, "--repl-diskless-sync-delay", 0, *options) as port:
+            yield Client(port), port
+
+
+@pytest.fixture
+def rig(cluster: Cluster, tmp_path: Path) -> Rig:
+    return Rig(cluster, tmp_path)
+
 
 # ---- Nothing is removed for bad input ----
 
 
-def bad_input_removes_nothing(rig: Rig) -> None:
+def test_bad_input_removes_nothing(rig):
     rig.fill()
     for data, says in (
         (b"", "it is empty"),
@@ -131,7 +137,7 @@ def bad_input_removes_nothing(rig: Rig) -> None:
     rig.refuses("import .", "no manifest")
 
 
-def what_the_cluster_would_refuse_removes_nothing(rig: Rig) -> None:
+def test_what_the_cluster_would_refuse_removes_nothing(rig):
     rig.fill()
     rig("CONFIG", "SET", "proto-max-bulk-len", "1mb")
     broken = "#!lua name=broken\nredis.register_function('f')"
@@ -150,13 +156,15 @@ def what_the_cluster_would_refuse_removes_nothing(rig: Rig) -> None:
     ):
         rig.refuses_file(data, says)
     rig("CONFIG", "SET", "maxmemory", "2mb")
-    rig.refuses_file(rdb(*(string(b"%d" % i, bytes(100000)) for i in range(30))), "raise maxmemory")
+    rig.refuses_file(rdb(*(string(b"{a}%d" % i, bytes(100000)) for i in range(30))), "raise maxmemory")
     rig("CONFIG", "SET", "maxmemory", "0")
     rig.write("dump", GOOD)
     rig.write("log", aof("INCR a"))
     for denied, name in dict(restore="dump", function="dump", multi="log", quorum="log").items():
         rig("ACL", "SETUSER", "mover", "reset", "on", ">word", "~*", "+@all", f"-{denied}")
         says = "may not run transactions" if denied == "multi" else "NOPERM"
+        if denied == "quorum" and len(rig.cluster.shards) > 1:
+            says = "must be allowed to run QUORUM SHARDS"
         rig.refuses(f"import {name} --user mover -a word", says)
     rig.empty()  # the advice of the message
     rig.write("input", rdb(string(b"a"), MODULE_KEY))
@@ -164,40 +172,40 @@ def what_the_cluster_would_refuse_removes_nothing(rig: Rig) -> None:
     assert rig.keys() == "a"
 
 
-def a_live_source_is_checked_too(rig: Rig) -> None:
+def test_a_live_source_is_checked_too(rig):
     rig.fill()
-    with redis_server(rig.directory, "--databases", "20") as (source, port):
-        call(source, "SET", "a", "1")
-        call(source, "SELECT", "17")
-        call(source, "SET", "far", "1")
+    with rig.redis("--databases", "20") as (source, port):
+        source.ask("SET", "a", "1")
+        source.ask("SELECT", "17")
+        source.ask("SET", "far", "1")
         rig.refuses(f"import redis://127.0.0.1:{port} --cut-over", "databases 0 to 15")
-        call(source, "FUNCTION", "LOAD", "#!lua name=new\n" + PRICE % 2)
+        source.ask("FUNCTION", "LOAD", "#!lua name=new\n" + PRICE % 2)
         rig.refuses(f"import redis://127.0.0.1:{port}/5 --cut-over", "has no data to import")
-        call(source, "FLUSHALL")
-        call(source, "FUNCTION", "FLUSH")
+        source.ask("FLUSHALL")
+        source.ask("FUNCTION", "FLUSH")
         rig.refuses(f"import redis://127.0.0.1:{port} --cut-over", "has no data to import")
 
 
-def a_redis_server_is_no_target(rig: Rig) -> None:
+def test_a_redis_server_is_no_target(rig):
     """The default port is also that of the server that is to be left."""
     rig.write("dump", GOOD)
     rig.write("log", aof("SET a 1"))
-    with redis_server(rig.directory) as (server, port):
-        call(server, "SET", "a", "newer")
+    with rig.redis() as (server, port):
+        server.ask("SET", "a", "newer")
         for line in ("dump --force", "dump", "log --force"):
             done = rig.cluster.control("import", *f"{rig.directory}/{line} -p {port}".split())
-            assert call(server, "GET", "a") == b"newer", line
+            assert server.ask("GET", "a") == b"newer", line
             assert done.returncode == 1 and "not a Quorum node" in done.stderr, done
 
 
-def eviction_fails_the_import(rig: Rig) -> None:
+def test_eviction_fails_the_import(rig):
     rig("CONFIG", "SET", "maxmemory", "2mb", "maxmemory-policy", "allkeys-lru")
     rig.load(aof(*([b"SET", b"%d" % i, bytes(10000)] for i in range(500))), 1, "cluster evicted")
     rig.empty()
     rig.load(GOOD)  # earlier evictions do not count
 
 
-def force_replaces_libraries(rig: Rig) -> None:
+def test_force_replaces_libraries(rig):
     rig.write("input", rdb(library("new", PRICE % 2 + " return -- ends in a comment")))
     for has_keys in (True, False):
         rig.fill()
@@ -210,11 +218,11 @@ def force_replaces_libraries(rig: Rig) -> None:
 # ---- Good input ----
 
 
-def pipes_are_read(rig: Rig) -> None:
+def test_pipes_are_read(rig):
     rig.write("dump.gz", gzip.compress(GOOD))
     os.mkfifo(rig.directory / "fifo")
-    with redis_server(rig.directory) as (source, port):
-        call(source, "MSET", "a", "1", "b", "2")
+    with rig.redis() as (source, port):
+        source.ask("MSET", "a", "1", "b", "2")
         for line in (
             "import <(zcat dump.gz) --force",
             "zcat dump.gz | import - --force",
@@ -228,7 +236,7 @@ def pipes_are_read(rig: Rig) -> None:
             assert rig.keys() == "a b", line
 
 
-def a_cut_tail_is_dropped(rig: Rig) -> None:
+def test_a_cut_tail_is_dropped(rig):
     whole = aof("SET a 1", "MULTI", "SET b 1", "EXEC")
     for before in (b"", rdb()):
         for tail in (b"*", aof("SET c 1")[:-1], aof("MULTI", "SET c 1"), b"#TS:17"):
@@ -239,7 +247,7 @@ def a_cut_tail_is_dropped(rig: Rig) -> None:
             assert rig.keys() == "a b"
 
 
-def the_parts_of_an_append_only_file_come_together(rig: Rig) -> None:
+def test_the_parts_of_an_append_only_file_come_together(rig):
     lines = 'file "my app.9.incr.aof" seq 9 type i\r\n# note\n'
     lines += 'type b seq 2 file "my app.2.base.rdb"\n'
     lines += 'file "my app.8.incr.aof" seq 8 type h\nfile "my app.10.incr.aof" seq 10 type i'
@@ -279,7 +287,7 @@ def stream(stored_length: int, rest: bytes) -> bytes:
     return b"\1" + text(struct.pack(">QQ", 5, 0)) + node + bytes([stored_length, 5, 1]) + rest
 
 
-def older_and_newer_forms_arrive(rig: Rig) -> None:
+def test_older_and_newer_forms_arrive(rig):
     entries = [[b"5-0", [b"f", b"v"]], [b"5-1", [b"f", b"w"]]]
     for description in (b"\0", b"\1" + text(b"about")):
         code = text((PRICE % 7).encode())
@@ -356,7 +364,7 @@ def describe_stream(client: Client, name: bytes, has_times: bool) -> list[Any]:
     def fields(flat: list[Any]) -> dict[bytes, Any]:
         return dict(zip(flat[::2], flat[1::2]))
 
-    info = fields(call(client, "XINFO", "STREAM", name, "FULL", "COUNT", 0))
+    info = fields(client.ask("XINFO", "STREAM", name, "FULL", "COUNT", 0))
     wanted = (b"length", b"last-generated-id", b"max-deleted-entry-id", b"entries-added")
     facts = [info[field] for field in (*wanted, b"entries")]
     for group in map(fields, info[b"groups"]):
@@ -368,49 +376,46 @@ def describe_stream(client: Client, name: bytes, has_times: bool) -> list[Any]:
 
 def describe(client: Client, name: bytes, has_times: bool) -> Any:
     """All that a key holds, in a form that Redis and Quorum share."""
-    kind = call(client, "TYPE", name)
+    kind = client.ask("TYPE", name)
     if kind == b"stream":
         value: Any = describe_stream(client, name, has_times and name != b"busy")
     elif kind == b"hash":
-        flat = call(client, "HGETALL", name)
+        flat = client.ask("HGETALL", name)
         value = dict(zip(flat[::2], flat[1::2]))
     elif kind == b"zset":
-        flat = call(client, "ZRANGE", name, 0, -1, "WITHSCORES")
+        flat = client.ask("ZRANGE", name, 0, -1, "WITHSCORES")
         value = list(zip(flat[::2], map(float, flat[1::2])))
     elif kind == b"set":
-        value = sorted(call(client, "SMEMBERS", name))
+        value = sorted(client.ask("SMEMBERS", name))
     else:
-        value = call(client, *(("GET", name) if kind == b"string" else ("LRANGE", name, 0, -1)))
-    return kind, value, call(client, "PEXPIRETIME", name)
+        value = client.ask(*(("GET", name) if kind == b"string" else ("LRANGE", name, 0, -1)))
+    return kind, value, client.ask("PEXPIRETIME", name)
 
 
 def expect_same(rig: Rig, source: Client, has_times: bool = True) -> None:
-    names = sorted(call(source, "KEYS", "*"))
+    names = sorted(source.ask("KEYS", "*"))
     assert names and rig.keys() == b" ".join(names).decode(), rig.keys()
     for name in names:
         ours, theirs = describe(rig.client, name, has_times), describe(source, name, has_times)
         assert ours == theirs, f"{name!r} differs: {str(ours)[:300]} != {str(theirs)[:300]}"
 
 
-def large_values_come_in_parts(rig: Rig) -> None:
+def test_large_values_come_in_parts(rig):
     """The smallest budgets make these values large."""
-    with redis_server(rig.directory) as (source, _):
-        call(source, "SELECT", 3)
-        call(source, "EVAL", FILL, 0, YEAR_2100_MS)
-        call(source, "SAVE")
+    with rig.redis() as (source, _):
+        source.ask("SELECT", 3)
+        source.ask("EVAL", FILL, 0, YEAR_2100_MS)
+        source.ask("SAVE")
         rig("SELECT", 3)
-        try:
-            rig("RPUSH", "list", "replaced")
-            rig("SET", "hash", "replaced", "EX", 1000)
-            rig("CONFIG", "SET", "command-max-growth", "64kb", "command-max-steps", 1000000)
-            rig.run("import dump.rdb", 0, "taken: 10 keys")
-            rig("CONFIG", "SET", "command-max-steps", OPTIONS["command-max-steps"])
-            expect_same(rig, source)
-        finally:
-            rig("SELECT", 0)
+        rig("RPUSH", "list", "replaced")
+        rig("SET", "hash", "replaced", "EX", 1000)
+        rig("CONFIG", "SET", "command-max-growth", "64kb", "command-max-steps", 1000000)
+        rig.run("import dump.rdb", 0, "taken: 10 keys")
+        rig("CONFIG", "SET", "command-max-steps", OPTIONS["command-max-steps"])
+        expect_same(rig, source)
 
 
-def fields_keep_their_times_in_parts(rig: Rig) -> None:
+def test_fields_keep_their_times_in_parts(rig):
     def timed(times: list[int]) -> bytes:
         fields = (length(t) + text(b"%d" % i) + text(bytes(50)) for i, t in enumerate(times))
         return struct.pack("<q", 1) + length(len(times)) + b"".join(fields)
@@ -424,7 +429,7 @@ def fields_keep_their_times_in_parts(rig: Rig) -> None:
     assert found == [{0: -1, 1000: -2}.get(time, time) for time in times]
 
 
-def a_failed_part_leaves_the_old_value(rig: Rig) -> None:
+def test_a_failed_part_leaves_the_old_value(rig):
     members = [text(b"%050d" % i) for i in range(2000)]
     rig("CONFIG", "SET", "command-max-growth", "64kb")
     rig("SET", "set", "old")
@@ -433,7 +438,7 @@ def a_failed_part_leaves_the_old_value(rig: Rig) -> None:
     assert rig.keys() == "next set" and rig("GET", "set") == b"old"
 
 
-def large_commands_come_in_parts(rig: Rig) -> None:
+def test_large_commands_come_in_parts(rig):
     words = [b"%060d" % i for i in range(2000)]
     commands = [[verb, verb, *words] for verb in (b"RPUSH", b"LPUSH", b"SADD", b"HSET", b"ZADD")]
     commands += [[b"SET", b"s", b"".join(words), b"PXAT", b"%d" % YEAR_2100_MS]]
@@ -443,11 +448,11 @@ def large_commands_come_in_parts(rig: Rig) -> None:
     rig("CONFIG", "SET", "command-max-growth", "64kb")
     rig.fill()
     rig.run("import appendonly.aof --force", 0, "2007 changes")
-    with redis_server(rig.directory, "--appendonly", "yes") as (source, _):
+    with rig.redis("--appendonly", "yes") as (source, _):
         expect_same(rig, source)
 
 
-def several_nodes_take_less_in_one_write(rig: Rig) -> None:
+def test_several_nodes_take_less_in_one_write(rig):
     """With this request-timeout they refuse a write of over 8 MB."""
     pieces = [os.urandom(1 << 20) for _ in range(8)]
     value = b"".join(pieces)
@@ -455,22 +460,21 @@ def several_nodes_take_less_in_one_write(rig: Rig) -> None:
     data = rdb(string(b"dumped", value), key(1, b"element", b"\1" + text(value)))
     data += aof([b"SET", b"set", value], [b"RPUSH", b"list", *pieces], *transaction)
     rig.write("input", data)
-    with Cluster(rig.cluster.build, 3, "--request-timeout=500") as cluster:
-        client = cluster.clients[0]
-        wait_until("functions work", lambda: client.text("FUNCTION", "FLUSH") == "OK")
-        wait_until("it is empty", lambda: client.text("FLUSHALL") == "OK")
-        done = cluster.control("import", str(rig.directory / "input"), "-p", str(cluster.redis[1]))
+    with Cluster(rig.cluster.build, len(rig.cluster.shards), 3, ["--request-timeout=500"],
+                 first_leads=True) as cluster:
+        client = cluster.client()
+        done = cluster.control("import", str(rig.directory / "input"), "-p", cluster.nodes[1].port)
         assert "1: an element is too large for one write" in done.stdout, done.stdout + done.stderr
         assert "not taken: 1\n" in done.stdout and done.returncode == 1, done.stdout
-        call(client, "CONFIG", "SET", "request-timeout", 60000)
-        assert call(client, "MGET", "dumped", "set") == [value, value]
-        assert call(client, "LRANGE", "list", 0, -1) == pieces * 2
+        client.ask("CONFIG", "SET", "request-timeout", 60000)
+        assert client.ask("MGET", "dumped", "set") == [value, value]
+        assert client.ask("LRANGE", "list", 0, -1) == pieces * 2
 
 
 # ---- What a server accepts only from its master ----
 
 
-def replay_equals_that_of_redis(rig: Rig) -> None:
+def test_replay_equals_that_of_redis(rig):
     """Each time in the past is followed by a command that needs the key."""
     commands: list[str | list[bytes]] = [f"XADD s 1-{i} f v" for i in range(1, 9)]
     commands += [
@@ -490,16 +494,16 @@ def replay_equals_that_of_redis(rig: Rig) -> None:
         [b"RESTORE", b"restored", b"1000", payload(b"\0\1a", 10), b"ABSTTL", b"IDLETIME", b"5"],
         [b"RESTORE-ASKING", b"migrated", b"0", payload(b"\0\1a", 10)],
         *("PERSIST restored", "SET far v PXAT 9223372036854775806", "SET gone v PXAT 1000"),
-        *("PFADD log a b", "PFCOUNT log", "PFDEBUG TODENSE log", "PFMERGE merged log"),
+        *("PFADD log a b", "PFCOUNT log", "PFDEBUG TODENSE log", "PFMERGE {log}merged log"),
     ]
     rig.write("appendonly.aof", aof(*commands))
     rig.fill()
     rig.run("import appendonly.aof --force", 0, f"{len(commands)} changes")
-    with redis_server(rig.directory, "--appendonly", "yes") as (source, _):
+    with rig.redis("--appendonly", "yes") as (source, _):
         expect_same(rig, source, has_times=False)
 
 
-def commands_of_later_servers_arrive(rig: Rig) -> None:
+def test_commands_of_later_servers_arrive(rig):
     valkey = b"\x16\1\1f\1v" + struct.pack("<q", YEAR_2100_MS)
     producers = b"\x1a" + stream(2, bytes([5, 0, 0, 0, 2, 0, 16, 16, 0, 0, 0]))
     commands: list[str | list[bytes]] = [
@@ -527,50 +531,22 @@ def commands_of_later_servers_arrive(rig: Rig) -> None:
     assert rig.keys() == ""
 
 
-def padded_listpacks_go_both_ways(rig: Rig) -> None:
+def test_padded_listpacks_go_both_ways(rig):
     """Redis 7.0 pads the length after an element of 2^14 - 1 or 2^21 - 1 bytes."""
     options = ["--sanitize-dump-payload", "yes"]
     options += [f"--{kind}-max-listpack-value 4000000" for kind in ("hash", "zset")]
-    with redis_server(rig.directory, *" ".join(options).split()) as (source, _):
+    with rig.redis(*" ".join(options).split()) as (source, _):
         for size in (122, 125, 16377, 16378, 16379, 2097146):
             word = b"x" * size
-            call(source, "XADD", f"stream{size}", "1-1", word, word)
-            call(source, "XADD", f"stream{size}", "1-2", "f", word, word, "v")
-            call(source, "RPUSH", f"list{size}", word, "next")
-            call(source, "HSET", f"hash{size}", word, word, "f", "v")
-            call(source, "ZADD", f"zset{size}", 1, word, 2, "next")
-        names = call(source, "KEYS", "*")
+            source.ask("XADD", f"stream{size}", "1-1", word, word)
+            source.ask("XADD", f"stream{size}", "1-2", "f", word, word, "v")
+            source.ask("RPUSH", f"list{size}", word, "next")
+            source.ask("HSET", f"hash{size}", word, word, "f", "v")
+            source.ask("ZADD", f"zset{size}", 1, word, 2, "next")
+        names = source.ask("KEYS", "*")
         for name in names:
-            rig("RESTORE", name, 0, call(source, "DUMP", name))
+            rig("RESTORE", name, 0, source.ask("DUMP", name))
         expect_same(rig, source)
         for name in names:
-            call(source, "RESTORE", name, 0, rig("DUMP", name), "REPLACE")
+            source.ask("RESTORE", name, 0, rig("DUMP", name), "REPLACE")
         expect_same(rig, source)
-
-
-TESTS = [
-    bad_input_removes_nothing,
-    what_the_cluster_would_refuse_removes_nothing,
-    a_live_source_is_checked_too,
-    a_redis_server_is_no_target,
-    eviction_fails_the_import,
-    force_replaces_libraries,
-    pipes_are_read,
-    a_cut_tail_is_dropped,
-    the_parts_of_an_append_only_file_come_together,
-    older_and_newer_forms_arrive,
-    large_values_come_in_parts,
-    fields_keep_their_times_in_parts,
-    a_failed_part_leaves_the_old_value,
-    large_commands_come_in_parts,
-    several_nodes_take_less_in_one_write,
-    replay_equals_that_of_redis,
-    commands_of_later_servers_arrive,
-    padded_listpacks_go_both_ways,
-]
-
-
-if __name__ == "__main__":
-    with Cluster(Path(sys.argv[1]).resolve(), 1) as shared:
-        wait_until("functions work", lambda: shared.clients[0].text("FUNCTION", "FLUSH") == "OK")
-        sys.exit(run_tests(TESTS, lambda test: test(Rig(shared, test.__name__))))

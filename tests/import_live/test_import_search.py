@@ -1,24 +1,25 @@
-#!/usr/bin/env python3
-"""search.py -- imports from a live redis-server under random commands and faults.
+"""test_import_search.py -- imports from a live redis-server under random commands and faults.
 
-    tests/import_live/search.py BUILD SEED RUNS        BUILD: the directory with quorum and quorumctl
-
+SEED=1 and RUNS=3 in the environment choose the runs.
 Run N uses the seed SEED + N. The seed decides the commands, the options, the faults, and after how
 many bytes each fault happens. It does not decide how the writer and the import interleave.
 Every cut-over that reports success must leave equal data, and 90% of the cut-overs must succeed.
 """
 
 import contextlib
+import os
 import sys
 import threading
 import traceback
 from collections import Counter
-from pathlib import Path
 from random import Random
 from typing import Callable
 
-from rig import (Cluster, Import, ask, assert_equal_data, mirrored, source_server, wait_until,
-                 write_unless_paused)
+import pytest
+
+import mirrored
+from lib.cluster import Cluster, wait_until
+from rig import Import, ask, assert_equal_data, source_server, write_unless_paused
 
 KEYS = 600
 SUCCESS_SHARE = 0.9
@@ -84,11 +85,12 @@ def write_until_paused(seed: int, port: int, left_out: frozenset[bytes], errors:
 
 def run_once(cluster: Cluster, seed: int, events: Counter[str]) -> bool:
     """Returns whether the cut-over succeeded."""
+    print(f"SEED={seed} RUNS=1")
     random = Random(seed)
     database = random.choice([None, None, None, 0, 1])
     left_out = mirrored.LEFT_OUT_OF_MOVES | (set() if database is None else CROSSING)
     errors: list[str] = []
-    ask(cluster.redis[0], "FUNCTION FLUSH")
+    ask(cluster.nodes[0].port, "FUNCTION FLUSH")
     with source_server("--repl-diskless-sync", random.choice(["yes", "no"])) as source, \
             Import(cluster, source) as run:
         assert mirrored.fill(source, KEYS)
@@ -108,34 +110,18 @@ def run_once(cluster: Cluster, seed: int, events: Counter[str]) -> bool:
             print(f"  seed {seed}: the cut-over was refused:\n{run.output()}", flush=True)
             return False
         try:
-            events["keys"] += assert_equal_data(source, cluster.redis[0], database)
+            events["keys"] += assert_equal_data(source, cluster.nodes[0].port, database)
         except AssertionError:
             print(run.output())
             raise
     return True
 
 
-def main(build: Path, first: int, runs: int) -> int:
+@pytest.mark.one_topology(1, "an import into shards stops at SWAPDB and at keys of two shards")
+def test_random_imports(cluster):
+    first, runs = int(os.environ.get("SEED") or 1), int(os.environ.get("RUNS") or 3)
     events: Counter[str] = Counter()
-    succeeded = failed = 0
-    with Cluster(build, 1) as cluster:
-        wait_until("scripts run", lambda: cluster.clients[0].text("FUNCTION", "FLUSH") == "OK")
-        for seed in range(first, first + runs):
-            try:
-                succeeded += run_once(cluster, seed, events)
-            except Exception:
-                failed += 1
-                print(f"  FAILED: SEED={seed} RUNS=1\n{traceback.format_exc()}", flush=True)
+    succeeded = sum(run_once(cluster, seed, events) for seed in range(first, first + runs))
     print(f"{succeeded} of {runs} cut-overs succeeded with equal data; {dict(events)}")
-    if succeeded < SUCCESS_SHARE * runs:
-        failed += 1
-        print("  FAILED: too few cut-overs succeeded")
-    if runs >= 20 and not all(events[name] for name in EVENTS):
-        failed += 1
-        print("  FAILED: a kind of fault never took effect")
-    print(f"{succeeded} passed, {failed} failed")
-    return 1 if failed > 0 else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main(Path(sys.argv[1]).resolve(), int(sys.argv[2]), int(sys.argv[3])))
+    assert succeeded >= SUCCESS_SHARE * runs
+    assert runs < 20 or all(events[name] for name in EVENTS), "a kind of fault never took effect"

@@ -1,24 +1,36 @@
-#!/usr/bin/env python3
-"""run.py -- quorumctl import from a running redis-server: one situation in each test.
-
-    tests/import_live/run.py BUILD [TEST]...        BUILD: the directory with quorum and quorumctl
-"""
+"""test_import_live.py -- quorumctl import from a running redis-server: one situation in each test."""
 
 import re
 import signal
-import sys
-from pathlib import Path
-from typing import Callable
 
-from rig import (Cluster, Import, ask, assert_equal_data, info, mirrored, redis_server,
-                 source_server, wait_until)
-from runner import run_tests
+import pytest
+
+import mirrored
+from lib.cluster import Cluster, free_port, redis_server, wait_until
+from rig import Import, ask, assert_equal_data, info, source_server
 
 RIGHTS = "~* +psync +replconf +ping +info +client +select +@read"  # as the manual lists them
 LARGE = """for i = 1, 3000 do
     redis.call('RPUSH', 'list', i) redis.call('SADD', 'set', 'm' .. i) redis.call('ZADD', 'zset', i, i)
     redis.call('HSET', 'hash', i, i) redis.call('XADD', 'stream', i .. '-1', 'f', i)
 end redis.call('SETRANGE', 'string', 1200000, 'a')"""
+
+
+@pytest.fixture(scope="module")
+def cluster(build, shards):
+    proxied = Cluster(build, shards)
+    for node in proxied.nodes if shards > 1 else ():
+        node.options.append(f"--announce-redis=127.0.0.1:{free_port()}")
+    with proxied:
+        yield proxied
+
+
+@pytest.fixture
+def source(cluster):
+    """Also empties the cluster."""
+    ask(cluster.nodes[0].port, "FLUSHALL", "FUNCTION FLUSH", "QUORUM PAUSE-EXPIRY 0")
+    with source_server() as port:
+        yield port
 
 
 def library(result: int) -> list[str]:
@@ -31,7 +43,7 @@ def assert_not_paused(run: Import) -> None:
     ask(run.source, "SET after failure")
 
 
-def an_outstanding_full_sync_is_done_first(cluster: Cluster, source: int) -> None:
+def test_an_outstanding_full_sync_is_done_first(cluster, source):
     def lose_writes() -> None:
         with run.to_source.gate:
             run.overrun_backlog()
@@ -45,7 +57,7 @@ def an_outstanding_full_sync_is_done_first(cluster: Cluster, source: int) -> Non
         assert_equal_data(source, run.node)
 
 
-def offsets_of_another_history_prove_nothing(cluster: Cluster, source: int) -> None:
+def test_offsets_of_another_history_prove_nothing(cluster, source):
     """The address leads to another server now, whose offset is lower. The old link stays up."""
     with source_server() as other, Import(cluster, source) as run:
         ask(source, "SET key old")
@@ -62,7 +74,7 @@ def offsets_of_another_history_prove_nothing(cluster: Cluster, source: int) -> N
         assert ask(run.node, "GET key") == b"new"
 
 
-def a_source_that_restarts_empty_removes_nothing(cluster: Cluster, source: int) -> None:
+def test_a_source_that_restarts_empty_removes_nothing(cluster, source):
     """A FLUSHALL on the source is followed. After a restart, the cluster has the only copy."""
     ask(source, "SET flushed v")
     with source_server() as restarted, Import(cluster, source) as run:
@@ -79,7 +91,7 @@ def a_source_that_restarts_empty_removes_nothing(cluster: Cluster, source: int) 
         assert ask(run.node, "KEYS *") == [b"key"]
 
 
-def verify_all_finds_every_difference(cluster: Cluster, source: int) -> None:
+def test_verify_all_finds_every_difference(cluster, source):
     tampering = {
         "list": ["LSET list -1 x"],
         "set": ["SREM set m7", "SADD set x"],
@@ -113,7 +125,7 @@ def verify_all_finds_every_difference(cluster: Cluster, source: int) -> None:
         assert_not_paused(run)
 
 
-def a_sample_notices_an_extra_key(cluster: Cluster, source: int) -> None:
+def test_a_sample_notices_an_extra_key(cluster, source):
     ask(source, "SET key v")
     with Import(cluster, source) as run:
         run.start().await_load()
@@ -122,10 +134,10 @@ def a_sample_notices_an_extra_key(cluster: Cluster, source: int) -> None:
         run.expect(1, "different numbers of keys", '"extra"')
 
 
-def eviction_leads_to_a_full_comparison(cluster: Cluster, source: int) -> None:
+def test_eviction_leads_to_a_full_comparison(cluster, source):
     """A later change creates the evicted key again, so the numbers of keys are equal."""
     ask(source, "SET counter 5 EX 100000")
-    ask(cluster.redis[0], "CONFIG SET maxmemory 64mb maxmemory-policy volatile-lru")
+    ask(cluster.nodes[0].port, "CONFIG SET maxmemory 64mb maxmemory-policy volatile-lru")
     try:
         with Import(cluster, source) as run:
             run.start().await_load()
@@ -136,10 +148,10 @@ def eviction_leads_to_a_full_comparison(cluster: Cluster, source: int) -> None:
             run.press_enter()
             run.expect(1, "may have evicted keys", "Compared all 1 keys: 1 differ")
     finally:
-        ask(cluster.redis[0], "CONFIG SET maxmemory 0 maxmemory-policy noeviction")
+        ask(cluster.nodes[0].port, "CONFIG SET maxmemory 0 maxmemory-policy noeviction")
 
 
-def a_source_without_pexpiretime_is_compared(cluster: Cluster, _: int) -> None:
+def test_a_source_without_pexpiretime_is_compared(cluster, source):
     with source_server("--rename-command", "PEXPIRETIME", "") as source, \
             Import(cluster, source) as run:
         ask(source, *(f"SET {key} v EX 100000" for key in ("same", "sooner", "later", "never")))
@@ -149,7 +161,7 @@ def a_source_without_pexpiretime_is_compared(cluster: Cluster, _: int) -> None:
         run.expect(1, "3 differ", '"sooner"', '"later"', '"never"')
 
 
-def the_source_gets_only_bounded_commands(cluster: Cluster, source: int) -> None:
+def test_the_source_gets_only_bounded_commands(cluster, source):
     """Database 1 holds only an expired key, on which RANDOMKEY would loop for ever."""
     ask(source, ["EVAL", LARGE, "0"], f"ACL SETUSER mover on >secret {RIGHTS}",
         "DEBUG SET-ACTIVE-EXPIRE 0", "SELECT 1", "SET lock me PX 1", "CONFIG RESETSTAT")
@@ -168,7 +180,7 @@ def the_source_gets_only_bounded_commands(cluster: Cluster, source: int) -> None
         zrange""".split()), used
 
 
-def keys_may_expire_during_the_comparison(cluster: Cluster, source: int) -> None:
+def test_keys_may_expire_during_the_comparison(cluster, source):
     """A key expires before each step of the comparison."""
     steps = [b"TYPE\r\n$", b"PEXPIRETIME\r\n$", b"XLEN", b"XRANGE", b"XINFO"]
 
@@ -186,7 +198,7 @@ def keys_may_expire_during_the_comparison(cluster: Cluster, source: int) -> None
         assert ask(run.node, "KEYS *") == [b"stays"]
 
 
-def a_write_during_the_cut_over_fails_it(cluster: Cluster, source: int) -> None:
+def test_a_write_during_the_cut_over_fails_it(cluster, source):
     ask(source, "SET key v")
     for moment in (b"SCAN", b"3600000"):
         with Import(cluster, source) as run:
@@ -195,7 +207,7 @@ def a_write_during_the_cut_over_fails_it(cluster: Cluster, source: int) -> None:
             assert_not_paused(run)
 
 
-def an_interrupted_cut_over_ends_the_pause(cluster: Cluster, source: int) -> None:
+def test_an_interrupted_cut_over_ends_the_pause(cluster, source):
     ask(source, "SET key v")
     with Import(cluster, source) as run:
         run.to_source.when(b"SCAN", lambda: run.process.send_signal(signal.SIGINT))
@@ -203,21 +215,21 @@ def an_interrupted_cut_over_ends_the_pause(cluster: Cluster, source: int) -> Non
         assert_not_paused(run)
 
 
-def an_interrupted_load_lets_keys_expire_again(cluster: Cluster, source: int) -> None:
+def test_an_interrupted_load_lets_keys_expire_again(cluster, source):
     ask(source, "DEBUG POPULATE 30000")
     with Import(cluster, source) as run:
         run.to_cluster.when(b"ABSTTL", lambda: run.process.send_signal(signal.SIGINT))
         run.start("--cut-over").expect(1, "only a part of the data")
         assert info(run.node, "expiry_paused_ms") == "0" and ask(run.node, "DBSIZE") < 30000
-    path = cluster.path("interrupted.aof")
+    path = cluster.directory / "interrupted.aof"
     path.write_bytes(b"*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n" * 30000)
     with Import(cluster, source) as run:
         run.to_cluster.when(b"EXEC\r\n", lambda: run.process.send_signal(signal.SIGTERM))
-        run.start(file=path).expect(1, "only a part of the data")
+        run.start(direct=path).expect(1, "only a part of the data")
         assert info(run.node, "expiry_paused_ms") == "0" and ask(run.node, "KEYS *") == [b"n"]
 
 
-def a_lapsed_expiry_pause_fails_the_cut_over(cluster: Cluster, source: int) -> None:
+def test_a_lapsed_expiry_pause_fails_the_cut_over(cluster, source):
     ask(source, "SET key v")
     with Import(cluster, source) as run:
         run.start().await_load()
@@ -227,16 +239,16 @@ def a_lapsed_expiry_pause_fails_the_cut_over(cluster: Cluster, source: int) -> N
         assert_not_paused(run)
 
 
-def sentinel_must_be_removed_first(cluster: Cluster, source: int) -> None:
+def test_sentinel_must_be_removed_first(cluster, source):
     ask(source, "SET key v", f"ACL SETUSER mover on >secret {RIGHTS}")
-    ask(cluster.redis[0], "SET mine v")
+    ask(cluster.nodes[0].port, "SET mine v")
     with redis_server("--sentinel", config=f"sentinel monitor old 127.0.0.1 {source} 1") as sentinel:
         wait_until("Sentinel subscribes", lambda: ask(source, "PUBSUB CHANNELS") != [])
         for port, user, part in ((source, "", "SENTINEL REMOVE"), (sentinel, "", "it is a Sentinel"),
                                  (source, "mover:secret@", "SENTINEL REMOVE")):
             with Import(cluster, port) as run:
                 run.start("--cut-over", user=user).expect(1, part)
-        assert ask(cluster.redis[0], "GET mine") == b"v"
+        assert ask(cluster.nodes[0].port, "GET mine") == b"v"
         with Import(cluster, source) as run:
             run.start().await_load()
             run.press_enter()
@@ -248,7 +260,7 @@ def sentinel_must_be_removed_first(cluster: Cluster, source: int) -> None:
             run.expect(0)
 
 
-def a_busy_source_is_asked_again(cluster: Cluster, source: int) -> None:
+def test_a_busy_source_is_asked_again(cluster, source):
     with Import(cluster, source) as run:
         run.start().await_load()
         requests = bytes(run.to_source.requests)
@@ -266,7 +278,7 @@ def a_busy_source_is_asked_again(cluster: Cluster, source: int) -> None:
         assert ask(run.node, "GET later") == b"yes" and info(source, "sync_full") == "1"
 
 
-def a_source_that_hangs_up_is_reported_at_once(cluster: Cluster, source: int) -> None:
+def test_a_source_that_hangs_up_is_reported_at_once(cluster, source):
     """A TLS port does that to a client without TLS, or without a certificate."""
     with Import(cluster, source) as run:
         run.to_source.impostors = [[] for _ in range(10)]
@@ -274,22 +286,22 @@ def a_source_that_hangs_up_is_reported_at_once(cluster: Cluster, source: int) ->
         assert run.to_source.impostors
 
 
-def full_syncs_are_limited(cluster: Cluster, source: int) -> None:
+def test_full_syncs_are_limited(cluster, source):
     with Import(cluster, source) as run:
         broken_transfer = [b"+OK", b"+OK", b"+FULLRESYNC history 1\r\n$100"]
-        run.to_source.impostors = [[b"+no INFO"] * 2, *[broken_transfer] * 11]
+        run.to_source.impostors = [[b"+no INFO"] * (1 + len(cluster.shards)), *[broken_transfer] * 11]
         run.start().expect(1, "too many full syncs")
         assert len(run.to_source.impostors) == 1
 
 
-def a_cluster_is_not_imported_into_itself(cluster: Cluster, _: int) -> None:
-    ask(cluster.redis[0], "SET key v")
-    with Import(cluster, cluster.redis[0]) as run:
+def test_a_cluster_is_not_imported_into_itself(cluster, source):
+    ask(cluster.nodes[0].port, "SET key v")
+    with Import(cluster, cluster.nodes[0].port) as run:
         run.start().expect(1, "it is a node of the target cluster")
         assert ask(run.node, "GET key") == b"v"
 
 
-def lost_replies_lead_to_a_full_comparison(cluster: Cluster, source: int) -> None:
+def test_lost_replies_lead_to_a_full_comparison(cluster, source):
     with Import(cluster, source) as run:
         run.start().await_load()
         run.to_cluster.when(b":4711\r\n", run.to_cluster.cut)
@@ -298,7 +310,7 @@ def lost_replies_lead_to_a_full_comparison(cluster: Cluster, source: int) -> Non
         run.expect(0, "replies from the cluster were lost", "Compared all 1 keys")
 
 
-def a_refused_change_is_reported(cluster: Cluster, source: int) -> None:
+def test_a_refused_change_is_reported(cluster, source):
     with Import(cluster, source) as run:
         run.start().await_load()
         ask(run.node, "SET key v")
@@ -307,60 +319,22 @@ def a_refused_change_is_reported(cluster: Cluster, source: int) -> None:
         run.expect(1, '"key" of database 0: RPUSH: WRONGTYPE', "The cluster lacks")
 
 
-def redirects_are_followed(single: Cluster, source: int) -> None:
+def test_redirects_are_followed(build, shards, source):
     assert mirrored.fill(source, 100)
-    with Cluster(single.build, 3, "--cluster-enabled=yes") as cluster:
-        for port in cluster.redis:
-            ask(port, "CONFIG SET cluster-redirect yes")
-        assert cluster.clients[1].text("GET", "key").startswith("MOVED")
+    with Cluster(build, shards, (3, 1, 1), ["--cluster-redirect=yes"], cluster_enabled=True,
+                 first_leads=True) as cluster:
+        assert cluster.nodes[1].text("GET", "b").startswith("MOVED")
         ask(source, "SAVE")
         dump = ask(source, "CONFIG GET dir")[1].decode() + "/dump.rdb"
-        result = cluster.control("import", dump, "-p", str(cluster.redis[1]))
+        result = cluster.control("import", dump, "-p", str(cluster.nodes[1].port))
         assert result.returncode == 0 and "taken: 100 keys" in result.stdout, result
         with Import(cluster, source) as run:
             run.start("--verify", "all").await_load()
             ask(source, "INCR counter", "WAIT 1 20000")
             ask(run.node, "QUORUM TRANSFER node-3")
             wait_until("node-1 redirects",
-                       lambda: cluster.clients[0].text("GET", "key").startswith("MOVED"))
+                       lambda: cluster.nodes[0].text("GET", "b").startswith("MOVED"))
             ask(source, "INCR counter", "SET late v")
             run.press_enter()
             run.expect(0)
-        assert assert_equal_data(source, cluster.redis[2]) == 102
-
-
-TESTS = [
-    an_outstanding_full_sync_is_done_first,
-    offsets_of_another_history_prove_nothing,
-    a_source_that_restarts_empty_removes_nothing,
-    verify_all_finds_every_difference,
-    a_sample_notices_an_extra_key,
-    eviction_leads_to_a_full_comparison,
-    a_source_without_pexpiretime_is_compared,
-    the_source_gets_only_bounded_commands,
-    keys_may_expire_during_the_comparison,
-    a_write_during_the_cut_over_fails_it,
-    an_interrupted_cut_over_ends_the_pause,
-    an_interrupted_load_lets_keys_expire_again,
-    a_lapsed_expiry_pause_fails_the_cut_over,
-    sentinel_must_be_removed_first,
-    a_busy_source_is_asked_again,
-    a_source_that_hangs_up_is_reported_at_once,
-    full_syncs_are_limited,
-    a_cluster_is_not_imported_into_itself,
-    lost_replies_lead_to_a_full_comparison,
-    a_refused_change_is_reported,
-    redirects_are_followed,
-]
-
-
-def set_up(test: Callable[[Cluster, int], None], cluster: Cluster) -> None:
-    ask(cluster.redis[0], "FLUSHALL", "FUNCTION FLUSH", "QUORUM PAUSE-EXPIRY 0")
-    with source_server() as source:
-        test(cluster, source)
-
-
-if __name__ == "__main__":
-    with Cluster(Path(sys.argv[1]).resolve(), 1) as shared:
-        wait_until("scripts run", lambda: shared.clients[0].text("FUNCTION", "FLUSH") == "OK")
-        sys.exit(run_tests(TESTS, lambda test: set_up(test, shared)))
+        assert assert_equal_data(source, cluster.nodes[2].plain) == 102
