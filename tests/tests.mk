@@ -123,7 +123,7 @@ $(BUILD)/quorum-fatal: $(BUILD)/src/server/main.o $(BUILD)/tests/quarantine/fata
 	$(call link,-Wl$(comma)--wrap=handle_append $(LDLIBS))
 quarantine-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/quorum-fatal
 test-quarantine: quarantine-programs     ## test recovery from commands that crash nodes, and QUORUM SKIP
-	tests/quarantine/quarantine.py $(BUILD)
+	pytest-3 --build=$(BUILD) tests/quarantine
 test-careless: $(BUILD)/quorum $(BUILD)/quorumctl ## send careless requests to nodes with different options: SEED=1 ROUNDS=2
 	SEED=$(SEED) ROUNDS=$(ROUNDS) pytest-3 --build=$(BUILD) tests/careless
 .PHONY: test-manual test-quorumctl

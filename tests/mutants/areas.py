@@ -71,7 +71,7 @@ COMMANDS = {
     "tests/tls/hardened.sh BUILD": "cli/* server/* tls/*",
     "PYTEST tests/careless/test_careless.py": "*/*memory* */*meter* */*budget*",
     "PYTEST tests/files/test_files.py": "server/descriptors* net/descriptor_* storage/file_*",
-    "tests/quarantine/quarantine.py BUILD": "*/*quarantine* */*skip* server/applying_file*",
+    "PYTEST tests/quarantine/test_quarantine.py": "*/*quarantine* */*skip* server/applying_file*",
     "tests/contract/contract.py check BUILD": "client/info* client/metrics* net/http_status* "
                                               "server/server_host* server/config* cli/ctl_options*",
     "tests/package/install.sh BUILD": "manual/*",
