@@ -262,12 +262,12 @@ beside careless "${pytest[@]}" tests/careless
 beside files "${pytest[@]}" tests/files
 beside "import of files" "${pytest[@]}" tests/import
 beside "memory estimates" "${pytest[@]}" tests/estimates
-beside "quorumctl rebalance" tests/shards/control.py "$root/release"
+beside "quorumctl rebalance" "${pytest[@]}" tests/shards/test_control.py
 beside openapi "${pytest[@]}" tests/openapi
 beside "cluster clients" redis-tests/shards/clients.py "$root/release"
 beside users "${pytest[@]}" tests/users
 beside "live import" "${pytest[@]}" tests/import_live
-beside "copied disks" tests/shards/copies.py "$root/release"
+beside "copied disks" "${pytest[@]}" tests/shards/test_copies.py
 beside clients "${pytest[@]}" tests/clients
 beside "import into shards" "${pytest[@]}" tests/shards/test_shard_import.py
 beside "tls clients" tests/tls/run.sh "$root/release"

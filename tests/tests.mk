@@ -196,7 +196,7 @@ test-console: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the web console in a
 	PICTURES=$(PICTURES) tests/console/console.py $(BUILD) build/console
 .PHONY: test-shards-control
 test-shards-control: $(BUILD)/quorum $(BUILD)/quorumctl    ## test quorumctl rebalance and shard with real nodes
-	tests/shards/control.py $(BUILD)
+	pytest-3 --build=$(BUILD) tests/shards/test_control.py
 
 .PHONY: test-console-shards
 test-console-shards: $(BUILD)/quorum     ## test the web console of a sharded cluster
@@ -246,7 +246,7 @@ test-shard-events: $(BUILD)/quorum       ## check blocking commands, notificatio
 	pytest-3 --build=$(BUILD) tests/clients/test_events.py
 .PHONY: test-backup-shards
 test-backup-shards: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test backups, restores and recovery of shards
-	tests/shards/backup.py $(BUILD)
+	pytest-3 --build=$(BUILD) tests/shards/test_backup.py
 contract-list:                           ## regenerate the list of what a release offered: RELEASE=01113e35
 	sources=$$(tests/lib/released.sh $(or $(RELEASE),01113e35)) && \
 	    version=$$(sed -n 's/^#define QUORUM_VERSION "\(.*\)"$$/\1/p' "$$sources/src/base/version.h") && \

@@ -8,23 +8,19 @@ moves, and shrunk to one shard again. A client writes all the time.
 import collections
 import shutil
 import signal
-import subprocess
 import sys
 import traceback
 from pathlib import Path
 from typing import Any
 
-import redis
-from shard_cluster import PATIENCE_SECONDS, SLOTS, Node, Shards, eventually, raw_client
-from upgrade_load import Load
-
 TESTS = Path(__file__).resolve().parents[1]
-sys.path.insert(0, str(TESTS / "upgrade"))
+sys.path[:0] = [str(TESTS), str(TESTS / "upgrade")]
 import features  # noqa: E402
 import fill  # noqa: E402
+from lib.cluster import PATIENCE_SECONDS, SLOTS, Client, Cluster, Node, eventually, released_build  # noqa: E402
+from upgrade_load import Load  # noqa: E402
 
 RELEASE = "85071259"
-NO_HISTORY = 3  # the exit status of released.sh
 DATABASES = (0, 3)
 FAR_FUTURE_MS = 4102444800000
 READS = {
@@ -46,9 +42,9 @@ def small_keys(i: int) -> list[list[Any]]:
     ]
 
 
-def read_key(client: redis.Redis, key: bytes) -> tuple[list[Any], list[int]]:
+def read_key(client: Client, key: bytes) -> tuple[list[Any], list[int]]:
     """The value, and the expiry times of the key and of a hash's field a."""
-    ask = client.execute_command
+    ask = client.ask
     kind = ask("TYPE", key)
     value = [ask(command, key, *more) for command, *more in READS[kind]]
     times = [ask("PEXPIRETIME", key)]
@@ -63,8 +59,9 @@ def contents(nodes: list[Node]) -> Contents:
     found: Contents = {}
     for node in nodes:
         for database in DATABASES:
-            client = raw_client(node.port, db=database)
-            for key in client.execute_command("KEYS", "*"):
+            client = Client(node.port)
+            client.ask("SELECT", database)
+            for key in client.ask("KEYS", "*"):
                 assert (database, key) not in found, f"two shards have {key!r}"
                 if not key.startswith(b"load:"):
                     found[database, key] = read_key(client, key)
@@ -73,51 +70,45 @@ def contents(nodes: list[Node]) -> Contents:
 
 def send_signal(nodes: list[Node], number: int) -> None:
     for node in nodes:
-        assert node.process is not None
-        node.process.send_signal(number)
-
-
-def await_exit(node: Node) -> None:
-    assert node.process is not None
-    assert node.process.wait(PATIENCE_SECONDS) == 0, f"{node.log.name} did not stop cleanly"
-    node.kill()
+        node.signal(number)
 
 
 def stop(node: Node) -> None:
-    send_signal([node], signal.SIGTERM)
-    await_exit(node)
+    assert node.stop() == 0, f"{node.data.name} did not stop cleanly"
 
 
-def start(node: Node) -> None:
-    node.start()
-    eventually(f"{node.log.name} is ready", lambda: node.ask("DBSIZE") >= 0)
+def upgrade(node: Node, build: Path) -> None:
+    stop(node)
+    node.binary = build / "quorum"
+    node.restart()
 
 
 def leads(node: Node) -> bool:
-    return b"raft_role:leader" in node.ask("INFO", "raft")
+    return node.info("raft")["raft_role"] == "leader"
 
 
 def make_leader(node: Node) -> None:
-    eventually(f"{node.log.name} leads", lambda: leads(node) or not node.ask("QUORUM", "TRANSFER", node.name))
+    eventually(f"{node.data.name} leads", lambda: leads(node) or not node.ask("QUORUM", "TRANSFER", node.name))
 
 
 class Story:
     """Each step builds on the one before."""
 
-    def __init__(self, cluster: Shards, old: Path) -> None:
+    def __init__(self, cluster: Cluster, old: Path) -> None:
         self.cluster = cluster
+        cluster.options.append("--cluster-enabled=yes")
         self.first = cluster.prepare(3)
         for node in self.first:
-            node.command[0] = str(old / "quorum")
+            node.binary = old / "quorum"
             node.start()
         for node in self.first:
             eventually("version 0.2.0 runs scripts", lambda: node.ask("EVAL", "return 1", 0) == 1)
         features.write("old", [node.port for node in self.first])
         for database in DATABASES:
-            pipeline = raw_client(self.first[0].port, db=database).pipeline(transaction=False)
+            client = self.first[0].client()
+            client.ask("SELECT", database)
             for words in fill.large(database) + [each for i in range(30) for each in small_keys(i)]:
-                pipeline.execute_command(*words)
-            pipeline.execute()
+                client.ask(*words)
         self.first[0].ask("SAVE")
         self.expected = contents(self.first[:1])
         assert {value[0] for value, _ in self.expected.values()} == set(READS)
@@ -137,9 +128,7 @@ class Story:
         assert done.returncode == 0, done.stdout + done.stderr
 
     def upgrade(self, node: Node) -> None:
-        stop(node)
-        node.command[0] = str(self.cluster.build / "quorum")
-        start(node)
+        upgrade(node, self.cluster.build)
         self.load.await_progress()
 
     def assert_join_fails(self, through: Node) -> None:
@@ -147,17 +136,15 @@ class Story:
         [node] = self.cluster.prepare(1, f"--shard-of=127.0.0.1:{through.raft}", "--request-timeout=1s")
         node.start()
         eventually("the new shard logs the cause", lambda: any(
-            "older version of Quorum" in line and "Upgrade" in line for line in node.log.read_text().splitlines()))
+            "older version of Quorum" in line and "Upgrade" in line for line in node.log().splitlines()))
         eventually("the new shard is ready", lambda: node.ask("DBSIZE") == 0)
-        try:
-            raise AssertionError(f"SET was answered with {node.ask('SET', 'key', 'value')}")
-        except redis.ResponseError as error:
-            assert str(error).startswith("CLUSTERDOWN") and "shard-of" in str(error), error
+        error = node.text("SET", "key", "value")
+        assert error.startswith("CLUSTERDOWN") and "shard-of" in error, error
         assert node.shards()["standing"] == "joining"
         self.load.await_progress()
         node.kill()
         self.cluster.shards.pop()
-        node.log.unlink()
+        node.log_file.unlink()
         shutil.rmtree(node.data)
 
     def a_shard_cannot_join_version_0_2_0(self) -> None:
@@ -176,7 +163,7 @@ class Story:
         self.assert_equal_data(1)
 
     def a_waiting_shard_joins_once_the_upgrade_is_complete(self) -> None:
-        second = self.cluster.prepare(3, f"--shard-of=127.0.0.1:{self.first[0].raft}")
+        second = self.cluster.prepare(3)
         for node in second:
             node.start()
         eventually("the shard is refused", lambda: any(node.shards()["problem"] for node in second))
@@ -184,7 +171,7 @@ class Story:
         eventually("the shard joins", lambda: all(node.shards()["standing"] == "member" for node in second))
 
     def the_cluster_grows_to_three_shards(self) -> None:
-        self.cluster.add(3)
+        self.cluster.add_shard(3)
         self.control("rebalance", "--wait-for-shards", "3")
         self.cluster.settle()
         counts = [shard["slots-count"] for shard in self.first[0].shards()["shards"]]
@@ -197,9 +184,9 @@ class Story:
         for shard in (1, 2):
             node = self.cluster.running(shard)
             key = node.ask("KEYS", "old:string:*")[0]
-            user = raw_client(node.port, username="old", password="secret")
+            user = eventually("the user exists", lambda: Client(node.port, login=("old", "secret")))
             value = key.rpartition(b":")[2]
-            eventually("the user can read", lambda: user.execute_command("GET", key) == value)
+            eventually("the user can read", lambda: user.ask("GET", key) == value)
             eventually("the function runs", lambda: node.ask("FCALL", "old_get", 1, key) == value)
 
     def start_move(self, source: int, target: int) -> int:
@@ -215,8 +202,8 @@ class Story:
         move = self.start_move(source, target)
         send_signal([node], signal.SIGTERM)
         send_signal(self.cluster.shards[partner], signal.SIGCONT)
-        await_exit(node)
-        start(node)
+        assert node.process.wait(PATIENCE_SECONDS) == 0, f"{node.data.name} did not stop cleanly"
+        node.restart()
         return move
 
     def every_node_restarts_during_a_move(self) -> None:
@@ -267,15 +254,13 @@ STEPS = [
 
 def run_story(build: Path, release: str, begin: type, steps: list[Any]) -> int:
     """Runs the steps on begin(cluster, the release's build) until one fails. Returns the exit status."""
-    released = subprocess.run([TESTS / "lib/released.sh", release], stdout=subprocess.PIPE, text=True, check=False)
-    if released.returncode == NO_HISTORY:
+    if (old := released_build(release)) is None:
         print("skipped: this clone has no history\n0 passed, 0 failed, 1 skipped")
         return 0
     passed = 0
     try:
-        released.check_returncode()
-        with Shards(build, "--enable-debug-command=yes") as cluster:
-            story = begin(cluster, Path(released.stdout.strip()) / "build/release")
+        with Cluster(build, 0, options=["--enable-debug-command=yes", "--disk-reserve=0"]) as cluster:
+            story = begin(cluster, old)
             for step in steps:
                 step(story)
                 print("  ok:", step.__name__.replace("_", " "), flush=True)

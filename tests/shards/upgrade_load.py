@@ -3,10 +3,8 @@
 import random
 import threading
 import time
-from typing import Any
 
-import redis
-from shard_cluster import PATIENCE_SECONDS, eventually, raw_client
+from lib.cluster import PATIENCE_SECONDS, Client, ReplyError, eventually
 
 LISTS = 12
 PAUSE_SECONDS = 0.005
@@ -24,7 +22,7 @@ class Load:
         self.acknowledged = 0
         self._seeds = ports
         self._routes: dict[str, int] = {}
-        self._connections: dict[tuple[int, bool], redis.Connection] = {}
+        self._connections: dict[tuple[int, bool], Client] = {}
         self._sent = {f"load:{i}:{kind}": 0 for i in range(LISTS // 2) for kind in ("numbered", "plain")}
         self._in_doubt: set[tuple[str, int]] = set()
         self._failure: BaseException | None = None
@@ -46,7 +44,7 @@ class Load:
         if self._failure:
             raise self._failure
         for key, sent in self._sent.items():
-            found = [int(item) for item in raw_client(port).execute_command("LRANGE", key, 0, -1)]
+            found = [int(item) for item in Client(port).ask("LRANGE", key, 0, -1)]
             sure = [number for number in range(1, sent + 1) if (key, number) not in self._in_doubt]
             assert len(found) == len(set(found)), f"a write to {key} was applied twice"
             assert [number for number in found if (key, number) not in self._in_doubt] == sure, \
@@ -69,27 +67,25 @@ class Load:
         while time.monotonic() < end:
             port = self._routes.pop(key, None) or random.choice(self._seeds)
             # A session stays attached to its connection, so plain writes use another one.
-            connection = self._connections.setdefault(
-                (port, is_numbered), redis.Connection("127.0.0.1", port, socket_timeout=PATIENCE_SECONDS))
-            is_sent = False
+            route, is_sent = (port, is_numbered), False
             try:
-                self._ask(connection, *(("CLIENT", "SESSION", key, number) if is_numbered else ("PING",)))
+                connection = self._connections[route] = self._connections.get(route) or Client(port)
+                connection.ask(*(("CLIENT", "SESSION", key, number) if is_numbered else ("PING",)))
                 is_sent = True
-                length = self._ask(connection, "RPUSH", key, number)
+                length = connection.ask("RPUSH", key, number)
                 assert length == number or not is_numbered, f"write {number} to {key} returned {length}"
                 self._routes[key] = port
                 self.acknowledged += 1
                 return
-            except redis.BusyLoadingError:
-                is_in_doubt = False
-            except redis.ConnectionError:
+            except ConnectionError:
+                self._connections.pop(route, None)
                 is_in_doubt = is_sent
-            except redis.ResponseError as error:
+            except ReplyError as error:
                 code = str(error).split()[0]
                 if code == "MOVED":
                     self._routes[key] = int(str(error).rsplit(":", 1)[1])
                     self.redirects += 1
-                elif code not in ("CLUSTERDOWN", "UNKNOWN"):
+                elif code not in ("CLUSTERDOWN", "LOADING", "UNKNOWN"):
                     raise
                 is_in_doubt = is_sent and code == "UNKNOWN"
             if is_in_doubt and not is_numbered:
@@ -97,8 +93,3 @@ class Load:
                 return
             time.sleep(PAUSE_SECONDS)
         raise TimeoutError(f"write {number} to {key} was not answered")
-
-    @staticmethod
-    def _ask(connection: redis.Connection, *words: Any) -> Any:
-        connection.send_command(*words)
-        return connection.read_response()

@@ -5,14 +5,14 @@ under transactions across shards. Their data directories and backups open in the
     tests/shards/upgrade_sharded.py build/release
 """
 
-import subprocess
 import sys
 import threading
 import time
 from pathlib import Path
 
-from shard_cluster import Node, Shards, eventually, raw_client
-from upgrade import leads, run_story, start, stop
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from lib.cluster import Cluster, Node, eventually, quorumctl  # noqa: E402
+from upgrade import leads, run_story, upgrade  # noqa: E402
 
 RELEASE = "01113e35"
 PASSWORD = "upgrade-secret"
@@ -27,7 +27,7 @@ class Writer(threading.Thread):
         super().__init__(daemon=True)
         # The first key selects the shard that decides the transaction.
         self.keys = [f"{{{tag}}}{node.data.name}" for tag in TAGS[first:] + TAGS[:first]]
-        self.client = raw_client(node.port, password=PASSWORD)
+        self.client = node.client()
         self.turn = threading.Lock()  # held while its node is down
         self.count = 0
         self.error: Exception | None = None
@@ -37,41 +37,39 @@ class Writer(threading.Thread):
         try:
             while True:
                 with self.turn:
-                    transaction = self.client.pipeline()
-                    for key in self.keys:
-                        transaction.incr(key)
-                    replies = transaction.execute()
+                    replies = self.client.pipeline([["MULTI"], *(["INCR", key] for key in self.keys), ["EXEC"]])[-1]
                     self.count += 1
                     assert replies == [self.count] * 3, (replies, self.count)
-                    assert self.client.mget(self.keys) == [b"%d" % self.count] * 3
+                    assert self.client("MGET", *self.keys) == [b"%d" % self.count] * 3
                 time.sleep(0.02)
         except Exception as error:
             self.error = error
 
 
 def level_of(node: Node) -> int:
-    return int(node.ask("INFO", "raft").split(b"raft_level:")[1].split()[0])
+    return int(node.info("raft")["raft_level"])
 
 
 def control(build: Path, *arguments: object) -> None:
-    subprocess.run([build / "quorumctl", *map(str, arguments)], stdout=subprocess.DEVNULL, check=True)
+    assert (done := quorumctl(build, *arguments)).returncode == 0, done
 
 
 class Story:
     """Each step builds on the one before."""
 
-    def __init__(self, cluster: Shards, old: Path) -> None:
+    def __init__(self, cluster: Cluster, old: Path) -> None:
         self.cluster, self.new = cluster, cluster.build
         self.series = cluster.directory / "series"
-        cluster.build, cluster.password = old, PASSWORD
-        self.first = cluster.add(3, "--cluster-enabled=no")[0]
+        cluster.build, cluster.login = old, [PASSWORD]
+        cluster.options.append(f"--requirepass={PASSWORD}")
+        self.first = cluster.add_shard(3)[0]
         self.back_up(old, "unsharded", "--to", self.series)
         for shard, slots in ((1, "5461-10922"), (2, "10923-16383")):
-            cluster.add(3, "--cluster-enabled=no")
+            cluster.add_shard(3)
             cluster.move(slots, shard)
         self.back_up(old, "single", cluster.directory / "single.db")
         self.back_up(old, "sharded", "--to", self.series)
-        self.writers = {node: Writer(node, i % 3) for i, node in enumerate(cluster.nodes())}
+        self.writers = {node: Writer(node, i % 3) for i, node in enumerate(cluster.nodes)}
         self.await_progress()
 
     def back_up(self, build: Path, mark: str, *where: object) -> None:
@@ -79,11 +77,10 @@ class Story:
         control(build, "backup", *where, "-p", self.first.port, "-a", PASSWORD)
 
     def assert_restores(self, backup: Path, mark: str) -> None:
-        with Shards(self.new, "--cluster-enabled=no") as restored:
-            restored.password = PASSWORD
+        with Cluster(self.new, 0, options=[f"--requirepass={PASSWORD}"], login=[PASSWORD]) as restored:
             [node] = restored.prepare(1)
             control(self.new, "restore", backup, node.data, "--id", node.name, "--raft", f"127.0.0.1:{node.raft}")
-            start(node)
+            restored.start([node])
             assert node.ask("MGET", *SAVED) == [mark.encode()] * 3
 
     def await_progress(self) -> None:
@@ -93,10 +90,8 @@ class Story:
 
     def upgrade(self, node: Node) -> None:
         with self.writers[node].turn:
-            self.writers[node].client.connection_pool.disconnect()
-            stop(node)
-            node.command[0] = str(self.new / "quorum")
-            start(node)
+            upgrade(node, self.new)
+            self.writers[node].client = node.client()
         self.await_progress()
 
     def upgrade_shard(self, shard: int, leader_first: bool = False) -> None:

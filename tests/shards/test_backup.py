@@ -1,33 +1,32 @@
-#!/usr/bin/python3
-"""backup.py BUILD -- backups of all shards, restores into other numbers of shards, and recovery."""
+"""test_backup.py -- backups of all shards, restores into other numbers of shards, and recovery."""
 
 import random
 import struct
 import subprocess
-import sys
 import threading
 import time
-import traceback
 import urllib.error
-import urllib.request
-from pathlib import Path
 
-import redis
+import pytest
 
-sys.dont_write_bytecode = True
-from shard_cluster import Follower, Node, Shards, environment, eventually, raw_client  # noqa: E402
+from lib.cluster import Client, Cluster, Error, Follower, Node, environment, eventually
 
-BUILD = Path(sys.argv[1]).resolve()
+pytestmark = pytest.mark.one_topology(0, "each test builds the shards that it backs up or restores")
 LATER_MS = int(time.time() + 86400) * 1000
 # Hash tags of slots that the three shards of the original cluster own.
 TAGS = {"b": 3300, "c": 7365, "a": 15495}
 CHAIN = [f"{{{tag}}}chain{i}" for i in range(3) for tag in TAGS]
 
 
-def control(*arguments, status=0, stdin=None):
-    done = subprocess.run([BUILD / "quorumctl", *map(str, arguments)], capture_output=True,
-                          input=stdin, env=environment(), check=False)
-    assert done.returncode == status, (arguments, done.returncode, done.stderr)
+def empty_cluster(build, *options, cluster_enabled=True):
+    return Cluster(build, 0, options=["--disk-reserve=0", *options], cluster_enabled=cluster_enabled)
+
+
+def control(node, *arguments, status=0, stdin=None):
+    """Runs the quorumctl of the node's build. Its input and output are bytes."""
+    done = subprocess.run([node.cluster.build / "quorumctl", *map(str, arguments)], input=stdin,
+                          capture_output=True, env=environment(), check=False)
+    assert status in (None, done.returncode), (arguments, done.returncode, done.stderr)
     return done
 
 
@@ -35,19 +34,10 @@ def says(done, text):
     assert text.encode() in done.stdout + done.stderr, (text, done.stdout, done.stderr)
 
 
-def refusal(client, *words):
-    try:
-        return f"no error: {client.execute_command(*words)}"
-    except redis.ResponseError as error:
-        return str(error)
-
-
 def back_up(node, *arguments):
     """On a loaded machine, all attempts of one run may miss the second that a hold lasts."""
     for _ in range(5):
-        done = subprocess.run([BUILD / "quorumctl", "backup", "-p", str(node.port),
-                               *map(str, arguments)], capture_output=True, env=environment(),
-                              check=False)
+        done = control(node, "backup", "-p", node.port, *arguments, status=None)
         if b"did not hold its log" not in done.stderr:
             break
     assert done.returncode == 0, done.stderr
@@ -55,14 +45,13 @@ def back_up(node, *arguments):
 
 
 def restore_node(node, backup, *more, status=0):
-    return control("restore", backup, node.data, "--id", node.name,
+    return control(node, "restore", backup, node.data, "--id", node.name,
                    "--raft", f"127.0.0.1:{node.raft}", "--http", f"127.0.0.1:{node.http}",
                    "--redis", f"127.0.0.1:{node.port}", *more, status=status)
 
 
 def start_restored(shards, backup, place):
-    joins = [f"--shard-of=127.0.0.1:{shards.running(0).raft}"] if shards.shards else []
-    node, = shards.prepare(1, *joins)
+    node, = shards.prepare(1)
     restore_node(node, backup, *(["--shard", place] if place else []))
     node.start()
     # DBSIZE would be refused until all restored shards have joined.
@@ -144,15 +133,13 @@ def check_chain(client):
 
 
 def token(node, key):
-    client = raw_client(node.port, single_connection_client=True)
-    client.execute_command("INCRBY", key, 0)
-    return client.execute_command("CLIENT", "INDEX")
+    return Client(node.port).pipeline([("INCRBY", key, 0), ("CLIENT", "INDEX")])[1]
 
 
 def numbered(node, key, number):
-    client = raw_client(node.port, single_connection_client=True)
-    client.execute_command("CLIENT", "SESSION", "worker", number)
-    return client.execute_command("INCR", key)
+    client = Client(node.port)
+    client.ask("CLIENT", "SESSION", "worker", number)
+    return client.ask("INCR", key)
 
 
 class Original:
@@ -160,7 +147,7 @@ class Original:
 
     def __init__(self, shards):
         self.shards = shards
-        self.first = shards.add(1)[0]
+        self.first = shards.add_shard()[0]
         self.client = Follower(self.first.port)
         self.file = shards.directory / "all.db"
         self.unsharded = shards.directory / "series"
@@ -177,7 +164,7 @@ class Original:
         back_up(self.first, "--to", self.unsharded)
         numbered(self.first, "{b}once", 1)  # the moves tell the other shards of the session
         for number, slots in ((1, "5000-9999"), (2, "10000-16383")):
-            shards.add(1)[0].ask("FLUSHALL")  # so that its databases are stored under other numbers
+            shards.add_shard()[0].ask("FLUSHALL")  # so that its databases are stored under other numbers
             shards.move(slots, number)
         numbered(shards.running(1), "{c}once", 2)
         numbered(shards.running(2), "{a}once", 3)
@@ -191,34 +178,40 @@ class Original:
         client = Follower(shards.running(0).port)
         for number, tag in enumerate(TAGS):
             client.ask("GET", f"{{{tag}}}number")
-            node = next(node for node in shards.nodes() if node.port == client.port)
+            node = next(node for node in shards.nodes if node.port == client.port)
             assert token(node, f"{{{tag}}}number") > self.token
             assert numbered(node, f"{{{tag}}}once", number + 1) == 1
-        for node in shards.nodes():
+        for node in shards.nodes:
             assert b"reader" in node.ask("ACL", "USERS")
             assert node.ask("CONFIG", "GET", "retry-max-memory")[1] == b"9000000"
             assert node.ask("FCALL", "answer", 0) == 42
             assert node.ask("EVALSHA", self.script, 0) == 43
 
 
-def test_three_shards_are_restored_into_an_unsharded_cluster(original):
-    with Shards(BUILD) as shards:
+@pytest.fixture(scope="module")
+def original(build):
+    """The tests change it in the order of this file."""
+    with empty_cluster(build, "--keep-log=1") as shards:
+        yield Original(shards)
+
+
+def test_three_shards_are_restored_into_an_unsharded_cluster(build, original):
+    with empty_cluster(build) as shards:
         restore(shards, original.file, 1)
         assert shards.running(0).shards()["standing"] == "alone"
         assert shards.running(0).ask("CONFIG", "GET", "maxmemory")[1] == b"300000000"
         original.check_restored(shards)
 
 
-def test_three_shards_are_restored_into_two_which_move_slots(original):
-    with Shards(BUILD) as shards:
+def test_three_shards_are_restored_into_two_which_move_slots(build, original):
+    with empty_cluster(build) as shards:
         restore(shards, original.file, 2)
         view = shards.running(1).shards()
         assert [shard["slots"] for shard in view["shards"]] == ["0-8191", "8192-16383"], view
         original.check_restored(shards)
-        reader = raw_client(shards.running(1).port, single_connection_client=True)
-        reader.execute_command("AUTH", "reader", "secret")
+        reader = Client(shards.running(1).port, login=("reader", "secret"))
         shards.running(0).ask("ACL", "SETUSER", "reader", "+strlen")
-        assert reader.execute_command("STRLEN", "{a}number") == 1
+        assert reader.ask("STRLEN", "{a}number") == 1
         shards.move("7000-8191", 1)
         shards.move("15000-16383", 0)
         check_moved(shards, original.data)
@@ -231,8 +224,8 @@ def test_three_shards_are_restored_into_two_which_move_slots(original):
             f":{shards.running(1).port}")
 
 
-def test_a_restored_shard_is_refused_by_the_original_cluster(original):
-    with Shards(BUILD) as shards:
+def test_a_restored_shard_is_refused_by_the_original_cluster(build, original):
+    with empty_cluster(build) as shards:
         node, = shards.prepare(1, f"--shard-of=127.0.0.1:{original.first.raft}")
         done = restore_node(node, original.file, "--shard", "1/3")
         says(done, "--shard-of SHARD-0-ADDRESS")
@@ -242,10 +235,10 @@ def test_a_restored_shard_is_refused_by_the_original_cluster(original):
         eventually("it is refused", lambda: "another cluster" in (node.shards()["problem"] or ""))
 
 
-def test_an_unsharded_delta_is_restored_into_three_shards(original):
+def test_an_unsharded_delta_is_restored_into_three_shards(build, original):
     delta, whole = sorted(original.unsharded.glob("*.db"))
     assert delta.stat().st_size < whole.stat().st_size / 2
-    with Shards(BUILD) as shards:
+    with empty_cluster(build) as shards:
         restore(shards, delta, 3)
         assert contents(shards) == original.unsharded_data
         shards.move("15000-16383", 1)
@@ -254,21 +247,21 @@ def test_an_unsharded_delta_is_restored_into_three_shards(original):
 
 def test_damaged_and_mixed_up_files_are_refused(original):
     good = original.file.read_bytes()
-    says(control("verify", "-", stdin=good), "shard 2, 6384 slots")
+    says(control(original.first, "verify", "-", stdin=good), "shard 2, 6384 slots")
     sizes = [struct.unpack_from("<Q", good, 40 + 32 * i)[0] for i in range(3)]
     begins = [len(good) - sum(sizes[i:]) for i in range(3)]
     parts = [good[begin:begin + size] for begin, size in zip(begins, sizes)]
     flipped = bytearray(good)
     flipped[begins[1] + sizes[1] // 2] ^= 1
     bad = original.shards.directory / "bad.db"
-    target = Node("node-1", original.shards.directory / "refused", [1, 2, 3])
+    target = Node(original.shards, 0, "refused")
     for content, text in ((good[:begins[2]], "is incomplete"),
                           (flipped, "the part of shard 1 does not match"),
                           (good[:begins[1]] + parts[2] + parts[1], "shard 1 does not match"),
                           (good[:24] + b"\7" + good[25:], "list of shards"),
                           (parts[0], "only 5000 of the 16384 slots")):
         bad.write_bytes(content)
-        says(control("verify", bad, status=1), text)
+        says(control(original.first, "verify", bad, status=1), text)
         says(restore_node(target, bad, "--shard", "0/2", status=1), text)
         assert not target.data.exists()
     for place in ("2/2", "0/0", "0/65", "1"):
@@ -276,13 +269,10 @@ def test_damaged_and_mixed_up_files_are_refused(original):
 
 
 def test_one_shard_is_not_handed_out_as_a_backup(original):
-    assert "run quorumctl backup" in refusal(original.first.client, "QUORUM", "BACKUP", "BEGIN")
-    try:
-        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
-            f"http://127.0.0.1:{original.first.http}/backup").close()
-        raise AssertionError("the download has begun")
-    except urllib.error.HTTPError as error:
-        assert error.code == 400 and b"run quorumctl backup" in error.read()
+    assert "run quorumctl backup" in original.first.text("QUORUM", "BACKUP", "BEGIN")
+    with pytest.raises(urllib.error.HTTPError) as refusal:
+        original.first.open("/backup")
+    assert refusal.value.code == 400 and b"run quorumctl backup" in refusal.value.read()
 
 
 def test_the_documented_permissions_suffice(original):
@@ -297,10 +287,10 @@ def test_a_series_continues_after_sharding(original):
         original.client.ask("SET", "key0", value)
         back_up(original.first, "--to", original.unsharded, "--keep", 3)
     files = sorted(original.unsharded.glob("*.db"))
-    assert [b"shard 2" in control("verify", file).stdout for file in files] == [False, True, True]
+    assert [b"shard 2" in control(original.first, "verify", file).stdout for file in files] == [False, True, True]
 
 
-def test_a_series_keeps_the_backups_of_other_clusters(original):
+def test_a_series_keeps_the_backups_of_other_clusters(build, original):
     series = original.shards.directory / "shared-series"
 
     def files():
@@ -315,12 +305,12 @@ def test_a_series_keeps_the_backups_of_other_clusters(original):
 
     def recover(node):
         node.kill()
-        control("recover", node.data, "--yes", "--force")
+        control(node, "recover", node.data, "--yes", "--force")
         node.start()
         eventually("the node serves", lambda: node.ask("DBSIZE") >= 0)
 
     back_up(original.first, "--to", series)
-    with Shards(BUILD, "--keep-log=1") as shards:
+    with empty_cluster(build, "--keep-log=1") as shards:
         node = start_restored(shards, original.file, None)
         begins_its_own_series(node)
         recover(node)
@@ -332,9 +322,9 @@ def test_a_series_keeps_the_backups_of_other_clusters(original):
         node.start()
         eventually("the wiped node serves", lambda: node.ask("DBSIZE") == 0)
         begins_its_own_series(node)
-        says(control("restore", series, shards.directory / "past", "--id", "a", "--until", index,
+        says(control(node, "restore", series, shards.directory / "past", "--id", "a", "--until", index,
                      "--log", log), f"Restored {newest}")
-        second, = shards.add(1)
+        second, = shards.add_shard()
         shards.move("8192-16383", 1)
         back_up(node, "--to", series, "--keep", 1)
         recover(second)
@@ -342,7 +332,7 @@ def test_a_series_keeps_the_backups_of_other_clusters(original):
         begins_its_own_series(node)
 
 
-def test_backups_during_writes_and_moves_are_consistent(original):
+def test_backups_during_writes_and_moves_are_consistent(build, original):
     shards = original.shards
     data = contents(shards)
     is_over = threading.Event()
@@ -383,7 +373,7 @@ def test_backups_during_writes_and_moves_are_consistent(original):
     assert not failures, failures
     shards.settle()
     for least, content in backups:
-        with Shards(BUILD) as restored:
+        with empty_cluster(build) as restored:
             file = restored.directory / "backup.db"
             file.write_bytes(content)
             assert check_chain(restore(restored, file, 1)) >= least
@@ -394,35 +384,35 @@ def transfer(client, chance, accounts):
     """Moves money by MULTI, which each shard runs in part, or by a script on lent values."""
     payer, payee = chance.sample(accounts, 2)
     if chance.random() < 0.5:
-        client.pipeline().decrby(payer, 7).incrby(payee, 7).execute()
-    else:
-        client.eval("redis.call('DECRBY', KEYS[1], 3) redis.call('INCRBY', KEYS[2], 3)",
-                    2, payer, payee)
+        return client.pipeline([["MULTI"], ["DECRBY", payer, 7], ["INCRBY", payee, 7], ["EXEC"]])[-1]
+    return client("EVAL", "redis.call('DECRBY', KEYS[1], 3) redis.call('INCRBY', KEYS[2], 3)",
+                  2, payer, payee)
 
 
-def test_backups_have_no_half_transactions(_):
+def test_backups_have_no_half_transactions(build):
     accounts = [f"account{i}" for i in range(60)]
     is_over = threading.Event()
     failures = []
     counts = [0] * 6
 
     def pay(number, port):
-        client = redis.Redis("127.0.0.1", port)
-        chance = random.Random(number)
-        while not is_over.is_set():
-            try:
-                transfer(client, chance, accounts)
-                counts[number] += 1
-            except redis.RedisError as error:
-                if "TRYAGAIN" not in str(error):  # a slow backup may hold it back for too long
-                    failures.append(error)
-                    return
+        client, chance = Client(port), random.Random(number)
+        try:
+            while not is_over.is_set():
+                reply = transfer(client, chance, accounts)
+                errors = [part for part in (reply if isinstance(reply, list) else [reply])
+                          if isinstance(part, Error)]
+                # A slow backup may hold a transfer back for too long.
+                assert all("TRYAGAIN" in error for error in errors), errors
+                counts[number] += not errors
+        except Exception as error:
+            failures.append(error)
 
     backups = []
-    with Shards(BUILD, "--cluster-enabled=no") as shards:
-        first, = shards.add(1)
+    with empty_cluster(build, cluster_enabled=False) as shards:
+        first, = shards.add_shard()
         for number, slots in ((1, "5000-9999"), (2, "10000-16383")):
-            shards.add(1)
+            shards.add_shard()
             shards.move(slots, number)
         first.ask("MSET", *(word for account in accounts for word in (account, 100)))
         threads = [threading.Thread(target=pay, args=(number, shards.running(number % 3).port))
@@ -440,7 +430,7 @@ def test_backups_have_no_half_transactions(_):
                 thread.join()
         assert not failures, failures
     for number, content in enumerate(backups):
-        with Shards(BUILD, "--cluster-enabled=no") as restored:
+        with empty_cluster(build, cluster_enabled=False) as restored:
             file = restored.directory / "backup.db"
             file.write_bytes(content)
             client = restore(restored, file, 2 if number == 0 else 1)
@@ -449,20 +439,18 @@ def test_backups_have_no_half_transactions(_):
             assert client.ask("DEL", *accounts) == len(accounts)  # no lock was restored
 
 
-def test_expiry_times_are_kept_between_different_log_clocks(_):
-    with Shards(BUILD) as shards, Shards(BUILD) as restored:
+def test_expiry_times_are_kept_between_different_log_clocks(build):
+    with empty_cluster(build) as shards, empty_cluster(build) as restored:
         offset = shards.directory / "offset"
         offset.write_text("-3600")
-        shards.add(1)
-        late, = shards.prepare(1, f"--shard-of=127.0.0.1:{shards.running(0).raft}")
-        late.command[:0] = ["env", f"LD_PRELOAD={BUILD}/wall_clock_preload.so",
-                            f"WALL_CLOCK_FILE={offset}"]
-        late.start()
-        eventually("the shard has joined", lambda: late.shards()["standing"] == "member")
+        shards.add_shard()
+        late, = shards.prepare(1)
+        late.environment = {"LD_PRELOAD": f"{build}/wall_clock_preload.so", "WALL_CLOCK_FILE": str(offset)}
+        shards.start([late])
         shards.move("7000-16383", 1)
         offset.write_text("0")  # its log clock stays an hour behind
         eventually("the shard has a new epoch", lambda: late.ask("SET", "a", 1) and
-                   "the wall clock has moved by 3" in late.log.read_text())
+                   "the wall clock has moved by 3" in late.log())
         fill(Follower(late.port).ask)
         data = contents(shards)
         back_up(late, restored.directory / "backup.db")
@@ -472,7 +460,7 @@ def test_expiry_times_are_kept_between_different_log_clocks(_):
 
 def test_a_stopped_shard_refuses_point_in_time_recovery(original):
     shards = original.shards
-    target = Node("node-1", shards.directory / "refused", [1, 2, 3])
+    target = Node(shards, 0, "refused")
     original.first.kill()
     for backup, text in ((original.file, "shards are backed up in"),
                          (min(original.unsharded.glob("*.db")), "the cluster became sharded")):
@@ -486,11 +474,11 @@ def second_half(node):
     return sorted(node.ask("SCAN", 1, "MATCH", "{a}*", "COUNT", 10000)[1])
 
 
-def test_recovered_shards_stay_in_their_cluster(_):
+def test_recovered_shards_stay_in_their_cluster(build):
     """No snapshot exists, so the nodes apply the registration again under their new Raft IDs."""
-    with Shards(BUILD) as shards:
-        shards.add(1)
-        shards.add(1)
+    with empty_cluster(build) as shards:
+        shards.add_shard()
+        shards.add_shard()
         client = Follower(shards.running(0).port)
         for tag in TAGS:
             client.ask("SET", tag, tag)
@@ -503,31 +491,10 @@ def test_recovered_shards_stay_in_their_cluster(_):
         for number, slots in ((1, "15495"), (0, "7365")):
             node = shards.running(number)
             node.kill()
-            control("recover", node.data, "--yes", "--force")
+            control(node, "recover", node.data, "--yes", "--force")
             node.start()
             shards.settle()
             assert node.shards()["shard"] == number and len(node.shards()["shards"]) == 2
             assert second_half(node) == half
             shards.move(slots, 0)
             assert contents(shards) == data
-
-
-def main():
-    tests = [test for name, test in globals().items() if name.startswith("test_")]
-    failed = 0
-    with Shards(BUILD, "--keep-log=1") as shards:
-        original = Original(shards)
-        for test in tests:
-            begun = time.monotonic()
-            try:
-                test(original)
-                print(f"ok: {test.__name__} ({time.monotonic() - begun:.1f} s)")
-            except Exception:
-                failed += 1
-                print(f"FAILED: {test.__name__}\n{traceback.format_exc()}")
-    print(f"{len(tests) - failed} passed, {failed} failed")
-    return 1 if failed else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,15 +1,13 @@
-#!/usr/bin/python3
-"""control.py BUILD -- quorumctl grows a cluster to three shards under load, and shrinks it again."""
+"""test_control.py -- quorumctl grows a cluster to three shards under load, and shrinks it again."""
 
 import json
 import signal
 import subprocess
-import sys
 import threading
-from pathlib import Path
 
-sys.dont_write_bytecode = True
-from shard_cluster import PATIENCE_SECONDS, Follower, Shards, environment, eventually  # noqa: E402
+import pytest
+
+from lib.cluster import DIES_WITH_PARENT, PATIENCE_SECONDS, Cluster, Follower, environment, eventually
 
 KEYS = 2000
 COUNTERS = 8
@@ -36,15 +34,10 @@ class Load(threading.Thread):
             self.failure = failure
 
 
-def command(cluster: Shards, *arguments: str) -> list[str]:
-    return [str(cluster.build / "quorumctl"), *arguments,
-            "-h", "127.0.0.1", "-p", str(cluster.running(0).port)]
-
-
-def start(cluster: Shards, *arguments: str) -> subprocess.Popen[str]:
-    return subprocess.Popen(["setpriv", "--pdeathsig=KILL", *command(cluster, *arguments)],
-                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                            stderr=subprocess.STDOUT, text=True, env=environment())
+def start(cluster: Cluster, *arguments: str) -> subprocess.Popen[str]:
+    return subprocess.Popen([*DIES_WITH_PARENT, cluster.build / "quorumctl", *arguments, "-h", "127.0.0.1",
+                             "-p", str(cluster.running().port)], stdin=subprocess.DEVNULL, text=True,
+                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, env=environment())
 
 
 def finish(process: subprocess.Popen[str], status: int, text: str) -> str:
@@ -53,25 +46,24 @@ def finish(process: subprocess.Popen[str], status: int, text: str) -> str:
     return output
 
 
-def slot_counts(cluster: Shards) -> list[int]:
+def slot_counts(cluster: Cluster) -> list[int]:
     shards = json.loads(finish(start(cluster, "shards", "--json"), 0, "shards"))["shards"]
     return [shard["slots_count"] for shard in shards]
 
 
-def waits_for_shards_and_spreads_the_slots(cluster: Shards) -> None:
+def waits_for_shards_and_spreads_the_slots(cluster: Cluster) -> None:
     rebalance = start(cluster, "rebalance", "--wait-for-shards", "2")
-    cluster.add(1)
+    cluster.add_shard()
     finish(rebalance, 0, "spread evenly")
     assert slot_counts(cluster) == [8192, 8192]
 
 
-def refuses_a_second_rebalance_and_continues_after_a_signal(cluster: Shards) -> None:
+def refuses_a_second_rebalance_and_continues_after_a_signal(cluster: Cluster) -> None:
     """A stopped source keeps a move running, and the rebalance waiting for it."""
-    cluster.add(1)
-    source = cluster.running(1).process
+    cluster.add_shard()
+    source = cluster.running(1)
     first = cluster.running(0)
-    assert source is not None
-    source.send_signal(signal.SIGSTOP)
+    source.pause()
     first.ask("QUORUM", "MOVE-SLOTS", "16383", 2)
     rebalance = start(cluster, "rebalance")
     eventually("the lock is taken", lambda: first.shards()["lock-holder"])
@@ -79,41 +71,31 @@ def refuses_a_second_rebalance_and_continues_after_a_signal(cluster: Shards) -> 
     rebalance.send_signal(signal.SIGINT)
     finish(rebalance, 1, "interrupted")
     assert first.shards()["lock-holder"] is None
-    source.send_signal(signal.SIGCONT)
+    source.resume()
     cluster.settle()
     finish(start(cluster, "rebalance"), 0, "spread evenly")
     assert sorted(slot_counts(cluster)) == [5461, 5461, 5462]
     finish(start(cluster, "status"), 0, "shard 2 (546")
 
 
-def drains_and_removes_a_shard(cluster: Shards) -> None:
+def drains_and_removes_a_shard(cluster: Cluster) -> None:
     finish(start(cluster, "shard", "remove", "2"), 1, "quorumctl shard drain 2")
     finish(start(cluster, "shard", "drain", "2"), 0, "quorumctl shard remove 2")
     finish(start(cluster, "shard", "remove", "2"), 0, "Stop its nodes")
     assert slot_counts(cluster) == [8192, 8192]
 
 
-def main() -> None:
-    steps = [waits_for_shards_and_spreads_the_slots,
-             refuses_a_second_rebalance_and_continues_after_a_signal, drains_and_removes_a_shard]
-    with Shards(Path(sys.argv[1]).resolve(), "--request-timeout=60000") as cluster:
-        first = cluster.add(1)[0]
-        pipeline = first.client.pipeline(transaction=False)
-        for i in range(KEYS):
-            pipeline.set(f"key-{i}", i)
-        pipeline.execute()
-        load = Load(first.port)
-        load.start()
-        for step in steps:
-            step(cluster)
-            print("ok", step.__name__.replace("_", " "), flush=True)
-        load.is_over.set()
-        load.join()
-        assert load.failure is None and load.client.redirects > 0, load.failure
-        cluster.settle()
-        assert sum(cluster.running(i).ask("DBSIZE") for i in (0, 1)) == KEYS + COUNTERS
-    print(f"{len(steps)} passed, 0 failed")
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.one_topology(1, "the test adds shards and removes one")
+def test_the_cluster_grows_and_shrinks_under_load(new_cluster):
+    cluster = new_cluster(1, ["--request-timeout=60000"], cluster_enabled=True)
+    cluster.client().pipeline(("SET", f"key-{i}", i) for i in range(KEYS))
+    load = Load(cluster.running().port)
+    load.start()
+    waits_for_shards_and_spreads_the_slots(cluster)
+    refuses_a_second_rebalance_and_continues_after_a_signal(cluster)
+    drains_and_removes_a_shard(cluster)
+    load.is_over.set()
+    load.join()
+    assert load.failure is None and load.client.redirects > 0, load.failure
+    cluster.settle()
+    assert sum(cluster.running(i).ask("DBSIZE") for i in (0, 1)) == KEYS + COUNTERS
