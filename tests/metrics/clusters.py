@@ -4,21 +4,15 @@ Each has its trouble while it runs; provoke is called again and again, and keeps
 """
 
 import asyncio
-import os
 import socket
-import subprocess
-import sys
 import threading
 import time
-from functools import cache
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "contract"))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shards"))
-from nodes import Cluster, free_ports  # noqa: E402
-from shard_cluster import Shards, eventually  # noqa: E402
+from lib.cluster import Cluster, eventually, free_port, released_build
 
 MB = 1 << 20
+RELEASE = "85071259"  # 0.2.0
 PASSWORD = "for those who may look"
 
 
@@ -28,9 +22,17 @@ class Watched(Cluster):
     name: str
     alerts: set[str]
 
+    def __init__(self, build: Path, size: int, *options: str) -> None:
+        super().__init__(build, 1, size, options, first_leads=True)
+
+    def __enter__(self) -> "Watched":
+        super().__enter__()
+        self.clients = [node.client() for node in self.nodes]
+        return self
+
     def ports_by_shard(self) -> dict[str, list[int]]:
         """The HTTP ports to scrape, by the value of the label shard."""
-        return {"": self.http}
+        return {"": [node.http for node in self.nodes]}
 
     def provoke(self) -> None:
         """By default, work as any: what takes long is seen by those that wait for it."""
@@ -66,18 +68,11 @@ class Incomplete(Watched):
     alerts = {"QuorumMemberDown", "QuorumNoFailureTolerated"}
 
     def __init__(self, build: Path) -> None:
-        super().__init__(build, 3, absent=1)
+        super().__init__(build, 3)
+        self.absent = self.shards[0].pop()
 
-
-@cache
-def released_server() -> Path | None:
-    """Builds version 0.2.0. None if this clone lacks the history."""
-    script = Path(__file__).resolve().parents[1] / "lib/released.sh"
-    result = subprocess.run([script, "85071259"], stdout=subprocess.PIPE, text=True)
-    if result.returncode == 3:
-        return None
-    result.check_returncode()
-    return Path(result.stdout.strip()) / "build/release/quorum"
+    def ports_by_shard(self) -> dict[str, list[int]]:
+        return {"": [node.http for node in (*self.nodes, self.absent)]}
 
 
 class HalfUpgraded(Watched):
@@ -89,9 +84,7 @@ class HalfUpgraded(Watched):
     def __init__(self, build: Path) -> None:
         super().__init__(build, 2)
 
-    def command(self, node: int) -> list[str]:
-        program, *options = super().command(node)
-        return [str(released_server()) if node == 1 else program, *options]
+        self.nodes[1].binary = released_build(RELEASE) / "quorum"
 
 
 class Cut(Watched):
@@ -107,7 +100,7 @@ class Cut(Watched):
         if len(self.clients) == 3:
             for node in (2, 1):
                 self.clients.pop().close()
-                self.kill(node)
+                self.nodes[node].kill()
         self.clients[0].text("SET", "key", "value")
 
 
@@ -129,7 +122,7 @@ class Wire(threading.Thread):
 
     def __init__(self, target: int, delay_seconds: float) -> None:
         super().__init__(daemon=True)
-        self.port = free_ports(1)[0]
+        self.port = free_port()
         self._target = target
         self._delay_seconds = delay_seconds
         self._loop = asyncio.new_event_loop()
@@ -169,12 +162,10 @@ class Distant(Watched):
 
     def __init__(self, build: Path) -> None:
         super().__init__(build, 2)
-        self.listening = self.raft
-        self.raft = [Wire(port, 0.1).port for port in self.listening]
-
-    def command(self, node: int) -> list[str]:
-        own = f"--port={self.listening[node]}", f"--announce-raft=localhost:{self.raft[node]}"
-        return [*super().command(node), *own]
+        wires = {node: f"127.0.0.1:{Wire(node.raft, 0.1).port}" for node in self.nodes}
+        peers = ",".join(f"{node.name}={address}" for node, address in wires.items())
+        for node, address in wires.items():
+            node.options += [f"--peers={peers}", f"--announce-raft={address}"]
 
 
 class Preloaded(Watched):
@@ -183,12 +174,11 @@ class Preloaded(Watched):
     library: str
     variable: str
 
-    def environment(self, node: int) -> dict[str, str]:
-        return {
-            **super().environment(node),
-            "LD_PRELOAD": str((self.build / self.library).resolve()),
-            self.variable: str(self.path(f"fault-of-{node}-")),
-        }
+    def __init__(self, build: Path, size: int) -> None:
+        super().__init__(build, size)
+        for i, node in enumerate(self.nodes):
+            node.environment = {"LD_PRELOAD": str(self.build / self.library),
+                                self.variable: str(self.directory / f"fault-of-{i}-")}
 
 
 class SlowDisk(Preloaded):
@@ -203,7 +193,7 @@ class SlowDisk(Preloaded):
         super().__init__(build, 1)
 
     def provoke(self) -> None:
-        self.path(f"fault-of-0-{self.process_id(0)}").write_text("600")
+        (self.directory / f"fault-of-0-{self.nodes[0].pid}").write_text("600")
         super().provoke()
 
 
@@ -217,7 +207,7 @@ class WrongClock(Preloaded):
 
     def __init__(self, build: Path) -> None:
         super().__init__(build, 3)
-        self.path("fault-of-2-").write_text("30")
+        (self.directory / "fault-of-2-").write_text("30")
 
 
 class FullDisk(Watched):
@@ -230,17 +220,15 @@ class FullDisk(Watched):
     def __init__(self, build: Path) -> None:
         nothing_kept_free = "--disk-reserve=0", "--disk-free-min=0"
         super().__init__(build, 1, "--snapshot-log-bytes=64kb", *nothing_kept_free)
-
-    def command(self, node: int) -> list[str]:
-        """In a mount namespace of its own, with a disk in memory that ends with the node."""
-        disk = str(self.path("disk"))
-        os.makedirs(disk, exist_ok=True)
+        # The node has a mount namespace of its own, with a disk in memory that ends with it.
+        node, = self.nodes
+        node.data.mkdir()
         mount = f'mount -t tmpfs -o size={self.disk_bytes} tmpfs "$0" && exec "$@"'
-        command = [*super().command(node), f"--data={disk}/data"]
-        return ["unshare", "--mount", "sh", "-c", mount, disk, *command]
+        node.wrapper = ["unshare", "--mount", "sh", "-c", mount, str(node.data)]
+        node.options.append(f"--data={node.data}/data")
 
     def provoke(self) -> None:
-        ballast = Path(f"/proc/{self.process_id(0)}/root{self.path('disk')}/ballast")
+        ballast = Path(f"/proc/{self.nodes[0].pid}/root{self.nodes[0].data}/ballast")
         if ballast.exists():
             return
         ballast.write_bytes(bytes(self.disk_bytes - 5 * MB))
@@ -263,30 +251,29 @@ class Crowded(Watched):
 
     def provoke(self) -> None:
         while len(self.idle) < 18:
-            self.idle.append(socket.create_connection(("127.0.0.1", self.redis[0])))
+            self.idle.append(socket.create_connection(("127.0.0.1", self.nodes[0].port)))
         for number in range(100):
             self.clients[0].text("SET", f"key-{number}", "v" * 100000)
 
 
-class Sharded(Shards):
+class Sharded(Watched):
     """Shard 0 has all data, and shard 1 has no room for it. Shard 2 is down, and a fourth node cannot join."""
 
     name = "sharded"
     alerts = {"QuorumShardUnreachable", "QuorumMovesRollBack", "QuorumShardCannotJoin", "QuorumShardsUneven",
               "QuorumShardLabelWrong", "QuorumInsufficientMembers"}
 
+    def __init__(self, build: Path) -> None:
+        super().__init__(build, 1, "--cluster-enabled=yes")
+
     def __enter__(self) -> "Sharded":
-        try:
-            first, = self.add(1)
-            first.ask("SETRANGE", "large", 16 * MB, "x")
-            first.ask("CONFIG", "SET", "maxmemory", 12 * MB)
-            self.add(1, f"--maxmemory={12 * MB}")
-            lost, = self.add(1, f"--maxmemory={12 * MB}")
-            lost.kill()
-            self.prepare(1, f"--shard-of=127.0.0.1:{lost.raft}")[0].start()
-        except BaseException as failure:
-            self.__exit__(failure)
-            raise
+        first = super().__enter__().running()
+        first.ask("SETRANGE", "large", 16 * MB, "x")
+        first.ask("CONFIG", "SET", "maxmemory", 12 * MB)
+        self.add_shard(1, f"--maxmemory={12 * MB}")
+        lost, = self.add_shard(1, f"--maxmemory={12 * MB}")
+        lost.kill()
+        self.prepare(1, f"--shard-of=127.0.0.1:{lost.raft}")[0].start()
         return self
 
     def ports_by_shard(self) -> dict[str, list[int]]:

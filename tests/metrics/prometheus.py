@@ -10,8 +10,8 @@ import urllib.request
 from pathlib import Path
 from typing import Any, Sequence
 
-from clusters import PASSWORD, Sharded, Watched
-from nodes import PATIENCE_SECONDS, free_ports, wait_until
+from clusters import PASSWORD, Watched
+from lib.cluster import PATIENCE_SECONDS, free_port, wait_until
 
 CONFIGURATION = """
 global: {scrape_interval: 1s, scrape_timeout: 1s, evaluation_interval: 1s}
@@ -31,9 +31,9 @@ def without_waiting(rules: str) -> str:
 class Prometheus:
     """For a 'with' block. The clusters are told apart by the label cluster."""
 
-    def __init__(self, programs: Path, rules: str, watched: Sequence[Watched | Sharded]) -> None:
+    def __init__(self, programs: Path, rules: str, watched: Sequence[Watched]) -> None:
         self._directory = tempfile.TemporaryDirectory(prefix="quorum-prometheus-")
-        self.port = free_ports(1)[0]
+        self.port = free_port()
         self.log = Path(self._directory.name) / "log"
         targets = [
             {

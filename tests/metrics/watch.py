@@ -16,9 +16,11 @@ import urllib.request
 from contextlib import ExitStack
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 import dashboard
 from clusters import (
     PASSWORD,
+    RELEASE,
     Crowded,
     Cut,
     Distant,
@@ -31,9 +33,8 @@ from clusters import (
     SlowDisk,
     Watched,
     WrongClock,
-    released_server,
 )
-from nodes import PATIENCE_SECONDS
+from lib.cluster import PATIENCE_SECONDS, released_build
 from prometheus import Prometheus
 
 HERE = Path(__file__).resolve().parent
@@ -68,7 +69,7 @@ def choose_kinds(checks: Checks) -> list[type[Watched]]:
     skipped: dict[type[Watched], str] = {}
     if subprocess.run(["unshare", "--mount", "true"], capture_output=True).returncode != 0:
         skipped[FullDisk] = "the full disk, because mounting a small one needs root"
-    if released_server() is None:
+    if released_build(RELEASE) is None:
         skipped[HalfUpgraded] = "the half-upgraded cluster, because this clone lacks the history"
     for reason in skipped.values():
         print(f"  skipped: {reason}")
@@ -96,10 +97,10 @@ def ask(port: int, password: str) -> tuple[int, bytes]:
 
 
 def check_metrics(checks: Checks, promtool: Path, healthy: Watched) -> None:
-    for node in healthy.present:
-        text = ask(healthy.http[node], PASSWORD)[1]
-        checks.run(f"the metrics of node {node + 1}", promtool, "check", "metrics", stdin=text)
-    status, text = ask(healthy.http[0], "guessed")
+    for node in healthy.nodes:
+        text = ask(node.http, PASSWORD)[1]
+        checks.run(f"the metrics of {node.name}", promtool, "check", "metrics", stdin=text)
+    status, text = ask(healthy.nodes[0].http, "guessed")
     is_silent = status == 401 and b"quorum_" not in text
     checks.note("they are told for the password alone", "" if is_silent else text.decode())
 
