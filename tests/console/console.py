@@ -21,9 +21,9 @@ from typing import Callable
 
 sys.dont_write_bytecode = True  # before the next ones: the sources stay as they are
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "contract"))
+sys.path.insert(0, str(HERE.parent))
 from browser import PATIENCE_SECONDS, Browser, enter_own_network  # noqa: E402
-from nodes import Client, Cluster, wait_until  # noqa: E402
+from lib.cluster import Client, Cluster, wait_until  # noqa: E402
 
 ALL_PICTURES = os.environ.get("PICTURES") == "all"
 PHONE = (360, 740)
@@ -38,7 +38,9 @@ class Person:
         self.cluster = cluster
         self.browser = browser
         self.pictures = pictures
-        self.node = cluster.clients[1]
+        # These stay logged in when a password is set.
+        self.clients = [node.client() for node in cluster.nodes]
+        self.node = self.clients[1]
 
     def keep(self, name: str) -> None:
         """Pictures of the smallest and a wide screen, by day and at night if all are asked for."""
@@ -54,7 +56,7 @@ class Person:
             self.browser.picture(self.pictures / f"{name}.png")
 
     def sees_that_all_is_well(self) -> None:
-        self.browser.open(f"http://localhost:{self.cluster.http[1]}/")
+        self.browser.open(f"http://localhost:{self.cluster.nodes[1].http}/")
         self.browser.reads("Healthy: the cluster tolerates one failure.")
         self.browser.reads("node-2 (this node)")
         self.browser.reads("5-minute peak: ")
@@ -116,8 +118,7 @@ class Person:
             browser.click(key)
             browser.click(f"Delete {row}")
             browser.finish("Delete")
-        assert self.node.text("LRANGE", "queue", "0", "-1") == "[(b'$', b'second')]", \
-            self.node.text("LRANGE", "queue", "0", "-1")
+        assert self.node("LRANGE", "queue", "0", "-1") == [b"second"]
         assert self.node.text("EXISTS", "score", "tags") == "0"
 
     def tells_similar_names_apart(self) -> None:
@@ -198,8 +199,8 @@ class Person:
     def finds_the_charts_filled_on_a_new_page(self) -> None:
         """The clients came and went while no page was open, so only the node can have counted them."""
         self.browser.open("about:blank")
-        crowd = [Client(self.cluster.redis[1]) for _ in range(40)]
-        address = f"http://localhost:{self.cluster.http[1]}/"
+        crowd = [Client(self.cluster.nodes[1].port) for _ in range(40)]
+        address = f"http://localhost:{self.cluster.nodes[1].http}/"
 
         def last_counts() -> list[int]:
             with urllib.request.urlopen(address + "history") as answer:
@@ -235,7 +236,7 @@ class Person:
         self.browser.reads("Last command")
         self.keep("activity")
         self.browser.click("Backup")
-        self.browser.reads(f"-p {self.cluster.redis[1]}")
+        self.browser.reads(f"-p {self.cluster.nodes[1].port}")
 
     def downloads_a_backup(self) -> None:
         with tempfile.TemporaryDirectory() as directory:
@@ -253,7 +254,7 @@ class Person:
 
     def logs_in(self) -> None:
         browser = self.browser
-        for client in self.cluster.clients:
+        for client in self.clients:
             client.text("CONFIG", "SET", "requirepass", "right one")
         browser.reads("This node requires a password.")
         browser.click("Log in")
@@ -281,8 +282,8 @@ class Person:
 
     def sees_that_a_disk_is_full(self) -> None:
         self.browser.click("Cluster")
-        far = self.cluster.clients[2]
-        before = far.ask("CONFIG", "GET", "disk-free-min")[1][1][1].decode()
+        far = self.clients[2]
+        before = far.ask("CONFIG", "GET", "disk-free-min")[1].decode()
         said = far.text("CONFIG", "SET", "disk-free-min", "1000gb")  # more than it has
         assert said == "OK", said
         seconds = self.browser.reads("The disk of node-3 is nearly full: it refuses writes.")
@@ -292,14 +293,14 @@ class Person:
         self.browser.reads("Healthy")
 
     def sees_that_a_node_is_missing(self) -> None:
-        self.cluster.kill(2)
+        self.cluster.nodes[2].kill()
         seconds = self.browser.reads("node-3 is not responding: one more node failure will stop the cluster.")
         print(f"       {seconds:.1f} s after it died")
         self.browser.reads("quorumctl remove node-3")
         self.keep("missing")
 
     def sees_that_there_is_no_leader(self) -> None:
-        self.cluster.kill(0)
+        self.cluster.nodes[0].kill()
         self.browser.reads("No leader: reads and writes are refused.")
         self.browser.reads("node-2 can reach no other voter. Start node-1 and node-3")
         self.keep("no-leader")
@@ -308,7 +309,7 @@ class Person:
         self.browser.reads("second")
 
     def sees_that_the_node_itself_is_gone(self) -> None:
-        self.cluster.kill(1)
+        self.cluster.nodes[1].kill()
         self.browser.reads("is not responding.")
         self.keep("gone")
 
@@ -344,7 +345,8 @@ def main() -> int:
     enter_own_network()
     pictures.mkdir(parents=True, exist_ok=True)
     passed = 0
-    with Cluster(build, 3) as cluster, Browser() as browser:
+    with Cluster(build, 1, 3, first_leads=True) as cluster, Browser() as browser:
+        cluster.nodes[0].ask("SET", "ready", "yes")
         person = Person(cluster, browser, build, pictures)
         for step in STEPS:
             name = step.__name__.replace("_", " ")

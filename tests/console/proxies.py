@@ -19,9 +19,9 @@ from typing import Callable, Iterator
 
 sys.dont_write_bytecode = True  # before the next ones: the sources stay as they are
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "contract"))
+sys.path.insert(0, str(HERE.parent))
 from browser import Browser, enter_own_network, run_steps  # noqa: E402
-from nodes import PATIENCE_SECONDS, Cluster, free_ports, wait_until  # noqa: E402
+from lib.cluster import PATIENCE_SECONDS, Cluster, free_port, wait_until  # noqa: E402
 
 MANUAL = HERE.parents[1] / "docs" / "proxies.md"
 LOGIN = {"Authorization": "Bearer secret"}
@@ -49,14 +49,15 @@ class Site:
     def __init__(self, cluster: Cluster, browser: Browser) -> None:
         self.cluster = cluster
         self.browser = browser
-        self.node = cluster.clients[0]
-        self.plain, self.documented = free_ports(2)
+        self.node = cluster.client()
+        self.node.ask("SET", "ready", "yes")
+        self.plain, self.documented = free_port(), free_port()
 
     @contextmanager
     def nginx(self, program: str) -> Iterator[None]:
-        work = self.cluster.path("nginx")
+        work = self.cluster.directory / "nginx"
         work.mkdir()
-        node = f"http://127.0.0.1:{self.cluster.http[0]}"
+        node = f"http://127.0.0.1:{self.cluster.nodes[0].http}"
         documented = re.findall(r"```nginx\n(.*?)```", MANUAL.read_text(), re.S)[0]
         documented = documented.replace("http://127.0.0.1:8001", node)
         documented = documented.replace("listen 8080", f"listen 127.0.0.1:{self.documented}")
@@ -102,15 +103,15 @@ class Site:
         with self.ask(self.plain, "/q/cmd", ["GET", "large"]) as answer:
             assert json.load(answer)["reply"] == "x" * 2_000_000
         with self.ask(self.plain, "/q/backup") as answer:
-            size = self.cluster.path("backup").write_bytes(answer.read())
+            size = (self.cluster.directory / "backup").write_bytes(answer.read())
             assert answer.getheader("Content-Length") == str(size), answer.getheaders()
-        verified = self.cluster.control("verify", str(self.cluster.path("backup")))
+        verified = self.cluster.control("verify", str(self.cluster.directory / "backup"))
         assert verified.returncode == 0, verified.stdout + verified.stderr
 
     def the_console_works_under_a_prefix(self) -> None:
         self.browser.open(f"http://localhost:{self.plain}/q/")
         self.check_console()
-        self.browser.download_to(self.cluster.path("downloads"))
+        self.browser.download_to(self.cluster.directory / "downloads")
         self.browser.click("Backup")
         self.browser.click("Download a backup")
         self.browser.reads("is in your downloads")
@@ -150,7 +151,7 @@ class Site:
                 assert answer.status == status, (name, origin, answer.status)
 
     def the_page_says_that_the_proxy_has_lost_the_node(self) -> None:
-        self.cluster.kill(0)
+        self.cluster.nodes[0].kill()
         self.browser.reads("gets no response from the node (HTTP 502)")
 
 
@@ -179,7 +180,7 @@ def main() -> int:
         print("skipped: the package nginx cannot be downloaded\n0 passed, 0 failed, 1 skipped")
         return 0
     enter_own_network()
-    with Cluster(build, 1, f"--request-timeout={PATIENCE_SECONDS * 1000}") as cluster, Browser() as browser:
+    with Cluster(build, options=[f"--request-timeout={PATIENCE_SECONDS * 1000}"]) as cluster, Browser() as browser:
         site = Site(cluster, browser)
         with site.nginx(nginx):
             return run_steps(site, STEPS)

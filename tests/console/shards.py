@@ -10,13 +10,13 @@ import sys
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shards"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from browser import Browser, enter_own_network, run_steps  # noqa: E402
-from shard_cluster import Shards  # noqa: E402
+from lib.cluster import Cluster  # noqa: E402
 
 
 class Visit:
-    def __init__(self, cluster: Shards, browser: Browser, pictures: Path) -> None:
+    def __init__(self, cluster: Cluster, browser: Browser, pictures: Path) -> None:
         self.cluster = cluster
         self.browser = browser
         self.pictures = pictures
@@ -31,11 +31,11 @@ class Visit:
         self.browser.picture(self.pictures / f"{name}.png")
 
     def the_view_appears_with_the_second_shard(self) -> None:
-        node, = self.cluster.add(1)
+        node = self.cluster.running()
         self.browser.open(f"http://127.0.0.1:{node.http}/")
         self.browser.reads("node-1 (this node)")
         assert "shard" not in self.browser.text().lower(), self.browser.text()
-        self.cluster.add(1)
+        self.cluster.add_shard()
         self.browser.click("Shards")
         self.browser.reads("16,384 (0-16383)")
 
@@ -93,7 +93,7 @@ def main() -> int:
     build, pictures = map(Path, sys.argv[1:])
     enter_own_network()
     pictures.mkdir(parents=True, exist_ok=True)
-    with Shards(build) as cluster, Browser() as browser:
+    with Cluster(build, cluster_enabled=True) as cluster, Browser() as browser:
         return run_steps(Visit(cluster, browser, pictures), STEPS)
 
 
