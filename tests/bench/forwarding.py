@@ -53,20 +53,15 @@ TRANSFERS = [Load(work, "plain", keys=accounts) for accounts in (1000, 10) for w
 
 class Cluster(Sharded):
     def __init__(self, build: str, directory: str) -> None:
-        self.plain_ports: list[int] = []  # of all nodes, in their order
         self.bench = loads.OwnBench(f"{build}/bench", directory)
-        super().__init__(build, directory, SHARDS, options=self._options)
-
-    def _options(self) -> list[str]:
-        self.plain_ports.append(servers.free_port())
-        return ["--cluster-enabled=yes", f"--plain-port={self.plain_ports[-1]}"]
+        super().__init__(build, directory, SHARDS)
 
     def measure(self, load: Load) -> dict[str, float]:
         ports = {}
         for number, shard in enumerate(self.shards):
             node = shard.follower() if load.uses_followers else shard.leader()
             ports[f"PORT_{number}"] = (shard.redis[node] if load.routing == "cluster"
-                                       else self.plain_ports[number * self.nodes_count + node])
+                                       else self.cluster.shards[number][node].plain)
         figures = self.bench.figures("routed", RUN_MS / 1000, WORK=load.work, ROUTING=load.routing,
                                      SHARDS=SHARDS, CLIENTS=load.clients, PIPELINE=load.pipeline,
                                      KEYS=load.keys, MILLISECONDS=RUN_MS, **ports)
@@ -76,7 +71,7 @@ class Cluster(Sharded):
 
     def total(self) -> int:
         """The sum of all accounts, which transfers do not change."""
-        return sum(int(servers.redis_call(self.plain_ports[0], "GET", f"sum:{account:012d}") or 0)
+        return sum(int(servers.redis_call(self.cluster.nodes[0].plain, "GET", f"sum:{account:012d}") or 0)
                    for account in range(max(load.keys for load in TRANSFERS)))
 
 

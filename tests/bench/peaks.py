@@ -76,15 +76,16 @@ def export_peak_of(pid: int) -> int:
 class Node:
     """A node without a memory limit."""
 
-    def __init__(self, directory: str, arguments: list[str], port: int) -> None:
-        self.directory, self.arguments, self.port = directory, arguments, port
+    def __init__(self, node: servers.Node) -> None:
+        self.node, self.directory, self.port = node, str(node.data), node.port
         self.process: Optional[servers.Process] = None
         self.pid = 0
         self.peak_bytes = 0
 
     def start(self) -> None:
-        self.process = servers.Process(self.directory, self.arguments)
-        self.pid = self.process.process.pid
+        self.process = servers.NodeProcess(self.node)
+        self.process.start()
+        self.pid = self.node.pid
 
     def kill(self) -> None:
         self.look()
@@ -113,7 +114,9 @@ class Node:
 class LimitedNode(Node):
     """A node in a container of its own."""
 
-    def __init__(self, directory: str, arguments: list[str], port: int, limit_mb: int) -> None:
+    def __init__(self, node: servers.Node, limit_mb: int) -> None:
+        super().__init__(node)
+        directory, arguments = self.directory, node.command()
         os.makedirs(directory)
         self.name = f"{NAME}-{os.path.basename(directory)}"
         shared = [path for path in ("/usr", "/lib", "/lib64", arguments[0]) if os.path.exists(path)]
@@ -121,13 +124,12 @@ class LimitedNode(Node):
             f"--memory={limit_mb}m", f"--memory-swap={limit_mb}m", "--log-driver=none",
             *(f"--volume={path}:{path}:ro" for path in shared), f"--volume={directory}:{directory}",
             NAME, *arguments)
-        super().__init__(directory, ["docker", "start", "--attach", self.name], port)
 
     def state(self, field: str) -> str:
         return run("docker", "inspect", "--format={{.State." + field + "}}", self.name)
 
     def start(self) -> None:
-        self.process = servers.Process(self.directory, self.arguments)
+        self.process = servers.Process(f"{self.directory}-output", ["docker", "start", "--attach", self.name])
         self.pid = servers.wait_until(lambda: int(self.state("Pid")), "a container runs", [self])
 
     def kill(self) -> None:
@@ -158,24 +160,18 @@ def import_empty_image() -> None:
 
 def make_nodes(options: argparse.Namespace, directory: str,
                cleanup: contextlib.ExitStack) -> list[Node]:
-    raft = [servers.free_port() for _ in range(NODES)]
-    peers = ",".join(f"node-{i + 1}=127.0.0.1:{port}" for i, port in enumerate(raft))
+    cluster = servers.Cluster(os.path.dirname(options.binary), 1, NODES, [
+        f"--maxmemory={options.maxmemory}mb", "--maxmemory-policy=allkeys-lru", *CALM_ELECTIONS],
+        directory=directory)
     if options.limit:
         import_empty_image()
         cleanup.callback(run, "docker", "rmi", NAME)
     nodes: list[Node] = []
-    for i in range(NODES):
-        place, port = f"{directory}/node-{i + 1}", servers.free_port()
-        arguments = [options.binary, f"--id=node-{i + 1}", f"--port={raft[i]}", f"--redis={port}",
-                     f"--http={servers.free_port()}", f"--data={place}/data", f"--peers={peers}",
-                     "--bind=127.0.0.1", f"--maxmemory={options.maxmemory}mb",
-                     "--maxmemory-policy=allkeys-lru", *CALM_ELECTIONS]
+    for node in cluster.nodes:
+        node.binary = options.binary
+        nodes.append(LimitedNode(node, options.limit) if options.limit else Node(node))
         if options.limit:
-            limited = LimitedNode(place, arguments, port, options.limit)
-            cleanup.callback(run, "docker", "rm", "--force", limited.name)
-            nodes.append(limited)
-        else:
-            nodes.append(Node(place, arguments, port))
+            cleanup.callback(run, "docker", "rm", "--force", nodes[-1].name)
         cleanup.callback(nodes[-1].kill)
     return nodes
 
@@ -289,7 +285,7 @@ class Situations:
     def merge(self) -> None:
         """A merge of all files replaces state.db."""
         def files() -> list[int]:
-            return [os.stat(f"{node.directory}/data/state.db").st_mtime_ns for node in self.nodes]
+            return [os.stat(f"{node.directory}/state.db").st_mtime_ns for node in self.nodes]
         before = files()
         self.wait(lambda: all(old != new for old, new in zip(before, files())), "all nodes merge")
 

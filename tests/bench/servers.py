@@ -3,58 +3,32 @@
 All listen on loopback, at ports that were free, with their data under one directory. A server dies
 with the process that started it. Nothing is killed but what was started here.
 """
-import ctypes
 import json
 import os
 import pathlib
-import random
 import shutil
-import signal
 import socket
 import statistics
 import subprocess
+import sys
 import threading
 import time
 import urllib.request
 from typing import NamedTuple, Optional, Sequence
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lib.cluster import DIES_WITH_PARENT, Client, Cluster, Node, free_port  # noqa: E402
 
 PATIENCE_S = 60
 STOP_S = 10
 POLL_S = 0.002
 QUIET_S = 0.3
 NANOSECONDS = 1000000000
-PR_SET_PDEATHSIG = 1
 NOISE = {"stdin": subprocess.DEVNULL, "stderr": subprocess.STDOUT}
 
 
 class ServerError(Exception):
     """A server does not do what it must; the bench ends."""
-
-
-GIVEN_PORTS = set()
-PORTS = range(*map(int, os.environ.get("BENCH_PORTS", "10000-30000").split("-")))
-
-
-def free_port():
-    """A port on which nobody listens, below the kernel's range for outgoing connections. A port is
-    returned again only after half of the range has been used."""
-    while True:
-        if len(GIVEN_PORTS) > len(PORTS) // 2:
-            GIVEN_PORTS.clear()
-        port = random.SystemRandom().choice(PORTS)
-        if port in GIVEN_PORTS:
-            continue
-        GIVEN_PORTS.add(port)
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-                return port
-            except OSError:
-                continue
-
-
-def die_with_parent():
-    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
 
 
 class Usage(NamedTuple):
@@ -76,8 +50,8 @@ class Process:
     def start(self):
         environment = {k: v for k, v in os.environ.items() if not k.startswith(("QUORUM_", "ETCD_"))}
         with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(self.arguments, stdout=log, env=environment,
-                                            preexec_fn=die_with_parent, **NOISE)
+            self.process = subprocess.Popen([*DIES_WITH_PARENT, *self.arguments], stdout=log,
+                                            env=environment, **NOISE)
 
     def check(self):
         if self.process.poll() is not None:
@@ -172,8 +146,8 @@ def redis_call(port, *arguments):
 
 
 def redis_info(port):
-    lines = redis_call(port, "INFO", "everything").splitlines()
-    return dict(line.split(":", 1) for line in lines if ":" in line)
+    with Client(port) as client:
+        return client.info("everything")
 
 
 def ping_ms(port: int, count: int) -> float:
@@ -291,26 +265,27 @@ class Redis:
         self.process.kill()
 
 
-class Quorum:
-    """A cluster of nodes."""
+class NodeProcess(Process):
+    """A node of the harness, to be measured."""
 
-    def __init__(self, directory, binary, nodes_count=3, certificates=None, options=(),
-                 delay: Optional[Delay] = None):
-        """options: of each node, in the order of the nodes."""
-        self.raft = [free_port() for _ in range(nodes_count)]
-        self.http = [free_port() for _ in range(nodes_count)]
-        self.redis = [free_port() for _ in range(nodes_count)]
-        self.tls = [free_port() for _ in range(nodes_count)] if certificates is not None else []
-        self.proxy, announced = delay.start(directory, self.raft) if delay else (None, self.raft)
-        peers = ",".join(f"node-{i + 1}=127.0.0.1:{port}" for i, port in enumerate(announced))
-        self.data = [f"{directory}/node-{i + 1}/data" for i in range(nodes_count)]
-        self.processes = [Process(f"{directory}/node-{i + 1}", [
-            binary, f"--id=node-{i + 1}", f"--port={self.raft[i]}", f"--http={self.http[i]}",
-            f"--redis={self.redis[i]}", f"--data={self.data[i]}",
-            f"--peers={peers}", *([f"--announce-raft=127.0.0.1:{announced[i]}"] if delay else []),
-            *(("--tls-port", str(self.tls[i]), *certificates.of_server) if self.tls else ()),
-            *(options[i] if options else ())])
-            for i in range(nodes_count)]
+    def __init__(self, node: Node) -> None:
+        self.node, self.arguments, self.log = node, node.command(), node.log_file
+        self.process = node.process
+
+    def start(self):
+        self.node.start()
+        self.process = self.node.process
+
+
+class Shard:
+    """The running nodes of one Raft group."""
+
+    proxy: Optional[Process] = None
+
+    def __init__(self, nodes: Sequence[Node]) -> None:
+        self.http, self.redis = [node.http for node in nodes], [node.port for node in nodes]
+        self.data = [str(node.data) for node in nodes]
+        self.processes = [NodeProcess(node) for node in nodes]
         self.leader()
 
     def leader(self):
@@ -345,6 +320,27 @@ class Quorum:
     def kill(self):
         for process in filter(None, [*self.processes, self.proxy]):
             process.kill()
+
+
+class Quorum(Shard):
+    """An unsharded cluster."""
+
+    def __init__(self, directory, binary, nodes_count=3, certificates=None, options=(),
+                 delay: Optional[Delay] = None):
+        """options: of each node, in the order of the nodes."""
+        cluster = Cluster(os.path.dirname(binary), 1, nodes_count, directory=directory)
+        nodes = cluster.nodes
+        self.tls = [free_port() for _ in nodes] if certificates is not None else []
+        self.proxy, announced = delay.start(directory, [node.raft for node in nodes]) if delay else (None, [])
+        peers = ",".join(f"{node.name}=127.0.0.1:{port}" for node, port in zip(nodes, announced))
+        for i, node in enumerate(nodes):
+            node.binary = binary
+            if delay:
+                node.options += [f"--peers={peers}", f"--announce-raft=127.0.0.1:{announced[i]}"]
+            if self.tls:
+                node.options += ["--tls-port", str(self.tls[i]), *certificates.of_server]
+            node.options += options[i] if options else ()
+        super().__init__(cluster.start(nodes))
 
 
 class Etcd:

@@ -7,7 +7,6 @@ Every shard has three nodes. All of them share this machine's cores with the loa
 cannot show throughput growing with the number of shards. They show CPU time per request instead.
 """
 import argparse
-import binascii
 import contextlib
 import itertools
 import math
@@ -23,11 +22,11 @@ from multiprocessing.connection import Connection
 from typing import BinaryIO, Callable, Iterator, NamedTuple, Sequence
 
 import servers
+from lib.cluster import SLOTS, Cluster, slot_of
 from loads import encode
 from report import layout
 from servers import ServerError, redis_call
 
-SLOTS = 16384
 VALUE = "v" * 32
 SHARE_KEYS = 1000000
 PAUSE_MOVES = 100
@@ -44,10 +43,6 @@ class Write(NamedTuple):
     began: float
     took_ms: float
     was_redirected: bool
-
-
-def slot_of(key: str) -> int:
-    return binascii.crc_hqx(key.encode(), 0) % SLOTS
 
 
 def key_in(first: int, last: int) -> str:
@@ -86,24 +81,18 @@ def fill(ports: Sequence[int], keys: int) -> None:
 
 
 class Sharded:
-    """Quorum, with the slots in even_ranges. options gives the further options of each node."""
+    """Quorum, with the slots in even_ranges."""
 
     def __init__(self, build: str, directory: str, count: int, nodes_count: int = 3,
-                 options: Callable[[], Sequence[str]] = lambda: ["--cluster-enabled=yes"]) -> None:
-        self.build = build
-        self.nodes_count = nodes_count
-        self.options = options
-        self.directory = tempfile.mkdtemp(dir=directory)
-        self.shards: list[servers.Quorum] = []
-        for _ in range(count):
-            self.add()
-        for shard, (first, last) in list(enumerate(even_ranges(count)))[1:]:
-            self.move(f"{first}-{last}", shard)
+                 cluster_enabled: bool = True) -> None:
+        self.cluster = Cluster(build, count, nodes_count, CALM, cluster_enabled=cluster_enabled,
+                               directory=tempfile.mkdtemp(dir=directory)).__enter__()
+        self.shards = [servers.Shard(nodes) for nodes in self.cluster.shards]
+        self.move = self.cluster.move
 
     def close(self) -> None:
-        for shard in self.shards:
-            shard.kill()
-        shutil.rmtree(self.directory)
+        self.cluster.__exit__()
+        shutil.rmtree(self.cluster.directory)
 
     def processes(self) -> list[servers.Process]:
         return [process for shard in self.shards for process in shard.processes]
@@ -112,40 +101,12 @@ class Sharded:
         return [shard.redis[shard.leader()] for shard in self.shards]
 
     def add(self) -> None:
-        joins = [f"--shard-of=127.0.0.1:{self.shards[0].raft[0]}"] if self.shards else []
-        self.shards.append(servers.Quorum(
-            f"{self.directory}/{len(self.shards)}", f"{self.build}/quorum", self.nodes_count,
-            options=[(*CALM, *joins, *self.options()) for _ in range(self.nodes_count)]))
-        if joins:
-            servers.wait_until(lambda: "member" in self.describe(-1), "the shard has joined",
-                               self.processes())
-
-    def describe(self, shard: int) -> list[str]:
-        """The names and values of QUORUM SHARDS."""
-        with socket.create_connection(("127.0.0.1", self.shards[shard].redis[0])) as link:
-            link.sendall(b"QUORUM SHARDS\r\nQUIT\r\n")
-            return [line.strip().lstrip(":") for line in link.makefile() if line[0] not in "*$"]
-
-    def is_settled(self) -> bool:
-        words = self.describe(0)
-        return all(value == "ended" if name == "phase" else value == "0"
-                   for name, value in zip(words, words[1:]) if name in ("phase", "purging"))
-
-    def move(self, slots: str, shard: int) -> None:
-        answer = redis_call(self.shards[0].redis[0], "QUORUM", "MOVE-SLOTS", slots, str(shard))
-        if not answer.startswith(":"):
-            raise ServerError(answer)
-        while not self.is_settled():
-            time.sleep(0.1)
-        words = self.describe(0)
-        outcome = [value for name, value in zip(words, words[1:]) if name == "outcome"][-1]
-        if outcome != "done":
-            raise ServerError(f"a move was rolled back: {outcome}")
+        self.shards.append(servers.Shard(self.cluster.add_shard(len(self.cluster.shards[0]))))
 
 
 def plain_shards(build: str, directory: str, count: int, nodes_count: int) -> Sharded:
     """Shards whose Redis ports are plain ports, which forward commands."""
-    return Sharded(build, directory, count, nodes_count, lambda: ["--cluster-enabled=no"])
+    return Sharded(build, directory, count, nodes_count, cluster_enabled=False)
 
 
 class RedisCluster:

@@ -9,7 +9,6 @@ else the machine is doing.
 """
 
 import os
-import resource
 import socket
 import subprocess
 import sys
@@ -18,29 +17,28 @@ from contextlib import ExitStack
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "contract"))
-from nodes import Cluster  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from lib.cluster import Cluster  # noqa: E402
 
 SECONDS = 6
 
 
 def count_work(cluster: Cluster) -> tuple[int, float]:
     """The commands that the node has run, and its CPU seconds."""
-    lines = cluster.clients[0].text("INFO", "stats").splitlines()
-    info = dict(line.split(":", 1) for line in lines if ":" in line)
-    fields = Path(f"/proc/{cluster.process_id(0)}/stat").read_text().split()
+    info = cluster.nodes[0].info("stats")
+    fields = Path(f"/proc/{cluster.nodes[0].pid}/stat").read_text().split()
     ticks = int(fields[13]) + int(fields[14])
     return int(info["total_commands_processed"]), ticks / os.sysconf("SC_CLK_TCK")
 
 
 def measure(build: Path, name: str, count: int, request: bytes) -> None:
     with Cluster(build, 1) as cluster, ExitStack() as stack:
-        port = (cluster.http if request.startswith(b"GET") else cluster.redis)[0]
+        port = cluster.nodes[0].http if request.startswith(b"GET") else cluster.nodes[0].port
         for _ in range(count):
             client = stack.enter_context(socket.create_connection(("127.0.0.1", port)))
             client.sendall(request)
             client.recv(1)
-        load = subprocess.Popen(["redis-benchmark", "-p", str(cluster.redis[0]), "-t", "set", "-r",
+        load = subprocess.Popen(["redis-benchmark", "-p", str(cluster.nodes[0].port), "-t", "set", "-r",
                                  "100000", "-l", "-q"], stdout=subprocess.DEVNULL)
         stack.callback(load.wait)
         stack.callback(load.kill)
@@ -56,8 +54,6 @@ def measure(build: Path, name: str, count: int, request: bytes) -> None:
 def main() -> None:
     build = Path(sys.argv[1])
     count = int(sys.argv[2]) if len(sys.argv) > 2 else 990
-    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     measure(build, "no feed", 0, b"")
     measure(build, f"{count} /changes", count, b"GET /changes HTTP/1.1\r\nHost: localhost\r\n\r\n")
     measure(build, f"{count} QUORUM CHANGES", count, b"QUORUM CHANGES\r\n")
