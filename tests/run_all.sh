@@ -254,7 +254,7 @@ stage "sharded upgrade" tests/shards/upgrade_sharded.py "$root/release"
 stage "redis suite (sample)" redis-tests/suite/quick.sh "$root/release" "$root/redis-suite"
 beside "export and import" tests/export/run.sh "$root/release"
 beside "docs examples" tests/docs/examples.py "$root/release"
-beside "docs runner" tests/docs/test_examples.py "$root/release"
+beside "docs runner" "${pytest[@]}" tests/docs/test_examples.py
 beside "docs links" tests/docs/links.py
 beside "docs of INFO and metrics" tests/docs/reference.py "$root/release"
 beside reload tests/reload/run.sh "$root/release"

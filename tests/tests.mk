@@ -128,7 +128,7 @@ test-careless: $(BUILD)/quorum $(BUILD)/quorumctl ## send careless requests to n
 	SEED=$(SEED) ROUNDS=$(ROUNDS) pytest-3 --build=$(BUILD) tests/careless
 .PHONY: test-manual test-quorumctl
 test-manual: $(BUILD)/make-manual        ## test the generator of the manual pages
-	tests/tools/manual.py $(BUILD)
+	pytest-3 --build=$(BUILD) tests/tools/test_manual.py
 # The pages of docs/reference that make-manual generates from the tables in the code.
 REFERENCE := $(patsubst src/manual/%.in,$(BUILD)/reference/%,$(wildcard src/manual/*.md.in))
 $(BUILD)/reference/%: src/manual/%.in conf/quorum.conf $(BUILD)/make-manual
@@ -141,7 +141,7 @@ reference: $(REFERENCE) $(BUILD)/quorum $(BUILD)/quorumctl ## regenerate the pag
 test-reference: $(REFERENCE)             ## fail if the command or option reference is stale
 	@tests/docs/stale.sh $(REFERENCE)
 test-quorumctl: $(BUILD)/quorumctl       ## test quorumctl with terminals, signals and other programs
-	tests/tools/quorumctl.py $(BUILD)
+	pytest-3 --build=$(BUILD) tests/tools/test_quorumctl.py
 test-redis: $(BUILD)/quorum              ## compare replies with a real redis-server, and test client libraries
 	redis-tests/run.sh $(BUILD)
 side-by-side: $(BUILD)/quorum            ## compare random commands with redis-server: COMMANDS=100000 SEED=1

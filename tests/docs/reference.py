@@ -12,15 +12,12 @@ import re
 import subprocess
 import sys
 import tempfile
-import urllib.request
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "contract"))
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shards"))
-from nodes import Cluster  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from lib.cluster import Cluster  # noqa: E402
 from pages import ROOT  # noqa: E402
-from shard_cluster import Shards  # noqa: E402
 
 STATS = ROOT / "src" / "client" / "stats"
 NOTE = "<!-- 'make reference' generates this page from src/client/stats. Do not edit it. -->"
@@ -76,18 +73,11 @@ def metrics_page(scraped):
     return METRICS_HEAD + "".join(rows)
 
 
-def scrape(port):
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with opener.open(f"http://127.0.0.1:{port}/metrics") as reply:
-        return reply.read().decode()
-
-
 def observe_shards(build):
     """Returns the section of INFO and the metrics that only a sharded cluster has."""
-    with Shards(build) as cluster:
-        node, = cluster.add(1)
-        cluster.add(1)
-        scraped = scrape(node.http)
+    with Cluster(build, 2, spread=False, cluster_enabled=True) as cluster:
+        node = cluster.nodes[0]
+        scraped = node.open("/metrics").read().decode()
         return node.ask("INFO", "cluster").decode(), scraped[scraped.index("# HELP quorum_shard"):]
 
 
@@ -98,11 +88,11 @@ def observe(build):
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=a",
                         "-addext", "subjectAltName=DNS:localhost", "-keyout", f"{pem}.key",
                         "-out", pem], check=True, capture_output=True)
-        with Cluster(build, 3, f"--tls-cert-file={pem}", f"--tls-key-file={pem}.key",
-                     f"--tls-ca-cert-file={pem}", "--tls-replication=required") as cluster:
-            cluster.clients[0].ask("NOSUCH")  # gives quorum_errors_total a sample
-            scraped = scrape(cluster.http[0])
-            return "".join(client.text("INFO", "all") for client in cluster.clients[:2]), scraped
+        with Cluster(build, 1, 3, [f"--tls-cert-file={pem}", f"--tls-key-file={pem}.key",
+                     f"--tls-ca-cert-file={pem}", "--tls-replication=required"], first_leads=True) as cluster:
+            cluster.nodes[0].text("NOSUCH")  # gives quorum_errors_total a sample
+            scraped = cluster.nodes[0].open("/metrics").read().decode()
+            return "".join(node.text("INFO", "all") for node in cluster.nodes[:2]), scraped
 
 
 def undescribed_fields(sections, info):

@@ -14,8 +14,8 @@ import sys
 import time
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "contract"))
-from nodes import PATIENCE_SECONDS, Cluster  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
+from lib.cluster import PATIENCE_SECONDS, Cluster  # noqa: E402
 
 TRIES = 10
 NEWLINES = 3  # one a second, so the wait is longer than repl-timeout
@@ -36,13 +36,13 @@ def stop_writer(node: int) -> int | None:
 
 def receive(cluster: Cluster) -> bool:
     """False: the writer could not be stopped before it had begun to send."""
-    with socket.create_connection(("127.0.0.1", cluster.redis[0]), PATIENCE_SECONDS) as link:
+    with socket.create_connection(("127.0.0.1", cluster.nodes[0].port), PATIENCE_SECONDS) as link:
         lines = link.makefile("rb")
         link.sendall(b"PSYNC ? -1\r\n")
         while (line := lines.readline()) == b"\n":
             pass
         assert line.startswith(b"+FULLRESYNC"), line
-        writer = stop_writer(cluster.process_id(0))
+        writer = stop_writer(cluster.nodes[0].pid)
         if writer is None:
             return False
         try:
@@ -50,7 +50,7 @@ def receive(cluster: Cluster) -> bool:
                 line = lines.readline()
                 if line.startswith(b"$"):
                     return False
-                assert line == b"\n", f"got {line!r}:\n{cluster.log(0)}"
+                assert line == b"\n", f"got {line!r}:\n{cluster.nodes[0].log()}"
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(writer, signal.SIGCONT)
@@ -63,10 +63,10 @@ def receive(cluster: Cluster) -> bool:
 
 
 def main() -> None:
-    with Cluster(Path(sys.argv[1]).resolve(), 1, "--repl-timeout=1") as cluster:
+    with Cluster(Path(sys.argv[1]).resolve(), options=["--repl-timeout=1"]) as cluster:
         for part in range(TRIES):
             words = (word for i in range(100000) for word in (f"{part}:{i}", "v"))
-            assert cluster.clients[0].text("MSET", *words) == "OK"
+            assert cluster.nodes[0].text("MSET", *words) == "OK"
             if receive(cluster):
                 return
     sys.exit("the export was always too fast to be stopped")

@@ -17,9 +17,9 @@ import yaml
 from chart_pod import environment as pod_environment
 from manifests import ROOT, complaints, model_of
 
-sys.path.insert(0, str(ROOT / "tests/contract"))
+sys.path[:0] = [str(ROOT / "tests"), str(ROOT / "tests/contract")]
 from entrypoint import run_entrypoint  # noqa: E402
-from nodes import environment  # noqa: E402
+from lib.cluster import environment  # noqa: E402
 
 HELM, BUILD = sys.argv[1], Path(sys.argv[2]).resolve()
 CHART = ROOT / "conf/helm"

@@ -13,9 +13,9 @@ from typing import Any
 
 from manifests import ROOT, complaints, model_of, read_all
 
-sys.path.insert(0, str(ROOT / "tests/contract"))
+sys.path[:0] = [str(ROOT / "tests"), str(ROOT / "tests/contract")]
 from entrypoint import run_entrypoint  # noqa: E402
-from nodes import Cluster, environment, wait_until  # noqa: E402
+from lib.cluster import Cluster, environment, wait_until  # noqa: E402
 from offer_http import ask  # noqa: E402
 
 BUILD = Path(sys.argv[-1]).resolve()
@@ -150,10 +150,10 @@ class StartLine(unittest.TestCase):
 class Probes(unittest.TestCase):
     def test_they_are_answered_without_the_password(self) -> None:
         with Cluster(BUILD, 1) as cluster:
-            cluster.clients[0].ask("CONFIG", "SET", "requirepass", "secret")
+            cluster.nodes[0].ask("CONFIG", "SET", "requirepass", "secret")
 
             def status(path: str) -> int:
-                return ask(cluster.http[0], "GET", path, "", {})[0].status
+                return ask(cluster.nodes[0].http, "GET", path, "", {})[0].status
 
             for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
                 asked = CONTAINER[probe]["httpGet"]

@@ -63,8 +63,8 @@ COMMANDS = {
     "PYTEST tests/users/test_permissions.py": "*/*user* */*acl*",
     "PYTEST tests/users/test_operation.py": "*/*user* */*acl* */*password* */*login* "
                                             "server/server_founding* cli/ctl_conn*",
-    "tests/tools/quorumctl.py BUILD": "cli/*",
-    "tests/tools/manual.py BUILD": "manual/*",
+    "PYTEST tests/tools/test_quorumctl.py": "cli/*",
+    "PYTEST tests/tools/test_manual.py": "manual/*",
     "tests/tls/check_config.sh BUILD": "server/*check* server/config* server/main.c tls/*",
     "tests/tls/beside.sh BUILD": "server/server_listen* server/server_host* net/http_* "
                                  "client/sentinel* client/roster*",

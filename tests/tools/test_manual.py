@@ -1,20 +1,15 @@
-#!/usr/bin/env python3
-"""manual.py -- make-manual, which fills in the templates of the manual pages.
-
-    tests/tools/manual.py BUILD [TEST]...        BUILD: the directory with make-manual
-"""
+"""test_manual.py -- make-manual, which fills in the templates of the manual pages."""
 
 import os
 import re
 import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "contract"))
-from runner import run_tests  # noqa: E402
+import pytest
 
+pytestmark = pytest.mark.one_topology(0, "no node runs")
+ROOT = Path(__file__).resolve().parents[2]
 CONFIG = ROOT / "conf" / "quorum.conf"
 
 
@@ -30,7 +25,7 @@ def filled(build: Path, template: str) -> str:
     return done.stdout
 
 
-def only_known_words_are_replaced(build: Path) -> None:
+def test_only_known_words_are_replaced(build):
     version = re.findall(r'define QUORUM_VERSION "(.*)"',
                          (ROOT / "src" / "base" / "version.h").read_text())[0]
     assert filled(build, "v@version@\n@version@@version@") == f"v{version}\n{version}{version}"
@@ -39,7 +34,7 @@ def only_known_words_are_replaced(build: Path) -> None:
         assert filled(build, kept) == kept, kept[:40]
 
 
-def a_part_of_whole_lines_replaces_its_line(build: Path) -> None:
+def test_a_part_of_whole_lines_replaces_its_line(build):
     names = filled(build, "@complete-commands@")
     assert "\nrestore\n" in names and names.endswith("\n"), names
     assert filled(build, "a\n@complete-commands@\n\nb") == f"a\n{names}\nb"
@@ -47,7 +42,7 @@ def a_part_of_whole_lines_replaces_its_line(build: Path) -> None:
     assert ".It Ic maxmemory " in filled(build, "@explained-options@")
 
 
-def a_failure_gives_status_1_and_no_page(build: Path) -> None:
+def test_a_failure_gives_status_1_and_no_page(build):
     directory = os.open(ROOT, os.O_RDONLY)
     failures = [
         run(build, input="a"),
@@ -67,7 +62,7 @@ def a_failure_gives_status_1_and_no_page(build: Path) -> None:
             assert run(build, CONFIG, input=template, stdout=full).returncode == 1
 
 
-def the_reference_has_every_command(build: Path) -> None:
+def test_the_reference_has_every_command(build):
     page = filled(build, (ROOT / "src" / "manual" / "commands.md.in").read_text())
     table = "".join(path.read_text() for path in (ROOT / "src" / "command" / "table").iterdir())
     rows = re.findall(r'(?m)^(?:SUB)?COMMAND\(\w+,\s+"([^"]+)",\s+(?:"([^"]+)")?', table)
@@ -77,14 +72,3 @@ def the_reference_has_every_command(build: Path) -> None:
         assert re.search(f"`{name}[ `]", page), f"{name} is missing"
         if name.startswith("QUORUM "):
             assert f"\n### {name}\n" in page, f"describe {name} in src/manual/commands.md.in"
-
-
-TESTS = [
-    the_reference_has_every_command,
-    only_known_words_are_replaced,
-    a_part_of_whole_lines_replaces_its_line,
-    a_failure_gives_status_1_and_no_page,
-]
-
-if __name__ == "__main__":
-    sys.exit(run_tests(TESTS))

@@ -1,7 +1,4 @@
-#!/usr/bin/env python3
-"""quorumctl.py -- what only a process of quorumctl shows: terminals, signals, other programs.
-
-    tests/tools/quorumctl.py BUILD [TEST]...        BUILD: the directory with quorumctl
+"""test_quorumctl.py -- what only a process of quorumctl shows: terminals, signals, other programs.
 
 The node is a thread with fixed replies.
 """
@@ -14,7 +11,6 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import termios
 import threading
@@ -22,10 +18,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "contract"))
-from runner import run_tests  # noqa: E402
+import pytest
 
-PATIENCE_SECONDS = 60
+from lib.cluster import PATIENCE_SECONDS, environment, free_port, quorumctl as run
+
+pytestmark = pytest.mark.one_topology(0, "no real node runs")
 TAKE_WINDOW = "\033[?1049h"
 GIVE_WINDOW = "\033[?1049l"
 FRAME = r"\033\[H(.*?)\033\[J"
@@ -59,23 +56,11 @@ def serve(listener: socket.socket) -> None:
 def node(is_up: bool = True) -> Iterator[list[str]]:
     """Gives the options that name the node. One that is not up refuses connections."""
     with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
+        listener.bind(("127.0.0.1", free_port()))
         if is_up:
             listener.listen()
             threading.Thread(target=serve, args=(listener,), daemon=True).start()
         yield ["-h", "127.0.0.1", "-p", str(listener.getsockname()[1])]
-
-
-def environment(**more: str) -> dict[str, str]:
-    kept = {name: value for name, value in os.environ.items()
-            if not name.startswith("QUORUM_") and name not in ("REDISCLI_AUTH", "TERM")}
-    return {**kept, **more}
-
-
-def run(directory: Path, *words: object, **variables: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([directory / "quorumctl", *map(str, words)], capture_output=True,
-                          env=environment(**variables), text=True, check=False,
-                          timeout=PATIENCE_SECONDS)
 
 
 class Terminal(contextlib.AbstractContextManager["Terminal"]):
@@ -86,9 +71,11 @@ class Terminal(contextlib.AbstractContextManager["Terminal"]):
         self.outer, self.inner = os.openpty()
         self.unread = ""
         termios.tcsetwinsize(self.inner, size)
+        variables = environment(TERM=kind or "")
+        if kind is None:
+            del variables["TERM"]
         self.process = subprocess.Popen([build / "quorumctl", *words], stdout=self.inner,
-                                        stderr=self.inner,
-                                        env=environment(**({"TERM": kind} if kind else {})))
+                                        stderr=self.inner, env=variables)
 
     def __exit__(self, *unused: Any) -> None:
         self.process.kill()
@@ -108,7 +95,7 @@ class Terminal(contextlib.AbstractContextManager["Terminal"]):
         return termios.tcgetattr(self.inner)[3] & termios.ECHO != 0
 
 
-def help_goes_to_standard_output_and_mistakes_do_not(build: Path) -> None:
+def test_help_goes_to_standard_output_and_mistakes_do_not(build):
     overview = run(build, "--help").stdout
     manual = run(build, "verify", "--help").stdout
     assert "restore" in overview and "verify" in manual and manual != overview
@@ -121,7 +108,7 @@ def help_goes_to_standard_output_and_mistakes_do_not(build: Path) -> None:
     assert re.fullmatch(r"quorumctl \d\S+ sha=\S*\n", run(build, "--version").stdout)
 
 
-def doctor_checks_a_file_with_the_server_beside_it_or_on_the_path(build: Path) -> None:
+def test_doctor_checks_a_file_with_the_server_beside_it_or_on_the_path(build):
     def install(directory: Path, script: str) -> None:
         (directory / "quorum").write_text(f"#!/bin/sh\n{script}\n")
         (directory / "quorum").chmod(0o700)
@@ -148,7 +135,7 @@ def doctor_checks_a_file_with_the_server_beside_it_or_on_the_path(build: Path) -
                          r"problem +my.conf: bad line\n", said), said
 
 
-def top_gives_the_terminal_back_however_it_ends(build: Path) -> None:
+def test_top_gives_the_terminal_back_however_it_ends(build):
     with node() as address:
         for number in (signal.SIGQUIT, signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
             with Terminal(build, ["top", *address]) as top:
@@ -162,7 +149,7 @@ def top_gives_the_terminal_back_however_it_ends(build: Path) -> None:
                 top.read_until(re.escape(GIVE_WINDOW))
 
 
-def top_follows_the_size_of_the_window(build: Path) -> None:
+def test_top_follows_the_size_of_the_window(build):
     def width(frame: str) -> int:
         return max(map(len, re.sub(r"\033\[[?\d]*[A-Za-z]", "", frame).splitlines()))
 
@@ -181,7 +168,7 @@ def top_follows_the_size_of_the_window(build: Path) -> None:
             assert width(top.read_until(FRAME)) <= 40
 
 
-def top_prints_tables_where_a_window_is_not_wanted(build: Path) -> None:
+def test_top_prints_tables_where_a_window_is_not_wanted(build):
     with node() as address, contextlib.ExitStack() as stack:
         tops = [stack.enter_context(Terminal(build, ["top", *address, *more], kind))
                 for more, kind in (([], "dumb"), ([], None), (["--json"], "xterm"),
@@ -195,7 +182,7 @@ def top_prints_tables_where_a_window_is_not_wanted(build: Path) -> None:
             assert top.echoes()
 
 
-def backup_shows_progress_on_a_terminal_and_sends_no_data_there(build: Path) -> None:
+def test_backup_shows_progress_on_a_terminal_and_sends_no_data_there(build):
     with node() as address, tempfile.TemporaryDirectory() as directory:
         with Terminal(build, ["backup", "-", *address]) as backup:
             assert backup.process.wait(PATIENCE_SECONDS) == 2
@@ -205,22 +192,8 @@ def backup_shows_progress_on_a_terminal_and_sends_no_data_there(build: Path) -> 
         assert "%" not in run(build, "backup", f"{directory}/file", *address).stderr
 
 
-def a_series_of_backups_tries_again_after_a_failure(build: Path) -> None:
+def test_a_series_of_backups_tries_again_after_a_failure(build):
     with node(is_up=False) as address, tempfile.TemporaryDirectory() as directory:
         with Terminal(build, ["backup", "--to", directory, "--every", "1s", *address]) as backup:
             backup.read_until("refused")
             assert "next attempt" in backup.read_until("refused")
-
-
-TESTS = [
-    help_goes_to_standard_output_and_mistakes_do_not,
-    doctor_checks_a_file_with_the_server_beside_it_or_on_the_path,
-    top_gives_the_terminal_back_however_it_ends,
-    top_follows_the_size_of_the_window,
-    top_prints_tables_where_a_window_is_not_wanted,
-    backup_shows_progress_on_a_terminal_and_sends_no_data_there,
-    a_series_of_backups_tries_again_after_a_failure,
-]
-
-if __name__ == "__main__":
-    sys.exit(run_tests(TESTS))
