@@ -12,6 +12,7 @@ import sys
 import unittest
 from pathlib import Path
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 import offer_commands
 import offer_files
 import offer_http
@@ -20,7 +21,7 @@ import offer_options
 import offer_shards
 import offer_since_0_2
 import test_offers
-from nodes import Cluster
+from observed import Observed
 from offers import Offers, compare, read, read_corrections
 
 HERE = Path(__file__).resolve().parent
@@ -31,7 +32,7 @@ def offers_of(build: Path, tree: Path, known: list[Offers]) -> Offers:
     """With known lists, only the values of options that appear in them are tried."""
     offers = Offers()
     offer_files.list_all(offers, tree)
-    with Cluster(build, 1) as alone, Cluster(build, 3, "--request-timeout=3000") as three:
+    with Observed(build, 1) as alone, Observed(build, 3, "--request-timeout=3000") as three:
         offer_commands.list_all(offers, alone, three)
         offer_http.list_all(offers, three)
         offer_http.list_guarded(offers, alone)

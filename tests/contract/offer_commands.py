@@ -4,7 +4,8 @@ import re
 import shlex
 from typing import Any, Iterator
 
-from nodes import Client, Cluster
+from lib.cluster import Client
+from observed import Observed
 from offers import Offers
 
 # Commands, and what each answers, in this order, on one connection to a cluster of one. Redis's own
@@ -156,21 +157,21 @@ def list_info(offers: Offers, who: str, client: Client) -> None:
         offers.words(f"INFO {title} of a {who}", named)
 
 
-def list_conversation(offers: Offers, alone: Cluster) -> None:
-    client = Client(alone.redis[0])
+def list_conversation(offers: Offers, alone: Observed) -> None:
+    client = Client(alone.nodes[0].port)
     for number, line in enumerate(CONVERSATION):
-        answer = plain(client.ask(*shlex.split(line)))
+        answer = plain(client.typed(*shlex.split(line)))
         before = sum(earlier == line for earlier in CONVERSATION[:number])
         offers.text(f"reply to {line}{' again' * before}", alone.alike(str(answer)))
 
 
-def list_replies(offers: Offers, cluster: Cluster) -> None:
+def list_replies(offers: Offers, cluster: Observed) -> None:
     """Replies whose fields programs look for, with what changes from run to run made alike."""
     asked = ["HELLO", "ROLE", "QUORUM MEMBERS", "CLIENT INFO", "LATENCY LATEST"]
     for who, client in (("leader", cluster.clients[0]), ("follower", cluster.clients[1])):
         for line in asked:
             words: list[str] = []
-            flatten(plain(client.ask(*line.split())), words)
+            flatten(plain(client.typed(*line.split())), words)
             offers.words(f"reply of a {who} to {line}", [cluster.alike(word) for word in words])
 
 
@@ -184,11 +185,11 @@ def flatten(reply: Any, words: list[str]) -> None:
         words.append(str(reply))
 
 
-def list_all(offers: Offers, alone: Cluster, three: Cluster) -> None:
+def list_all(offers: Offers, alone: Observed, three: Observed) -> None:
     client = alone.clients[0]
-    for described in plain(client.ask("COMMAND")):
+    for described in plain(client.typed("COMMAND")):
         list_command(offers, described)
-    list_arguments(offers, pairs(plain(client.ask("COMMAND", "DOCS"))))
+    list_arguments(offers, pairs(plain(client.typed("COMMAND", "DOCS"))))
     list_conversation(offers, alone)
     list_replies(offers, three)
     list_info(offers, "leader", three.clients[0])

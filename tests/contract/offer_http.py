@@ -4,7 +4,8 @@ import http.client
 import json
 from typing import Any, Iterator
 
-from nodes import PATIENCE_SECONDS, Cluster
+from lib.cluster import PATIENCE_SECONDS
+from observed import Observed
 from offers import Offers
 
 JSON = {"Content-Type": "application/json"}
@@ -94,7 +95,7 @@ def ask(port: int, method: str, path: str, body: str, headers: dict[str, str]) -
 
 
 def list_answer(
-    offers: Offers, cluster: Cluster, subject: str, answer: http.client.HTTPResponse, body: bytes
+    offers: Offers, cluster: Observed, subject: str, answer: http.client.HTTPResponse, body: bytes
 ) -> None:
     offers.text(subject, f"{answer.status} {answer.reason}")
     headers = [
@@ -114,24 +115,24 @@ def list_answer(
             offers.text(f"{subject} error", cluster.alike(told["error"]))
 
 
-def list_all(offers: Offers, three: Cluster) -> None:
-    three.clients[0].ask("RPUSH", "list", "a")
+def list_all(offers: Offers, three: Observed) -> None:
+    three.clients[0].typed("RPUSH", "list", "a")
     asked: list[str] = []
     for method, path, body in REQUESTS:
         subject = f"HTTP {method} {path} {body}".rstrip()
         asked.append(subject)
         again = " again" * (asked.count(subject) - 1)
-        answer, told = ask(three.http[1], method, path, body, JSON if body else {})
+        answer, told = ask(three.nodes[1].http, method, path, body, JSON if body else {})
         list_answer(offers, three, subject + again, answer, told)
     for path in ("/status", "/health", "/put?redirect=true"):
         method, body = ("POST", '{"key":"k","value":"v"}') if "put" in path else ("GET", "")
-        answer, told = ask(three.http[0], method, path, body, JSON if body else {})
+        answer, told = ask(three.nodes[0].http, method, path, body, JSON if body else {})
         list_answer(offers, three, f"HTTP {method} {path} of the leader", answer, told)
 
 
-def list_guarded(offers: Offers, alone: Cluster) -> None:
+def list_guarded(offers: Offers, alone: Observed) -> None:
     """With a password set."""
-    alone.clients[0].ask("CONFIG", "SET", "requirepass", "secret")
+    alone.clients[0].typed("CONFIG", "SET", "requirepass", "secret")
     for what, headers in {
         "without the password": {},
         "with a wrong one": {"Authorization": "Bearer wrong"},
@@ -139,6 +140,6 @@ def list_guarded(offers: Offers, alone: Cluster) -> None:
         "as Basic": {"Authorization": "Basic ZGVmYXVsdDpzZWNyZXQ="},
     }.items():
         for path in ("/get?key=ready", "/status", "/health"):
-            answer, told = ask(alone.http[0], "GET", path, "", headers)
+            answer, told = ask(alone.nodes[0].http, "GET", path, "", headers)
             list_answer(offers, alone, f"HTTP GET {path} {what}", answer, told)
-    alone.clients[0].ask("CONFIG", "SET", "requirepass", "")
+    alone.clients[0].typed("CONFIG", "SET", "requirepass", "")

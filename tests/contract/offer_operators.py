@@ -3,7 +3,8 @@
 import json
 import re
 
-from nodes import Client, Cluster, wait_until
+from lib.cluster import Client, quorumctl, wait_until
+from observed import Observed
 from offer_http import JSON, ask, fields, list_answer
 from offers import Offers
 
@@ -15,13 +16,13 @@ COMMANDS = (
 AWAITED = ["Quorum ", "ready in ", "became leader", "follows ", "stopping (", "stopped in order"]
 
 
-def list_run(offers: Offers, cluster: Cluster, line: str, when: str = "", **more: str) -> None:
+def list_run(offers: Offers, cluster: Observed, line: str, when: str = "", **more: str) -> None:
     """Runs 'quorumctl LINE'; in it DIR is the cluster's directory and REDIS a follower's port."""
     words = [
-        word.replace("DIR", str(cluster.path(""))).replace("REDIS", str(cluster.redis[-1]))
+        word.replace("DIR", str(cluster.directory)).replace("REDIS", str(cluster.nodes[-1].port))
         for word in line.split()
     ]
-    done = cluster.control(*words, **more)
+    done = quorumctl(cluster.build, *words, **more)
     subject = f"quorumctl {line}{when}{''.join(f' with {name}' for name in more)}"
     offers.text(subject, f"exit status {done.returncode}")
     if done.stdout.startswith("{"):
@@ -40,24 +41,24 @@ def columns(line: str) -> str:
     return re.sub(r"\s{2,}", "  ", line.strip())
 
 
-def list_help(offers: Offers, cluster: Cluster) -> None:
-    done = cluster.control("--help")
+def list_help(offers: Offers, cluster: Observed) -> None:
+    done = quorumctl(cluster.build, "--help")
     offers.words("quorumctl commands", re.findall(r"(?m)^  ([a-z]+) ", done.stdout))
     for command in COMMANDS:
-        usage = cluster.control(command, "--help")
+        usage = quorumctl(cluster.build, command, "--help")
         offers.text(f"quorumctl {command} --help", f"exit status {usage.returncode}")
         options = re.findall(r"(?<![\w-])--?[a-z]+\b", usage.stdout)
         offers.words(f"quorumctl {command} options", sorted(set(options)))
 
 
-def list_transfer(offers: Offers, three: Cluster, node: str) -> bool:
-    done = three.control("transfer", node, "-p", str(three.redis[0]))
+def list_transfer(offers: Offers, three: Observed, node: str) -> bool:
+    done = quorumctl(three.build, "transfer", node, "-p", str(three.nodes[0].port))
     if done.returncode == 0:
         offers.text(f"quorumctl transfer {node}", *done.stdout.splitlines())
     return done.returncode == 0
 
 
-def list_all(offers: Offers, alone: Cluster, three: Cluster) -> None:
+def list_all(offers: Offers, alone: Observed, three: Observed) -> None:
     list_help(offers, three)
     for line in (
         "status -p REDIS",
@@ -91,18 +92,18 @@ def list_all(offers: Offers, alone: Cluster, three: Cluster) -> None:
     for node in ("node-2", "node-1"):
         # A busy machine may take longer than a leader waits for another one.
         wait_until(f"{node} leads", lambda: list_transfer(offers, three, node))
-    alone.clients[0].ask("CONFIG", "SET", "requirepass", "secret")
-    port = str(alone.redis[0])
+    alone.clients[0].typed("CONFIG", "SET", "requirepass", "secret")
+    port = str(alone.nodes[0].port)
     list_run(offers, alone, "ping -p REDIS")
     list_run(offers, alone, "ping -p REDIS -a secret")
     list_run(offers, alone, "ping -p REDIS", REDISCLI_AUTH="secret")
     list_run(offers, alone, "ping", QUORUM_REQUIREPASS="secret", QUORUM_REDIS=port)
-    alone.clients[0].ask("CONFIG", "SET", "requirepass", "")
+    alone.clients[0].typed("CONFIG", "SET", "requirepass", "")
 
 
-def list_stopped(offers: Offers, three: Cluster) -> None:
+def list_stopped(offers: Offers, three: Observed) -> None:
     """The last node is stopped, and its data looked at; then the others, for their logs."""
-    offers.text("a node on SIGTERM", f"exit status {three.stop(2)}")
+    offers.text("a node on SIGTERM", f"exit status {three.nodes[2].stop()}")
     for line in (
         "log DIR/node-3 --from 1 --to 1",
         "verify DIR/node-3",
@@ -110,7 +111,7 @@ def list_stopped(offers: Offers, three: Cluster) -> None:
         "recover DIR/node-3 --yes",
     ):
         list_run(offers, three, line, when=" of a stopped node")
-    said = three.log(0).splitlines() + three.log(2).splitlines()
+    said = three.nodes[0].log().splitlines() + three.nodes[2].log().splitlines()
     for begin in AWAITED:
         line = next((line for line in said if f" {begin}" in line), "never logged")
         if begin == "follows ":
@@ -120,21 +121,21 @@ def list_stopped(offers: Offers, three: Cluster) -> None:
         offers.text(f"log line '{begin}'", three.alike(line))
 
 
-def list_without_majority(offers: Offers, three: Cluster) -> None:
+def list_without_majority(offers: Offers, three: Observed) -> None:
     """Of three nodes one is left: what its clients are told, first while it still leads."""
     put = ("POST", "/put", '{"key":"k","value":"v"}')
-    client = Client(three.redis[0])
-    three.pause(1)
+    client = Client(three.nodes[0].port)
+    three.nodes[1].pause()
     offers.text("reply to a write without a majority", client.text("SET", "k", "v"))
-    client.ask("CONFIG", "SET", "request-timeout", "200")
+    client.typed("CONFIG", "SET", "request-timeout", "200")
     wait_until(
         "the leader has given up", lambda: client.text("SET", "k", "v")[:11] == "CLUSTERDOWN"
     )
     for method, path, body in (put, ("GET", "/get?key=k", ""), ("GET", "/health", "")):
-        answer, told = ask(three.http[0], method, path, body, JSON if body else {})
+        answer, told = ask(three.nodes[0].http, method, path, body, JSON if body else {})
         list_answer(offers, three, f"HTTP {method} {path} without a majority", answer, told)
     for line in ("SET k v", "GET k", "QUORUM TRANSFER", "PING"):
         offers.text(f"reply without a majority to {line}", client.text(*line.split()))
     for line in ("status", "ping --ready"):
-        done = three.control(*line.split(), "-p", str(three.redis[0]))
+        done = quorumctl(three.build, *line.split(), "-p", str(three.nodes[0].port))
         offers.text(f"quorumctl {line} without a majority", f"exit status {done.returncode}")

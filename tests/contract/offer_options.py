@@ -4,7 +4,8 @@ import re
 import subprocess
 from pathlib import Path
 
-from nodes import PATIENCE_SECONDS, Cluster, environment
+from lib.cluster import PATIENCE_SECONDS, environment
+from observed import Observed
 from offers import Offers
 
 # What is tried of every option, besides the ends of its range and its words, which its own error
@@ -96,12 +97,12 @@ WRONG = ["\x01", "-1", "0", "9223372036854775807"]
 class Node:
     """Tries values of options: with CONFIG SET where that changes them, else with a start."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Observed) -> None:
         self.build = cluster.build
         self.client = cluster.clients[0]
 
     def shown(self, name: str) -> str | None:
-        kind, value = self.client.ask("CONFIG", "GET", name)
+        kind, value = self.client.typed("CONFIG", "GET", name)
         return value[1][1].decode() if value else None
 
     def changes(self, name: str) -> bool:
@@ -114,7 +115,7 @@ class Node:
         answer = self.client.text("CONFIG", "SET", name, value)
         after = self.shown(name) if answer == "OK" else None
         if answer == "OK":
-            self.client.ask("CONFIG", "SET", name, before or "")
+            self.client.typed("CONFIG", "SET", name, before or "")
         return after, answer
 
     def begin(self, name: str, value: str) -> tuple[str | None, str]:
@@ -199,19 +200,19 @@ def list_start(offers: Offers, build: Path) -> None:
     offers.words("quorum --help names", sorted(set(re.findall(r"(?<=  --)[a-z-]+", usage))))
 
 
-def list_taken_places(offers: Offers, alone: Cluster) -> None:
+def list_taken_places(offers: Offers, alone: Observed) -> None:
     """Starts beside a running node, with what that one has."""
-    own = ["--id=a", "--peers=", f"--data={alone.path('other')}"]
+    own = ["--id=a", "--peers=", f"--data={alone.directory / 'other'}"]
     for what, options in {
-        "its data directory": ["--peers=", f"--data={alone.data(0)}"],
-        "its port for Redis clients": [*own, f"--redis={alone.redis[0]}"],
+        "its data directory": ["--peers=", f"--data={alone.nodes[0].data}"],
+        "its port for Redis clients": [*own, f"--redis={alone.nodes[0].port}"],
     }.items():
         done = run(alone.build, *options)
         last = alone.alike(done.stdout.strip().splitlines()[-1])
         offers.text(f"quorum with {what} in use", f"exit status {done.returncode}", last)
 
 
-def list_all(offers: Offers, alone: Cluster, known: list[Offers]) -> None:
+def list_all(offers: Offers, alone: Observed, known: list[Offers]) -> None:
     build = alone.build
     list_start(offers, build)
     list_taken_places(offers, alone)
@@ -219,7 +220,7 @@ def list_all(offers: Offers, alone: Cluster, known: list[Offers]) -> None:
     for name, value in defaults.items():
         offers.text(f"option {name} by default", value)
     node = Node(alone)
-    shown = [name.decode() for _, name in node.client.ask("CONFIG", "GET", "*")[1][::2]]
+    shown = [name.decode() for _, name in node.client.typed("CONFIG", "GET", "*")[1][::2]]
     offers.words("options that CONFIG GET shows", sorted(shown))
     offers.words("options that CONFIG SET changes", filter(node.changes, sorted(shown)))
     samples = {name: list_values(offers, node, name, known) for name in sorted(defaults)}

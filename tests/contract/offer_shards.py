@@ -2,16 +2,12 @@
 
 import json
 import re
-import sys
 from pathlib import Path
 
-from nodes import Client
+from lib.cluster import Cluster
 from offer_commands import plain
 from offer_http import ask, fields
 from offers import Offers
-
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "shards"))
-from shard_cluster import Shards  # noqa: E402
 
 # On one connection to shard 0, which owns the key b. Shard 1 owns the key a.
 CONVERSATION = [
@@ -21,7 +17,7 @@ CONVERSATION = [
 CONTROL = ["status", "shard drain 9", "shard remove 1", "shard drain 1", "shard remove 1"]
 
 
-def list_views(offers: Offers, cluster: Shards) -> None:
+def list_views(offers: Offers, cluster: Cluster) -> None:
     node = cluster.running(0)
     view = node.shards()
     shard = view["shards"][1]
@@ -39,12 +35,12 @@ def list_views(offers: Offers, cluster: Shards) -> None:
 
 
 def list_all(offers: Offers, build: Path) -> None:
-    with Shards(build) as cluster:
-        client = Client(cluster.add(1, "--cluster-enabled=no")[0].port)
-        cluster.add(1)
+    with Cluster(build) as cluster:
+        client = cluster.client()
+        cluster.add_shard(1, "--cluster-enabled=yes")
         cluster.move("8192-16383", 1)
         for line in CONVERSATION:
-            offers.text(f"with shards, reply to {line}", str(plain(client.ask(*line.split()))))
+            offers.text(f"with shards, reply to {line}", str(plain(client.typed(*line.split()))))
         client.close()
         list_views(offers, cluster)
         for step, line in enumerate(CONTROL, 1):
