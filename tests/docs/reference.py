@@ -86,7 +86,7 @@ def observe(build):
     with tempfile.TemporaryDirectory() as directory:
         pem = f"{directory}/node.pem"  # one metric and one field exist only with a certificate
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=a",
-                        "-addext", "subjectAltName=DNS:localhost", "-keyout", f"{pem}.key",
+                        "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", f"{pem}.key",
                         "-out", pem], check=True, capture_output=True)
         with Cluster(build, 1, 3, [f"--tls-cert-file={pem}", f"--tls-key-file={pem}.key",
                      f"--tls-ca-cert-file={pem}", "--tls-replication=required"], first_leads=True) as cluster:
