@@ -26,3 +26,14 @@ uint32_t hash_slot(struct slice key)
     }
     return crc % HASH_SLOTS;
 }
+
+uint32_t hash_slot_of_pattern(struct slice pattern)
+{
+    size_t size = 0;
+    while (size < pattern.size && memchr("*?[\\", pattern.bytes[size], 4) == NULL) {
+        size++;
+    }
+    struct slice literal = slice_of(pattern.bytes, size);
+    bool is_fixed = size == pattern.size || hash_slot_tag(literal).size < size;
+    return is_fixed ? hash_slot(literal) : HASH_SLOTS;
+}

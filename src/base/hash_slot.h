@@ -16,4 +16,7 @@ uint32_t hash_slot(struct slice key);
 /* The part of a key that decides: its tag, or all of it. */
 struct slice hash_slot_tag(struct slice key);
 
+/* The slot of all keys that match a glob pattern; HASH_SLOTS: they can be in several. */
+uint32_t hash_slot_of_pattern(struct slice pattern);
+
 #endif

@@ -115,6 +115,11 @@ node_command node_debug;
 
 /* node_snapshot.c */
 node_command node_bgsave, node_debug_reload, node_lastsave, node_quorum_backup, node_save;
+/* Goes on with DEBUG RELOAD. progress is 0 at first. True: it is over, and has replied. */
+bool node_reload_step(struct replica *replica, uint64_t *progress, struct reply *reply);
+
+/* node_debug_data.c */
+node_command node_debug_data;
 /* Ends the session's backup, if it has one. */
 void node_backup_leave(struct session *session);
 

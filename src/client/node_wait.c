@@ -2,31 +2,95 @@
 #include "base/min_max.h"
 #include "base/number.h"
 #include "client/blocking/blocked.h"
+#include "client/forward/forward.h"
 #include "client/node_commands.h"
+#include "client/shard/questions.h"
 #include "replica/members/copies.h"
 #include "replica/shard/shards.h"
 
-/* A forwarded write is on a majority of its shard's voters, and this node knows no more. */
-static int64_t copies_in_any_shard(const struct replica *replica)
+/* ---- Copies in other shards ----
+ *
+ * The question has an index and the number of copies that the asker knows of, as varints. The
+ * answer is the number of copies. It comes when that is higher, or after a while.
+ */
+
+enum asked_outcome node_wait_answer(struct executor *executor, struct asked *asked, struct buf *out)
 {
-    const struct shard_catalog *catalog = shards_catalog(replica);
-    uint64_t least = LIMIT_MEMBERS;
-    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
-        const struct shard_roster *roster = &catalog->shards[i].roster;
-        uint64_t voters = 0;
-        for (uint32_t j = 0; j < roster->count; j++) {
-            voters += roster->nodes[j].role == RAFT_VOTER;
-        }
-        least = catalog->shards[i].exists ? min_u64(least, voters / 2) : least;
+    enum { HOLD_MS = 500 };
+    struct bytes_reader reader = bytes_reader_of(asked->body);
+    uint64_t index = bytes_get_varint(&reader);
+    uint64_t known = bytes_get_varint(&reader);
+    if (!asked_has_caught_up(executor, asked)) {
+        return ASKED_WAITS;
     }
-    return (int64_t)least;
+    /* A higher index is from a removed shard that had this number. */
+    uint32_t count =
+        copies_count(executor->replica, min_u64(index, replica_applied_index(executor->replica)));
+    if (count <= known && executor_now_ms(executor) < asked->came_ms + HOLD_MS) {
+        copies_watch(executor->replica);
+        return ASKED_WAITS;
+    }
+    bytes_put_varint(out, count);
+    return ASKED_ANSWERED;
 }
 
-static int64_t acknowledged_by(const struct session *session)
+/* A commit proves copies on a majority of the voters. A client that waits asks the shard for more.
+ */
+static uint64_t count_in_shard(struct session *session, uint32_t shard, int64_t wanted)
+{
+    const struct shard_roster *roster = shards_roster(session->executor->replica, shard);
+    uint64_t voters = 0;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        voters += roster->nodes[i].role == RAFT_VOTER;
+    }
+    if (!session_waits_for(session, WAIT_REPLICAS)) {
+        return voters / 2;
+    }
+    struct question_set *set = session->wait.questions;
+    struct shard_question *question = &set->questions[shard];
+    if (buf_size(&question->answer) > 0) {
+        struct bytes_reader reader = bytes_reader_of(buf_slice(&question->answer));
+        set->counts[shard] = (uint32_t)bytes_get_varint(&reader);
+        question_end(session->executor, question);
+    }
+    uint64_t count = max_u64(voters / 2, set->counts[shard]);
+    if ((int64_t)count < wanted) {
+        struct buf body = {0};
+        bytes_put_varint(&body, session->forwarding->write_indexes[shard]);
+        bytes_put_varint(&body, count);
+        (void)questions_ask(set, shard, QUESTION_COPIES, buf_slice(&body));
+        buf_deinit(&body);
+    }
+    return count;
+}
+
+/* ---- The commands ---- */
+
+/* The entry of the connection's last write in this node's shard; 0: there was none. */
+static uint64_t own_write_index(const struct session *session)
+{
+    const uint64_t *indexes = session->forwarding->write_indexes;
+    return indexes == NULL ? session->write_index
+                           : max_u64(session->write_index,
+                                     indexes[shards_state(session->executor->replica)->number]);
+}
+
+/* The least number of copies among the shards in which the connection has written. */
+static int64_t acknowledged_by(struct session *session, int64_t wanted)
 {
     const struct replica *replica = session->executor->replica;
-    return forward_is_on(session) ? copies_in_any_shard(replica)
-                                  : copies_count(replica, session->write_index);
+    const uint64_t *indexes = session->forwarding->write_indexes;
+    uint64_t least = UINT64_MAX;
+    for (uint32_t i = 0; indexes != NULL && i < LIMIT_SHARDS; i++) {
+        if (indexes[i] != 0 && i != shards_state(replica)->number &&
+            shards_catalog(replica)->shards[i].exists) {
+            least = min_u64(least, count_in_shard(session, i, wanted));
+        }
+    }
+    if (least == UINT64_MAX || own_write_index(session) != 0) {
+        least = min_u64(least, copies_count(replica, own_write_index(session)));
+    }
+    return (int64_t)least;
 }
 
 /* numreplicas and timeout, which stand at the end. */
@@ -63,11 +127,13 @@ static bool waits_on(struct session *session, bool is_enough, int64_t timeout_ms
     uint64_t now_ms = executor_now_ms(session->executor);
     bool is_overdue = session_waits_for(session, WAIT_REPLICAS) && now_ms >= session->wait.until_ms;
     bool is_in_exec = session->requests_count > 0; /* which cannot wait */
-    bool may_grow = !forward_is_on(session);
-    if (!is_enough && !is_overdue && !is_in_exec && may_grow) {
+    if (!is_enough && !is_overdue && !is_in_exec) {
         copies_watch(session->executor->replica);
-        (void)session_wait_begin(session, WAIT_REPLICAS,
-                                 find_deadline_ms(session, now_ms, timeout_ms));
+        if (!session_waits_for(session, WAIT_REPLICAS)) {
+            replica_want_turn(session->executor->replica); /* the next offer asks the shards */
+        }
+        (void)questions_await(session, WAIT_REPLICAS,
+                              find_deadline_ms(session, now_ms, timeout_ms));
         return true;
     }
     session_wait_end(session);
@@ -105,7 +171,7 @@ enum execute_result node_wait(struct session *session, const struct slice *argum
     if (was_aborted(session) || !parse_wait(session, arguments + 1, &wanted, &timeout_ms)) {
         return EXECUTE_TAKEN;
     }
-    int64_t acknowledged = acknowledged_by(session);
+    int64_t acknowledged = acknowledged_by(session, wanted);
     if (waits_on(session, acknowledged >= wanted, timeout_ms)) {
         return EXECUTE_STALLED;
     }
@@ -129,8 +195,8 @@ enum execute_result node_waitaof(struct session *session, const struct slice *ar
         return EXECUTE_TAKEN;
     }
     const struct raft_status *status = replica_raft_status(session->executor->replica);
-    int64_t here = status->persisted_index >= session->write_index;
-    int64_t acknowledged = acknowledged_by(session);
+    int64_t here = status->persisted_index >= own_write_index(session);
+    int64_t acknowledged = acknowledged_by(session, wanted);
     if (waits_on(session, here >= wanted_here && acknowledged >= wanted, timeout_ms)) {
         return EXECUTE_STALLED;
     }

@@ -41,6 +41,7 @@ static void free_migration(const struct replica_host *host, struct migration *mi
         host->remote_call_end(host->context, migration->call);
     }
     buf_deinit(&migration->error);
+    buf_deinit(&migration->watches);
     mem_free(migration->keys);
     mem_free(migration);
 }

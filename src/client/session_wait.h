@@ -15,6 +15,7 @@
 struct change_merge;
 struct definition_request;
 struct migration;
+struct question_set;
 struct session;
 struct survey;
 
@@ -36,6 +37,7 @@ enum wait_kind {
     WAIT_MEMBERSHIP,    /* QUORUM ADD and the other membership commands */
     WAIT_SLOT_WALK,     /* CLUSTER COUNTKEYSINSLOT, GETKEYSINSLOT and SLOT-STATS */
     WAIT_MIGRATION,     /* MIGRATE */
+    WAIT_DEBUG,         /* DEBUG, for the answers of the shards */
     WAIT_PURGE,         /* MEMORY PURGE */
     WAIT_SLOT,          /* the end of a move: shard/routing.h */
     WAIT_EVENTS,        /* the other shards to send their events: forward/forward_events.h */
@@ -84,9 +86,10 @@ struct session_wait {
     uint64_t until_ms;                          /* the waiting command checks its own deadline */
     struct definition_request *definition;      /* of a wait for shard 0; owned */
     void (*release)(struct session_wait *wait); /* frees the member of the union; may be NULL */
+    bool is_aborted;                            /* WAIT_REPLICAS: by CLIENT UNBLOCK ... ERROR */
     union {
         struct password_check password;     /* WAIT_PASSWORD */
-        bool is_aborted;                    /* WAIT_REPLICAS: by CLIENT UNBLOCK ... ERROR */
+        struct question_set *questions;     /* WAIT_REPLICAS, WAIT_DEBUG; owned */
         uint64_t batch;                     /* WAIT_LOG_WRITE */
         struct snapshot_wait snapshot;      /* WAIT_SNAPSHOT */
         struct script_target script;        /* WAIT_SCRIPT_KILL */

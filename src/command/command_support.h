@@ -20,6 +20,8 @@ const struct command *command_lookup_full(struct slice name);
 /* Whether the arity allows this many arguments, and the error when it does not. */
 bool command_accepts_count(const struct command *command, uint32_t arguments_count);
 void command_refuse_count(const struct command *command, struct reply *reply);
+/* Replies with that error unless every key of MSET or MSETNX has a value. */
+MUST_CHECK bool command_check_pairs(struct command_context *context);
 
 /* An error that shows an argument, at most 128 bytes of it, where format has "%.*s". */
 void command_refuse_argument(struct reply *reply, const char *format, struct slice argument);

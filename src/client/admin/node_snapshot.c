@@ -98,34 +98,49 @@ enum execute_result node_lastsave(struct session *session, const struct slice *a
 }
 
 /* Goes on with what the disk holds, which has to be what there is in memory. */
-static enum execute_result take_over_saved(struct session *session)
+static void take_over_saved(struct replica *replica, struct reply *reply)
 {
-    struct replica *replica = session->executor->replica;
     struct replica_restore *restore =
         replica_host(replica)->read_state(replica_host(replica)->context);
     if (restore == NULL) {
-        return fail(session, "ERR the snapshot could not be read back; see the node's log");
-    }
-    if (restore->meta.index != replica_applied_index(replica) ||
-        keyspace_stored_hash(restore->keyspace) !=
-            keyspace_stored_hash(replica_keyspace(replica))) {
+        reply_error(reply, "ERR the snapshot could not be read back; see the node's log");
+    } else if (restore->meta.index != replica_applied_index(replica) ||
+               keyspace_stored_hash(restore->keyspace) !=
+                   keyspace_stored_hash(replica_keyspace(replica))) {
         replica_restore_destroy(restore);
-        return fail(session, "ERR the snapshot differs from the data that this node has in memory");
+        reply_error(reply, "ERR the snapshot differs from the data that this node has in memory");
+    } else {
+        restore_take(replica, restore);
+        reply_ok(reply);
     }
-    restore_take(replica, restore);
-    session_wait_end(session);
-    reply_ok(&session->reply);
-    return EXECUTE_TAKEN;
 }
 
 /* Waits for a snapshot of just what is applied, which takes a moment without writes. */
+bool node_reload_step(struct replica *replica, uint64_t *progress, struct reply *reply)
+{
+    const struct snapshot_save *save = snapshot_save_state(replica);
+    if (*progress == 0) {
+        *progress = save->failures + 1;
+        snapshot_save_request_now(replica);
+    }
+    if (save->index == replica_applied_index(replica) && save->phase == SAVE_IDLE) {
+        take_over_saved(replica, reply);
+        return true;
+    }
+    if (save->failures + 1 != *progress) {
+        reply_error(reply, ERROR_SAVE_FAILED);
+        return true;
+    }
+    snapshot_save_request(replica);
+    return false;
+}
+
 enum execute_result node_debug_reload(struct session *session, const struct slice *arguments,
                                       uint32_t arguments_count)
 {
     (void)arguments;
     (void)arguments_count;
     struct replica *replica = session->executor->replica;
-    const struct snapshot_save *save = snapshot_save_state(replica);
     uint64_t now_ms = executor_now_ms(session->executor);
     if (session->requests_count > 0) { /* an EXEC, which is being applied */
         return fail(session, "ERR Command not allowed inside a transaction");
@@ -134,22 +149,15 @@ enum execute_result node_debug_reload(struct session *session, const struct slic
         return fail(session,
                     replica_is_state_missing(replica) ? ERROR_STATE_MISSING : ERROR_NO_LEADER);
     }
-    if (session_wait_begin(session, WAIT_SNAPSHOT, now_ms + RELOAD_WAIT_MS)) {
-        session->wait.snapshot.failures = save->failures;
-        snapshot_save_request_now(replica);
+    (void)session_wait_begin(session, WAIT_SNAPSHOT, now_ms + RELOAD_WAIT_MS);
+    if (node_reload_step(replica, &session->wait.snapshot.failures, &session->reply)) {
+        session_wait_end(session);
+        return EXECUTE_TAKEN;
     }
-    if (save->index == replica_applied_index(replica) && save->phase == SAVE_IDLE) {
-        return take_over_saved(session);
-    }
-    if (save->failures != session->wait.snapshot.failures) {
-        return fail(session, ERROR_SAVE_FAILED);
-    }
-    if (now_ms >= session->wait.until_ms) {
-        return fail(session, "ERR DEBUG RELOAD timed out because writes keep arriving. Try again "
-                             "when there are fewer");
-    }
-    snapshot_save_request(replica);
-    return EXECUTE_STALLED;
+    return now_ms < session->wait.until_ms
+               ? EXECUTE_STALLED
+               : fail(session, "ERR DEBUG RELOAD timed out because writes keep arriving. Try again "
+                               "when there are fewer");
 }
 
 /* ---- Backups ---- */

@@ -142,6 +142,10 @@ static bool deliver_oldest(struct session *session)
     const struct completion done = completion_of(session, item, reply);
     forwarding->done_count--;
     forwarding->tries = (struct forward_tries){.count = 0};
+    if (item->is_own) {
+        buf_append_slice(&forwarding->own_reply, reply);
+        return true;
+    }
     if (done.state < REQUEST_REFUSED) {
         forwarding->progress_ms = executor_now_ms(executor);
     }

@@ -140,6 +140,21 @@ void forward_push(struct session *session, const struct admitted *given,
     }
 }
 
+void forward_push_own(struct session *session, const struct slice *arguments,
+                      uint32_t arguments_count)
+{
+    buf_clear(&session->forwarding->own_reply);
+    enqueue(session,
+            (struct forward_item){.command = command_lookup(arguments[0]),
+                                  .taken_ms = executor_now_ms(session->executor),
+                                  .is_own = true},
+            &(struct given_command){.database = session->database,
+                                    .arguments_count = arguments_count,
+                                    .arguments = arguments,
+                                    .user = SLICE_LITERAL("")});
+    session_push_write(session);
+}
+
 struct slice forward_item_command(const struct forwarding *forwarding, size_t at)
 {
     const struct forward_item *item = forward_item_at(forwarding, at);

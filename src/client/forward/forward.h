@@ -60,6 +60,8 @@ struct forwarding {
     struct buf again;  /* what stands for the oldest command: forward_try_again */
     struct buf pushes; /* invalidations that follow the replies of the run */
     struct reply to_pushes;
+    struct buf own_reply;    /* forward_push_own */
+    uint64_t *write_indexes; /* for WAIT: the entry of its last write in each shard; NULL: none */
     struct run *run;
     struct forward_tries tries;
     uint64_t progress_ms; /* when a command last succeeded */
@@ -114,6 +116,15 @@ bool forward_holds(struct session *session, bool is_forwarded);
  * transaction.shard_watches as its watches. */
 void forward_push(struct session *session, const struct admitted *given,
                   const struct waiter *waiter);
+
+/* Queues WATCH or EXEC for a node command that stalls meanwhile, and that has checked permissions.
+ * The reply goes to forwarding.own_reply, and the client sees nothing. That of WATCH is followed by
+ * the watches, which do not become the connection's. */
+void forward_push_own(struct session *session, const struct slice *arguments,
+                      uint32_t arguments_count);
+
+/* How the error of an EXEC begins that a shard has refused. */
+#define FORWARD_ABORT_PREFIX "-EXECABORT Transaction discarded because of: "
 
 /* The client has taken its replies, so that there is room for more. */
 void forward_note_room(struct session *session);

@@ -30,6 +30,7 @@ struct forward_item {
     uint64_t taken_ms;
     uint64_t number; /* of a numbered write; else 0 */
     bool is_no_touch;
+    bool is_own;         /* forward_push_own */
     bool is_unconfirmed; /* as its client's login was, which ends with the connection */
     bool was_shown;      /* at the first try of a command that blocks */
 
@@ -140,6 +141,7 @@ struct run {
     bool is_first_pop; /* nil does not answer the command */
     bool queues;
     bool claims_all;
+    bool walks_keys;   /* a transaction uses keys that it does not name, which no watch can check */
     bool checks_users; /* this node has checked permissions, and the shards do not */
     bool needs_user;   /* its pieces name the user all the same, as for a script's commands */
     bool is_unmetered;
@@ -188,6 +190,9 @@ struct share *run_claim(struct run *run, struct slice key);
 
 void run_refuse(struct run *run, enum call_outcome outcome, uint32_t shard);
 
+/* A share has an answer. If it has written, WAIT now covers that entry. */
+void run_note_write(const struct run *run, const struct share *share);
+
 /* The last entry of a shard whose changes an answer reflects fully. */
 static inline uint64_t run_shown_index(const struct run *run, const struct call_answer *answer)
 {
@@ -234,6 +239,9 @@ void run_plan(struct run *run);
 
 /* ---- run_split.c ---- */
 
+/* The only slot that KEYS or SCAN concerns, if its pattern has a hash tag; else HASH_SLOTS. */
+uint32_t run_split_find_slot(const struct command *command,
+                             const struct command_arguments *arguments);
 /* Checks what the pieces of a command would not notice, such as a missing value. False: the reply
  * has the error. read is set for XREAD and XREADGROUP. */
 MUST_CHECK bool run_split_check(const struct command *command,
@@ -263,8 +271,6 @@ void run_lend_plan(struct run *run, const struct command *command,
                    const struct command_arguments *arguments);
 /* The answers of the shares have the values. Sets the reply, and the effects if there are any. */
 void run_lend(struct run *run);
-/* Appends what the oldest command replies when none of its keys exist. */
-void run_lend_nothing(struct run *run, struct reply *reply);
 
 #define ERROR_LENT_TOO_LARGE                                                                       \
     "CROSSSLOT the keys are in different shards, and their values exceed 1 MB. Nothing was "       \

@@ -116,6 +116,20 @@ struct share *run_claim(struct run *run, struct slice key)
     return share;
 }
 
+void run_note_write(const struct run *run, const struct share *share)
+{
+    struct forwarding *forwarding = run->session->forwarding;
+    enum call_outcome outcome = share->answer->outcome;
+    if (run->is_read || (outcome != CALL_DONE && outcome != CALL_REPEATED) ||
+        share->answer->index == 0) {
+        return;
+    }
+    if (forwarding->write_indexes == NULL) {
+        forwarding->write_indexes = mem_alloc_zeroed(LIMIT_SHARDS, sizeof(uint64_t));
+    }
+    forwarding->write_indexes[share->shard] = share->answer->index;
+}
+
 /* ---- Steps and pieces ---- */
 
 struct step *run_add_step(struct run *run, size_t item, enum merge merge)

@@ -6,8 +6,9 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/assert.h"
+#include "command/collection/list_support.h"
 #include "command/command_keys.h"
-#include "command/stream/stream_support.h"
+#include "replica/apply/run.h"
 #include "wire/reply_reader.h"
 
 #define WORDS(...)                                                                                 \
@@ -129,17 +130,26 @@ static void compute_pop(struct run *run, const struct command *command,
 
 /* ---- LMOVE and its relatives ---- */
 
-static bool is_left(const struct command *command, const struct command_arguments *arguments,
-                    uint32_t argument)
+struct ends {
+    bool from_head;
+    bool to_head;
+};
+
+static struct ends find_ends(const struct command *command,
+                             const struct command_arguments *arguments)
 {
-    bool names_sides = command->id == COMMAND_LMOVE || command->id == COMMAND_BLMOVE;
-    return names_sides ? slice_is_word(arguments->slices[argument], "left") : argument == 4;
+    struct command_context context = run_context(command, arguments, NULL, NULL);
+    struct ends ends;
+    bool is_valid = command_read_move(&context, &ends.from_head, &ends.to_head);
+    ASSERT(is_valid); /* run_compute_plan has checked */
+    return ends;
 }
 
 static void plan_lmove(struct run *run, const struct command *command,
                        const struct command_arguments *arguments)
 {
-    struct slice index = is_left(command, arguments, 3) ? SLICE_LITERAL("0") : SLICE_LITERAL("-1");
+    struct slice index =
+        find_ends(command, arguments).from_head ? SLICE_LITERAL("0") : SLICE_LITERAL("-1");
     look(run, arguments, WORDS(SLICE_LITERAL("lindex"), arguments->slices[1], index));
     look(run, arguments, WORDS(SLICE_LITERAL("llen"), arguments->slices[2]));
 }
@@ -147,23 +157,18 @@ static void plan_lmove(struct run *run, const struct command *command,
 static void compute_lmove(struct run *run, const struct command *command,
                           const struct command_arguments *arguments)
 {
+    const struct ends ends = find_ends(command, arguments);
     struct slice element = seen(run, 0);
     struct slice length = seen(run, 1);
-    struct reply reply = run_begin_reply(run);
-    run_lend_nothing(run, &reply);
-    if (reply_is_error(buf_slice(reply.out), "") || reply_is_null(element)) {
-        return;
-    }
-    reply_with(run, !reply_is_error(element, "") && reply_is_error(length, "") ? length : element);
-    if (!reply_is_error(buf_slice(reply.out), "")) {
-        bool pops_left = is_left(command, arguments, 3);
-        bool pushes_left = is_left(command, arguments, 4);
+    bool has_element = !reply_is_error(element, "") && !reply_is_null(element);
+    reply_with(run, has_element && reply_is_error(length, "") ? length : element);
+    if (has_element && !reply_is_error(length, "")) {
         write_to(run, share_of(run, 0), arguments,
-                 WORDS(slice_of_string(pops_left ? "lpop" : "rpop"), arguments->slices[1]));
+                 WORDS(slice_of_string(ends.from_head ? "lpop" : "rpop"), arguments->slices[1]));
         struct slice text = reply_take(&element).text;
         write_to(
             run, share_of(run, 1), arguments,
-            WORDS(slice_of_string(pushes_left ? "lpush" : "rpush"), arguments->slices[2], text));
+            WORDS(slice_of_string(ends.to_head ? "lpush" : "rpush"), arguments->slices[2], text));
     }
 }
 
@@ -246,22 +251,23 @@ static void plan_xreadgroup(struct run *run, const struct command *command,
     }
 }
 
-static bool is_group_id(struct slice text)
-{
-    struct stream_id id;
-    return slice_equals(text, SLICE_LITERAL(">")) || command_parse_stream_id(text, 0, NULL, &id);
-}
-
 /* If one stream would be refused, only that one is read, so nothing is delivered. */
 static void compute_xreadgroup(struct run *run, const struct command *command,
                                const struct command_arguments *arguments)
 {
     const struct key_range keys = find_keys(command, arguments);
     const struct slice *ids = arguments->slices + keys.first + keys.count;
+    struct buf error = {0};
+    struct reply nowhere = {.out = &error};
+    struct command_context context = run_context(command, arguments, NULL, &nowhere);
+    struct stream_id id;
     uint32_t bad = 0;
-    while (bad < keys.count && !reply_is_error(seen(run, bad), "") && is_group_id(ids[bad])) {
+    context.keyspace = replica_keyspace(run->replica);
+    while (bad < keys.count && !reply_is_error(seen(run, bad), "") &&
+           command_read_group_place(&context, keys.first + keys.count + bad, &id)) {
         bad++;
     }
+    buf_deinit(&error);
     (void)run_add_step(run, 0, MERGE_STREAMS);
     for (uint32_t i = 0; i < keys.count; i++) {
         struct slice *words = run_words(run, keys.first + 2);

@@ -101,6 +101,7 @@ static void take_replies(struct run *run, struct share *share, const struct call
     }
     run->token = max_u64(run->token, answer->token);
     run->first_index = share->shard == SHARD_FIRST ? answer->index : run->first_index;
+    run_note_write(run, share);
 }
 
 /* ---- Endings ---- */

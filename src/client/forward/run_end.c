@@ -60,8 +60,7 @@ static void refuse_item(const struct run *run, size_t at, struct slice error)
     struct forwarding *forwarding = forwarding_of(run);
     size_t reply_at = buf_size(&forwarding->replies);
     if (forward_item_at(forwarding, at)->command->id == COMMAND_EXEC) {
-        buf_append_slice(&forwarding->replies,
-                         SLICE_LITERAL("-EXECABORT Transaction discarded because of: "));
+        buf_append_slice(&forwarding->replies, SLICE_LITERAL(FORWARD_ABORT_PREFIX));
         error = slice_of(error.bytes + 1, error.size - 1);
     }
     buf_append_slice(&forwarding->replies, error);
@@ -169,15 +168,18 @@ bool run_make_reply(struct run *run)
     return true;
 }
 
-static void keep_watches(const struct run *run)
+static void keep_watches(struct run *run)
 {
     struct transaction *transaction = run->session->transaction;
+    bool is_own = forward_item_at(forwarding_of(run), 0)->is_own;
+    struct buf *out = is_own ? &run->reply : &transaction->shard_watches;
     for (uint32_t i = 0; i < run->shares_count; i++) {
         const struct share *share = run->shares[i];
-        bytes_put_varint(&transaction->shard_watches, share->shard);
-        bytes_put_slice(&transaction->shard_watches, buf_slice(&share->claims));
-        bytes_put_slice(&transaction->shard_watches, share->answer->watches);
-        transaction->watches_count += (uint32_t)(buf_size(&share->claims) / CLAIM_BYTES);
+        bytes_put_varint(out, share->shard);
+        bytes_put_slice(out, buf_slice(&share->claims));
+        bytes_put_slice(out, share->answer->watches);
+        transaction->watches_count +=
+            is_own ? 0 : (uint32_t)(buf_size(&share->claims) / CLAIM_BYTES);
     }
 }
 

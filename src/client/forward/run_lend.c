@@ -131,10 +131,3 @@ void run_lend(struct run *run)
     }
     lend_end(scratch);
 }
-
-void run_lend_nothing(struct run *run, struct reply *reply)
-{
-    struct lend_scratch *scratch = lend_begin(run->replica, run->shares[0]->answer->clock_ms);
-    run_item(run, scratch, reply);
-    lend_end(scratch);
-}

@@ -44,12 +44,16 @@ static void concatenate(const struct pieces *pieces, bool may_be_null, struct re
     }
 }
 
+/* Each shard has answered with a key, and then with its number of keys. A user who may not ask for
+ * that number gives each shard the same weight. */
 static void pick(struct prng *prng, const struct pieces *pieces, struct reply *reply)
 {
     struct slice chosen = pieces->replies[0];
     uint64_t count = 0;
-    for (size_t i = 0; i < pieces->count; i++) {
-        if (!reply_is_null(pieces->replies[i]) && prng_below(prng, ++count) == 0) {
+    for (size_t i = 0; i < pieces->count; i += 2) {
+        const struct reply_element size = reply_take(&pieces->replies[i + 1]);
+        uint64_t keys = size.kind == REPLY_KIND_INTEGER ? max_u64((uint64_t)size.integer, 1) : 1;
+        if (!reply_is_null(pieces->replies[i]) && prng_below(prng, count += keys) < keys) {
             chosen = pieces->replies[i];
         }
     }
@@ -150,8 +154,10 @@ bool run_merge(struct run *run, const struct step *step, struct reply *reply)
         struct slice piece = reply_take_whole(&run->shares[tape[i]]->replies);
         pieces.replies[pieces.count++] = piece;
         is_whole &= piece.size > 0;
-        if (error.size == 0 && reply_is_error(piece, "") &&
-            !(step->merge == MERGE_SESSION && reply_is_error(piece, "FORGOTTEN"))) {
+        bool may_fail = step->merge == MERGE_RANDOM
+                            ? i % 2 == 1
+                            : step->merge == MERGE_SESSION && reply_is_error(piece, "FORGOTTEN");
+        if (error.size == 0 && reply_is_error(piece, "") && !may_fail) {
             error = piece;
         }
     }

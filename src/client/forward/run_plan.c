@@ -39,11 +39,21 @@ static uint32_t join_places(uint32_t a, uint32_t b)
     return a == PLACE_ANY || a == b ? b : b == PLACE_ANY ? a : PLACE_SEVERAL;
 }
 
+static bool concerns_all_shards(const struct command *command,
+                                const struct command_arguments *arguments)
+{
+    return command->across == ACROSS_ALL_SHARDS &&
+           run_split_find_slot(command, arguments) == HASH_SLOTS;
+}
+
 static uint32_t place_of(const struct run *run, const struct command *command,
                          const struct command_arguments *arguments)
 {
     struct command_slots walk;
     uint32_t place = PLACE_ANY;
+    if (command->across == ACROSS_ALL_SHARDS && !concerns_all_shards(command, arguments)) {
+        return calls_find_owner(run->replica, run_split_find_slot(command, arguments));
+    }
     command_slots_begin(&walk, command, arguments->slices, arguments->count);
     for (struct slice key; place != PLACE_SEVERAL && command_slots_next(&walk, &key);) {
         place = join_places(place, calls_find_owner(run->replica, hash_slot(key)));
@@ -89,7 +99,8 @@ static void claim_keys(struct run *run, struct share *share, const struct comman
 static void choose_form(struct run *run, bool is_spread)
 {
     run->queues = run->session->forwarding->tries.must_queue ||
-                  (run->claims_all && !run->is_read) || (run->claims_all && run->is_exec);
+                  (run->claims_all && !run->is_read) ||
+                  (run->walks_keys && (run->claims_all || is_spread));
     if (run->queues || (is_spread && !run->is_read)) {
         run->form = RUN_LOCKED;
     } else {
@@ -256,10 +267,10 @@ static void plan_command(struct run *run, const struct command *command,
                          const struct command_arguments *arguments)
 {
     run->is_read = command->class == COMMAND_CLASS_READ;
-    run->claims_all = command->across == ACROSS_ALL_SHARDS;
+    run->claims_all = concerns_all_shards(command, arguments);
     run->needs_user = command->id == COMMAND_CLIENT_SESSION;
-    choose_form(run, !run->claims_all);
-    if (run->claims_all || command->across == ACROSS_SPLIT) {
+    choose_form(run, command->across != ACROSS_ALL_SHARDS);
+    if (command->across == ACROSS_ALL_SHARDS || command->across == ACROSS_SPLIT) {
         run->is_unmetered = !run->is_read;
         run_split(run, command, arguments);
     } else if (command->across == ACROSS_LEND) {
@@ -298,7 +309,8 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         survey.place = join_places(survey.place, place);
         survey.needs_lending |= place == PLACE_SEVERAL && part->across != ACROSS_SPLIT;
         survey.has_definitions |= definitions_are_changed_by(part);
-        run->claims_all |= part->across == ACROSS_ALL_SHARDS;
+        run->claims_all |= concerns_all_shards(part, arguments);
+        run->walks_keys |= part->across == ACROSS_ALL_SHARDS;
         run->changes_definitions |= is_definition(part);
         run->needs_user |= uses_other_keys(part) || is_definition(part);
         run->is_read &= part->class == COMMAND_CLASS_READ && !uses_other_keys(part);
@@ -337,7 +349,8 @@ static bool is_denied(struct run *run, const struct command *part,
                       const struct command_arguments *arguments)
 {
     struct acl_denial denial;
-    if (acl_allows(login_user(run->session), command_as_named(part, arguments->slices),
+    if (forward_item_at(run->session->forwarding, 0)->is_own ||
+        acl_allows(login_user(run->session), command_as_named(part, arguments->slices),
                    arguments->slices, arguments->count, &denial)) {
         return false;
     }
@@ -421,7 +434,7 @@ static void plan_exec(struct run *run, const struct forward_item *item,
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
         add_part(run, part, &executor->forwarder->parts);
     }
-    if (!is_watchable || (run->is_lent && (run->claims_all || survey.has_definitions))) {
+    if (!is_watchable || (run->is_lent && (run->walks_keys || survey.has_definitions))) {
         struct reply reply = run_begin_reply(run);
         if (is_watchable) {
             reply_error(&reply, ERROR_MIXED);
@@ -450,7 +463,8 @@ static void plan_alone(struct run *run)
     run->checks_users = true;
     if (command->id == COMMAND_EXEC) {
         plan_exec(run, item, arguments);
-    } else if (!login_allows_now(run->session, command_as_named(command, arguments->slices),
+    } else if (!item->is_own &&
+               !login_allows_now(run->session, command_as_named(command, arguments->slices),
                                  arguments->slices, arguments->count, refusal)) {
         forward_item_fail(forwarding, 0, ITEM_REFUSED, refusal);
     } else if (command->id == COMMAND_WATCH) {

@@ -2,27 +2,46 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/number.h"
+#include "command/collection/list_support.h"
 #include "command/scan_options.h"
 #include "replica/apply/run.h"
 
 /* ---- For all shards ---- */
 
-/* An invalid number is left to the shards, which reply with the error. */
+/* Invalid arguments are left to the shards, which reply with the error. */
+static struct scan_options read_scan(const struct command *command,
+                                     const struct command_arguments *arguments)
+{
+    struct buf error = {0};
+    struct reply nowhere = {.out = &error};
+    struct command_context context = run_context(command, arguments, NULL, &nowhere);
+    struct scan_options options;
+    if (!scan_read_cursor(&context, 1, &options) ||
+        !scan_read_options(&context, 2, true, &options)) {
+        options = (struct scan_options){.matches_all = true};
+    }
+    buf_deinit(&error);
+    return options;
+}
+
+uint32_t run_split_find_slot(const struct command *command,
+                             const struct command_arguments *arguments)
+{
+    if (command->id == COMMAND_SCAN) {
+        const struct scan_options options = read_scan(command, arguments);
+        return options.matches_all ? HASH_SLOTS : hash_slot_of_pattern(options.pattern);
+    }
+    return command->id == COMMAND_KEYS ? hash_slot_of_pattern(arguments->slices[1]) : HASH_SLOTS;
+}
+
 static uint64_t find_number(const struct command *command,
                             const struct command_arguments *arguments)
 {
-    struct scan_options options = {.cursor = 0};
-    if (command->id == COMMAND_SCAN) {
-        struct buf error = {0};
-        struct command_context context = {.arguments = arguments->slices,
-                                          .arguments_count = arguments->count,
-                                          .reply = &(struct reply){.out = &error}};
-        bool is_valid = scan_read_cursor(&context, 1, &options);
-        buf_deinit(&error);
-        return is_valid ? options.cursor : 0;
-    }
     uint64_t number = 0;
-    bool has_number = command->id == COMMAND_CLIENT_SESSION && arguments->count > 3 &&
+    if (command->merge == MERGE_SCAN) {
+        return read_scan(command, arguments).cursor;
+    }
+    bool has_number = command->merge == MERGE_SESSION && arguments->count > 3 &&
                       number_parse_uint64(arguments->slices[3], &number);
     return has_number ? number : 0;
 }
@@ -31,16 +50,26 @@ static void split_for_all(struct run *run, const struct command *command,
                           const struct command_arguments *arguments)
 {
     const struct shard_catalog *catalog = shards_catalog(run->replica);
+    const struct piece whole = {arguments, arguments->slices, arguments->count};
+    uint32_t slot = run_split_find_slot(command, arguments);
     run_add_step(run, 0, command->merge)->number = find_number(command, arguments);
+    if (slot != HASH_SLOTS) {
+        struct share *share = run_share(run, calls_find_owner(run->replica, slot));
+        bytes_put_u32(&share->claims, claim_of_slot(slot));
+        run_add_piece(run, share, &whole);
+        return;
+    }
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         if (!catalog->shards[shard].exists) {
             continue;
         }
         struct share *share = run_share(run, shard);
         share->command_flags |= command->flags;
-        run_add_piece(run, share, &(struct piece){arguments, arguments->slices, arguments->count});
-        if (command->id == COMMAND_CLIENT_SESSION) { /* without its number, it tells the last */
+        run_add_piece(run, share, &whole);
+        if (command->merge == MERGE_SESSION) { /* without its number, it tells the last */
             run_add_piece(run, share, &(struct piece){arguments, arguments->slices, 3});
+        } else if (command->merge == MERGE_RANDOM) {
+            run_add_piece(run, share, &(struct piece){arguments, &SLICE_LITERAL("dbsize"), 1});
         }
     }
 }
@@ -99,15 +128,15 @@ static void split_by_keys(struct run *run, const struct command *command,
 bool run_split_check(const struct command *command, const struct command_arguments *arguments,
                      struct reply *reply, struct stream_read *read)
 {
-    if (command->id == COMMAND_XREAD || command->id == COMMAND_XREADGROUP) {
-        struct command_context context = run_context(command, arguments, NULL, reply);
+    struct command_context context = run_context(command, arguments, NULL, reply);
+    bool ends[2];
+    if (command->merge == MERGE_STREAMS || command->across == ACROSS_GROUP_READ) {
         return command_read_stream_options(&context, read);
     }
-    if (command->key_step == 2 && arguments->count % 2 == 0) {
-        reply_error_format(reply, "ERR wrong number of arguments for '%s' command", command->name);
-        return false;
+    if (command->across == ACROSS_LIST_MOVE) {
+        return command_read_move(&context, &ends[0], &ends[1]);
     }
-    return true;
+    return command->key_step != 2 || command_check_pairs(&context);
 }
 
 void run_split(struct run *run, const struct command *command,

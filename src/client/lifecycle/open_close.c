@@ -176,6 +176,8 @@ void session_release(struct session *session)
     buf_deinit(&session->output);
     buf_deinit(&session->forwarding->items);
     buf_deinit(&session->forwarding->replies);
+    buf_deinit(&session->forwarding->own_reply);
+    mem_free(session->forwarding->write_indexes);
     numbering_end(session->numbering);
     login_end(session);
     mem_free(session->closing_error);

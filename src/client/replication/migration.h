@@ -11,7 +11,13 @@
 
 struct remote_call;
 
-enum migration_stage { MIGRATION_ROUND, MIGRATION_CALL, MIGRATION_DELETES };
+enum migration_stage {
+    MIGRATION_ROUND,
+    MIGRATION_WATCH,
+    MIGRATION_DUMP,
+    MIGRATION_CALL,
+    MIGRATION_DELETES
+};
 
 struct migrated_key {
     uint32_t argument;
@@ -27,7 +33,9 @@ struct migration {
     uint32_t keys_count;
     uint64_t batch; /* of the last deletion; 0: there is none */
     bool has_changed;
-    struct buf error; /* with a NUL; empty: all went well */
+    bool is_forwarded;
+    struct buf watches; /* of forwarded keys, as in transaction.shard_watches */
+    struct buf error;   /* with a NUL; empty: all went well */
 };
 
 #endif

@@ -8,6 +8,12 @@
  *   CALL     the program sends them and gathers the replies (replica/remote_call.h)
  *   DELETES  each key that the other server has taken goes by an EXEC of its own, with a WATCH of
  *            the value that was sent: so a write that came between is not lost
+ *
+ * For a plain client of several shards, forwarded commands read and delete the keys:
+ *   WATCH    watches the keys
+ *   DUMP     one transaction reads them. If some are absent, it all begins again without those
+ *   CALL     as above
+ *   DELETES  one transaction with these watches deletes the keys that the other server has taken
  */
 #include <stdio.h>
 
@@ -15,6 +21,7 @@
 #include "base/number.h"
 #include "client/auth/login.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/node_commands.h"
 #include "client/numbering.h"
 #include "client/replication/migration.h"
@@ -61,6 +68,15 @@ static const struct item *find(const struct session *session, struct slice key)
 
 /* ---- What is sent ---- */
 
+/* The payload follows, and then REPLACE if that is wanted. */
+static void begin_restore(struct slice key, int64_t ttl_ms, bool replaces, struct reply *out)
+{
+    reply_array(out, replaces ? 5 : 4);
+    reply_bulk_string(out, "RESTORE");
+    reply_bulk(out, key);
+    reply_bulk_integer(out, ttl_ms);
+}
+
 static void put_restore(struct session *session, const struct item *item, struct slice key,
                         bool replaces, struct reply *out)
 {
@@ -73,10 +89,7 @@ static void put_restore(struct session *session, const struct item *item, struct
     replica_prepare_read(session->executor->replica, &context);
     int64_t expiry_ms = keyspace_item_expiry(item);
     int64_t left_ms = expiry_ms > context.told_ms ? expiry_ms - context.told_ms : 1;
-    reply_array(out, replaces ? 5 : 4);
-    reply_bulk_string(out, "RESTORE");
-    reply_bulk(out, key);
-    reply_bulk_integer(out, expiry_ms == KEYSPACE_NEVER ? 0 : left_ms);
+    begin_restore(key, expiry_ms == KEYSPACE_NEVER ? 0 : left_ms, replaces, out);
     executor_run(session->executor, &context);
     if (replaces) {
         reply_bulk_string(out, "REPLACE");
@@ -105,6 +118,91 @@ static uint32_t greeting_count(const struct migrate_options *options)
     return options->password > 0 ? 2 : 1;
 }
 
+/* ---- Keys in any shard ---- */
+
+static void forward_watch(struct session *session, const struct slice *arguments)
+{
+    const struct migration *migration = session->wait.migration;
+    struct slice *words = mem_alloc_zeroed(migration->keys_count + 1, sizeof(*words));
+    words[0] = SLICE_LITERAL("watch");
+    for (uint32_t i = 0; i < migration->keys_count; i++) {
+        words[i + 1] = arguments[migration->keys[i].argument];
+    }
+    forward_push_own(session, words, migration->keys_count + 1);
+    mem_free(words);
+    session->wait.migration->stage = MIGRATION_WATCH;
+}
+
+/* Sends the transaction of MIGRATION_DUMP or MIGRATION_DELETES. False: it would be empty. */
+static bool forward_exec(struct session *session, const struct slice *arguments,
+                         enum migration_stage stage)
+{
+    struct migration *migration = session->wait.migration;
+    struct buf commands = {0};
+    for (uint32_t i = 0; i < migration->keys_count; i++) {
+        struct slice key = arguments[migration->keys[i].argument];
+        if (stage == MIGRATION_DUMP) {
+            batch_put_command(&commands, session->database,
+                              (struct slice[]){SLICE_LITERAL("pttl"), key}, 2);
+            batch_put_command(&commands, session->database,
+                              (struct slice[]){SLICE_LITERAL("dump"), key}, 2);
+        } else if (migration->keys[i].is_taken) {
+            batch_put_command(&commands, session->database,
+                              (struct slice[]){SLICE_LITERAL("del"), key}, 2);
+        }
+    }
+    const struct slice exec[EXEC_ARGUMENTS] = {
+        SLICE_LITERAL("exec"),
+        stage == MIGRATION_DUMP ? SLICE_LITERAL("") : buf_slice(&migration->watches),
+        buf_slice(&commands)};
+    bool has_commands = buf_size(&commands) > 0;
+    if (has_commands) {
+        forward_push_own(session, exec, EXEC_ARGUMENTS);
+    }
+    buf_deinit(&commands);
+    migration->stage = stage;
+    return has_commands;
+}
+
+/* Notes a reply if it is an error, as an error of MIGRATE and not of a transaction. */
+static bool has_failed(struct migration *migration, struct slice reply)
+{
+    if (!reply_is_error(reply, "")) {
+        return false;
+    }
+    size_t skipped = reply_is_error(reply, "EXECABORT") ? strlen(FORWARD_ABORT_PREFIX) : 1;
+    note_error(migration, "", slice_of(reply.bytes + skipped, reply.size - skipped - 2));
+    return true;
+}
+
+/* Writes down the keys from the reply of MIGRATION_DUMP, and forgets those that are absent. */
+static void put_dumps(struct session *session, const struct slice *arguments, bool replaces,
+                      struct reply *out)
+{
+    struct migration *migration = session->wait.migration;
+    struct slice replies = buf_slice(&session->forwarding->own_reply);
+    uint32_t count = migration->keys_count;
+    migration->keys_count = 0;
+    (void)reply_take(&replies);
+    for (uint32_t i = 0; i < count; i++) {
+        int64_t ttl_ms = reply_take(&replies).integer;
+        struct slice payload = reply_take_whole(&replies);
+        if (has_failed(migration, payload) || reply_is_null(payload)) {
+            continue;
+        }
+        migration->keys[migration->keys_count++] = migration->keys[i];
+        begin_restore(arguments[migration->keys[i].argument],
+                      ttl_ms < 0 ? 0 : ttl_ms + (ttl_ms == 0), replaces, out);
+        buf_append_slice(out->out, payload);
+        if (replaces) {
+            reply_bulk_string(out, "REPLACE");
+        }
+    }
+    buf_deinit(&session->forwarding->own_reply);
+}
+
+/* ---- The request ---- */
+
 /* Writes down the keys that are there. */
 static struct buf write_commands(struct session *session, const struct slice *arguments,
                                  const struct migrate_options *options)
@@ -112,8 +210,12 @@ static struct buf write_commands(struct session *session, const struct slice *ar
     struct migration *migration = session->wait.migration;
     struct buf commands = {0};
     struct reply out = {.out = &commands, .protocol = REPLY_RESP2};
-    migration->keys = mem_alloc_zeroed(options->keys_count, sizeof(*migration->keys));
     put_greeting(arguments, options, &out);
+    if (migration->is_forwarded) {
+        put_dumps(session, arguments, options->replaces, &out);
+        return commands;
+    }
+    migration->keys_count = 0;
     for (uint32_t i = options->first_key; i < options->first_key + options->keys_count; i++) {
         const struct item *item = find(session, arguments[i]);
         if (item != NULL) {
@@ -237,11 +339,19 @@ static enum execute_result end_deletes(struct session *session, const struct sli
     case BATCH_APPLIED:
         break;
     }
+    struct slice deleted = buf_slice(&session->forwarding->own_reply);
+    if (migration->is_forwarded && has_failed(migration, deleted)) {
+        buf_truncate(&migration->error, buf_size(&migration->error) - 1);
+        buf_append_format(&migration->error,
+                          ". The target has received keys that may still be here%c", 0);
+    }
     if (buf_size(&migration->error) > 0) {
         return answer(session, (const char *)buf_slice(&migration->error).bytes);
     }
     bool has_changed =
-        migration->has_changed || (!options->copies && is_any_left(session, arguments));
+        migration->is_forwarded
+            ? reply_is_null(deleted)
+            : migration->has_changed || (!options->copies && is_any_left(session, arguments));
     return answer(session, has_changed ? ERROR_CHANGED : NULL);
 }
 
@@ -262,23 +372,42 @@ static enum execute_result end_call(struct session *session, const struct slice 
     host->remote_call_end(host->context, migration->call);
     migration->call = NULL;
     migration->stage = MIGRATION_DELETES;
-    if (!options->copies) {
+    if (!options->copies && !migration->is_forwarded) {
         delete_keys(session, arguments);
+    } else if (!options->copies && forward_exec(session, arguments, MIGRATION_DELETES)) {
+        return EXECUTE_STALLED;
     }
     return end_deletes(session, arguments, options);
 }
 
 static enum execute_result begin_call(struct session *session, const struct slice *arguments,
+                                      uint32_t arguments_count,
                                       const struct migrate_options *options, int64_t timeout_ms)
 {
     struct migration *migration = session->wait.migration;
     const struct replica_host *host = node_host(session);
+    char denial[ACL_REFUSAL_BYTES];
+    /* Only now does this node know the user's current rules. */
+    if (!login_allows_now(session, command_by_id(COMMAND_MIGRATE), arguments, arguments_count,
+                          denial)) {
+        return answer(session, denial);
+    }
+    uint32_t watched = migration->is_forwarded && !options->copies ? migration->keys_count : 0;
     struct buf commands = write_commands(session, arguments, options);
+    if (buf_size(&migration->error) > 0) {
+        buf_deinit(&commands);
+        return answer(session, (const char *)buf_slice(&migration->error).bytes);
+    }
     if (migration->keys_count == 0) {
         buf_deinit(&commands);
         session_wait_end(session);
         reply_status(&session->reply, "NOKEY");
         return EXECUTE_TAKEN;
+    }
+    if (migration->keys_count < watched) { /* the watch of an absent key could fail needlessly */
+        buf_deinit(&commands);
+        forward_watch(session, arguments);
+        return EXECUTE_STALLED;
     }
     char address[LIMIT_ADDRESS_BYTES];
     write_address(arguments, address);
@@ -293,7 +422,8 @@ static enum execute_result begin_call(struct session *session, const struct slic
     return end_call(session, arguments, options); /* it may have failed already */
 }
 
-static enum execute_result begin(struct session *session)
+static enum execute_result begin(struct session *session, const struct slice *arguments,
+                                 const struct migrate_options *options)
 {
     struct replica *replica = session->executor->replica;
     const char *refusal = replica_is_state_missing(replica)
@@ -304,8 +434,21 @@ static enum execute_result begin(struct session *session)
         return EXECUTE_TAKEN;
     }
     (void)session_wait_begin(session, WAIT_MIGRATION, WAIT_NO_DEADLINE);
-    session->wait.migration = mem_alloc_zeroed(1, sizeof(*session->wait.migration));
-    session->wait.migration->round = replica_join_round(replica);
+    struct migration *migration = mem_alloc_zeroed(1, sizeof(*migration));
+    session->wait.migration = migration;
+    migration->keys = mem_alloc_zeroed(options->keys_count, sizeof(*migration->keys));
+    for (; migration->keys_count < options->keys_count; migration->keys_count++) {
+        migration->keys[migration->keys_count].argument =
+            options->first_key + migration->keys_count;
+    }
+    migration->is_forwarded = forward_is_on(session) && options->keys_count > 0;
+    if (!migration->is_forwarded) {
+        migration->round = replica_join_round(replica);
+    } else if (options->copies) {
+        (void)forward_exec(session, arguments, MIGRATION_DUMP);
+    } else {
+        forward_watch(session, arguments);
+    }
     return EXECUTE_STALLED;
 }
 
@@ -326,27 +469,36 @@ enum execute_result node_migrate(struct session *session, const struct slice *ar
         return EXECUTE_TAKEN;
     }
     if (!session_waits_for(session, WAIT_MIGRATION)) {
-        return begin(session);
+        return begin(session, arguments, &options);
     }
     if (replica_is_paused(replica)) {
         return EXECUTE_STALLED; /* the state is between two entries */
     }
-    char denial[ACL_REFUSAL_BYTES];
-    switch (session->wait.migration->stage) {
+    struct migration *migration = session->wait.migration;
+    struct slice reply = buf_slice(&session->forwarding->own_reply);
+    if ((migration->stage == MIGRATION_WATCH || migration->stage == MIGRATION_DUMP) &&
+        has_failed(migration, reply)) {
+        return answer(session, (const char *)buf_slice(&migration->error).bytes);
+    }
+    switch (migration->stage) {
     case MIGRATION_ROUND:
-        switch (replica_round_state(replica, session->wait.migration->round)) {
+        switch (replica_round_state(replica, migration->round)) {
         case REPLICA_ROUND_WAITS:
             return EXECUTE_STALLED;
         case REPLICA_ROUND_FAILED:
             return answer(session, refusal_find_reason(replica));
-        case REPLICA_ROUND_DONE: /* only now does this node know the user's current rules */
-            if (!login_allows_now(session, command_by_id(COMMAND_MIGRATE), arguments,
-                                  arguments_count, denial)) {
-                return answer(session, denial);
-            }
-            return begin_call(session, arguments, &options, timeout_ms);
+        case REPLICA_ROUND_DONE:
+            return begin_call(session, arguments, arguments_count, &options, timeout_ms);
         }
         break;
+    case MIGRATION_WATCH:
+        (void)reply_take(&reply);
+        buf_clear(&migration->watches);
+        buf_append_slice(&migration->watches, reply);
+        (void)forward_exec(session, arguments, MIGRATION_DUMP);
+        break;
+    case MIGRATION_DUMP:
+        return begin_call(session, arguments, arguments_count, &options, timeout_ms);
     case MIGRATION_CALL:
         return end_call(session, arguments, &options);
     case MIGRATION_DELETES:

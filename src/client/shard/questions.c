@@ -3,13 +3,16 @@
 
 #include <stdio.h>
 
+#include "base/level.h"
 #include "base/mem.h"
 #include "client/executor_internal.h"
 #include "client/pubsub/change_batch.h"
 #include "client/scripting/remote_scripts.h"
 #include "client/shard/survey.h"
+#include "replica/shard/shard_identity.h"
 #include "replica/shard/shard_lag.h"
 #include "replica/shard/shard_mail.h"
+#include "replica/shard/shards.h"
 
 enum {
     ASKED_MAX = 64 * 1024,
@@ -18,6 +21,9 @@ enum {
     /* An answer can cost some 50 microseconds. */
     ANSWERS_A_TURN = 32,
     LOOK_MS = 20,
+    SET_RESEND_MS = 1000,
+    /* A node that is silent for so many questions has dropped the first one. */
+    SET_NODE_TURNS = ASKED_MS_MAX / SET_RESEND_MS,
 };
 
 struct pending {
@@ -100,6 +106,51 @@ void question_end(struct executor *executor, struct shard_question *question)
     buf_deinit(&question->answer);
 }
 
+static void release_set(struct session_wait *wait)
+{
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        question_end(wait->questions->executor, &wait->questions->questions[i]);
+    }
+    mem_free(wait->questions);
+}
+
+struct question_set *questions_await(struct session *session, enum wait_kind kind,
+                                     uint64_t until_ms)
+{
+    if (session_wait_begin(session, kind, until_ms)) {
+        session->wait.questions = mem_alloc_zeroed(1, sizeof(struct question_set));
+        session->wait.questions->executor = session->executor;
+        session->wait.release = release_set;
+    }
+    return session->wait.questions;
+}
+
+struct slice questions_ask(struct question_set *set, uint32_t shard, enum question_kind kind,
+                           struct slice body)
+{
+    struct replica *replica = set->executor->replica;
+    struct shard_question *question = &set->questions[shard];
+    bool is_due = question->id == 0 ? buf_size(&question->answer) == 0
+                                    : replica_now_ms(replica) >= question->sent_ms + SET_RESEND_MS;
+    bool understands = shard == shards_state(replica)->number
+                           ? keyspace_level(replica_keyspace(replica)) >= LEVEL_GENERATIONS
+                           : shard_identity_generation(replica, shard) != 0;
+    if (is_due && understands) {
+        set->turns[shard] += question->id != 0;
+        question->shard = shard;
+        question->node = shard_mail_first_node(replica, shard) + set->turns[shard] / SET_NODE_TURNS;
+        question_send(set->executor, question, kind, body);
+        replica_want_turn(replica);
+    }
+    return buf_slice(&question->answer);
+}
+
+void questions_pass_on(struct question_set *set, uint32_t shard)
+{
+    question_end(set->executor, &set->questions[shard]);
+    set->turns[shard] += SET_NODE_TURNS;
+}
+
 static void take_answer(struct questions *questions, uint32_t shard, uint64_t id, struct slice body)
 {
     struct shard_question *question =
@@ -136,7 +187,7 @@ static void read_mail(void *context, const struct shard_mail *mail)
     uint8_t kind = bytes_get_u8(&reader);
     uint64_t id = bytes_get_u64(&reader);
     struct slice body = bytes_get_bytes(&reader, bytes_left(&reader));
-    if (reader.bad || kind > QUESTION_SCRIPT_KILL) {
+    if (reader.bad || kind >= QUESTION_KINDS) {
         return;
     }
     const struct shard_mail rest = {mail->shard, mail->address, body};
@@ -167,9 +218,13 @@ static enum asked_outcome serve(struct executor *executor, struct pending *pendi
         replica_is_state_missing(executor->replica)) {
         return ASKED_DROPPED;
     }
-    enum asked_outcome outcome = pending->kind == QUESTION_SURVEY
-                                     ? survey_answer(executor, &pending->asked, answer)
-                                     : change_batch_answer(executor, &pending->asked, answer);
+    static asked_function *const functions[QUESTION_KINDS] = {
+        [QUESTION_SURVEY] = survey_answer,
+        [QUESTION_CHANGES] = change_batch_answer,
+        [QUESTION_COPIES] = node_wait_answer,
+        [QUESTION_DEBUG] = node_debug_answer,
+    };
+    enum asked_outcome outcome = functions[pending->kind](executor, &pending->asked, answer);
     if (outcome == ASKED_ANSWERED) {
         struct buf mail = {0};
         bytes_put_u8(&mail, QUESTION_ANSWER);

@@ -1,7 +1,7 @@
 /* questions.h -- private: a node asks a node of some shard about its state, outside the log.
  *
- * A question changes nothing, so its asker simply sends it again if no answer comes. The node's own
- * shard is asked like any other.
+ * A question changes no replicated state, so its asker simply sends it again if no answer comes.
+ * The node's own shard is asked like any other.
  *
  * Bytes of the mail (replica/shard/shard_mail.h): a u8 kind, the u64 ID of the question, and a body
  * that depends on the kind.
@@ -13,7 +13,9 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/limits.h"
 #include "base/list.h"
+#include "client/session_wait.h"
 
 struct executor;
 
@@ -25,6 +27,10 @@ enum question_kind {
     /* scripting/remote_scripts.h, from LEVEL_SCRIPT_REPORTS on. These get no QUESTION_ANSWER. */
     QUESTION_SCRIPT_REPORT,
     QUESTION_SCRIPT_KILL,
+    /* Only for shards at LEVEL_GENERATIONS. */
+    QUESTION_COPIES, /* node_wait.c */
+    QUESTION_DEBUG,  /* admin/node_debug_data.c */
+    QUESTION_KINDS,
 };
 
 /* ---- Asking ---- */
@@ -51,6 +57,26 @@ bool question_is_overdue(const struct executor *executor, const struct shard_que
 /* Closes the question, and frees its answer. It can then be sent again. */
 void question_end(struct executor *executor, struct shard_question *question);
 
+/* The questions of a command that waits, one for each shard. */
+struct question_set {
+    struct executor *executor;
+    struct shard_question questions[LIMIT_SHARDS];
+    uint32_t turns[LIMIT_SHARDS];  /* grows while a shard is silent, and selects another node */
+    uint32_t counts[LIMIT_SHARDS]; /* for the owner's use */
+};
+
+/* Begins a wait with an empty set, unless the session already has that wait. Returns its set. */
+struct question_set *questions_await(struct session *session, enum wait_kind kind,
+                                     uint64_t until_ms);
+
+/* Asks a shard, and asks again while it is silent. Returns its answer, or no bytes until that
+ * comes. The answer stays until question_end. A shard below LEVEL_GENERATIONS never answers. */
+struct slice questions_ask(struct question_set *set, uint32_t shard, enum question_kind kind,
+                           struct slice body);
+
+/* Drops a shard's answer, and has its next node asked. */
+void questions_pass_on(struct question_set *set, uint32_t shard);
+
 /* ---- Answering ---- */
 
 /* A question that this node has yet to answer. */
@@ -59,9 +85,15 @@ struct asked {
     uint64_t came_ms;
     uint64_t round;    /* 0, or the read round that it waits for */
     uint64_t round_ms; /* 0, or when that was found to be done */
+    uint64_t progress; /* 0 at first, and then for the use of the function that answers */
 };
 
 enum asked_outcome { ASKED_WAITS, ASKED_ANSWERED, ASKED_DROPPED };
+
+/* Appends the answer, if it is ready. */
+typedef enum asked_outcome asked_function(struct executor *executor, struct asked *asked,
+                                          struct buf *out);
+asked_function node_debug_answer, node_wait_answer;
 
 /* Whether a read round that began after the question is done. If it fails, this stays false. */
 bool asked_has_caught_up(struct executor *executor, struct asked *asked);

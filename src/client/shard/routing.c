@@ -153,7 +153,7 @@ static enum routing_verdict judge(struct session *session, enum slot_route route
                        "CLUSTERDOWN this cluster has not become a shard of %s yet (shard-of), and "
                        "takes no keys. The node's log says why",
                        options->shard_of);
-    } else if (forward_is_on(session)) { /* MIGRATE, which is not forwarded */
+    } else if (forward_is_on(session)) { /* a script in the debugger */
         (void)snprintf(error, ROUTING_ERROR_BYTES,
                        "WRONGSHARD slot %u belongs to shard %u, and this command is not forwarded. "
                        "Send it to a node of that shard",
@@ -250,9 +250,9 @@ enum routing_verdict routing_check(struct session *session, const struct command
     /* A command that waits for something else has passed already. */
     bool has_passed = session_waits(session) && !session_waits_for(session, WAIT_SLOT);
     bool meets_lock = false;
-    /* A forwarded session hears the sharded channels of all shards. */
-    has_passed |= (command->id == COMMAND_SSUBSCRIBE || command->id == COMMAND_SUNSUBSCRIBE) &&
-                  forward_is_on(session);
+    /* MIGRATE and the subscriptions of a forwarded session reach all shards. */
+    has_passed |=
+        command->class == COMMAND_CLASS_NODE && command->first_key > 0 && forward_is_on(session);
     if (shards_need_routing(replica) && !has_passed &&
         !forward_takes(session, command, arguments, arguments_count)) {
         meets_lock = (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) &&

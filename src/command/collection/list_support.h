@@ -33,6 +33,9 @@ void command_list_push(struct command_context *context, uint32_t argument, bool 
 /* Reads LEFT or RIGHT: a syntax error. */
 MUST_CHECK bool command_read_end(struct command_context *context, uint32_t argument, bool *at_head);
 
+/* Reads the arguments of LMOVE, RPOPLPUSH and their blocking forms, or replies with an error. */
+MUST_CHECK bool command_read_move(struct command_context *context, bool *from_head, bool *to_head);
+
 /* The price of walking over an element and comparing it (meter.h). */
 static inline uint64_t list_compare_steps(struct slice element)
 {

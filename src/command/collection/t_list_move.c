@@ -17,12 +17,31 @@ bool command_read_end(struct command_context *context, uint32_t argument, bool *
     return true;
 }
 
+bool command_read_move(struct command_context *context, bool *from_head, bool *to_head)
+{
+    enum command_id id = context->command->id;
+    int64_t timeout_ms = 0;
+    *from_head = false;
+    *to_head = true;
+    if ((id == COMMAND_LMOVE || id == COMMAND_BLMOVE) &&
+        (!command_read_end(context, 3, from_head) || !command_read_end(context, 4, to_head))) {
+        return false;
+    }
+    return (context->command->flags & COMMAND_FLAG_BLOCKING) == 0 ||
+           command_read_timeout(context, context->arguments_count - 1, &timeout_ms);
+}
+
 /* The element is put in before it is taken out, as Redis tells of it; so a list that is both source
  * and destination never runs empty, and keeps its expiry. */
-static void move(struct command_context *context, bool from_head, bool to_head)
+static void move(struct command_context *context)
 {
     const struct list_value *source = NULL;
     const struct list_value *target = NULL;
+    bool from_head;
+    bool to_head;
+    if (!command_read_move(context, &from_head, &to_head)) {
+        return;
+    }
     if (!command_find_list(context, 1, &source)) {
         context->miss = COMMAND_MISS_WRONG_TYPE;
         return;
@@ -49,40 +68,22 @@ static void move(struct command_context *context, bool from_head, bool to_head)
 
 void handle_rpoplpush(struct command_context *context)
 {
-    move(context, false, true);
+    move(context);
 }
 
 void handle_brpoplpush(struct command_context *context)
 {
-    int64_t timeout_ms = 0;
-    if (command_read_timeout(context, 3, &timeout_ms)) {
-        move(context, false, true);
-    }
-}
-
-/* Reads the ends of LMOVE and BLMOVE. */
-static bool read_ends(struct command_context *context, bool *from_head, bool *to_head)
-{
-    return command_read_end(context, 3, from_head) && command_read_end(context, 4, to_head);
+    move(context);
 }
 
 void handle_lmove(struct command_context *context)
 {
-    bool from_head = false;
-    bool to_head = false;
-    if (read_ends(context, &from_head, &to_head)) {
-        move(context, from_head, to_head);
-    }
+    move(context);
 }
 
 void handle_blmove(struct command_context *context)
 {
-    bool from_head = false;
-    bool to_head = false;
-    int64_t timeout_ms = 0;
-    if (read_ends(context, &from_head, &to_head) && command_read_timeout(context, 5, &timeout_ms)) {
-        move(context, from_head, to_head);
-    }
+    move(context);
 }
 
 /* ---- From the first list that has elements ---- */

@@ -3,6 +3,7 @@
 #define QUORUM_COMMAND_STREAM_STREAM_READ_H
 
 #include "command/command.h"
+#include "kv/stream/stream.h"
 
 struct stream_read {
     uint32_t streams;    /* arguments from here on are keys, then as many IDs */
@@ -17,5 +18,9 @@ struct stream_read {
 /* Reads all but the keys and IDs themselves; false: has replied with the error. */
 MUST_CHECK bool command_read_stream_options(struct command_context *context,
                                             struct stream_read *out);
+
+/* Reads an ID of XREADGROUP, or replies with an error. ">" gives the greatest ID. */
+MUST_CHECK bool command_read_group_place(struct command_context *context, uint32_t argument,
+                                         struct stream_id *out);
 
 #endif

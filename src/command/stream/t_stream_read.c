@@ -146,10 +146,8 @@ static bool refuse_group(struct command_context *context, struct slice key, stru
     return false;
 }
 
-/* Reads the ID behind which a consumer's own entries are wanted, or the greatest of all for new
- * ones: ">". */
-static bool read_group_place(struct command_context *context, uint32_t argument,
-                             struct stream_id *out)
+bool command_read_group_place(struct command_context *context, uint32_t argument,
+                              struct stream_id *out)
 {
     struct slice text = context->arguments[argument];
     if (slice_equals(text, SLICE_LITERAL("$"))) {
@@ -185,7 +183,7 @@ static bool check_streams(struct command_context *context, const struct stream_r
         if (stream == NULL || stream_group_find(stream, name) == NULL) {
             return refuse_group(context, context->arguments[key], name);
         }
-        if (!read_group_place(context, key + options->keys_count, &place)) {
+        if (!command_read_group_place(context, key + options->keys_count, &place)) {
             return false;
         }
     }
@@ -292,7 +290,7 @@ static void read_for_group(struct command_context *context, const struct stream_
     struct stream_id place;
     struct slice name = context->arguments[options->group];
     bool is_good = command_find_stream(context, key, &found) &&
-                   read_group_place(context, key + options->keys_count, &place);
+                   command_read_group_place(context, key + options->keys_count, &place);
     ASSERT(is_good); /* they were checked */
     struct group_read read = {.options = options,
                               .key = context->arguments[key],

@@ -199,7 +199,7 @@ void handle_mget(struct command_context *context)
 }
 
 /* MSET's arguments come in pairs behind the name. */
-static bool check_pairs(struct command_context *context)
+bool command_check_pairs(struct command_context *context)
 {
     if (context->arguments_count % 2 == 0) {
         command_refuse_count(context->command, context->reply);
@@ -221,7 +221,7 @@ static void set_pairs(struct command_context *context)
 
 void handle_mset(struct command_context *context)
 {
-    if (check_pairs(context)) {
+    if (command_check_pairs(context)) {
         set_pairs(context);
         reply_ok(context->reply);
     }
@@ -229,7 +229,7 @@ void handle_mset(struct command_context *context)
 
 void handle_msetnx(struct command_context *context)
 {
-    if (!check_pairs(context)) {
+    if (!command_check_pairs(context)) {
         return;
     }
     for (uint32_t i = 1; i < context->arguments_count; i += 2) {

@@ -114,6 +114,7 @@ struct content_hash {
     uint64_t sum;
     uint32_t database;
     bool has_hidden;
+    bool (*has_row)(struct slice key); /* of the library; NULL: all count */
 };
 
 static void add_to_content_hash(struct item *item, void *context)
@@ -121,6 +122,10 @@ static void add_to_content_hash(struct item *item, void *context)
     struct content_hash *hash = context;
     if (hash->database == KEYSPACE_LIBRARY && item_key(item).bytes[0] == KEYSPACE_OPTION) {
         return; /* that is no content, and a new cluster has none */
+    }
+    if (hash->database == KEYSPACE_LIBRARY && hash->has_row != NULL &&
+        !hash->has_row(item_key(item))) {
+        return;
     }
     if (!hash->has_hidden && keyspace_is_hidden(hash->keyspace, hash->database, item_key(item))) {
         return;
@@ -136,21 +141,25 @@ static void add_to_content_hash(struct item *item, void *context)
     buf_deinit(&elements);
 }
 
-static uint64_t hash_content(const struct keyspace *keyspace, bool has_hidden)
+static uint64_t hash_content(struct content_hash hash)
 {
-    struct content_hash hash = {.keyspace = keyspace, .has_hidden = has_hidden};
     for (; hash.database < KEYSPACE_DATABASES; hash.database++) {
-        dict_for_each(&keyspace->databases[hash.database].dict, add_to_content_hash, &hash);
+        dict_for_each(&hash.keyspace->databases[hash.database].dict, add_to_content_hash, &hash);
     }
     return hash.sum;
 }
 
 uint64_t keyspace_content_hash(const struct keyspace *keyspace)
 {
-    return hash_content(keyspace, false);
+    return hash_content((struct content_hash){.keyspace = keyspace});
+}
+
+uint64_t keyspace_partial_hash(const struct keyspace *keyspace, bool (*has_row)(struct slice key))
+{
+    return hash_content((struct content_hash){.keyspace = keyspace, .has_row = has_row});
 }
 
 uint64_t keyspace_stored_hash(const struct keyspace *keyspace)
 {
-    return hash_content(keyspace, true);
+    return hash_content((struct content_hash){.keyspace = keyspace, .has_hidden = true});
 }

@@ -29,6 +29,9 @@ static inline bool definitions_are_changed_by(const struct command *command)
     return command->across == ACROSS_DEFINITION;
 }
 
+/* Whether a row of the library is a definition. */
+bool definitions_have_row(struct slice key);
+
 /* Whether there are other shards, or this cluster is about to become one. Otherwise nothing below
  * needs to be asked. */
 bool definitions_are_shared(const struct replica *replica);

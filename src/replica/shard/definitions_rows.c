@@ -30,6 +30,11 @@ enum definition_kind definitions_kind_of(struct slice key)
     }
 }
 
+bool definitions_have_row(struct slice key)
+{
+    return definitions_kind_of(key) != DEFINITION_NONE;
+}
+
 struct slice definitions_read(const struct replica *replica, struct slice key)
 {
     const struct item *item = keyspace_peek(replica->keyspace, KEYSPACE_LIBRARY, key);

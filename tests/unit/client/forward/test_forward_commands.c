@@ -119,24 +119,40 @@ UNIT_TEST(forward_commands, commands_without_keys_cover_all_shards)
     forward_lab_close();
 }
 
-UNIT_TEST(forward_commands, scan_returns_each_key_once_while_slots_move)
+UNIT_TEST(forward_commands, a_pattern_with_a_hash_tag_needs_only_its_shard)
+{
+    struct lab_client *client = open_lab();
+    forward_lab_expect(client, "MSET x{c}1 1 {b} 2 x{a} 3;KEYS x{[a]}*", "+OK *1 $4 x{a}");
+    CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_B, 1), MOVE_DONE);
+    lab_crash(shard_lab_leader(2));
+    forward_lab_expect(client, "KEYS x{c}*;SCAN 0 MATCH {b}* COUNT 99",
+                       "*1 $5 x{c}1 *2 $1 0 *1 $3 {b}");
+    forward_lab_expect(client, "MULTI;KEYS {b}?;SET {b}2 2;KEYS {b}?;DEL f;EXEC",
+                       "+OK +QUEUED +QUEUED +QUEUED +QUEUED *4 *0 +OK *1 $4 {b}2 :0");
+    forward_lab_expect(client, "MULTI;KEYS x{c}*;GET f;EXEC",
+                       "+OK +QUEUED +QUEUED *2 *1 $5 x{c}1 $-1");
+    shard_lab_expect(0, "KEYS *{c}*", "-CLUSTERDOWN");
+    shard_lab_close();
+}
+
+static void scan_while_slots_move(const char *pattern, bool matches_all)
 {
     enum { KEYS = 300 };
     struct lab_client *client = open_lab();
     uint32_t seen[KEYS] = {0};
     char words[64];
     for (uint32_t i = 0; i < KEYS; i++) {
-        (void)snprintf(words, sizeof(words), i % 3 == 0 ? "SET k%u 1" : "SET k%u{a} 1", i);
+        (void)snprintf(words, sizeof(words), i % 3 == 0 ? "SET k%u 1" : "SET {a}k%u 1", i);
         shard_lab_expect(0, words, "+OK");
     }
     unsigned long long cursor = 0;
     uint32_t calls = 0;
     do {
-        (void)snprintf(words, sizeof(words), "SCAN %llu", cursor);
+        (void)snprintf(words, sizeof(words), "SCAN %llu MATCH %s", cursor, pattern);
         const char *reply = forward_lab_ask(client, words);
         cursor = strtoull(strchr(reply + strlen("*2\r\n"), '\n') + 1, NULL, 10);
-        for (const char *key = reply; (key = strstr(key, "\nk")) != NULL; key++) {
-            seen[strtoul(key + 2, NULL, 10)]++;
+        for (const char *key = reply; (key = strchr(key, 'k')) != NULL; key++) {
+            seen[strtoul(key + 1, NULL, 10)]++;
         }
         if (++calls % 7 == 0) {
             CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, calls / 7 % 2), MOVE_DONE);
@@ -144,9 +160,20 @@ UNIT_TEST(forward_commands, scan_returns_each_key_once_while_slots_move)
     } while (cursor != 0);
     CU_ASSERT(calls > 14);
     for (uint32_t i = 0; i < KEYS; i++) {
-        CU_ASSERT_EQUAL(seen[i], 1);
+        CU_ASSERT_EQUAL(seen[i], matches_all || i % 3 != 0);
     }
+    uint32_t untagged = 0; /* a third of the keys, and two thirds of the shards have no others */
+    for (uint32_t i = 0; i < KEYS; i++) {
+        untagged += strchr(forward_lab_ask(client, "RANDOMKEY"), '{') == NULL;
+    }
+    CU_ASSERT(untagged > KEYS / 4 && untagged < KEYS / 2);
     forward_lab_close();
+}
+
+UNIT_TEST(forward_commands, scan_and_randomkey_treat_all_keys_alike_while_slots_move)
+{
+    scan_while_slots_move("*", true);
+    scan_while_slots_move("{a}*", false);
 }
 
 UNIT_TEST(forward_commands, a_scattered_pipeline_is_one_transaction)

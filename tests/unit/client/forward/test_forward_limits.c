@@ -65,19 +65,43 @@ UNIT_TEST(forward_limits, a_script_that_does_not_compile_stays_unknown)
     shard_lab_close();
 }
 
-UNIT_TEST(forward_limits, debug_and_migrate_refuse_what_other_shards_have)
+UNIT_TEST(forward_limits, debug_reaches_all_shards_from_a_follower)
 {
-    forward_lab_open(1);
+    struct lab_client client = {0};
+    forward_lab_open(3);
+    lab_client_open(&client, lab_follower(shard_lab_leader(0)->lab), NULL);
+    expect_part(&client, "MSET a 1 b 1;DEBUG OBJECT a", "encoding");
+    expect_part(&client, "MULTI;DEBUG OBJECT a;EXEC", "Send it outside MULTI");
+    forward_lab_expect(&client, "DEBUG SET-ACTIVE-EXPIRE 0;PEXPIRE a 1;PEXPIRE b 1", "+OK :1 :1");
+    shard_lab_run(1000);
+    forward_lab_expect(&client, "DBSIZE;DEBUG SET-ACTIVE-EXPIRE 1", ":2 +OK");
+    shard_lab_run(1000);
+    forward_lab_expect(&client, "DBSIZE;SET a 1", ":0 +OK");
+    char digest[64];
+    (void)snprintf(digest, sizeof(digest), "%s", forward_lab_ask(&client, "DEBUG DIGEST"));
+    for (shard_lab_begin_move(SHARD_LAB_SLOT_A, 1);
+         shard_lab_state(1)->move.phase != MOVE_ACCEPTED;) {
+        CU_ASSERT_STRING_EQUAL_FATAL(forward_lab_ask(&client, "DEBUG DIGEST"), digest);
+    }
+    lab_client_deinit(&client);
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_limits, wait_counts_the_copies_in_the_shards_that_were_written)
+{
+    forward_lab_open(3);
     struct lab_client *client = shard_lab_client(0);
-    forward_lab_expect(client, "MSET a 1 b 1", "+OK");
-    expect_part(client, "DEBUG DIGEST", "CLIENT ROUTING SHARD");
-    expect_part(client, "DEBUG DIGEST-VALUE b a", "CLIENT ROUTING SHARD");
-    expect_part(client, "DEBUG OBJECT a", "CLIENT ROUTING SHARD");
-    expect_part(client, "DEBUG SET-ACTIVE-EXPIRE 0", "CLIENT ROUTING SHARD");
-    expect_part(client, "DEBUG RELOAD", "CLIENT ROUTING SHARD");
-    expect_part(client, "DEBUG OBJECT b", "encoding");
-    expect_part(client, "MIGRATE 127.0.0.1 1 a 0 10", "-WRONGSHARD");
-    forward_lab_expect(client, "CLIENT ROUTING SHARD;DEBUG SET-ACTIVE-EXPIRE 1", "+OK +OK");
+    struct lab_node *follower = lab_follower(shard_lab_leader(2)->lab);
+    forward_lab_expect(client, "MSET a 1 b 1 c 1;WAIT 2 0", "+OK :2");
+    lab_crash(follower);
+    forward_lab_expect(client, "SET c 2;WAITAOF 1 2 0", "+OK *2 :1 :2");
+    forward_lab_expect(client, "SET a 2;SET c 3;WAIT 2 1500", "+OK +OK :1");
+    lab_client_say(client, "WAIT 2 0");
+    shard_lab_run(1000);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 0), "");
+    lab_start(follower);
+    shard_lab_run(3000);
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 0), ":2\r\n");
     shard_lab_close();
 }
 
@@ -93,13 +117,6 @@ UNIT_TEST(forward_limits, info_does_not_count_its_own_client_as_blocked)
 {
     forward_lab_open(1);
     expect_part(shard_lab_client(0), "INFO", "blocked_clients:0");
-    shard_lab_close();
-}
-
-UNIT_TEST(forward_limits, wait_counts_only_the_copies_that_a_commit_proves)
-{
-    forward_lab_open(3);
-    forward_lab_expect(shard_lab_client(0), "SET a 1;WAIT 2 0", "+OK :1");
     shard_lab_close();
 }
 

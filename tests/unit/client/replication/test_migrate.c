@@ -6,6 +6,7 @@
 #include "replica/replica_internal.h"
 #include "sim/lab_client.h"
 #include "unit/client/exchanges.h"
+#include "unit/client/forward/forward_lab.h"
 
 /* The other server, which serves one request at a time. */
 struct remote_call {
@@ -49,10 +50,8 @@ static void end_call(void *context, struct remote_call *call)
     call->open--;
 }
 
-static void open_two(void)
+static void connect_two(struct lab_node *node)
 {
-    lab_open(&lab, &(struct lab_options){.nodes_count = 1, .seed = 5});
-    struct lab_node *node = lab_run_to_leader(&lab, 3000);
     CU_ASSERT_PTR_NOT_NULL_FATAL(node);
     remote = (struct remote_call){.replies = "", .state = REMOTE_CALL_WAITS};
     node->replica->host.remote_call_begin = begin_call;
@@ -62,6 +61,12 @@ static void open_two(void)
     other = (struct lab_client){0};
     lab_client_open(&client, node, NULL);
     lab_client_open(&other, node, NULL);
+}
+
+static void open_two(void)
+{
+    lab_open(&lab, &(struct lab_options){.nodes_count = 1, .seed = 5});
+    connect_two(lab_run_to_leader(&lab, 3000));
 }
 
 static void close_two(void)
@@ -262,4 +267,23 @@ UNIT_TEST(client_migrate, a_key_that_is_deleted_meanwhile_counts_as_changed)
     remote.state = REMOTE_CALL_ANSWERED;
     CU_ASSERT(unit_begins(lab_client_hear(&client, 50), "-ERR a key was changed"));
     close_two();
+}
+
+UNIT_TEST(client_migrate, keeps_the_keys_of_other_shards_if_one_changes)
+{
+    forward_lab_open(1);
+    connect_two(shard_lab_leader(0));
+    forward_lab_expect(&client, "MSET a 1 c 2;WATCH b", "+OK +OK");
+    lab_client_say(&client, "MIGRATE h 1 '' 0 250 KEYS a b c");
+    shard_lab_run(200);
+    CU_ASSERT_EQUAL(remote.replies_count, 3);
+    forward_lab_expect(&other, "SET c 3", "+OK");
+    answer(REMOTE_CALL_ANSWERED, "+OK\r\n+OK\r\n+OK\r\n");
+    shard_lab_run(200);
+    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(&client, 0), "-ERR a key was changed"));
+    forward_lab_expect(&client, "MULTI;MGET a c;EXEC", "+OK +QUEUED *1 *2 $1 1 $1 3");
+    buf_deinit(&remote.commands);
+    lab_client_deinit(&client);
+    lab_client_deinit(&other);
+    forward_lab_close();
 }

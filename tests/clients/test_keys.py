@@ -1,0 +1,33 @@
+"""test_keys.py -- MIGRATE and DEBUG work on the keys of every shard."""
+
+from lib.cluster import Client, Cluster, redis_server
+
+CLUSTER = {"options": ["--enable-debug-command=yes"]}
+
+
+def test_migrate_needs_only_its_own_permission(cluster):
+    client = cluster.client(protocol=3)
+    client.pipeline([("MSET", "a", 1, "b", 2), ("RPUSH", "c", "x"), ("EXPIRE", "a", 1000),
+                     ("ACL", "SETUSER", "mover", "on", "nopass", "~*", "+migrate")])
+    with redis_server() as port, Client(port) as target, cluster.client() as mover:
+        def migrate(*words):
+            return mover.text("MIGRATE", "127.0.0.1", port, "", 0, 30000, *words)
+        mover.ask("AUTH", "mover", "any")
+        assert migrate("KEYS", "none", "{a}none") == "NOKEY"
+        assert migrate("COPY", "KEYS", "c") == "OK"
+        assert "BUSYKEY" in migrate("KEYS", "a", "none", "c")
+        assert client("MGET", "a", "b") == [None, b"2"] and client("LLEN", "c") == 1
+        assert migrate("REPLACE", "KEYS", "b", "c") == "OK"
+        assert client("EXISTS", "a", "b", "c") == 0 and target("EXISTS", "a", "b", "c") == 3
+        assert target("TTL", "a") > 0 and target("TTL", "b") == -1
+    client.ask("ACL", "DELUSER", "mover")
+
+
+def test_digests_are_those_of_one_shard(new_cluster, build):
+    commands = [("MSET", "a", 1, "b", "two"), ("EXPIREAT", "a", 2**32), ("SADD", "c", "x", "y"),
+                ("SCRIPT", "LOAD", "return 1"), ("DEBUG", "DIGEST-VALUE", "c", "none", "a", "b"),
+                ("DEBUG", "DIGEST"), ("DEBUG", "RELOAD"), ("DEBUG", "DIGEST"), ("DEBUG", "OBJECT", "none")]
+    with Cluster(build, **CLUSTER) as single:
+        expected = single.client().pipeline(commands)
+    assert expected[6] == b"OK"
+    assert new_cluster(**CLUSTER).client(1).pipeline(commands) == expected
