@@ -107,6 +107,10 @@ enum {
     LEVEL_MEMORY_ROOM = 5,
     /* Nodes of different shards acknowledge calls and answers, and report lagging links. */
     LEVEL_FLOW_CONTROL = 5,
+    /* The state records that stored replies were dropped early, and a move carries that fact. */
+    LEVEL_DROPPED_REPLIES = 5,
+    /* Keys and fields do not expire while their slot is frozen or being imported. */
+    LEVEL_HELD_EXPIRY = 5,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 5,

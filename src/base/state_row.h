@@ -28,6 +28,10 @@
 #define STATE_ROW_RETRIES_SLOT 0x7ffffffeu
 #define STATE_ROW_FIXED_SLOT_MIN STATE_ROW_RETRIES_SLOT
 
+/* The library's row about dropped replies. Its value is two times on the log's clock, each a u64:
+ * struct drops in command/admin/retry_store.c. */
+#define STATE_ROW_DROPS_KEY SLICE_LITERAL("F")
+
 #define STATE_ROW_NEVER INT64_MAX
 
 /* Types of values; numbers are for ever. */

@@ -37,7 +37,7 @@ void numbering_follow(struct session *session, const struct slice *arguments,
                       uint32_t arguments_count, size_t reply_start);
 
 /* It has run on all shards. last is the highest number that any has done. Each shard sees only some
- * of the numbers, so a missing record means a dropped one only if may_lack_record. */
+ * of the numbers, so writes are marked as resumed only if may_lack_record. */
 void numbering_note_shards(struct numbering *numbering, uint64_t last, bool may_lack_record);
 
 /* CLIENT SESSION has failed. If its client has sent more commands already, their writes would run

@@ -88,6 +88,11 @@ static bool is_of_old_shard(struct slice key)
            is_of_call(key);
 }
 
+static bool is_of_drops(const struct state_row *row)
+{
+    return row->slot == STATE_ROW_LIBRARY_SLOT && slice_equals(row->key, STATE_ROW_DROPS_KEY);
+}
+
 /* Whether the source has a row left that is no part of a large value. */
 static bool is_at_key(const struct source *source)
 {
@@ -100,7 +105,8 @@ static bool take_row(const struct resharding *resharding, struct source *source)
     struct state_row *row = &source->row;
     *row = source->cursor.row;
     if (row->slot == STATE_ROW_LIBRARY_SLOT) {
-        return source == &resharding->sources[0] && !is_of_old_shard(row->key);
+        return is_of_drops(row) ||
+               (source == &resharding->sources[0] && !is_of_old_shard(row->key));
     }
     if (row->slot == STATE_ROW_RETRIES_SLOT) {
         return true;
@@ -284,6 +290,26 @@ static enum result add_library_row(struct resharding *resharding, struct slice k
     return state_db_add_row(&resharding->out, &row);
 }
 
+/* The replies of all shards are merged, so every new shard lacks what any old one has dropped. */
+static enum result add_drops(struct resharding *resharding)
+{
+    int64_t until_ms = 0;
+    enum result result = RESULT_OK;
+    for (uint32_t i = 0; i < resharding->parts->count && result == RESULT_OK; i++) {
+        struct source *source = &resharding->sources[i];
+        if (is_at_key(source) && is_of_drops(&source->row)) {
+            struct bytes_reader reader = bytes_reader_of(source->row.value);
+            int64_t time_ms = reshard_shift_time((int64_t)bytes_get_u64(&reader), source->shift_ms);
+            until_ms = time_ms > until_ms ? time_ms : until_ms;
+            result = advance(resharding, source);
+        }
+    }
+    buf_clear(&resharding->value);
+    bytes_put_u64(&resharding->value, (uint64_t)until_ms);
+    bytes_put_u64(&resharding->value, (uint64_t)until_ms);
+    return result == RESULT_OK ? add_library_row(resharding, STATE_ROW_DROPS_KEY) : result;
+}
+
 /* The catalog has no IDs and no nodes. Each shard claims its number when it first reports. */
 static enum result add_shard_rows(struct resharding *resharding, struct reshard_place place)
 {
@@ -345,6 +371,7 @@ static enum result write_rows(struct resharding *resharding, struct reshard_plac
     for (struct source *source;
          result == RESULT_OK && (source = find_lowest(resharding)) != NULL;) {
         result = source->row.slot == STATE_ROW_RETRIES_SLOT ? add_replies(resharding, source)
+                 : is_of_drops(&source->row)                ? add_drops(resharding)
                                                             : add_key(resharding, source);
     }
     if (result == RESULT_OK && place.count > 1) {

@@ -110,6 +110,9 @@ static void put_exec_reply(struct session *session, const struct command_context
 static struct completion completion_of(const struct session *session,
                                        const struct forward_item *item, struct slice reply)
 {
+    /* After FORGOTTEN, the session's next write may have been done before too. */
+    bool is_new =
+        item->state == ITEM_RAN && item->number != 0 && !reply_is_error(reply, "FORGOTTEN");
     return (struct completion){.state = state_of(item, reply),
                                .transport = TRANSPORT_CALLS,
                                .waiter = &item->waiter,
@@ -118,7 +121,7 @@ static struct completion completion_of(const struct session *session,
                                .index =
                                    item->command->class == COMMAND_CLASS_WRITE ? item->token : 0,
                                .token = item->token,
-                               .new_number = item->state == ITEM_RAN ? item->number : 0,
+                               .new_number = is_new ? item->number : 0,
                                .spread = item->spread,
                                .earlier_run = earlier_run_of(item, reply),
                                .is_again = item->was_shown};

@@ -7,6 +7,7 @@
 #include "command/scan_options.h"
 #include "kv/keyspace/dict.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/shard/shard_identity.h"
 #include "wire/reply_reader.h"
 
 struct pieces {
@@ -96,7 +97,8 @@ static void merge_sessions(struct run *run, const struct pieces *pieces, uint64_
                            struct reply *reply)
 {
     uint64_t next = 0;
-    run->may_lack_session = false;
+    /* From level 5 on, a shard itself knows at each write whether it has dropped any record. */
+    run->may_lack_session = shard_identity_all_at_level_5(run->replica);
     for (size_t i = 0; i < pieces->count; i += 2) {
         run->may_lack_session |= reply_is_error(pieces->replies[i], "FORGOTTEN");
         next = max_u64(next, (uint64_t)reply_take(&pieces->replies[i + 1]).integer);

@@ -187,11 +187,16 @@ static bool is_outside(const struct replica *replica)
 static bool needs_membership(const struct session *session, const struct command *command)
 {
     enum command_id id = command->id;
-    bool is_for_cluster = command_concerns_all_keys(command) || id == COMMAND_CLIENT_SESSION ||
-                          id == COMMAND_PUBLISH || id == COMMAND_SUBSCRIBE ||
-                          id == COMMAND_PSUBSCRIBE || id == COMMAND_QUORUM_CHANGES;
+    bool is_removed = shards_state(session->executor->replica)->standing == SHARD_REMOVED;
+    /* Messages and scripts reach all shards, whichever kind of client sends them. */
+    bool is_always = id == COMMAND_PUBLISH || id == COMMAND_SUBSCRIBE || id == COMMAND_PSUBSCRIBE ||
+                     (id == COMMAND_SCRIPT_LOAD && is_removed);
+    bool is_if_plain = command_concerns_all_keys(command) || id == COMMAND_CLIENT_SESSION ||
+                       id == COMMAND_QUORUM_CHANGES || id == COMMAND_CLIENT_TRACKING ||
+                       id == COMMAND_QUORUM_FORGET_SESSIONS || id == COMMAND_QUORUM_PAUSE_EXPIRY;
     /* A script without keys can still write one, and a shard with keys never joins. */
-    return command_runs_script(command) || (is_for_cluster && forward_is_wanted(session));
+    return command_runs_script(command) || (is_always && session->kind != SESSION_SENTINEL) ||
+           (is_if_plain && forward_is_wanted(session));
 }
 
 static bool uses_data(const struct command *command)

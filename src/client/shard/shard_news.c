@@ -43,6 +43,11 @@ void shard_news_turn(struct executor *executor)
          link = link->next) {
         struct session *session = LIST_MEMBER(link, struct session, link);
         absences_note_gap(session->transaction);
+        /* No invalidation of another shard arrives any more. A closed client empties its cache. */
+        if (shards_is_excluded(executor->replica) && forward_is_wanted(session) &&
+            (session->tracking->is_on || pubsub_count(session, PUBSUB_CHANNEL) > 0)) {
+            log_gap_close_listener(session);
+        }
         if (!forward_is_on(session)) {
             node_sunsubscribe_where(session, has_left);
         }

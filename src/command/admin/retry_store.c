@@ -11,10 +11,12 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/level.h"
+#include "base/state_row.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_retries.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "kv/value.h"
 
 struct answers {
@@ -22,6 +24,11 @@ struct answers {
     uint64_t dropped;
     struct slice rows;
 };
+
+static uint64_t greater(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
 
 static void key_of(const struct retry_id *id, struct buf *key)
 {
@@ -109,6 +116,80 @@ enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_
     return is_used ? RETRY_IS_DONE : RETRY_IS_NEW;
 }
 
+/* ---- Dropped records ---- */
+
+struct drops {
+    int64_t until_ms; /* every record that was dropped early would have expired by then */
+    /* The same as of the last merge, which may have put one part of a session in the place of a
+     * dropped part. */
+    int64_t merged_until_ms;
+};
+
+static struct drops read_drops(struct keyspace *keyspace)
+{
+    const struct item *item = keyspace_peek(keyspace, KEYSPACE_LIBRARY, STATE_ROW_DROPS_KEY);
+    if (item == NULL) {
+        return (struct drops){0, 0};
+    }
+    struct bytes_reader reader = bytes_reader_of(keyspace_item_value(item).string);
+    int64_t until_ms = (int64_t)bytes_get_u64(&reader);
+    return (struct drops){until_ms, (int64_t)bytes_get_u64(&reader)};
+}
+
+static void raise_drops(struct keyspace *keyspace, int64_t until_ms, int64_t merged_until_ms)
+{
+    struct drops old = read_drops(keyspace);
+    if (keyspace_level(keyspace) < LEVEL_DROPPED_REPLIES ||
+        (until_ms <= old.until_ms && merged_until_ms <= old.merged_until_ms)) {
+        return;
+    }
+    uint8_t row[2 * sizeof(uint64_t)];
+    bytes_set_u64(row, greater((uint64_t)until_ms, (uint64_t)old.until_ms));
+    bytes_set_u64(row + sizeof(uint64_t),
+                  greater((uint64_t)merged_until_ms, (uint64_t)old.merged_until_ms));
+    keyspace_set_retry_drops(keyspace, slice_of(row, sizeof(row)));
+}
+
+/* The time is rounded up, so that the row changes once a second at most. One more second covers the
+ * difference between the clocks of two shards. */
+static void drop_oldest(struct keyspace *keyspace)
+{
+    int64_t expiry_ms = keyspace_item_expiry(keyspace_earliest(keyspace, KEYSPACE_RETRIES));
+    int64_t latest_ms = keyspace_clock(keyspace) + RETRY_KEPT_MS;
+    raise_drops(keyspace, ((expiry_ms < latest_ms ? expiry_ms : latest_ms) / 1000 + 2) * 1000, 0);
+    keyspace_drop_retry(keyspace);
+}
+
+int64_t retry_store_dropped_until(struct keyspace *keyspace)
+{
+    int64_t until_ms = read_drops(keyspace).until_ms;
+    return until_ms > keyspace_clock(keyspace) ? until_ms : 0;
+}
+
+void retry_store_merge_drops(struct keyspace *keyspace, int64_t until_ms)
+{
+    raise_drops(keyspace, until_ms, until_ms);
+}
+
+bool retry_store_may_lack(struct keyspace *keyspace, const struct retry_id *id, uint64_t number)
+{
+    struct buf key = {0};
+    key_of(id, &key);
+    const struct item *item = keyspace_peek(keyspace, KEYSPACE_RETRIES, buf_slice(&key));
+    uint64_t last = read_answers(item).last;
+    buf_deinit(&key);
+    if (last == 0) { /* The earlier writes of a session may all have gone to other shards. */
+        return keyspace_level(keyspace) < LEVEL_DROPPED_REPLIES || keyspace_serves_all(keyspace) ||
+               retry_store_dropped_until(keyspace) != 0;
+    }
+    /* A record that was written after all dropped ones has a higher number than they had. */
+    int64_t until_ms = read_drops(keyspace).merged_until_ms;
+    return until_ms > keyspace_clock(keyspace) &&
+           (number <= last || keyspace_item_expiry(item) <= until_ms);
+}
+
+/* ---- Keeping answers ---- */
+
 static bool exceeds_budget(const struct keyspace *keyspace, uint64_t more_bytes)
 {
     return keyspace_level(keyspace) >= LEVEL_RETRY_BUDGET &&
@@ -125,7 +206,7 @@ static void make_room(struct keyspace *keyspace, struct slice key, struct slice 
     enum { DROPS_MAX = 128 };
     const struct item *old = keyspace_peek(keyspace, KEYSPACE_RETRIES, key);
     while (old == NULL && keyspace_keys_count(keyspace, KEYSPACE_RETRIES) >= RETRY_IDS_MAX) {
-        keyspace_drop_retry(keyspace);
+        drop_oldest(keyspace);
     }
     uint64_t old_bytes =
         old == NULL ? 0 : keyspace_retry_bytes(key, keyspace_item_value(old).string);
@@ -139,7 +220,7 @@ static void make_room(struct keyspace *keyspace, struct slice key, struct slice 
             old = NULL;
             old_bytes = 0;
         } else {
-            keyspace_drop_retry(keyspace);
+            drop_oldest(keyspace);
         }
     }
 }
@@ -147,7 +228,7 @@ static void make_room(struct keyspace *keyspace, struct slice key, struct slice 
 void retry_store_trim(struct keyspace *keyspace)
 {
     while (exceeds_budget(keyspace, 0)) {
-        keyspace_drop_retry(keyspace);
+        drop_oldest(keyspace);
     }
 }
 
@@ -155,7 +236,7 @@ uint64_t retry_store_clear(struct keyspace *keyspace)
 {
     uint64_t count = keyspace_keys_count(keyspace, KEYSPACE_RETRIES);
     for (uint64_t i = 0; i < count; i++) {
-        keyspace_drop_retry(keyspace);
+        drop_oldest(keyspace);
     }
     return count;
 }
@@ -180,7 +261,8 @@ void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,
     key_of(id, &key);
     const struct item *item = keyspace_lookup_write(keyspace, KEYSPACE_RETRIES, buf_slice(&key));
     struct answers answers = read_answers(item);
-    if (item == NULL && answer->follows_others) {
+    if ((item == NULL && answer->follows_others) ||
+        (answers.last == 0 && retry_store_dropped_until(keyspace) != 0)) {
         answers.dropped = answer->number - 1;
     }
     put_answer(answer, &newest);
@@ -266,11 +348,6 @@ static int compare_rows(const void *a, const void *b)
     return (int)row_a->rank - (int)row_b->rank;
 }
 
-static uint64_t greater(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static void put_merged(struct merged_rows *merged, struct answers answers, struct buf *out)
 {
     struct buf rows = {0};
@@ -313,6 +390,7 @@ bool retry_store_merge(struct keyspace *keyspace, struct slice key, struct slice
     put_merged(&merged, ours, &kept);
     make_room(keyspace, key, buf_slice(&kept));
     keyspace_set_retry(keyspace, key, buf_slice(&kept), expiry_ms);
+    retry_store_merge_drops(keyspace, retry_store_dropped_until(keyspace));
     buf_deinit(&kept);
     return true;
 }

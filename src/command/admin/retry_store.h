@@ -7,6 +7,10 @@
  * whole: a day after its last write by the log's clock, or when there are too many, the one that
  * was idle for longest. From LEVEL_RETRY_BUDGET on, the same happens when the records of all ids
  * would exceed retry-max-memory.
+ *
+ * A shard sees only some writes of a session, so a missing record does not show that one was
+ * dropped. From LEVEL_DROPPED_REPLIES on, the state therefore records until when any may be
+ * missing.
  */
 #ifndef QUORUM_COMMAND_ADMIN_RETRY_STORE_H
 #define QUORUM_COMMAND_ADMIN_RETRY_STORE_H
@@ -61,6 +65,14 @@ enum retry_state {
  * is preferred. The reply is borrowed until the keyspace changes. */
 enum retry_state retry_store_find(struct keyspace *keyspace, const struct retry_id *id,
                                   uint64_t number, uint64_t request, struct retry_answer *out);
+
+/* For a write that retry_store_find does not know: whether it may have been in a dropped record. */
+bool retry_store_may_lack(struct keyspace *keyspace, const struct retry_id *id, uint64_t number);
+
+/* The time by which all records that were dropped early would have expired; 0: it has passed. */
+int64_t retry_store_dropped_until(struct keyspace *keyspace);
+/* Takes that time from a shard whose records were merged into this one's. */
+void retry_store_merge_drops(struct keyspace *keyspace, int64_t until_ms);
 
 /* Keeps the answer to a write that was new, or replaces an answer that had no reply. */
 void retry_store_keep(struct keyspace *keyspace, const struct retry_id *id,

@@ -9,6 +9,7 @@
 #include "command/admin/retry_store.h"
 #include "command/command_handlers.h"
 #include "command/command_support.h"
+#include "kv/keyspace/keyspace_slots.h"
 
 enum { PAUSE_MS_MAX = 24 * 60 * 60 * 1000 };
 
@@ -47,6 +48,7 @@ void handle_quorum_pause_expiry(struct command_context *context)
     if (!command_read_int64(context, 2, &pause_ms)) {
         return;
     }
+    keyspace_unpark_expiry(keyspace);
     if (pause_ms < 0 || pause_ms > PAUSE_MS_MAX) {
         reply_error_format(context->reply, "ERR the pause must be 0 to %d milliseconds",
                            PAUSE_MS_MAX);

@@ -1,11 +1,20 @@
 /* t_session.c -- CLIENT SESSION: which number the next write has. What the connection does with it
  * is told in client/numbering.h. QUORUM FORGET-SESSIONS drops the records of all sessions. */
+#include "base/level.h"
 #include "base/number.h"
 #include "command/acl/acl_user.h"
 #include "command/admin/retry_store.h"
 #include "command/command_handlers.h"
 #include "kv/keyspace/keyspace_retries.h"
 #include "kv/keyspace/keyspace_slots.h"
+
+/* Below the level that records drops, a shard has only this node's count of them. */
+static bool may_be_forgotten(struct keyspace *keyspace, const struct retry_id *id)
+{
+    return keyspace_level(keyspace) >= LEVEL_DROPPED_REPLIES
+               ? retry_store_may_lack(keyspace, id, 0)
+               : keyspace_serves_all(keyspace) || keyspace_retry_use(keyspace)->dropped > 0;
+}
 
 void handle_client_session(struct command_context *context)
 {
@@ -33,10 +42,7 @@ void handle_client_session(struct command_context *context)
         return;
     }
     uint64_t last = retry_store_last(context->keyspace, &id);
-    /* The earlier writes of a session may all have gone to other shards. */
-    bool may_be_new = !keyspace_serves_all(context->keyspace) &&
-                      keyspace_retry_use(context->keyspace)->dropped == 0;
-    if (number > 1 && last == 0 && !may_be_new) {
+    if (number > 1 && last == 0 && may_be_forgotten(context->keyspace, &id)) {
         reply_error(context->reply, RETRY_ERROR_UNKNOWN_SESSION);
         return;
     }

@@ -1,6 +1,7 @@
 /* large_value.c -- see large_value.h. Streams are in large_stream.c. */
 #include "command/transfer/large_value.h"
 
+#include "base/assert.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
 
@@ -120,11 +121,39 @@ static void put_element(struct large_value *large, const struct container *conta
 static bool send_members(struct large_value *large, const struct container *container)
 {
     struct element element;
-    large->position = smaller(large->position, container_count(container));
-    while (large->position > 0 && !record_queue_is_full(large->queue)) {
-        put_element(large, container, elements_at(container, --large->position, &element));
+    DEBUG_ASSERT(large->position <= container_count(container));
+    while (large->position < container_count(container) && !record_queue_is_full(large->queue)) {
+        put_element(large, container, elements_at(container, large->position++, &element));
     }
-    return large->position == 0;
+    return large->position == container_count(container);
+}
+
+/* Both sides add at the end, and fill a gap with their last element. So the target first gets the
+ * source's last element, unless it has that already. */
+static void follow_members(struct large_value *large, const struct element_change *change)
+{
+    const struct container *container = change->container;
+    uint64_t count = container_count(container);
+    struct element element = {.member = change->element, .value = change->value};
+    if (change->kind == CONTAINER_ADD) {
+        if (large->position == count) {
+            if (large->type == VALUE_TYPE_ZSET) {
+                DEBUG_ASSERT(change->value.size == sizeof(element.score));
+                memcpy(&element.score, change->value.bytes, sizeof(element.score));
+            }
+            put_element(large, container, &element);
+            large->position++;
+        }
+    } else if (change->kind != CONTAINER_REMOVE) {
+        bytes_put_slice(&large->touched, change->element);
+    } else if (elements_position(container, change->element) < large->position) {
+        if (large->position < count) {
+            put_element(large, container, elements_at(container, count - 1, &element));
+        } else {
+            large->position--;
+        }
+        bytes_put_slice(large_value_operation(large, OPERATION_REMOVE), change->element);
+    }
 }
 
 /* A note does not say whether a field keeps its time, so members are read after the change. */
@@ -133,11 +162,9 @@ static void send_touched_members(struct large_value *large, const struct contain
     struct bytes_reader reader = bytes_reader_of(buf_slice(&large->touched));
     while (bytes_left(&reader) > 0) {
         struct element element;
-        struct slice member = bytes_get_slice(&reader);
-        if (elements_find(container, member, &element) != NULL) {
-            put_element(large, container, &element);
-        } else {
-            bytes_put_slice(large_value_operation(large, OPERATION_REMOVE), member);
+        uint64_t position = elements_position(container, bytes_get_slice(&reader));
+        if (position < large->position) {
+            put_element(large, container, elements_at(container, position, &element));
         }
     }
 }
@@ -152,7 +179,6 @@ static bool has_members(enum value_type type)
 void large_value_begin(struct large_value *large, const struct value *value)
 {
     large->type = value->type;
-    large->position = has_members(value->type) ? container_count(value->container) : 0;
     record_queue_add(large->queue, RECORD_DELETE, large->database, large->key);
 }
 
@@ -183,7 +209,7 @@ bool large_value_on_element(struct large_value *large, const struct element_chan
     if (large->type == VALUE_TYPE_LIST) {
         follow_list(large, change);
     } else {
-        bytes_put_slice(&large->touched, change->element);
+        follow_members(large, change);
     }
     return true;
 }

@@ -3,8 +3,7 @@
  * Pieces and changes go into one queue, in the order in which they happened. The target has
  *
  *   - of a string or a list, a prefix, to which changes are clipped;
- *   - of a hash, a set or a sorted set, the elements from a position upward, and all that changed.
- *     A removal moves the last element down, so no unsent element can pass that position;
+ *   - of a hash, a set or a sorted set, a prefix of the dense order (kv/types/dense_table.h);
  *   - of a stream, the entries up to an ID, and the groups, consumers and pending entries that were
  *     walked or changed.
  */
@@ -37,7 +36,7 @@ struct large_value {
     uint32_t database;
     struct slice key;
     enum value_type type;
-    uint64_t position;  /* the length of the prefix, or the lowest position that was sent */
+    uint64_t position;  /* the length of the prefix */
     struct buf touched; /* names of members or consumers that the running change has altered */
     struct stream_cursor stream;
 };

@@ -1,6 +1,8 @@
 /* record_queue.c -- see record_queue.h. */
 #include "command/transfer/record_queue.h"
 
+#include "base/assert.h"
+
 enum {
     RECORD_WORK = 2,
     BYTES_PER_WORK = 128,
@@ -73,6 +75,7 @@ void record_queue_take(struct record_queue *queue, struct buf *out)
         buf_append(out, begin, (size_t)(reader.at - begin));
     }
     size_t taken = buf_size(&queue->records) - bytes_left(&reader);
+    DEBUG_ASSERT(!reader.bad && work <= queue->work);
     queue->work -= work;
     queue->taken += taken;
     if (bytes_left(&reader) == 0) {

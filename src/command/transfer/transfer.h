@@ -8,11 +8,12 @@
  * (command/admin/retry_store.h), merged into its own.
  *
  * No step and no record grows with the size of a value: a large value travels in pieces, followed
- * by the changes to its elements. An element is never split, nor is a listpack or an intset. A
- * hash, set or sorted set that travels in pieces gets another internal order.
+ * by the changes to its elements. An element is never split, nor is a listpack or an intset.
  *
- * The target may let keys and fields expire before the source does. If the source then extends
- * their life, the target gets them again.
+ * From LEVEL_HELD_EXPIRY on, the target removes only what the source has removed (see
+ * keyspace_hold_expiry). Elements then have the same order on both sides, so the cursors of HSCAN,
+ * SSCAN and ZSCAN stay valid. An earlier target may let keys and fields expire before the source
+ * does. If the source then extends their life, the target gets them again.
  */
 #ifndef QUORUM_COMMAND_TRANSFER_TRANSFER_H
 #define QUORUM_COMMAND_TRANSFER_TRANSFER_H
@@ -66,6 +67,10 @@ struct transfer_progress transfer_sender_progress(const struct transfer_sender *
 /* Appends the one record that makes a key hold a value of any size; NULL: that deletes the key. */
 void transfer_put_key(struct buf *out, uint32_t database, struct slice key,
                       const struct value *value, int64_t expiry_ms);
+
+/* Appends a record that reports the stored replies which the keyspace has dropped early, if there
+ * are any. The target must be at LEVEL_DROPPED_REPLIES. */
+void transfer_put_drops(struct buf *out, struct keyspace *keyspace);
 
 struct transfer_target {
     struct keyspace *keyspace;

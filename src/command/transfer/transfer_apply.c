@@ -8,6 +8,7 @@
 #include "kv/keyspace/keyspace_change.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_prefetch.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
 #include "kv/types/set.h"
@@ -158,6 +159,17 @@ static bool merge_replies(const struct transfer_target *target,
     int64_t expiry_ms = record_get_time(reader, target->shift_ms, KEY_MS_MAX);
     return expiry_ms != KEYSPACE_NEVER &&
            retry_store_merge(target->keyspace, record->key, get_rest(reader), expiry_ms);
+}
+
+static bool merge_drops(const struct transfer_target *target, struct bytes_reader *reader)
+{
+    int64_t until_ms = record_get_time(reader, target->shift_ms, KEY_MS_MAX);
+    if (keyspace_level(target->keyspace) < LEVEL_DROPPED_REPLIES || until_ms == KEYSPACE_NEVER ||
+        bytes_left(reader) > 0) {
+        return false;
+    }
+    retry_store_merge_drops(target->keyspace, until_ms);
+    return true;
 }
 
 /* ---- Pieces ---- */
@@ -311,6 +323,9 @@ static bool apply_record(const struct transfer_target *target, const struct tran
     if (record->kind == RECORD_REPLIES) {
         return record->database == KEYSPACE_RETRIES && merge_replies(target, record, &reader);
     }
+    if (record->kind == RECORD_DROPS) {
+        return record->database == KEYSPACE_RETRIES && merge_drops(target, &reader);
+    }
     if (record->database >= LIMIT_DATABASES ||
         (target->slots != NULL && !slot_set_has(target->slots, hash_slot(record->key)))) {
         return false;
@@ -341,7 +356,7 @@ static bool apply_record(const struct transfer_target *target, const struct tran
     }
 }
 
-enum result transfer_apply(const struct transfer_target *target, struct slice records)
+static enum result apply_records(const struct transfer_target *target, struct slice records)
 {
     struct bytes_reader reader = bytes_reader_of(records);
     while (bytes_left(&reader) > 0 && !reader.bad) {
@@ -365,4 +380,16 @@ enum result transfer_apply(const struct transfer_target *target, struct slice re
         }
     }
     return reader.bad ? RESULT_CORRUPT : RESULT_OK;
+}
+
+enum result transfer_apply(const struct transfer_target *target, struct slice records)
+{
+    bool is_import = target->slots != NULL && keyspace_level(target->keyspace) >= LEVEL_HELD_EXPIRY;
+    if (!is_import) {
+        return apply_records(target, records);
+    }
+    keyspace_suspend_expiry(target->keyspace, true);
+    enum result result = apply_records(target, records);
+    keyspace_suspend_expiry(target->keyspace, false);
+    return result;
 }

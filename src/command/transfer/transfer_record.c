@@ -1,6 +1,7 @@
 /* transfer_record.c -- the records of whole values: see transfer_record.h. */
 #include "command/transfer/transfer_record.h"
 
+#include "command/admin/retry_store.h"
 #include "command/transfer/transfer.h"
 #include "kv/types/container_types.h"
 
@@ -30,4 +31,16 @@ void transfer_put_key(struct buf *out, uint32_t database, struct slice key,
     record_put(out,
                &(struct transfer_record){(uint8_t)kind, (uint8_t)database, key, buf_slice(&body)});
     buf_deinit(&body);
+}
+
+void transfer_put_drops(struct buf *out, struct keyspace *keyspace)
+{
+    int64_t until_ms = retry_store_dropped_until(keyspace);
+    if (until_ms != 0) {
+        struct buf body = {0};
+        record_put_time(&body, until_ms);
+        record_put(out, &(struct transfer_record){RECORD_DROPS, KEYSPACE_RETRIES, SLICE_LITERAL(""),
+                                                  buf_slice(&body)});
+        buf_deinit(&body);
+    }
 }

@@ -17,6 +17,8 @@
  *     REPLIES     time, then a record of retry_store.c; the database is KEYSPACE_RETRIES
  *     USE         u8 1 and the LFU counter, or u8 0 and the idle seconds; from level 5 on. It
  *                 changes no replicated state, and a node with the other policy ignores it
+ *     DROPS       time, of retry_store_dropped_until; the database is KEYSPACE_RETRIES; from level
+ * 5
  *
  * A large value begins with DELETE, continues with RANGE or ELEMENTS, which create the key when
  * needed, and gets its EXPIRY last. The operations are:
@@ -58,6 +60,7 @@ enum record_kind {
     RECORD_ELEMENTS = 6,
     RECORD_REPLIES = 7,
     RECORD_USE = 8,
+    RECORD_DROPS = 9,
 };
 
 enum record_operation {

@@ -6,9 +6,13 @@
  *     dirty     it has changed, and a later step sends it again or deletes it
  *     followed  it is large, and large_value.h sends its pieces and changes
  *
- * A followed key has no expiry time on the target until transfer_sender_finish. Otherwise the
- * target could drop it shortly before the source extends its life, and all pieces would be lost.
+ * A due key is sent like any other. The source's removal follows, or the target expires it.
+ *
+ * A followed key has no expiry time on the target until transfer_sender_finish. Otherwise a target
+ * below LEVEL_HELD_EXPIRY could drop it shortly before the source extends its life, and all pieces
+ * would be lost.
  */
+#include "base/assert.h"
 #include "base/mem.h"
 #include "command/transfer/large_value.h"
 #include "command/transfer/transfer.h"
@@ -316,7 +320,7 @@ static void send_dirty(struct transfer_sender *sender, bool leaves_half)
             struct element element;
             uint32_t last = (uint32_t)container_count(dirty) - 1;
             struct slice key = elements_at(dirty, last, &element)->member;
-            const struct item *item = keyspace_peek(sender->keyspace, database, key);
+            const struct item *item = keyspace_peek_stored(sender->keyspace, database, key);
             if (item != NULL) {
                 send_key(sender, database, item);
             } else if (database != KEYSPACE_RETRIES) {
@@ -328,14 +332,12 @@ static void send_dirty(struct transfer_sender *sender, bool leaves_half)
     }
 }
 
-/* Returns the item of a followed key. NULL: it is due, and has become a dirty key. */
-static const struct item *item_of(struct transfer_sender *sender, struct followed *followed)
+static const struct item *item_of(const struct transfer_sender *sender,
+                                  const struct followed *followed)
 {
     const struct item *item =
-        keyspace_peek(sender->keyspace, followed->value.database, followed->value.key);
-    if (item == NULL) {
-        start_again(sender, followed);
-    }
+        keyspace_peek_stored(sender->keyspace, followed->value.database, followed->value.key);
+    DEBUG_ASSERT(item != NULL); /* a removed key is no longer followed */
     return item;
 }
 
@@ -347,11 +349,8 @@ static void send_pieces(struct transfer_sender *sender)
         if (followed == NULL) {
             return;
         }
-        const struct item *item = item_of(sender, followed);
-        if (item == NULL) {
-            continue;
-        }
-        struct value value = keyspace_item_value(item);
+        struct value value = keyspace_item_value(item_of(sender, followed));
+        DEBUG_ASSERT(value.type == followed->value.type);
         size_t size_before = buf_size(&queue->records);
         bool is_done = large_value_send(&followed->value, &value);
         uint64_t sent = buf_size(&queue->records) - size_before;
@@ -370,9 +369,6 @@ static void send_expiry_times(struct transfer_sender *sender)
             return;
         }
         const struct item *item = item_of(sender, followed);
-        if (item == NULL) {
-            continue;
-        }
         if (keyspace_item_expiry(item) != KEYSPACE_NEVER) {
             record_put_time(&queue->body, keyspace_item_expiry(item));
             record_queue_add(queue, RECORD_EXPIRY, followed->value.database, followed->value.key);
@@ -382,7 +378,6 @@ static void send_expiry_times(struct transfer_sender *sender)
     }
 }
 
-/* A due key is sent too. The target removes it, or the source's removal follows. */
 static void visit_key(const struct item *item, void *context)
 {
     struct transfer_sender *sender = context;
@@ -417,6 +412,7 @@ void transfer_sender_step(struct transfer_sender *sender, struct buf *out, size_
     if (is_spoiled(sender) || bytes_max == 0) {
         return;
     }
+    DEBUG_ASSERT(buf_size(&queue->body) == 0); /* no change is half recorded */
     queue->step_bytes = bytes_max;
     send_dirty(sender, true);
     send_pieces(sender);

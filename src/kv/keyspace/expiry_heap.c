@@ -98,14 +98,31 @@ void expiry_heap_change(struct expiry_heap *heap, struct item *item, int64_t exp
     sift(heap, position, (struct expiry_entry){expiry_ms, item});
 }
 
+void expiry_heap_park_top(struct expiry_heap *heap)
+{
+    heap->has_parked = true;
+    sift_down(heap, 0, (struct expiry_entry){INT64_MAX, expiry_heap_top(heap)->item});
+}
+
+void expiry_heap_unpark(struct expiry_heap *heap)
+{
+    for (uint32_t i = 0; heap->has_parked && i < heap->count; i++) {
+        struct expiry_entry entry = *expiry_heap_at(heap, i);
+        if (entry.expiry_ms == INT64_MAX) {
+            entry.expiry_ms = item_volatile(entry.item)->expiry_ms;
+            sift_up(heap, i, entry);
+        }
+    }
+    heap->has_parked = false;
+}
+
 void expiry_heap_replace(struct expiry_heap *heap, const struct item *old_item, struct item *item)
 {
     uint32_t position = item_volatile_const(old_item)->heap_position;
     ASSERT(position < heap->count);
     ASSERT(expiry_heap_at(heap, position)->item == old_item);
-    int64_t expiry_ms = item_volatile_const(old_item)->expiry_ms;
-    item_volatile(item)->expiry_ms = expiry_ms;
-    put(heap, position, (struct expiry_entry){expiry_ms, item});
+    item_volatile(item)->expiry_ms = item_volatile_const(old_item)->expiry_ms;
+    put(heap, position, (struct expiry_entry){expiry_heap_at(heap, position)->expiry_ms, item});
 }
 
 void expiry_heap_note_moved(struct expiry_heap *heap, struct item *item)

@@ -12,7 +12,7 @@
 #include "kv/keyspace/item.h"
 
 struct expiry_entry {
-    int64_t expiry_ms; /* as in the item: most comparisons need no look at it */
+    int64_t expiry_ms; /* as in the item, unless parked: most comparisons need no look at it */
     struct item *item;
 };
 
@@ -20,6 +20,7 @@ struct expiry_entry {
 struct expiry_heap {
     struct paged_array entries;
     uint32_t count;
+    bool has_parked;
 };
 
 /* The entry at a position of the heap, 0 being the earliest. */
@@ -44,6 +45,11 @@ void expiry_heap_remove(struct expiry_heap *heap, struct item *item);
 
 /* Gives an item of the heap another expiry time. */
 void expiry_heap_change(struct expiry_heap *heap, struct item *item, int64_t expiry_ms);
+
+/* Orders the earliest item as if it never expired. The item itself keeps its time. */
+void expiry_heap_park_top(struct expiry_heap *heap);
+/* Orders all parked items by their times again. If there were any, it reads the whole heap. */
+void expiry_heap_unpark(struct expiry_heap *heap);
 
 /* Puts an item with the same key and time in the place of another. */
 void expiry_heap_replace(struct expiry_heap *heap, const struct item *old_item, struct item *item);

@@ -89,6 +89,12 @@ void keyspace_rewind_clock(struct keyspace *keyspace, int64_t clock_ms)
     find_due(keyspace);
 }
 
+void keyspace_suspend_expiry(struct keyspace *keyspace, bool is_suspended)
+{
+    find_due(keyspace);
+    keyspace->expiry.due_ms = is_suspended ? 0 : keyspace->expiry.due_ms;
+}
+
 void keyspace_pause_expiry(struct keyspace *keyspace, int64_t until_ms)
 {
     keyspace->paused_until_ms = until_ms;
@@ -264,7 +270,7 @@ static struct database *earliest_database(const struct keyspace *keyspace)
 uint32_t keyspace_remove_due(struct keyspace *keyspace, uint32_t count_max)
 {
     uint32_t removed = 0;
-    for (; removed < count_max; removed++) {
+    while (removed < count_max) {
         struct database *database = earliest_database(keyspace);
         if (database == NULL ||
             expiry_heap_top(&database->expiries)->expiry_ms > keyspace->expiry.due_ms) {
@@ -272,9 +278,15 @@ uint32_t keyspace_remove_due(struct keyspace *keyspace, uint32_t count_max)
         }
         uint32_t number = (uint32_t)(database - keyspace->databases);
         struct slice key = item_key(expiry_heap_top(&database->expiries)->item);
+        if (keyspace_is_held(keyspace, number, key)) {
+            /* This does not count, because another node may have parked the key already. */
+            expiry_heap_park_top(&database->expiries);
+            continue;
+        }
         struct spot spot = keyspace_spot(keyspace, number, key);
         ASSERT(spot.link != NULL);
         expire(keyspace, &spot);
+        removed++;
     }
     return removed + keyspace_remove_due_fields(keyspace, count_max - removed);
 }

@@ -9,6 +9,9 @@
 #include "kv/types/hash_table.h"
 #include "kv/types/sorted_set.h"
 
+/* The score of a hash that is parked (keyspace_hold_expiry). No field has so late a time. */
+#define PARKED_SCORE 0x1p62
+
 static struct hash_table *hash_of(const struct item *item)
 {
     return hash_table_of(item_container(item));
@@ -76,9 +79,10 @@ bool keyspace_fields_are_over(const struct item *item)
 static int64_t first_time(const struct database *database)
 {
     struct element first;
-    return database->timed == NULL
-               ? KEYSPACE_NEVER
-               : (int64_t)sorted_set_at(sorted_set_of(database->timed), 0, &first)->score;
+    double score = database->timed == NULL
+                       ? PARKED_SCORE
+                       : sorted_set_at(sorted_set_of(database->timed), 0, &first)->score;
+    return score < PARKED_SCORE ? (int64_t)score : KEYSPACE_NEVER;
 }
 
 /* The database with the earliest time of all, the lowest if several. */
@@ -101,6 +105,11 @@ static uint32_t remove_some(struct keyspace *keyspace, uint32_t number, uint32_t
         keyspace, number, sorted_set_at(sorted_set_of(database->timed), 0, &first)->member);
     ASSERT(spot.link != NULL);
     spot.key = item_key(*spot.link);
+    if (keyspace_is_held(keyspace, number, spot.key)) {
+        (void)sorted_set_put(sorted_set_of(database->timed), spot.key, PARKED_SCORE,
+                             &container_limits_default);
+        return 0;
+    }
     struct keyspace_change change;
     struct hash_table *hash =
         hash_table_of(keyspace_change_begin(&change, keyspace, number, spot.key, VALUE_TYPE_HASH));
@@ -127,6 +136,20 @@ uint32_t keyspace_remove_due_fields(struct keyspace *keyspace, uint32_t keys_max
         removed += remove_some(keyspace, number, count_max - removed);
     }
     return removed;
+}
+
+void keyspace_unpark_fields(struct keyspace *keyspace, uint32_t number)
+{
+    struct container *timed = keyspace->databases[number].timed;
+    struct element last;
+    while (timed != NULL &&
+           sorted_set_at(sorted_set_of(timed), container_count(timed) - 1, &last)->score >=
+               PARKED_SCORE) {
+        const struct item *item = *keyspace_spot(keyspace, number, last.member).link;
+        (void)sorted_set_put(sorted_set_of(timed), item_key(item),
+                             (double)hash_table_next_time(hash_of(item)),
+                             &container_limits_default);
+    }
 }
 
 int64_t keyspace_next_field_time(const struct keyspace *keyspace)

@@ -36,4 +36,7 @@ int64_t keyspace_next_field_time_ahead(const struct keyspace *keyspace);
 /* Bytes of memory that the order takes. */
 uint64_t keyspace_fields_memory(const struct database *database);
 
+/* For keyspace_unpark_expiry. */
+void keyspace_unpark_fields(struct keyspace *keyspace, uint32_t number);
+
 #endif

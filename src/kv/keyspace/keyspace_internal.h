@@ -3,6 +3,7 @@
 #define QUORUM_KV_KEYSPACE_KEYSPACE_INTERNAL_H
 
 #include "base/buf.h"
+#include "base/level.h"
 #include "base/limits.h"
 #include "base/slot_set.h"
 #include "kv/container_limits.h"
@@ -49,8 +50,10 @@ struct slot_state {
     bool is_counting;
     bool has_hidden;
     bool has_unserved;
+    bool has_held;
     struct slot_set hidden;
     struct slot_set served;
+    struct slot_set held;
     keyspace_guard *guard; /* NULL: none */
     const void *guard_context;
 };
@@ -163,6 +166,14 @@ static inline bool keyspace_is_hidden(const struct keyspace *keyspace, uint32_t 
 {
     return keyspace->slots.has_hidden && database < LIMIT_DATABASES &&
            slot_set_has(&keyspace->slots.hidden, hash_slot(key));
+}
+
+/* See keyspace_hold_expiry. */
+static inline bool keyspace_is_held(const struct keyspace *keyspace, uint32_t database,
+                                    struct slice key)
+{
+    return keyspace->slots.has_held && keyspace->level >= LEVEL_HELD_EXPIRY &&
+           database < LIMIT_DATABASES && slot_set_has(&keyspace->slots.held, hash_slot(key));
 }
 
 /* For keyspace_slots.h: an item enters (change 1) or leaves (-1) a database. An item whose

@@ -200,6 +200,8 @@ enum result keyspace_restore_row(struct keyspace *keyspace, const struct state_r
     item->is_stored = true;
     if (number == KEYSPACE_RETRIES) {
         keyspace_count_retry(keyspace, item);
+    } else if (number == KEYSPACE_LIBRARY && slice_equals(row->key, STATE_ROW_DROPS_KEY)) {
+        keyspace->retries.item_memory += item_memory(item);
     }
     if (row->type == STATE_ROW_LARGE_HASH) {
         note_awaited(keyspace, spot.database, item);

@@ -2,6 +2,7 @@
 #include "kv/keyspace/keyspace_retries.h"
 
 #include "base/level.h"
+#include "base/state_row.h"
 #include "kv/keyspace/keyspace_internal.h"
 
 /* About what an item and its places in the tables take. Part of the replicated behaviour. */
@@ -39,6 +40,16 @@ void keyspace_set_retry(struct keyspace *keyspace, struct slice key, struct slic
     struct value record = value_of_bytes(value);
     keyspace_set(keyspace, KEYSPACE_RETRIES, key, &record, expiry_ms);
     keyspace_count_retry(keyspace, *keyspace_spot(keyspace, KEYSPACE_RETRIES, key).link);
+}
+
+void keyspace_set_retry_drops(struct keyspace *keyspace, struct slice value)
+{
+    struct item **link = keyspace_spot(keyspace, KEYSPACE_LIBRARY, STATE_ROW_DROPS_KEY).link;
+    keyspace->retries.item_memory -= link == NULL ? 0 : item_memory(*link);
+    struct value row = value_of_bytes(value);
+    keyspace_set(keyspace, KEYSPACE_LIBRARY, STATE_ROW_DROPS_KEY, &row, KEYSPACE_NEVER);
+    link = keyspace_spot(keyspace, KEYSPACE_LIBRARY, STATE_ROW_DROPS_KEY).link;
+    keyspace->retries.item_memory += item_memory(*link);
 }
 
 void keyspace_drop_retry(struct keyspace *keyspace)

@@ -25,6 +25,9 @@ uint64_t keyspace_retry_bytes(struct slice key, struct slice value);
 void keyspace_set_retry(struct keyspace *keyspace, struct slice key, struct slice value,
                         int64_t expiry_ms);
 
+/* Sets the library's row STATE_ROW_DROPS_KEY, whose memory counts as that of the records. */
+void keyspace_set_retry_drops(struct keyspace *keyspace, struct slice value);
+
 /* Removes the record that would expire first. There must be one. */
 void keyspace_drop_retry(struct keyspace *keyspace);
 

@@ -3,6 +3,7 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
 
 enum {
@@ -216,6 +217,26 @@ void keyspace_hide_slots(struct keyspace *keyspace, const struct slot_set *slots
         struct slot_sum sum = sum_of(tally, slots);
         tally->hidden = sum.all;
         tally->hidden_expiring = sum.expiring;
+    }
+}
+
+void keyspace_unpark_expiry(struct keyspace *keyspace)
+{
+    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
+        expiry_heap_unpark(&keyspace->databases[i].expiries);
+        keyspace_unpark_fields(keyspace, i);
+    }
+}
+
+void keyspace_hold_expiry(struct keyspace *keyspace, const struct slot_set *slots)
+{
+    struct slot_state *state = &keyspace->slots;
+    if (state->has_held && (slots == NULL || !slot_set_contains(slots, &state->held))) {
+        keyspace_unpark_expiry(keyspace);
+    }
+    state->has_held = slots != NULL;
+    if (slots != NULL) {
+        state->held = *slots;
     }
 }
 

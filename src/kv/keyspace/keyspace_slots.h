@@ -10,10 +10,10 @@
  *   - keyspace_keys_count and keyspace_expiring_count leave them out;
  *   - the listener, the change log and the statistics of expired keys do not hear of them.
  *
- * Hidden keys do expire, and they do count as memory and as data bytes. A flush removes them, and
- * the recorder hears of them. To bound their work, keyspace_sample_more counts them towards
- * count_min, and keyspace_random_item may find nothing if they outnumber the others by thousands to
- * one.
+ * Hidden keys expire unless they are held, and they count as memory and as data bytes. A flush
+ * removes them, and the recorder hears of them. To bound their work, keyspace_sample_more counts
+ * them towards count_min, and keyspace_random_item may find nothing if they outnumber the others by
+ * thousands to one.
  *
  * All of this concerns the databases of clients only. A keyspace that was never asked to count
  * pays nothing for it.
@@ -67,6 +67,18 @@ bool keyspace_serves(const struct keyspace *keyspace, struct slice key);
 typedef bool keyspace_guard(const void *context, struct slice key, bool is_served);
 void keyspace_set_guard(struct keyspace *keyspace, keyspace_guard *guard, const void *context);
 bool keyspace_has_guard(const struct keyspace *keyspace);
+
+/* From LEVEL_HELD_EXPIRY on, keyspace_remove_due skips the keys and fields of these slots, so that
+ * only one side of a move reports their expiry. NULL: none, as at first. The set is copied, and the
+ * caller keeps it in replicated state.
+ *
+ * Skipped keys are parked: keyspace_next_expiry no longer sees them. Which ones are parked differs
+ * between nodes, so applied code that depends on that time calls keyspace_unpark_expiry first. */
+void keyspace_hold_expiry(struct keyspace *keyspace, const struct slot_set *slots);
+void keyspace_unpark_expiry(struct keyspace *keyspace);
+
+/* While expiry is suspended, no key or field is due. The clock must not change meanwhile. */
+void keyspace_suspend_expiry(struct keyspace *keyspace, bool is_suspended);
 
 /* Sets the clock, even backwards. The caller sets it forward again with keyspace_set_clock. */
 void keyspace_rewind_clock(struct keyspace *keyspace, int64_t clock_ms);

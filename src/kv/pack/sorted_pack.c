@@ -21,6 +21,11 @@ struct pack_place sorted_pack_at(const struct container_pack *pack, uint32_t pos
     return pack_place_of(pack, index_of(pack, position));
 }
 
+uint32_t sorted_pack_position(const struct container_pack *pack, struct pack_place place)
+{
+    return pack->bytes[pack->size - pack_count(pack) + place.index];
+}
+
 /* The first place that is not below a score. Equal scores are decided by member if there is one,
  * and are below otherwise if is_past. */
 static struct pack_place search(const struct container_pack *pack, double score,

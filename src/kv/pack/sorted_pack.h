@@ -14,6 +14,9 @@ static inline double sorted_pack_score(const struct container_pack *pack, struct
 /* The place of a position in the dense order, which is below the count. */
 struct pack_place sorted_pack_at(const struct container_pack *pack, uint32_t position);
 
+/* The position in the dense order of the member at a place. */
+uint32_t sorted_pack_position(const struct container_pack *pack, struct pack_place place);
+
 /* How many scores are less than a score, or (is_past) not greater. */
 uint32_t sorted_pack_below(const struct container_pack *pack, double score, bool is_past);
 

@@ -49,6 +49,17 @@ const struct element *elements_find(const struct container *container, struct sl
     return out;
 }
 
+uint64_t elements_position(const struct container *container, struct slice member)
+{
+    struct pack_place place;
+    if (!dense_container_find(container, member, &place)) {
+        return UINT64_MAX;
+    }
+    const struct container_pack *pack = dense_container_pack(container);
+    return pack != NULL && container->type == VALUE_TYPE_ZSET ? sorted_pack_position(pack, place)
+                                                              : place.index;
+}
+
 void elements_get_integers(const struct container *container, int64_t *out)
 {
     const struct container_pack *pack = dense_container_pack(container);

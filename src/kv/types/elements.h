@@ -43,6 +43,9 @@ const struct element *elements_at(const struct container *container, uint64_t po
 const struct element *elements_find(const struct container *container, struct slice member,
                                     struct element *out);
 
+/* The position of a member, or UINT64_MAX if there is none. */
+uint64_t elements_position(const struct container *container, struct slice member);
+
 /* Writes all members of a set that holds only integers to out, in the dense order. */
 void elements_get_integers(const struct container *container, int64_t *out);
 

@@ -403,6 +403,9 @@ static void apply_entry(struct replica *replica, const struct raft_entry *borrow
     replica->applied_term = entry->term;
     membership_applied(replica, entry);
     snapshot_save_note_applied(replica, entry);
+#ifdef QUORUM_DEBUG
+    shards_check_invariants(replica);
+#endif
 }
 
 /* Whether a turn that has applied so many bytes since that many arguments were applied has done its

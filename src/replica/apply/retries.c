@@ -2,6 +2,7 @@
 #include "replica/apply/retries.h"
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "command/admin/retry_store.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/run.h"
@@ -183,6 +184,13 @@ static void deliver(struct retries *retries, struct reply *client)
                       (client->bytes_max != 0 && buf_size(client->out) > client->bytes_max);
 }
 
+/* A resumed session may never have written to this shard. The store knows if it has dropped any. */
+static bool follows_others(const struct keyspace *keyspace, const struct command_number *number)
+{
+    return number->history == NUMBER_CONTINUES ||
+           (number->history == NUMBER_RESUMES && keyspace_level(keyspace) < LEVEL_DROPPED_REPLIES);
+}
+
 static void run_new(struct replica *replica, struct applied_command *command, struct prng *prng,
                     const struct command_number *number, uint64_t request)
 {
@@ -195,7 +203,7 @@ static void run_new(struct replica *replica, struct applied_command *command, st
     struct retry_answer answer = {.number = number->number,
                                   .request = request,
                                   .index = command->done_index,
-                                  .follows_others = number->history != NUMBER_BEGINS};
+                                  .follows_others = follows_others(replica->keyspace, number)};
     if (is_stored(retries, &command->run)) {
         answer.protocol = number->protocol;
         answer.reply = buf_slice(&retries->text);
@@ -235,7 +243,9 @@ bool retries_repeat(struct keyspace *keyspace, const struct numbered_write *writ
             (unsigned long long)number.number);
         return true;
     case RETRY_HAS_NO_RECORD:
-        if (number.history == NUMBER_RESUMES) {
+    case RETRY_IS_NEW:
+        if (number.history == NUMBER_RESUMES &&
+            retry_store_may_lack(keyspace, &id, number.number)) {
             command->earlier_run = EARLIER_RUN_FORGOTTEN;
             reply_error_format(command->run.reply,
                                "FORGOTTEN write %llu was not run now, but may have been done "
@@ -244,8 +254,6 @@ bool retries_repeat(struct keyspace *keyspace, const struct numbered_write *writ
                                (unsigned long long)number.number);
             return true;
         }
-        break;
-    case RETRY_IS_NEW:
         break;
     }
     return false;
@@ -283,7 +291,7 @@ void retries_keep(struct keyspace *keyspace, const struct numbered_write *write,
     struct retry_answer answer = {.number = number.number,
                                   .request = write->request,
                                   .index = token,
-                                  .follows_others = number.history != NUMBER_BEGINS};
+                                  .follows_others = follows_others(keyspace, &number)};
     if (reply.size > 0 && reply.size <= RETRY_REPLY_BYTES_MAX) {
         answer.protocol = number.protocol;
         answer.reply = reply;

@@ -212,6 +212,7 @@ void locks_add(struct replica *replica, const struct call_name *name, struct sli
 void locks_release(struct replica *replica, struct lock *lock)
 {
     struct locks *locks = &replica->calls->locks;
+    DEBUG_ASSERT(locks->holder != lock);
     call_row_delete(replica->keyspace, CALL_ROW_LOCK, &lock->record.name);
     free_lock(locks, lock);
     for (struct lock *next = next_lock(locks, NULL);
@@ -228,6 +229,7 @@ void locks_release(struct replica *replica, struct lock *lock)
 void locks_enter(struct replica *replica, const struct lock *lock)
 {
     struct locks *locks = &replica->calls->locks;
+    DEBUG_ASSERT(locks->holder == NULL && lock->granted_ms != 0);
     locks->holder = lock;
     locks->clock_ms = keyspace_clock(replica->keyspace);
     keyspace_rewind_clock(replica->keyspace, lock->granted_ms);

@@ -134,20 +134,6 @@ static struct access_rules rules_to_log(const struct replica *replica)
     return is_alone ? (struct access_rules){.has_password = false} : replica->access->cluster.rules;
 }
 
-/* A shard at a lower level could not copy the options, and would fall behind in its definitions.
- * A shard's generation shows that it has reached the level. */
-static bool can_all_shards_copy(const struct replica *replica)
-{
-    _Static_assert(LEVEL_ACCESS_RULES == LEVEL_GENERATIONS, "they were released together");
-    const struct shard_catalog *catalog = shards_catalog(replica);
-    for (uint32_t i = SHARD_FIRST + 1; catalog != NULL && i < LIMIT_SHARDS; i++) {
-        if (catalog->shards[i].exists && shard_identity_generation(replica, i) == 0) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static void log_rules(struct replica *replica)
 {
     struct access *access = replica->access;
@@ -155,7 +141,9 @@ static void log_rules(struct replica *replica)
     const struct access_rules rules = rules_to_log(replica);
     bool is_logged = strcmp(rules.password_hash, logged->password_hash) == 0 &&
                      rules.needs_certificate == logged->needs_certificate;
-    if (is_logged || replica->now_ms < access->propose_ms || !can_all_shards_copy(replica) ||
+    /* A shard at a lower level could not copy the options, and would fall behind. */
+    if (is_logged || replica->now_ms < access->propose_ms ||
+        !shard_identity_all_at_level_5(replica) ||
         (access->batch != 0 && batches_outcome(&replica->batches, access->batch) == BATCH_WAITS)) {
         return;
     }

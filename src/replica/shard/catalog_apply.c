@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/assert.h"
 #include "base/logger.h"
 #include "base/mem.h"
 #include "base/min_max.h"
@@ -198,6 +199,7 @@ static void plan(struct shard_catalog *catalog, const struct shard_step *step,
     } else if (move.from == move.to) {
         refuse(answer, "ERR shard %u already owns these slots", move.to);
     } else {
+        DEBUG_ASSERT(catalog->moves_count < CATALOG_MOVES); /* a shard has one move at most */
         catalog->moves[catalog->moves_count++] = move;
         catalog->last_move = move.number;
         answer->move = move.number;

@@ -3,6 +3,7 @@
 #include "replica/shard/shards_internal.h"
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/logger.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/value.h"
@@ -64,6 +65,18 @@ uint64_t shard_identity_generation(const struct replica *replica, uint32_t shard
         return identity_own(replica).number;
     }
     return known == NULL ? 0 : known->generation.number;
+}
+
+bool shard_identity_all_at_level_5(const struct replica *replica)
+{
+    const struct shards *shards = replica->shards;
+    for (uint32_t i = 0; shards->catalog != NULL && i < LIMIT_SHARDS; i++) {
+        if (shards->catalog->shards[i].exists && i != shards->state.number &&
+            identity_known(replica, i) == NULL) {
+            return false;
+        }
+    }
+    return keyspace_level(replica->keyspace) >= LEVEL_GENERATIONS;
 }
 
 /* Of two generations with one number, the first stays. */

@@ -9,6 +9,7 @@
  */
 #include "replica/shard/shards_internal.h"
 
+#include "base/assert.h"
 #include "base/logger.h"
 #include "base/min_max.h"
 #include "command/transfer/import_mark.h"
@@ -35,6 +36,7 @@ static const struct catalog_move *find_new(const struct shards *shards, uint64_t
 
 static void begin(struct shard_state *state, const struct catalog_move *move, enum move_phase phase)
 {
+    DEBUG_ASSERT(move->number > state->move.number);
     state->move = (struct move_report){.number = move->number, .phase = phase};
     state->move_partner = move->from == state->number ? move->to : move->from;
     state->move_slots = move->slots;
@@ -59,6 +61,7 @@ static void end(struct replica *replica, enum move_phase phase, enum move_outcom
     bool is_source = phase == MOVE_RELEASED || phase == MOVE_THAWED;
     state->move.phase = phase;
     state->move.outcome = outcome;
+    DEBUG_ASSERT((outcome == MOVE_DONE) == (phase == MOVE_RELEASED || phase == MOVE_ACCEPTED));
     if (replica->has_started) {
         replica->shards->ended_moves[outcome]++;
         logger_log(

@@ -5,6 +5,7 @@
  */
 #include "replica/shard/shards_internal.h"
 
+#include "base/assert.h"
 #include "command/transfer/transfer.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/call/calls.h"
@@ -80,6 +81,7 @@ static void send_chunk(struct replica *replica, uint64_t number)
 static void cut_chunk(struct replica *replica, struct shard_step step)
 {
     struct move_source *source = &replica->shards->source;
+    DEBUG_ASSERT(source->chunks_sent - source->chunks_applied < MOVE_WINDOW);
     if (source->chunks_sent == source->chunks_applied) {
         source->resend_ms = replica->now_ms + SHARD_RESEND_MS;
     }
@@ -121,9 +123,19 @@ static uint64_t count_lacking_bytes(const struct move_source *source, uint64_t b
     return bytes;
 }
 
+/* Only a shard at level 5 has a generation, and an earlier one would reject newer records. */
+static bool is_target_at_level_5(const struct replica *replica)
+{
+    return identity_known(replica, replica->shards->state.move_partner) != NULL;
+}
+
 static void send_accept(struct replica *replica)
 {
     struct shards *shards = replica->shards;
+    DEBUG_ASSERT(shards->state.move.phase == MOVE_FROZEN && !shards->source.is_complete);
+    if (is_target_at_level_5(replica)) {
+        transfer_put_drops(&shards->source.records, replica->keyspace);
+    }
     struct slot_keys keys = keyspace_slot_keys(replica->keyspace, &shards->state.move_slots);
     cut_chunk(replica, (struct shard_step){.type = STEP_ACCEPT,
                                            .time_ms = keyspace_clock(replica->keyspace),
@@ -179,9 +191,7 @@ static bool send_keys(struct replica *replica)
         (source->copied_ms == 0 && !shards_may_walk(replica))) {
         return false;
     }
-    /* Only a shard at level 5 has a generation, and an earlier one would reject the records. */
-    if (recency_is_shared(replica) &&
-        identity_known(replica, replica->shards->state.move_partner) != NULL) {
+    if (recency_is_shared(replica) && is_target_at_level_5(replica)) {
         transfer_sender_carry_uses(source->sender,
                                    log_clock_estimate(&replica->clock, replica->now_ms));
     }

@@ -45,6 +45,9 @@ bool shard_identity_keeps_addresses(const struct replica *replica);
 /* The number of a shard's generation; 0: it is not known. */
 uint64_t shard_identity_generation(const struct replica *replica, uint32_t shard);
 
+/* Whether every shard is known to be at feature level 5, from which on a shard has a generation. */
+bool shard_identity_all_at_level_5(const struct replica *replica);
+
 /* ---- Admission by an operator ---- */
 
 /* How long the other nodes get to show that the shard is still running elsewhere. */

@@ -33,7 +33,7 @@ bool shards_has_run(const struct replica *replica, const struct applied_command 
 void shards_publish(struct replica *replica, struct slice channel, struct slice message)
 {
     struct shards *shards = replica->shards;
-    if (shards->state.standing != SHARD_MEMBER || channel.size + message.size > QUEUE_BYTES_MAX) {
+    if (shards->state.standing == SHARD_ALONE || channel.size + message.size > QUEUE_BYTES_MAX) {
         return;
     }
     if (buf_size(&shards->published) + channel.size + message.size > KEEP_BYTES) {

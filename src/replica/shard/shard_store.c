@@ -28,6 +28,9 @@ static void put_in_force(struct replica *replica)
         keyspace_serve_slots(replica->keyspace, replica->lacks_slots ? &served : NULL);
         keyspace_hide_slots(replica->keyspace, &hidden);
     }
+    /* The shard that serves the slots after the decision expires their keys. */
+    bool is_undecided = state->move.phase == MOVE_FROZEN || state->move.phase == MOVE_IMPORTING;
+    keyspace_hold_expiry(replica->keyspace, is_undecided ? &state->move_slots : NULL);
 }
 
 static void note_claims(struct shards *shards)
@@ -93,6 +96,8 @@ void shards_load(struct replica *replica)
     const struct item *catalog =
         keyspace_peek(replica->keyspace, KEYSPACE_LIBRARY, SHARD_CATALOG_ROW);
     uint64_t definitions = shards->state.definitions;
+    buf_deinit(&shards->checked.origins);
+    shards->checked = (struct shard_checked){.move = 0};
     shard_state_init(&shards->state);
     shard_catalog_destroy(shards->catalog);
     shards->catalog = NULL;

@@ -31,6 +31,7 @@ void shards_destroy(struct replica *replica)
     buf_deinit(&shards->follower.received);
     buf_deinit(&shards->target.queue);
     buf_deinit(&shards->purge.names);
+    buf_deinit(&shards->checked.origins);
     buf_deinit(&shards->mail);
     buf_deinit(&shards->published);
     buf_deinit(&shards->received);
@@ -191,6 +192,8 @@ static void receive_from_cluster(struct replica *replica, const struct shard_mes
         /* Its nodes complete the commands that they have taken from their clients. */
         if (message->type == SHARD_MESSAGE_CALLS) {
             calls_receive(replica, message);
+        } else if (message->type == SHARD_MESSAGE_PUBLISH) {
+            shard_relay_receive(replica, message->body);
         }
     } else if (message->type == SHARD_MESSAGE_STATUS) {
         shard_status_receive(replica, message);

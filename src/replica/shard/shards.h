@@ -11,6 +11,7 @@
  *     move_apply.c      steps that move slots; move_source.c and move_target.c propose them
  *     shard_purge.c     removes the keys that a move leaves behind
  *     shard_gate.c      keeps applied commands away from slots that the shard does not serve
+ *     shard_invariants.c  checks the replicated state after each entry, in test builds
  *     definitions.h     users, functions, scripts and options for all shards
  *     shard_cut.c       holds the log for a backup of all shards
  *     shard_status.c    reports between shards; shard_relay.c carries published messages

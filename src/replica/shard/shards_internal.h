@@ -93,6 +93,14 @@ struct shard_purge {
     uint64_t index; /* of the last entry that this node has proposed */
 };
 
+/* What shards_check_invariants saw after the last entry. Zeroed when a snapshot is loaded. */
+struct shard_checked {
+    uint64_t move;
+    uint64_t token_offset;
+    uint64_t catalog_version;
+    struct buf origins; /* for each row CALL_ROW_ORIGIN: u64 node, and the value as a slice */
+};
+
 struct shards {
     struct shard_state state;
     struct shard_catalog *catalog;
@@ -113,6 +121,7 @@ struct shards {
     struct move_source source;
     struct move_target target;
     struct shard_purge purge;
+    struct shard_checked checked;
     struct definitions *definitions;
     struct shard_cut cut;
     struct event_source events;

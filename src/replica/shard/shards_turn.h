@@ -21,6 +21,9 @@ void shards_load(struct replica *replica);
 /* Applies what follows the header of an ENTRY_SHARD of that term. */
 void shards_apply(struct replica *replica, uint64_t term, struct bytes_reader *reader);
 
+/* For test builds, between entries: aborts unless the replicated state of the shard is sound. */
+void shards_check_invariants(struct replica *replica);
+
 /* Whether the command in replica->arguments, or a command of its transaction, names a key whose
  * slot is not served here, or that is locked. slot is HASH_SLOTS if it concerns all keys. The
  * result is the same on every node. */

@@ -412,3 +412,38 @@ UNIT_TEST(forward_faults, a_flush_of_all_shards_rolls_a_move_back)
     forward_lab_expect(client, "DBSIZE", ":0");
     forward_lab_close();
 }
+
+/* Shard 0 keeps its part of the session, which is write 1. Shard 2 drops writes 2 and 3. */
+UNIT_TEST(forward_faults, a_write_whose_record_one_shard_has_dropped_does_not_run_again)
+{
+    enum { RESTART, MOVE_OUT, MOVE_IN, WRITE_ON, RESUME_FIRST, CASES };
+    for (int next = 0; next < CASES; next++) {
+        forward_lab_open(1);
+        struct lab_client *client = shard_lab_client(1);
+        forward_lab_expect(client, "CLIENT SESSION me;INCR b;INCR a;INCR a", ":1 :1 :1 :2");
+        if (next == RESUME_FIRST) {
+            forward_lab_expect(client, "CLIENT SESSION me 2", ":2");
+        }
+        forward_lab_expect(shard_lab_client(2), "CLIENT ROUTING SHARD;QUORUM FORGET-SESSIONS",
+                           "+OK :1");
+        if (next == RESTART) {
+            shard_lab_expect(2, "SAVE", "+OK");
+            restart(shard_lab_leader(2));
+        } else if (next == WRITE_ON) {
+            forward_lab_expect(client, "INCR {a}other", ":1");
+        } else if (next != RESUME_FIRST) {
+            CU_ASSERT_EQUAL(next == MOVE_OUT ? shard_lab_move(SHARD_LAB_SLOT_A, 0)
+                                             : shard_lab_move(SHARD_LAB_SLOT_B, 2),
+                            MOVE_DONE);
+        }
+        if (next != RESUME_FIRST) {
+            forward_lab_expect(client, "CLIENT SESSION me 2", ":2");
+        }
+        shard_lab_expect_by(client, "INCR a", "-FORGOTTEN");
+        shard_lab_expect_by(client, "INCR a", "-FORGOTTEN");
+        forward_lab_expect(client, "GET a", "$1 2");
+        /* Shard 1 has dropped nothing, so it knows that this write is new. */
+        forward_lab_expect(client, "CLIENT SESSION me 5;INCR c", ":5 :1");
+        forward_lab_close();
+    }
+}

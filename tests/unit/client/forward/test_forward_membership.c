@@ -6,10 +6,19 @@
 #include "unit/client/forward/forward_lab.h"
 
 /* They would seem to succeed for all shards. */
-static const char *const of_whole_cluster[] = {
-    "DBSIZE",          "KEYS *",       "SCAN 0",      "RANDOMKEY",          "FLUSHALL",
-    "SUBSCRIBE x",     "PSUBSCRIBE x", "PUBLISH x y", "CLIENT SESSION s 2", "QUORUM CHANGES",
-    "EVAL return(7) 0"};
+static const char *const of_whole_cluster[] = {"DBSIZE",
+                                               "KEYS *",
+                                               "SCAN 0",
+                                               "RANDOMKEY",
+                                               "FLUSHALL",
+                                               "SUBSCRIBE x",
+                                               "PSUBSCRIBE x",
+                                               "PUBLISH x y",
+                                               "CLIENT SESSION s 2",
+                                               "QUORUM CHANGES",
+                                               "EVAL return(7) 0",
+                                               "CLIENT TRACKING ON BCAST",
+                                               "QUORUM FORGET-SESSIONS"};
 
 static void expect_refusals(uint32_t site, const char *error)
 {
@@ -18,6 +27,8 @@ static void expect_refusals(uint32_t site, const char *error)
     }
     shard_lab_expect(site, "MGET b c", error);
     forward_lab_expect(shard_lab_client(site), "CLIENT ROUTING SHARD;DBSIZE", "+OK :0");
+    shard_lab_expect(site, "SUBSCRIBE x", error);
+    shard_lab_expect(site, "PUBLISH x y", error);
 }
 
 static void open_with_drained_shard(void)
@@ -48,8 +59,12 @@ UNIT_TEST(forward_membership, a_shard_that_has_yet_to_join_does_not_answer_for_t
 UNIT_TEST(forward_membership, a_removed_shard_does_not_answer_for_the_cluster)
 {
     open_with_drained_shard();
+    struct lab_client *cache = shard_lab_client(2);
+    forward_lab_expect(cache, "CLIENT TRACKING ON BCAST", "+OK");
     remove_shard();
+    CU_ASSERT_PTR_NULL(cache->session);
     expect_refusals(2, "-WRONGSHARD");
+    shard_lab_expect(2, "SCRIPT LOAD return(7)", "-WRONGSHARD");
     forward_lab_close();
 }
 
@@ -58,12 +73,14 @@ UNIT_TEST(forward_membership, a_removed_shard_completes_the_commands_that_it_has
     open_with_drained_shard();
     struct lab_client *client = shard_lab_client(2);
     forward_lab_lose_calls(2, 1 << CALL_RUN);
-    (void)forward_lab_say(client, "MSET b 1 c 1;INCR c;EVAL return(7) 0");
+    (void)forward_lab_say(client, "MSET b 1 c 1;INCR c;EVAL return(7) 0;PUBLISH x y");
+    shard_lab_expect(1, "SUBSCRIBE x", "*3");
     forward_lab_run_to_lock(1);
     remove_shard();
     forward_lab_heal();
     shard_lab_run(1000);
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 0), "+OK\r\n:2\r\n:7\r\n");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 0), "+OK\r\n:2\r\n:7\r\n:0\r\n");
+    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(shard_lab_client(1), 0), "message"));
     forward_lab_expect(shard_lab_client(0), "MGET b c", "*2 $1 1 $1 2");
     shard_lab_close();
 }

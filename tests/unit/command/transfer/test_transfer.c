@@ -112,7 +112,7 @@ UNIT_TEST(transfer, damaged_records_do_no_harm)
 UNIT_TEST(transfer, large_value_outlives_its_old_time_in_small_steps)
 {
     struct transfer_lab lab;
-    transfer_lab_open(&lab, 1);
+    transfer_lab_open(&lab, 2);
     for (int i = 0; i < 5000; i++) {
         transfer_lab_run(&lab, "HSET bar f%d v", i);
     }

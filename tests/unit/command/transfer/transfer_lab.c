@@ -10,6 +10,7 @@
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/value_digest.h"
+#include "kv/types/elements.h"
 #include "lib/unit.h"
 #include "unit/kv/keyspace/snapshot_store.h"
 
@@ -20,20 +21,23 @@ static void next_entry(struct keyspace *keyspace)
     keyspace_set_applied_index(keyspace, keyspace_applied_index(keyspace) + 1);
 }
 
-static struct keyspace *create(uint64_t seed)
+static struct keyspace *create(uint64_t seed, uint32_t level)
 {
     struct keyspace *keyspace = keyspace_create(seed);
-    keyspace_set_settings(keyspace, LEVEL_LATEST, 0);
+    keyspace_set_settings(keyspace, level, 0);
     keyspace_set_clock(keyspace, LAB_START_MS);
     return keyspace;
 }
 
 void transfer_lab_open(struct transfer_lab *lab, uint64_t seed)
 {
-    *lab = (struct transfer_lab){.source = create(seed), .target = create(TARGET_SEED)};
+    *lab = (struct transfer_lab){
+        .source = create(seed, LEVEL_LATEST),
+        .target = create(TARGET_SEED, seed % 2 == 0 ? LEVEL_SHARDS : LEVEL_LATEST)};
     prng_init(&lab->prng, seed);
     slot_set_add_range(&lab->slots, (struct slot_range){0, HASH_SLOTS / 4 * 3});
     keyspace_hide_slots(lab->target, &lab->slots);
+    keyspace_hold_expiry(lab->target, &lab->slots);
     keyspace_count_slots(lab->source);
     struct container_limits limits = container_limits_default;
     limits.hash_fields_max = 4;
@@ -245,7 +249,7 @@ bool transfer_lab_restore_target(struct transfer_lab *lab)
     keyspace_snapshot_end(lab->target, true);
     struct keyspace *restored = snapshot_store_load(&store, TARGET_SEED, &refused);
     snapshot_store_deinit(&store);
-    keyspace_set_settings(restored, LEVEL_LATEST, 0);
+    keyspace_set_settings(restored, keyspace_level(lab->target), 0);
     keyspace_set_applied_index(restored, keyspace_applied_index(lab->target) + 1);
     keyspace_hide_slots(lab->target, &(struct slot_set){0});
     bool is_same =
@@ -253,6 +257,7 @@ bool transfer_lab_restore_target(struct transfer_lab *lab)
     keyspace_destroy(lab->target);
     lab->target = restored;
     keyspace_hide_slots(restored, &lab->slots);
+    keyspace_hold_expiry(restored, &lab->slots);
     return is_same;
 }
 
@@ -261,6 +266,21 @@ struct comparison {
     uint32_t database;
     uint32_t differences;
 };
+
+/* The cursors of HSCAN, SSCAN and ZSCAN are positions in this order. */
+static bool has_same_order(const struct value *value, const struct value *copy)
+{
+    bool is_dense = value->type == VALUE_TYPE_HASH || value->type == VALUE_TYPE_SET ||
+                    value->type == VALUE_TYPE_ZSET;
+    struct element element;
+    for (uint64_t i = 0; is_dense && i < container_count(value->container); i++) {
+        if (elements_position(copy->container,
+                              elements_at(value->container, i, &element)->member) != i) {
+            return false;
+        }
+    }
+    return true;
+}
 
 static void compare_key(const struct item *item, void *context)
 {
@@ -272,7 +292,9 @@ static void compare_key(const struct item *item, void *context)
     int64_t expiry_ms = keyspace_item_expiry(item);
     expiry_ms += expiry_ms == KEYSPACE_NEVER ? 0 : comparison->lab->shift_ms;
     if (copy == NULL || keyspace_item_expiry(copy) != expiry_ms ||
-        copied.encoding != value.encoding || value_digest(&copied) != value_digest(&value)) {
+        copied.encoding != value.encoding || value_digest(&copied) != value_digest(&value) ||
+        (keyspace_level(comparison->lab->target) >= LEVEL_HELD_EXPIRY &&
+         !has_same_order(&value, &copied))) {
         comparison->differences++;
         (void)fprintf(stderr, "key %.*s of database %u %s\n", (int)key.size,
                       (const char *)key.bytes, comparison->database,

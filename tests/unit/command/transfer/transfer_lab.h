@@ -20,6 +20,7 @@ struct transfer_lab {
     uint32_t refusals;  /* of transfer_apply */
 };
 
+/* With an even seed, the target is at feature level 4. */
 void transfer_lab_open(struct transfer_lab *lab, uint64_t seed);
 void transfer_lab_close(struct transfer_lab *lab);
 

@@ -166,6 +166,38 @@ UNIT_TEST(shard_moves, a_command_waits_for_a_rollback_and_a_late_accept_does_not
     shard_lab_close();
 }
 
+/* Notifications and the change feed are fed where the statistics are. */
+static void expect_expired(uint32_t site, uint64_t count)
+{
+    struct keyspace_stats stats;
+    keyspace_get_stats(shard_lab_leader(site)->replica->keyspace, &stats);
+    CU_ASSERT_EQUAL(stats.expired_keys, count);
+    CU_ASSERT_EQUAL(stats.expired_fields, count);
+}
+
+UNIT_TEST(shard_moves, what_is_due_in_frozen_slots_expires_once_on_the_shard_that_gets_them)
+{
+    static const char *const commands[] = {
+        "SET {a}k 1 PX 1000", "HSET {a}h f 1 g 1", "HPEXPIRE {a}h 1000 FIELDS 1 f",
+        "SET {b}k 1 PX 1100", "HSET {b}h f 1 g 1", "HPEXPIRE {b}h 1100 FIELDS 1 f"};
+    for (uint32_t is_done = 0; is_done <= 1; is_done++) {
+        open_with_key(1);
+        for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+            (void)shard_lab_ask(0, commands[i]);
+        }
+        (void)freeze();
+        shard_lab_run(1500);
+        expect_expired(0, 1);
+        shard_lab_expect(0, "QUORUM PAUSE-EXPIRY 100", "-TRYAGAIN"); /* it would revive them */
+        shard_lab_run(is_done ? 0 : 5000);
+        CU_ASSERT_EQUAL(finish(), is_done ? MOVE_DONE : MOVE_TIMED_OUT);
+        shard_lab_run(100);
+        expect_expired(0, 2 - is_done);
+        expect_expired(1, is_done);
+        shard_lab_close();
+    }
+}
+
 UNIT_TEST(shard_moves, a_chunk_is_applied_only_in_its_turn)
 {
     open_with_key(1);
