@@ -24,6 +24,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "lib/check.h"
+#include "lib/port.h"
 #include "wire/peer_frame.h"
 
 enum {
@@ -308,15 +309,11 @@ struct wires *wires_start(uint32_t count, const char *const *names, const uint16
     CHECK(pthread_mutex_init(&wires->mutex, NULL) == 0);
     CHECK(pipe2(wires->wake, O_NONBLOCK | O_CLOEXEC) == 0);
     for (uint32_t i = 0; i < count; i++) {
-        struct sockaddr_in address = loopback(0);
-        socklen_t size = sizeof(address);
         wires->ids[i] = id_of(names[i]);
         wires->targets[i] = ports[i];
-        wires->listeners[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-        CHECK(bind(wires->listeners[i], (const struct sockaddr *)&address, size) == 0);
+        wires->listeners[i] = port_reserve(&wires->ports[i]);
+        CHECK(fcntl(wires->listeners[i], F_SETFL, O_NONBLOCK) == 0);
         CHECK(listen(wires->listeners[i], 64) == 0);
-        CHECK(getsockname(wires->listeners[i], (struct sockaddr *)&address, &size) == 0);
-        wires->ports[i] = ntohs(address.sin_port);
     }
     pthread_t thread;
     CHECK(pthread_create(&thread, NULL, run, wires) == 0);

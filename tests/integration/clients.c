@@ -46,9 +46,10 @@ void test_connection_commands(struct cluster *cluster)
     expect_error(client, "ERR DB index is out of range", "SELECT 16");
     expect_error(client, "ERR unknown command 'NOSUCH'", "NOSUCH");
     expect_error(client, "ERR wrong number of arguments for 'get' command", "GET");
-    /* Acknowledged means: on a majority of three, so on one other node at least. */
+    /* Acknowledged means: on a majority of three, so on one other node at least. Across
+     * shards, WAIT counts the copies in the smallest shard, which has one node here. */
     expect(client, "+OK", "SET connection:key v");
-    CHECK(redis_client_integer(client, "WAIT 1 5000") >= 1);
+    CHECK((redis_client_integer(client, "WAIT 1 5000") >= 1) == (cluster->shards_count == 1));
     redisFree(client);
     /* HELLO 3 changes the protocol: a map, and from then on another nil. */
     uint32_t leader = cluster_wait_leader(cluster);
@@ -193,9 +194,7 @@ static void check_resp_password(uint16_t port)
 void test_password(struct cluster *cluster)
 {
     cluster_add_option(cluster, "--requirepass=secret");
-    for (uint32_t i = 0; i < cluster->nodes_count; i++) {
-        cluster_launch(cluster, i);
-    }
+    cluster_launch_all(cluster);
     for (uint32_t i = 0; i < cluster->nodes_count; i++) {
         cluster_wait_for_log(cluster, i, "ready in");
         check_resp_password(cluster->nodes[i].redis_port);

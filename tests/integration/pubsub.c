@@ -54,8 +54,8 @@ static void check_scripts_count_nobody(struct cluster *cluster)
 {
     for (uint32_t i = 0; i < NODES; i++) {
         redisContext *client = redis_client_open(cluster->nodes[i].redis_port);
-        expect(client, "+OK", "EVAL %s 0",
-               "return redis.call('SET','pubsub:heard',redis.call('PUBLISH','pubsub:a','x'))");
+        expect(client, "+OK", "EVAL %s 1 pubsub:heard",
+               "return redis.call('SET',KEYS[1],redis.call('PUBLISH','pubsub:a','x'))");
         expect(client, "\"0\"", "GET pubsub:heard");
         redisFree(client);
     }

@@ -125,17 +125,18 @@ static redisContext *begin(const struct cluster *cluster, uint32_t node, const c
 
 void test_debugged_scripts(struct cluster *cluster)
 {
-    static const char key[] = "debugger:key";
+    /* The debugger runs only on the shard that owns the keys. */
+    static const char key[] = "debugger:{c}";
     wait_for_scripts(cluster);
     for (uint32_t i = 0; i < cluster->nodes_count; i++) {
         redisContext *other = redis_client_open(cluster->nodes[i].redis_port);
         expect(other, "+OK", "SET %s before", key);
         redisContext *author = begin(cluster, i, key);
-        expect(author, "[+<value> {\"debugger:key\"}]", "p KEYS");
-        expect(author, "[+<redis> get debugger:key, +<reply> \"before\"]", "r get %s", key);
+        expect(author, "[+<value> {\"debugger:{c}\"}]", "p KEYS");
+        expect(author, "[+<redis> get debugger:{c}, +<reply> \"before\"]", "r get %s", key);
         expect(other, "+OK", "SET %s meanwhile", key); /* the node goes on */
         expect(author,
-               "[+<redis> set debugger:key debugged, +<reply> \"+OK\", "
+               "[+<redis> set debugger:{c} debugged, +<reply> \"+OK\", "
                "+* Stopped at 2, stop reason = step over, +-> 2   " SECOND "]",
                "s");
         expect(author, "[+<endsession>]", "c");

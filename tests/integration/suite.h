@@ -1,8 +1,13 @@
 /* suite.h -- the integration tests, each a function over a cluster of real processes.
  *
- * A test gets a cluster of three nodes. Tests of the shared kind get one that runs and is left
- * running for the others: they do not stop its nodes, and their keys have a prefix of their own.
- * The rest get one that is prepared but not started; it ends with the test.
+ * A test gets a cluster of three nodes. A SHARED test gets one that runs and is left running for
+ * the others: it stops no node, and its keys have a prefix of their own. The rest get their OWN,
+ * which is prepared but not started, and ends with the test.
+ *
+ * Tests of what a client sees have the flag SHARDS, and run a second time on the middle shard of
+ * three. It has slots 5461 to 10921, and forwards other keys to two shards of one node. The tests
+ * without the flag concern one Raft group: its members, elections, clocks, memory and files. So do
+ * the change feed tests, which need the order and positions of one log.
  */
 #ifndef QUORUM_TESTS_INTEGRATION_SUITE_H
 #define QUORUM_TESTS_INTEGRATION_SUITE_H

@@ -1,70 +1,33 @@
 /* cluster.c -- starting, stopping and asking the nodes of a cluster. */
 #include "lib/cluster.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <netinet/in.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/random.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/check.h"
+#include "lib/port.h"
 #include "lib/redis_client.h"
 
 enum {
     POLL_MS = 10,
     STOP_MS_MAX = 5000,
-    /* Below the kernel's range for outgoing connections, which could take a port of ours while its
-     * node is down. */
-    PORT_FIRST = 10000,
-    PORTS_COUNT = 20000,
 };
 
 /* ---- Making ---- */
 
-static bool is_free(uint16_t port)
-{
-    struct sockaddr_in address = {
-        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    int descriptor = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool is_bound = bind(descriptor, (const struct sockaddr *)&address, sizeof(address)) == 0;
-    (void)close(descriptor);
-    return is_bound;
-}
-
-/* Takes a port for this process alone among all that test here, by a socket of that name in the
- * abstract namespace, which lasts as long as the process: a node that uses the port may be down. */
-static bool reserve(uint16_t port)
-{
-    struct sockaddr_un name = {.sun_family = AF_UNIX};
-    int descriptor = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    (void)snprintf(name.sun_path + 1, sizeof(name.sun_path) - 1, "quorum-test-port-%u", port);
-    if (bind(descriptor, (const struct sockaddr *)&name, sizeof(name)) == 0) {
-        return true;
-    }
-    (void)close(descriptor);
-    return false;
-}
-
 uint16_t cluster_free_port(void)
 {
-    for (;;) {
-        uint16_t random;
-        CHECK(getrandom(&random, sizeof(random), 0) == sizeof(random));
-        uint16_t port = (uint16_t)(PORT_FIRST + random % PORTS_COUNT);
-        if (reserve(port) && is_free(port)) {
-            return port;
-        }
-    }
+    uint16_t port;
+    CHECK(port_reserve(&port) >= 0);
+    return port;
 }
 
 static void init_node(struct cluster *cluster, uint32_t number)
@@ -88,6 +51,7 @@ void cluster_init(struct cluster *cluster, const char *binary, const char *direc
     (void)snprintf(cluster->directory, sizeof(cluster->directory), "%s", directory);
     CHECK(mkdir(directory, 0700) == 0 || errno == EEXIST);
     cluster->nodes_count = nodes_count;
+    cluster->shards_count = 1;
     size_t used = 0;
     for (uint32_t i = 0; i < nodes_count; i++) {
         struct cluster_node *node = &cluster->nodes[i];
@@ -96,6 +60,26 @@ void cluster_init(struct cluster *cluster, const char *binary, const char *direc
             (size_t)snprintf(cluster->peers + used, sizeof(cluster->peers) - used,
                              "%s%s=127.0.0.1:%u", i == 0 ? "" : ",", node->name, node->raft_port);
     }
+}
+
+void cluster_init_shards(struct cluster *shards, const char *binary, const char *directory,
+                         struct cluster_topology topology)
+{
+    cluster_init(shards, binary, directory, topology.nodes_counts[0]);
+    for (uint32_t i = 1; i < topology.shards_count; i++) {
+        char path[CLUSTER_PATH_BYTES];
+        (void)snprintf(path, sizeof(path), "%s/shard-%u", directory, i);
+        cluster_init(&shards[i], binary, path, topology.nodes_counts[i]);
+    }
+    for (uint32_t i = 0; topology.shards_count > 1 && i < topology.shards_count; i++) {
+        shards[i].shards = shards;
+        shards[i].shards_count = topology.shards_count;
+    }
+}
+
+struct cluster *cluster_shard(struct cluster *cluster, uint32_t place)
+{
+    return cluster->shards == NULL ? cluster : &cluster->shards[place];
 }
 
 uint32_t cluster_add_node(struct cluster *cluster, uint32_t through)
@@ -115,12 +99,15 @@ uint32_t cluster_add_node(struct cluster *cluster, uint32_t through)
 
 void cluster_add_option(struct cluster *cluster, const char *option)
 {
-    uint32_t count = 0;
-    while (cluster->options[count] != NULL) {
-        count++;
+    for (uint32_t i = 0; i < cluster->shards_count; i++) {
+        const char **options = cluster_shard(cluster, i)->options;
+        uint32_t count = 0;
+        while (options[count] != NULL) {
+            count++;
+        }
+        CHECK(count + 1 < CLUSTER_OPTIONS_MAX);
+        options[count] = option;
     }
-    CHECK(count + 1 < CLUSTER_OPTIONS_MAX);
-    cluster->options[count] = option;
 }
 
 /* ---- Starting ---- */
@@ -129,9 +116,9 @@ void cluster_add_option(struct cluster *cluster, const char *option)
 static void become_node(const struct cluster *cluster, const struct cluster_node *node,
                         pid_t parent)
 {
-    char texts[7][CLUSTER_PATH_BYTES + 64];
+    char texts[8][CLUSTER_PATH_BYTES + 64];
     const char *binary = node->binary == NULL ? cluster->binary : node->binary;
-    const char *arguments[10 + CLUSTER_OPTIONS_MAX] = {binary};
+    const char *arguments[11 + CLUSTER_OPTIONS_MAX] = {binary};
     (void)snprintf(texts[0], sizeof(texts[0]), "--id=%s", node->name);
     (void)snprintf(texts[1], sizeof(texts[1]), "--data=%s", node->data);
     (void)snprintf(texts[2], sizeof(texts[2]), "--port=%u", node->raft_port);
@@ -145,6 +132,12 @@ static void become_node(const struct cluster *cluster, const struct cluster_node
     for (uint32_t i = 0; i < (node->announce[0] == '\0' ? 6 : 7); i++) {
         arguments[count++] = texts[i];
     }
+    if (cluster->shards != NULL && cluster != cluster->shards) {
+        const char *first = strchr(cluster->shards[0].peers, '=') + 1;
+        (void)snprintf(texts[7], sizeof(texts[7]), "--shard-of=%.*s", (int)strcspn(first, ","),
+                       first);
+        arguments[count++] = texts[7];
+    }
     for (uint32_t i = 0; cluster->options[i] != NULL; i++) {
         arguments[count++] = cluster->options[i];
     }
@@ -154,7 +147,7 @@ static void become_node(const struct cluster *cluster, const struct cluster_node
     if (log < 0 || !is_tied || dup2(log, STDOUT_FILENO) < 0 || dup2(log, STDERR_FILENO) < 0) {
         _exit(127);
     }
-    char *pointers[10 + CLUSTER_OPTIONS_MAX];
+    char *pointers[11 + CLUSTER_OPTIONS_MAX];
     memcpy(pointers, arguments, sizeof(pointers));
     (void)execv(binary, pointers);
     _exit(127);
@@ -245,14 +238,22 @@ void cluster_wait_served(struct cluster *cluster, uint32_t node)
     }
 }
 
-void cluster_start(struct cluster *cluster)
+void cluster_launch_all(struct cluster *cluster)
 {
-    for (uint32_t i = 0; i < cluster->nodes_count; i++) {
-        if (!cluster->nodes[i].is_outside) {
-            cluster_launch(cluster, i);
+    for (uint32_t i = 0; i < cluster->shards_count; i++) {
+        struct cluster *shard = cluster_shard(cluster, i);
+        for (uint32_t j = 0; j < shard->nodes_count; j++) {
+            if (!shard->nodes[j].is_outside && shard->nodes[j].pid == 0) {
+                cluster_launch(shard, j);
+            }
         }
     }
-    (void)cluster_wait_leader(cluster);
+}
+
+void cluster_start(struct cluster *cluster)
+{
+    cluster_launch_all(cluster);
+    cluster_wait_ready(cluster);
 }
 
 /* ---- Stopping ---- */
@@ -472,6 +473,9 @@ struct state {
 static void get_state(struct cluster *cluster, uint32_t node, struct state *state)
 {
     redisContext *client = redis_client_open(cluster->nodes[node].redis_port);
+    if (cluster->shards != NULL) {
+        freeReplyObject(redis_client_call(client, "CLIENT ROUTING SHARD"));
+    }
     /* One after the other on one connection, but in one pipeline: nothing comes between. */
     redisReply *replies[2];
     redisAppendCommand(client, "INFO raft");
@@ -519,11 +523,13 @@ static bool agree(struct cluster *cluster)
 void cluster_check_agreement(struct cluster *cluster)
 {
     uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
-    while (!agree(cluster)) {
-        if (check_now_ms() > end_ms) {
-            FAIL("the nodes do not come to the same index and content");
+    for (uint32_t i = 0; i < cluster->shards_count; i++) {
+        while (!agree(cluster_shard(cluster, i))) {
+            if (check_now_ms() > end_ms) {
+                FAIL("the nodes do not come to the same index and content");
+            }
+            check_sleep_ms(POLL_MS);
         }
-        check_sleep_ms(POLL_MS);
     }
 }
 

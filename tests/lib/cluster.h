@@ -4,6 +4,9 @@
  * log file under the cluster's directory, and three ports that were free when it was made. A node
  * dies with the process that started it (PR_SET_PDEATHSIG), so start and restart nodes from the
  * main thread only. What goes wrong fails the test (check.h); nothing here returns an error.
+ *
+ * A struct cluster is one Raft group. A sharded cluster is an array of them, and a function
+ * concerns one shard unless its comment says otherwise.
  */
 #ifndef QUORUM_TESTS_LIB_CLUSTER_H
 #define QUORUM_TESTS_LIB_CLUSTER_H
@@ -14,6 +17,7 @@
 
 enum {
     CLUSTER_NODES_MAX = 8,
+    CLUSTER_SHARDS_MAX = 3,
     CLUSTER_OPTIONS_MAX = 16,
     CLUSTER_PATH_BYTES = 512,
     /* How long anything that must happen may take before the test fails: far beyond what it
@@ -42,13 +46,27 @@ struct cluster {
     const char *options[CLUSTER_OPTIONS_MAX]; /* further options for every node, up to NULL */
     struct cluster_node nodes[CLUSTER_NODES_MAX];
     uint32_t nodes_count;
+    struct cluster *shards; /* all shards, this one among them; NULL without shards */
+    uint32_t shards_count;
+};
+
+struct cluster_topology {
+    uint32_t shards_count;
+    uint32_t nodes_counts[CLUSTER_SHARDS_MAX];
 };
 
 /* Makes the directory, chooses ports and writes the members' list; starts nothing. */
 void cluster_init(struct cluster *cluster, const char *binary, const char *directory,
                   uint32_t nodes_count);
 
-/* Adds an option, "--name=value", for nodes launched from now on. The text is borrowed. */
+/* Calls cluster_init for each shard. Every node's redis_port serves plain clients for all keys. */
+void cluster_init_shards(struct cluster *shards, const char *binary, const char *directory,
+                         struct cluster_topology topology);
+
+/* Returns the shard at this place of the array. Without shards, that is the cluster itself. */
+struct cluster *cluster_shard(struct cluster *cluster, uint32_t place);
+
+/* Adds "--name=value" for the nodes of all shards, from their next start. The text is borrowed. */
 void cluster_add_option(struct cluster *cluster, const char *option);
 
 /*
@@ -57,7 +75,13 @@ void cluster_add_option(struct cluster *cluster, const char *option);
  */
 uint32_t cluster_add_node(struct cluster *cluster, uint32_t through);
 
-/* Starts all members and waits until they agree on a leader. */
+/* Starts the members of all shards that do not run, and does not wait. */
+void cluster_launch_all(struct cluster *cluster);
+
+/* Waits until all shards have a leader. New shards get equal ranges of slots, in array order. */
+void cluster_wait_ready(struct cluster *cluster);
+
+/* Calls cluster_launch_all and cluster_wait_ready. */
 void cluster_start(struct cluster *cluster);
 
 /* Starts one node and does not wait for anything. */
@@ -117,7 +141,8 @@ void cluster_path(const struct cluster *cluster, uint32_t node, const char *file
 
 /*
  * Waits until all running members have applied the same entries, and checks that their state hash
- * and their content are the same; fails at once when two nodes differ at the same index.
+ * and their content are the same; fails at once when two nodes differ at the same index. Does so
+ * for each shard.
  */
 void cluster_check_agreement(struct cluster *cluster);
 

@@ -54,6 +54,16 @@ redisReply *redis_client_call(redisContext *client, const char *format, ...)
     return reply;
 }
 
+const redisReply *redis_client_field(const redisReply *map, const char *name)
+{
+    for (size_t i = 0; i + 1 < map->elements; i += 2) {
+        if (strcmp(map->element[i]->str, name) == 0) {
+            return map->element[i + 1];
+        }
+    }
+    FAIL("the reply has no field %s", name);
+}
+
 /* ---- Showing ---- */
 
 static void show_bytes(FILE *out, const char *bytes, size_t size)

@@ -32,6 +32,9 @@ void expect_error(redisContext *client, const char *beginning, const char *forma
 /* Sends a command and returns its integer reply; any other reply fails the test. */
 int64_t redis_client_integer(redisContext *client, const char *format, ...);
 
+/* Returns the value of a field in a RESP2 map. A missing field fails the test. */
+const redisReply *redis_client_field(const redisReply *map, const char *name);
+
 /* The reply as text, to be freed with free. */
 char *redis_client_show(const redisReply *reply);
 

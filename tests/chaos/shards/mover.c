@@ -54,20 +54,10 @@ static redisReply *ask(const struct cluster_node *node, const char *command)
     return reply;
 }
 
-static const redisReply *field(const redisReply *map, const char *name)
-{
-    for (size_t i = 0; i + 1 < map->elements; i += 2) {
-        if (strcmp(map->element[i]->str, name) == 0) {
-            return map->element[i + 1];
-        }
-    }
-    FAIL("QUORUM SHARDS has no field %s", name);
-}
-
 static void note_move(const redisReply *move, uint8_t *fates, struct view *view)
 {
-    uint64_t number = (uint64_t)field(move, "move")->integer;
-    const char *outcome = field(move, "outcome")->str;
+    uint64_t number = (uint64_t)redis_client_field(move, "move")->integer;
+    const char *outcome = redis_client_field(move, "outcome")->str;
     CHECK(number < MOVES_MAX);
     view->last_move = number > view->last_move ? number : view->last_move;
     view->is_moving = view->is_moving || outcome == NULL;
@@ -89,17 +79,17 @@ static bool look(const struct cluster_node *node, uint8_t *fates, struct view *v
 {
     redisReply *reply = ask(node, "QUORUM SHARDS");
     bool is_known = reply != NULL && reply->type == REDIS_REPLY_ARRAY &&
-                    field(reply, "shards")->elements == MOVER_SHARDS;
+                    redis_client_field(reply, "shards")->elements == MOVER_SHARDS;
     *view = (struct view){.is_calm = is_known};
     for (size_t i = 0; is_known && i < MOVER_SHARDS; i++) {
-        const redisReply *shard = field(reply, "shards")->element[i];
-        const char *slots = field(shard, "slots")->str;
+        const redisReply *shard = redis_client_field(reply, "shards")->element[i];
+        const char *slots = redis_client_field(shard, "slots")->str;
         CHECK(slots[0] == '\0' || slot_set_parse(slice_of_string(slots), &view->slots[i]));
-        view->is_calm = view->is_calm && field(shard, "online")->integer == 1 &&
-                        field(shard, "purging")->integer == 0;
+        view->is_calm = view->is_calm && redis_client_field(shard, "online")->integer == 1 &&
+                        redis_client_field(shard, "purging")->integer == 0;
     }
-    for (size_t i = 0; is_known && i < field(reply, "moves")->elements; i++) {
-        note_move(field(reply, "moves")->element[i], fates, view);
+    for (size_t i = 0; is_known && i < redis_client_field(reply, "moves")->elements; i++) {
+        note_move(redis_client_field(reply, "moves")->element[i], fates, view);
     }
     view->is_calm = view->is_calm && !view->is_moving;
     freeReplyObject(reply);
@@ -139,22 +129,6 @@ static void settle(const struct cluster *shards, uint8_t *fates, struct view *vi
 }
 
 /* ---- Moving ---- */
-
-void mover_spread(const struct cluster shards[MOVER_SHARDS])
-{
-    struct view view;
-    char command[64];
-    settle(shards, NULL, &view);
-    for (uint32_t i = 1; i < MOVER_SHARDS; i++) {
-        uint32_t first = HASH_SLOTS * i / MOVER_SHARDS;
-        (void)snprintf(command, sizeof(command), "QUORUM MOVE-SLOTS %u-%u %u", first,
-                       HASH_SLOTS * (i + 1) / MOVER_SHARDS - 1, i);
-        while (!slot_set_has(&view.slots[i], first)) {
-            freeReplyObject(ask(&shards[0].nodes[0], command));
-            settle(shards, NULL, &view);
-        }
-    }
-}
 
 static uint32_t slot_of_tag(uint32_t tag)
 {

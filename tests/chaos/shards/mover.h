@@ -18,9 +18,6 @@ struct mover_counts {
     uint64_t cancelled; /* of those rolled back */
 };
 
-/* Waits until all shards have registered, and gives each a third of the slots. */
-void mover_spread(const struct cluster shards[MOVER_SHARDS]);
-
 /* Starts a thread. */
 struct mover *mover_start(const struct cluster shards[MOVER_SHARDS], uint64_t seed);
 

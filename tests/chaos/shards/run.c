@@ -8,7 +8,6 @@
  */
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "chaos/campaign.h"
 #include "chaos/clients.h"
@@ -35,7 +34,6 @@ struct world {
     struct faults faults[SHARDS];
     struct wires *wires; /* node n of shard s is number s * SHARD_NODES + n */
     struct transactors_node ports[NODES];
-    char shard_of[64];
     uint64_t random;
     uint64_t faults_between;
 };
@@ -43,21 +41,19 @@ struct world {
 /* ---- Set-up ---- */
 
 /* The wires tell nodes apart by their names, so these must differ between shards. */
-static void init_shards(struct world *world, const struct campaign *campaign)
+static void start_shards(struct world *world, const struct campaign *campaign)
 {
     const char *names[NODES];
     uint16_t ports[NODES];
-    char directory[sizeof(campaign->directory) + 16];
-    CHECK(mkdir(campaign->directory, 0700) == 0);
+    cluster_init_shards(world->shards, campaign->binary, campaign->directory,
+                        (struct cluster_topology){SHARDS, {SHARD_NODES, SHARD_NODES, SHARD_NODES}});
+    cluster_add_option(world->shards, "--bind=127.0.0.1");
+    cluster_add_option(world->shards, "--cluster-enabled=yes");
+    cluster_add_option(world->shards, "--request-timeout=2000");
+    cluster_add_option(world->shards, "--snapshot-log-bytes=100kb");
+    cluster_add_option(world->shards, "--disk-reserve=0");
     for (uint32_t i = 0; i < SHARDS; i++) {
         struct cluster *shard = &world->shards[i];
-        (void)snprintf(directory, sizeof(directory), "%s/shard-%c", campaign->directory, 'a' + i);
-        cluster_init(shard, campaign->binary, directory, SHARD_NODES);
-        cluster_add_option(shard, "--bind=127.0.0.1");
-        cluster_add_option(shard, "--cluster-enabled=yes");
-        cluster_add_option(shard, "--request-timeout=2000");
-        cluster_add_option(shard, "--snapshot-log-bytes=100kb");
-        cluster_add_option(shard, "--disk-reserve=0");
         for (uint32_t j = 0; j < SHARD_NODES; j++) {
             struct cluster_node *node = &shard->nodes[j];
             (void)snprintf(node->name, sizeof(node->name), "node-%u%c", j + 1, 'a' + i);
@@ -70,22 +66,12 @@ static void init_shards(struct world *world, const struct campaign *campaign)
         }
     }
     world->wires = wires_start(NODES, names, ports);
-}
-
-static void start_shards(struct world *world, uint64_t seed)
-{
-    (void)snprintf(world->shard_of, sizeof(world->shard_of), "--shard-of=127.0.0.1:%u",
-                   wires_port(world->wires, 0));
     for (uint32_t i = 0; i < SHARDS; i++) {
         struct cluster *shard = &world->shards[i];
         wires_announce(world->wires, i * SHARD_NODES, shard);
-        faults_init_shard(&world->faults[i], shard, world->wires, i * SHARD_NODES, seed);
-        if (i > 0) {
-            cluster_add_option(shard, world->shard_of);
-        }
-        cluster_start(shard);
+        faults_init_shard(&world->faults[i], shard, world->wires, i * SHARD_NODES, campaign->seed);
     }
-    mover_spread(world->shards);
+    cluster_start(world->shards);
 }
 
 /* ---- Keys that only move ---- */
@@ -262,8 +248,7 @@ void campaign_run_sharded(const struct campaign *campaign)
     struct world world = {.random = campaign->seed * 15485863 + 3};
     struct clients_counts counts = {0};
     struct history history = {0};
-    init_shards(&world, campaign);
-    start_shards(&world, campaign->seed);
+    start_shards(&world, campaign);
     load_cargo(&world);
     struct mover *mover = mover_start(world.shards, campaign->seed);
     struct clients *clients =
@@ -282,9 +267,7 @@ void campaign_run_sharded(const struct campaign *campaign)
     CHECK(moves.completed > 0);
     CHECK(counts.redirects > 0 && counts.pipelined > 0);
     CHECK(counts.done >= campaign->seconds * CAMPAIGN_OPERATIONS_MIN_A_SECOND);
-    for (uint32_t i = 0; i < SHARDS; i++) {
-        cluster_check_agreement(&world.shards[i]);
-    }
+    cluster_check_agreement(world.shards);
     for (uint32_t i = 0; i < SHARDS; i++) {
         cluster_kill_all(&world.shards[i]);
     }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "lib/port.h"
 #include "lib/unit_log.h"
 
 enum { SOCKETS_MAX = 64, TEXT_BYTES = 8192 };
@@ -171,20 +172,13 @@ static struct sockaddr_in loopback(uint16_t port)
         .sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}};
 }
 
-/* With SO_REUSEADDR on both sockets, a node can bind the port as long as this one does not
- * listen. */
 uint16_t scene_free_port(void)
 {
-    const int on = 1;
-    struct sockaddr_in address = loopback(0);
-    socklen_t size = sizeof(address);
-    int descriptor = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    CU_ASSERT_FATAL(scene.sockets_count < SOCKETS_MAX);
-    CU_ASSERT_EQUAL_FATAL(bind(descriptor, (struct sockaddr *)&address, size), 0);
-    CU_ASSERT_EQUAL(setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), 0);
-    CU_ASSERT_EQUAL_FATAL(getsockname(descriptor, (struct sockaddr *)&address, &size), 0);
+    uint16_t port;
+    int descriptor = port_reserve(&port);
+    CU_ASSERT_FATAL(descriptor >= 0 && scene.sockets_count < SOCKETS_MAX);
     scene.sockets[scene.sockets_count++] = descriptor;
-    return ntohs(address.sin_port);
+    return port;
 }
 
 uint16_t scene_busy_port(void)
