@@ -85,14 +85,17 @@ has() { # pattern, command...
     grep -Eq -- "$1" <<<"$output" || { echo "$output" && return 1; }
 }
 
-# Sets the array free_ports to so many TCP ports on which nothing listens. Below the kernel's range
-# for outgoing connections, which would take them while we are not looking.
+# Sets the array free_ports to TCP ports on which nothing listens, and which neither this test nor
+# cluster.py has taken. They are below the kernel's range for outgoing connections.
+taken_ports=' '
 find_free_ports() { # count [lowest port] [ports to choose from]
     local port
     free_ports=()
     while [ ${#free_ports[@]} -lt "$1" ]; do
         port=$((${2:-10000} + RANDOM % ${3:-20000}))
-        [[ " ${free_ports[*]} " == *" $port "* ]] && continue
+        [[ $taken_ports == *" $port "* ]] && continue
+        taken_ports+="$port "
+        grep -qs "quorum-test-port-$port" /proc/net/unix && continue
         (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null || free_ports+=("$port")
     done
 }

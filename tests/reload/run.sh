@@ -6,21 +6,11 @@
 set -uo pipefail
 quorum=$(cd "${1:?the directory with quorum is missing}" && pwd)/quorum || exit 1
 cd "$(dirname "$0")/../.." || exit 1
-# shellcheck source=tests/lib/shell.sh
-. tests/lib/shell.sh
-for variable in $(compgen -e | grep '^QUORUM_'); do unset "$variable"; done
+# shellcheck source=tests/lib/nodes.sh
+. tests/lib/nodes.sh
 
-directory=$(mktemp -d) || exit 1
 file=$directory/quorum.conf
 log=$directory/quorum.log
-pid=''
-stop() {
-    [ -z "$pid" ] || kill -KILL "$pid" 2>/dev/null
-    wait 2>/dev/null
-    rm -rf "$directory"
-}
-trap stop EXIT
-trap 'exit 130' INT TERM
 
 find_free_ports 5
 redis_port=${free_ports[2]}
@@ -40,15 +30,12 @@ value_of() { # password, option
 says() { grep -q -- "$1" "$log"; }
 reload() { # what the log must say then
     : >"$log"
-    kill -HUP "$pid"
+    kill -HUP "${pids[a]}"
     wait_until 30 says "$1"
 }
 
 write_file 'requirepass first' 'log-memory-bytes 100mb' 'slowlog-max-len 7'
-start() {
-    "$quorum" "$file" --maxclients 50 &
-    pid=$!
-}
+start() { launch a "$quorum" "$file" --maxclients 50; }
 start
 serves() { [ "$(ask "$1" PING)" = PONG ]; }
 check 'the node serves' wait_until 30 serves first
@@ -106,13 +93,12 @@ redis_port=${free_ports[2]}
 check 'so does one that CONFIG SET has given' prints "$redis_port" tcp_port
 is_recorded() { curl -s "http://localhost:${free_ports[1]}/cluster/members" | grep -q ":$redis_port"; }
 check 'HTTP knows it' wait_until 10 is_recorded # the new address goes through the Raft log
-python3 -m http.server --bind 127.0.0.1 "${free_ports[4]}" >/dev/null 2>&1 &
-stranger=$!
+launch stranger python3 -m http.server --bind 127.0.0.1 "${free_ports[4]}"
 wait_until 10 curl -s "http://127.0.0.1:${free_ports[4]}/"
 check 'a port that is taken is refused' grep -q 'Unable to listen on this port' \
     <(ask '' CONFIG SET slowlog-max-len 3 port "${free_ports[4]}")
 check 'and nothing changes' prints 128 value_of '' slowlog-max-len
-kill "$stranger"
+stop_node stranger
 ask '' CONFIG SET bind '*' >/dev/null
 check 'other addresses, too' serves ''
 check 'for HTTP as well' prints 200 curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.2:${free_ports[1]}/livez"
@@ -124,12 +110,12 @@ mv "$log" "$log.1"
 ask '' CONFIG SET hz 5 >/dev/null # which is logged
 check 'one that was moved away is followed by a new one' wait_until 10 test -s "$log"
 rm "$log"
-kill -HUP "$pid"
+kill -HUP "${pids[a]}"
 check 'for SIGHUP, too' wait_until 10 test -s "$log"
-check 'the node is the same' kill -0 "$pid"
+check 'the node is the same' kill -0 "${pids[a]}"
 
 echo '== users in a file'
-kill "$pid" && wait "$pid" 2>/dev/null
+stop_node a
 echo 'user default on nopass ~* &* +@all' >"$directory/users.acl"
 write_file "aclfile $directory/users.acl"
 start
@@ -150,16 +136,13 @@ echo '== the signal at a start'
 # From its first line in the log on; before, it ends any program.
 survives_starts() {
     for _ in 1 2 3 4 5; do
-        kill -KILL "$pid"
-        wait "$pid" 2>/dev/null
+        stop_node a KILL
         : >"$log"
         start
-        until says ' node a, '; do kill -0 "$pid" || return 1; done
-        until says 'ready in'; do kill -HUP "$pid" || return 1; done
+        until says ' node a, '; do kill -0 "${pids[a]}" || return 1; done
+        until says 'ready in'; do kill -HUP "${pids[a]}" || return 1; done
     done
 }
 survives_starts
 check 'does not end the node' test $? -eq 0
-
-if [ "$checks_failed" -gt 0 ]; then tail -n 30 "$directory"/*.log*; fi
-checks_end
+nodes_end

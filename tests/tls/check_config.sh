@@ -5,12 +5,11 @@
 set -uo pipefail
 build=$(cd "${1:?the directory with quorum is missing}" && pwd) || exit 1
 cd "$(dirname "$0")/../.." || exit 1
-# shellcheck source=tests/lib/shell.sh
-. tests/lib/shell.sh
+# shellcheck source=tests/lib/nodes.sh
+. tests/lib/nodes.sh
 # shellcheck source=tests/tls/certificates.sh
 . tests/tls/certificates.sh
-# shellcheck source=tests/tls/scratch.sh
-. tests/tls/scratch.sh
+cd "$directory" || exit 1
 
 make_authority ca && make_certificate node ca 90 && make_certificate other ca 90 &&
     make_certificate short ca 3 && make_certificate server ca 90 $'DNS:localhost\nextendedKeyUsage=serverAuth' ||

@@ -6,13 +6,12 @@
 set -uo pipefail
 build=$(cd "${1:?the directory with quorum is missing}" && pwd) || exit 1
 cd "$(dirname "$0")/../.." || exit 1
-# shellcheck source=tests/lib/shell.sh
-. tests/lib/shell.sh
+# shellcheck source=tests/lib/nodes.sh
+. tests/lib/nodes.sh
 # shellcheck source=tests/tls/certificates.sh
 . tests/tls/certificates.sh
 manual=$PWD/docs/tls.md
-# shellcheck source=tests/tls/scratch.sh
-. tests/tls/scratch.sh
+cd "$directory" || exit 1
 
 make_authority ca && make_certificate node ca 90 && make_certificate me ca 90 ||
     give_up 'openssl makes no certificates'
@@ -27,10 +26,10 @@ health() { echo "${free_ports[$1 + 14]}"; }
 sentinel() { echo "${free_ports[$1 + 19]}"; }
 redis_port=${free_ports[25]}
 # Without ids, so that the first node waits for the others before it opens its data.
-peers="localhost:$(raft 1),localhost:$(raft 2),localhost:$(raft 3)"
+members="localhost:$(raft 1),localhost:$(raft 2),localhost:$(raft 3)"
 
 set_command() { # node, flags
-    command=("$build/quorum" quorum.conf --id "n$1" --data "data$1" --logfile "log$1"
+    command=("$build/quorum" quorum.conf --id "n$1" --data "data$1" --logfile "n$1.log"
         --audit-log "audit$1.log" --port "$(raft "$1")" --tls-port "$(resp "$1")"
         --https "$(https "$1")" --health-port "$(health "$1")" --sentinel-port "$(sentinel "$1")"
         --cluster-enabled yes --keep-log 1 --disk-reserve 0 --election-timeout-min 600
@@ -38,10 +37,8 @@ set_command() { # node, flags
 }
 start() { # node, flags
     set_command "$@"
-    "${command[@]}" &
-    pids[$1]=$!
+    launch "n$1" "${command[@]}"
 }
-stop_node() { kill "${pids[$1]}" && wait "${pids[$1]}"; }
 
 tls=(--tls --cacert ca.crt --cert me.crt --key me.key)
 cli() { timeout 30 redis-cli "${tls[@]}" --no-auth-warning "$@" 2>&1; }
@@ -66,14 +63,14 @@ once_led() { lead 1 && "$@"; }
 led() { wait_until 30 once_led "$@" || "$@"; }
 
 echo '== start'
-set_command 1 --peers "$peers"
+set_command 1 --peers "$members"
 check '--check-config passes' has '^configuration ok' "${command[@]}" --check-config
-start 1 --peers "$peers"
+start 1 --peers "$members"
 check 'a node that waits for the others is alive' \
     wait_until 30 curl -sf "http://localhost:$(health 1)/livez"
 check 'also by HTTPS' web 1 /livez -f
 check 'and serves nothing yet' has LOADING web 1 /status
-for node in 2 3; do start $node --peers "$peers"; done
+for node in 2 3; do start $node --peers "$members"; done
 for node in 1 2 3; do check "node $node is ready" wait_until 60 is_ready $node; done
 check 'it takes writes' wait_until 30 prints OK ask 2 SET app:greeting hello
 check '--check-config passes while the node runs' has '^configuration ok' "${command[@]}" --check-config
@@ -118,9 +115,8 @@ check '/metrics' has '^quorum_tls_certificate_end' web 2 /metrics -u monitor:MON
 check '/cluster/members' has "\"httpAddr\":\"\",\"httpsAddr\":\"localhost:$(https 3)\"" web 2 /cluster/members
 check 'a redirect leads to HTTPS' led has "^307 https://localhost:$(https 1)/get" \
     web 2 '/get?key=web&redirect=true' -o /dev/null -w '%{http_code} %{redirect_url}'
-curl -sN "${tls[@]:1}" -u admin:ADMIN-PASSWORD "https://localhost:$(https 3)/changes" >changes &
-pids[6]=$!
-check '/changes' wait_until 30 eval 'ask 1 SET changed 1 && grep changed changes'
+launch changes curl -sN "${tls[@]:1}" -u admin:ADMIN-PASSWORD "https://localhost:$(https 3)/changes"
+check '/changes' wait_until 30 eval 'ask 1 SET changed 1 && grep changed changes.log'
 check '/backup' eval 'web 2 /backup -f -o web.db && offline verify web.db'
 
 echo '== discovery'
@@ -148,11 +144,10 @@ check 'skip is answered by the cluster' has ': NOTQUARANTINED ' ctl 2 skip 1
 check 'a wrong user gets a hint' has 'WRONGPASS.*QUORUM_USER' ctl 2 ping --user nobody
 
 echo '== export and import'
-redis-server --port 0 --tls-port "$redis_port" --bind 127.0.0.1 --tls-cert-file node.crt \
+launch redis redis-server --port 0 --tls-port "$redis_port" --bind 127.0.0.1 --tls-cert-file node.crt \
     --tls-key-file node.key --tls-ca-cert-file ca.crt --tls-replication yes --save '' \
     --repl-diskless-sync-delay 0 --dbfilename redis.rdb --requirepass old --masteruser admin \
-    --masterauth ADMIN-PASSWORD --replicaof localhost "$(resp 2)" >redis.log &
-pids[7]=$!
+    --masterauth ADMIN-PASSWORD --replicaof localhost "$(resp 2)"
 redis() { cli -p "$redis_port" -a old "$@"; }
 check 'a Redis replica follows' wait_until 60 prints hello redis GET app:greeting
 check 'and leaves' prints OK redis REPLICAOF NO ONE
@@ -171,7 +166,7 @@ shown() { openssl s_client -connect "localhost:$1" "${tls[@]:3}" </dev/null 2>/d
 trusts() { has "CN ?= ?$2\$" eval "openssl s_client -connect localhost:$(resp "$1") </dev/null |
     sed -n '/^Acceptable client/,/^Requested/p'"; }
 reload() { # what it shows, condition on a node...
-    kill -HUP "${pids[@]:1:3}"
+    kill -HUP "${pids[n1]}" "${pids[n2]}" "${pids[n3]}"
     for node in 1 2 3; do check "node $node $1" wait_until 30 "$2" $node "${@:3}"; done
 }
 shows_new() { [ "$(shown "$(https "$1")")" = "$(cat node.crt)" ]; }
@@ -190,7 +185,7 @@ check 'the new node gets data and users' wait_until 60 prints yes ask 4 GET only
 check 'promote' wait_until 30 ctl 3 promote n4
 check 'status reaches it' wait_until 30 all_ok 4
 check 'remove' wait_until 30 ctl 2 remove n4
-stop_node 4
+stop_node n4
 check '/cluster/add' has '"ok":true' post 2 /cluster/add \
     "{\"nodeId\":\"n9\",\"raftAddr\":\"localhost:$(raft 4)\"}"
 check '/cluster/remove' has '"ok":true' post 3 /cluster/remove '{"nodeId":"n9"}'
@@ -204,7 +199,7 @@ check 'verify' offline verify full.db
 ask 3 SET later kept >/dev/null
 index=$(ask 3 INFO raft | tr -d '\r' | sed -n 's/^raft_applied_index://p')
 ask 3 SET later accident >/dev/null
-for node in 3 2 1; do stop_node $node; done
+for node in 3 2 1; do stop_node n$node; done
 check 'log' has 'accident' offline log data3 --key later
 check 'restore --until' offline restore series data5 --id n5 --raft "localhost:$(raft 5)" \
     --until "$index" --log data3
@@ -215,6 +210,4 @@ check 'with the same users' has '^NOAUTH' cli -p "$(resp 5)" GET later
 check 'and announces its TLS port' wait_until 30 has "^$(resp 5)$" ask 5 CLUSTER SLOTS
 check 'and no HTTP port' wait_until 30 has '^ok .*can reach every address' ctl 5 doctor
 check 'the recovered node serves' wait_until 60 prints accident ask 3 GET later
-
-if [ "$checks_failed" -gt 0 ]; then tail -n 25 log?; fi
-checks_end
+nodes_end

@@ -6,44 +6,26 @@
 set -uo pipefail
 build=$(cd "${1:?the directory with quorum is missing}" && pwd) || exit 1
 cd "$(dirname "$0")/../.." || exit 1
-# shellcheck source=tests/lib/shell.sh
-. tests/lib/shell.sh
+# shellcheck source=tests/lib/nodes.sh
+. tests/lib/nodes.sh
 # shellcheck source=tests/tls/certificates.sh
 . tests/tls/certificates.sh
-for variable in $(compgen -e | grep '^QUORUM_'); do unset "$variable"; done
 
 here=$PWD/tests/tls
-directory=$(mktemp -d) || exit 1
-pid=''
-stop() {
-    [ -z "$pid" ] || kill -KILL "$pid" 2>/dev/null
-    wait 2>/dev/null
-    rm -rf "$directory"
-}
-trap stop EXIT
-trap 'exit 130' INT TERM
 cd "$directory" || exit 1
 
 make_authority ca && make_authority stranger && make_certificate node ca 90 &&
     make_certificate client ca 90 && make_certificate unknown stranger 90 ||
     give_up 'openssl makes no certificates'
 
-find_free_ports 6
-port=${free_ports[3]}
-https=${free_ports[4]}
-start() { # further flags
-    "$build/quorum" --id a --peers '' --data data --port "${free_ports[0]}" \
-        --http "${free_ports[1]}" --logfile log --tls-ca-cert-file ca.crt "$@" &
-    pid=$!
-}
-stop_node() {
-    kill "$pid"
-    wait "$pid"
-    pid=''
-}
+make_cluster a
+find_free_ports 3
+port=${free_ports[0]}
+https=${free_ports[1]}
+start() { start_node a "$build/quorum" --tls-ca-cert-file ca.crt --tls-port "$port" "$@"; }
 ask() { timeout 15 redis-cli -p "$port" --tls --cacert ca.crt --cert client.crt --key client.key "$@" 2>&1; }
-plain() { timeout 15 redis-cli -p "${free_ports[2]}" "$@" 2>&1; }
-says() { grep -q -- "$1" log; }
+plain() { timeout 15 redis-cli -p "${redis[a]}" "$@" 2>&1; }
+says() { grep -q -- "$1" a.log; }
 serves() { [ "$(ask PING)" = PONG ]; }
 shown_name() { # of the certificate that new connections get
     openssl s_client -connect "localhost:$port" -cert client.crt -key client.key </dev/null 2>/dev/null |
@@ -53,12 +35,11 @@ field() { plain INFO server | sed -n "s/^$1:\([^\r]*\).*/\1/p"; }
 
 echo '== files that are wrong'
 fails_to_start() { # what it says, flags
-    : >log
-    start --redis "${free_ports[2]}" --tls-port "$port" "${@:2}"
-    wait "$pid"
+    : >a.log
+    start "${@:2}"
+    await_end a
     [ $? -eq 1 ] || return 1
-    pid=''
-    grep -- "$1" log || { cat log && return 1; }
+    grep -- "$1" a.log || { cat a.log && return 1; }
 }
 check 'no certificate' fails_to_start 'there is no certificate; set both'
 check 'a missing file' fails_to_start "'none.crt' cannot be read: No such file" \
@@ -67,7 +48,7 @@ check 'the key of another' fails_to_start "'client.key' is not the key of the ce
     --tls-cert-file node.crt --tls-key-file client.key
 
 echo '== the programs that people use'
-start --redis "${free_ports[2]}" --tls-port "$port" --https "$https" --tls-cert-file node.crt --tls-key-file node.key \
+start --https "$https" --tls-cert-file node.crt --tls-key-file node.key \
     --audit-log audit.log
 check 'redis-cli' wait_until 30 serves
 check 'and one that shows no certificate is refused' eval \
@@ -113,7 +94,7 @@ exec {kept}> >(timeout 60 redis-cli -p "$port" --tls --cacert ca.crt --cert clie
 echo 'ECHO before' >&"$kept"
 check 'a client is connected' wait_until 10 grep before kept
 check 'INFO says how many days are left' prints 89 field tls_certificate_days_left
-check 'so does /metrics' eval 'curl -s "http://localhost:${free_ports[1]}/metrics" | grep "^quorum_tls_certificate_end"'
+check 'so does /metrics' eval 'curl -s "http://localhost:${http[a]}/metrics" | grep "^quorum_tls_certificate_end"'
 make_certificate next ca 20
 check 'a key alone does not do' eval \
     'plain CONFIG SET tls-key-file next.key | grep "Unable to update TLS .*not the key of the certificate"'
@@ -128,11 +109,11 @@ check 'for new connections' prints next shown_name
 check 'the log warns of its end' wait_until 10 says "certificate '/CN=next' in 'next.crt' expires on"
 make_certificate third ca 90
 mv third.crt next.crt
-kill -HUP "$pid"
+kill -HUP "${pids[a]}"
 check 'a reload of half a pair changes nothing' wait_until 10 says 'nothing is changed, because .*not the key of the certificate'
 check 'and the former one stays' prints next shown_name
 mv third.key next.key
-kill -HUP "$pid"
+kill -HUP "${pids[a]}"
 renewed() { [ "$(shown_name)" = third ]; }
 check 'a reload takes what is new in the same files' wait_until 10 renewed
 echo 'ECHO after' >&"$kept"
@@ -140,17 +121,15 @@ check 'the client is still connected' wait_until 10 grep after kept
 exec {kept}>&-
 
 echo '== ports'
-check 'the port moves' prints OK plain CONFIG SET tls-port "${free_ports[5]}"
+check 'the port moves' prints OK plain CONFIG SET tls-port "${free_ports[2]}"
 check 'nobody is at the former one' eval '! serves'
-port=${free_ports[5]}
+port=${free_ports[2]}
 check 'clients are served at the new one' serves
 check 'INFO knows it' prints "$port" field tls_port
 check 'the plain one closes' prints OK plain CONFIG SET port 0
 check 'so that TLS alone is left' eval '! plain PING | grep PONG && serves'
-check 'until it opens again' prints OK ask CONFIG SET port "${free_ports[2]}"
+check 'until it opens again' prints OK ask CONFIG SET port "${redis[a]}"
 check 'for all' prints PONG plain PING
 check 'and TLS ends' eval 'plain CONFIG SET tls-port 0 https 0 && ! serves'
-stop_node
-
-if [ "$checks_failed" -gt 0 ]; then tail -n 40 log; fi
-checks_end
+stop_node a
+nodes_end

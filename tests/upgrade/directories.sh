@@ -7,8 +7,8 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 old=${1:?}
 new=${2:?}
-# shellcheck source=tests/upgrade/nodes.sh
-. tests/upgrade/nodes.sh
+# shellcheck source=tests/upgrade/versions.sh
+. tests/upgrade/versions.sh
 seed=${SEED:-$RANDOM}
 
 fill() { # node, option...
@@ -27,10 +27,7 @@ kill_amid_writes() { # node...
     before=$(ask "$1" GET acknowledged)
     wait_until 30 has_grown "$1" $((before + 50))
     for node in "$@"; do kill -KILL "${pids[$node]}"; done
-    for node in "$@"; do
-        wait "${pids[$node]}" 2>/dev/null
-        unset "pids[$node]"
-    done
+    for node in "$@"; do await_end "$node"; done
     wait $writer
     acknowledged=$(<"$directory/acknowledged")
 }

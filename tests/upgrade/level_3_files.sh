@@ -7,8 +7,8 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 old=${1:?}
 new=${2:?}
-# shellcheck source=tests/upgrade/nodes.sh
-. tests/upgrade/nodes.sh
+# shellcheck source=tests/upgrade/versions.sh
+. tests/upgrade/versions.sh
 options=(--wal-max-bytes=64kb --keep-log=1)
 seed=${SEED:-$RANDOM}
 series=$directory/series

@@ -7,8 +7,8 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 old=${1:?}/quorum
 new=${2:?}/quorum
-# shellcheck source=tests/upgrade/nodes.sh
-. tests/upgrade/nodes.sh
+# shellcheck source=tests/upgrade/versions.sh
+. tests/upgrade/versions.sh
 nodes=(node-0 node-1 node-2)
 
 # ---- What is done between the steps ----

@@ -22,8 +22,8 @@ else
 fi
 old=${1:?}/quorum
 new=${2:?}/quorum
-# shellcheck source=tests/upgrade/nodes.sh
-. tests/upgrade/nodes.sh
+# shellcheck source=tests/upgrade/versions.sh
+. tests/upgrade/versions.sh
 declare -A password=()
 
 ask() { # node, command...

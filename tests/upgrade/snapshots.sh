@@ -7,8 +7,8 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 old=${1:?}/quorum
 new=${2:?}/quorum
-# shellcheck source=tests/upgrade/nodes.sh
-. tests/upgrade/nodes.sh
+# shellcheck source=tests/upgrade/versions.sh
+. tests/upgrade/versions.sh
 options=("${steady_leader[@]}" --snapshot-log-bytes=64kb) # so that the log alone does not do
 nodes=(released present third)
 

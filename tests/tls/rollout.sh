@@ -1,0 +1,37 @@
+# rollout.sh -- three nodes whose links are switched over while clients write. To be sourced after
+# nodes.sh. Goes to the temporary directory.
+# shellcheck shell=bash disable=SC2034,SC2154 # variables that it shares with other scripts
+released=$(tests/lib/released.sh)
+case $? in
+0 | 3) ;; # 3: the history lacks it, and what needs it is skipped
+*) give_up 'the released version cannot be built' ;;
+esac
+here=$PWD/tests/tls
+cd "$directory" || exit 1
+
+make_cluster n1 n2 n3
+restart_third() { # program, flags
+    stop_node n3
+    : >n3.log
+    start_node n3 "$@"
+}
+forget_logs() { for node in n1 n2 n3; do : >"$node.log"; done; }
+linked() { # how many links have been made with it since, with what
+    [ "$(cat n[123].log | grep -c "connected to node .*, with $2")" -ge "$1" ]
+}
+
+begin_writers() {
+    launch writers /usr/bin/python3 "$here/writers.py" "${redis[@]}"
+    check 'clients write on all nodes' wait_until 20 grep 'begun' writers.log
+}
+end_writers() {
+    stop_node writers
+    check 'no client has met an error or lost a write' grep '^0 errors, 0 lost, [1-9]' writers.log
+}
+# Of each node in turn, as an operator would.
+set_all() { # what it shows, option, value
+    for node in n1 n2 n3; do
+        check "$node $1" prints OK ask "$node" CONFIG SET "$2" "$3"
+        sleep 0.5
+    done
+}
