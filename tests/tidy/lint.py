@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""lint.py -- clang-tidy, shellcheck and pyflakes on every file that is new or changed since RELEASED.
+"""lint.py -- clang-tidy, shellcheck, pyflakes and tsc on every file that is new or changed since RELEASED.
 
     tests/tidy/lint.py [FILE]...        these files, changed or not
 
@@ -33,7 +33,12 @@ COMMANDS = {
     "shell": ["shellcheck", "--severity=warning", "--external-sources", "--source-path=SCRIPTDIR",
               "--format=gcc"],
     "python": ["pyflakes3"],
+    "console": ["tsc", "--allowJs", "--checkJs", "--noEmit", "--noUnusedLocals", "--skipLibCheck",
+                "--target", "es2022", "--lib", "es2022,dom,dom.iterable", "--typeRoots", "src/console"],
 }
+# The console has no type annotations, so only tsc's errors about names count: syntax errors, undefined
+# names, imports that a module does not export, missing modules, and unused names.
+NAME_ERRORS = r"1\d{3}|2304|2552|258[0-4]|266[23]|18004|2305|2459|246\d|2614|2724|2307|2792|6133|619[289]"
 
 
 def run(*command: str) -> str:
@@ -68,6 +73,8 @@ def language_of(path: Path) -> str | None:
     """None: nothing here checks it. Of headers, only what runs is worth a pass of its own."""
     if path.suffix == ".c":
         return "c"
+    if path.suffix == ".js":
+        return "console" if path.parent.name == "console" else None
     if path.suffix == ".h":
         text = path.read_text(encoding="utf-8")
         return "c" if "#ifndef" in text and re.search(r"^\{", text, re.MULTILINE) else None
@@ -94,8 +101,10 @@ def key_of(path: Path, language: str, command: list[str]) -> str:
     """Of the content of all that a check of a file reads, and of what checks it."""
     if language == "c":
         files = [Path(".clang-tidy"), *sorted(seen_with(path))]
+    elif language == "console":
+        files = sorted(path.parent.glob("*.js"))
     else:
-        files = [path, Path("tests/lib/shell.sh")] if language == "shell" else [path]
+        files = [path, *sorted(Path("tests/lib").glob("*.sh"))] if language == "shell" else [path]
     tool = Path(shutil.which(command[0]) or "").resolve().stat()
     digest = hashlib.sha256(f"{command} {tool.st_size} {tool.st_mtime_ns}".encode())
     for file in files:
@@ -113,7 +122,9 @@ def check(path: Path, language: str) -> str:
         return kept.read_text(encoding="utf-8")
     done = subprocess.run(command, capture_output=True, text=True, check=False, env=ENVIRONMENT)
     found = done.stdout.replace(f"{Path.cwd()}/", "").strip()
-    if done.returncode != 0 and not found:
+    if language == "console" and re.search(r"^\S+\(\d+,\d+\): error", found, re.MULTILINE):
+        found = "\n".join(re.findall(rf"^.*error TS(?:{NAME_ERRORS}):.*", found, re.MULTILINE))
+    elif done.returncode != 0 and not found:
         found = f"{path}: {command[0]} ends with status {done.returncode}: {done.stderr.strip()}"
     kept.write_text(found, encoding="utf-8")
     return found

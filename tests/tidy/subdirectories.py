@@ -48,6 +48,7 @@ CASES = [
       "kv/types/one.c": source("one.c", '#include "kv/types/one.h"\n#include "kv/types/two.h"'),
       "kv/types/two.c": source("two.c", '#include "kv/types/two.h"\n#include "kv/types/one.h"')},
      "kv: these include each other in a ring: one, two"),
+    ({"kv/unlisted/new.c": source("new.c", "")}, "src/README.md does not name src/kv/unlisted/"),
 ]
 # What make must compile for a target.
 BUILT = {"build/release/libkv.a": "src/kv/types/up.c",
@@ -69,7 +70,8 @@ def main():
         tree = Path(directory)
         for name in ("tests/tidy", "deps"):
             shutil.copytree(ROOT / name, tree / name)
-        for name in ("Makefile", "tests/tests.mk"):
+        (tree / "src").mkdir()
+        for name in ("Makefile", "tests/tests.mk", "src/README.md"):
             shutil.copy(ROOT / name, tree / name)
         for files, _ in CASES:
             for name, text in files.items():

@@ -263,6 +263,21 @@ rule_the_readme_names_files_that_exist() {
         done
 }
 
+# src/README.md names the layers and their subdirectories, and tests/README.md the kinds of tests.
+rule_the_readmes_name_every_folder() {
+    for folder in src/*/ src/*/*/ tests/*/; do
+        name=$(basename "$folder")
+        readme=${folder%%/*}/README.md
+        layer=$(basename "$(dirname "$folder")")
+        case $folder in
+        */__pycache__/) continue ;;
+        src/*/*/) row="^| \`$layer\` |.*\`$name\`" ;;
+        *) row="^|[^|]*\`$name\`" ;;
+        esac
+        grep -qs "$row" "$readme" || echo "$readme does not name $folder"
+    done
+}
+
 rule_fault_codes_have_a_row_and_a_test() {
     python3 tests/tidy/faults.py 2>&1
 }
