@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# run.sh -- a real cluster of three, judged by Redis and its clients.
+# run.sh -- a real cluster, judged by Redis and its clients.
 #
 #     redis-tests/run.sh build/release        the directory with quorum; what 'make test-redis' runs
 #     redis-tests/run.sh build/release side-by-side     no more than that, and a cluster of one as well
@@ -8,11 +8,12 @@
 # commands and bytes on a node and on a real redis-server, client libraries, Redis's own tools, and
 # what the README shows. At the end all nodes must hold the same. COUNT is how many commands are compared on
 # each connection, SEED where they begin. THIRD_QUORUM is another program for the third node.
+# With SHARDS=3, each node is a shard, and the clients use plain ports.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 build=$(cd "${1:?the directory with quorum is missing}" && pwd) || exit 1
-# shellcheck source=tests/lib/shell.sh
-. tests/lib/shell.sh
+# shellcheck source=tests/lib/nodes.sh
+. tests/lib/nodes.sh
 
 PATH=$(redis-tests/reference.sh "$build/../redis-reference") || { echo '0 passed, 1 failed'; exit 1; }
 part=${2:-all}
@@ -22,59 +23,32 @@ seed=${SEED:-1}
 # Debian's own: another interpreter in the PATH would not see Debian's client libraries.
 python=/usr/bin/python3
 export NODE_PATH=/usr/share/nodejs
-# No __pycache__ among the sources.
-export PYTHONDONTWRITEBYTECODE=1
 
-# The nodes shall have the options given here, whatever the environment has.
-for variable in $(compgen -e | grep '^QUORUM_'); do unset "$variable"; done
-
-directory=$(mktemp -d) || exit 1
-pids=()
-
-stop_all() {
-    [ ${#pids[@]} -eq 0 ] || kill -KILL "${pids[@]}" 2>/dev/null
-    wait 2>/dev/null
-    rm -rf "$directory"
-}
-trap stop_all EXIT
-trap 'exit 130' INT TERM
-
-find_free_ports 12
-raft=("${free_ports[@]:0:3}")
-http=("${free_ports[@]:3:3}")
-redis=("${free_ports[@]:6:3}")
-lone=("${free_ports[@]:9:3}")
-peers="node-1=localhost:${raft[0]},node-2=localhost:${raft[1]},node-3=localhost:${raft[2]}"
+nodes=(node-1 node-2 node-3)
+case ${SHARDS:-1} in
+1) sharded=() ;;
+3) sharded=(--shards) ;;
+*) give_up 'SHARDS must be 1 or 3' ;;
+esac
 
 # The last node computes as on an x86 processor without FMA, where functions of the C library round in
 # another way: no state may depend on that.
-start_node() { # 0, 1 or 2
-    local name=node-$(($1 + 1)) tunables=${GLIBC_TUNABLES-} program=$build/quorum
-    [ "$1" -ne 2 ] || tunables=glibc.cpu.hwcaps=-FMA,-AVX2,-FMA4
-    [ "$1" -ne 2 ] || program=${THIRD_QUORUM:-$program}
-    GLIBC_TUNABLES=$tunables "$program" "--id=$name" "--port=${raft[$1]}" "--http=${http[$1]}" "--redis=${redis[$1]}" \
-        "--data=$directory/$name" "--peers=$peers" >>"$directory/$name.log" 2>&1 &
-    pids[$1]=$!
-}
-
-start_lone_node() {
-    "$build/quorum" --id=lone "--port=${lone[0]}" "--http=${lone[1]}" "--redis=${lone[2]}" \
-        "--data=$directory/lone" --peers= >"$directory/lone.log" 2>&1 &
-    pids+=($!)
-}
-
-raft_field() { # port, field
-    timeout 10 redis-cli -p "$1" INFO raft | tr -d '\r' | sed -n "s/^raft_$2://p"
+start() { # node
+    if [ "$1" = node-3 ]; then
+        GLIBC_TUNABLES=glibc.cpu.hwcaps=-FMA,-AVX2,-FMA4 start_node "$1" "${THIRD_QUORUM:-$build/quorum}"
+    else
+        start_node "$1" "$build/quorum"
+    fi
 }
 
 # Sets leader and follower to the ports of two such nodes; false while there is no leader.
 find_roles() {
-    local port
+    local node
     leader='' follower=''
-    for port in "${redis[@]}"; do
-        case $(raft_field "$port" role) in
-        leader) leader=$port ;;
-        follower) follower=$port ;;
+    for node in "${nodes[@]}"; do
+        case $(info_of "$node" raft_role) in
+        leader) leader=${redis[$node]} leading_node=$node ;;
+        follower) follower=${redis[$node]} ;;
         esac
     done
     [ -n "$leader" ] && [ -n "$follower" ]
@@ -83,25 +57,24 @@ find_roles() {
 side_by_side() { # port, seed, protocol
     # A second for 200 commands is five times what it takes on a busy machine.
     timeout -k 10 $((60 + count / 200)) "$python" redis-tests/side_by_side/side_by_side.py \
-        --target-port "$1" --count "$count" --seed "$2" --protocol "$3"
+        --target-port "$1" --count "$count" --seed "$2" --protocol "$3" "${sharded[@]}"
 }
 
 pipelines() { # port, commands, further options...
     timeout -k 10 $((60 + $2 / 50)) "$python" redis-tests/side_by_side/pipelines.py \
-        --target-port "$1" --count "$2" "${@:3}"
+        --target-port "$1" --count "$2" "${@:3}" "${sharded[@]}"
 }
 
 # Kills the leader during a pipeline on a follower, and starts it again.
 check_pipelines_with_kill() { # commands, seed
-    local i
     wait_until 20 find_roles
-    for i in 0 1 2; do [ "${redis[i]}" != "$leader" ] || break; done
-    disown "${pids[i]}" # or the shell reports the signal
-    check 'the leader is killed' pipelines "$follower" "$1" --seed "$2" --kill "${pids[i]}"
-    kill -KILL "${pids[i]}" 2>/dev/null
-    start_node "$i"
-    check 'it returns as a follower' wait_until 20 prints follower raft_field "${redis[i]}" role
-    check 'it answers as Redis 7.0' wait_until 20 set_redis_version 7.0.15 "${redis[i]}"
+    local node=$leading_node
+    disown "${pids[$node]}" # or the shell reports the signal
+    check 'the leader is killed' pipelines "$follower" "$1" --seed "$2" --kill "${pids[$node]}"
+    kill -KILL "${pids[$node]}" 2>/dev/null
+    start "$node"
+    check 'it returns as a follower' wait_until 20 prints follower info_of "$node" raft_role
+    check 'it answers as Redis 7.0' wait_until 20 set_redis_version 7.0.15 "${redis[$node]}"
     wait_until 20 find_roles
 }
 
@@ -117,7 +90,7 @@ sample() { # port
 at_one_index() {
     local port
     states=''
-    for port in "${redis[@]}"; do
+    for port in "${ports[@]}"; do
         states+=$(timeout 10 redis-cli -p "$port" INFO raft | tr -d '\r' |
             sed -n 's/^raft_applied_index://p; s/^raft_state_hash://p' | paste -sd ' ')$'\n'
     done
@@ -140,9 +113,9 @@ never_apart() {
 all_agree() { # what each is asked, command that gets the port...
     local what=$1 port first
     shift
-    first=$("$@" "${redis[0]}")
+    first=$("$@" "${ports[0]}")
     [ "$(wc -l <<<"$first")" -ge 3 ] || { echo "too little: $first"; return 1; }
-    for port in "${redis[@]:1}"; do
+    for port in "${ports[@]:1}"; do
         diff <(echo "$first") <("$@" "$port") || { echo "$what differs on $port"; return 1; }
     done
 }
@@ -153,16 +126,29 @@ keyspace() { # port
     timeout 10 redis-cli -p "$1" DEBUG DIGEST
 }
 
+finish() {
+    local node
+    if [ ${#sharded[@]} -eq 0 ]; then # a shard of one node has no replica to compare with
+        check 'state hash at the same applied index' same_hashes
+        check 'states never came apart, one node being without FMA' never_apart
+    fi
+    for node in "${nodes[@]}"; do check "$node still runs" kill -0 "${pids[$node]}"; done
+    nodes_end
+    exit
+}
+
 # ---- The run ----
 
-for i in 0 1 2; do start_node $i; done
-if ! wait_until 20 find_roles; then
-    tail -n 30 "$directory"/*.log
-    echo '  FAILED: no leader within 20 s'
-    echo '0 passed, 1 failed'
-    exit 1
+if [ ${#sharded[@]} -eq 0 ]; then
+    make_cluster "${nodes[@]}"
+    for node in "${nodes[@]}"; do start "$node"; done
+    wait_until 20 find_roles || must 'the nodes elect a leader' false
+else
+    start_shards "$build" "${nodes[@]}"
+    leader=${redis[node-1]} follower=${redis[node-2]} # every node leads its own shard
 fi
-echo "three nodes: Redis on ${redis[*]}, HTTP on ${http[*]}; the leader is on $leader"
+ports=("${redis[node-1]}" "${redis[node-2]}" "${redis[node-3]}")
+web=("${http[node-1]}" "${http[node-2]}" "${http[node-3]}")
 
 # The reference is a Redis 7.0. Where later versions answer differently, the nodes follow redis-version.
 set_redis_version() { # version, ports...
@@ -173,45 +159,51 @@ set_redis_version() { # version, ports...
 }
 
 # First, since it empties the databases.
-check 'the nodes answer as Redis 7.0' set_redis_version 7.0.15 "${redis[@]}"
+check 'the nodes answer as Redis 7.0' set_redis_version 7.0.15 "${ports[@]}"
 echo "== Side by side with redis-server, $count commands each, SEED=$seed"
 check "leader, RESP2" side_by_side "$leader" "$seed" 2
 check "follower, RESP3" side_by_side "$follower" $((seed + 1)) 3
 echo '== Deep pipelines of mixed commands, side by side with redis-server'
 check 'leader' pipelines "$leader" $((count / 8)) --seed "$seed" --peer-port "$follower"
-check 'follower' pipelines "$follower" $((count / 8)) --seed $((seed + 1))
-check 'leadership is transferred' pipelines "$follower" $((count / 16)) --seed $((seed + 2)) \
-    --transfer "${redis[@]}"
-check_pipelines_with_kill $((count / 40)) $((seed + 3))
+if [ ${#sharded[@]} -eq 0 ]; then
+    check 'follower' pipelines "$follower" $((count / 8)) --seed $((seed + 1))
+    check 'leadership is transferred' pipelines "$follower" $((count / 16)) --seed $((seed + 2)) \
+        --transfer "${ports[@]}"
+    check_pipelines_with_kill $((count / 40)) $((seed + 3))
+fi
 if [ "$part" = side-by-side ]; then
-    start_lone_node
-    check 'a cluster of one leads itself' wait_until 20 prints leader raft_field "${lone[2]}" role
-    check 'it answers as Redis 7.0' set_redis_version 7.0.15 "${lone[2]}"
-    check "a cluster of one, RESP2" side_by_side "${lone[2]}" $((seed + 2)) 2
-    check "a cluster of one, RESP3" side_by_side "${lone[2]}" $((seed + 3)) 3
-    check 'a cluster of one, pipelines' pipelines "${lone[2]}" "$count" --seed $((seed + 4))
-    check 'state hash at the same applied index' same_hashes
-    check 'states never came apart, one node being without FMA' never_apart
-    checks_end
-    exit
+    if [ ${#sharded[@]} -eq 0 ]; then
+        make_cluster lone
+        start_nodes "$build/quorum" lone
+        check 'it answers as Redis 7.0' set_redis_version 7.0.15 "${redis[lone]}"
+        check "a cluster of one, RESP2" side_by_side "${redis[lone]}" $((seed + 2)) 2
+        check "a cluster of one, RESP3" side_by_side "${redis[lone]}" $((seed + 3)) 3
+        check 'a cluster of one, pipelines' pipelines "${redis[lone]}" "$count" --seed $((seed + 4))
+    fi
+    finish
 fi
 timeout 10 redis-cli -p "$leader" FLUSHALL >"$directory/flushall"
 echo '== Conversations, word for word with redis-server'
 counted 180 "$python" redis-tests/side_by_side/conversations.py --target-port "$leader"
 echo '== Keyspace notifications and messages, word for word with redis-server'
-counted 180 "$python" redis-tests/side_by_side/events.py --target-port "$leader" --listen-port "$follower"
-counted 180 "$python" redis-tests/side_by_side/events.py --target-port "$follower" --listen-port "$follower"
-check 'the nodes answer as Redis 7.4 again' set_redis_version 7.4.0 "${redis[@]}"
+counted 180 "$python" redis-tests/side_by_side/events.py --target-port "$leader" --listen-port "$follower" \
+    "${sharded[@]}"
+counted 180 "$python" redis-tests/side_by_side/events.py --target-port "$follower" --listen-port "$follower" \
+    "${sharded[@]}"
+check 'the nodes answer as Redis 7.4 again' set_redis_version 7.4.0 "${ports[@]}"
 timeout 10 redis-cli -p "$leader" FLUSHALL >"$directory/flushall"
-echo '== The debugger of scripts, word for word with redis-server'
-counted 180 "$python" redis-tests/side_by_side/debugger.py --target-port "$leader"
-counted 180 "$python" redis-tests/side_by_side/debugger.py --target-port "$follower"
+# Its scripts use undeclared keys, and the debugger has only the keys of its node's shard.
+if [ ${#sharded[@]} -eq 0 ]; then
+    echo '== The debugger of scripts, word for word with redis-server'
+    counted 180 "$python" redis-tests/side_by_side/debugger.py --target-port "$leader"
+    counted 180 "$python" redis-tests/side_by_side/debugger.py --target-port "$follower"
+fi
 others=()
-for port in "${redis[@]}"; do [ "$port" = "$follower" ] || others+=("$port"); done
+for port in "${ports[@]}"; do [ "$port" = "$follower" ] || others+=("$port"); done
 timeout 10 redis-cli -p "$leader" FLUSHALL >"$directory/flushall"
 
 echo '== What the README shows'
-counted 180 redis-tests/readme.sh "${redis[@]}" "${http[@]}"
+counted 180 redis-tests/readme.sh "${ports[@]}" "${web[@]}"
 echo '== A Python client, redis-py'
 counted 180 "$python" redis-tests/clients/client_python.py "$follower" "${others[@]}"
 echo '== A JavaScript client, node-redis'
@@ -221,19 +213,12 @@ counted 180 php redis-tests/clients/client_php.php "$follower"
 echo '== A Ruby client, ruby-redis'
 counted 180 ruby redis-tests/clients/client_ruby.rb "$follower"
 echo "== HTTP clients: Python's, curl, wrk; then node's"
-counted 180 "$python" redis-tests/clients/http_clients.py "${http[0]}"
-counted 180 node redis-tests/clients/http_node.js "${http[1]}"
+counted 180 "$python" redis-tests/clients/http_clients.py "${web[0]}"
+counted 180 node redis-tests/clients/http_node.js "${web[1]}"
 echo "== Redis's own tools"
 counted 180 redis-tests/tools.sh "$follower"
 
 echo '== All nodes hold the same'
 check 'values of 200 sample keys' all_agree values sample
-check 'number and digest of all keys' all_agree keys keyspace
-check 'state hash at the same applied index' same_hashes
-check 'states never came apart, one node being without FMA' never_apart
-for i in 0 1 2; do
-    check "node-$((i + 1)) still runs" kill -0 "${pids[i]}"
-done
-
-if [ "$checks_failed" -ne 0 ]; then tail -n 20 "$directory"/node-?.log; fi
-checks_end
+[ ${#sharded[@]} -ne 0 ] || check 'number and digest of all keys' all_agree keys keyspace
+finish

@@ -9,6 +9,7 @@
 #     tests/run_all.sh --check           the quick stages of 'make check' instead
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
+unset SHARDS # each stage names its own
 
 root=${BUILD_ROOT:-build}
 logs=$root/test-logs
@@ -117,7 +118,7 @@ make_beside() { # name, mode, what to build, what to make of it...
 
 together() {
     local name
-    # By process ID, because a bare 'wait' would also wait for lint. Some have been waited for.
+    # By process ID, because a bare 'wait' would also wait for the idle work. Some have been waited for.
     [ ${#started_jobs[@]} -eq 0 ] || wait "${started_jobs[@]}" 2>/dev/null
     started_jobs=()
     for name in "${started[@]}"; do
@@ -194,64 +195,83 @@ if [ "${1:-}" = --check ]; then
     exit
 fi
 
-stage format tests/tidy/format.sh
-# Lint's packages are installed while tidy builds, and before any other stage installs its own: two
-# installations cannot run at once.
-if is_selected lint; then
+release=("${make[@]}" "BUILD=$root/release")
+asan=("${make[@]}" MODE=asan "BUILD=$root/asan")
+idle=(chrt --idle 0)
+"${idle[@]}" true 2>/dev/null || idle=(nice -n 19)
+
+# Tests with real processes mostly wait. The CPU time that they leave goes to work without deadlines,
+# which the scheduler interrupts whenever a test needs the CPU. If a build fails, so does its stage.
+idle_builds() {
+    local commit units=(tests/unit/*) threaded
+    for commit in 8cfcecd 85071259 01113e35; do "${idle[@]}" tests/lib/released.sh $commit; done
+    mapfile -t threaded < <(tests/threaded.py | cut -d ' ' -f 1)
+    "${idle[@]}" "${make[@]}" MODE=tsan "BUILD=$root/tsan" "${threaded[@]/#/$root/tsan/unit-}"
+    "${idle[@]}" "${asan[@]}" "${units[@]/#tests\/unit\//$root/asan/unit-}" fuzz-targets "$root/asan/simulator"
+    "${idle[@]}" "${make[@]}" MODE=sim "BUILD=$root/sim" "$root/sim/simulator"
+}
+
+# Calls "$1 name command..." for each stage that has no deadline.
+each_idle_stage() {
+    local jobs
+    jobs=JOBS=$(nproc)
+    "$1" sim "${release[@]}" sim SEED=1 SEEDS=1000 "$jobs"
+    "$1" "sim (shards)" "${release[@]}" sim SHARDS=3 SEED=1 SEEDS=160 "$jobs"
+    "$1" "sim (leases)" "${release[@]}" sim CLOCKS=wild SEED=1 SEEDS=100 "$jobs"
+    "$1" "sim (asan)" "${asan[@]}" sim SEED=1 SEEDS=300 "$jobs"
+    "$1" "sim (shards, asan)" "${asan[@]}" sim SHARDS=3 SEED=1 SEEDS=16 "$jobs"
+    "$1" lint tests/tidy/lint.py
+}
+run_idle() { ! is_selected "$1" || stage_seconds=3600 run_stage "$1" "${idle[@]}" "${@:2}"; }
+count_idle() { ! is_selected "$1" || count_stage "$1"; }
+
+if [ ${#selected[@]} -eq 0 ]; then
+    echo '== building'
+    # Packages are installed during the build and before any stage, since two installations cannot
+    # run at once. A stage reports the packages that it lacks.
     "${make[@]}" deps
-    deps/install.sh lint && deps/install.sh lint-c &
+    for scope in format lint lint-c suite; do deps/install.sh $scope; done &
+    "${release[@]}" integration-programs upgrade-programs quarantine-programs \
+        "$root/release/make-manual" "$root/release/sim-storage" >"$logs/build.log" 2>&1
+    wait
+    exec {idle_work}< <(
+        idle_builds >>"$logs/build.log" 2>&1
+        echo built
+        each_idle_stage run_idle
+    )
 fi
-stage tidy "${make[@]}" "BUILD=$root/release" tidy
-stage "tidy sees subdirectories" tests/tidy/subdirectories.py
-wait
-# Lint uses the CPU time that other stages leave, and is counted at the end.
-if is_selected lint; then
-    idle=(chrt --idle 0)
-    "${idle[@]}" true 2>/dev/null || idle=(nice -n 19)
-    exec {lint_done}< <(stage_seconds=3600 run_stage lint "${idle[@]}" tests/tidy/lint.py)
-fi
-stage version tests/version/run.sh
-threaded_stages
-unit_stages
-make_beside "fuzz corpora" asan fuzz-targets fuzz-replay
-make_beside "sim storage" release "$root/release/sim-storage" \
-    sim-storage SEEDS=250 EXHAUSTIVE=71 SIM_FLAGS=--floors
-together
-stage sim "${make[@]}" "BUILD=$root/release" sim SEED=1 SEEDS=1000 "JOBS=$(nproc)"
-stage "sim (shards)" "${make[@]}" "BUILD=$root/release" sim-shards SEED=1 SEEDS=160 "JOBS=$(nproc)"
-stage "sim (leases)" "${make[@]}" "BUILD=$root/release" sim CLOCKS=wild SEED=1 SEEDS=100
-stage "sim (asan)" "${make[@]}" MODE=asan "BUILD=$root/asan" sim SEED=1 SEEDS=300 "JOBS=$(nproc)"
-stage "sim (shards, asan)" "${make[@]}" MODE=asan "BUILD=$root/asan" sim-shards SEED=1 SEEDS=16 \
-    "JOBS=$(nproc)"
-# All of them take an hour ('make mutants'); what is built by now notices a few.
-stage "mutants (sample)" tests/mutants/run.py --sample 2 --mode asan
-for part in 1/2 2/2; do # they wait most of the time
+
+# Real processes. Those that need an old release come late, when it is built.
+lanes=$((lanes + 1))
+for part in 1/2 2/2; do
     make_beside "integration $part" release integration-programs test-integration "PART=$part"
 done
-lanes=$((lanes + 1)) # compose and kubernetes wait for one image, and then for containers
 # The image would otherwise repeat the optimized build, which takes minutes.
 export IMAGE_MAKEFLAGS='FLAGS_release=-O0 FLAGS_whole= LINK_FLAGS='
 make_beside compose release "$root/release/quorum" test-compose
-make_beside upgrade release upgrade-programs test-upgrade
 make_beside metrics release metrics-programs test-metrics
 make_beside kubernetes release "$root/release/quorum" test-kubernetes
-make_beside chaos release "$root/release/chaos" chaos RUNS=2 SECONDS=15
-make_beside redis release "$root/release/quorum" test-redis
+# An even seed selects five nodes. The stage "upgrade" has three campaigns with three nodes.
+make_beside chaos release "$root/release/chaos" chaos SECONDS=15 SEED=$((RANDOM * 2))
+make_beside "chaos (shards)" release "$root/release/chaos" chaos SHARDS=3 SECONDS=12
+make_beside redis release "$root/release/quorum" test-redis COUNT=14000
+make_beside "redis (shards)" release "$root/release/quorumctl" test-redis SHARDS=3 COUNT=6000 SEED=5
+make_beside programs release "$root/release/quorum" test-programs
+make_beside "programs (shards)" release "$root/release/quorum" test-programs SHARDS=3 PROGRAMS=any
+make_beside upgrade release upgrade-programs test-upgrade
+beside "upgrade to shards" tests/shards/upgrade.py "$root/release"
+beside "upgrade of shards" tests/shards/upgrade_sharded.py "$root/release"
 make_beside console release "$root/release/quorum" test-console
-make_beside "console of shards" release "$root/release/quorum" test-console-shards
+make_beside "console of shards" release "$root/release/quorum" test-console SHARDS=3
 make_beside "backup of shards" release "$root/release/wall_clock_preload.so" test-backup-shards
 make_beside proxies release "$root/release/quorum" test-proxies
 make_beside contract release "$root/release/quorum" test-contract
 make_beside quarantine release quarantine-programs test-quarantine
-make_beside programs release "$root/release/quorum" test-programs
 make_beside finding release "$root/release/quorum" test-finding
 make_beside manual release "$root/release/make-manual" test-manual
 make_beside "docs of commands and options" release "$root/release/make-manual" test-reference
 make_beside quorumctl release "$root/release/quorumctl" test-quorumctl
-together
-stage "integration alone" "${make[@]}" "BUILD=$root/release" test-integration PART=alone
-stage "sharded upgrade" tests/shards/upgrade_sharded.py "$root/release"
-stage "redis suite (sample)" redis-tests/suite/quick.sh "$root/release" "$root/redis-suite"
+beside "redis suite (sample)" redis-tests/suite/quick.sh "$root/release" "$root/redis-suite"
 beside "export and import" tests/export/run.sh "$root/release"
 beside "docs examples" tests/docs/examples.py "$root/release"
 beside "docs runner" "${pytest[@]}" tests/docs/test_examples.py
@@ -276,12 +296,32 @@ beside "tls beside plain" tests/tls/beside.sh "$root/release"
 beside "check-config" tests/tls/check_config.sh "$root/release"
 beside "tls links" tests/tls/links.sh "$root/release"
 beside "cluster secret" tests/tls/secret.sh "$root/release"
+beside install tests/package/install.sh "$root/release"
+make_beside demo release all demo
+beside format tests/tidy/format.sh
+make_beside tidy release "$root/release/quorum" tidy
+beside "tidy sees subdirectories" tests/tidy/subdirectories.py
+beside version tests/version/run.sh
 together
-stage install tests/package/install.sh "$root/release"
-stage demo "${make[@]}" "BUILD=$root/release" demo
-if is_selected lint; then
-    read -r -u "$lint_done" # until the end of the pipe
-    count_stage lint
-fi
+lanes=$((lanes - 1))
 
+[ ${#selected[@]} -ne 0 ] || read -r -u "$idle_work" # two makes must not build the same files
+stage "integration alone" "${release[@]}" test-integration PART=alone
+
+# These stages keep the CPU busy, and have deadlines.
+make_beside "sim storage" release "$root/release/sim-storage" \
+    sim-storage SEEDS=250 EXHAUSTIVE=71 SIM_FLAGS=--floors
+threaded_stages
+unit_stages
+make_beside "fuzz corpora" asan fuzz-targets fuzz-replay
+together
+# All of them take an hour ('make mutants'); what is built by now notices a few.
+stage "mutants (sample)" tests/mutants/run.py --sample 2 --mode asan
+
+if [ ${#selected[@]} -eq 0 ]; then
+    read -r -u "$idle_work" # until the end of the pipe
+else
+    each_idle_stage run_idle
+fi
+each_idle_stage count_idle
 summarize

@@ -3,7 +3,7 @@
 .PHONY: check test unit integration-programs test-integration test-redis test-redis-suite test-programs \
         test-finding test-links test-moving side-by-side test-package test-console test-compose test-cgroup \
         upgrade-programs test-upgrade test-contract test-hardened \
-        contract-list test-arm64 test-kubernetes metrics-programs test-metrics sim sim-shards sim-storage mutants chaos fuzz \
+        contract-list test-arm64 test-kubernetes metrics-programs test-metrics sim sim-storage mutants chaos fuzz \
         fuzz-targets fuzz-replay coverage bench bench-quick bench-growth bench-snapshots tidy check-format \
         bench-release mutants-sample lint format quarantine-programs test-quarantine test-careless
 
@@ -13,6 +13,15 @@ check:                                   ## run the most useful tests, in about 
 test:                                    ## run every test that CI runs
 	@deps/install.sh build test
 	@MAKEFLAGS= tests/run_all.sh
+
+# SHARDS=3 runs these targets on three shards, and so does TARGET-shards.
+SHARDABLE := sim chaos side-by-side test-redis test-redis-suite test-programs test-upgrade test-console \
+             test-compose
+.PHONY: $(SHARDABLE:%=%-shards)
+$(SHARDABLE:%=%-shards):
+	@$(MAKE) --no-print-directory $(@:%-shards=%) SHARDS=3
+# $(call by_shards,TEXT FOR THREE SHARDS,TEXT FOR ONE), for recipes.
+by_shards = $(if $(filter-out 1 3,$(SHARDS)),$(error SHARDS must be 1 or 3),$(if $(filter 3,$(SHARDS)),$(1),$(2)))
 
 # ---- Unit tests: one binary a directory, linked against the layers below it and nothing else ----
 
@@ -52,13 +61,11 @@ SIM_MODE := $(if $(filter release,$(MODE)),sim,$(MODE))
 $(BUILD)/simulator: $(call objects,$(wildcard tests/sim/lab*.c tests/sim/sim_*.c) $(CHECKER)) \
                     $(call archives,$(LAYERS_client))
 	$(call link,-lcrypto -lm)
-sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n]
+sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3]
 	@$(MAKE) --no-print-directory MODE=$(SIM_MODE) BUILD=$(dir $(BUILD))$(SIM_MODE) \
 	    $(dir $(BUILD))$(SIM_MODE)/simulator
-	@SEED=$(SEED) SEEDS=$(SEEDS) JOBS=$(JOBS) HISTORY=$(HISTORY) CLOCKS=$(CLOCKS) \
+	@SEED=$(SEED) SEEDS=$(SEEDS) JOBS=$(JOBS) HISTORY=$(HISTORY) CLOCKS=$(CLOCKS) $(call by_shards,WITH_SHARDS=1) \
 	    $(dir $(BUILD))$(SIM_MODE)/simulator
-sim-shards:                              ## the same with several shards and constant moves of slots
-	@WITH_SHARDS=1 $(MAKE) --no-print-directory sim
 
 # The storage code on a simulated disk: its own file calls and waits are wrapped by the linker.
 comma := ,
@@ -116,7 +123,7 @@ $(BUILD)/integration: $(call objects,$(wildcard tests/integration/*.c) $(HARNESS
                       | $(PRELOADED)
 	$(call link,-lhiredis -lsqlite3 -lpthread)
 integration-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/integration
-test-integration: integration-programs   ## kill, pause, restart and add real nodes; TEST="start of a name" or PART=1/2
+test-integration: integration-programs   ## kill, pause, restart and add real nodes; TEST="start of a name" PART=1/2 SHARDS=3
 	$(BUILD)/integration $(BUILD)/quorum $(if $(TEST),"$(TEST)")
 # The server with commands that kill it.
 $(BUILD)/quorum-fatal: $(BUILD)/src/server/main.o $(BUILD)/tests/quarantine/fatal_commands.o \
@@ -143,36 +150,24 @@ test-reference: $(REFERENCE)             ## fail if the command or option refere
 	@tests/docs/stale.sh $(REFERENCE)
 test-quorumctl: $(BUILD)/quorumctl       ## test quorumctl with terminals, signals and other programs
 	pytest-3 --build=$(BUILD) tests/tools/test_quorumctl.py
-test-redis: $(BUILD)/quorum              ## compare replies with a real redis-server, and test client libraries
+test-redis: $(BUILD)/quorum $(BUILD)/quorumctl    ## compare replies with a real redis-server, and test client libraries: SHARDS=3
 	redis-tests/run.sh $(BUILD)
-side-by-side: $(BUILD)/quorum            ## compare random commands with redis-server: COMMANDS=100000 SEED=1
+side-by-side: $(BUILD)/quorum $(BUILD)/quorumctl    ## compare random commands with redis-server: COMMANDS=100000 SEED=1 SHARDS=3
 	@deps/install.sh build test
-	COUNT=$$(($(or $(COMMANDS),100000) / 4)) SEED=$(or $(SEED),1) redis-tests/run.sh $(BUILD) side-by-side
-test-programs: $(BUILD)/quorum           ## run locks and job queues while the leader is killed
+	COUNT=$$(($(or $(COMMANDS),100000) / $(call by_shards,2,4))) SEED=$(or $(SEED),1) \
+	    redis-tests/run.sh $(BUILD) side-by-side
+test-programs: $(BUILD)/quorum           ## run locks and job queues while the leader is killed: SHARDS=3 PROGRAMS=rq
 	@deps/install.sh test
-	redis-tests/programs/programs.py $(BUILD)
+	redis-tests/programs/programs.py $(BUILD) $(call by_shards,--shards) $(PROGRAMS)
 test-finding: $(BUILD)/quorum            ## run Sentinel and Cluster clients while the leader is killed: KILLS=2
 	@deps/install.sh build test
 	redis-tests/finding/finding.py $(BUILD)
-test-redis-suite: $(BUILD)/quorum        ## run Redis's own test suite: TARGETS=one,leader,follower UNITS= INSIDE=1 OWN=1
+test-redis-suite: $(BUILD)/quorum        ## run Redis's own test suite: TARGETS=one,leader,follower UNITS= INSIDE=1 OWN=1 SHARDS=3
 	@deps/install.sh suite
 	redis-tests/suite/fetch.sh build/redis-suite
 	PATH="$$(redis-tests/reference.sh build/redis-reference)" \
 	    redis-tests/suite/suite.py $(BUILD) build/redis-suite $(if $(TARGETS),--targets $(TARGETS)) \
-	    $(if $(UNITS),--units $(UNITS)) $(if $(INSIDE),--debug) $(if $(OWN),--own)
-.PHONY: test-redis-suite-shards side-by-side-shards test-programs-shards
-test-redis-suite-shards: $(BUILD)/quorum ## run Redis's own test suite on the plain port of three shards: UNITS=
-	@deps/install.sh suite
-	redis-tests/suite/fetch.sh build/redis-suite
-	PATH="$$(redis-tests/reference.sh build/redis-reference)" \
-	    redis-tests/suite/suite.py $(BUILD) build/redis-suite --shards $(if $(UNITS),--units $(UNITS))
-side-by-side-shards: $(BUILD)/quorum     ## compare the plain port of three shards with redis-server: COMMANDS=100000 SEED=1
-	@deps/install.sh build test
-	PATH="$$(redis-tests/reference.sh build/redis-reference)" \
-	    redis-tests/side_by_side/sharded.py $(BUILD) $(or $(COMMANDS),100000) $(or $(SEED),1)
-test-programs-shards: $(BUILD)/quorum    ## run locks and job queues while a shard is added and a leader is killed
-	@deps/install.sh test
-	redis-tests/programs/programs.py $(BUILD) --shards
+	    $(if $(UNITS),--units $(UNITS)) $(if $(INSIDE),--debug) $(if $(OWN),--own) $(call by_shards,--shards)
 .PHONY: test-redis-cluster test-cluster-clients
 test-redis-cluster: $(BUILD)/quorum      ## run Redis's own cluster tests against shards: UNITS="00 25"
 	@deps/install.sh build test suite
@@ -186,22 +181,19 @@ $(BUILD)/rolling: $(call objects,tests/upgrade/rolling.c $(filter-out %/main.c t
                     tests/integration/writers.c) $(call archives,base) | $(PRELOADED)
 	$(call link,-lhiredis -lsqlite3 -ljansson -lpthread -lm)
 upgrade-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/chaos $(BUILD)/rolling
-test-upgrade: upgrade-programs           ## test upgrades from each release: UPGRADES=1 RELEASES=commit
-	UPGRADES=$(UPGRADES) tests/upgrade/run.sh $(BUILD)
+test-upgrade: upgrade-programs           ## test upgrades from each release: UPGRADES=1 RELEASES=commit SHARDS=3
+	$(call by_shards,tests/shards/upgrade.py $(BUILD) && tests/shards/upgrade_sharded.py, \
+	    UPGRADES=$(UPGRADES) tests/upgrade/run.sh) $(BUILD)
 metrics-programs: $(BUILD)/quorum $(PRELOADED)
 test-metrics: metrics-programs           ## test the metrics, alerts and dashboard with a real Prometheus
 	tests/metrics/run.sh $(BUILD) build/prometheus
 test-contract: $(BUILD)/quorum $(BUILD)/quorumctl    ## check that everything the releases offered to programs still works
 	tests/contract/contract.py check $(BUILD)
-test-console: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the web console in a browser; PICTURES=all saves every screenshot
-	PICTURES=$(PICTURES) tests/console/console.py $(BUILD) build/console
+test-console: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the web console in a browser; PICTURES=all saves every screenshot; SHARDS=3
+	PICTURES=$(PICTURES) tests/console/$(call by_shards,shards,console).py $(BUILD) build/console
 .PHONY: test-shards-control
 test-shards-control: $(BUILD)/quorum $(BUILD)/quorumctl    ## test quorumctl rebalance and shard with real nodes
 	pytest-3 --build=$(BUILD) tests/shards/test_control.py
-
-.PHONY: test-console-shards
-test-console-shards: $(BUILD)/quorum     ## test the web console of a sharded cluster
-	tests/console/shards.py $(BUILD) build/console
 .PHONY: test-proxies
 test-proxies: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the HTTP API and the console behind nginx
 	tests/console/proxies.py $(BUILD) build/nginx
@@ -222,18 +214,13 @@ test-hardened: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the documented proc
 	tests/tls/hardened.sh $(BUILD)
 test-kubernetes: $(BUILD)/quorum         ## check the Kubernetes manifests, and run their pods as containers
 	tests/kubernetes/run.sh $(BUILD)
-.PHONY: test-helm test-compose-shards test-upgrade-shards
+.PHONY: test-helm
 test-helm: $(BUILD)/quorum               ## check the Helm chart, and run its pods as containers; builds Helm unless HELM=path
 	@deps/install.sh build test
 	tests/kubernetes/helm.sh $(BUILD)
-test-compose-shards: $(BUILD)/quorumctl  ## test conf/compose-shards.yml, if a container engine is available
-	tests/compose/shards.sh $(BUILD)
 .PHONY: test-import-shards
 test-import-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## test imports into shards, and from a whole Redis Cluster
 	pytest-3 --build=$(BUILD) tests/shards/test_shard_import.py
-test-upgrade-shards: $(BUILD)/quorum $(BUILD)/quorumctl    ## upgrade 0.2.0 and add shards; upgrade three shards of 0.3.0
-	tests/shards/upgrade.py $(BUILD)
-	tests/shards/upgrade_sharded.py $(BUILD)
 .PHONY: test-shard-definitions
 test-shard-definitions: $(BUILD)/quorum  ## check that shards share users, functions, scripts and options
 	pytest-3 --build=$(BUILD) tests/clients/test_shared_definitions.py
@@ -258,8 +245,8 @@ test-package:                            ## install the Debian package in a fres
 test-arm64: $(BUILD)/quorum              ## run an arm64 node under qemu with amd64 nodes: COMMANDS=20000 SEED=1
 	@deps/install.sh build test arm64
 	COUNT=$$(($(or $(COMMANDS),20000) / 4)) SEED=$(or $(SEED),1) tests/arm64/run.sh $(BUILD) build/arm64
-test-compose:                            ## test docker-compose.yml, if a container engine is available
-	tests/compose/run.sh
+test-compose: $(if $(filter 3,$(SHARDS)),$(BUILD)/quorumctl)    ## test the compose files, if a container engine is available: SHARDS=3
+	tests/compose/$(call by_shards,shards.sh $(BUILD),run.sh)
 test-cgroup: $(BUILD)/quorum $(BUILD)/quorumctl    ## run nodes in Docker at 70 % of a memory limit: LIMIT=512 (MB)
 	@deps/install.sh build test
 	tests/bench/peaks.py $(BUILD)/quorum --limit $(or $(LIMIT),512)
@@ -268,11 +255,8 @@ test-cgroup: $(BUILD)/quorum $(BUILD)/quorumctl    ## run nodes in Docker at 70 
 $(BUILD)/chaos: $(call objects,$(wildcard tests/chaos/*.c tests/chaos/shards/*.c) $(CHECKER) $(HARNESS) \
                   tests/integration/membership.c) $(call archives,base) | $(PRELOADED)
 	$(call link,-lhiredis -lsqlite3 -ljansson -lpthread -lm)
-chaos: $(BUILD)/quorum $(BUILD)/chaos    ## inject faults into real nodes and check linearizability: RUNS=1 SECONDS=20 SEED=n
-	$(BUILD)/chaos $(BUILD)/quorum
-.PHONY: chaos-shards
-chaos-shards: $(BUILD)/quorum $(BUILD)/chaos    ## the same with three shards whose slots move all the time: RUNS=1 SECONDS=12 SEED=n
-	$(BUILD)/chaos $(BUILD)/quorum --shards
+chaos: $(BUILD)/quorum $(BUILD)/chaos    ## inject faults into real nodes and check linearizability: RUNS=1 SECONDS=20 SEED=n SHARDS=3
+	$(BUILD)/chaos $(BUILD)/quorum $(call by_shards,--shards)
 $(BUILD)/linear: $(call objects,$(wildcard tests/linear/*.c)) $(call archives,base)
 	$(call link,-lm)
 
@@ -318,7 +302,7 @@ tidy: $(call archives,$(PURE))           ## check the rules for layers, purity a
 	tests/tidy/tidy.sh $(BUILD)
 check-format:                            ## fail if clang-format would change a file
 	@tests/tidy/format.sh
-lint:                                    ## run clang-tidy, shellcheck and pyflakes on files changed since the release
+lint:                                    ## run clang-tidy, shellcheck, pyflakes and tsc on files changed since the release
 	@tests/tidy/lint.py
 format:                                  ## format every C file with clang-format
 	clang-format-14 -i $$(git ls-files -co --exclude-standard '*.[ch]')

@@ -159,7 +159,8 @@ async function information(client) {
     await equal('ROLE', client.role().then((one) => one.role), 'master');
     await equal('TIME', client.time().then((one) => Math.abs(one - Date.now()) < 60000), true);
     await equal('DBSIZE', client.dbSize().then((size) => size > 0), true);
-    await equal('WAIT', client.wait(1, 1000).then((count) => count >= 1), true);
+    // The shards of this test have one node each, so they have no replicas.
+    await equal('WAIT', client.wait(1, 1000).then((count) => count >= 1), process.env.SHARDS !== '3');
 }
 
 async function main() {

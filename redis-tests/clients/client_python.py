@@ -7,6 +7,7 @@ Works through the node on the first port, best a follower; the others are looked
 that every node answers alike. The last line is "N passed, N failed".
 """
 
+import os
 import sys
 import threading
 import time
@@ -268,6 +269,7 @@ def connections(checks, client, ports):
 
 
 # What tools read: redis-py's own users, RedisInsight, redis_exporter, ioredis.
+HAS_REPLICAS = os.environ.get("SHARDS") != "3"  # the shards of this test have one node each
 INFO_FIELDS = {
     "redis_version": str, "redis_mode": str, "redis_build_id": int, "os": str, "process_id": int,
     "run_id": str, "tcp_port": int, "uptime_in_seconds": int, "uptime_in_days": int,
@@ -301,14 +303,16 @@ def information(checks, client, ports):
     for port in ports:
         replication = connect(port).info("replication")
         checks.equal("role, for every node takes writes", replication["role"], "master")
-        if "master_link_status" not in replication:
+        if not HAS_REPLICAS:
+            checks.equal("connected_slaves", replication["connected_slaves"], 0)
+        elif "master_link_status" not in replication:
             leaders += 1
             first = replication["slave0"]
             checks.equal("slave0 of INFO", sorted(first), ["ip", "lag", "offset", "port", "state"])
         else:
             checks.equal("master_link_status", replication["master_link_status"], "up")
             checks.holds("master_port", replication["master_port"] in ports)
-    checks.equal("one leader among all", leaders, 1 if len(ports) > 1 else leaders)
+    checks.equal("one leader among all", leaders, int(HAS_REPLICAS) if len(ports) > 1 else leaders)
     options = client.config_get("*")
     checks.holds("CONFIG GET * is a flat map of text", len(options) > 20 and all(
         isinstance(name, str) and isinstance(value, str) for name, value in options.items()))
@@ -321,7 +325,7 @@ def information(checks, client, ports):
     checks.equal("COMMAND GETKEYS", client.command_getkeys("MSET", "a", 1, "b", 2), ["a", "b"])
     checks.holds("TIME", abs(client.time()[0] - time.time()) < 60)
     checks.equal("ROLE", client.execute_command("ROLE")[0], b"master")
-    checks.holds("WAIT", client.wait(1, 1000) >= 1)
+    checks.equal("WAIT", client.wait(1, 1000) >= 1, HAS_REPLICAS)
 
 
 def everywhere(checks, client, ports):

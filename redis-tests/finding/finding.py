@@ -11,15 +11,16 @@ failed"; before that each client's longest time without an acknowledged write is
 import os
 import re
 import shutil
+import subprocess
 import sys
-import tempfile
 import time
 from pathlib import Path
 
 sys.dont_write_bytecode = True  # before the next one: the sources stay as they are
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "tests/bench"))
-import servers  # noqa: E402
+sys.path[:0] = [str(HERE.parents[1] / "tests"), str(HERE.parent / "programs")]
+from lib.cluster import Cluster, free_port, wait_until  # noqa: E402
+from process import Process  # noqa: E402
 
 # Debian's own interpreters: others would not see Debian's libraries. node needs to be told.
 os.environ["NODE_PATH"] = "/usr/share/nodejs"
@@ -36,17 +37,14 @@ WRITES_BETWEEN = 20  # that each client has done before the next leader dies
 PATIENCE_S = 120  # other tests may run beside it
 
 
-class Client:
+class Client(Process):
     """A program that writes, and says when which value was acknowledged."""
 
-    def __init__(self, name: str, directory: str, ports: dict[str, list[int]]) -> None:
+    def __init__(self, name: str, directory: Path, ports: dict[str, list[int]]) -> None:
         way, language = name.split()
         self.name = name
-        self.process = servers.Process(f"{directory}/{way}-{language}", [
+        super().__init__(directory / f"{way}-{language}", [
             *LANGUAGES[language], way, f"{directory}/stop", *map(str, ports[way])])
-
-    def output(self) -> str:
-        return Path(self.process.log).read_text(errors="replace")
 
     def acknowledged(self) -> list[float]:
         """When, in Unix seconds."""
@@ -67,45 +65,38 @@ class Client:
         return f"found {len(self.acknowledged())}\n" in self.output()
 
 
-def kill_leaders(cluster: servers.Quorum, clients: list[Client], kills: int) -> None:
-    """Raises servers.ServerError when a client does not go on."""
-    processes = [client.process for client in clients]
-
-    def wait(since: float, what: str) -> None:
-        for client in clients:
-            servers.wait_until(lambda: client.has_written(since), f"{client.name} {what}", processes,
-                               PATIENCE_S)
-
-    wait(0, "has begun")
-    for kill in range(1, kills + 1):
-        leader = cluster.leader()
-        cluster.processes[leader].kill()
-        wait(time.time(), f"writes after {kill} kills")
-        cluster.processes[leader].start()
-        cluster.wait_served(leader)
+def await_writes(clients: list[Client], since: float) -> None:
+    for client in clients:
+        wait_until(f"{client.name} writes", lambda: client.check() and client.has_written(since),
+                   seconds=PATIENCE_S)
 
 
 def main() -> int:
-    quorum = str(Path(sys.argv[1]).resolve() / "quorum")
     kills = int(os.environ.get("KILLS", "2"))
     trouble = []
-    with tempfile.TemporaryDirectory(prefix="quorum-finding-") as directory:
-        sentinel = [servers.free_port() for _ in range(NODES)]
-        cluster = servers.Quorum(directory, quorum, NODES,
-                                 options=[["--sentinel-port", str(port), "--cluster-enabled", "yes"]
-                                          for port in sentinel])
-        ports = {"sentinel": sentinel, "cluster": cluster.redis}
-        clients = [Client(name, directory, ports) for name in sys.argv[2:] or CLIENTS]
+    # Shards refuse Sentinel clients. shards/clients.py runs the cluster clients against shards.
+    cluster = Cluster(sys.argv[1], 1, NODES, ["--cluster-enabled=yes"])
+    ports = {"sentinel": [free_port() for _ in range(NODES)],
+             "cluster": [node.port for node in cluster.nodes]}
+    for node, port in zip(cluster.nodes, ports["sentinel"]):
+        node.options.append(f"--sentinel-port={port}")
+    with cluster:
+        clients = [Client(name, cluster.directory, ports) for name in sys.argv[2:] or CLIENTS]
         try:
-            kill_leaders(cluster, clients, kills)
-            Path(f"{directory}/stop").touch()
+            await_writes(clients, 0)
+            for _ in range(kills):
+                leader = cluster.leader()
+                leader.kill()
+                await_writes(clients, time.time())
+                leader.restart()
+            (cluster.directory / "stop").touch()
             for client in clients:
-                client.process.process.wait(PATIENCE_S)
-        except (servers.ServerError, TimeoutError) as error:
+                client.wait(PATIENCE_S)
+        except (ChildProcessError, TimeoutError, subprocess.TimeoutExpired) as error:
             trouble.append(str(error))
         finally:
-            for process in [client.process for client in clients] + cluster.processes:
-                process.kill()
+            for client in clients:
+                client.kill()
         passed = 0
         for client in clients:
             if client.finds_all():

@@ -3,17 +3,17 @@
 
     redis-tests/programs/programs.py BUILD [--shards] [PROGRAM]...      all programs, or these
 
-BUILD is the directory with quorum. Each program works through a follower of three nodes: its client
+BUILD is the directory with quorum. A PROGRAM of "any" selects one at random. Each program works through a follower of three nodes: its client
 gives jobs, some of them for later, its worker does them, and in the midst the leader gets kill -9.
 No error may reach either; every job has to be acknowledged and to be done, once and not before its
 time. With --shards the follower belongs to one of two shards, and forwards commands. A third shard
 joins and takes slots during the jobs. Ends in "N passed, N failed".
 """
 import os
+import random
 import re
 import signal
 import sys
-import tempfile
 import time
 from collections import Counter
 from pathlib import Path
@@ -21,9 +21,9 @@ from typing import Callable, Collection, NamedTuple
 
 sys.dont_write_bytecode = True  # before the next one: the sources stay as they are
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "tests/bench"))
-import servers  # noqa: E402
-import shards  # noqa: E402
+sys.path.insert(0, str(HERE.parents[1] / "tests"))
+from lib.cluster import SLOTS, Cluster, Node, slot_of, wait_until  # noqa: E402
+from process import Process  # noqa: E402
 
 # Of a program's jobs, those that are done when the leader dies: the client is still giving others then.
 DONE_BEFORE = 1 / 4
@@ -84,10 +84,6 @@ class Checks:
             print(f"  ok: {what}: none", flush=True)
 
 
-def log_of(process: servers.Process) -> str:
-    return Path(process.log).read_text(errors="replace")
-
-
 def jobs_in(text: str) -> list[tuple[int, float]]:
     """Numbers and times, as jobs.py writes them; whatever else a program says is passed over."""
     return [(int(number), float(at)) for number, at in re.findall(r"^(\d+) (\d+\.\d+)$", text, re.M)]
@@ -101,112 +97,82 @@ class Work:
         self.directory = directory
         self.done_file = directory / "done"
         self.done_file.touch()
-        self.workers: list[servers.Process] = []
-        self.clients: list[servers.Process] = []
+        self.workers: list[Process] = []
+        self.clients: list[Process] = []
         url = f"redis://127.0.0.1:{port}"
         os.environ.update(REDIS_URL=url, RQ_REDIS_URL=url, DONE=str(self.done_file),
                           PYTHONDONTWRITEBYTECODE="1")
 
     def start(self) -> None:
         if self.program.worker:
-            # In a group of its own, as it starts others.
-            worker = servers.Process(str(self.directory / "worker"), ["setsid", *self.program.worker])
+            worker = Process(self.directory / "worker", self.program.worker)
             self.workers.append(worker)
-            self.wait_until(lambda: self.program.ready in log_of(worker), "the worker is ready")
-        self.clients.append(servers.Process(str(self.directory / "client"),
-                                            [*self.program.client, str(self.program.jobs)]))
+            self.wait_until(lambda: self.program.ready in worker.output(), "the worker is ready")
+        self.clients.append(Process(self.directory / "client", [*self.program.client, str(self.program.jobs)]))
 
     def wait_until(self, question: Callable[[], bool], what: str) -> None:
-        """Raises servers.ServerError when a worker has ended, or the time is over."""
-        servers.wait_until(question, what, self.workers, PATIENCE_S)
+        """Raises an OSError when a worker has ended, or the time is over."""
+        wait_until(what, lambda: all(map(Process.check, self.workers)) and question(), seconds=PATIENCE_S)
 
     def given(self) -> dict[int, float]:
         """The jobs that were acknowledged, each with the time from which on it may be done."""
-        return dict(job for client in self.clients for job in jobs_in(log_of(client)))
+        return dict(job for client in self.clients for job in jobs_in(client.output()))
 
     def done(self) -> list[tuple[int, float]]:
         return jobs_in(self.done_file.read_text())
 
     def is_over(self) -> bool:
-        return (all(client.process.poll() is not None for client in self.clients) and
+        return (all(client.poll() is not None for client in self.clients) and
                 self.given().keys() <= {number for number, _ in self.done()})
 
     def stop(self) -> None:
         """At once: celery's worker now and then waits for its own processes for ever."""
-        for worker in self.workers:
-            if worker.process.poll() is None:
-                os.killpg(worker.process.pid, signal.SIGKILL)
         for process in self.workers + self.clients:
-            process.kill()
+            if process.poll() is None:
+                os.killpg(process.pid, signal.SIGKILL)
+                process.wait()
 
 
-class OneGroup:
-    """Three nodes, whose leader is killed."""
-
-    GIVING_S = 2
-
-    def __init__(self, build: Path, directory: Path) -> None:
-        self.group = servers.Quorum(str(directory), str(build / "quorum"))
-        self.leader = self.group.leader()
-        self.port = self.group.redis[self.group.follower()]
-
-    def processes(self) -> list[servers.Process]:
-        return self.group.processes
-
-    def disturb(self) -> None:
-        self.group.processes[self.leader].kill()
+def disturb(cluster: Cluster, leader: Node, queue: str) -> None:
+    """Kills the leader. With shards, a third one first joins and takes half of the slots of each.
+    Between these moves it has the program's queue, and its leader is the one that is killed."""
+    if len(cluster.shards) == 1:
+        leader.kill()
+        return
+    quarters = [f"{SLOTS * i // 4}-{SLOTS * (i + 1) // 4 - 1}" for i in range(4)]
+    quarter = slot_of(queue) * 4 // SLOTS
+    cluster.add_shard(3)
+    cluster.move(quarters[quarter], 2)
+    cluster.leader(2).kill()
+    cluster.leader(2)
+    cluster.move(quarters[quarter ^ 2], 2)
 
 
-class GrowingShards:
-    """Two shards of three nodes. A third one joins and takes half of the slots of each. Between
-    these moves, the leader of the shard that has the program's queue is killed."""
-
-    GIVING_S = 25
-
-    def __init__(self, build: Path, directory: Path, queue: str) -> None:
-        self.cluster = shards.plain_shards(str(build), str(directory), 2, 3)
-        self.slot = shards.slot_of(queue)
-        self.port = self.cluster.shards[1].redis[self.cluster.shards[1].follower()]
-
-    def processes(self) -> list[servers.Process]:
-        return self.cluster.processes()
-
-    def disturb(self) -> None:
-        quarters = shards.even_ranges(4)
-        quarter = self.slot * 4 // shards.SLOTS
-        self.cluster.add()
-        self.cluster.move("{}-{}".format(*quarters[quarter]), 2)
-        newest = self.cluster.shards[2]
-        newest.processes[newest.leader()].kill()
-        self.cluster.move("{}-{}".format(*quarters[quarter ^ 2]), 2)
-
-
-def check(checks: Checks, program: Program, cluster: OneGroup | GrowingShards, directory: Path) -> None:
+def check(checks: Checks, program: Program, cluster: Cluster) -> None:
     """Has a program do its jobs while the cluster is disturbed."""
-    os.environ["GIVING_S"] = str(cluster.GIVING_S)
-    work = Work(program, cluster.port, directory)
+    leader = cluster.leader(-1)
+    follower = next(node for node in cluster.shards[-1] if node is not leader)
+    work = Work(program, follower.port, cluster.directory)
     trouble = []
     try:
         work.start()
         work.wait_until(lambda: len(work.done()) >= DONE_BEFORE * program.jobs, "jobs are done")
-        cluster.disturb()
+        disturb(cluster, leader, program.queue)
         if len(work.done()) >= program.jobs:
             trouble.append("all jobs were done before the last fault")
         work.wait_until(work.is_over, "all jobs are done")
         time.sleep(SECOND_TIME_S)
-    except servers.ServerError as error:
+    except OSError as error:
         trouble.append(str(error))
     finally:
         work.stop()
-        for process in cluster.processes():
-            process.kill()
     processes = work.clients + work.workers
     given = work.given()
     times = Counter(number for number, _ in work.done())
     failed_before = checks.failed
     checks.none("what kept it from its end", trouble)
     checks.none("errors that reached it",
-                [line for process in processes for line in log_of(process).splitlines()
+                [line for process in processes for line in process.output().splitlines()
                  if ERROR.search(line)])
     checks.none("jobs not acknowledged", set(range(program.jobs)) - given.keys())
     checks.none("jobs acknowledged and not done", given.keys() - times.keys())
@@ -214,25 +180,27 @@ def check(checks: Checks, program: Program, cluster: OneGroup | GrowingShards, d
     checks.none("jobs done before their time",
                 {number for number, at in work.done() if at < given.get(number, 0) - EARLY_S})
     if checks.failed > failed_before:
-        for process in processes + cluster.processes():
-            print(f"---- {' '.join(process.arguments)}", *log_of(process).splitlines()[-30:], sep="\n")
+        for process in processes:
+            print(f"---- {process.log.name}", *process.output().splitlines()[-30:], sep="\n")
+        print(cluster.last_log_lines())
 
 
 def main() -> int:
     build = Path(sys.argv[1]).resolve()
     names = [name for name in sys.argv[2:] if name != "--shards"]
+    names = [random.choice(list(PROGRAMS)) if name == "any" else name for name in names]
+    is_sharded = "--shards" in sys.argv
+    os.environ["GIVING_S"] = "25" if is_sharded else "2"  # how long a client gives jobs
     os.chdir(HERE)  # where workers look for their jobs
     checks = Checks()
     for name in names or PROGRAMS:
         print(f"== {name}", flush=True)
         began = time.monotonic()
-        with tempfile.TemporaryDirectory(prefix="quorum-programs-") as directory:
-            program, place = PROGRAMS[name], Path(directory)
-            if "--shards" in sys.argv:
-                check(checks, program._replace(jobs=program.jobs * SHARDS_JOBS_FACTOR),
-                      GrowingShards(build, place, program.queue), place)
-            else:
-                check(checks, program, OneGroup(build, place), place)
+        program = PROGRAMS[name]
+        if is_sharded:
+            program = program._replace(jobs=program.jobs * SHARDS_JOBS_FACTOR)
+        with Cluster(build, 2 if is_sharded else 1, 3) as cluster:
+            check(checks, program, cluster)
         print(f"  {time.monotonic() - began:.0f} s")
     print(f"{checks.passed} passed, {checks.failed} failed")
     return 1 if checks.failed or not checks.passed else 0

@@ -20,38 +20,32 @@ import time
 import traceback
 from pathlib import Path
 
-import redis
-
 sys.dont_write_bytecode = True
 HERE = Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parents[1] / "tests/shards"), str(HERE.parent / "finding")]
+sys.path[:0] = [str(HERE.parents[1] / "tests"), str(HERE.parent / "finding")]
 import finding  # noqa: E402
-from shard_cluster import PATIENCE_SECONDS, Shards, environment, eventually, raw_client  # noqa: E402
+from lib.cluster import PATIENCE_SECONDS, Client, Cluster, environment, eventually, free_port  # noqa: E402
 
-THIRDS = ["0-5460", "5461-10922", "10923-16383"]  # "b", "c" and "a" hash to one each
+THIRDS = ["0-5460", "5461-10921", "10922-16383"]  # "b", "c" and "a" hash to one each
 PROGRAMS = {"python": "rounds_python.py", "node": "rounds_node.js", "php": "rounds_php.php",
             "ruby": "rounds_ruby.rb"}
 
 
-class Cluster(Shards):
+class Shards(Cluster):
     """Every node has a TLS port and a Sentinel port too."""
 
-    def __init__(self, build):
-        super().__init__(build)
+    def __init__(self, build, size):
+        super().__init__(build, 3, size, ["--cluster-enabled=yes"])
         self.tls_ports, self.sentinel_ports = {}, {}
         self.authority = str(self.directory / "ca.crt")
         subprocess.run(["bash", "-c", '. "$0" && make_authority ca && make_certificate node ca 9',
                         HERE.parents[1] / "tests/tls/certificates.sh"], cwd=self.directory, check=True)
-
-    def prepare(self, size, *options):
-        nodes = super().prepare(size, *options)
-        for node in nodes:
-            self.tls_ports[node], self.sentinel_ports[node], _ = self._take_ports()
-            node.command += [f"--tls-port={self.tls_ports[node]}", "--tls-auth-clients=no",
+        for node in self.nodes:
+            self.tls_ports[node], self.sentinel_ports[node] = free_port(), free_port()
+            node.options += [f"--tls-port={self.tls_ports[node]}", "--tls-auth-clients=no",
                              f"--tls-cert-file={self.directory}/node.crt",
                              f"--tls-key-file={self.directory}/node.key",
                              f"--sentinel-port={self.sentinel_ports[node]}"]
-        return nodes
 
     def address(self):
         return f"127.0.0.1:{self.running(0).port}"
@@ -103,13 +97,6 @@ def expect_in(part, text):
     assert part in text, f"expected {part!r} in:\n{text[-3000:]}"
 
 
-def refusal(client, *words):
-    try:
-        return f"no error: {client.execute_command(*words)!r}"
-    except redis.ResponseError as error:
-        return str(error)
-
-
 # ---- Tools ----
 
 def redis_cli_follows_redirects(cluster):
@@ -128,7 +115,7 @@ def redis_cli_checks_the_cluster(cluster):
     expect_in("All 16384 slots covered", text)
     keys = sum(cluster.running(number).ask("DBSIZE") for number in range(3))
     expect_in(f"{keys} keys in 3 masters", cli("--cluster", "info", cluster.address()))
-    running = [node for node in cluster.nodes() if node.process is not None]
+    running = [node for node in cluster.nodes if node.is_running()]
     expect(cli("--cluster", "call", cluster.address(), "PING").count("PONG"), len(running))
     expect(len({node.ask("CLUSTER", "MYID")[:8] for node in running}), len(running))
 
@@ -136,8 +123,8 @@ def redis_cli_checks_the_cluster(cluster):
 def redis_cli_is_sent_to_quorumctl(cluster):
     first, second = (re.search(r"(\w+) \S+ (?:myself,)?master .* " + slots, cluster.running(0).ask(
         "CLUSTER", "NODES").decode()).group(1) for slots in THIRDS[:2])
-    with Shards(cluster.build) as other:
-        newcomer = f"127.0.0.1:{other.add(1)[0].port}"
+    with Cluster(cluster.build, options=["--cluster-enabled=yes"]) as other:
+        newcomer = f"127.0.0.1:{other.running().port}"
         for words in (["reshard", cluster.address(), "--cluster-from", first, "--cluster-to", second,
                        "--cluster-slots", 1, "--cluster-yes"],
                       ["rebalance", cluster.address(), "--cluster-weight", f"{first}=2"],
@@ -170,30 +157,30 @@ def slots_are_counted_by_their_owner(cluster):
         expect(other.ask("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 12182, 12182), [])
         expect(other.ask("CLUSTER", "COUNTKEYSINSLOT", 12182), 0)
     rows = third.ask("CLUSTER", "SLOT-STATS", "ORDERBY", "KEY-COUNT")
-    expect((len(rows), sum(row[1][1] for row in rows)), (5461, third.ask("DBSIZE")))
+    expect((len(rows), sum(row[1][1] for row in rows)), (5462, third.ask("DBSIZE")))
 
 
 def a_sharded_channel_moves_with_its_slot(cluster):
     first, third = cluster.running(0), cluster.shards[2][-1]
-    expect_in("MOVED 12182", refusal(first.client, "SSUBSCRIBE", "foo"))
-    subscriber = redis.Connection("127.0.0.1", third.port, socket_timeout=PATIENCE_SECONDS)
-    subscriber.send_command("SSUBSCRIBE", "foo")
-    expect(subscriber.read_response(), [b"ssubscribe", b"foo", 1])
+    expect_in("MOVED 12182", first.text("SSUBSCRIBE", "foo"))
+    subscriber = Client(third.port)
+    subscriber.send("SSUBSCRIBE", "foo")
+    expect(subscriber.read(), [b"ssubscribe", b"foo", 1])
     cluster.running(2).ask("SPUBLISH", "foo", "hello")
-    expect(subscriber.read_response(), [b"smessage", b"foo", b"hello"])
+    expect(subscriber.read(), [b"smessage", b"foo", b"hello"])
     cluster.move("12182", 0)
-    expect(subscriber.read_response(), [b"sunsubscribe", b"foo", 0])
-    subscriber.disconnect()
+    expect(subscriber.read(), [b"sunsubscribe", b"foo", 0])
+    subscriber.close()
     cluster.move("12182", 2)
 
 
 def a_shard_does_not_pass_for_the_whole(cluster):
-    sentinel = raw_client(cluster.sentinel_ports[cluster.running(0)])
+    sentinel = Client(cluster.sentinel_ports[cluster.running(0)])
     for words in (["MASTERS"], ["GET-MASTER-ADDR-BY-NAME", "mymaster"], ["REPLICAS", "mymaster"]):
-        expect_in("use a Redis Cluster client", refusal(sentinel, "SENTINEL", *words))
-    expect_in(b"sentinel_masters:0", sentinel.execute_command("INFO"))
+        expect_in("use a Redis Cluster client", sentinel.text("SENTINEL", *words))
+    expect_in(b"sentinel_masters:0", sentinel.ask("INFO"))
     expect_in("'no-cluster' flag is set",
-              refusal(cluster.running(0).client, "EVAL", "#!lua flags=no-cluster\nreturn 1", 0))
+              cluster.running(0).text("EVAL", "#!lua flags=no-cluster\nreturn 1", 0))
 
 
 # ---- Libraries ----
@@ -259,26 +246,22 @@ def tools_work_while_slots_move(cluster):
 
 
 def clients_outlive_the_leader_of_each_shard(cluster):
-    ports = {"cluster": [node.port for node in cluster.nodes()]}
-    clients = [finding.Client(f"cluster {language}", str(cluster.directory), ports)
+    ports = {"cluster": [node.port for node in cluster.nodes]}
+    clients = [finding.Client(f"cluster {language}", cluster.directory, ports)
                for language in PROGRAMS]
-
-    def await_writes(since):
-        for client in clients:
-            eventually(f"{client.name} writes", lambda: client.has_written(since))
     try:
         for shard in cluster.shards:
-            await_writes(time.time())
+            finding.await_writes(clients, time.time())
             next(node for node in shard if node.ask("ROLE")[0] == b"master").kill()
-        await_writes(time.time())
+        finding.await_writes(clients, time.time())
         cluster.shuffle()
         (cluster.directory / "stop").touch()
         for client in clients:
-            client.process.process.wait(PATIENCE_SECONDS)
+            client.wait(PATIENCE_SECONDS)
             assert client.finds_all(), f"{client.name}: {client.complaints()}"
     finally:
         for client in clients:
-            client.process.kill()
+            client.kill()
 
 
 def libraries_start_with_nodes_down(cluster):
@@ -298,11 +281,7 @@ def main():
     is_long = sys.argv[2:] == ["--long"]
     tests = LONG if is_long else SHORT
     failed = 0
-    with Cluster(Path(sys.argv[1]).resolve()) as cluster:
-        for _ in THIRDS:
-            cluster.add(3 if is_long else 1)
-        for shard in (1, 2):
-            cluster.move(THIRDS[shard], shard)
+    with Shards(sys.argv[1], 3 if is_long else 1) as cluster:
         for test in tests:
             try:
                 test(cluster)

@@ -16,7 +16,7 @@ import socket
 import sys
 import time
 
-from side_by_side import Reference
+from side_by_side import reference_server
 
 # How long an answer may take, and how long to listen for more after all are equal.
 PATIENCE_S = 20.0
@@ -160,13 +160,11 @@ def main():
     """Holds all conversations and says which went another way."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--target-port", type=int, required=True, help="best the leader's")
-    parser.add_argument("--redis-server", default="redis-server", help="the program to compare with")
     options = parser.parse_args()
     conversations = FRAMING + UNFINISHED + IN_LINE + CONNECTION + TRANSACTIONS + NODE
     failed = 0
-    reference = Reference(options.redis_server)
-    try:
-        pairs = [(Talk(reference.port, said), Talk(options.target_port, said))
+    with reference_server() as reference:
+        pairs = [(Talk(reference, said), Talk(options.target_port, said))
                  for said in conversations]
         listen_until_equal(pairs)
         for said, (theirs, ours) in zip(conversations, pairs):
@@ -175,8 +173,6 @@ def main():
                 print("  FAILED: %r (%d bytes)" % (said[:100], len(said)))
                 print("    redis   %r %s" % (theirs.outcome()[0][:500], theirs.outcome()[1]))
                 print("    target  %r %s" % (ours.outcome()[0][:500], ours.outcome()[1]))
-    finally:
-        reference.stop()
     print("%d passed, %d failed" % (len(conversations) - failed, failed))
     return 1 if failed else 0
 

@@ -11,7 +11,7 @@ import argparse
 import sys
 
 import resp
-from side_by_side import Reference
+from side_by_side import reference_server
 
 LINES = """local a = {1, 2, {x = 'y', z = false}, 'str\\n\\1'}
 local n = 3.5
@@ -95,20 +95,16 @@ def main():
     """Holds all sessions on both and says which went another way."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--target-port", type=int, required=True, help="of a server without keys")
-    parser.add_argument("--redis-server", default="redis-server", help="the program to compare with")
     options = parser.parse_args()
     failed = 0
-    reference = Reference(options.redis_server)
-    try:
+    with reference_server() as reference:
         for script, said in SESSIONS:
-            theirs = hold(reference.port, script, said)
+            theirs = hold(reference, script, said)
             difference = first_difference(theirs, hold(options.target_port, script, said))
             if difference or theirs[-1] != b":0\r\n":
                 failed += 1
                 print("  FAILED: %r, %s" % (script[:60], " ".join(said[:10])))
                 print("    redis   %r\n    target  %r" % (difference or (theirs[-1], b"")))
-    finally:
-        reference.stop()
     print("%d passed, %d failed" % (len(SESSIONS) - failed, failed))
     return 1 if failed else 0
 

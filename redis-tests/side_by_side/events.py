@@ -9,11 +9,12 @@ is "N passed, N failed".
 """
 
 import argparse
+import re
 import sys
 import time
 
 from resp import Connection
-from side_by_side import Reference
+from side_by_side import reference_server
 
 PATIENCE_S = 10.0
 
@@ -110,7 +111,15 @@ class Side:
             each.close()
 
 
-def run_one(command, sides):
+def by_key(heard):
+    """Sorts notifications by their key, and keeps the order of those for one key."""
+    def key(message):
+        found = re.search(rb"__keyspace@\d+__:(.*)|__keyevent@\d+__:.*\n.*\n(.*)", message)
+        return found[found.lastindex] if found else b""
+    return [b"".join(sorted(re.split(rb"(?=[*>]4\r\n\$8\r\npmessage)", each), key=key)) for each in heard]
+
+
+def run_one(command, sides, arrange):
     """Runs one command on both; what they heard until it was the same, or patience ended."""
     if command[0] == b"WAIT-MS":
         time.sleep(int(command[1]) / 1000)
@@ -124,14 +133,14 @@ def run_one(command, sides):
         for side in sides:
             side.listen()
         is_quiet = before == [side.heard for side in sides]
-        if is_quiet and sides[0].heard == sides[1].heard:
+        if is_quiet and arrange(sides[0].heard) == arrange(sides[1].heard):
             settled = settled or time.monotonic()
             if time.monotonic() > settled + 0.02:
                 break
         else:
             settled = None
         time.sleep(0.002)
-    return sides[0].take(), sides[1].take()
+    return arrange(sides[0].take()), arrange(sides[1].take())
 
 
 def main():
@@ -139,16 +148,16 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--target-port", type=int, required=True)
     parser.add_argument("--listen-port", type=int, required=True, help="the subscribers' node")
-    parser.add_argument("--redis-server", default="redis-server", help="the program to compare with")
+    parser.add_argument("--shards", action="store_true",
+                        help="shards have no common order, and report keymiss only for local reads")
     options = parser.parse_args()
     failed = 0
     total = 0
-    reference = Reference(options.redis_server)
-    try:
-        sides = [Side(reference.port, reference.port),
+    with reference_server() as reference:
+        sides = [Side(reference, reference),
                  Side(options.target_port, options.listen_port)]
-        for command in commands(options.target_port == options.listen_port):
-            theirs, ours = run_one(command, sides)
+        for command in commands(options.target_port == options.listen_port and not options.shards):
+            theirs, ours = run_one(command, sides, by_key if options.shards else list)
             total += 1
             if theirs != ours:
                 failed += 1
@@ -157,8 +166,6 @@ def main():
                     print("    %-7s %r" % (name, heard[0][:600]))
         for side in sides:
             side.close()
-    finally:
-        reference.stop()
     print("%d passed, %d failed" % (total - failed, failed))
     return 1 if failed or not total else 0
 

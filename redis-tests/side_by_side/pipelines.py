@@ -22,7 +22,7 @@ import mixtures
 import resp
 import scattered
 from mixtures import Command
-from side_by_side import Reference, flatten, show, show_reply, shrink
+from side_by_side import flatten, reference_server, show, show_reply, shrink
 
 GROUPS_MAX = 200
 TIMEOUT_SECONDS = 15.0
@@ -145,7 +145,6 @@ def parse_arguments() -> argparse.Namespace:
                         help="kill this process, the leader, during the first pipeline")
     parser.add_argument("--shards", action="store_true",
                         help="keep to what a sharded target supports (scattered.py)")
-    parser.add_argument("--redis-server", default="redis-server", help="the program to compare with")
     return parser.parse_args()
 
 
@@ -175,20 +174,17 @@ def compare(options: argparse.Namespace, pair: Pair) -> bool:
 def main() -> int:
     options = parse_arguments()
     print(f"SEED={options.seed}", flush=True)
-    reference = Reference(options.redis_server)
-    try:
+    with reference_server() as reference:
         # Redis notices that a blocking command has timed out only hz times a second.
-        resp.Connection(reference.port, 2).ask([[b"CONFIG", b"SET", b"hz", b"500"]])
+        resp.Connection(reference, 2).ask([[b"CONFIG", b"SET", b"hz", b"500"]])
         term = raft_field(options.target_port, b"term")
         ports = (options.target_port, options.peer_port or options.target_port)
-        if not compare(options, Pair(reference.port, ports, options.shards)):
+        if not compare(options, Pair(reference, ports, options.shards)):
             return 1
         if (options.kill or options.transfer) and raft_field(options.target_port, b"term") == term:
             print("the leader never changed")
             return 1
         return 0
-    finally:
-        reference.stop()
 
 
 if __name__ == "__main__":

@@ -10,14 +10,10 @@ that, and exits 1. Everything follows from --seed.
 """
 
 import argparse
-import os
 import random
-import shutil
-import socket
-import subprocess
 import sys
-import tempfile
 import time
+from pathlib import Path
 
 import arguments
 import compare
@@ -25,6 +21,9 @@ import generate
 import payloads
 import resp
 import scattered
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.cluster import redis_server  # noqa: E402
 
 EPISODE_STEPS = 1000
 CHUNK_COMMANDS = 100
@@ -35,34 +34,9 @@ FAILOVER RESTORE-ASKING MEMORY|MALLOC-STATS
 """.encode().split()
 
 
-def free_port():
-    """A port that was free a moment ago."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
-class Reference:
-    """A redis-server of our own."""
-
-    def __init__(self, program):
-        self.directory = tempfile.mkdtemp(prefix="side-by-side-")
-        self.port = free_port()
-        self.process = subprocess.Popen(
-            [program, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", self.directory,
-             "--save", "", "--appendonly", "no", "--enable-debug-command", "yes", "--logfile", os.path.join(self.directory, "log")])
-        for _ in range(200):
-            try:
-                socket.create_connection(("127.0.0.1", self.port), 1).close()
-                return
-            except OSError:
-                time.sleep(0.05)
-        raise RuntimeError("redis-server did not start")
-
-    def stop(self):
-        self.process.kill()  # it may be busy with a script that does not end
-        self.process.wait()
-        shutil.rmtree(self.directory)
+def reference_server():
+    """For a 'with' block, which gets the port of a redis-server of its own."""
+    return redis_server("--enable-debug-command", "yes")
 
 
 class Pair:
@@ -208,23 +182,21 @@ def parse_arguments():
     parser.add_argument("--protocol", type=int, choices=(2, 3), default=2)
     parser.add_argument("--shards", action="store_true",
                         help="keep to what a sharded target supports (scattered.py)")
-    parser.add_argument("--redis-server", default="redis-server", help="the program to compare with")
     return parser.parse_args()
 
 
 def main():
     options = parse_arguments()
     print("SEED=%d protocol=%d" % (options.seed, options.protocol), flush=True)
-    reference = Reference(options.redis_server)
-    try:
-        pair = Pair((reference.port, options.target_port), options.protocol)
+    with reference_server() as reference:
+        pair = Pair((reference, options.target_port), options.protocol)
         theirs, ours = pair.names()
         wrong = wrong_absences(theirs, ours)
         if wrong:
             print("\n".join(wrong))
             return 1
         choices = (random.Random(options.seed), theirs - ours, options.protocol)
-        generator = (scattered.Generator(reference.port, *choices) if options.shards
+        generator = (scattered.Generator(reference, *choices) if options.shards
                      else generate.Generator(*choices))
         tail = look_around()
         done = 0
@@ -238,8 +210,6 @@ def main():
             done += len(commands)
         print("%d commands, 0 differences" % done)
         return 0
-    finally:
-        reference.stop()
 
 
 if __name__ == "__main__":

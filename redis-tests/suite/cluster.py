@@ -13,8 +13,8 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 HERE = Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parents[1] / "tests/contract"))
-from nodes import free_ports  # noqa: E402
+sys.path.insert(0, str(HERE.parents[1] / "tests"))
+from lib.cluster import free_port  # noqa: E402
 from suite import Outcome, copy_suite, run_once  # noqa: E402
 
 UNITS = """00-base 02-failover 03-failover-loop 04-resharding 09-pubsub 16-transactions-on-replica
@@ -52,7 +52,7 @@ def run_unit(unit: str, quorum: Path, directory: Path, reasons: dict[str, str]) 
     shutil.rmtree(directory / "tmp", ignore_errors=True)
     (directory / "tmp").mkdir()
     text = run_once(["tclsh", str(HERE / "cluster_setup.tcl"), unit, str(quorum),
-                     " ".join(map(str, free_ports(PORTS_MAX))),
+                     " ".join(str(free_port()) for _ in range(PORTS_MAX)),
                      " ".join(f"{{{test}}}" for test in reasons)], directory)
     outcome = Outcome(text)
     print(unit)

@@ -8,8 +8,8 @@ import sys
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests/shards"))
-from shard_cluster import eventually, fields, raw_client  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.cluster import Client, eventually, fields  # noqa: E402
 
 
 def value_of(option: str) -> str:
@@ -17,21 +17,21 @@ def value_of(option: str) -> str:
 
 
 def reshard() -> None:
-    first = raw_client(int(value_of("reshard").split(":")[1]))
-    ranges = first.execute_command("CLUSTER", "SLOTS")
+    first = Client(int(value_of("reshard").split(":")[1]))
+    ranges = first.ask("CLUSTER", "SLOTS")
     port = next(node[1] for _, _, *nodes in ranges for node in nodes
                 if node[2].decode() == value_of("--cluster-to"))
-    target = fields(raw_client(port).execute_command("QUORUM", "SHARDS"))["shard"]
+    target = fields(Client(port).ask("QUORUM", "SHARDS"))["shard"]
 
     def view(part: str) -> list[dict]:
-        return [fields(row) for row in fields(first.execute_command("QUORUM", "SHARDS"))[part]]
+        return [fields(row) for row in fields(first.ask("QUORUM", "SHARDS"))[part]]
 
     sources = [shard for shard in view("shards") if shard["shard"] != target]
     for source in sources:
         slots = [slot for part in source["slots"].split(",")
                  for slot in range(int(part.split("-")[0]), int(part.split("-")[-1]) + 1)]
         chosen = slots[:int(value_of("--cluster-slots")) // len(sources)]
-        first.execute_command("QUORUM", "MOVE-SLOTS", ",".join(map(str, chosen)), target)
+        first.ask("QUORUM", "MOVE-SLOTS", ",".join(map(str, chosen)), target)
         eventually("the move ends", lambda: all(move["outcome"] for move in view("moves")))
         assert max(view("moves"), key=lambda move: move["move"])["outcome"] == "done"
 

@@ -13,6 +13,11 @@ import os
 import socket
 import sys
 import time
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests"))
+from lib.cluster import free_port  # noqa: E402
 
 START_SECONDS = 60
 
@@ -24,12 +29,6 @@ BUS_PORT_DISTANCE = 10000
 # every server; and functions of Lua that Redis has left behind, of whose tests those that are run want
 # them to be gone.
 LEFT_OUT = ("unixsocket", "propagation-error-behavior", "tls-cluster", "lua-enable-deprecated-api")
-
-
-def free_port() -> int:
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
 
 
 def is_free(port: int) -> bool:

@@ -18,24 +18,21 @@ test of each target counted; exits 1 if any failed or an exception is not needed
 """
 import argparse
 import collections
+import contextlib
 import os
 import random
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
-import tempfile
-import time
 
 sys.dont_write_bytecode = True  # before the next one: the sources stay as they are
 
-sys.path.append(f"{os.path.dirname(os.path.abspath(__file__))}/../../tests/bench")
+sys.path.append(f"{os.path.dirname(os.path.abspath(__file__))}/../../tests")
 
 from exceptions import complaints, read_exceptions  # noqa: E402
-from servers import ServerError  # noqa: E402
-from shards import plain_shards  # noqa: E402
+from lib.cluster import Client, Cluster, redis_server  # noqa: E402
 
 # Units with tests that can run on a server which the suite has not started itself.
 UNITS = """unit/dump unit/protocol unit/keyspace unit/scan unit/info-command unit/type/string
@@ -93,7 +90,6 @@ MENDED = (
 UNIT_SECONDS = 900
 # Without a test's end. Some send 40,000 writes, each answered when it is on disk.
 PROGRESS_SECONDS = 300
-START_SECONDS = 20
 
 ANSI = re.compile(r"\x1b\[[0-9;]*m")
 LINE = re.compile(r"^\[(ok|err|exception|ignore)\]: (.*)$")
@@ -101,100 +97,18 @@ TIME = re.compile(r" \(\d+ ms\)$")
 PLACE = re.compile(r" in tests/\S+\.tcl$")
 
 
-def free_ports(count):
-    sockets = [socket.socket() for _ in range(count)]
-    for each in sockets:
-        each.bind(("127.0.0.1", 0))
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        each.close()
-    return ports
-
-
-def command(port, *words):
-    """Sends one command and returns the first line of its reply, and what follows of a bulk."""
-    with socket.create_connection(("127.0.0.1", port), timeout=5) as connection:
-        connection.sendall(b"*%d\r\n" % len(words) +
-                           b"".join(b"$%d\r\n%s\r\n" % (len(w), w.encode()) for w in words))
-        reply = connection.makefile("rb")
-        line = reply.readline().decode()
-        return reply.read(int(line[1:])).decode() if line.startswith("$") else line
-
-
-class Servers:
-    """Processes of one target, in a directory of their own."""
-
-    def __init__(self, target, build):
-        self.directory = tempfile.mkdtemp(prefix="quorum-suite-")
-        self.processes = []
-        self.port = {"redis": self.start_redis, "one": self.start_one, "leader": self.start_three,
-                     "follower": self.start_three, "shards": self.start_shards}[target](target, build)
-
-    def run(self, name, words):
-        environment = {k: v for k, v in os.environ.items() if not k.startswith("QUORUM_")}
-        with open(f"{self.directory}/{name}.log", "wb") as log:
-            self.processes.append(subprocess.Popen(words, stdout=log, stderr=log, env=environment,
-                                                   stdin=subprocess.DEVNULL, cwd=self.directory))
-
-    def wait_until(self, what):
-        limit = time.monotonic() + START_SECONDS
-        while True:
-            try:
-                port = what()
-                if port:
-                    return port
-            except OSError:
-                pass
-            if time.monotonic() > limit:
-                raise RuntimeError(f"no server answers; see {self.directory}")
-            time.sleep(0.05)
-
-    def start_redis(self, _target, _build):
-        port, = free_ports(1)
-        self.run("redis", ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "",
-                           "--dir", self.directory, "--enable-debug-command", "yes",
-                           "--enable-protected-configs", "yes"])
-        return self.wait_until(lambda: command(port, "PING").startswith("+PONG") and port)
-
-    def start_node(self, build, name, ports, peers):
-        self.run(name, [f"{build}/quorum", f"--id={name}", f"--port={ports[0]}",
-                        f"--http={ports[1]}", f"--redis={ports[2]}",
-                        f"--data={self.directory}/{name}", f"--peers={peers}"])
-
-    def find_role(self, ports, role):
-        for port in ports:
-            if f"raft_role:{role}\r" in command(port, "INFO", "raft"):
-                return port
-        return None
-
-    def start_one(self, _target, build):
-        ports = free_ports(3)
-        self.start_node(build, "node-1", ports, "")
-        return self.wait_until(lambda: self.find_role([ports[2]], "leader"))
-
-    def start_three(self, target, build):
-        ports = free_ports(9)
-        peers = ",".join(f"node-{i + 1}=127.0.0.1:{ports[i]}" for i in range(3))
-        for i in range(3):
-            self.start_node(build, f"node-{i + 1}", ports[i::3], peers)
-        self.wait_until(lambda: self.find_role(ports[6:], "leader"))
-        return self.wait_until(lambda: self.find_role(ports[6:], target))
-
-    def start_shards(self, _target: str, build: str) -> int:
-        """The client's node has neither the catalog nor the suite's keys with the hash tag {t}."""
-        cluster = plain_shards(build, self.directory, 3, 1)
-        self.processes += [each.process for each in cluster.processes()]
-        return cluster.leaders()[1]
-
-    def knows(self, name):
-        return not command(self.port, "COMMAND", "DOCS", name).startswith("*0")
-
-    def stop(self):
-        for process in self.processes:
-            process.kill()
-        for process in self.processes:
-            process.wait()
-        shutil.rmtree(self.directory, ignore_errors=True)
+@contextlib.contextmanager
+def fresh_port(target, build):
+    """Starts the processes of a target, and yields the port that the suite is to use."""
+    if target == "redis":
+        with redis_server("--enable-debug-command", "yes", "--enable-protected-configs", "yes") as port:
+            yield port
+        return
+    shards, nodes = {"one": (1, 1), "leader": (1, 3), "follower": (1, 3), "shards": (3, 1)}[target]
+    with Cluster(build, shards, nodes) as cluster:
+        # Shard 1 has neither the catalog nor the suite's keys with the hash tag {t}.
+        leader = cluster.leader(1)
+        yield next(node.port for node in cluster.nodes if (node is leader) != (target == "follower"))
 
 
 class Outcome:
@@ -257,21 +171,20 @@ def run_suite(server, unit, root, selection, left_out=()):
     return text + "\n[exception]: no port is free\n"
 
 
-def find_left_out(exceptions, unit, servers):
+def find_left_out(exceptions, unit, port):
     """Tests of a unit that are not begun: they need a command which the node lacks."""
-    return [test for (of_unit, test), exception in exceptions.items()
-            if of_unit == unit and exception.command and not servers.knows(exception.command)]
+    with Client(port) as client:
+        return [test for (of_unit, test), exception in exceptions.items() if of_unit == unit
+                and exception.command and not client.ask("COMMAND", "DOCS", exception.command)]
 
 
 def run_unit(target, unit, build, root, selection, exceptions):
     try:
-        servers = Servers(target, build)
-    except (RuntimeError, ServerError) as error:
+        with fresh_port(target, build) as port:
+            left_out = [] if target == "redis" else find_left_out(exceptions, unit, port)
+            text = run_suite(["--host", "127.0.0.1", "--port", str(port)], unit, root, selection, left_out)
+    except (AssertionError, TimeoutError) as error:
         return Outcome(f"[exception]: {error}")
-    left_out = [] if target == "redis" else find_left_out(exceptions, unit, servers)
-    text = run_suite(["--host", "127.0.0.1", "--port", str(servers.port)], unit, root, selection,
-                     left_out)
-    servers.stop()
     with open(f"{root}/{unit.replace('/', '-')}.log", "w", encoding="utf-8") as log:
         log.write(text)
     return Outcome(text)
@@ -281,9 +194,8 @@ def run_own_unit(target, unit, build, root, exceptions):
     """A unit whose servers the suite starts."""
     left_out = []
     if target != "redis":
-        servers = Servers("one", build)
-        left_out = find_left_out(exceptions, unit, servers)
-        servers.stop()
+        with fresh_port("one", build) as port:
+            left_out = find_left_out(exceptions, unit, port)
         if "*" in left_out:
             return Outcome("")
     return Outcome(run_suite([], unit, root, OWN + ["--tls"] * (unit == TLS_UNIT), left_out))
@@ -326,8 +238,8 @@ def place_server(root, target, build):
     if target == "redis":
         os.symlink(shutil.which("redis-server"), f"{root}/src/redis-server")
     else:
-        shutil.copy(f"{os.path.dirname(os.path.abspath(__file__))}/own_server.py",
-                    f"{root}/src/redis-server")
+        os.symlink(f"{os.path.dirname(os.path.abspath(__file__))}/own_server.py",
+                   f"{root}/src/redis-server")
         os.symlink(f"{build}/quorum", f"{root}/src/quorum")
 
 

@@ -41,7 +41,7 @@ _reservations: list[socket.socket] = []
 
 
 def free_port() -> int:
-    """Reserves a port until this process ends, by the same abstract socket as cluster.c does.
+    """Reserves a port until this process ends, by an abstract socket that shell.sh heeds too.
 
     The ports are below the kernel's range for outgoing connections.
     """
@@ -69,9 +69,10 @@ def environment(**more: str) -> dict[str, str]:
     return {**kept, "LC_ALL": "C", **more}
 
 
-def wait_until(what: str, condition: Callable[[], Any], ignore: Any = ()) -> Any:
+def wait_until(what: str, condition: Callable[[], Any], ignore: Any = (),
+               seconds: float = PATIENCE_SECONDS) -> Any:
     """Returns the first true result of the condition. The exceptions to ignore count as false."""
-    end, problem = time.monotonic() + PATIENCE_SECONDS, None
+    end, problem = time.monotonic() + seconds, None
     while time.monotonic() < end:
         try:
             if result := condition():
@@ -79,7 +80,7 @@ def wait_until(what: str, condition: Callable[[], Any], ignore: Any = ()) -> Any
         except ignore as error:
             problem = error
         time.sleep(0.02)
-    raise TimeoutError(f"waited {PATIENCE_SECONDS} s in vain until {what}") from problem
+    raise TimeoutError(f"waited {seconds} s in vain until {what}") from problem
 
 
 def eventually(what: str, condition: Callable[[], Any]) -> Any:
