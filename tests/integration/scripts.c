@@ -1,5 +1,6 @@
 /* scripts.c -- a script that does not end costs no leader, and any node can have it end on all; a
  * debugged one is noticed by nobody. */
+#include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -87,19 +88,24 @@ void test_long_scripts(struct cluster *cluster)
 #define FIRST "redis.call('set', KEYS[1], 'debugged')"
 #define SECOND "return redis.call('get', KEYS[1])"
 
-/* A process that the node has made and that is not buried yet; 0: there is none. */
+/* Returns a child of the node that is not reaped yet, or 0. Linux lists children by thread, and the
+ * standby thread forks if it runs the loop during a slow write. */
 static int find_child(const struct cluster *cluster, uint32_t node)
 {
-    char path[64];
+    char pattern[64];
+    glob_t lists;
     int child = 0;
-    int pid = (int)cluster->nodes[node].pid;
-    (void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", pid, pid);
-    FILE *file = fopen(path, "re");
-    CHECK(file != NULL);
-    if (fscanf(file, "%d", &child) != 1) {
-        child = 0;
+    (void)snprintf(pattern, sizeof(pattern), "/proc/%d/task/*/children",
+                   (int)cluster->nodes[node].pid);
+    CHECK(glob(pattern, 0, NULL, &lists) == 0);
+    for (size_t i = 0; i < lists.gl_pathc && child == 0; i++) {
+        FILE *file = fopen(lists.gl_pathv[i], "re");
+        if (file != NULL) {
+            child = fscanf(file, "%d", &child) == 1 ? child : 0;
+            (void)fclose(file);
+        }
     }
-    (void)fclose(file);
+    globfree(&lists);
     return child;
 }
 
