@@ -47,7 +47,7 @@ CASES = [
     ({"kv/types/one.h": header("kv/types/one.h", ""), "kv/types/two.h": header("kv/types/two.h", ""),
       "kv/types/one.c": source("one.c", '#include "kv/types/one.h"\n#include "kv/types/two.h"'),
       "kv/types/two.c": source("two.c", '#include "kv/types/two.h"\n#include "kv/types/one.h"')},
-     "kv: these include each other in a ring: one, two"),
+     "kv: 2 modules include each other, and the limit is 1: one, two"),
     ({"kv/unlisted/new.c": source("new.c", "")}, "src/README.md does not name src/kv/unlisted/"),
 ]
 # What make must compile for a target.
