@@ -53,6 +53,7 @@ struct call_link {
     struct window windows[2]; /* by is_read */
     /* By is_read: the lowest number that was answered since the last review; 0: none. */
     uint64_t lowest_answered[2];
+    uint64_t answered_bytes; /* of answers and their calls, since they last counted as progress */
     uint64_t reviewed_ms;
     uint64_t tick_ms;
     uint64_t wanted_ms; /* it stays active until then */
@@ -90,7 +91,7 @@ void call_send_end(struct open_call *open);
 
 /* Whether the last message with this call has left the network, as far as the origin can tell. */
 bool call_send_is_delivered(const struct open_call *open);
-/* Whether calls that it has to wait for were answered since the last review. */
+/* Whether a window that it may be waiting for has moved since the last review. */
 bool call_send_is_advancing(const struct open_call *open);
 
 /* The steps of a turn, in their order. The second and third form a review of all awaited calls. */

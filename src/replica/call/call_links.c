@@ -176,9 +176,9 @@ static void review(struct replica *replica, struct open_call *open)
         open->deadline_ms += now_ms - max_u64(link->reviewed_ms, open->queued_ms);
     }
     if (lag_ms > 0 && now_ms < open->deadline_ms + lag_ms) {
-        open->spared_ms = now_ms + SHARD_LINK_SILENT_MS;
+        open->spared_ms = now_ms + min_u64(lag_ms, SHARD_LINK_SILENT_MS);
     }
-    if (now_ms >= max_u64(open->deadline_ms + link->round_trip_ms, open->spared_ms)) {
+    if (now_ms >= max_u64(open->deadline_ms, open->spared_ms)) {
         give_up(replica, open);
     } else {
         call_send_review(replica, open);
@@ -295,6 +295,7 @@ static void take_answer(struct replica *replica, struct call_link *link, struct 
     *lowest = *lowest == 0 ? answer.number : min_u64(*lowest, answer.number);
     uint64_t position = answer.number - window->first;
     struct open_call *open = position < window_size(window) ? *window_at(window, position) : NULL;
+    link->answered_bytes += bytes.size + (open == NULL ? 0 : open->window_bytes);
     if (open == NULL || !open->is_awaited) {
         return;
     }

@@ -22,6 +22,8 @@ enum {
     ROUND_TRIP_MS_MAX = 2000,
     /* After this many bytes of answers, the acknowledgement does not wait for a heartbeat. */
     ACKNOWLEDGE_BYTES = CALL_WINDOW_BYTES / 8,
+    /* Fewer answered bytes are no sign of a full window, and extend no deadline. */
+    PROGRESS_BYTES = CALL_WINDOW_BYTES / 16,
 };
 
 /* ---- One call ---- */
@@ -57,6 +59,9 @@ bool call_send_is_delivered(const struct open_call *open)
 bool call_send_is_advancing(const struct open_call *open)
 {
     const uint64_t *lowest = open->to->lowest_answered;
+    if (open->to->answered_bytes < PROGRESS_BYTES && open->to->node.flow != FLOW_ABSENT) {
+        return false;
+    }
     if (open->sendings == 0) {
         return lowest[0] != 0 || lowest[1] != 0;
     }
@@ -122,6 +127,7 @@ static void send_message(struct replica *replica, struct call_link *link)
 void call_send_heartbeat(struct replica *replica, struct call_link *link)
 {
     link->lowest_answered[0] = link->lowest_answered[1] = 0;
+    link->answered_bytes %= PROGRESS_BYTES;
     link->has_loss = false;
     link->must_send = true;
     link->reviewed_ms = replica->now_ms;

@@ -12,6 +12,14 @@ enum {
     DECAY_DIVISOR = 16,
 };
 
+/* The backlog after a stall arrives all at once, and does not make a link busy. */
+static uint64_t lasting_inbound_ms(const struct node_lag *lag)
+{
+    return lag->lagging_ms != 0 && lag->arrived_ms >= lag->lagging_ms + NEGLIGIBLE_MS
+               ? lag->inbound_ms
+               : 0;
+}
+
 uint64_t shard_lag_ms(const struct replica *replica, uint32_t shard, const char *address)
 {
     uint64_t node = address == NULL ? 0 : hash_bytes(0, slice_of_string(address));
@@ -20,10 +28,10 @@ uint64_t shard_lag_ms(const struct replica *replica, uint32_t shard, const char 
         const struct node_lag *lag = &replica->shards->contacts[shard].lags[i];
         if ((address == NULL || lag->node == node) &&
             replica->now_ms <= lag->arrived_ms + SHARD_LINK_SILENT_MS) {
-            lag_ms = max_u64(lag_ms, lag->inbound_ms + lag->outbound_ms);
+            lag_ms = max_u64(lag_ms, lasting_inbound_ms(lag) + lag->outbound_ms);
         }
     }
-    return lag_ms < NEGLIGIBLE_MS ? 0 : lag_ms;
+    return lag_ms;
 }
 
 /* An unknown node replaces the one that has been silent longest. */
@@ -61,6 +69,11 @@ void shard_lag_note_arrival(struct replica *replica, const struct shard_message 
     }
     struct node_lag *lag = find_lag(replica, message);
     lag->inbound_ms = measure(lag, message->sent_ms, replica->now_ms);
+    if (lag->inbound_ms < NEGLIGIBLE_MS) {
+        lag->lagging_ms = 0;
+    } else if (lag->lagging_ms == 0) {
+        lag->lagging_ms = replica->now_ms;
+    }
     lag->arrived_ms = replica->now_ms;
     lag->sent_ms = message->sent_ms;
     lag->is_incomplete = !is_whole;
@@ -71,7 +84,7 @@ void shard_lag_note_arrival(struct replica *replica, const struct shard_message 
     } else if (message->sent_ms - lag->outbound_sent_ms > SHARD_LINK_SILENT_MS) {
         lag->outbound_ms = 0;
     }
-    if (message->sent_ms != 0 && lag->inbound_ms >= NEGLIGIBLE_MS &&
+    if (message->sent_ms != 0 && lasting_inbound_ms(lag) > 0 &&
         replica->now_ms >= lag->reported_ms + REPORT_MS) {
         struct buf *body = &replica->shards->body;
         buf_clear(body);

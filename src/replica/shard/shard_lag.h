@@ -25,6 +25,7 @@ struct node_lag {
     uint64_t sent_ms;    /* of those bytes, on its clock */
     bool is_incomplete;  /* their message is still arriving */
     uint64_t inbound_ms;
+    uint64_t lagging_ms;       /* since when inbound_ms is not negligible; 0: it is */
     uint64_t reported_ms;      /* when this node last reported inbound_ms */
     uint64_t outbound_ms;      /* as the other node has reported it */
     uint64_t outbound_sent_ms; /* of that report, on its clock */

@@ -71,7 +71,7 @@ UNIT_TEST(forward_flow, reads_wait_for_acknowledgements_and_run_once)
         CU_ASSERT_EQUAL(count_reads_run(), 14);
         end_clients("$300000");
         CU_ASSERT_EQUAL(count_reads_run(), CLIENTS);
-        CU_ASSERT(distance_ms > 0 || forward_lab_count(CALL_READ) <= 2 * CLIENTS);
+        CU_ASSERT_EQUAL(forward_lab_count(CALL_READ), CLIENTS);
         forward_lab_close();
     }
 }
