@@ -77,7 +77,11 @@ void call_send_review(struct replica *replica, struct open_call *open)
         return; /* it is queued */
     }
     bool is_delivered = call_send_is_delivered(open);
-    if (!is_delivered || link->node.is_paused || call_send_is_advancing(open)) {
+    /* Version 0.3.0 acknowledges nothing, but its echoes stop while a message is on its way. */
+    bool is_echo_late = link->node.flow == FLOW_ABSENT && link->asked_ms != 0 &&
+                        replica->now_ms - link->asked_ms > 2 * TICK_MS;
+    if (!is_delivered || link->is_down || is_echo_late || link->node.is_paused ||
+        call_send_is_advancing(open)) {
         open->waiting_ms = replica->now_ms;
     }
     if (is_delivered && open->is_lock) {
@@ -288,7 +292,6 @@ void call_send_note_answers(struct replica *replica, struct call_link *link,
         link->tries = 0;
         choose(replica, link, message->address);
         adopt_node(link);
-        note_loss(link, message->sent_ms == 0 ? link->sent : 0); /* it reports no gaps */
     }
     if (strcmp(message->address, node->address) != 0) {
         return;

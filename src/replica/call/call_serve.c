@@ -52,6 +52,7 @@ struct caller {
     struct number_set answered[2]; /* the calls in unacknowledged */
     struct buf unacknowledged;     /* struct sent_answer, oldest first */
     uint64_t read_bytes;           /* of its answers to reads */
+    uint64_t arrival_ms;           /* the last result of estimate_arrival_ms */
 };
 
 static void free_caller(struct caller *caller)
@@ -118,20 +119,29 @@ void call_serve_end_read(struct calls *calls, const struct call_origin *origin,
     }
 }
 
+/* Version 0.3.0 acknowledges nothing, so this assumes a slow link. The estimate is limited, because
+ * an answer that is really lost has to be repeated in time. */
+static uint64_t estimate_arrival_ms(const struct replica *replica, struct caller *caller,
+                                    size_t bytes)
+{
+    enum { BYTES_A_MS = 1024 };
+    caller->arrival_ms = min_u64(max_u64(caller->arrival_ms, replica->now_ms) + bytes / BYTES_A_MS,
+                                 replica->now_ms + replica->options.request_timeout_ms / 2);
+    return caller->arrival_ms;
+}
+
 static void note_answer(const struct replica *replica, struct caller *caller, struct slice bytes)
 {
     struct call_answer answer;
-    if (call_answer_decode(bytes, &answer) &&
-        number_set_add(&caller->answered[answer.is_read], answer.number)) {
-        const struct sent_answer sent = {
-            .until = caller->flow.echo_ms != 0 ? caller->flow.number + 1
-                                               : replica->now_ms + bytes.size / CALL_BYTES_A_MS,
-            .number = answer.number,
-            .bytes = (uint32_t)bytes.size,
-            .is_read = answer.is_read};
-        buf_append(&caller->unacknowledged, &sent, sizeof(sent));
-        caller->read_bytes += sent.is_read ? sent.bytes : 0;
+    if (!call_answer_decode(bytes, &answer) ||
+        !number_set_add(&caller->answered[answer.is_read], answer.number)) {
+        return;
     }
+    uint64_t until = caller->flow.echo_ms != 0 ? caller->flow.number + 1
+                                               : estimate_arrival_ms(replica, caller, bytes.size);
+    const struct sent_answer sent = {until, answer.number, (uint32_t)bytes.size, answer.is_read};
+    buf_append(&caller->unacknowledged, &sent, sizeof(sent));
+    caller->read_bytes += sent.is_read ? sent.bytes : 0;
 }
 
 static void note_message(const struct replica *replica, struct caller *caller,

@@ -140,6 +140,10 @@ UNIT_TEST(forward_flow, calls_to_an_old_node_wait_while_its_answers_arrive)
     start_clients(true);
     end_clients("$300000");
     CU_ASSERT_EQUAL(count_reads_run(), CLIENTS);
+    shard_lab.labs[2]->inbound.bytes_per_ms = 4 * BYTES_PER_MS;
+    start_clients(false);
+    end_clients("+OK");
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_RUN), CLIENTS);
     forward_lab_close();
 }
 
