@@ -8,14 +8,18 @@
 enum {
     NEGLIGIBLE_MS = 50,
     REPORT_MS = 100,
+    /* A link can be busy if it has carried this much more than IDLE_BYTES_A_MS of late. */
+    BUSY_BYTES = 32 * 1024,
+    IDLE_BYTES_A_MS = 32,
     /* The lag decays by this fraction of the time, to forget clock drift and changed routes. */
     DECAY_DIVISOR = 16,
 };
 
-/* The backlog after a stall arrives all at once, and does not make a link busy. */
+/* Neither a few late messages nor the burst after a stall make a link busy. */
 static uint64_t lasting_inbound_ms(const struct node_lag *lag)
 {
-    return lag->lagging_ms != 0 && lag->arrived_ms >= lag->lagging_ms + NEGLIGIBLE_MS
+    return lag->recent_bytes >= BUSY_BYTES && lag->lagging_ms != 0 &&
+                   lag->arrived_ms >= lag->lagging_ms + NEGLIGIBLE_MS
                ? lag->inbound_ms
                : 0;
 }
@@ -74,6 +78,10 @@ void shard_lag_note_arrival(struct replica *replica, const struct shard_message 
     } else if (lag->lagging_ms == 0) {
         lag->lagging_ms = replica->now_ms;
     }
+    uint64_t kept_bytes =
+        minus_u64(lag->recent_bytes, (replica->now_ms - lag->arrived_ms) * IDLE_BYTES_A_MS);
+    lag->recent_bytes = min_u64(kept_bytes + (is_whole ? message->body.size : BUSY_BYTES),
+                                2 * (uint64_t)BUSY_BYTES);
     lag->arrived_ms = replica->now_ms;
     lag->sent_ms = message->sent_ms;
     lag->is_incomplete = !is_whole;

@@ -20,10 +20,11 @@ struct shard_message;
 enum { SHARD_LINK_SILENT_MS = 400 };
 
 struct node_lag {
-    uint64_t node;       /* a hash of its address */
-    uint64_t arrived_ms; /* of its last bytes */
-    uint64_t sent_ms;    /* of those bytes, on its clock */
-    bool is_incomplete;  /* their message is still arriving */
+    uint64_t node;         /* a hash of its address */
+    uint64_t arrived_ms;   /* of its last bytes */
+    uint64_t sent_ms;      /* of those bytes, on its clock */
+    bool is_incomplete;    /* their message is still arriving */
+    uint64_t recent_bytes; /* shrinks with time */
     uint64_t inbound_ms;
     uint64_t lagging_ms;       /* since when inbound_ms is not negligible; 0: it is */
     uint64_t reported_ms;      /* when this node last reported inbound_ms */

@@ -82,7 +82,8 @@ UNIT_TEST(forward_long, a_long_read_runs_once_although_it_was_sent_again)
     struct lab_client *client = shard_lab_client(0);
     forward_lab_lose_answers(0);
     lab_client_say(client, "EVAL_RO " SCRIPT("7") " 1 a");
-    while (forward_lab_count(CALL_READ) < 2) {
+    for (uint32_t ms = 0; forward_lab_count(CALL_READ) < 2; ms++) {
+        CU_ASSERT_FATAL(ms < TIMEOUT_MS);
         shard_lab_run(1);
     }
     forward_lab_heal();
