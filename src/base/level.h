@@ -105,6 +105,8 @@ enum {
     LEVEL_SHARED_RECENCY = 5,
     /* Every member saves a long string with few copies, so strings may be longer. */
     LEVEL_MEMORY_ROOM = 5,
+    /* A forwarded pipeline stops at a budget, and large replies travel in pieces. */
+    LEVEL_BOUNDED_REPLIES = 5,
     /* Nodes of different shards acknowledge calls and answers, and report lagging links. */
     LEVEL_FLOW_CONTROL = 5,
     /* The state records that stored replies were dropped early, and a move carries that fact. */

@@ -30,8 +30,8 @@ size_t client_memory_of(const struct session *session)
            session->requests.capacity + session->transaction->commands.capacity +
            session->transaction->watches.capacity + session->subscriptions->bytes +
            session->transaction->shard_watches.capacity + session->forwarding->items.capacity +
-           session->forwarding->replies.capacity + session->followers->passed_over.capacity +
-           session->followers->held.capacity +
+           session->forwarding->replies.capacity + session->forwarding->fetched_bytes +
+           session->followers->passed_over.capacity + session->followers->held.capacity +
            (session->blocked == NULL ? 0 : session->blocked->bytes);
 }
 

@@ -1,6 +1,7 @@
 /* command_effort.c -- see command_effort.h. */
 #include "command/command_effort.h"
 
+#include "base/min_max.h"
 #include "base/number.h"
 #include "command/command_extent.h"
 #include "command/command_support.h"
@@ -137,4 +138,18 @@ uint64_t command_find_effort(const struct command_context *context)
     return extent == EXTENT_FEW && !command_runs_script(context->command)
                ? 0
                : find_effort(context, extent);
+}
+
+uint64_t command_find_weight(const struct command_context *context)
+{
+    const struct command *command = context->command;
+    uint64_t bytes = 0;
+    if (command->extent == EXTENT_TEXTS ||
+        (command->id == COMMAND_SET && context->arguments_count > 3)) { /* it may have GET */
+        bytes = measure_all(context, false);
+    } else if (command->first_key == 1 && context->arguments_count > 1) {
+        struct measure measure = measure_key(context, 1);
+        bytes = measure.count == 0 ? 0 : share(measure, 1);
+    }
+    return max_u64(bytes, command_find_effort(context));
 }

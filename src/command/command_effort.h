@@ -16,4 +16,7 @@
  */
 uint64_t command_find_effort(const struct command_context *context);
 
+/* The effort, but at least what a short string or a typical element may add to the reply. */
+uint64_t command_find_weight(const struct command_context *context);
+
 #endif

@@ -181,7 +181,7 @@ void forward_deliver(struct session *session)
     struct forwarding *forwarding = session->forwarding;
     bool has_answered = false;
     while (forwarding->count > 0 && forward_item_at(forwarding, 0)->state != ITEM_WAITS &&
-           deliver_oldest(session)) {
+           !(has_answered && forward_output_is_full(session)) && deliver_oldest(session)) {
         buf_consume(&forwarding->items, forward_item_size(forward_item_at(forwarding, 0)));
         buf_clear(&forwarding->again);
         forwarding->count--;

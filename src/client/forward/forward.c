@@ -135,9 +135,6 @@ void forward_push(struct session *session, const struct admitted *given,
     session_push_write(session);
     session->is_unsettled |=
         given->may_block || command->id == COMMAND_WATCH || command->id == COMMAND_CLIENT_SESSION;
-    if (command->class != COMMAND_CLASS_READ) {
-        forward_note_room(session);
-    }
 }
 
 void forward_push_own(struct session *session, const struct slice *arguments,

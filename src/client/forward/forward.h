@@ -15,6 +15,7 @@
  *     run_lend.c         commands that run here, on the values that the shards lend
  *     run_define.c       changes that all shards must have before they are answered
  *     run_drive.c        the calls of a run
+ *     run_fetch.c        large replies, which come in pieces
  */
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_H
 #define QUORUM_CLIENT_FORWARD_FORWARD_H
@@ -50,15 +51,16 @@ struct forwarding {
     struct session *session;
     bool has_local; /* a data command may be under way that was not forwarded */
     bool is_parked; /* the oldest command waits for an element */
-    bool is_held;   /* reads wait until the client has taken its replies */
+    bool is_held;   /* the commands wait until the client has taken its replies */
     uint32_t count;
     uint32_t done_count; /* of them, those whose replies wait for an earlier one */
     uint32_t run_limit;  /* commands in a run over several shards */
     struct buf items;    /* struct forward_item */
     struct buf replies;
-    struct buf traces; /* of those replies: scripting/trace.h */
-    struct buf again;  /* what stands for the oldest command: forward_try_again */
-    struct buf pushes; /* invalidations that follow the replies of the run */
+    struct buf traces;    /* of those replies: scripting/trace.h */
+    size_t fetched_bytes; /* of large replies that the run has received so far */
+    struct buf again;     /* what stands for the oldest command: forward_try_again */
+    struct buf pushes;    /* invalidations that follow the replies of the run */
     struct reply to_pushes;
     struct buf own_reply;    /* forward_push_own */
     uint64_t *write_indexes; /* for WAIT: the entry of its last write in each shard; NULL: none */

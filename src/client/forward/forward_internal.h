@@ -72,10 +72,25 @@ void forward_item_end(struct forwarding *forwarding, size_t at, enum item_state 
 void forward_item_fail(struct forwarding *forwarding, size_t at, enum item_state state,
                        const char *error);
 
+/* Whether the next reply and the next run wait until the client has read its output. */
+static inline bool forward_output_is_full(const struct session *session)
+{
+    return session->is_open && buf_size(&session->output) >= session->output_hold_bytes;
+}
+
 /* Has forward_turn look at the session's queue. */
 void forward_make_ready(struct session *session);
 
 /* ---- Runs ---- */
+
+/* Replies that come in pieces. */
+struct large_replies {
+    const struct call_answer *answer; /* that has the first piece; NULL: there is none */
+    struct open_call *call;           /* for the next piece */
+    uint64_t hash;
+    bool is_whole;
+    struct buf bytes;
+};
 
 /* What one shard does for a run. */
 struct share {
@@ -94,6 +109,7 @@ struct share {
     struct open_call *call;
     const struct call_answer *answer; /* that has the replies; NULL: there is none */
     struct slice replies;             /* those that were not taken yet */
+    struct large_replies large;
 };
 
 /* How the reply to an item, or to a command of its transaction, is made. */
@@ -161,6 +177,8 @@ struct run {
     uint32_t refusing_shard;
     uint64_t first_index; /* of shard 0's last answer */
     struct definition_request *change;
+    bool is_cut;         /* a reply is too large for the client, or nobody needs it */
+    bool is_over_budget; /* as an answer has said */
     /* Of CLIENT SESSION: the highest number that is done, and whether a record may be missing. */
     uint64_t session_last;
     bool may_lack_session;
@@ -197,6 +215,12 @@ void run_note_write(const struct run *run, const struct share *share);
 static inline uint64_t run_shown_index(const struct run *run, const struct call_answer *answer)
 {
     return run->is_read || answer->index == 0 ? answer->index : answer->index - 1;
+}
+
+/* Whether a share may stop between two commands, because no other share has to run later ones. */
+static inline bool run_may_stop(const struct run *run)
+{
+    return run->is_pipeline && (run->is_read || run->form == RUN_DIRECT || run->shares_count == 1);
 }
 
 static inline uint32_t run_steps_count(const struct run *run)
@@ -291,6 +315,14 @@ void run_start(struct run *run);
 void run_note_answer(struct run *run);
 /* Ends a write as UNKNOWN if one of its calls has timed out, without looking at the state. */
 void run_give_up(struct run *run);
+
+/* ---- run_fetch.c ---- */
+
+/* Once all calls have answers: asks for the next pieces of large replies. False: none is awaited.
+ */
+bool run_fetch(struct run *run);
+/* The items have their replies. Frees the other copies, here and on the shards. */
+void run_release_replies(struct run *run);
 
 /* ---- run_end.c ---- */
 

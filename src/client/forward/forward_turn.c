@@ -5,6 +5,7 @@
 
 #include "base/min_max.h"
 #include "client/auth/login.h"
+#include "client/client_memory.h"
 #include "client/forward/forward_events.h"
 
 enum {
@@ -161,6 +162,36 @@ static void keep_traces(const struct run *run)
     }
 }
 
+/* Large or costly commands are spread over the shards in shorter runs, or not at all. A shard that
+ * defers a call is working, so that wait does not count against request-timeout. */
+static void note_budget(const struct run *run)
+{
+    struct forwarding *forwarding = run->session->forwarding;
+    uint32_t limit = run_may_stop(run) ? forwarding->done_count : 1;
+    if (run->refusal == CALL_LATER) {
+        forwarding->progress_ms = executor_now_ms(run->session->executor);
+        limit = run_steps_count(run) / 2;
+    }
+    if (run->is_pipeline && limit < forwarding->run_limit) {
+        forwarding->run_limit = limit;
+    }
+}
+
+/* Frees the end of the replies if the items that still wait for an earlier one do not use it. */
+static void trim_replies(struct forwarding *forwarding)
+{
+    size_t end = 0;
+    for (size_t at = 0, left = forwarding->done_count; left > 0;
+         at += forward_item_size(forward_item_at(forwarding, at))) {
+        const struct forward_item *item = forward_item_at(forwarding, at);
+        if (item->state != ITEM_WAITS) {
+            end = max_u64(end, item->reply_at + item->reply_size);
+            left--;
+        }
+    }
+    buf_truncate(&forwarding->replies, end);
+}
+
 static void end_run(struct run *run)
 {
     struct session *session = run->session;
@@ -171,6 +202,10 @@ static void end_run(struct run *run)
         return;
     }
     session->executor->forwarder->figures.conflicts += is_conflict(run->refusal);
+    run_release_replies(run);
+    if (run->is_over_budget) {
+        note_budget(run);
+    }
     if (run->refusal != CALL_DONE && forward_item_at(forwarding, 0)->state == ITEM_WAITS) {
         delay_ms = follow_refusal(run);
     } else if (run->refusal == CALL_DONE && forwarding->tries.count == 1) {
@@ -189,23 +224,9 @@ static void end_run(struct run *run)
     buf_clear(&forwarding->pushes);
     forwarding->run = NULL;
     run_destroy(run);
+    trim_replies(forwarding);
+    client_memory_note(session);
     go_on(session, delay_ms);
-}
-
-static bool holds_large_reads(const struct session *session)
-{
-    const struct forwarding *forwarding = session->forwarding;
-    if (buf_size(&session->output) < session->output_hold_bytes || !session->is_open) {
-        return false;
-    }
-    /* As on one shard, a write takes the reads before it along (answer.c). */
-    for (size_t at = 0; at < buf_size(&forwarding->items);
-         at += forward_item_size(forward_item_at(forwarding, at))) {
-        if (forward_item_at(forwarding, at)->command->class != COMMAND_CLASS_READ) {
-            return false;
-        }
-    }
-    return true;
 }
 
 static void skip_first_try(struct session *session)
@@ -243,15 +264,16 @@ static void start_run(struct session *session)
         end_run(forwarding->run);
         return;
     }
+    /* A blocking command that has begun to wait goes on, because others queue behind it. */
+    if (forward_output_is_full(session) && !forward_item_at(forwarding, 0)->was_shown) {
+        forwarding->is_held = true;
+        return;
+    }
     refuse_unconfirmed(session);
     skip_first_try(session);
     if (forward_item_at(forwarding, 0)->state != ITEM_WAITS) {
         forward_deliver(session);
         go_on(session, 0);
-        return;
-    }
-    if (holds_large_reads(session)) {
-        forwarding->is_held = true;
         return;
     }
     if (forwarding->tries.count++ == 0) {

@@ -33,6 +33,9 @@ static void clear_share(struct share *share, size_t keep_bytes)
     }
     calls_close(share->first);
     calls_close(share->call);
+    calls_close(share->large.call);
+    buf_deinit(&share->large.bytes);
+    share->large = (struct large_replies){.answer = NULL};
     share->first = share->call = NULL;
     share->answer = NULL;
     share->has_left = false;

@@ -9,6 +9,7 @@
  */
 #include "client/forward/forward_internal.h"
 
+#include "base/assert.h"
 #include "base/min_max.h"
 #include "client/forward/forward_events.h"
 #include "command/admin/retry_store.h"
@@ -34,7 +35,11 @@ static struct call call_of(const struct run *run, const struct share *share, enu
     if ((share->flags & CALL_HAS_SCRIPT) != 0 && run_traces_arguments(run)) {
         flags |= CALL_TRACES_ARGUMENTS;
     }
-    return (struct call){.kind = kind, .flags = flags, .client = forward_changer_of(session)};
+    flags |= CALL_IS_BOUNDED | (run_may_stop(run) ? CALL_MAY_STOP : 0);
+    return (struct call){.kind = kind,
+                         .flags = flags,
+                         .reply_bytes_max = session->reply.bytes_max,
+                         .client = forward_changer_of(session)};
 }
 
 /* The first call to a shard, which checks whether its share can run. */
@@ -49,11 +54,13 @@ static struct call first_call_of(const struct run *run, const struct share *shar
     bool needs_current = run->checks_users || head_of(run)->is_unconfirmed;
     call.definitions = needs_current ? shards_state(run->replica)->definitions + 1 : 0;
     call.command_flags = run->is_read ? 0 : share->command_flags & admitted;
-    call.reply_bytes_max = kind == CALL_RUN ? 0 : run->session->reply.bytes_max;
+    bool is_weighed = run->is_pipeline && !run_may_stop(run);
+    call.flags |= is_weighed ? CALL_IS_WEIGHED : 0;
     call.claims = buf_slice(&share->claims);
     call.watches = buf_slice(&share->watches);
     call.keys = buf_slice(&share->keys);
-    call.commands = buf_slice(kind == CALL_RUN || run->is_read ? &share->commands : &share->looks);
+    call.commands = buf_slice(kind == CALL_RUN || run->is_read || is_weighed ? &share->commands
+                                                                             : &share->looks);
     return call;
 }
 
@@ -91,10 +98,15 @@ static void add_number(const struct run *run, struct call *call)
     }
 }
 
-static void take_replies(struct run *run, struct share *share, const struct call_answer *answer)
+/* False: some are missing. Those that are left may end in the middle of a reply. */
+static bool take_replies(struct run *run, struct share *share, const struct call_answer *answer)
 {
+    bool is_fetched = share->large.answer == answer && share->large.is_whole;
     share->answer = answer;
     share->replies = answer->outcome == CALL_DONE ? answer->replies : slice_of(NULL, 0);
+    share->replies = is_fetched ? buf_slice(&share->large.bytes) : share->replies;
+    run->is_cut |= answer->is_cut;
+    run->is_over_budget |= answer->is_over_budget;
     if (run->is_exec && !run->is_read && share->replies.size > 0) { /* wrap_shares */
         bool has_run = reply_take(&share->replies).kind == REPLY_KIND_ARRAY;
         share->replies = has_run ? share->replies : slice_of(NULL, 0);
@@ -102,6 +114,8 @@ static void take_replies(struct run *run, struct share *share, const struct call
     run->token = max_u64(run->token, answer->token);
     run->first_index = share->shard == SHARD_FIRST ? answer->index : run->first_index;
     run_note_write(run, share);
+    return answer->outcome == CALL_DONE && !answer->is_cut &&
+           (answer->whole_size == 0 || is_fetched);
 }
 
 /* ---- Endings ---- */
@@ -188,8 +202,7 @@ static const struct share *take_first_answers(struct run *run)
         if (answer == NULL) {
             continue;
         }
-        take_replies(run, share, answer);
-        if ((answer->outcome != CALL_DONE || answer->is_cut) &&
+        if (!take_replies(run, share, answer) &&
             (failed == NULL || answer->outcome == CALL_CHANGED)) {
             failed = share;
         }
@@ -215,11 +228,7 @@ static void start_unlocked(struct run *run)
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         struct call call = first_call_of(run, share, run->is_read ? CALL_READ : CALL_RUN);
-        if (run->form == RUN_VALIDATED) {
-            call.flags |= CALL_WATCHES_KEYS;
-        } else if (run->is_pipeline && run->is_read) {
-            call.flags |= CALL_MAY_STOP;
-        }
+        call.flags |= run->form == RUN_VALIDATED ? CALL_WATCHES_KEYS : 0;
         add_number(run, &call);
         share->first = send_call(run, share->shard, &call);
     }
@@ -349,6 +358,10 @@ static void decide(struct run *run)
     const struct share *home = run->shares[0];
     struct buf *finish = &run->session->executor->forwarder->scratch;
     struct buf participants = {0};
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        const struct open_call *lock = run->shares[i]->first;
+        ASSERT(lock == NULL ? i == 0 : calls_answer(lock)->outcome == CALL_DONE);
+    }
     for (uint32_t i = 1; i < run->shares_count; i++) {
         if (has_work(run, run->shares[i])) {
             const struct call call = finish_call_of(run, run->shares[i]);
@@ -431,11 +444,14 @@ static void after_finish(struct run *run)
 {
     bool has_participants = false;
     bool are_finished = true;
+    if (!run->is_read) {
+        (void)take_replies(run, run->shares[0], calls_answer(run->decision));
+    }
     for (uint32_t i = 1; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         if (share->call != NULL) {
             share->has_left = has_left(run, share);
-            take_replies(run, share, calls_answer(share->call));
+            (void)take_replies(run, share, calls_answer(share->call));
             has_participants = true;
             are_finished &= share->has_left || share->answer->outcome == CALL_DONE;
         }
@@ -467,9 +483,6 @@ static void after_decision(struct run *run)
     run->session->executor->forwarder->figures.transactions++;
     run->phase = PHASE_FINISH;
     allow_time(run, 2);
-    if (!run->is_read) {
-        take_replies(run, run->shares[0], answer);
-    }
     for (uint32_t i = 1; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         if (has_work(run, share)) {
@@ -480,7 +493,7 @@ static void after_decision(struct run *run)
             unlock(run, share);
         }
     }
-    if (run->awaited == 0) {
+    if (run->awaited == 0 && !run_fetch(run)) {
         after_finish(run);
     }
 }
@@ -489,6 +502,10 @@ static void after_decision(struct run *run)
 
 void run_start(struct run *run)
 {
+    ASSERT(run->session->forwarding->run == run && run->awaited == 0);
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        ASSERT(run->positions[run->shares[i]->shard] == i + 1);
+    }
     if (run->has_reply) {
         run->phase = PHASE_RECORD;
         conclude(run);
@@ -517,7 +534,8 @@ void run_give_up(struct run *run)
 
 void run_note_answer(struct run *run)
 {
-    if (--run->awaited > 0) {
+    ASSERT(run->awaited > 0);
+    if (--run->awaited > 0 || run_fetch(run)) {
         return;
     }
     switch (run->phase) {

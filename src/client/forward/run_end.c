@@ -13,13 +13,17 @@
 #define ERROR_NO_REPLY                                                                             \
     "UNKNOWN This write has been committed, but a shard has not sent its reply in time, or has "   \
     "not kept it. Do not send it again"
-#define ERROR_LARGE_REPLY                                                                          \
-    "ERR this reply is too large to be forwarded from its shard, or for the client's output "      \
-    "buffer limit. Ask for less at a time, or use a cluster client"
 
 static struct forwarding *forwarding_of(const struct run *run)
 {
     return run->session->forwarding;
+}
+
+/* As on one shard, a reply that is too large closes the connection. */
+static void note_missing_reply(const struct run *run, size_t at)
+{
+    const struct forward_item *item = forward_item_at(forwarding_of(run), at);
+    run->session->reply.is_cut |= run->is_cut && !item->waiter.is_silent && !item->is_own;
 }
 
 static void end_item(const struct run *run, size_t at, enum item_state state, size_t reply_at,
@@ -29,6 +33,11 @@ static void end_item(const struct run *run, size_t at, enum item_state state, si
     struct forward_item *item = forward_item_at(forwarding, at);
     const struct call_answer *answer = share == NULL ? NULL : share->answer;
     forward_item_end(forwarding, at, state, reply_at);
+    if (run->is_cut &&
+        reply_is_error(slice_of(buf_slice(&forwarding->replies).bytes + reply_at, item->reply_size),
+                       CALL_ERROR_CUT)) {
+        note_missing_reply(run, at);
+    }
     item->token = run->token;
     item->map_changes = run->map_changes;
     item->shard = SHARD_NONE;
@@ -47,6 +56,7 @@ static void end_item(const struct run *run, size_t at, enum item_state state, si
 static void end_unknown(const struct run *run, size_t at, const char *error)
 {
     struct forwarding *forwarding = forwarding_of(run);
+    note_missing_reply(run, at);
     if (forward_item_at(forwarding, at)->command->class == COMMAND_CLASS_READ) {
         forward_item_fail(forwarding, at, ITEM_REFUSED,
                           "CLUSTERDOWN a shard has not answered within request-timeout. Try again");
@@ -96,15 +106,19 @@ static bool is_in_doubt(const struct run *run, const struct call_answer *answer)
 
 static void refuse_run(struct run *run, const struct call_answer *answer, uint32_t shard)
 {
+    run->is_over_budget = answer->is_over_budget;
     if (answer->outcome == CALL_REFUSED) {
         end_refused(run, answer, shard);
-    } else if (answer->outcome == CALL_DONE && run_steps_count(run) > 1 && run->is_pipeline) {
-        forwarding_of(run)->tries.is_alone = true; /* its replies were too large together */
-        run_refuse(run, CALL_REFUSED, shard);
-    } else if (answer->outcome == CALL_DONE) {
-        forward_item_fail(forwarding_of(run), 0, ITEM_REFUSED, ERROR_LARGE_REPLY);
-    } else {
+    } else if (answer->outcome != CALL_DONE) {
         run_refuse(run, answer->outcome, shard);
+    } else if (!run->is_cut) { /* a piece of the replies is lost, and nothing has been written */
+        run_refuse(run, CALL_LOST, shard);
+    } else if (run_steps_count(run) > 1 && run->is_pipeline) {
+        forwarding_of(run)->tries.is_alone = true; /* another command may have the large reply */
+        run_refuse(run, CALL_REFUSED, shard);
+    } else {
+        note_missing_reply(run, 0);
+        forward_item_fail(forwarding_of(run), 0, ITEM_REFUSED, CALL_ERROR_CUT);
     }
 }
 
@@ -126,6 +140,16 @@ void run_end_by(struct run *run, const struct call_answer *answer, uint32_t shar
     }
 }
 
+/* For the next command of a share, whose reply is missing. A share that has stopped has at least
+ * the beginning of each reply, because only the last one can be large. */
+static bool has_committed(const struct run *run, const struct share *share)
+{
+    if (run_may_stop(run) && share->answer->is_over_budget && share->replies.size == 0) {
+        return false;
+    }
+    return !run->is_read && (run->form == RUN_LOCKED || share->answer->outcome == CALL_DONE);
+}
+
 void run_end_pipeline(struct run *run)
 {
     struct forwarding *forwarding = forwarding_of(run);
@@ -134,17 +158,20 @@ void run_end_pipeline(struct run *run)
     run->phase = PHASE_OVER;
     for (uint32_t i = 0; i < run_steps_count(run); i++) {
         const struct step *step = run_step_at(run, i);
-        const struct share *share = run->shares[run->tape.bytes[step->tape_at]];
+        struct share *share = run->shares[run->tape.bytes[step->tape_at]];
         size_t reply_at = buf_size(&forwarding->replies);
         if (run_merge(run, step, &reply)) {
             end_item(run, step->item, ITEM_RAN, reply_at, share);
-        } else if (run->form == RUN_LOCKED ||
-                   (share->answer->outcome == CALL_DONE && !run->is_read)) {
+        } else if (has_committed(run, share)) {
+            share->replies = slice_of(NULL, 0);
             end_unknown(run, step->item, ERROR_NO_REPLY);
         } else if (is_in_doubt(run, share->answer)) {
             end_unknown(run, step->item, ERROR_UNKNOWN);
-        } else if (i == 0) { /* later ones are refused again when they are the oldest */
-            refusing = share;
+        } else { /* it stays queued, and is refused only if it is the oldest */
+            refusing = i == 0 ? share : refusing;
+            if (run->form != RUN_DIRECT) { /* the later reads must not overtake it */
+                break;
+            }
         }
     }
     if (refusing != NULL) {
@@ -195,6 +222,12 @@ void run_end_item(struct run *run, enum item_state state)
         keep_watches(run);
     }
     size_t reply_at = buf_size(&forwarding->replies);
-    buf_append_slice(&forwarding->replies, buf_slice(&run->reply));
+    if (reply_at == 0 && buf_size(&run->reply) > FORWARD_KEEP_BYTES) {
+        buf_deinit(&forwarding->replies);
+        forwarding->replies = run->reply;
+        buf_init(&run->reply);
+    } else {
+        buf_append_slice(&forwarding->replies, buf_slice(&run->reply));
+    }
     end_item(run, 0, state, reply_at, run->shares_count == 1 ? run->shares[0] : NULL);
 }

@@ -18,6 +18,7 @@ enum {
     PIPELINE_COMMANDS_MAX = 1024,
     PIPELINE_SCRIPTS_MAX = 32,
     PIPELINE_BYTES_MAX = 256 * 1024,
+    WAITING_REPLY_BYTES_MAX = 1024 * 1024,
 };
 
 #define ERROR_TOO_LARGE                                                                            \
@@ -166,9 +167,11 @@ static bool may_join(struct run *run, const struct cut *cut, size_t at, uint32_t
     const struct forwarding *forwarding = run->session->forwarding;
     const struct forward_item *item = forward_item_at(forwarding, at);
     bool stays = shard == cut->shards[0] && cut->first_shard_count == cut->count;
+    /* The replies of one shard may have to wait here for those of a slower one. */
     bool may_spread =
-        run->session->routing == FORWARD_UNORDERED ||
-        (forwarding->run_limit >= SPREAD_COMMANDS_MIN && cut->count < forwarding->run_limit);
+        run->session->routing == FORWARD_UNORDERED
+            ? buf_size(&forwarding->replies) < WAITING_REPLY_BYTES_MAX
+            : (forwarding->run_limit >= SPREAD_COMMANDS_MIN && cut->count < forwarding->run_limit);
     return shard < LIMIT_SHARDS && !runs_alone(item) &&
            item->is_no_touch == forward_item_at(forwarding, 0)->is_no_touch &&
            (stays ||

@@ -26,7 +26,7 @@ static uint64_t effort_of_arguments(const struct effort_state *state,
                                       .database = arguments->database,
                                       .arguments = arguments->slices,
                                       .arguments_count = arguments->count};
-    return effort_of_command(&context);
+    return state->counts_replies ? command_find_weight(&context) : effort_of_command(&context);
 }
 
 static uint64_t effort_of_transaction(const struct effort_state *state, struct slice commands)
@@ -48,19 +48,15 @@ static uint64_t effort_of_whole(const struct effort_state *state,
                                     : effort_of_arguments(state, arguments);
 }
 
-/* This overwrites arguments. */
-static uint64_t effort_of_logged(const struct effort_state *state,
-                                 struct command_arguments *arguments)
+uint64_t effort_of_commands(const struct effort_state *state, struct slice commands)
 {
-    struct call_entry entry;
-    if (!call_entry_is(arguments) || !call_entry_get(arguments, &entry)) {
-        return effort_of_whole(state, arguments);
-    }
-    struct bytes_reader reader = bytes_reader_of(entry.call.commands);
+    struct command_arguments arguments = {0};
+    struct bytes_reader reader = bytes_reader_of(commands);
     uint64_t effort = 0;
-    while (bytes_left(&reader) > 0 && batch_get_command(&reader, arguments) == RESULT_OK) {
-        effort += effort_of_whole(state, arguments);
+    while (bytes_left(&reader) > 0 && batch_get_command(&reader, &arguments) == RESULT_OK) {
+        effort += effort_of_whole(state, &arguments);
     }
+    command_arguments_deinit(&arguments);
     return effort;
 }
 
@@ -81,7 +77,10 @@ uint64_t effort_of_entry(const struct effort_state *state, struct slice payload)
         }
         struct bytes_reader inner = bytes_reader_of(commands);
         while (bytes_left(&inner) > 0 && batch_get_command(&inner, &arguments) == RESULT_OK) {
-            effort += effort_of_logged(state, &arguments);
+            struct call_entry entry;
+            effort += call_entry_get(&arguments, &entry)
+                          ? effort_of_commands(state, entry.call.commands)
+                          : effort_of_whole(state, &arguments);
         }
     }
     command_arguments_deinit(&arguments);

@@ -60,6 +60,7 @@ void exec_run(struct replica *replica, const struct applied_command *whole, stru
     struct reply *reply = whole->run.reply;
     /* Where the reply may be kept, every node has to make as much of it. */
     if (reply != &replica->nowhere && reply->bytes_max > 0 && !replica->arguments.is_numbered &&
+        !whole->is_call &&
         exec_weight_exceeds(replica->keyspace, commands, &replica->inner_arguments,
                             reply->bytes_max)) {
         reply->is_cut = true;

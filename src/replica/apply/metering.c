@@ -85,7 +85,9 @@ struct meter *metering_begin(struct replica *replica, struct meter *meter)
 
 static uint64_t find_read_room(void *context)
 {
-    uint64_t bytes = memory_guard_transient_bytes(context);
+    struct replica *replica = context;
+    uint64_t bytes = memory_guard_transient_bytes(replica);
+    replica->metering->has_asked_room = true;
     /* A read frees its memory again, so it may use some of what a snapshot install would need. */
     return bytes == UINT64_MAX ? bytes : bytes / 2;
 }

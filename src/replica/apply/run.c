@@ -169,7 +169,8 @@ static void run_read_part(struct replica *replica, struct applied_command *part,
     struct prng own;
     prng_init(&own, prng_next(prng));
     const struct reply *reply = part->run.reply;
-    if (!reply->is_cut && (reply != &replica->nowhere || has_client(part))) {
+    /* A call runs it even if its reply is cut, so that all nodes learn whether it may differ. */
+    if (part->is_call || (!reply->is_cut && (reply != &replica->nowhere || has_client(part)))) {
         run_data_part(replica, part, &own, false);
     } else {
         reply_null(part->run.reply);

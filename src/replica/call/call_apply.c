@@ -5,6 +5,11 @@
  *     home                   '---------> RUN (the decision) '--> FORGET
  *
  * RESOLVE uses up the number of the decision. So whichever of the two comes first decides.
+ *
+ * The size of the replies decides where a pipeline stops, and how many calls of an entry run. So
+ * every node builds them, with the same random numbers. As for the stored replies of numbered
+ * writes (retries.c), a reply that may differ between nodes is not counted. It ends the pipeline
+ * instead.
  */
 #include "replica/call/calls_internal.h"
 
@@ -19,6 +24,15 @@
 #include "replica/call/decisions.h"
 #include "replica/call/lend.h"
 #include "replica/quarantine/quarantine.h"
+#include "replica/write/fair_share.h"
+
+/* Part of the replicated behaviour. */
+enum {
+    /* Once the calls of an entry have replied this much, its further calls are deferred. */
+    ENTRY_REPLY_BYTES = 4 * 1024 * 1024,
+    /* No node cuts replies below this size, so a cut means on every node that they exceed that. */
+    REPLY_BYTES_MIN = ENTRY_REPLY_BYTES + 1024 * 1024,
+};
 
 struct applied_call {
     struct call_name name;
@@ -27,7 +41,12 @@ struct applied_call {
     struct prng *prng;
     struct reply reply;
     struct call_answer answer;
+    bool is_bounded;
     uint64_t steps;
+    /* These two are equal on all nodes unless the replies may differ, or are cut. */
+    uint64_t read_steps;
+    uint64_t reply_bytes;
+    bool may_differ;
 };
 
 /* ---- Commands ---- */
@@ -51,23 +70,51 @@ static void run_command(struct replica *replica, struct applied_call *applied,
     run.run.is_full |= (applied->entry.conditions & BATCH_IS_FULL) != 0;
     run.run.lacks_replicas |= (applied->entry.conditions & BATCH_LACKS_REPLICAS) != 0;
     run.run.is_disk_low |= (applied->entry.conditions & BATCH_DISK_IS_LOW) != 0;
-    run_begin(replica, &run, is_read ? &replica->prng : applied->prng);
+    struct prng *prng = is_read && !applied->is_bounded ? &replica->prng : applied->prng;
+    size_t begin = buf_size(applied->reply.out);
+    run_begin(replica, &run, prng);
     keyspace_set_unnoted(replica->keyspace, (applied->entry.call.flags & CALL_NO_TOUCH) != 0 &&
                                                 command->id != COMMAND_TOUCH);
     if (is_read) {
         run.run.is_applied = false;
         run.run.meter = &meter;
         replica_meter_read(replica, &meter);
+        meter.string_bytes_max = replica->metering->string_bytes_max;
     }
+    replica->retries->may_differ = replica->metering->has_asked_room = false;
     if (replica->arguments.is_numbered && !is_read) {
         retries_run(replica, &run, applied->prng);
-    } else if (!is_read || !applied->reply.is_cut) {
+    } else {
         run_whole(replica, &run, applied->prng);
     }
     keyspace_set_unnoted(replica->keyspace, false);
+    /* The reply to PUBLISH differs between nodes too, but is short. */
+    bool is_alike = command_replies_alike(command);
+    applied->reply_bytes += is_alike ? buf_size(applied->reply.out) - begin : 0;
+    applied->may_differ |= (is_read && !is_alike) || run.run.may_differ ||
+                           replica->retries->may_differ || replica->metering->has_asked_room;
     run_end(replica, &run);
-    applied->steps += is_read ? 0 : meter.steps;
+    *(is_read ? &applied->read_steps : &applied->steps) += meter.steps;
     applied->answer.token = run.done_index;
+    if (applied->reply.is_cut) {
+        buf_truncate(applied->reply.out, begin);
+        reply_error(&applied->reply, CALL_ERROR_CUT);
+        applied->reply.is_cut = false;
+        applied->answer.is_cut = true;
+        applied->reply_bytes += ENTRY_REPLY_BYTES;
+    }
+}
+
+/* Returns whether the call stops after the command that has just run. */
+static bool review_budgets(const struct replica *replica, struct applied_call *applied)
+{
+    bool may_stop = applied->is_bounded && (applied->entry.call.flags & CALL_MAY_STOP) != 0;
+    applied->answer.is_over_budget =
+        applied->is_bounded &&
+        ((may_stop && applied->may_differ) ||
+         applied->reply_bytes >= (may_stop ? CALL_STOP_BYTES : ENTRY_REPLY_BYTES) ||
+         fair_share_is_used_up(replica, applied->steps + applied->read_steps));
+    return may_stop && applied->answer.is_over_budget;
 }
 
 /* NULL: the reply says why it cannot run. */
@@ -123,6 +170,12 @@ static void run_share(struct replica *replica, struct applied_call *applied)
         if (command != NULL) {
             run_command(replica, applied, command);
         }
+        if (review_budgets(replica, applied)) {
+            break;
+        }
+    }
+    if (applied->is_bounded && !applied->may_differ) {
+        replica->calls->entry_reply_bytes += applied->reply_bytes;
     }
     replica->calls->applied_client = 0;
     replica->calls->running.name.number = 0;
@@ -201,33 +254,36 @@ static void apply_run(struct replica *replica, struct applied_call *applied)
     locks_release(replica, lock);
 }
 
-static struct slice encode_answer(struct replica *replica, struct applied_call *applied)
+/* A refused LOCK counts as a RUN. */
+static enum call_kind kept_kind(const struct applied_call *applied)
 {
-    struct buf *bytes = &replica->calls->answer;
-    struct slice replies = buf_slice(applied->reply.out);
-    applied->answer.is_cut = applied->reply.is_cut || replies.size > CALL_BYTES_MAX;
-    applied->answer.replies = applied->answer.is_cut ? slice_of(NULL, 0) : replies;
-    buf_clear_and_shrink(bytes, CALL_KEEP_BYTES);
-    call_answer_encode(&applied->answer, bytes);
-    return buf_slice(bytes);
+    return applied->entry.call.kind == CALL_FINISH ? CALL_FINISH : CALL_RUN;
 }
 
-/* Keeps the answer under that name unless it is NULL, and sends it if this node was called. */
+static void keep_answer(struct replica *replica, const struct applied_call *applied,
+                        const struct call_name *name)
+{
+    struct call_answer answer = applied->answer;
+    answer.replies = buf_slice(applied->reply.out);
+    if (!replica->work->is_ending) {
+        call_answers_keep(replica, name, kept_kind(applied), &answer, applied->is_bounded);
+    }
+}
+
+/* Answers if this node was called. The replies are those that are kept under the name, unless that
+ * is NULL. Recovery, which finishes the share of another origin, needs none. */
 static void give_answer(struct replica *replica, struct applied_call *applied,
                         const struct call_name *name)
 {
-    if (replica->work->is_ending || (name == NULL && !applied->is_own)) {
+    if (!applied->is_own || replica->work->is_ending ||
+        applied->entry.call.kind == CALL_LOCK) { /* call_read.c answers those */
         return;
     }
-    struct slice bytes = encode_answer(replica, applied);
-    if (name != NULL && !applied->answer.is_cut &&
-        (bytes.size <= CALL_KEPT_BYTES_MAX ||
-         (applied->is_own && !call_origin_equals(&name->origin, &applied->name.origin)))) {
-        call_origins_keep(replica, name, applied->entry.call.kind == CALL_FINISH, bytes);
+    if (name != NULL && call_origin_equals(&name->origin, &applied->name.origin) &&
+        call_answers_find(replica, name, kept_kind(applied), &applied->answer)) {
+        applied->answer.number = applied->name.number;
     }
-    if (applied->is_own && applied->entry.call.kind != CALL_LOCK) { /* call_read.c answers those */
-        call_serve_encoded(replica, &applied->name.origin, bytes);
-    }
+    call_serve_answer(replica, &applied->name.origin, &applied->answer);
 }
 
 static void apply_finish(struct replica *replica, struct applied_call *applied)
@@ -239,18 +295,9 @@ static void apply_finish(struct replica *replica, struct applied_call *applied)
         run_share(replica, applied);
         locks_leave(replica);
         locks_release(replica, lock);
-        give_answer(replica, applied, &name);
-        return;
+        keep_answer(replica, applied, &name);
     }
-    struct call_answer kept;
-    if (applied->is_own && call_origin_equals(&name.origin, &applied->name.origin)) {
-        if (call_answer_decode(call_origins_find(replica, &name, true), &kept)) {
-            kept.number = applied->name.number;
-            call_serve_answer(replica, &name.origin, &kept);
-            return;
-        }
-    }
-    give_answer(replica, applied, NULL); /* it was applied before, and its replies are missing */
+    give_answer(replica, applied, &name);
 }
 
 static void apply_unlock(struct replica *replica, const struct call *call)
@@ -277,12 +324,19 @@ static enum call_outcome resolve_transaction(struct replica *replica, const stru
             }
         }
     } else if (call_origins_use(replica, &name, 0)) {
-        struct buf *bytes = call_scratch(replica);
-        call_answer_encode(&(struct call_answer){.outcome = CALL_ABORTED, .number = name.number},
-                           bytes);
-        call_origins_keep(replica, &name, false, buf_slice(bytes));
+        const struct call_answer answer = {.outcome = CALL_ABORTED, .number = name.number};
+        call_answers_keep(replica, &name, CALL_RUN, &answer, false);
     }
     return CALL_ABORTED;
+}
+
+/* The origin gets this refusal only after the earlier answers, so it cannot outrun its link. A
+ * transaction that holds its locks is not held up. */
+static bool is_deferred(const struct replica *replica, const struct applied_call *applied)
+{
+    return applied->is_bounded && (applied->entry.call.flags & CALL_HOLDS_LOCK) == 0 &&
+           ((applied->entry.conditions & CALL_ENTRY_IS_DEFERRED) != 0 ||
+            replica->calls->entry_reply_bytes >= ENTRY_REPLY_BYTES);
 }
 
 /* CALL_RUN and CALL_LOCK, which must not take effect twice. */
@@ -298,12 +352,16 @@ static void apply_once(struct replica *replica, struct applied_call *applied, bo
         applied->answer.outcome = CALL_REFUSED;
         reply_error_format(&applied->reply, "%.*s", (int)applied->entry.refusal.size,
                            (const char *)applied->entry.refusal.bytes);
+    } else if (is_deferred(replica, applied)) {
+        applied->answer.outcome = CALL_LATER;
+        applied->answer.is_over_budget = true;
     } else if (applied->entry.call.kind == CALL_RUN) {
         apply_run(replica, applied);
     } else if (call_gate_admits(replica, &applied->entry.call, &applied->answer)) {
         locks_add(replica, &applied->name, applied->entry.bytes);
         return;
     }
+    keep_answer(replica, applied, &applied->name);
     give_answer(replica, applied, &applied->name);
 }
 
@@ -353,14 +411,19 @@ uint64_t calls_apply(struct replica *replica, bool is_own, struct prng *prng)
     applied.reply = (struct reply){
         .out = &replica->calls->replies,
         .protocol = (applied.entry.call.flags & CALL_RESP3) != 0 ? REPLY_RESP3 : REPLY_RESP2,
-        .bytes_max = is_own ? CALL_BYTES_MAX : CALL_KEPT_BYTES_MAX};
+        .bytes_max =
+            max_u64(call_answers_bytes_max(replica, &applied.entry.call), REPLY_BYTES_MIN)};
+    applied.is_bounded = call_is_bounded(replica, &applied.entry.call);
+    call_answers_confirm(replica, &header->origin, header->mark);
     dispatch(replica, &applied, call_origins_use(replica, &applied.name, header->mark));
+    buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);
     return applied.steps;
 }
 
 void calls_end_entry(struct replica *replica)
 {
     call_origins_store(replica);
+    replica->calls->entry_reply_bytes = 0;
     if (replica->calls->has_new_token) {
         replica->calls->has_new_token = false;
         shard_store_token(replica);

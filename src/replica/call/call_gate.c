@@ -1,5 +1,10 @@
-/* call_gate.c -- checks a call against the shard's slots and locks, alike on every node. */
+/* call_gate.c -- checks a call against the shard's slots and locks, and against its budgets. */
 #include "replica/call/calls_internal.h"
+
+#include "replica/apply/effort.h"
+
+/* Of a share that cannot stop: a few milliseconds of work. */
+enum { WEIGHT_BYTES_MAX = 4 * 1024 * 1024 };
 
 static bool refuse(struct call_answer *answer, enum call_outcome outcome)
 {
@@ -50,4 +55,17 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
         return refuse(answer, CALL_LATER);
     }
     return !meets_lock(replica, call) || refuse(answer, CALL_LOCKED);
+}
+
+/* The log records this verdict, so it may depend on what only this node knows. */
+bool call_gate_defers(struct replica *replica, const struct call *call)
+{
+    if (!call_is_bounded(replica, call) || (call->kind != CALL_RUN && call->kind != CALL_LOCK)) {
+        return false;
+    }
+    const struct effort_state state = {replica->keyspace, replica->scripts, true};
+    return call_answers_are_crowded(replica) ||
+           ((call->flags & CALL_IS_WEIGHED) != 0 && !replica_is_paused(replica) &&
+            effort_of_commands(&state, call->commands) >
+                min_u64(WEIGHT_BYTES_MAX, call_answers_bytes_max(replica, call) / 4));
 }

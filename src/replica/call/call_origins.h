@@ -1,7 +1,6 @@
-/* call_origins.h -- which calls of each origin this shard has applied, and how it answered them.
+/* call_origins.h -- which calls of each origin this shard has applied.
  *
- * The numbers are replicated, so a call takes effect at most once. The answers are not: every node
- * keeps those that it has computed, until the origin is done with them or they take too much room.
+ * The numbers are replicated, so a call takes effect at most once.
  *
  * Row CALL_ROW_ORIGIN, whose key has only the node: u64 incarnation, and the used numbers as
  * number_set_encode writes them.
@@ -13,9 +12,6 @@
 
 struct known_origin;
 struct replica;
-
-/* A longer answer is kept only where recovery has finished a share, and only as the newest one. */
-enum { CALL_KEPT_BYTES_MAX = 1024 * 1024 };
 
 struct call_origins {
     struct known_origin *rows;
@@ -40,12 +36,5 @@ bool call_origins_use(struct replica *replica, const struct call_name *name, uin
 
 /* At the end of that entry. */
 void call_origins_store(struct replica *replica);
-
-/* An encoded answer. That to a FINISH goes by the name of its LOCK, whoever has sent it. */
-void call_origins_keep(struct replica *replica, const struct call_name *name, bool is_finish,
-                       struct slice answer);
-/* Borrowed until the next change; without bytes: it is not kept. */
-struct slice call_origins_find(struct replica *replica, const struct call_name *name,
-                               bool is_finish);
 
 #endif

@@ -16,7 +16,7 @@
 
 enum {
     READS_BYTES_MAX = 256 * 1024 * 1024,
-    STOP_BYTES = 256 * 1024, /* CALL_MAY_STOP */
+    STOP_US = 20 * 1000, /* CALL_MAY_STOP */
     TURN_US = 2000,
     FORGET_MS = 60 * 1000,
 };
@@ -49,6 +49,11 @@ bool call_read_add(struct replica *replica, const struct call_origin *origin,
                    const struct call *call, struct slice bytes)
 {
     struct calls *calls = replica->calls;
+    /* A piece needs no round, and should not wait for a long command. */
+    if ((call->flags & CALL_FETCHES) != 0 && call_serve_has_room(replica, origin) &&
+        call_answers_send_piece(replica, origin, call)) {
+        return false;
+    }
     if (calls->reads_bytes > READS_BYTES_MAX) {
         return false;
     }
@@ -90,17 +95,18 @@ void call_read_destroy(struct calls *calls)
 
 /* ---- Answering ---- */
 
-static void run_command(struct replica *replica, const struct call *call, struct reply *reply)
+/* Returns whether the command is one that never takes long. */
+static bool run_command(struct replica *replica, const struct call *call, struct reply *reply)
 {
     const struct command_arguments *arguments = &replica->arguments;
     const struct command *command = command_resolve(arguments->slices, arguments->count, reply);
     if (command == NULL) {
-        return;
+        return true;
     }
     command = command_read_form(command, arguments->slices, arguments->count);
     if (command->class != COMMAND_CLASS_READ || command->handler == NULL) {
         reply_error(reply, "ERR this command cannot be forwarded as a read");
-        return;
+        return true;
     }
     struct command_context context = run_context(command, arguments, NULL, reply);
     context.user = run_find_user(replica);
@@ -108,16 +114,27 @@ static void run_command(struct replica *replica, const struct call *call, struct
                          (call->flags & CALL_NO_TOUCH) != 0 && command->id != COMMAND_TOUCH);
     replica->audience.run_read(replica->audience.context, &context);
     keyspace_set_unnoted(replica->keyspace, false);
+    return (command->flags & COMMAND_FLAG_FAST) != 0;
 }
 
-static void run_commands(struct replica *replica, const struct call *call, struct reply *reply)
+/* Returns whether the call has reached a budget of CALL_MAY_STOP. */
+static bool run_commands(struct replica *replica, const struct call *call, struct reply *reply,
+                         uint64_t begin_us)
 {
+    enum { CLOCK_COMMANDS = 32 };
     struct bytes_reader reader = bytes_reader_of(call->commands);
-    while (bytes_left(&reader) > 0 && !reply->is_cut && !replica->work->is_ending &&
-           ((call->flags & CALL_MAY_STOP) == 0 || buf_size(reply->out) < STOP_BYTES) &&
-           batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
-        run_command(replica, call, reply);
+    bool may_stop = (call->flags & CALL_MAY_STOP) != 0;
+    for (uint32_t count = 1;
+         bytes_left(&reader) > 0 && !reply->is_cut && !replica->work->is_ending &&
+         batch_get_command(&reader, &replica->arguments) == RESULT_OK;
+         count++) {
+        bool is_fast = run_command(replica, call, reply) && count % CLOCK_COMMANDS != 0;
+        if (may_stop && (buf_size(reply->out) >= CALL_STOP_BYTES ||
+                         (!is_fast && replica_monotonic_us(replica) - begin_us >= STOP_US))) {
+            return true;
+        }
     }
+    return false;
 }
 
 static void put_watches(struct keyspace *keyspace, struct slice keys, struct buf *out)
@@ -148,17 +165,17 @@ static void look(struct replica *replica, const struct call *call, struct call_a
         answer->outcome = CALL_CHANGED;
         return;
     }
-    bool has_limit = call->reply_bytes_max != 0 && call->reply_bytes_max < CALL_BYTES_MAX;
     struct reply reply = {.out = out,
                           .protocol = (call->flags & CALL_RESP3) != 0 ? REPLY_RESP3 : REPLY_RESP2,
-                          .bytes_max = has_limit ? call->reply_bytes_max : CALL_BYTES_MAX};
+                          .bytes_max = call_answers_bytes_max(replica, call)};
     uint64_t begin_us = replica_monotonic_us(replica);
     buf_clear_and_shrink(out, CALL_KEEP_BYTES);
     buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
-    run_commands(replica, call, &reply);
+    answer->is_over_budget =
+        (call->flags & CALL_IS_WEIGHED) == 0 && run_commands(replica, call, &reply, begin_us);
     answer->trace = buf_slice(&replica->calls->trace);
     answer->took_us = replica_monotonic_us(replica) - begin_us;
-    answer->is_cut = reply.is_cut || buf_size(out) > CALL_BYTES_MAX;
+    answer->is_cut = reply.is_cut || buf_size(out) > reply.bytes_max;
     size_t replies_end = answer->is_cut ? 0 : buf_size(out);
     buf_truncate(out, replies_end);
     if ((call->flags & CALL_WATCHES_KEYS) != 0) {
@@ -181,6 +198,19 @@ static void look(struct replica *replica, const struct call *call, struct call_a
         answer->slots = bytes_get_bytes(&reader, bytes_left(&reader));
     }
     answer->clock_ms = keyspace_clock(replica->keyspace) - keyspace_epoch(replica->keyspace);
+}
+
+static void give_answer(struct replica *replica, const struct waiting_read *read,
+                        struct call_answer *answer)
+{
+    const struct call_name name = {read->origin, read->call.number};
+    if (answer->replies.size > CALL_PIECE_BYTES && call_is_bounded(replica, &read->call)) {
+        call_answers_keep(replica, &name, read->call.kind, answer, true);
+        bool is_kept = call_answers_find(replica, &name, read->call.kind, answer);
+        ASSERT(is_kept);
+    }
+    call_serve_answer(replica, &read->origin, answer);
+    buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);
 }
 
 /* lock is NULL for a CALL_READ. False: that has to wait for a key to expire. */
@@ -207,7 +237,7 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
         return false;
     }
     if (!replica->work->is_ending) {
-        call_serve_answer(replica, &read->origin, &answer);
+        give_answer(replica, read, &answer);
     }
     return true;
 }
@@ -223,13 +253,11 @@ static bool serve_lock(struct replica *replica, struct waiting_read *read)
     if (lock != NULL || !call_origins_is_used(replica, &name)) {
         return replica->now_ms - read->since_ms > FORGET_MS;
     }
-    struct slice refusal = call_origins_find(replica, &name, false);
-    if (refusal.size > 0) {
-        call_serve_encoded(replica, &name.origin, refusal);
-    } else {
-        call_serve_answer(replica, &name.origin,
-                          &(struct call_answer){.outcome = CALL_ABORTED, .number = name.number});
+    struct call_answer refusal;
+    if (!call_answers_find(replica, &name, CALL_RUN, &refusal)) {
+        refusal = (struct call_answer){.outcome = CALL_ABORTED, .number = name.number};
     }
+    call_serve_answer(replica, &name.origin, &refusal);
     return true;
 }
 
@@ -255,6 +283,18 @@ static bool serve_read(struct replica *replica, struct waiting_read *read)
         read->since_ms = replica->now_ms;
         return false;
     }
+    if ((read->call.flags & CALL_FETCHES) != 0) { /* this node may have caught up in the round */
+        const struct call_answer lost = {
+            .outcome = CALL_LOST, .is_read = true, .number = read->call.number};
+        if (!call_answers_send_piece(replica, &read->origin, &read->call)) {
+            call_serve_answer(replica, &read->origin, &lost);
+        }
+        return true;
+    }
+    if (call_answers_are_crowded(replica)) {
+        read->since_ms = replica->now_ms;
+        return false;
+    }
     enum due_state state;
     while ((state = due_reads_state(replica, &read->due)) == DUE_READY) {
         if (answer_read(replica, read, NULL)) {
@@ -268,7 +308,6 @@ static bool serve_reads(struct replica *replica)
 {
     struct calls *calls = replica->calls;
     uint64_t begin_us = replica_monotonic_us(replica);
-    uint32_t count = 0;
     for (struct list *link = calls->reads.next;
          link != &calls->reads && !replica->work->is_ending;) {
         struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
@@ -282,7 +321,7 @@ static bool serve_reads(struct replica *replica)
             continue;
         }
         free_read(calls, read);
-        if (++count % 16 == 0 && replica_monotonic_us(replica) - begin_us > TURN_US) {
+        if (replica_monotonic_us(replica) - begin_us > TURN_US) {
             return true;
         }
     }

@@ -51,7 +51,7 @@ struct caller {
     struct number_set queued[2];   /* the calls in call_read.c */
     struct number_set answered[2]; /* the calls in unacknowledged */
     struct buf unacknowledged;     /* struct sent_answer, oldest first */
-    uint64_t read_bytes;           /* of its answers to reads */
+    uint64_t bytes[2];             /* of those answers */
     uint64_t arrival_ms;           /* the last result of estimate_arrival_ms */
 };
 
@@ -107,7 +107,7 @@ bool call_serve_is_ready(const struct replica *replica)
 bool call_serve_has_room(const struct replica *replica, const struct call_origin *origin)
 {
     const struct caller *caller = find_caller(replica->calls, origin);
-    return caller == NULL || caller->flow.echo_ms == 0 || caller->read_bytes < CALL_WINDOW_BYTES;
+    return caller == NULL || caller->flow.echo_ms == 0 || caller->bytes[true] < CALL_WINDOW_BYTES;
 }
 
 void call_serve_end_read(struct calls *calls, const struct call_origin *origin,
@@ -130,18 +130,17 @@ static uint64_t estimate_arrival_ms(const struct replica *replica, struct caller
     return caller->arrival_ms;
 }
 
-static void note_answer(const struct replica *replica, struct caller *caller, struct slice bytes)
+static void note_answer(const struct replica *replica, struct caller *caller,
+                        const struct call_answer *answer, size_t bytes)
 {
-    struct call_answer answer;
-    if (!call_answer_decode(bytes, &answer) ||
-        !number_set_add(&caller->answered[answer.is_read], answer.number)) {
+    if (!number_set_add(&caller->answered[answer->is_read], answer->number)) {
         return;
     }
     uint64_t until = caller->flow.echo_ms != 0 ? caller->flow.number + 1
-                                               : estimate_arrival_ms(replica, caller, bytes.size);
-    const struct sent_answer sent = {until, answer.number, (uint32_t)bytes.size, answer.is_read};
+                                               : estimate_arrival_ms(replica, caller, bytes);
+    const struct sent_answer sent = {until, answer->number, (uint32_t)bytes, answer->is_read};
     buf_append(&caller->unacknowledged, &sent, sizeof(sent));
-    caller->read_bytes += sent.is_read ? sent.bytes : 0;
+    caller->bytes[sent.is_read] += sent.bytes;
 }
 
 static void note_message(const struct replica *replica, struct caller *caller,
@@ -165,7 +164,7 @@ static void note_message(const struct replica *replica, struct caller *caller,
             return;
         }
         number_set_remove(&caller->answered[sent.is_read], sent.number);
-        caller->read_bytes -= sent.is_read ? sent.bytes : 0;
+        caller->bytes[sent.is_read] -= sent.bytes;
         buf_consume(&caller->unacknowledged, sizeof(sent));
     }
 }
@@ -201,28 +200,22 @@ static void send_message(struct replica *replica, struct caller *caller)
     buf_clear_and_shrink(&caller->message, CALL_KEEP_BYTES);
 }
 
-void call_serve_encoded(struct replica *replica, const struct call_origin *origin,
-                        struct slice answer)
+void call_serve_answer(struct replica *replica, const struct call_origin *origin,
+                       const struct call_answer *answer)
 {
     struct caller *caller = find_caller(replica->calls, origin);
     if (caller == NULL) {
         return;
     }
     begin_message(replica, caller);
-    note_answer(replica, caller, answer);
-    bytes_put_slice(&caller->message, answer);
+    struct buf *bytes = call_scratch(replica);
+    call_answer_encode(answer, bytes);
+    note_answer(replica, caller, answer, buf_size(bytes));
+    bytes_put_slice(&caller->message, buf_slice(bytes));
     replica->calls->served++;
     if (buf_size(&caller->message) >= CALL_MESSAGE_BYTES_SOFT && caller->address[0] != '\0') {
         send_message(replica, caller);
     }
-}
-
-void call_serve_answer(struct replica *replica, const struct call_origin *origin,
-                       const struct call_answer *answer)
-{
-    struct buf *bytes = call_scratch(replica);
-    call_answer_encode(answer, bytes);
-    call_serve_encoded(replica, origin, buf_slice(bytes));
 }
 
 /* Tells the origin of a long call to keep waiting, unless the call is stuck. */
@@ -289,12 +282,15 @@ static void propose(struct replica *replica, const struct call_header *header,
 {
     char text[REFUSAL_BYTES];
     const char *refusal = find_refusal(replica, call, text);
+    bool is_behind =
+        find_caller(replica->calls, &header->origin)->bytes[false] >= CALL_WINDOW_BYTES;
+    uint32_t conditions =
+        ((call->flags & CALL_HAS_SCRIPT) != 0 ? replica_conditions(replica) : 0) |
+        (is_behind || call_gate_defers(replica, call) ? CALL_ENTRY_IS_DEFERRED : 0);
     struct buf *out = call_scratch(replica);
     call_entry_put_head(
         out, &(struct call_entry){.header = *header,
-                                  .conditions = (call->flags & CALL_HAS_SCRIPT) != 0
-                                                    ? replica_conditions(replica)
-                                                    : 0,
+                                  .conditions = conditions,
                                   .refusal = slice_of_string(refusal == NULL ? "" : refusal)});
     size_t header_size = buf_size(out);
     if (refusal != NULL) {
@@ -315,9 +311,9 @@ static void propose(struct replica *replica, const struct call_header *header,
 
 void call_serve_answer_again(struct replica *replica, const struct call_name *name)
 {
-    struct slice kept = call_origins_find(replica, name, false);
-    if (kept.size > 0) {
-        call_serve_encoded(replica, &name->origin, kept);
+    struct call_answer kept;
+    if (call_answers_find(replica, name, CALL_RUN, &kept)) {
+        call_serve_answer(replica, &name->origin, &kept);
     } else if (!replica_is_paused(replica)) { /* else it may be running */
         call_serve_answer(replica, &name->origin,
                           &(struct call_answer){.outcome = CALL_LOST, .number = name->number});

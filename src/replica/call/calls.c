@@ -11,6 +11,7 @@ void calls_create(struct replica *replica, uint64_t incarnation, uint64_t now_ms
     calls->incarnation = incarnation;
     calls->created_ms = now_ms;
     calls->due_ms = UINT64_MAX;
+    call_answers_init(&calls->answers);
     list_init(&calls->answered);
     list_init(&calls->callers);
     list_init(&calls->reads);
@@ -33,7 +34,7 @@ void calls_destroy(struct replica *replica)
     decisions_deinit(&calls->decisions);
     buf_deinit(&calls->replies);
     buf_deinit(&calls->trace);
-    buf_deinit(&calls->answer);
+    call_answers_clear(&calls->answers);
     command_arguments_deinit(&calls->arguments);
     buf_deinit(&calls->scratch);
     buf_deinit(&calls->message);
@@ -44,6 +45,8 @@ void calls_destroy(struct replica *replica)
 void calls_load(struct replica *replica)
 {
     replica->calls->has_new_token = false;
+    replica->calls->entry_reply_bytes = 0;
+    call_answers_clear(&replica->calls->answers);
     call_origins_load(replica);
     locks_load(replica);
     decisions_load(replica);
@@ -92,6 +95,7 @@ bool calls_turn(struct replica *replica)
     }
     calls->due_ms = UINT64_MAX;
     calls->has_news = false;
+    call_answers_expire(replica);
     call_recovery_turn(replica);
     call_links_turn(replica);
     /* A client that has a write's reply then finds its invalidations sent, as on one server. */

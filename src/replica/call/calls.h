@@ -8,7 +8,8 @@
  *     call_serve.c      a node of the called shard proposes them, and sends the answers
  *     call_read.c       it answers reads, and granted locks, from its state
  *     call_apply.c      a call at its place in the log
- *     call_origins.c    which calls of each origin were applied, and their answers
+ *     call_origins.c    which calls of each origin were applied
+ *     call_answers.h    their answers, until the origin has them
  *     locks.h           the locks of transactions
  *     decisions.h       the records of committed transactions
  *     call_recovery.c   a leader ends the transactions whose origin is gone

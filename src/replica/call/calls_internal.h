@@ -3,6 +3,7 @@
 #define QUORUM_REPLICA_CALL_CALLS_INTERNAL_H
 
 #include "base/min_max.h"
+#include "replica/call/call_answers.h"
 #include "replica/call/call_origins.h"
 #include "replica/call/calls.h"
 #include "replica/call/calls_turn.h"
@@ -14,7 +15,8 @@ struct call_link;
 enum {
     /* A message takes no further call or answer once it has this size. */
     CALL_MESSAGE_BYTES_SOFT = 1024 * 1024,
-    /* Of unanswered calls on a link, and of unacknowledged answers to the reads of a caller. */
+    /* Of unanswered calls on a link, and of unacknowledged answers to a caller's reads or writes.
+     */
     CALL_WINDOW_BYTES = 4 * 1024 * 1024,
     CALL_BYTES_A_MS = 16 * 1024, /* large messages get more time */
     CALL_KEEP_BYTES = 256 * 1024,
@@ -46,6 +48,7 @@ struct calls {
     uint64_t lock_reads_index; /* the applied index at the last look at them; 0: look again */
     struct running_call running;
     bool sender_lacks_password; /* of the message that is being received */
+    struct call_answers answers;
     struct list recoveries;
     uint64_t recover_at_ms;
 
@@ -54,7 +57,8 @@ struct calls {
     struct locks locks;
     struct call_table decisions;
     uint64_t applied_client;
-    bool has_new_token; /* the entry has raised the shard's token_offset */
+    uint64_t entry_reply_bytes; /* of the entry's calls so far, as far as all nodes count alike */
+    bool has_new_token;         /* the entry has raised the shard's token_offset */
 
     uint64_t created_ms;
     uint64_t served;
@@ -63,7 +67,6 @@ struct calls {
     bool has_news;                      /* for the same node, since calls_turn began */
     struct buf replies;                 /* of the call that runs */
     struct buf trace;                   /* of that call */
-    struct buf answer;                  /* to it */
     struct command_arguments arguments; /* of a call that has just come */
     struct buf scratch;
     struct buf message;
@@ -112,8 +115,6 @@ void call_serve_end_read(struct calls *calls, const struct call_origin *origin,
 /* Queues an answer for an origin, if that has called this node. */
 void call_serve_answer(struct replica *replica, const struct call_origin *origin,
                        const struct call_answer *answer);
-void call_serve_encoded(struct replica *replica, const struct call_origin *origin,
-                        struct slice answer);
 /* The same for a CALL_RUN that was applied before. */
 void call_serve_answer_again(struct replica *replica, const struct call_name *name);
 /* Hands out the queued answers: those for this node, or those for the others too. */
@@ -126,11 +127,13 @@ void call_serve_destroy(struct calls *calls);
 
 /* Whether the shard's slots, locks and users allow a call now. If not, fills in the answer. */
 bool call_gate_admits(struct replica *replica, const struct call *call, struct call_answer *answer);
+/* Whether this node proposes a call with CALL_ENTRY_IS_DEFERRED. */
+bool call_gate_defers(struct replica *replica, const struct call *call);
 
 /* ---- call_read.c ---- */
 
 /* Copies a CALL_READ or CALL_LOCK, to answer it when its round is done or its lock is granted.
- * False: the queue is full, and the origin has to send it again. */
+ * False: it is answered already, or the queue is full and the origin has to send it again. */
 bool call_read_add(struct replica *replica, const struct call_origin *origin,
                    const struct call *call, struct slice bytes);
 void call_read_destroy(struct calls *calls);

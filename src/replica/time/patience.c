@@ -55,7 +55,7 @@ static uint64_t effort_of(const struct replica *replica, const struct raft_entry
 {
     struct slice payload = blob_slice(entry->payload);
     bool is_command = entry->type == RAFT_ENTRY_COMMAND;
-    const struct effort_state state = {replica->keyspace, replica->scripts};
+    const struct effort_state state = {replica->keyspace, replica->scripts, false};
     return payload.size + (is_command ? effort_of_entry(&state, payload) : 0);
 }
 

@@ -57,15 +57,16 @@ void fair_share_begin_entry(struct replica *replica)
     replica->share->unpacked_begin = keyspace_unpacked_bytes(replica->keyspace);
 }
 
-/* Starts the count again if so, for the next origin of the entry. */
-static bool has_unpacked_much(struct replica *replica)
+static bool has_unpacked_much(const struct replica *replica)
 {
     uint64_t bytes = keyspace_unpacked_bytes(replica->keyspace) - replica->share->unpacked_begin;
-    if (bytes == 0 || bytes <= metering_entry_room(replica) / UNPACKED_ROOM_DIVISOR) {
-        return false;
-    }
-    replica->share->unpacked_begin += bytes;
-    return true;
+    return bytes != 0 && bytes > metering_entry_room(replica) / UNPACKED_ROOM_DIVISOR;
+}
+
+bool fair_share_is_used_up(const struct replica *replica, uint64_t steps)
+{
+    /* Some 50 ms, against which one more round trip is cheap. */
+    return steps >= replica->options.script_part_steps / 2 || has_unpacked_much(replica);
 }
 
 bool fair_share_charge(struct replica *replica, const struct batch_header *header, uint64_t steps)
@@ -73,12 +74,13 @@ bool fair_share_charge(struct replica *replica, const struct batch_header *heade
     struct fair_share *share = replica->share;
     share->steps = (share->origin == header->origin ? share->steps : 0) + steps;
     share->origin = header->origin;
-    /* Some 50 ms, against which one more round trip is cheap. */
-    bool is_used_up = has_unpacked_much(replica) ||
-                      share->steps >= replica->options.script_part_steps / 2 ||
+    bool is_used_up = fair_share_is_used_up(replica, share->steps) ||
                       (replica->quarantine->is_skipping && has_origin_jumped(replica, header));
     if (!is_used_up || replica->work->is_ending) {
         return false;
+    }
+    if (has_unpacked_much(replica)) { /* the count starts again for the next origin of the entry */
+        share->unpacked_begin = keyspace_unpacked_bytes(replica->keyspace);
     }
     sequences_jump(&replica->sequences, header->origin, SEQUENCE_JUMP);
     return true;

@@ -42,6 +42,9 @@ static inline uint64_t fair_share_own_ms(uint64_t steps)
 /* Gives the origins a new share, before the batches of an entry are applied. */
 void fair_share_begin_entry(struct replica *replica);
 
+/* Whether these steps, or the containers that the entry has unpacked, use up a whole share. */
+bool fair_share_is_used_up(const struct replica *replica, uint64_t steps);
+
 /* Charges an applied command to its origin. True: the share is used up, and the origin's sequence
  * has jumped; the rest of the batch must not be applied. */
 bool fair_share_charge(struct replica *replica, const struct batch_header *header, uint64_t steps);

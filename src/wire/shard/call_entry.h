@@ -13,6 +13,10 @@
 
 enum { CALL_ENTRY_ARGUMENTS = 3 };
 
+/* A condition: the node that has proposed the call refuses it with CALL_LATER and is_over_budget.
+ */
+enum { CALL_ENTRY_IS_DEFERRED = 1 };
+
 struct call_entry {
     struct call_header header;
     uint32_t conditions;  /* BATCH_IS_FULL and others, on the node that has proposed it */

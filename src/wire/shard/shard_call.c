@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "wire/shard/shard_state.h"
 
-enum { ANSWER_IS_READ = 1, ANSWER_IS_CUT = 2 };
+enum { ANSWER_IS_READ = 1, ANSWER_IS_CUT = 2, ANSWER_IS_OVER_BUDGET = 4, WHOLE_BYTES = 16 };
 
 uint32_t claim_of_key(struct slice key)
 {
@@ -147,12 +147,18 @@ bool call_decode(struct slice bytes, struct call *out)
 
 void call_answer_encode(const struct call_answer *answer, struct buf *out)
 {
-    uint64_t bits = (answer->is_read ? ANSWER_IS_READ : 0) | (answer->is_cut ? ANSWER_IS_CUT : 0);
+    uint64_t bits = (answer->is_read ? ANSWER_IS_READ : 0) | (answer->is_cut ? ANSWER_IS_CUT : 0) |
+                    (answer->is_over_budget ? ANSWER_IS_OVER_BUDGET : 0);
+    uint8_t whole[WHOLE_BYTES];
+    bytes_set_u64(whole, answer->whole_size);
+    bytes_set_u64(whole + 8, answer->whole_hash);
     const uint64_t numbers[] = {answer->outcome, bits,          answer->number,
                                 answer->index,   answer->token, (uint64_t)answer->clock_ms,
                                 answer->slot,    answer->owner, answer->took_us};
-    const struct slice slices[] = {answer->replies, answer->watches, answer->lent, answer->slots,
-                                   answer->trace};
+    const struct slice slices[] = {
+        answer->replies, answer->watches,
+        answer->lent,    answer->slots,
+        answer->trace,   slice_of(whole, answer->whole_size == 0 ? 0 : WHOLE_BYTES)};
     put_fields(out, numbers, sizeof(numbers) / sizeof(numbers[0]), slices,
                sizeof(slices) / sizeof(slices[0]));
 }
@@ -164,6 +170,7 @@ bool call_answer_decode(struct slice bytes, struct call_answer *out)
     uint64_t bits = get_number(&reader);
     out->is_read = (bits & ANSWER_IS_READ) != 0;
     out->is_cut = (bits & ANSWER_IS_CUT) != 0;
+    out->is_over_budget = (bits & ANSWER_IS_OVER_BUDGET) != 0;
     out->number = get_number(&reader);
     out->index = get_number(&reader);
     out->token = get_number(&reader);
@@ -176,6 +183,9 @@ bool call_answer_decode(struct slice bytes, struct call_answer *out)
     out->lent = get_slice(&reader);
     out->slots = get_slice(&reader);
     out->trace = get_slice(&reader);
+    struct bytes_reader whole = bytes_reader_of(get_slice(&reader));
+    out->whole_size = bytes_get_u64(&whole);
+    out->whole_hash = bytes_get_u64(&whole);
     return is_whole(&reader);
 }
 

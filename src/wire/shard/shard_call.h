@@ -19,6 +19,16 @@
 /* Of one call, and of one answer. */
 #define CALL_BYTES_MAX (LIMIT_SHARD_MESSAGE_BYTES - 2u * 1024 * 1024)
 
+enum {
+    CALL_STOP_BYTES = 256 * 1024,       /* CALL_MAY_STOP */
+    CALL_PIECE_BYTES = 2 * 1024 * 1024, /* CALL_IS_BOUNDED */
+};
+
+/* Takes the place of a reply that is too large. */
+#define CALL_ERROR_CUT                                                                             \
+    "ERR the reply exceeds the client's output buffer limit or the memory of a node. A write "     \
+    "has been applied. Request less at a time"
+
 /* The first byte, and the size, of the keys of the library rows that calls leave behind. */
 enum { CALL_ROW_LOCK = 'L', CALL_ROW_DECISION = 'R', CALL_ROW_ORIGIN = 'O' };
 enum { CALL_ROW_KEY_BYTES = 25 };
@@ -102,7 +112,7 @@ enum {
     CALL_QUEUES = 1 << 2,       /* LOCK: waits for earlier locks instead of being refused */
     CALL_WATCHES_KEYS = 1 << 3, /* the answer has a watch for each of keys */
     CALL_LENDS_KEYS = 1 << 4,   /* the answer has the values of keys (replica/call/lend.h) */
-    CALL_MAY_STOP = 1 << 5,     /* READ: may leave out the commands after a large reply */
+    CALL_MAY_STOP = 1 << 5,     /* may leave out the commands after a large or costly one */
     CALL_IS_UNMETERED = 1 << 6, /* the commands are pieces of one, and must not fail separately */
     CALL_HOLDS_LOCK = 1 << 7,   /* RUN: its transaction has a lock here, which ends with it */
     CALL_NO_TOUCH = 1 << 8,     /* CLIENT NO-TOUCH */
@@ -110,6 +120,15 @@ enum {
     /* The answer has a trace. Older nodes ignore both flags, and older origins never set them. */
     CALL_WANTS_TRACE = 1 << 10,
     CALL_TRACES_ARGUMENTS = 1 << 11,
+    /* The others count from LEVEL_BOUNDED_REPLIES on. Older nodes ignore them. */
+    /* The origin fetches large replies in pieces, and a RUN honours CALL_MAY_STOP. */
+    CALL_IS_BOUNDED = 1 << 12,
+    /* RUN, LOCK: the commands are the share of a pipeline that cannot stop, and are refused if they
+     * look costly. A LOCK does not run them. */
+    CALL_IS_WEIGHED = 1 << 13,
+    /* READ: asks for a piece of the replies to the call with the number in lock and the kind in
+     * decision. It begins at the offset in token if request is their hash, and otherwise at 0. */
+    CALL_FETCHES = 1 << 14,
 };
 
 struct call {
@@ -128,7 +147,7 @@ struct call {
     uint64_t definitions;
     uint64_t token;           /* the entry's fencing token is to be at least this */
     uint32_t command_flags;   /* COMMAND_FLAG_*, by which the shard admits writes */
-    uint64_t reply_bytes_max; /* READ; 0: no limit */
+    uint64_t reply_bytes_max; /* 0: no limit */
     uint64_t request;         /* with retry: the hash of the write (replica/apply/retries.h) */
     uint64_t client; /* names the client in the events of its changes, for NOLOOP; 0: nobody */
 
@@ -162,7 +181,7 @@ enum call_outcome {
     CALL_LOCKED,    /* another transaction has one of the claims */
     CALL_CHANGED,   /* a watched key has changed */
     CALL_ABORTED,   /* recovery has ended the transaction */
-    CALL_LATER,     /* the origin's users are out of date, or a backup holds transactions back */
+    CALL_LATER,     /* outdated users, a backup that holds transactions back, or is_over_budget */
     CALL_TOO_LARGE, /* the values exceed LEND_BYTES_MAX */
     CALL_REFUSED,   /* replies has the error, such as OOM */
     CALL_LOST,      /* it may have taken effect, but its answer is not kept */
@@ -175,7 +194,10 @@ enum call_outcome {
 struct call_answer {
     enum call_outcome outcome;
     bool is_read; /* of a CALL_READ, whose numbers are counted apart */
-    bool is_cut;  /* replies exceeded reply_bytes_max, and has no bytes */
+    /* A reply was too large. It is replaced by CALL_ERROR_CUT, or replies has no bytes. */
+    bool is_cut;
+    /* The commands were large or costly. With CALL_MAY_STOP, those without a reply have not run. */
+    bool is_over_budget;
     uint64_t number;
     uint64_t index;   /* of the last entry of the shard's log that the answer reflects */
     uint64_t token;   /* the fencing token of the reply */
@@ -183,6 +205,9 @@ struct call_answer {
     uint32_t slot;
     uint32_t owner;
     uint64_t took_us;
+    /* Of all replies, if the answer has only a piece; else 0. They are the last field, a slice. */
+    uint64_t whole_size;
+    uint64_t whole_hash;
 
     struct slice replies; /* one for each command, one after the other */
     struct slice watches;

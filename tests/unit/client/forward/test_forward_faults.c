@@ -307,19 +307,6 @@ UNIT_TEST(forward_faults, info_and_the_slow_log_show_transactions_conflicts_and_
     forward_lab_close();
 }
 
-UNIT_TEST(forward_faults, a_large_reply_of_a_share_that_the_home_has_finished_is_kept)
-{
-    forward_lab_open(1);
-    struct lab_client *client = shard_lab_client(0);
-    forward_lab_expect(client, "SETRANGE c 9000000 x", ":9000001");
-    forward_lab_lose_calls(0, 1 << CALL_FINISH);
-    (void)forward_lab_say(client, "MULTI;INCR a;GET c;EXEC");
-    (void)lab_client_hear(client, 1500);
-    forward_lab_heal();
-    CU_ASSERT_NSTRING_EQUAL(lab_client_hear(client, 1500), "*2\r\n:1\r\n$9000001", 16);
-    forward_lab_close();
-}
-
 /* Returns whether the first write of a new session has met the lock of a transaction in the log. */
 static bool meets_lock_in_log(struct lab_client *local, uint32_t delay_ms)
 {

@@ -101,7 +101,7 @@ UNIT_TEST(forward_flow, one_long_message_delays_calls_in_both_directions_but_fai
     shard_lab_expect(2, "INCR b", ":2");
     expect_reply(shard_lab_client(0), "$5000000");
     CU_ASSERT_EQUAL(forward_lab_count(CALL_RUN), 3);
-    CU_ASSERT_EQUAL(forward_lab_count(CALL_READ), 1);
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_READ), LARGE_BYTES / CALL_PIECE_BYTES + 1);
     forward_lab_close();
 }
 

@@ -1,0 +1,58 @@
+/* call_answers.h -- the answers that a node keeps until their origin has them.
+ *
+ * Every node of a shard builds and keeps the answer to a logged call, so that a leader change loses
+ * no reply. An answer goes when its origin confirms it, when nobody has asked for it for long, or
+ * when all answers together exceed this node's memory budget. Nothing here is replicated.
+ *
+ * Replies of more than CALL_PIECE_BYTES are never copied whole. The answer has their first piece,
+ * and the origin fetches the others. Only such answers are kept for reads, and only on one node.
+ */
+#ifndef QUORUM_REPLICA_CALL_CALL_ANSWERS_H
+#define QUORUM_REPLICA_CALL_CALL_ANSWERS_H
+
+#include "replica/call/call_rows.h"
+
+struct replica;
+
+struct call_answers {
+    struct list all; /* oldest first */
+    struct list origins;
+    struct list sending; /* those whose last piece is not sent yet */
+    uint64_t bytes;
+};
+
+void call_answers_init(struct call_answers *answers);
+void call_answers_clear(struct call_answers *answers);
+
+/* Whether a call has CALL_IS_BOUNDED, and the shard's feature level honours that. */
+bool call_is_bounded(const struct replica *replica, const struct call *call);
+
+/* The bytes that this node may build for the replies to a call. */
+uint64_t call_answers_bytes_max(const struct replica *replica, const struct call *call);
+
+/* Keeps an answer under a name and a kind. A FINISH has the name of its LOCK, whoever has sent it.
+ * A refused LOCK counts as a RUN. Large replies must be the beginning of calls.replies, which this
+ * takes over. */
+void call_answers_keep(struct replica *replica, const struct call_name *name, enum call_kind kind,
+                       const struct call_answer *answer, bool is_bounded);
+
+/* Returns an answer that is about to be sent, borrowed until the next change. False: it is not
+ * kept. */
+MUST_CHECK bool call_answers_find(struct replica *replica, const struct call_name *name,
+                                  enum call_kind kind, struct call_answer *out);
+
+/* Answers a call with CALL_FETCHES. False: this node does not have those replies. */
+MUST_CHECK bool call_answers_send_piece(struct replica *replica, const struct call_origin *origin,
+                                        const struct call *fetch);
+
+/* The origin is done with all logged calls below this number. */
+void call_answers_confirm(struct replica *replica, const struct call_origin *origin,
+                          uint64_t floor);
+
+/* Whether so many pieces wait to be fetched that further calls should wait. */
+bool call_answers_are_crowded(const struct replica *replica);
+
+/* Drops the answers that nobody asks for any more. */
+void call_answers_expire(struct replica *replica);
+
+#endif
