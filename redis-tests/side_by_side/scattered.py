@@ -3,7 +3,7 @@
 The keys have no hash tags, so they are scattered over the shards. docs/sharding.md lists the limits:
 a script must declare its keys and shard channels, stay in its database, and use no command for all keys.
 SORT cannot use a pattern without a hash tag. A transaction cannot combine a command for all keys with one
-that copies values between shards, and cannot change the protocol.
+that copies values between shards.
 """
 
 import generate
@@ -29,7 +29,7 @@ class Mixer(mixtures.Mixer):
     def _is_supported(group: list[Command]) -> bool:
         names = {command[0] for command in group}
         return b"MULTI" not in names or not (
-            names & {b"SCRIPT", b"HELLO"} or (names & OF_ALL_KEYS and names & COPYING))
+            b"SCRIPT" in names or (names & OF_ALL_KEYS and names & COPYING))
 
 
 class Generator(generate.Generator):

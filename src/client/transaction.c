@@ -136,6 +136,18 @@ uint32_t transaction_flags(const struct session *session, const struct command *
                                       arguments);
 }
 
+enum reply_protocol transaction_protocol_after(const struct command *command,
+                                               const struct slice *arguments,
+                                               uint32_t arguments_count, enum reply_protocol before)
+{
+    if (command->id != COMMAND_HELLO || arguments_count < 2) {
+        return before;
+    }
+    return slice_is_word(arguments[1], "3")   ? REPLY_RESP3
+           : slice_is_word(arguments[1], "2") ? REPLY_RESP2
+                                              : before;
+}
+
 bool transaction_takes(const struct session *session, const struct command *command)
 {
     return session->transaction->is_open && !exec_is_control(command);

@@ -79,6 +79,12 @@ const char *transaction_find_database_refusal(const struct session *session,
 uint32_t transaction_flags(const struct session *session, const struct command *command,
                            const struct slice *arguments);
 
+/* The protocol of the replies that follow a command, given that of the replies before it. */
+enum reply_protocol transaction_protocol_after(const struct command *command,
+                                               const struct slice *arguments,
+                                               uint32_t arguments_count,
+                                               enum reply_protocol before);
+
 /* Whether a command that was resolved is to be gathered instead of executed. */
 bool transaction_takes(const struct session *session, const struct command *command);
 

@@ -1,5 +1,7 @@
 """test_keys.py -- MIGRATE and DEBUG work on the keys of every shard."""
 
+import pytest
+
 from lib.cluster import Client, Cluster, redis_server
 
 CLUSTER = {"options": ["--enable-debug-command=yes"]}
@@ -31,3 +33,16 @@ def test_digests_are_those_of_one_shard(new_cluster, build):
         expected = single.client().pipeline(commands)
     assert expected[6] == b"OK"
     assert new_cluster(**CLUSTER).client(1).pipeline(commands) == expected
+
+
+@pytest.mark.parametrize("extra", [(), ("RENAME",), ("SET",)], ids=["reads", "copies", "writes"])
+def test_hello_changes_the_protocol_of_the_later_replies_of_a_transaction(cluster, extra):
+    client = cluster.client()
+    first, last, absent = cluster.key_in(1, "hello"), cluster.key_in(2, "hello"), cluster.key_in(0, "none")
+    client.ask("DEL", first, last)
+    client.pipeline([("HSET", first, "f", "v"), ("HSET", last, "f", "v")])
+    looks = [("HGETALL", first), ("HGETALL", last), ("GET", absent)]
+    commands = [*looks, ("HELLO", 3), *looks, ("HELLO", 2), *looks, *[(word, first, last) for word in extra]]
+    client.pipeline([("MULTI",), *commands])
+    kinds = b"".join(kind for kind, _ in client.typed("EXEC")[1])
+    assert kinds == b"**$%%%_***$" + b"+" * len(extra)

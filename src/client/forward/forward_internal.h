@@ -97,8 +97,9 @@ struct share {
     uint32_t shard;
     uint32_t flags; /* CALL_* */
     uint32_t command_flags;
-    uint32_t count; /* of commands */
-    bool has_left;  /* the shard was removed meanwhile, and its replies are not needed */
+    uint32_t count;               /* of commands */
+    enum reply_protocol protocol; /* of the reply to the newest one */
+    bool has_left; /* the shard was removed meanwhile, and its replies are not needed */
     struct buf claims;
     struct buf watches;
     struct buf keys;
@@ -116,6 +117,7 @@ struct share {
 struct step {
     size_t item;
     enum merge merge;
+    enum reply_protocol protocol;
     /* In run.tape: the position of a share for each piece, or the reply of MERGE_LOCAL. */
     size_t tape_at;
     size_t tape_size;
@@ -149,9 +151,10 @@ struct run {
 
     /* The plan. */
     enum run_form form;
-    bool is_pipeline; /* its items succeed or fail separately; else it has one */
-    bool is_read;     /* the commands of its shares only read */
-    bool is_exec;     /* the steps are the commands of a transaction */
+    enum reply_protocol protocol; /* of the next step: a transaction may have HELLO */
+    bool is_pipeline;             /* its items succeed or fail separately; else it has one */
+    bool is_read;                 /* the commands of its shares only read */
+    bool is_exec;                 /* the steps are the commands of a transaction */
     bool is_lent;
     bool is_computed;
     bool is_first_pop; /* nil does not answer the command */

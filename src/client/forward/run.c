@@ -16,6 +16,7 @@ struct run *run_create(struct session *session)
     forwarder->spare_runs_count -= spare != NULL;
     memset(run, 0, offsetof(struct run, link));
     run->session = session;
+    run->protocol = session->reply.protocol;
     run->replica = session->executor->replica;
     run->map_changes = calls_map_changes(run->replica);
     run->origin = calls_origin(run->replica);
@@ -106,6 +107,7 @@ struct share *run_share(struct run *run, uint32_t shard)
             run->shares[run->shares_count] = mem_alloc_zeroed(1, sizeof(struct share));
         }
         run->shares[run->shares_count]->shard = shard;
+        run->shares[run->shares_count]->protocol = run->session->reply.protocol;
         run->positions[shard] = (uint8_t)++run->shares_count;
     }
     return run->shares[run->positions[shard] - 1];
@@ -137,7 +139,8 @@ void run_note_write(const struct run *run, const struct share *share)
 
 struct step *run_add_step(struct run *run, size_t item, enum merge merge)
 {
-    const struct step step = {.item = item, .merge = merge, .tape_at = buf_size(&run->tape)};
+    const struct step step = {
+        .item = item, .merge = merge, .protocol = run->protocol, .tape_at = buf_size(&run->tape)};
     buf_append(&run->steps, &step, sizeof(step));
     return run_step_at(run, run_steps_count(run) - 1);
 }
@@ -170,6 +173,13 @@ void run_put_piece(const struct run *run, struct buf *out, const struct piece *p
 
 void run_add_piece(struct run *run, struct share *share, const struct piece *piece)
 {
+    if (share->protocol != run->protocol) { /* the shard follows this HELLO without a reply */
+        const struct slice hello[] = {SLICE_LITERAL("hello"), run->protocol == REPLY_RESP3
+                                                                  ? SLICE_LITERAL("3")
+                                                                  : SLICE_LITERAL("2")};
+        run_put_piece(run, &share->commands, &(struct piece){piece->like, hello, 2});
+        share->protocol = run->protocol;
+    }
     run_put_piece(run, &share->commands, piece);
     run_note_piece(run, share);
 }

@@ -186,6 +186,7 @@ bool run_make_reply(struct run *run)
         reply_array(&reply, run_steps_count(run));
     }
     for (uint32_t i = 0; i < run_steps_count(run); i++) {
+        reply.protocol = run_step_at(run, i)->protocol;
         if (!run_merge(run, run_step_at(run, i), &reply)) {
             run->phase = PHASE_OVER;
             end_unknown(run, 0, ERROR_NO_REPLY);

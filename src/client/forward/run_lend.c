@@ -89,6 +89,7 @@ static void run_item(struct run *run, struct lend_scratch *scratch, struct reply
     reply_array(reply, run_steps_count(run));
     for (uint32_t i = 0; i < run_steps_count(run); i++) {
         const struct command *part = forward_next_part(executor, &parts);
+        reply->protocol = run_step_at(run, i)->protocol;
         if (run_step_at(run, i)->merge != MERGE_LOCAL ||
             !run_merge(run, run_step_at(run, i), reply)) {
             run_one(run, scratch, part, &executor->forwarder->parts, reply);

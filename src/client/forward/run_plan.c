@@ -4,6 +4,7 @@
 #include "client/auth/acl_log.h"
 #include "client/auth/login.h"
 #include "client/scripting/remote_scripts.h"
+#include "client/transaction.h"
 #include "command/acl/acl_user.h"
 #include "command/command_slots.h"
 #include "command/scripting/script_demands.h"
@@ -300,6 +301,7 @@ static struct survey survey_parts(struct run *run, struct slice commands)
     struct bytes_reader parts = bytes_reader_of(commands);
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
         if (part->class == COMMAND_CLASS_NODE) {
+            run->is_read &= part->id != COMMAND_HELLO; /* only a logged EXEC can follow it */
             continue;
         }
         uint32_t place = is_definition(part) ? SHARD_FIRST : place_of(run, part, arguments);
@@ -373,6 +375,8 @@ static void add_part(struct run *run, const struct command *part,
     }
     if (part->class == COMMAND_CLASS_NODE) { /* it runs when the client is answered */
         run->has_node_parts |= part->id != COMMAND_SELECT && part->id != COMMAND_UNWATCH;
+        run->protocol =
+            transaction_protocol_after(part, arguments->slices, arguments->count, run->protocol);
         run_add_local_step(run, SLICE_LITERAL("+OK\r\n"));
         return;
     }

@@ -34,6 +34,7 @@
 #include "client/shard/routing.h"
 #include "client/shard/shard_news.h"
 #include "client/stats/client_stats.h"
+#include "client/transaction.h"
 #include "command/acl/acl_user.h"
 #include "replica/shard/shards.h"
 
@@ -166,6 +167,10 @@ static void run_node_command(void *context, struct applied_command *part)
 {
     struct session *session = session_of(part);
     struct command_context *run = &part->run;
+    if (part->is_call) { /* the origin runs it, and needs only the later replies to follow HELLO */
+        run->reply->protocol = transaction_protocol_after(
+            run->command, run->arguments, run->arguments_count, run->reply->protocol);
+    }
     if (session == NULL || !session->is_open) {
         return;
     }

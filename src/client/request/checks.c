@@ -26,6 +26,7 @@
 #include "replica/read/currency.h"
 #include "replica/settings/command_level.h"
 #include "replica/shard/definitions.h"
+#include "replica/shard/shard_identity.h"
 
 _Static_assert((int)PUBSUB_REFUSAL_BYTES <= OFFER_ERROR_BYTES &&
                    (int)ACL_REFUSAL_BYTES <= OFFER_ERROR_BYTES &&
@@ -284,19 +285,20 @@ static bool check_requirepass(struct offer *offer)
     return error == NULL || refuse(offer, error);
 }
 
-/* The shards write all replies of a transaction in the protocol that the client has at EXEC. */
+/* A new shard's own users must not reach shard 0, where the same names may stand for others. */
+/* The shards write the replies before HELLO runs here, so it must be certain to succeed. */
 static bool check_protocol(struct offer *offer)
 {
     const struct session *session = offer->session;
-    const char *other = session->reply.protocol == REPLY_RESP3 ? "2" : "3";
-    return offer->command->id != COMMAND_HELLO || !session->transaction->is_open ||
-           !forward_is_on(session) || offer->arguments_count < 2 ||
-           !slice_is_word(offer->arguments[1], other) ||
-           refuse(offer, "ERR a sharded cluster cannot change the protocol inside MULTI. Send "
-                         "HELLO before MULTI");
+    enum reply_protocol protocol = session->reply.protocol;
+    return !session->transaction->is_open || !forward_is_on(session) ||
+           transaction_protocol_after(offer->command, offer->arguments, offer->arguments_count,
+                                      protocol) == protocol ||
+           (offer->arguments_count == 2 && shard_identity_all_at_level_5(replica_of(offer))) ||
+           refuse(offer, "ERR inside MULTI, a sharded cluster changes the protocol only without "
+                         "AUTH and SETNAME, and from feature level 5 on. Send HELLO before MULTI");
 }
 
-/* A new shard's own users must not reach shard 0, where the same names may stand for others. */
 static bool check_definitions(struct offer *offer)
 {
     struct session *session = offer->session;
