@@ -278,6 +278,13 @@ rule_the_readmes_name_every_folder() {
     done
 }
 
+# A launcher gives its node a Raft port. A port finder binds port 0, or looks for a closed port.
+rule_python_starts_nodes_with_the_harness() {
+    find tests redis-tests -name '*.py' ! -path tests/lib/cluster.py -exec grep -nE -e \
+        '--port=\{|\.bind\(\(.*, 0\)\)|connect_ex\(.*!= 0|def [a-z_]*free_port' {} + |
+        sed 's/$/  (tests\/lib\/cluster.py has Cluster and free_port)/'
+}
+
 rule_fault_codes_have_a_row_and_a_test() {
     python3 tests/tidy/faults.py 2>&1
 }
