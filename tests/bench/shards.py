@@ -104,11 +104,6 @@ class Sharded:
         self.shards.append(servers.Shard(self.cluster.add_shard(len(self.cluster.shards[0]))))
 
 
-def plain_shards(build: str, directory: str, count: int, nodes_count: int) -> Sharded:
-    """Shards whose Redis ports are plain ports, which forward commands."""
-    return Sharded(build, directory, count, nodes_count, cluster_enabled=False)
-
-
 class RedisCluster:
     """Redis without persistence: masters with two replicas each."""
 
