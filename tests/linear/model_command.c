@@ -93,7 +93,8 @@ static bool take_lists(const struct history_operation *source, struct values *ke
     }
     return out->kind == MODEL_BLPOP ||
            (slice_is_word(source->arguments[end], "left") &&
-            (out->kind == MODEL_LMPOP || slice_is_word(source->arguments[end + 1], "right")));
+            (out->kind == MODEL_LMPOP || slice_is_word(source->arguments[end + 1], "right") ||
+             slice_is_word(source->arguments[end + 1], "left")));
 }
 
 static bool take_arguments(enum shape shape, const struct history_operation *source,
@@ -374,7 +375,8 @@ static bool run_lmove(const struct run *run)
         return heard_error(source, "WRONGTYPE");
     }
     struct slice element = model_list_pop(run->values, value_at(run, 0));
-    model_list_push(run->values, value_at(run, 1), element);
+    model_list_push(run->values, value_at(run, 1), element,
+                    slice_is_word(source->arguments[4], "left"));
     return heard_text(source, element);
 }
 

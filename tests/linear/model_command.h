@@ -29,7 +29,7 @@ enum model_kind {
     MODEL_RENAME,
     MODEL_RENAMENX,
     MODEL_COPY,      /* COPY source destination [REPLACE] */
-    MODEL_LMOVE,     /* LMOVE source destination LEFT RIGHT */
+    MODEL_LMOVE,     /* LMOVE source destination LEFT LEFT|RIGHT */
     MODEL_BLPOP,     /* BLPOP key... timeout */
     MODEL_LMPOP,     /* LMPOP count key... LEFT */
     MODEL_FLUSH,     /* FLUSH key...: stands for a flush of these keys' databases */

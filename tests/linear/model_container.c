@@ -361,12 +361,12 @@ struct slice model_list_pop(struct values *values, uint32_t *value)
     return element;
 }
 
-void model_list_push(struct values *values, uint32_t *value, struct slice element)
+void model_list_push(struct values *values, uint32_t *value, struct slice element, bool is_left)
 {
     struct content content;
     bool is_list = open_content(values_text(values, *value), 'l', *value != VALUE_NONE, &content);
     ASSERT(is_list);
-    insert(&content, content.count, (struct element){.member = element});
+    insert(&content, is_left ? 0 : content.count, (struct element){.member = element});
     *value = close_content(&content, 'l', values);
     mem_free(content.elements);
 }

@@ -40,7 +40,7 @@ bool model_list_fits(const struct values *values, uint32_t value);
 /* Takes the first element of a list. It is borrowed from values. */
 struct slice model_list_pop(struct values *values, uint32_t *value);
 
-/* Adds a last element to a value that fits. */
-void model_list_push(struct values *values, uint32_t *value, struct slice element);
+/* Adds a first or a last element to a value that fits. */
+void model_list_push(struct values *values, uint32_t *value, struct slice element, bool is_left);
 
 #endif

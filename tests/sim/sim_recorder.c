@@ -48,6 +48,38 @@ static void write_down(struct sim_recorder *recorder, const struct sim_recorded 
     history_add(&record->history, &operation);
 }
 
+static void write_down_unknown(struct sim_recorder *recorder, uint64_t begin, struct buf *text)
+{
+    struct sim_recorded request = {.begin = begin};
+    struct slice rest = buf_slice(text);
+    for (struct slice word; (word = slice_take_word(&rest)).size > 0;) {
+        memcpy(request.words[request.words_count++], word.bytes, word.size);
+    }
+    write_down(recorder, &request, NULL, 0);
+    buf_deinit(text);
+}
+
+/* A node puts back what BLPOP has popped for a client without a reply. In the history, the pop
+ * moves the element to a hidden list, from which it may return. It takes from one key at most, and
+ * from the second only if the first is empty. */
+static void write_down_lost_pop(struct sim_recorder *recorder, const struct sim_recorded *pop)
+{
+    const uint64_t id = ++recorder->record->values;
+    struct buf text = {0};
+    for (uint32_t i = 1; i <= 2; i++) {
+        buf_append_format(&text, "EXEC 2 WATCH popped%" PRIu64, id);
+        if (i == 2) {
+            buf_append_format(&text, " 2 WATCH %s", pop->words[1]);
+        }
+        buf_append_format(&text,
+                          " 3 SET popped%" PRIu64 " 1 5 LMOVE %s hidden%" PRIu64 ":%u LEFT RIGHT",
+                          id, pop->words[i], id, i);
+        write_down_unknown(recorder, pop->begin, &text);
+        buf_append_format(&text, "LMOVE hidden%" PRIu64 ":%u %s LEFT LEFT", id, i, pop->words[i]);
+        write_down_unknown(recorder, pop->begin, &text);
+    }
+}
+
 static void settle_unknown(struct sim_recorder *recorder, const struct sim_recorded *request)
 {
     struct sim_record *record = recorder->record;
@@ -55,7 +87,11 @@ static void settle_unknown(struct sim_recorder *recorder, const struct sim_recor
     if (request->is_read) {
         return;
     }
-    write_down(recorder, request, NULL, 0);
+    if (strcmp(request->words[0], "BLPOP") == 0) {
+        write_down_lost_pop(recorder, request);
+    } else {
+        write_down(recorder, request, NULL, 0);
+    }
     record->unknown++;
     if (below(recorder, 1000) < record->retry_per_mille && request->retries < RETRIES_MAX &&
         !request->is_watched) {

@@ -2,7 +2,7 @@
 #include "base/number.h"
 #include "base/quote.h"
 #include "client/auth/identity.h"
-#include "client/blocking/blocked_client.h"
+#include "client/blocking/blocked.h"
 #include "client/client_memory.h"
 #include "client/client_pause.h"
 #include "client/node_commands.h"
@@ -25,8 +25,7 @@ static void describe_flags(const struct session *session, char out[FLAGS_BYTES])
         {export_is_client(session), 'S'},
         {session->transaction->is_open, 'x'},
         {pubsub_listens(session), 'P'},
-        {blocked_is_shown(session->blocked) || session_waits(session) ||
-             client_pause_is_holding(session),
+        {blocked_is_parked(session) || session_waits(session) || client_pause_is_holding(session),
          'b'},
         {session->tracking->is_on, 't'},
         {session->tracking->is_redirect_broken, 'R'},
@@ -96,8 +95,7 @@ void node_count_clients(const struct executor *executor, struct buf *out)
                       "pubsub_clients:%u\r\nwatching_clients:%u\r\ntotal_watched_keys:%llu\r\n"
                       "total_blocking_keys:%u\r\ntotal_blocking_keys_on_nokey:%u\r\n",
                       subscribers, watching, (unsigned long long)watched_keys,
-                      executor->blocked->keys.count + executor->blocked->forwarded.keys.count,
-                      executor->blocked->group_keys);
+                      executor->blocked->keys.count, executor->blocked->group_keys);
 }
 
 static void reply_text(struct session *session, struct buf *text)

@@ -8,19 +8,22 @@
 #include "base/level.h"
 #include "base/mem.h"
 #include "base/redis_version.h"
+#include "client/auth/identity.h"
 #include "client/blocking/blocked_client.h"
 #include "client/blocking/followers.h"
 #include "client/client_memory.h"
 #include "client/executor_internal.h"
-#include "client/forward/forward.h"
+#include "client/forward/forward_events.h"
+#include "client/request/request.h"
 #include "client/shard/routing.h"
 #include "client/stats/client_stats.h"
 #include "client/stats/slow_log.h"
 #include "command/command_slots.h"
 #include "command/stream/stream_wait.h"
-#include "kv/keyspace/keyspace_slots.h"
-#include "replica/call/calls.h"
 #include "replica/shard/shards.h"
+#include "wire/reply_reader.h"
+
+enum { REFUSED_REST_MS = 100 };
 
 /* NULL: no error, but that there is nothing. */
 static const char *const ending_errors[] = {
@@ -39,16 +42,13 @@ void blocked_init(struct blocked *blocked, uint64_t hash_seed)
     list_init(&blocked->held);
     list_init(&blocked->lost_pops);
     blocked->keys.hash_seed = hash_seed;
-    blocked->forwarded.keys.hash_seed = hash_seed;
 }
 
 void blocked_deinit(struct blocked *blocked)
 {
     ASSERT(blocked->bytes == 0);
-    blocked_forget_pops(blocked);
     blocked_key_table_deinit(&blocked->keys);
-    blocked_key_table_deinit(&blocked->forwarded.keys);
-    mem_free(blocked->forwarded.ready_ms);
+    mem_free(blocked->event_ms);
     mem_free((void *)blocked->timers);
 }
 
@@ -62,6 +62,7 @@ void blocked_look_at(struct blocked *blocked, struct blocked_key *key)
     if (list_is_empty(&key->ready_link)) {
         list_push_back(&blocked->ready, &key->ready_link);
     }
+    blocked->has_news |= blocked->forwarded_count > 0;
 }
 
 /* ---- Into the queues and out of them ---- */
@@ -84,36 +85,43 @@ bool blocked_has_room(const struct blocked *blocked, const struct slice *argumen
     return blocked->bytes + size_of(arguments, arguments_count) <= LIMIT_BLOCKED_BYTES;
 }
 
-struct blocked_client *blocked_create(struct session *session, const struct command_context *run,
-                                      bool is_silent)
+struct slice *blocked_copy_arguments(const struct slice *arguments, uint32_t count)
 {
-    const struct slice *arguments = run->arguments;
-    const uint32_t arguments_count = run->arguments_count;
-    struct blocked *blocked = blocked_of(session);
-    size_t text = 0;
-    for (uint32_t i = 0; i < arguments_count; i++) {
-        text += arguments[i].size;
+    size_t bytes = (count + (size_t)1) * sizeof(*arguments);
+    for (uint32_t i = 0; i < count; i++) {
+        bytes += arguments[i].size;
     }
-    struct blocked_client *client =
-        mem_alloc_zeroed(1, sizeof(*client) + arguments_count * sizeof(struct slice) + text);
-    struct slice *copies = (struct slice *)(client + 1);
-    uint8_t *at = (uint8_t *)(copies + arguments_count);
-    for (uint32_t i = 0; i < arguments_count; i++) {
+    struct slice *copies = mem_alloc(bytes);
+    uint8_t *at = (uint8_t *)(copies + count);
+    for (uint32_t i = 0; i < count; at += arguments[i++].size) {
         copies[i] = slice_of(at, arguments[i].size);
         if (arguments[i].size > 0) {
             memcpy(at, arguments[i].bytes, arguments[i].size);
         }
-        at += arguments[i].size;
     }
-    client->session = session;
-    client->command = run->command;
-    client->database = run->database;
-    client->arguments = copies;
-    client->arguments_count = arguments_count;
-    client->bytes = size_of(arguments, arguments_count);
-    client->is_silent = is_silent;
-    client->since_ms = session->followers->since_ms;
-    client->timer_position = BLOCKED_NO_TIMER;
+    return copies;
+}
+
+/* Without room, the client has no arguments, and its ending is set. */
+static struct blocked_client *create(struct session *session, const struct command_context *run)
+{
+    struct blocked *blocked = blocked_of(session);
+    const bool has_room = blocked_has_room(blocked, run->arguments, run->arguments_count);
+    const uint32_t count = has_room ? run->arguments_count : 0;
+    struct blocked_client *client = mem_alloc(sizeof(*client));
+    *client = (struct blocked_client){.session = session,
+                                      .command = run->command,
+                                      .arguments = blocked_copy_arguments(run->arguments, count),
+                                      .arguments_count = count,
+                                      .database = run->database,
+                                      .state = BLOCKED_ASKING_FOR_IDS,
+                                      .ending = has_room ? BLOCKED_STAYS : BLOCKED_WITHOUT_ROOM,
+                                      .timer_position = BLOCKED_NO_TIMER};
+    if (has_room) {
+        bool is_good = command_wait_read(run->command, client->arguments, count, &client->wait);
+        ASSERT(is_good);
+        client->bytes = size_of(run->arguments, count);
+    }
     blocked->bytes += client->bytes;
     session->blocked = client;
     session->last_command = run->command; /* for CLIENT LIST: later ones may have been taken */
@@ -121,129 +129,114 @@ struct blocked_client *blocked_create(struct session *session, const struct comm
     return client;
 }
 
-/* A key named twice has one place. */
-static bool has_place(const struct blocked_client *client, const struct blocked_key *key)
-{
-    /* What this client put there last is at the end of the queue. */
-    return !list_is_empty(&key->places) &&
-           LIST_MEMBER(key->places.previous, struct blocked_place, link)->client == client;
-}
-
-void blocked_park(struct blocked_client *client)
+/* First tries can end in any order, so the place goes before those of later commands. A key that is
+ * named twice gets one place. */
+static void join_queue(struct blocked_client *client, uint32_t argument)
 {
     struct blocked *blocked = blocked_of(client->session);
-    struct command_wait *wait = &client->wait;
-    bool is_good =
-        command_wait_read(client->command, client->arguments, client->arguments_count, wait);
-    ASSERT(is_good);
-    client->state = BLOCKED_PARKED;
-    client->places = mem_alloc_zeroed(wait->keys_count, sizeof(*client->places));
-    for (uint32_t i = 0; i < wait->keys_count; i++) {
-        struct blocked_key *key =
-            blocked_key_table_add(blocked_table_of(blocked, client->is_forwarded), client->database,
-                                  client->arguments[wait->keys_first + i]);
-        key->is_forwarded = client->is_forwarded;
-        if (!has_place(client, key)) {
-            struct blocked_place *place = &client->places[client->places_count++];
-            place->client = client;
-            place->key = key;
-            place->argument = wait->keys_first + i;
-            list_push_back(&key->places, &place->link);
-            if (wait->group != 0 && key->groups_count++ == 0) {
-                blocked->group_keys++;
-            }
+    const uint64_t now_ms = executor_now_ms(client->session->executor);
+    struct blocked_key *key =
+        blocked_key_table_add(&blocked->keys, client->database, client->arguments[argument]);
+    struct list *next = &key->places;
+    for (; next->previous != &key->places; next = next->previous) {
+        const struct blocked_client *other =
+            LIST_MEMBER(next->previous, struct blocked_place, link)->client;
+        if (other == client) {
+            return;
+        }
+        if (other->since_ms <= client->since_ms) {
+            break;
         }
     }
-    client->deadline_ms = blocked_deadline_ms(client);
-    client->due_ms = client->deadline_ms;
-    blocked->groups_count += wait->group != 0;
-    if (wait->type == VALUE_TYPE_STREAM && !client->is_forwarded) {
-        blocked_streams_park(client);
+    key->added_ms = list_is_empty(&key->places) ? now_ms : key->added_ms;
+    key->has_readers |= client->wait.type == VALUE_TYPE_STREAM;
+    struct blocked_place *place = &client->places[client->places_count++];
+    *place = (struct blocked_place){
+        .client = client, .key = key, .argument = argument, .tried_ms = now_ms};
+    list_push_back(next, &place->link);
+    if (client->wait.group != 0 && key->groups_count++ == 0) {
+        blocked->group_keys++;
     }
-    if (client->due_ms != UINT64_MAX) {
-        blocked_timers_add(blocked, client);
+}
+
+static void begin_forwarding(struct blocked_client *client)
+{
+    struct executor *executor = client->session->executor;
+    client->is_forwarded = true;
+    executor->blocked->forwarded_count++;
+    forward_events_want(executor, BLOCKED_CLASSES);
+    for (uint32_t i = 0; i < client->places_count; i++) {
+        blocked_catch_up(&client->places[i]);
+    }
+    blocked_announce(executor);
+}
+
+static void park(struct blocked_client *client, const struct completion *done)
+{
+    struct blocked *blocked = blocked_of(client->session);
+    const struct command_wait *wait = &client->wait;
+    client->state = BLOCKED_PARKED;
+    client->is_silent = done->waiter->is_silent;
+    client->since_ms = done->transport == TRANSPORT_CALLS ? forward_taken_ms(client->session)
+                                                          : client->session->followers->since_ms;
+    client->deadline_ms =
+        wait->timeout_ms == 0 ? UINT64_MAX : client->since_ms + (uint64_t)wait->timeout_ms;
+    client->places = mem_alloc_zeroed(wait->keys_count + (size_t)1, sizeof(*client->places));
+    for (uint32_t i = 0; i < wait->keys_count; i++) {
+        join_queue(client, wait->keys_first + i);
     }
     blocked->clients_count++;
+    blocked->groups_count += wait->group != 0;
+    if (done->transport == TRANSPORT_CALLS) {
+        begin_forwarding(client);
+    }
+    blocked_wake_in(client, client->ending == BLOCKED_STAYS ? UINT64_MAX : 0);
+    if (wait->type == VALUE_TYPE_STREAM) {
+        blocked_streams_park(client);
+    }
     session_touch(client->session); /* the network treats it as one that nothing is owed */
 }
 
-bool blocked_begin(struct session *session, const struct command_context *run, bool is_silent,
-                   size_t before)
+static void end_try(struct blocked_client *client)
 {
-    ASSERT(session->blocked == NULL);
-    if (run->miss != COMMAND_MISS_EMPTY) {
-        return false;
-    }
-    buf_truncate(&session->output, before);
-    if (!blocked_has_room(blocked_of(session), run->arguments, run->arguments_count)) {
-        if (!is_silent) {
-            reply_error(&session->reply, BLOCKED_NO_ROOM);
-        }
-        executor_count_error(session->executor, SLICE_LITERAL(BLOCKED_NO_ROOM));
-        return false;
-    }
-    blocked_park(blocked_create(session, run, is_silent));
-    return true;
-}
-
-void blocked_note_try(struct blocked_client *client, struct blocked_key *key)
-{
-    client->state = BLOCKED_TRYING_AGAIN;
-    client->tried = key;
-    key->tries++;
-    blocked_of(client->session)->tries++;
-}
-
-void blocked_end_try(struct blocked_client *client)
-{
-    ASSERT(client->state == BLOCKED_TRYING_AGAIN);
+    struct blocked_key *key = client->tried->key;
+    ASSERT(client->state == BLOCKED_TRYING_AGAIN && key->tries > 0);
     client->state = BLOCKED_PARKED;
-    ASSERT(client->tried->tries > 0);
-    client->tried->tries--;
-    blocked_of(client->session)->tries--;
-    blocked_look_at(blocked_of(client->session), client->tried);
-    blocked_of(client->session)->forwarded.has_news |= client->is_forwarded;
     client->tried = NULL;
+    key->tries--;
+    blocked_of(client->session)->tries--;
+    blocked_look_at(blocked_of(client->session), key);
 }
 
-void blocked_remove(struct blocked_client *client)
+void blocked_leave(struct session *session)
 {
-    struct session *session = client->session;
+    struct blocked_client *client = session->blocked;
     struct blocked *blocked = blocked_of(session);
+    if (client == NULL) {
+        return;
+    }
     if (client->state == BLOCKED_TRYING_AGAIN) {
-        blocked_end_try(client);
+        end_try(client);
     }
     for (uint32_t i = 0; i < client->places_count; i++) {
         list_remove(&client->places[i].link);
         if (client->wait.group != 0 && --client->places[i].key->groups_count == 0) {
             blocked->group_keys--;
         }
-        blocked_key_table_settle(blocked_table_of(blocked, client->is_forwarded),
-                                 client->places[i].key);
+        blocked_key_table_settle(&blocked->keys, client->places[i].key);
+    }
+    if (blocked_is_parked(session)) {
+        blocked->clients_count--;
+        blocked->forwarded_count -= client->is_forwarded;
+        blocked->groups_count -= client->wait.group != 0;
     }
     blocked_timers_remove(blocked, client);
-    blocked->clients_count--;
-    blocked->settling_count -= client->is_settling;
-    blocked->groups_count -= client->wait.group != 0;
     blocked->bytes -= client->bytes;
-    session->blocked = NULL;
-}
-
-void blocked_free(struct blocked_client *client)
-{
     mem_free(client->places);
+    mem_free(client->arguments);
     buf_deinit(&client->settled);
     mem_free(client);
-}
-
-void blocked_leave(struct session *session)
-{
-    struct blocked_client *client = session->blocked;
-    if (client == NULL) {
-        return;
-    }
-    blocked_remove(client);
-    blocked_free(client);
+    session->blocked = NULL;
     session->followers->since_ms = executor_now_ms(session->executor);
     if (session->requests_count > 1) {
         session_resume_later(session);
@@ -254,7 +247,7 @@ void blocked_leave(struct session *session)
 
 bool blocked_is_parked(const struct session *session)
 {
-    return session->blocked != NULL;
+    return session->blocked != NULL && session->blocked->places != NULL;
 }
 
 void blocked_finish(struct blocked_client *client)
@@ -288,6 +281,35 @@ static void reply_ending(const struct blocked_client *client, const char *error,
     }
 }
 
+/* A key of a client that has waited since before the second shard has left this shard. The client
+ * keeps its places, and changes its transport. False: it cannot. */
+static bool change_transport(struct blocked_client *client)
+{
+    struct session *session = client->session;
+    struct request read;
+    bool is_read = session_peek(session, &read);
+    /* A forwarded command counts as a write, and none can be put before the later requests. */
+    if (client->is_forwarded || !forward_is_on(session) ||
+        (is_read && session->requests_count > 1)) {
+        return false;
+    }
+    if (is_read) {
+        followers_note_read_ended(session);
+        session_pop(session, &read);
+        session_push_write(session);
+    }
+    forward_adopt(session, client->command, client->is_silent,
+                  &(struct given_command){.database = client->database,
+                                          .arguments_count = client->arguments_count,
+                                          .arguments = client->arguments,
+                                          .user = login_given(session)});
+    blocked_of(session)->doubt_ms = executor_now_ms(session->executor);
+    client->ending = BLOCKED_STAYS;
+    begin_forwarding(client);
+    blocked_rest(client, 0);
+    return true;
+}
+
 /* Answers a client that is not to wait any longer, and for which no try is under way. */
 static void answer(struct blocked_client *client)
 {
@@ -295,7 +317,7 @@ static void answer(struct blocked_client *client)
     const char *error = ending_errors[client->ending];
     char moved[ROUTING_ERROR_BYTES];
     if (client->ending == BLOCKED_MOVED) {
-        if (blocked_forwarded_adopt(client)) {
+        if (change_transport(client)) {
             return;
         }
         routing_describe(session->executor, session, client->moved_slot, moved);
@@ -333,66 +355,115 @@ void blocked_end(struct blocked_client *client, enum blocked_ending ending)
     }
 }
 
-/* A try popped nothing: another client was faster at its key, but others may have elements. */
-static void go_on(struct blocked_client *client)
+/* ---- The outcomes of tries ---- */
+
+bool blocked_prepare(struct session *session, const struct command_context *run)
 {
-    blocked_end_try(client);
-    if (client->ending != BLOCKED_STAYS) {
-        answer(client);
-        return;
+    if (session->blocked != NULL || !session->is_open) {
+        return false;
     }
+    if (!blocked_streams_ask_for_ids(session, run)) {
+        return blocked_let_go_first(session, run);
+    }
+    create(session, run)->is_forwarded = true;
+    if (session->blocked->ending != BLOCKED_STAYS) {
+        answer(session->blocked);
+    }
+    return true;
+}
+
+/* The answer to a call has only the reply. */
+static enum command_miss find_miss(const struct completion *done)
+{
+    if (done->transport != TRANSPORT_CALLS) {
+        return done->run->miss;
+    }
+    if (reply_is_error(request_reply(done), "WRONGTYPE ") ||
+        reply_is_error(request_reply(done), "NOGROUP ")) {
+        return COMMAND_MISS_WRONG_TYPE;
+    }
+    return done->state == REQUEST_RAN && reply_is_null(request_reply(done)) ? COMMAND_MISS_EMPTY
+                                                                            : COMMAND_MISS_NONE;
+}
+
+static bool take_first_try(struct session *session, const struct completion *done)
+{
+    struct blocked_client *client = session->blocked;
+    bool has_ids = client != NULL && client->state == BLOCKED_ASKING_FOR_IDS &&
+                   done->state == REQUEST_RAN && !reply_is_error(request_reply(done), "");
+    if (has_ids && blocked_streams_take_ids(client, request_reply(done))) {
+        client->state = BLOCKED_TRYING_FIRST;
+        forward_try_again(session, client->arguments, client->arguments_count);
+    } else if (has_ids || find_miss(done) == COMMAND_MISS_EMPTY) {
+        park(client != NULL ? client : create(session, done->run), done);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+/* A parked client gets no error when a key changes its type. But the error of a forwarded BLMOVE
+ * may be about the destination. It stands if the source may be a list, unless a later event brings
+ * another try. */
+static bool ignores_wrong_type(const struct blocked_client *client)
+{
+    enum command_id id = client->command->id;
+    const struct blocked_key *source = client->tried->key;
+    return !client->is_forwarded || (id != COMMAND_BLMOVE && id != COMMAND_BRPOPLPUSH) ||
+           source->supplies[0].count == 0 || source->events != client->tried_events;
+}
+
+static bool take_later_try(struct blocked_client *client, const struct completion *done)
+{
+    const enum command_miss miss = find_miss(done);
+    if (miss == COMMAND_MISS_WRONG_TYPE && client->wait.group != 0) {
+        blocked_streams_note_loss(client, request_reply(done));
+    } else if (miss == COMMAND_MISS_EMPTY ||
+               (miss == COMMAND_MISS_WRONG_TYPE && ignores_wrong_type(client))) {
+        blocked_note_supply(client, false);
+    } else if (done->state == REQUEST_RAN ? !blocked_is_held_up(client, client->tried->key)
+                                          : done->state != REQUEST_NOT_RUN) {
+        if (!reply_is_error(request_reply(done), "")) {
+            blocked_note_supply(client, true);
+        }
+        return false;
+    }
+    /* The client's other keys may have elements. If its wait has ended, blocked_turn answers. */
+    end_try(client);
     for (uint32_t i = 0; i < client->places_count; i++) {
         blocked_look_at(blocked_of(client->session), client->places[i].key);
     }
+    if (client->ending != BLOCKED_STAYS || done->state == REQUEST_NOT_RUN) {
+        blocked_rest(client, client->ending == BLOCKED_STAYS ? REFUSED_REST_MS : 0);
+    }
+    return true;
 }
 
-/* Whether a try would be refused now, for a reason that its client is not told: a lock, or a move
- * after which it will be forwarded. */
-static bool is_held_up_at(const struct blocked_client *client, struct slice key)
+bool blocked_complete(struct session *session, const struct completion *done)
 {
-    struct replica *replica = client->session->executor->replica;
-    return calls_is_locked(replica, key) ||
-           (!keyspace_serves(replica_keyspace(replica), key) && forward_is_on(client->session));
-}
-
-bool blocked_is_held_up(const struct blocked_client *client, const struct blocked_key *key)
-{
-    bool moves = client->command->id == COMMAND_BLMOVE || client->command->id == COMMAND_BRPOPLPUSH;
-    return is_held_up_at(client, key->name) ||
-           (moves && is_held_up_at(client, client->arguments[2]));
-}
-
-bool blocked_stays(struct session *session, enum command_miss miss, size_t before)
-{
+    const struct command *command = done->run->command;
     struct blocked_client *client = session->blocked;
-    if (miss == COMMAND_MISS_NONE && blocked_is_held_up(client, client->tried)) {
-        miss = COMMAND_MISS_EMPTY;
-    }
-    /* A client that is already blocked gets no error when a key changes its type. */
-    if (miss == COMMAND_MISS_NONE) {
-        /* The try that is over named one key alone. */
-        slow_log_note(session, client->command, client->arguments, client->arguments_count);
-        blocked_leave(session);
+    blocked_note_write(session->executor, session, done);
+    if (command == NULL || (command->flags & COMMAND_FLAG_BLOCKING) == 0 || !session->is_open) {
         return false;
     }
-    buf_truncate(&session->output, before);
-    if (miss == COMMAND_MISS_WRONG_TYPE && client->wait.group != 0) {
-        enum blocked_ending ending =
-            blocked_streams_judge(session->executor, client, client->tried);
-        client->ending = ending == BLOCKED_STAYS ? client->ending : ending;
+    if (client != NULL && client->state == BLOCKED_TRYING_AGAIN
+            ? take_later_try(client, done)
+            : done->waiter->may_block && take_first_try(session, done)) {
+        if (done->run->reply == &session->reply) {
+            buf_truncate(&session->output, done->reply_start);
+        }
+        return true;
     }
-    go_on(client);
-    return true;
+    if (client != NULL && done->is_again && done->state == REQUEST_RAN) {
+        /* The try may have named one key alone. */
+        slow_log_note(session, command, client->arguments, client->arguments_count);
+    }
+    blocked_leave(session);
+    return false;
 }
 
-bool blocked_try_dropped(struct session *session)
-{
-    if (session->blocked == NULL || session->blocked->state != BLOCKED_TRYING_AGAIN) {
-        return false;
-    }
-    go_on(session->blocked);
-    return true;
-}
+/* ---- Other endings ---- */
 
 bool blocked_unblock(struct session *session, bool is_error)
 {
@@ -405,7 +476,8 @@ bool blocked_unblock(struct session *session, bool is_error)
 
 void blocked_redirect(struct blocked_client *client, struct slice key)
 {
-    if (client->ending == BLOCKED_STAYS) {
+    if (client->ending == BLOCKED_STAYS &&
+        (!client->is_forwarded || shards_is_excluded(client->session->executor->replica))) {
         client->moved_slot = hash_slot(key);
         blocked_end(client, BLOCKED_MOVED);
     }
@@ -417,8 +489,7 @@ void blocked_redirect_where(struct session *session,
     struct blocked_client *client = session->blocked;
     struct command_slots walk;
     struct slice key;
-    if (client == NULL ||
-        (client->is_forwarded && !shards_is_excluded(session->executor->replica))) {
+    if (!blocked_is_parked(session)) {
         return;
     }
     command_slots_begin(&walk, client->command, client->arguments, client->arguments_count);
@@ -433,5 +504,8 @@ void blocked_redirect_where(struct session *session,
 uint64_t blocked_due_ms(const struct executor *executor)
 {
     const struct blocked *blocked = executor->blocked;
+    if (blocked->has_news) {
+        return executor_now_ms(executor);
+    }
     return blocked->timers_count == 0 ? UINT64_MAX : blocked->timers[0]->due_ms;
 }

@@ -1,28 +1,28 @@
-/* blocked.h -- private: the clients of this node that wait in BLPOP and its kin.
+/* blocked.h -- private: the clients of this node that wait in BLPOP and related commands.
  *
- * DESIGN. A blocking command is tried first, as any write, through the log. If it pops nothing, its
- * client is parked on this node, in a queue for each of its keys. When an applied entry puts
- * elements at a key, this node proposes another try for the first in the queue, that pops from this
- * key alone; as many at once as there are elements. A try is an ordinary entry, so what it pops is
- * popped once, in the log's order; if another node's client was faster, it pops nothing, and the
- * client waits on in its place.
+ * DESIGN. A blocking command is tried first, like any other command. If it finds nothing, its
+ * client is parked on this node, in a queue for each of its keys. When a key gets elements, the
+ * first clients in its queue try again, one for each element, and at that key alone. A try is an
+ * ordinary write, so each element is popped once. If another node's client was faster, the try pops
+ * nothing, and the client keeps its place.
  *
- *                  blocked_begin               blocked_turn
+ *                 blocked_complete              blocked_turn
  *     first try -----------------> PARKED <-----------------> TRYING_AGAIN
- *         |                          |       blocked_stays         |
+ *         |                          |      blocked_complete       |
  *         v popped, or an error      v time, UNBLOCK               v popped
  *      answered <--------------------+-----------------------------+
  *
- * The commands that a client has pipelined after the blocking one wait with it (followers.h).
+ * Only two things depend on shards:
  *
- * XREAD needs no entry: it is first run as any read is, and then answered from this node's own
- * state as soon as that has something new (blocked_streams.c).
+ * - Wake-ups. The node looks up a key of its own shard. It knows other keys only from the events of
+ *   their shards (forward/forward_events.h).
+ * - The transport. The try of a forwarded client goes through its forward queue. Other tries go
+ *   straight into this shard's log, and XREAD is then answered from this node's state.
  *
- * Nobody is answered while a try of his is under way: it may pop. A client that goes while it is
- * parked leaves no trace; for one that goes while a try is under way, see blocked_give_back. A
- * change of leader is no event here: tries are sent again like all writes. The time to wait counts
- * on this node's clock from when the command was taken, or when the
- * connection's blocking command before it was answered.
+ * No client is answered while its try is under way, because the try may pop. If the reply to a pop
+ * reaches no client, blocked_return.c puts the elements back. The commands that a client has
+ * pipelined after the blocking one wait with it (followers.h). The timeout counts on this node's
+ * clock, from when the command was taken or the connection's previous blocking command ended.
  */
 #ifndef QUORUM_CLIENT_BLOCKING_BLOCKED_H
 #define QUORUM_CLIENT_BLOCKING_BLOCKED_H
@@ -34,19 +34,15 @@
 #include "client/blocking/blocked_key_table.h"
 #include "command/command_events.h"
 
-struct applied_command;
-struct command_arguments;
+struct blocked_client;
+struct command;
+struct command_context;
+struct completion;
 struct executor;
 struct session;
-struct blocked_client;
 
-/* The clients whose commands are forwarded. */
-struct blocked_forwarded {
-    struct blocked_key_table keys;
-    uint64_t *ready_ms; /* when a key last had an event, by a hash of its name; NULL: none has */
-    uint64_t doubt_ms;  /* when events may last have been missed */
-    bool has_news;      /* for blocked_turn */
-};
+/* The events that tell of keys with new elements. */
+#define BLOCKED_CLASSES (NOTIFY_READY | NOTIFY_ALL_READY)
 
 /* Zeroed memory, then blocked_init. */
 struct blocked {
@@ -55,19 +51,21 @@ struct blocked {
     struct blocked_client **timers; /* a heap: who is due earliest comes first */
     uint32_t timers_count;
     uint32_t timers_capacity;
-    uint32_t tries;          /* under way */
-    uint64_t stir_index;     /* the entry that set them off */
-    uint64_t stir_ms;        /* and when it was applied */
-    struct list held;        /* sessions whose reads wait for their end */
-    struct list lost_pops;   /* oldest first: blocked_return.c */
-    uint32_t clients_count;  /* parked ones, those with a try under way included */
-    uint64_t bytes;          /* of the arguments held */
-    uint32_t groups_count;   /* clients that wait in XREADGROUP, among clients_count */
-    uint32_t group_keys;     /* keys for which those clients wait */
-    uint64_t hearings;       /* calls of blocked_hear that had events */
-    uint64_t announced_to;   /* the leader that knows of those who wait in XREAD */
-    uint32_t settling_count; /* forwarded clients that do not know yet what "$" stands for */
-    struct blocked_forwarded forwarded;
+    uint32_t tries;           /* under way */
+    uint64_t stir_index;      /* the entry that set them off */
+    uint64_t stir_ms;         /* and when it was applied */
+    struct list held;         /* sessions whose reads wait for their end */
+    struct list lost_pops;    /* oldest first: blocked_return.c */
+    uint32_t clients_count;   /* parked ones, those with a try under way included */
+    uint64_t bytes;           /* of the arguments held */
+    uint32_t groups_count;    /* clients that wait in XREADGROUP, among clients_count */
+    uint32_t group_keys;      /* keys for which those clients wait */
+    uint64_t hearings;        /* calls of blocked_hear that had events */
+    uint64_t announced_to;    /* the leader that knows of those who wait in XREAD */
+    uint32_t forwarded_count; /* forwarded clients, among clients_count */
+    uint64_t *event_ms; /* when a key last had an event, by a hash of its name; NULL: none has */
+    uint64_t doubt_ms;  /* when events may last have been missed */
+    bool has_news;      /* a key of a forwarded client may be ready, so a turn is due */
 };
 
 void blocked_init(struct blocked *blocked, uint64_t hash_seed);
@@ -81,28 +79,19 @@ bool blocked_has_room(const struct blocked *blocked, const struct slice *argumen
     "ERR blocked clients on this node are waiting for too many keys. Try again when some have "    \
     "been served, or use another node"
 
-/* The first try of an open session's oldest request has run, and its reply is in the output from
- * before on. True: it found nothing, so the reply is removed and the client is parked. */
-bool blocked_begin(struct session *session, const struct command_context *run, bool is_silent,
-                   size_t before);
+/* Takes the outcome of every command but the parts of an EXEC, on any transport. True: the reply is
+ * removed from the output, and the command stays the oldest of its session. It is tried again or
+ * answered later. False: the reply stands, and the client is not blocked. */
+bool blocked_complete(struct session *session, const struct completion *done);
 
-/* Before its first try goes into the batch: this node's client that has waited longest for one of
- * its keys tries first, for what was pushed there may only not be known here yet. One try, not one
- * for each who waits: where several elements are not known yet, the newcomer may overtake the
- * second in the queue. */
-void blocked_let_go_first(struct session *session, const struct command *command,
-                          const struct slice *arguments, uint32_t arguments_count);
+/* Call it before a first try is sent. For each key, the client of this node that has waited longest
+ * tries first, because a push may not be known here yet. If several elements are not known yet, the
+ * newcomer can overtake the second client in the queue. Returns whether a client tries. */
+bool blocked_let_go_first(struct session *session, const struct command_context *run);
 
-/*
- * A try for a parked session was applied, and ended with miss. True: its reply was void and is gone
- * from the session's output, back to the size before it, for the client waits on, or was answered
- * here instead. False: the reply stands, and the client is not blocked any more.
- */
-bool blocked_stays(struct session *session, enum command_miss miss, size_t before);
-
-/* A try for a session that is parked was not sent in time, and dropped: it is to be repeated.
- * False: it was the first one, whose client is to be told. */
-bool blocked_try_dropped(struct session *session);
+/* A forwarded command that may block is about to get its first try. True: the caller has to put the
+ * try off, behind the sessions that are ready now. */
+bool blocked_prepare(struct session *session, const struct command_context *run);
 
 /* The session is closed, or its command was answered with an error: forgets what it waited for. No
  * effect on one that is not blocked. */
@@ -131,43 +120,45 @@ uint64_t blocked_due_ms(const struct executor *executor);
 /* Has the leader tell this node of every commit at once, because its clients wait. */
 void blocked_announce(struct executor *executor);
 
-/* ---- Forwarded clients: blocked_forwarded.c ---- */
-
-#define BLOCKED_FORWARDED_CLASSES (NOTIFY_READY | NOTIFY_ALL_READY)
+/* ---- Events for the clients of any shard ---- */
 
 /* Makes the name of a NOTIFY_READY of this shard say what the key holds. It borrows from text. */
-void blocked_forwarded_describe(struct executor *executor, struct command_event *event,
-                                struct buf *text);
+void blocked_describe_event(struct executor *executor, struct command_event *event,
+                            struct buf *text);
 /* Takes such an event of any shard. */
-void blocked_forwarded_hear(struct executor *executor, uint32_t shard,
-                            const struct command_event *event);
+void blocked_take_event(struct executor *executor, uint32_t shard,
+                        const struct command_event *event);
 /* Any key of a database may have changed. LIMIT_DATABASES stands for all databases. */
-void blocked_forwarded_doubt(struct executor *executor, uint32_t database);
+void blocked_doubt(struct executor *executor, uint32_t database);
 
 /* ---- Pops whose reply reaches no client: blocked_return.c ---- */
 
-/* A whole command was applied. If it popped for a client of this node that is gone or got UNKNOWN,
- * the pop is kept to be undone. Any other write leaves the kept pops of its connection done. */
-void blocked_note_applied(struct blocked *blocked, const struct applied_command *command);
+/* Keeps a pop whose reply reaches no client. Another write may leave earlier pops done. session is
+ * NULL if the write was applied after its client had got UNKNOWN. blocked_complete calls it. */
+void blocked_note_write(struct executor *executor, struct session *session,
+                        const struct completion *done);
 
-/* Undoes the kept pops whose connections have no more writes in a batch. Call it between entries.
- */
+/* Takes late answers, and undoes the pops whose connections have no more writes under way. Call it
+ * between entries. */
 void blocked_give_back(struct executor *executor);
 
-/* Undoes what a forwarded command, the last of a closed session, has popped. */
-void blocked_give_back_forwarded(struct session *session, const struct command *command,
-                                 const struct command_arguments *arguments, struct slice reply);
+/* Whether elements are on their way back to another shard. */
+bool blocked_is_giving_back(const struct blocked *blocked);
 
-/* Leaves all kept pops done, because later writes may have been applied unseen. */
+/* Leaves the kept pops of this shard's log done, because later writes may have been applied unseen.
+ */
 void blocked_forget_pops(struct blocked *blocked);
+/* Drops all kept pops, and closes their calls. Call it before the replica is destroyed. */
+void blocked_drop_pops(struct blocked *blocked);
 
 /* ---- Reads behind tries: blocked_reads.c ---- */
 
 /* The entry being applied put elements where somebody waits. */
 void blocked_note_stir(struct executor *executor);
 
-/* Whether the read at the head of a session's queue, which could be answered, is to wait. */
-bool blocked_holds_read(struct session *session);
+/* Whether the session's next read is to wait. is_watched: it is a forwarded transaction after
+ * WATCH, which waits for any client's push, as it would behind the tries in one shard's log. */
+bool blocked_holds_read(struct session *session, bool is_watched);
 
 /* Answers the reads that have waited long enough. */
 void blocked_release_reads(struct executor *executor);

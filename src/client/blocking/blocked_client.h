@@ -8,6 +8,10 @@
 #include "command/command_wait.h"
 
 enum blocked_state {
+    /* A forwarded XREAD with the ID $ is not parked yet: blocked_streams.c. */
+    BLOCKED_ASKING_FOR_IDS,
+    BLOCKED_TRYING_FIRST,
+
     BLOCKED_PARKED,
     BLOCKED_TRYING_AGAIN,
     BLOCKED_RESTING, /* its last try was refused, so it makes none until it is due */
@@ -28,7 +32,7 @@ enum blocked_ending {
 struct blocked_client {
     struct session *session;
     const struct command *command;
-    const struct slice *arguments; /* in the same allocation */
+    struct slice *arguments; /* owned */
     uint32_t arguments_count;
     uint32_t database;
     size_t bytes;
@@ -45,91 +49,72 @@ struct blocked_client {
     struct buf settled;           /* what stands for "$" in the arguments of XREAD */
     struct blocked_place *places; /* NULL until it is parked */
     uint32_t places_count;
-    struct blocked_key *tried; /* BLOCKED_TRYING_AGAIN */
-    bool is_forwarded;
-    bool has_ids;          /* it is settling, and only its first try is left */
-    bool is_settling;      /* blocked.settling_count */
-    uint64_t tried_events; /* of that key, when a forwarded try began */
+    struct blocked_place *tried; /* BLOCKED_TRYING_AGAIN */
+    uint64_t tried_events;       /* of that key, when the try began */
+    bool is_forwarded;           /* its tries go through its forward queue */
 };
 
 #define BLOCKED_NO_TIMER UINT32_MAX
 
-/* Makes the session's blocked client, and then puts it into the queues of its keys. */
-struct blocked_client *blocked_create(struct session *session, const struct command_context *run,
-                                      bool is_silent);
-void blocked_park(struct blocked_client *client);
-
-/* The two halves of blocked_leave. */
-void blocked_remove(struct blocked_client *client);
-void blocked_free(struct blocked_client *client);
-
-/* Whether CLIENT LIST shows it as blocked. From then on it gets every new entry of its streams. */
-static inline bool blocked_is_shown(const struct blocked_client *client)
-{
-    return client != NULL && !client->is_settling;
-}
-
-/* When its time is over, or UINT64_MAX. */
-static inline uint64_t blocked_deadline_ms(const struct blocked_client *client)
-{
-    uint64_t timeout_ms = (uint64_t)client->wait.timeout_ms;
-    return timeout_ms == 0 ? UINT64_MAX : client->since_ms + timeout_ms;
-}
+/* Copies arguments and their bytes into one allocation. */
+struct slice *blocked_copy_arguments(const struct slice *arguments, uint32_t count);
 
 /* Has blocked_turn see whether a key's clients can try. */
 void blocked_look_at(struct blocked *blocked, struct blocked_key *key);
 
-static inline struct blocked_key_table *blocked_table_of(struct blocked *blocked, bool is_forwarded)
-{
-    return is_forwarded ? &blocked->forwarded.keys : &blocked->keys;
-}
-
-/* Whether this shard would refuse a try at a key now, for a reason that the client is not told. */
-bool blocked_is_held_up(const struct blocked_client *client, const struct blocked_key *key);
-
 /* Ends the wait on this shard, because a key has left it. */
 void blocked_redirect(struct blocked_client *client, struct slice key);
-
-/* A try begins, and is over. */
-void blocked_note_try(struct blocked_client *client, struct blocked_key *key);
-void blocked_end_try(struct blocked_client *client);
 
 /* Answers a client as its time was over, or another ending came; at once if no try is under way. */
 void blocked_end(struct blocked_client *client, enum blocked_ending ending);
 
-/* Takes a client that was answered out of everything. */
+/* Takes a client that is not forwarded, and was answered, out of everything. */
 void blocked_finish(struct blocked_client *client);
 
-/* Proposes another try, from one key. */
-void blocked_try(struct executor *executor, struct blocked_client *client, struct blocked_key *key);
+/* ---- blocked_tries.c ---- */
+
+/* Whether this node's shard owns a key, so that the node can look it up. */
+bool blocked_is_here(const struct executor *executor, const struct blocked_key *key);
+
+/* A forwarded client has got a place. Events may have come since its first try. */
+void blocked_catch_up(struct blocked_place *place);
+
+/* Whether this shard would refuse a try at a key now, for a reason that the client is not told. */
+bool blocked_is_held_up(const struct blocked_client *client, const struct blocked_key *key);
+
+/* Sends another try, at the key of one place. */
+void blocked_try(struct blocked_place *place);
+
+/* The try under way has taken an element, or has found its key without any. */
+void blocked_note_supply(const struct blocked_client *client, bool has_taken);
+
+/* The client makes no try for this time. */
+void blocked_rest(struct blocked_client *client, uint64_t ms);
 
 /* ---- Clients that wait in XREAD and XREADGROUP: blocked_streams.c ---- */
+
+/* If a forwarded command is XREAD with the ID $, its next try asks for the last entry of each
+ * stream instead, and this returns true. */
+bool blocked_streams_ask_for_ids(struct session *session, const struct command_context *run);
+/* Replaces each $ by the ID in the reply to that try. Returns whether there are other IDs. */
+bool blocked_streams_take_ids(struct blocked_client *client, struct slice reply);
 
 /* Begins the waiting of one, whose arguments are good. */
 void blocked_streams_park(struct blocked_client *client);
 
-/* Answers those who wait at a key and need no entry of the log for it: XREAD changes nothing, and
- * XREADGROUP without its stream or group has nothing to wait for. */
+/* Answers the clients of a key of this shard that need no try: XREAD that is not forwarded, and
+ * XREADGROUP without its stream or group. */
 void blocked_streams_serve(struct executor *executor, struct blocked_key *key);
 
-/* Proposes tries for those who wait in XREADGROUP. */
+/* Sends tries for the other clients, if the stream may have something for them. */
 void blocked_streams_try(struct executor *executor, struct blocked_key *key);
 
 /* Proposes a try for a client that is due before its time is over: something that is pending may
  * have become idle enough for it to claim. is_held: not now. */
 void blocked_streams_look(struct blocked_client *client, bool is_held);
 
-/* What becomes of a client whose try found no stream or no group at a key. Sets lost_key. */
-enum blocked_ending blocked_streams_judge(struct executor *executor, struct blocked_client *client,
-                                          const struct blocked_key *key);
-
-/* ---- Forwarded clients: blocked_forwarded.c ---- */
-
-/* Replaces a client whose key has left this shard by a forwarded one. False: it cannot be. */
-bool blocked_forwarded_adopt(struct blocked_client *client);
-void blocked_forwarded_try(struct blocked_key *key);
-/* The client is due before its time is over. is_held: it may not try now. */
-void blocked_forwarded_look(struct blocked_client *client, bool is_held);
+/* The try under way of XREADGROUP has got this error for its stream or group. Sets the ending. */
+void blocked_streams_note_loss(struct blocked_client *client, struct slice error);
 
 /* ---- blocked_timers.c ---- */
 

@@ -17,7 +17,7 @@
 
 struct blocked_client;
 
-/* What a key of forwarded clients may have for them: blocked_forwarded.c. */
+/* How many elements a key has for its clients. */
 struct blocked_supply {
     uint64_t count; /* at most, unless it is unsure */
     uint32_t shard; /* that has told it */
@@ -32,15 +32,13 @@ struct blocked_key {
     uint32_t tries;         /* under way */
     uint32_t groups_count;  /* places of clients that wait in XREADGROUP */
     uint32_t database;
-    uint64_t served_in;  /* the call of blocked_hear that served its clients last */
-    struct slice name;   /* in the same allocation */
-    bool missed_serving; /* it had an event while it was locked */
-    /* Of forwarded clients. */
-    bool is_forwarded;
-    bool has_readers; /* a client has waited for a stream here */
-    bool is_gone;     /* the last event left no stream here */
-    uint64_t events;  /* grows with every event */
-    uint64_t added_ms;
+    uint64_t served_in;                /* the call of blocked_hear that served its clients last */
+    struct slice name;                 /* in the same allocation */
+    bool missed_serving;               /* it had an event while it was locked */
+    bool has_readers;                  /* a client has waited for a stream here */
+    bool is_gone;                      /* the last event left no stream here */
+    uint64_t events;                   /* grows with every event of blocked_take_event */
+    uint64_t added_ms;                 /* when the queue last ceased to be empty */
     struct blocked_supply supplies[2]; /* as a list, and as a sorted set */
 };
 
@@ -51,6 +49,7 @@ struct blocked_place {
     struct blocked_key *key;
     uint32_t argument;    /* the first of the client's arguments that names the key */
     uint64_t seen_events; /* the key's event count when a stream reader last found nothing */
+    uint64_t tried_ms;    /* when the client last tried here, or was parked */
 };
 
 struct blocked_key_table {

@@ -7,14 +7,19 @@
  */
 #include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 
 enum { HOLD_MS_MAX = 20 };
 
-static bool is_held(const struct executor *executor, const struct session *session)
+/* A shard sends the events of a write before its answer, so the write ends after the stir began. */
+static bool is_held(const struct session *session, bool is_watched)
 {
-    const struct blocked *blocked = executor->blocked;
-    return blocked->tries > 0 && session->write_index >= blocked->stir_index &&
-           executor_now_ms(executor) < blocked->stir_ms + HOLD_MS_MAX;
+    const struct blocked *blocked = session->executor->blocked;
+    bool has_stirred = session->forwarding->count > 0
+                           ? is_watched || session->forwarding->written_ms >= blocked->stir_ms
+                           : session->write_index >= blocked->stir_index;
+    return (blocked->tries > 0 || blocked->has_news) && has_stirred &&
+           executor_now_ms(session->executor) < blocked->stir_ms + HOLD_MS_MAX;
 }
 
 void blocked_note_stir(struct executor *executor)
@@ -26,14 +31,13 @@ void blocked_note_stir(struct executor *executor)
     }
 }
 
-bool blocked_holds_read(struct session *session)
+bool blocked_holds_read(struct session *session, bool is_watched)
 {
-    struct executor *executor = session->executor;
-    if (!session->is_open || !is_held(executor, session)) {
+    if (!session->is_open || session->blocked != NULL || !is_held(session, is_watched)) {
         return false;
     }
-    if (list_is_empty(&session->held_link)) {
-        list_push_back(&executor->blocked->held, &session->held_link);
+    if (list_is_empty(&session->held_link) && session->forwarding->count == 0) {
+        list_push_back(&session->executor->blocked->held, &session->held_link);
     }
     return true;
 }
@@ -45,7 +49,7 @@ void blocked_release_reads(struct executor *executor)
     while (link != held) {
         struct session *session = LIST_MEMBER(link, struct session, held_link);
         link = link->next;
-        if (!is_held(executor, session)) {
+        if (!is_held(session, false)) {
             list_remove(&session->held_link);
             executor_drain(session, DRAIN_READY);
         }

@@ -1,167 +1,311 @@
 /* blocked_return.c -- puts back what was popped for a client that gets no reply.
  *
- * Only the client's node knows that the client is gone, so it cannot change what the entry does. It
- * proposes another entry instead. Between the two, others see the key without the element, and a
- * key that ran empty comes back without its expiry. If this node dies between the two, the element
- * is lost, as in Redis when the server dies.
+ * Only the client's node knows that the client is gone or has got UNKNOWN, so the pop runs all the
+ * same. The node learns its reply by applying the entry, or from the late answer to the call, which
+ * stays open. It then sends another write. Between the two, others see the key without the element,
+ * and a key that ran empty comes back without its expiry. If this node dies between the two, the
+ * element is lost, as in Redis when the server dies.
  *
- * The result must be that of some prefix of the connection's commands. So a pop is kept here while
- * a batch holds further writes of its connection, and it stays done if one of them takes effect.
- * The others are undone newest first, which restores the order of a list.
+ * A pop is kept here while its connection has further writes under way. It stays done if a write of
+ * the same unanswered pipeline takes effect, so that the result is that of a prefix of the
+ * pipeline. It also stays done if the client goes on to change the key, because a deleted list must
+ * not come back. The other pops are undone newest first, which restores the order of a list.
  */
-#include "base/assert.h"
+#include "base/hash_slot.h"
 #include "base/mem.h"
-#include "client/blocking/blocked.h"
+#include "base/min_max.h"
+#include "client/blocking/blocked_client.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
-#include "command/command_wait.h"
+#include "client/request/request.h"
+#include "replica/call/calls.h"
+#include "replica/shard/shards.h"
 #include "wire/reply_reader.h"
+
+enum { RETRY_MS = 20, ELEMENT_OVERHEAD_BYTES = 16 };
+
+enum pop_state {
+    POP_AWAITED, /* its call has no answer yet */
+    POP_KEPT,
+    POP_RETURNING, /* its call pushes the last elements back */
+};
 
 /* A pop that may be undone. */
 struct lost_pop {
     struct list link;
+    enum pop_state state;
     uint64_t sender;
-    struct session *forwarded; /* whose queue puts it back; NULL: this shard's log does */
+    bool is_forwarded;
+    const struct command *command;
+    struct command_wait wait;
     uint32_t database;
-    enum command_undo undo;
+    struct slice *arguments;
+    uint32_t arguments_count;
+    uint64_t changed_token; /* POP_AWAITED: of the connection's last write that may change a key */
     struct buf reply;
+    struct buf popped; /* slices of reply: the key, and then what has not been put back yet */
+    struct open_call *call;
+    struct open_call *fetch; /* POP_AWAITED: asks for the next piece of a large reply */
+    uint64_t reply_hash;
+    uint32_t sent_count; /* of those slices, in that call */
+    uint64_t sent_ms;
 };
 
-/* The bulk strings of a reply: the key, then what was popped. */
-struct popped {
-    struct slice *slices;
-    uint32_t count;
-    uint32_t capacity;
-};
-
-static void read_popped(struct slice reply, struct popped *popped)
+static uint32_t count_popped(const struct lost_pop *pop)
 {
-    struct reply_element element;
-    size_t consumed = 0;
-    while (reply_read(reply, &element, &consumed) == PARSE_DONE) {
-        reply = slice_of(reply.bytes + consumed, reply.size - consumed);
-        if (element.kind != REPLY_KIND_BULK) {
-            continue;
-        }
-        if (popped->count == popped->capacity) {
-            popped->capacity = popped->capacity == 0 ? 16 : popped->capacity * 2;
-            popped->slices =
-                mem_realloc(popped->slices, popped->capacity * sizeof(*popped->slices));
-        }
-        popped->slices[popped->count++] = element.text;
-    }
+    return (uint32_t)(buf_size(&pop->popped) / sizeof(struct slice));
 }
 
-static void send_back(struct executor *executor, const struct lost_pop *pop,
-                      const struct slice *arguments, uint32_t count)
+static const struct slice *popped_of(const struct lost_pop *pop)
 {
-    if (pop->forwarded != NULL) {
-        forward_push_owed(pop->forwarded, pop->database, arguments, count);
-    } else {
-        replica_write_owed(executor->replica, pop->database, arguments, count);
-    }
-}
-
-/* Pushed back one by one, the last that was popped goes first. */
-static void return_elements(struct executor *executor, const struct lost_pop *pop,
-                            const struct popped *popped)
-{
-    uint32_t left = popped->count - 1;
-    struct slice *arguments = mem_alloc((left + (size_t)2) * sizeof(*arguments));
-    arguments[0] = slice_of_string(pop->undo == COMMAND_UNDO_HEAD ? "LPUSH" : "RPUSH");
-    arguments[1] = popped->slices[0];
-    while (left > 0) {
-        uint32_t count = 2;
-        for (size_t bytes = 0; left > 0 && bytes < LIMIT_ENTRY_BYTES_SOFT; left--) {
-            arguments[count++] = popped->slices[left];
-            bytes += popped->slices[left].size;
-        }
-        send_back(executor, pop, arguments, count);
-    }
-    mem_free(arguments);
-}
-
-/* Members with their scores; one that was added anew meanwhile keeps its new score. */
-static void return_members(struct executor *executor, const struct lost_pop *pop,
-                           const struct popped *popped)
-{
-    for (uint32_t i = 1; i + 1 < popped->count; i += 2) {
-        struct slice arguments[] = {SLICE_LITERAL("ZADD"), popped->slices[0], SLICE_LITERAL("NX"),
-                                    popped->slices[i + 1], popped->slices[i]};
-        send_back(executor, pop, arguments, sizeof(arguments) / sizeof(arguments[0]));
-    }
+    return (const struct slice *)(const void *)pop->popped.bytes;
 }
 
 static void forget(struct lost_pop *pop)
 {
     list_remove(&pop->link);
+    calls_close(pop->call);
+    calls_close(pop->fetch);
+    mem_free(pop->arguments);
     buf_deinit(&pop->reply);
+    buf_deinit(&pop->popped);
     mem_free(pop);
 }
 
-static enum command_undo find_undo(const struct command *command, const struct slice *arguments,
-                                   uint32_t arguments_count, struct slice reply)
-{
-    struct popped popped = {.count = 0};
-    read_popped(reply, &popped);
-    mem_free(popped.slices);
-    return popped.count < 2 /* an error, or what BLMOVE moved */
-               ? COMMAND_UNDO_NOTHING
-               : command_wait_undo(command, arguments, arguments_count);
-}
+/* ---- Keeping pops ---- */
 
-/* Returns false if the command has popped nothing that can be put back. */
-static bool keep(struct blocked *blocked, uint64_t sender, const struct command_context *run)
+/* Returns false, and forgets the pop, if the reply is nil or an error. */
+static bool take_reply(struct lost_pop *pop)
 {
-    enum command_undo undo =
-        find_undo(run->command, run->arguments, run->arguments_count, buf_slice(run->reply->out));
-    if (undo == COMMAND_UNDO_NOTHING) {
+    struct reply_element element;
+    size_t consumed = 0;
+    for (struct slice reply = buf_slice(&pop->reply);
+         reply_read(reply, &element, &consumed) == PARSE_DONE;
+         reply = slice_of(reply.bytes + consumed, reply.size - consumed)) {
+        if (element.kind == REPLY_KIND_BULK || element.kind == REPLY_KIND_DOUBLE) {
+            buf_append(&pop->popped, &element.text, sizeof(element.text));
+        }
+    }
+    calls_close(pop->call);
+    pop->call = NULL;
+    pop->state = POP_KEPT;
+    if (count_popped(pop) < 2) {
+        forget(pop);
         return false;
     }
-    struct lost_pop *pop = mem_alloc(sizeof(*pop));
-    *pop = (struct lost_pop){.sender = sender, .database = run->database, .undo = undo};
-    list_init(&pop->link);
-    buf_append_slice(&pop->reply, buf_slice(run->reply->out));
-    list_push_back(&blocked->lost_pops, &pop->link);
     return true;
 }
 
-void blocked_note_applied(struct blocked *blocked, const struct applied_command *command)
+/* Returns false if the command has popped nothing that can be put back, and never will. */
+static bool keep(struct blocked *blocked, struct session *session, const struct completion *done)
 {
-    const struct command_context *run = &command->run;
-    if (command->waiter == NULL || run->command->class != COMMAND_CLASS_WRITE) {
-        return;
+    const struct command_context *run = done->run;
+    struct command_wait wait;
+    if (run->command->id == COMMAND_BLMOVE || run->command->id == COMMAND_BRPOPLPUSH ||
+        !command_wait_read(run->command, run->arguments, run->arguments_count, &wait) ||
+        wait.type == VALUE_TYPE_STREAM) {
+        return false;
     }
-    const struct session *session = command->waiter->client;
-    uint64_t sender = command->waiter->sender;
-    /* XREADGROUP creates its consumer even if it finds nothing. */
-    if ((run->command->flags & COMMAND_FLAG_BLOCKING) != 0 &&
-        run->command->id != COMMAND_XREADGROUP) {
-        bool is_heard = session != NULL && session->is_open;
-        if (run->miss != COMMAND_MISS_NONE || (!is_heard && keep(blocked, sender, run))) {
-            return;
+    struct lost_pop *pop = mem_alloc(sizeof(*pop));
+    *pop =
+        (struct lost_pop){.sender = done->waiter->sender,
+                          .is_forwarded = done->transport == TRANSPORT_CALLS,
+                          .command = run->command,
+                          .wait = wait,
+                          .database = run->database,
+                          .arguments = blocked_copy_arguments(run->arguments, run->arguments_count),
+                          .arguments_count = run->arguments_count};
+    list_push_back(&blocked->lost_pops, &pop->link);
+    if (done->state == REQUEST_UNKNOWN) {
+        pop->call = forward_take_late_call(session);
+    }
+    buf_append_slice(&pop->reply, request_reply(done));
+    return pop->call != NULL || take_reply(pop);
+}
+
+/* Whether a write may change a key of a pop. Another blocking command only takes elements. */
+static bool may_change(const struct lost_pop *pop, const struct command_context *run)
+{
+    const struct command *command = run->command;
+    if ((command->flags & COMMAND_FLAG_BLOCKING) != 0 || command->id == COMMAND_PUBLISH) {
+        return false;
+    }
+    bool names_key = command->first_key == 0; /* transactions, scripts and FLUSHALL may */
+    for (uint32_t i = 0; i < pop->wait.keys_count && !names_key; i++) {
+        for (uint32_t j = 1; j < run->arguments_count && !names_key; j++) {
+            names_key = slice_equals(run->arguments[j], pop->arguments[pop->wait.keys_first + i]);
         }
     }
-    for (struct list *link = blocked->lost_pops.next; link != &blocked->lost_pops;) {
+    return names_key;
+}
+
+void blocked_note_write(struct executor *executor, struct session *session,
+                        const struct completion *done)
+{
+    const struct command_context *run = done->run;
+    struct list *pops = &executor->blocked->lost_pops;
+    const bool is_open = session != NULL && session->is_open;
+    const bool is_forwarded = done->transport == TRANSPORT_CALLS;
+    /* A write in this shard's log comes here again if it is applied after UNKNOWN. */
+    const bool is_unknown = is_forwarded && done->state == REQUEST_UNKNOWN;
+    if ((done->state != REQUEST_RAN && !is_unknown) || run->command->class != COMMAND_CLASS_WRITE) {
+        return;
+    }
+    /* XREADGROUP creates its consumer even if it finds nothing. */
+    if ((run->command->flags & COMMAND_FLAG_BLOCKING) != 0 &&
+        run->command->id != COMMAND_XREADGROUP &&
+        (run->miss != COMMAND_MISS_NONE ||
+         ((!is_open || is_unknown) && keep(executor->blocked, session, done)))) {
+        return;
+    }
+    for (struct list *link = pops->next; link != pops;) {
         struct lost_pop *pop = LIST_MEMBER(link, struct lost_pop, link);
         link = link->next;
-        if (pop->sender == sender) {
+        /* A forwarded write is taken only after the pop before it was answered. */
+        if (pop->sender != done->waiter->sender ||
+            ((is_open || is_forwarded) && !may_change(pop, run))) {
+            continue;
+        }
+        if (pop->state == POP_AWAITED) { /* the pop may yet run after this write */
+            uint64_t token = is_unknown ? UINT64_MAX : done->token;
+            pop->changed_token = max_u64(pop->changed_token, token);
+        } else if (pop->state == POP_KEPT) {
             forget(pop);
         }
     }
 }
 
-static void put_back(struct executor *executor, const struct lost_pop *pop)
+/* ---- Putting back ---- */
+
+/* Makes the command that puts back the last of the remaining elements, and sets sent_count. Lists
+ * get the last popped element first. A member that was added meanwhile keeps its new score. */
+static uint32_t make_undo(struct lost_pop *pop, struct slice *out)
 {
-    struct popped popped = {.count = 0};
-    read_popped(buf_slice(&pop->reply), &popped);
-    ASSERT(popped.count >= 2);
-    if (pop->undo == COMMAND_UNDO_MEMBERS) {
-        return_members(executor, pop, &popped);
-    } else {
-        return_elements(executor, pop, &popped);
+    const enum command_undo undo =
+        command_wait_undo(pop->command, pop->arguments, pop->arguments_count);
+    const bool has_scores = undo == COMMAND_UNDO_MEMBERS;
+    const struct slice *popped = popped_of(pop);
+    uint32_t left = count_popped(pop) - 1;
+    uint32_t count = 0;
+    out[count++] = slice_of_string(has_scores                  ? "ZADD"
+                                   : undo == COMMAND_UNDO_HEAD ? "LPUSH"
+                                                               : "RPUSH");
+    out[count++] = popped[0];
+    if (has_scores) {
+        out[count++] = SLICE_LITERAL("NX");
     }
-    mem_free(popped.slices);
+    for (size_t bytes = 0; left > 0 && (bytes < LIMIT_ENTRY_BYTES_SOFT || (has_scores && left % 2));
+         left--) {
+        out[count++] = popped[left];
+        bytes += popped[left].size + ELEMENT_OVERHEAD_BYTES;
+    }
+    pop->sent_count = count_popped(pop) - 1 - left;
+    return count;
+}
+
+static void drop_sent(struct lost_pop *pop)
+{
+    buf_truncate(&pop->popped, (count_popped(pop) - pop->sent_count) * sizeof(struct slice));
+}
+
+/* The call has no deadline. It names no command flags, so a full shard takes it too. */
+static void call_owner(struct replica *replica, struct lost_pop *pop, const struct slice *arguments,
+                       uint32_t count)
+{
+    const uint32_t shard = calls_find_owner(replica, hash_slot(arguments[1]));
+    uint8_t claim[CLAIM_BYTES];
+    struct buf command = {0};
+    bytes_set_u32(claim, claim_of_key(arguments[1]));
+    batch_put_command_with(&command, pop->database, arguments, count,
+                           &(struct command_tail){.user = SLICE_LITERAL("")});
+    pop->state = POP_RETURNING;
+    pop->sent_ms = replica_now_ms(replica);
+    /* Any shard can name the owner. */
+    pop->call = calls_open(replica, shard < LIMIT_SHARDS ? shard : SHARD_FIRST, false, NULL);
+    calls_send(replica, pop->call,
+               &(struct call){.kind = CALL_RUN,
+                              .claims = slice_of(claim, sizeof(claim)),
+                              .commands = buf_slice(&command)},
+               CALLS_NO_DEADLINE);
+    buf_deinit(&command);
+}
+
+/* With shards, even a pop of this shard's log goes back by a call, which outlasts locks and moves.
+ */
+static void put_back(struct replica *replica, struct lost_pop *pop)
+{
+    const bool calls =
+        pop->is_forwarded || pop->state == POP_RETURNING || calls_are_needed(replica);
+    struct slice *arguments = mem_alloc((count_popped(pop) + (size_t)2) * sizeof(*arguments));
+    while (count_popped(pop) > 1 && pop->call == NULL) {
+        uint32_t count = make_undo(pop, arguments);
+        if (calls) {
+            call_owner(replica, pop, arguments, count);
+        } else {
+            replica_write_owed(replica, pop->database, arguments, count);
+            drop_sent(pop);
+        }
+    }
+    mem_free(arguments);
+    if (pop->call == NULL) {
+        forget(pop);
+    }
+}
+
+/* A large reply comes in pieces, and begins again if another node answers. */
+static bool take_late_answer(struct replica *replica, struct lost_pop *pop,
+                             const struct call_answer *answer)
+{
+    const struct call_answer *piece = pop->fetch == NULL ? answer : calls_answer(pop->fetch);
+    if (piece == NULL) {
+        return false;
+    }
+    if (piece->outcome != CALL_DONE || piece->replies.size == 0 ||
+        (pop->changed_token != 0 && answer->token <= pop->changed_token)) {
+        forget(pop);
+        return false;
+    }
+    if (piece == answer || piece->whole_hash != pop->reply_hash) {
+        buf_clear(&pop->reply);
+    }
+    buf_append_slice(&pop->reply, piece->replies);
+    pop->reply_hash = piece->whole_hash;
+    const bool is_whole = buf_size(&pop->reply) >= piece->whole_size;
+    calls_close(pop->fetch);
+    pop->fetch = is_whole ? NULL : calls_open(replica, calls_shard(pop->call), true, NULL);
+    if (!is_whole) {
+        calls_send(replica, pop->fetch,
+                   &(struct call){.kind = CALL_READ,
+                                  .flags = CALL_FETCHES,
+                                  .lock = calls_number(pop->call),
+                                  .decision = CALL_RUN,
+                                  .token = buf_size(&pop->reply),
+                                  .request = pop->reply_hash},
+                   CALLS_NO_DEADLINE);
+    }
+    return is_whole && take_reply(pop);
+}
+
+/* Returns whether the pop is still there, and has no call any more. */
+static bool take_answer(struct replica *replica, struct lost_pop *pop)
+{
+    const struct call_answer *answer = calls_answer(pop->call);
+    if (answer == NULL) {
+        return false;
+    }
+    if (pop->state == POP_AWAITED) {
+        return take_late_answer(replica, pop, answer);
+    }
+    /* A push that may have taken effect is not repeated. */
+    if (answer->outcome == CALL_DONE || answer->outcome == CALL_LOST ||
+        answer->outcome == CALL_UNKNOWN) {
+        drop_sent(pop);
+    } else if (replica_now_ms(replica) < pop->sent_ms + RETRY_MS) {
+        return false; /* the heartbeats for the open call cause further turns */
+    }
+    calls_close(pop->call);
+    pop->call = NULL;
+    return true;
 }
 
 void blocked_give_back(struct executor *executor)
@@ -172,34 +316,45 @@ void blocked_give_back(struct executor *executor)
     for (struct list *link = pops->previous; link != pops;) {
         struct lost_pop *pop = LIST_MEMBER(link, struct lost_pop, link);
         link = link->previous;
+        if (pop->call != NULL && !take_answer(executor->replica, pop)) {
+            continue;
+        }
         if (pop->sender != sender) {
             sender = pop->sender;
-            has_writes = replica_holds_write_of(executor->replica, sender);
+            has_writes = replica_holds_write_of(executor->replica, sender) ||
+                         forward_holds_write_of(executor, sender);
         }
-        if (!has_writes) {
-            put_back(executor, pop);
+        if (!has_writes || pop->state == POP_RETURNING) {
+            put_back(executor->replica, pop);
+        }
+    }
+}
+
+bool blocked_is_giving_back(const struct blocked *blocked)
+{
+    const struct list *pops = &blocked->lost_pops;
+    for (struct list *link = pops->next; link != pops; link = link->next) {
+        if (LIST_MEMBER(link, struct lost_pop, link)->state != POP_AWAITED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void blocked_forget_pops(struct blocked *blocked)
+{
+    for (struct list *link = blocked->lost_pops.next; link != &blocked->lost_pops;) {
+        struct lost_pop *pop = LIST_MEMBER(link, struct lost_pop, link);
+        link = link->next;
+        if (!pop->is_forwarded && pop->state == POP_KEPT) {
             forget(pop);
         }
     }
 }
 
-void blocked_give_back_forwarded(struct session *session, const struct command *command,
-                                 const struct command_arguments *arguments, struct slice reply)
+void blocked_drop_pops(struct blocked *blocked)
 {
-    struct lost_pop pop = {.forwarded = session,
-                           .database = arguments->database,
-                           .undo = find_undo(command, arguments->slices, arguments->count, reply)};
-    if (pop.undo != COMMAND_UNDO_NOTHING) {
-        buf_append_slice(&pop.reply, reply);
-        put_back(session->executor, &pop);
-        buf_deinit(&pop.reply);
-    }
-}
-
-void blocked_forget_pops(struct blocked *blocked)
-{
-    struct list *link;
-    while ((link = list_pop_front(&blocked->lost_pops)) != NULL) {
+    for (struct list *link; (link = list_pop_front(&blocked->lost_pops)) != NULL;) {
         forget(LIST_MEMBER(link, struct lost_pop, link));
     }
 }

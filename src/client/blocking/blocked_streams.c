@@ -1,21 +1,22 @@
 /* blocked_streams.c -- clients that wait for entries of streams.
  *
- * Every entry goes to all who wait in XREAD, and to one consumer of each group: so the former are
- * answered by their node alone, right behind the command that added it, and the latter try through
- * the log as those who pop. A client of a group that is gone is told so. One who also claims what
- * is pending tries when something has been so for long enough: nothing happens then that would have
- * this node look, so the client is due at that time.
+ * Every entry goes to all clients in XREAD, and to one consumer of each group. XREAD that is not
+ * forwarded is answered from this node's state, right after the command that added the entry. All
+ * other clients send a try. A consumer whose stream or group is gone gets an error. No event
+ * reports that an entry has become idle, so a consumer with CLAIM also has a timer.
  */
-#include "base/assert.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "client/auth/audit.h"
 #include "client/blocking/blocked_client.h"
 #include "client/client_memory.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/pubsub/fanout.h"
 #include "client/stats/slow_log.h"
 #include "command/stream/stream_wait.h"
 #include "replica/shard/shards.h"
+#include "wire/reply_reader.h"
 
 /* Has all nodes know, by an entry that does nothing else, that clients of this one wait: a leader
  * then tells it of every commit at once (propose_note_waiting_node). */
@@ -34,14 +35,26 @@ void blocked_announce(struct executor *executor)
 
 /* ---- What becomes idle ---- */
 
-/* Not to look again and again where the nodes' clocks differ a little, or others are trying. */
-enum { LOOK_AGAIN_MS = 10 };
+enum {
+    /* Not to look again and again where the nodes' clocks differ a little, or others are trying. */
+    LOOK_AGAIN_MS = 10,
+    /* At another shard's key, a client tries four times in its idle time, within these bounds. */
+    POLL_MS_MIN = 20,
+    POLL_MS_MAX = 1000,
+};
 
 /* In how many milliseconds something at a key will have been pending long enough for a client to
  * claim it: what is delivered from now on, if there is nothing else. */
-static int64_t time_to_claim(const struct blocked_client *client, const struct blocked_key *key)
+static int64_t time_to_claim(const struct blocked_place *place)
 {
+    const struct blocked_client *client = place->client;
+    const struct blocked_key *key = place->key;
     struct executor *executor = client->session->executor;
+    if (!blocked_is_here(executor, key)) {
+        uint64_t poll_ms =
+            min_u64(max_u64((uint64_t)client->wait.claim_ms / 4, POLL_MS_MIN), POLL_MS_MAX);
+        return (int64_t)minus_u64(place->tried_ms + poll_ms, executor_now_ms(executor));
+    }
     struct command_context reading = {0};
     replica_prepare_read(executor->replica, &reading);
     int64_t oldest_ms = stream_wait_oldest_ms(reading.keyspace, key->database, key->name,
@@ -52,29 +65,88 @@ static int64_t time_to_claim(const struct blocked_client *client, const struct b
     return client->wait.claim_ms - (reading.estimate_ms - oldest_ms);
 }
 
-/* Has a client be due when there may be something to claim, or its time is over. */
-static void set_due(struct blocked_client *client, int64_t wait_ms)
-{
-    wait_ms = wait_ms < LOOK_AGAIN_MS ? LOOK_AGAIN_MS : wait_ms;
-    uint64_t look_ms = executor_now_ms(client->session->executor) + (uint64_t)wait_ms;
-    client->due_ms = look_ms < client->deadline_ms ? look_ms : client->deadline_ms;
-}
-
 void blocked_streams_look(struct blocked_client *client, bool is_held)
 {
-    struct executor *executor = client->session->executor;
     int64_t wait_ms = is_held ? 0 : client->wait.claim_ms;
     for (uint32_t i = 0; i < client->places_count && !is_held; i++) {
-        struct blocked_key *key = client->places[i].key;
-        int64_t key_ms = time_to_claim(client, key);
-        if (key_ms <= 0 && client->state == BLOCKED_PARKED && key->tries == 0) {
-            blocked_try(executor, client, key);
+        struct blocked_place *place = &client->places[i];
+        int64_t key_ms = time_to_claim(place);
+        if (key_ms <= 0 && client->state == BLOCKED_PARKED && place->key->tries == 0) {
+            blocked_try(place);
         }
         wait_ms = key_ms < wait_ms ? key_ms : wait_ms;
     }
-    blocked_timers_remove(executor->blocked, client);
-    set_due(client, client->state == BLOCKED_RESTING ? 0 : wait_ms);
-    blocked_timers_add(executor->blocked, client);
+    bool is_soon = wait_ms < LOOK_AGAIN_MS || client->state == BLOCKED_RESTING;
+    blocked_wake_in(client, is_soon ? LOOK_AGAIN_MS : (uint64_t)wait_ms);
+}
+
+/* ---- The ID $ of a forwarded XREAD ---- */
+
+static struct slice *ids_of(const struct blocked_client *client)
+{
+    return client->arguments + client->wait.keys_first + client->wait.keys_count;
+}
+
+bool blocked_streams_ask_for_ids(struct session *session, const struct command_context *run)
+{
+    struct command_wait wait;
+    bool has_dollar = false;
+    if (run->command->id != COMMAND_XREAD ||
+        !command_wait_read(run->command, run->arguments, run->arguments_count, &wait)) {
+        return false;
+    }
+    struct slice *arguments = mem_alloc(run->arguments_count * sizeof(*arguments));
+    for (uint32_t i = 0; i < run->arguments_count; i++) {
+        bool is_id = i >= wait.keys_first + wait.keys_count;
+        has_dollar |= is_id && slice_equals(run->arguments[i], SLICE_LITERAL("$"));
+        arguments[i] = is_id ? SLICE_LITERAL("+") : run->arguments[i];
+    }
+    if (has_dollar) {
+        forward_try_again(session, arguments, run->arguments_count);
+    }
+    mem_free(arguments);
+    return has_dollar;
+}
+
+/* Takes one stream with one entry off a reply of XREAD. */
+static void take_last_entry(struct slice *reply, bool is_map, struct slice *key, struct slice *id)
+{
+    if (!is_map) {
+        (void)reply_take(reply);
+    }
+    *key = reply_take(reply).text;
+    (void)reply_take(reply);
+    (void)reply_take(reply);
+    *id = reply_take(reply).text;
+    (void)reply_take_whole(reply);
+}
+
+/* The reply has the streams that are not empty, in the order of the arguments. */
+bool blocked_streams_take_ids(struct blocked_client *client, struct slice reply)
+{
+    struct slice *ids = ids_of(client);
+    struct slice key = {0};
+    struct slice id = {0};
+    bool has_others = false;
+    /* The IDs point into this buffer, so it must not move. */
+    (void)buf_reserve(&client->settled, min_u64(reply.size, client->wait.keys_count * 64ull));
+    const bool is_map = reply_take(&reply).kind == REPLY_KIND_MAP;
+    for (uint32_t i = 0; i < client->wait.keys_count; i++) {
+        if (id.size == 0 && reply.size > 0) {
+            take_last_entry(&reply, is_map, &key, &id);
+        }
+        struct slice last = SLICE_LITERAL("0-0");
+        if (id.size > 0 && slice_equals(key, client->arguments[client->wait.keys_first + i])) {
+            size_t before = buf_size(&client->settled);
+            buf_append_slice(&client->settled, id);
+            last = slice_of(buf_slice(&client->settled).bytes + before, id.size);
+            id.size = 0;
+        }
+        bool is_dollar = slice_equals(ids[i], SLICE_LITERAL("$"));
+        ids[i] = is_dollar ? last : ids[i];
+        has_others |= !is_dollar;
+    }
+    return has_others;
 }
 
 /* ---- Waiting ---- */
@@ -84,26 +156,28 @@ void blocked_streams_park(struct blocked_client *client)
     struct executor *executor = client->session->executor;
     if (client->wait.group != 0) {
         if (client->wait.claim_ms >= 0) {
-            set_due(client, 0); /* looks for itself then */
+            blocked_wake_in(client, LOOK_AGAIN_MS); /* blocked_streams_look finds the time */
         }
         return;
     }
-    /* The copies of the arguments are the client's own. */
-    stream_wait_settle(replica_keyspace(executor->replica), client->database, &client->wait,
-                       (struct slice *)(client + 1), &client->settled);
+    if (!client->is_forwarded) {
+        stream_wait_settle(replica_keyspace(executor->replica), client->database, &client->wait,
+                           client->arguments, &client->settled);
+    }
+    for (uint32_t i = 0; i < client->wait.keys_count; i++) {
+        /* The try found nothing, so that stream is empty, and all its entries will be new. */
+        if (slice_equals(ids_of(client)[i], SLICE_LITERAL("+"))) {
+            ids_of(client)[i] = SLICE_LITERAL("0-0");
+        }
+    }
     blocked_announce(executor);
 }
 
-enum blocked_ending blocked_streams_judge(struct executor *executor, struct blocked_client *client,
-                                          const struct blocked_key *key)
+/* What becomes of a consumer, by the state of a key of this shard. */
+static enum blocked_ending judge(const struct blocked_client *client, const struct blocked_key *key)
 {
-    enum stream_outlook outlook =
-        stream_wait_look(replica_keyspace(executor->replica), key->database, key->name,
-                         client->arguments[client->wait.group]);
-    if (outlook != STREAM_OUTLOOK_WAIT) {
-        client->lost_key = key->name;
-    }
-    switch (outlook) {
+    switch (stream_wait_look(replica_keyspace(client->session->executor->replica), key->database,
+                             key->name, client->arguments[client->wait.group])) {
     case STREAM_OUTLOOK_WAIT:
         break;
     case STREAM_OUTLOOK_WRONG_TYPE:
@@ -114,6 +188,17 @@ enum blocked_ending blocked_streams_judge(struct executor *executor, struct bloc
         return BLOCKED_GROUP_GONE;
     }
     return BLOCKED_STAYS;
+}
+
+void blocked_streams_note_loss(struct blocked_client *client, struct slice error)
+{
+    const struct blocked_key *key = client->tried->key;
+    enum blocked_ending ending = !client->is_forwarded                 ? judge(client, key)
+                                 : reply_is_error(error, "WRONGTYPE ") ? BLOCKED_WRONG_TYPE
+                                 : key->is_gone                        ? BLOCKED_KEY_GONE
+                                                                       : BLOCKED_GROUP_GONE;
+    client->lost_key = key->name;
+    client->ending = ending == BLOCKED_STAYS ? client->ending : ending;
 }
 
 /* The price of one ID, field or value in a reply, apart from its bytes. */
@@ -170,12 +255,14 @@ void blocked_streams_serve(struct executor *executor, struct blocked_key *key)
         const struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
         struct blocked_client *client = place->client;
         link = link->next; /* a client has one place at a key */
-        if (client->state != BLOCKED_PARKED || client->wait.type != VALUE_TYPE_STREAM) {
+        if (client->state != BLOCKED_PARKED || client->wait.type != VALUE_TYPE_STREAM ||
+            (client->is_forwarded && client->wait.group == 0)) {
             continue;
         }
         if (client->wait.group != 0) {
-            enum blocked_ending ending = blocked_streams_judge(executor, client, key);
+            enum blocked_ending ending = judge(client, key);
             if (ending != BLOCKED_STAYS) {
+                client->lost_key = key->name;
                 blocked_end(client, ending);
             }
         } else if (fanout_is_used_up(executor->fanout, FANOUT_STREAMS) ||
@@ -215,33 +302,40 @@ static struct share *find_share(struct executor *executor, const struct blocked_
     *count -= *count == SHARES_MAX;
     struct share *share = &shares[(*count)++];
     share->group = group;
-    share->left = stream_wait_count_new(replica_keyspace(executor->replica), key->database,
-                                        key->name, group, NEW_ENTRIES_MAX);
+    /* Events do not count entries, so at another shard's key one consumer tries at a time. */
+    share->left = !blocked_is_here(executor, key)
+                      ? 1
+                      : stream_wait_count_new(replica_keyspace(executor->replica), key->database,
+                                              key->name, group, NEW_ENTRIES_MAX);
     return share;
 }
 
 void blocked_streams_try(struct executor *executor, struct blocked_key *key)
 {
+    const bool is_here = blocked_is_here(executor, key);
     struct share shares[SHARES_MAX];
     uint32_t count = 0;
     for (struct list *link = key->places.next; link != &key->places; link = link->next) {
-        struct blocked_client *client = LIST_MEMBER(link, struct blocked_place, link)->client;
-        if (client->wait.type != VALUE_TYPE_STREAM || client->wait.group == 0) {
+        struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
+        const struct blocked_client *client = place->client;
+        const bool has_event = client->is_forwarded && place->seen_events < key->events;
+        if (client->wait.type != VALUE_TYPE_STREAM) {
+            continue;
+        }
+        if (client->wait.group == 0) {
+            if (has_event && client->state == BLOCKED_PARKED) {
+                blocked_try(place);
+            }
             continue;
         }
         struct share *share =
             find_share(executor, key, client->arguments[client->wait.group], shares, &count);
-        if (share->left == 0) {
-            continue;
+        if (share->left > 0 && (is_here || has_event) && client->state == BLOCKED_PARKED) {
+            blocked_try(place);
         }
-        uint64_t taken = client->wait.count_max == 0 ? share->left : client->wait.count_max;
-        bool is_trying = client->state == BLOCKED_TRYING_AGAIN && client->tried == key;
-        if (client->state == BLOCKED_PARKED) {
-            blocked_try(executor, client, key);
-            is_trying = true;
-        }
-        if (is_trying) {
-            share->left -= taken < share->left ? taken : share->left;
+        if (client->tried == place) {
+            share->left =
+                client->wait.count_max == 0 ? 0 : minus_u64(share->left, client->wait.count_max);
         }
     }
 }

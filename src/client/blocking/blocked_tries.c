@@ -1,22 +1,57 @@
-/* blocked_tries.c -- hears of keys that have elements, and has their clients try: see blocked.h. */
+/* blocked_tries.c -- learns which keys have elements, and has their clients try: see blocked.h.
+ *
+ * A key's supply says how many clients try. For a key of this shard, it is looked up. For another
+ * key, the last event has reported it. If events may have been missed, one client tries, and the
+ * next one follows until a try finds nothing. An answer says nothing about the events that came
+ * while its try was under way, so it lowers the supply only if there was none.
+ */
+#include "base/hash.h"
+#include "base/hash_slot.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "client/auth/identity.h"
 #include "client/blocking/blocked_client.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward_events.h"
 #include "kv/container.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
-#include "replica/call/calls.h"
+#include "replica/shard/shards.h"
+
+enum { LOCKED_REST_MS = 5 };
 
 static struct blocked *blocked_of(const struct session *session)
 {
     return session->executor->blocked;
 }
 
-static void rest(struct blocked_client *client)
+static struct blocked_supply *supply_of(struct blocked_key *key, enum value_type type)
 {
-    enum { LOCKED_REST_MS = 5 };
+    return &key->supplies[type == VALUE_TYPE_ZSET];
+}
+
+/* How many elements can be popped from an item, which may be NULL. */
+static uint64_t count_elements(const struct item *item, enum value_type *type)
+{
+    struct value value =
+        item == NULL ? (struct value){.type = VALUE_TYPE_STRING} : keyspace_item_value(item);
+    *type = value.type;
+    return *type == VALUE_TYPE_LIST || *type == VALUE_TYPE_ZSET ? container_count(value.container)
+                                                                : 0;
+}
+
+void blocked_rest(struct blocked_client *client, uint64_t ms)
+{
     client->state = BLOCKED_RESTING;
-    blocked_wake_in(client, LOCKED_REST_MS);
+    blocked_wake_in(client, ms);
+}
+
+/* ---- Keys of this shard ---- */
+
+bool blocked_is_here(const struct executor *executor, const struct blocked_key *key)
+{
+    return shards_catalog(executor->replica) == NULL ||
+           slot_set_has(&shards_state(executor->replica)->owned, hash_slot(key->name));
 }
 
 static void redirect_all(struct blocked_key *key)
@@ -27,8 +62,6 @@ static void redirect_all(struct blocked_key *key)
     }
 }
 
-/* ---- Keys that have elements ---- */
-
 /* The command has ended, so serving a key again for another of its events would change nothing. */
 static void serve_once(struct executor *executor, struct blocked_key *key)
 {
@@ -38,7 +71,7 @@ static void serve_once(struct executor *executor, struct blocked_key *key)
         for (struct list *link = key->places.next; link != &key->places; link = link->next) {
             struct blocked_client *client = LIST_MEMBER(link, struct blocked_place, link)->client;
             if (client->state == BLOCKED_PARKED) {
-                rest(client);
+                blocked_rest(client, LOCKED_REST_MS);
             }
         }
     } else if (key->served_in != blocked->hearings) {
@@ -94,6 +127,120 @@ void blocked_hear(struct executor *executor)
     }
 }
 
+/* ---- Events of any shard ---- */
+
+static uint64_t *event_cell(struct blocked *blocked, uint32_t database, struct slice name)
+{
+    if (blocked->event_ms == NULL) {
+        blocked->event_ms = mem_alloc_zeroed(FORWARD_RECENT_CELLS, sizeof(uint64_t));
+    }
+    uint64_t hash = hash_bytes(blocked->keys.hash_seed + database, name);
+    return &blocked->event_ms[hash & (FORWARD_RECENT_CELLS - 1)];
+}
+
+void blocked_describe_event(struct executor *executor, struct command_event *event,
+                            struct buf *text)
+{
+    enum value_type type;
+    uint64_t count = count_elements(
+        keyspace_peek(replica_keyspace(executor->replica), event->database, event->key), &type);
+    buf_clear(text);
+    bytes_put_varint(text, type);
+    bytes_put_varint(text, count);
+    event->name = buf_slice(text);
+}
+
+void blocked_take_event(struct executor *executor, uint32_t shard,
+                        const struct command_event *event)
+{
+    struct blocked *blocked = executor->blocked;
+    *event_cell(blocked, event->database, event->key) = executor_now_ms(executor);
+    struct blocked_key *key = blocked_key_table_find(&blocked->keys, event->database, event->key);
+    if (key == NULL) {
+        return;
+    }
+    struct bytes_reader reader = bytes_reader_of(event->name);
+    uint64_t type = bytes_get_varint(&reader);
+    uint64_t count = bytes_get_varint(&reader);
+    key->events++;
+    key->is_gone = type != VALUE_TYPE_STREAM;
+    if (type == VALUE_TYPE_LIST || type == VALUE_TYPE_ZSET) {
+        struct blocked_supply *supply = supply_of(key, (enum value_type)type);
+        /* The events of two shards come in no order. */
+        supply->count = shard == supply->shard ? count : max_u64(supply->count, count);
+        supply->is_unsure &= shard != supply->shard;
+        supply->shard = shard;
+    }
+    blocked_note_stir(executor);
+    blocked_look_at(blocked, key);
+}
+
+static void doubt_key(struct blocked *blocked, struct blocked_key *key)
+{
+    key->events++;
+    for (uint32_t i = 0; i < 2; i++) {
+        key->supplies[i].count = max_u64(key->supplies[i].count, 1);
+        key->supplies[i].is_unsure = true;
+    }
+    blocked_look_at(blocked, key);
+}
+
+void blocked_doubt(struct executor *executor, uint32_t database)
+{
+    struct blocked *blocked = executor->blocked;
+    blocked->doubt_ms = executor_now_ms(executor);
+    for (uint32_t i = 0; i < blocked->keys.buckets_count; i++) {
+        for (struct blocked_key *key = blocked->keys.buckets[i]; key != NULL; key = key->next) {
+            if (key->database == database || database == LIMIT_DATABASES) {
+                key->is_gone |= database != LIMIT_DATABASES;
+                doubt_key(blocked, key);
+            }
+        }
+    }
+}
+
+void blocked_catch_up(struct blocked_place *place)
+{
+    const struct blocked_client *client = place->client;
+    struct blocked *blocked = blocked_of(client->session);
+    struct blocked_key *key = place->key;
+    bool has_event = max_u64(*event_cell(blocked, key->database, key->name), blocked->doubt_ms) >=
+                     client->since_ms;
+    key->events = max_u64(key->events, 1);
+    if (client->wait.type == VALUE_TYPE_STREAM) {
+        place->seen_events = key->events - has_event;
+    } else if (has_event && key->added_ms >= client->since_ms) {
+        doubt_key(blocked, key);
+    }
+    blocked_look_at(blocked, key);
+}
+
+void blocked_note_supply(const struct blocked_client *client, bool has_taken)
+{
+    struct blocked_key *key = client->tried->key;
+    struct blocked_supply *supply = supply_of(key, client->wait.type);
+    if (client->wait.type != VALUE_TYPE_STREAM) {
+        if (key->events == client->tried_events && !has_taken) {
+            *supply = (struct blocked_supply){.count = 0};
+        } else if (key->events == client->tried_events && !supply->is_unsure) {
+            supply->count = minus_u64(supply->count, 1);
+        }
+        return;
+    }
+    client->tried->seen_events = client->tried_events;
+    /* The other consumers of the group would find nothing either. */
+    for (struct list *link = key->places.next;
+         client->is_forwarded && !has_taken && client->wait.group != 0 && link != &key->places;
+         link = link->next) {
+        struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
+        const struct blocked_client *other = place->client;
+        if (other->wait.group != 0 && slice_equals(other->arguments[other->wait.group],
+                                                   client->arguments[client->wait.group])) {
+            place->seen_events = max_u64(place->seen_events, client->tried_events);
+        }
+    }
+}
+
 /* ---- Tries ---- */
 
 enum {
@@ -103,16 +250,26 @@ enum {
     LOOKS_A_TURN = 10,
 };
 
-void blocked_try(struct executor *executor, struct blocked_client *client, struct blocked_key *key)
+/* Whether the key is locked, or moves so that the client will be forwarded. */
+static bool is_held_up_at(const struct blocked_client *client, struct slice key)
 {
-    if (blocked_is_held_up(client, key)) {
-        rest(client);
-        return;
-    }
+    struct replica *replica = client->session->executor->replica;
+    return calls_is_locked(replica, key) ||
+           (!keyspace_serves(replica_keyspace(replica), key) && forward_is_on(client->session));
+}
+
+bool blocked_is_held_up(const struct blocked_client *client, const struct blocked_key *key)
+{
+    bool moves = client->command->id == COMMAND_BLMOVE || client->command->id == COMMAND_BRPOPLPUSH;
+    return !client->is_forwarded && (is_held_up_at(client, key->name) ||
+                                     (moves && is_held_up_at(client, client->arguments[2])));
+}
+
+static void send_to_log(const struct blocked_client *client, const struct slice *arguments,
+                        uint32_t count)
+{
     struct session *session = client->session;
-    struct slice *arguments = mem_alloc(client->arguments_count * sizeof(*arguments));
-    uint32_t count = command_wait_narrow(client->command, client->arguments,
-                                         client->arguments_count, key->name, arguments);
+    struct executor *executor = session->executor;
     struct waiter waiter = {.client = session,
                             .sender = session->id,
                             .command_id = (uint16_t)client->command->id,
@@ -124,45 +281,54 @@ void blocked_try(struct executor *executor, struct blocked_client *client, struc
                                         .arguments = arguments,
                                         .user = login_given(session)};
     session->write_batch = replica_write(executor->replica, &waiter, &given);
-    mem_free(arguments);
-    blocked_note_try(client, key);
 }
 
-void blocked_let_go_first(struct session *session, const struct command *command,
-                          const struct slice *arguments, uint32_t arguments_count)
+void blocked_try(struct blocked_place *place)
 {
-    struct command_wait wait;
-    if (blocked_of(session)->clients_count == 0 ||
-        !command_wait_read(command, arguments, arguments_count, &wait)) {
+    struct blocked_client *client = place->client;
+    if (blocked_is_held_up(client, place->key)) {
+        blocked_rest(client, LOCKED_REST_MS);
         return;
     }
+    struct slice *arguments = mem_alloc(client->arguments_count * sizeof(*arguments));
+    uint32_t count = command_wait_narrow(client->command, client->arguments,
+                                         client->arguments_count, place->key->name, arguments);
+    if (client->is_forwarded) {
+        forward_try_again(client->session, arguments, count);
+    } else {
+        send_to_log(client, arguments, count);
+    }
+    mem_free(arguments);
+    client->state = BLOCKED_TRYING_AGAIN;
+    client->tried = place;
+    client->tried_events = place->key->events;
+    place->tried_ms = executor_now_ms(client->session->executor);
+    place->key->tries++;
+    blocked_of(client->session)->tries++;
+}
+
+bool blocked_let_go_first(struct session *session, const struct command_context *run)
+{
+    struct blocked *blocked = blocked_of(session);
+    const uint32_t tries_before = blocked->tries;
+    struct command_wait wait;
+    if (blocked->clients_count == 0 ||
+        !command_wait_read(run->command, run->arguments, run->arguments_count, &wait)) {
+        return false;
+    }
     for (uint32_t i = 0; i < wait.keys_count; i++) {
-        struct blocked_key *key = blocked_key_table_find(
-            &blocked_of(session)->keys, session->database, arguments[wait.keys_first + i]);
+        struct blocked_key *key = blocked_key_table_find(&blocked->keys, run->database,
+                                                         run->arguments[wait.keys_first + i]);
         if (key == NULL || key->tries > 0 || list_is_empty(&key->places)) {
             continue;
         }
-        struct blocked_client *first =
-            LIST_MEMBER(key->places.next, struct blocked_place, link)->client;
-        if (first->state == BLOCKED_PARKED && first->wait.type == wait.type &&
-            first->command->class == COMMAND_CLASS_WRITE) {
-            blocked_try(session->executor, first, key);
+        struct blocked_place *first = LIST_MEMBER(key->places.next, struct blocked_place, link);
+        if (first->client->state == BLOCKED_PARKED && first->client->wait.type == wait.type &&
+            first->client->command->class == COMMAND_CLASS_WRITE) {
+            blocked_try(first);
         }
     }
-}
-
-/* How many elements are there to be popped by those who wait for a type. */
-static uint64_t elements_at(const struct executor *executor, const struct blocked_key *key,
-                            enum value_type *type)
-{
-    const struct item *item = keyspace_lookup_read(replica_keyspace(executor->replica),
-                                                   key->database, key->name, KEYSPACE_UNTOUCHED);
-    if (item == NULL) {
-        return 0;
-    }
-    struct value value = keyspace_item_value(item);
-    *type = value.type;
-    return value.type == VALUE_TYPE_STRING ? 0 : container_count(value.container);
+    return blocked->tries > tries_before;
 }
 
 /* A try an element, for the first in the queue. */
@@ -173,18 +339,27 @@ static void try_key(struct executor *executor, struct blocked_key *key)
         serve_once(executor, key);
         return;
     }
-    enum value_type type = VALUE_TYPE_STRING;
-    uint64_t elements = elements_at(executor, key, &type);
-    if (type == VALUE_TYPE_STREAM) {
-        blocked_streams_try(executor, key);
-        return;
+    if (blocked_is_here(executor, key)) {
+        enum value_type type;
+        uint64_t count =
+            count_elements(keyspace_lookup_read(replica_keyspace(executor->replica), key->database,
+                                                key->name, KEYSPACE_UNTOUCHED),
+                           &type);
+        memset(key->supplies, 0, sizeof(key->supplies));
+        supply_of(key, type)->count = count;
     }
+    const uint64_t elements = max_u64(key->supplies[0].count, key->supplies[1].count);
     for (struct list *link = key->places.next; link != &key->places && key->tries < elements;
          link = link->next) {
-        struct blocked_client *client = LIST_MEMBER(link, struct blocked_place, link)->client;
-        if (client->state == BLOCKED_PARKED && client->wait.type == type) {
-            blocked_try(executor, client, key);
+        struct blocked_place *place = LIST_MEMBER(link, struct blocked_place, link);
+        const enum value_type type = place->client->wait.type;
+        if (place->client->state == BLOCKED_PARKED && type != VALUE_TYPE_STREAM &&
+            key->tries < supply_of(key, type)->count) {
+            blocked_try(place);
         }
+    }
+    if (key->has_readers) {
+        blocked_streams_try(executor, key);
     }
 }
 
@@ -196,9 +371,7 @@ static void look_at_client(struct blocked_client *client, bool is_held)
             blocked_look_at(blocked_of(client->session), client->places[i].key);
         }
     }
-    if (client->is_forwarded) {
-        blocked_forwarded_look(client, is_held);
-    } else if (client->wait.group != 0 && client->wait.claim_ms >= 0) {
+    if (client->wait.group != 0 && client->wait.claim_ms >= 0) {
         blocked_streams_look(client, is_held);
     } else {
         blocked_wake_in(client, UINT64_MAX);
@@ -210,7 +383,8 @@ static void look_at_due(struct executor *executor, bool is_held)
     struct blocked *blocked = executor->blocked;
     uint64_t now_ms = executor_now_ms(executor);
     uint32_t looks = 0;
-    while (blocked_due_ms(executor) <= now_ms && looks < LOOKS_A_TURN) {
+    while (blocked->timers_count > 0 && blocked->timers[0]->due_ms <= now_ms &&
+           looks < LOOKS_A_TURN) {
         struct blocked_client *client = blocked->timers[0];
         if (client->ending != BLOCKED_STAYS) {
             blocked_end(client, client->ending);
@@ -230,24 +404,16 @@ bool blocked_turn(struct executor *executor)
                    replica_is_paused(executor->replica) ||
                    executor->pause_until_ms > executor_now_ms(executor);
     look_at_due(executor, is_held);
-    blocked->forwarded.has_news = false;
-    if (is_held) {
-        return false;
-    }
     struct list *link;
     uint32_t looks = 0;
-    while (replica_unanswered_bytes(executor->replica) < LIMIT_UNANSWERED_BYTES &&
+    while (!is_held && looks < TRIES_A_TURN &&
+           replica_unanswered_bytes(executor->replica) < LIMIT_UNANSWERED_BYTES &&
            (link = list_pop_front(&blocked->ready)) != NULL) {
         struct blocked_key *key = LIST_MEMBER(link, struct blocked_key, ready_link);
-        if (key->is_forwarded) {
-            blocked_forwarded_try(key);
-        } else {
-            try_key(executor, key);
-        }
-        blocked_key_table_settle(blocked_table_of(blocked, key->is_forwarded), key);
-        if (++looks == TRIES_A_TURN) {
-            return !list_is_empty(&blocked->ready);
-        }
+        try_key(executor, key);
+        blocked_key_table_settle(&blocked->keys, key);
+        looks++;
     }
-    return false;
+    blocked->has_news = false;
+    return looks == TRIES_A_TURN && !list_is_empty(&blocked->ready);
 }

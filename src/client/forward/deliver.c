@@ -158,8 +158,8 @@ static bool deliver_oldest(struct session *session)
     } else {
         put_reply(session, &run, reply);
     }
-    forwarding->is_parked = !complete(session, &run, reply, done);
-    if (forwarding->is_parked) {
+    if (!complete(session, &run, reply, done)) {
+        forwarding->is_parked = blocked_is_parked(session);
         item->state = ITEM_WAITS;
         item->was_shown = true;
         return false;
@@ -169,9 +169,8 @@ static bool deliver_oldest(struct session *session)
         numbering_note_shards(session->numbering, forwarding->run->session_last,
                               forwarding->run->may_lack_session && arguments->count > 3);
     }
-    if (item->waiter.may_block && done.state == REQUEST_RAN && !session->is_open &&
-        session->writes_count == 1) {
-        blocked_give_back_forwarded(session, item->command, arguments, reply);
+    if (item->command->class == COMMAND_CLASS_WRITE) {
+        forwarding->written_ms = executor_now_ms(executor);
     }
     return true;
 }

@@ -202,7 +202,6 @@ void forward_item_fail(struct forwarding *forwarding, size_t at, enum item_state
 
 static void end_parking(struct session *session)
 {
-    ASSERT(session->forwarding->is_parked);
     session->forwarding->is_parked = false;
     session->forwarding->progress_ms = executor_now_ms(session->executor);
     session->forwarding->tries = (struct forward_tries){.count = 0};
@@ -235,41 +234,60 @@ void forward_end_wait(struct session *session, struct slice reply)
     end_parking(session);
 }
 
-void forward_adopt(struct session *session, const struct command *command,
-                   const struct forward_wait *wait)
+void forward_adopt(struct session *session, const struct command *command, bool is_silent,
+                   const struct given_command *given)
 {
     ASSERT(session->forwarding->count == 0);
-    enqueue(
-        session,
-        (struct forward_item){
-            .command = command,
-            .waiter = {.flags = command->flags, .is_silent = wait->is_silent, .may_block = true},
-            .taken_ms = wait->since_ms,
-            .is_no_touch = session->is_no_touch,
-            .was_shown = true},
-        &(struct given_command){.database = wait->database,
-                                .arguments_count = wait->arguments_count,
-                                .arguments = wait->arguments,
-                                .user = login_given(session)});
+    const struct waiter waiter = {
+        .sender = session->id, .flags = command->flags, .is_silent = is_silent, .may_block = true};
+    enqueue(session,
+            (struct forward_item){.command = command,
+                                  .waiter = waiter,
+                                  .is_no_touch = session->is_no_touch,
+                                  .was_shown = true},
+            given);
     list_remove(&session->forwarding->next_link);
     session->forwarding->is_parked = true;
     session->forwarding->has_local = true;
     session->is_unsettled = true;
 }
 
-void forward_push_owed(struct session *session, uint32_t database, const struct slice *arguments,
-                       uint32_t arguments_count)
+struct open_call *forward_take_late_call(struct session *session)
 {
-    enqueue(session,
-            (struct forward_item){.command = command_lookup_words(arguments, arguments_count),
-                                  .taken_ms = executor_now_ms(session->executor),
-                                  .waiter.is_silent = true,
-                                  .was_shown = true},
-            &(struct given_command){.database = database,
-                                    .arguments_count = arguments_count,
-                                    .arguments = arguments,
-                                    .user = SLICE_LITERAL("")});
-    session_push_write(session);
+    struct run *run = session->forwarding->run;
+    if (run == NULL || run_steps_count(run) != 1) {
+        return NULL;
+    }
+    const struct call_origin origin = calls_origin(run->replica);
+    /* A pop with locks runs in its decision: run_compute.c. */
+    struct open_call **held = run->form == RUN_LOCKED ? &run->decision : &run->shares[0]->first;
+    struct open_call *open = *held;
+    const struct call_answer *answer = calls_answer(open);
+    if ((answer->outcome != CALL_UNKNOWN && answer->whole_size == 0) ||
+        calls_is_shard_gone(run->replica, open) || !call_origin_equals(&origin, &run->origin)) {
+        return NULL;
+    }
+    *held = NULL;
+    if (answer->outcome == CALL_UNKNOWN) {
+        calls_resume(run->replica, open);
+    }
+    return open;
+}
+
+bool forward_holds_write_of(const struct executor *executor, uint64_t sender)
+{
+    const struct list *sessions = &executor->forwarder->sessions;
+    for (struct list *link = sessions->next; link != sessions; link = link->next) {
+        const struct forwarding *forwarding = LIST_MEMBER(link, struct forwarding, link);
+        for (size_t at = 0; forwarding->session->id == sender && at < buf_size(&forwarding->items);
+             at += forward_item_size(forward_item_at(forwarding, at))) {
+            const struct forward_item *item = forward_item_at(forwarding, at);
+            if (item->command->class == COMMAND_CLASS_WRITE && !item->waiter.may_block) {
+                return true;
+            }
+        }
+    }
+    return false;
 }
 
 void forward_leave(struct session *session)

@@ -30,7 +30,8 @@
 
 struct admitted;
 struct executor;
-struct forward_wait;
+struct given_command;
+struct open_call;
 struct run;
 struct session;
 struct waiter;
@@ -41,9 +42,10 @@ struct forward_tries {
     uint64_t since_us;
     uint32_t count;
     uint32_t conflicts;
-    bool must_queue;      /* for locks */
-    bool is_alone;        /* a shard has refused a run, perhaps for another command's sake */
-    bool has_tried_first; /* a pop from several keys has found the first one empty */
+    bool must_queue;       /* for locks */
+    bool is_alone;         /* a shard has refused a run, perhaps for another command's sake */
+    bool has_tried_first;  /* a pop from several keys has found the first one empty */
+    uint32_t pop_position; /* of the key whose shard is the home of a blocking pop */
 };
 
 /* Of a session. */
@@ -67,6 +69,7 @@ struct forwarding {
     struct run *run;
     struct forward_tries tries;
     uint64_t progress_ms; /* when a command last succeeded */
+    uint64_t written_ms;  /* when a write was last answered */
     uint64_t wake_ms;
     struct list link;      /* among the sessions whose queue is not empty */
     struct list next_link; /* among those that are ready or delayed */
@@ -156,12 +159,15 @@ uint64_t forward_taken_ms(const struct session *session);
 void forward_try_again(struct session *session, const struct slice *arguments, uint32_t count);
 
 /* Takes over the session's oldest write, which has been waiting on this shard. It waits on. */
-void forward_adopt(struct session *session, const struct command *command,
-                   const struct forward_wait *wait);
+void forward_adopt(struct session *session, const struct command *command, bool is_silent,
+                   const struct given_command *given);
 
-/* Queues a write of the node itself, which puts back what a closed session has popped. */
-void forward_push_owed(struct session *session, uint32_t database, const struct slice *arguments,
-                       uint32_t arguments_count);
+/* The oldest command is a pop that is ending with UNKNOWN. Returns its call, which waits for the
+ * answer again or has its first piece. The caller closes it. NULL: no answer will come. */
+struct open_call *forward_take_late_call(struct session *session);
+
+/* Whether the session with this ID has writes in its queue, other than blocking commands. */
+bool forward_holds_write_of(const struct executor *executor, uint64_t sender);
 
 /* The session is closed. Its commands go on without it, but none waits for an element. */
 void forward_leave(struct session *session);

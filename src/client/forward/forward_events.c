@@ -66,7 +66,7 @@ static uint32_t classes_of_all(const struct executor *executor, uint32_t notific
 void forward_events_want(struct executor *executor, uint32_t classes)
 {
     if ((classes & ~shard_events_wanted(executor->replica) & NOTIFY_READY) != 0) {
-        blocked_forwarded_doubt(executor, LIMIT_DATABASES);
+        blocked_doubt(executor, LIMIT_DATABASES);
     }
     shard_events_want(executor->replica, classes);
 }
@@ -169,19 +169,19 @@ void forward_events_give(struct executor *executor)
     struct buf supply = {0};
     while (command_events_next(&tape, &event)) {
         if ((event.class & classes) == NOTIFY_READY) {
-            blocked_forwarded_describe(executor, &event, &supply);
+            blocked_describe_event(executor, &event, &supply);
         }
         shard_events_record(replica, &event);
         if ((event.class & wanted) == NOTIFY_READY) {
-            blocked_forwarded_hear(executor, own_place(executor).shard, &event);
+            blocked_take_event(executor, own_place(executor).shard, &event);
         } else if ((event.class & wanted) == NOTIFY_ALL_READY) {
-            blocked_forwarded_doubt(executor, event.database);
+            blocked_doubt(executor, event.database);
         }
     }
     buf_deinit(&supply);
     if (executor->events.has_overflowed) {
         shard_events_note_gap(replica);
-        blocked_forwarded_doubt(executor, LIMIT_DATABASES);
+        blocked_doubt(executor, LIMIT_DATABASES);
     }
 }
 
@@ -191,7 +191,7 @@ static void hear(void *context, struct shard_place place, const struct command_e
 {
     struct executor *executor = context;
     if (event->class == NOTIFY_READY) {
-        blocked_forwarded_hear(executor, place.shard, event);
+        blocked_take_event(executor, place.shard, event);
     } else if (event->class == NOTIFY_CHANGED) {
         uint64_t changer =
             event->name.size == sizeof(uint64_t) ? bytes_read_u64(event->name.bytes) : 0;
@@ -205,7 +205,7 @@ static void hear(void *context, struct shard_place place, const struct command_e
             forward_note_floor(executor, place.shard, place.index);
             tracking_tell_shard_changed(executor, place.shard);
         }
-        blocked_forwarded_doubt(executor, event->database);
+        blocked_doubt(executor, event->database);
     } else {
         fanout_renew(executor->fanout);
         executor->pubsub->admits = forward_is_on;
@@ -240,7 +240,7 @@ static void note_break(void *context, struct shard_place place, enum shard_break
         tracking_tell_shard_changed(executor, place.shard);
     }
     if ((classes & NOTIFY_READY) != 0 && (has_begun || kind == SHARD_BREAK_REMOVED)) {
-        blocked_forwarded_doubt(executor, LIMIT_DATABASES);
+        blocked_doubt(executor, LIMIT_DATABASES);
     }
     if (kind == SHARD_BREAK_LOST || kind == SHARD_BREAK_BEGUN_LATE) {
         close_subscribers(executor, place.shard, classes);
@@ -269,8 +269,8 @@ bool forward_events_turn(struct executor *executor)
         if (is_sharded(executor)) {
             forward_events_want(executor, classes_of_all(executor, executor->notify_classes));
         }
-        if (executor->blocked->forwarded.keys.count > 0) {
-            forward_events_want(executor, BLOCKED_FORWARDED_CLASSES);
+        if (executor->blocked->forwarded_count > 0) {
+            forward_events_want(executor, BLOCKED_CLASSES);
             blocked_announce(executor);
         }
     }
@@ -279,6 +279,5 @@ bool forward_events_turn(struct executor *executor)
 
 uint64_t forward_events_due_ms(const struct executor *executor)
 {
-    return executor->blocked->forwarded.has_news ? executor_now_ms(executor)
-                                                 : shard_events_due_ms(executor->replica);
+    return shard_events_due_ms(executor->replica);
 }

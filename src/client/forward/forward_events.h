@@ -8,7 +8,7 @@
  *
  *     forward_events.c               what this node needs, gives and hears
  *     forward_tracking.c             CLIENT TRACKING
- *     blocking/blocked_forwarded.c   BLPOP and the other commands that block
+ *     blocking/blocked_tries.c       BLPOP and the other commands that block
  */
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_EVENTS_H
 #define QUORUM_CLIENT_FORWARD_FORWARD_EVENTS_H
@@ -47,35 +47,6 @@ struct forward_events {
 };
 
 void forward_events_deinit(struct forward_events *events);
-
-/* ---- Commands that block ---- */
-
-struct forward_wait {
-    uint32_t database;
-    const struct slice *arguments; /* the client's original ones */
-    uint32_t arguments_count;
-    struct slice reply; /* the nil reply of the try */
-    bool is_silent;
-    uint64_t since_ms; /* the timeout counts from here; not later than the first try began */
-};
-
-/* The oldest forwarded command of an open RESP session may block, and a try found nothing. True:
- * the client waits until forward_try_again or forward_end_wait is called, which happens in a later
- * step of the turn. False: the caller answers with the reply of the try. */
-bool forward_blocked_park(struct session *session, const struct command *command,
-                          const struct forward_wait *wait);
-
-/* Whether this is XREAD BLOCK with the ID $. It is parked without a first try, because no try
- * tells what $ has stood for. */
-bool forward_blocked_needs_ids(const struct command *command, const struct slice *arguments,
-                               uint32_t arguments_count);
-
-/* A try has ended with another reply, which may be an error. True: that reply is void, and the
- * client waits as after forward_blocked_park. Always false if the client is not parked. */
-bool forward_blocked_stays(struct session *session, struct slice reply);
-
-/* The command was answered otherwise, or the session closed. No effect if it is not parked. */
-void forward_blocked_leave(struct session *session);
 
 /* ---- CLIENT TRACKING ---- */
 

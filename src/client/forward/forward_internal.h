@@ -288,7 +288,7 @@ MUST_CHECK bool run_merge(struct run *run, const struct step *step, struct reply
 /* Plans a command of ACROSS_POP or a later kind. */
 void run_compute_plan(struct run *run, const struct command *command,
                       const struct command_arguments *arguments);
-/* The shares have the replies to their looks. */
+/* The shares have the replies to their looks. It may refuse the run. */
 void run_compute(struct run *run);
 
 /* ---- run_lend.c ---- */

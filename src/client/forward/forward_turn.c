@@ -5,8 +5,9 @@
 
 #include "base/min_max.h"
 #include "client/auth/login.h"
+#include "client/blocking/blocked.h"
 #include "client/client_memory.h"
-#include "client/forward/forward_events.h"
+#include "replica/apply/run.h"
 
 enum {
     /* Early queueing would make every other user of a hot key queue too. */
@@ -229,21 +230,30 @@ static void end_run(struct run *run)
     go_on(session, delay_ms);
 }
 
-static void skip_first_try(struct session *session)
+/* Whether the oldest command waits for blocked clients: blocking/blocked.h. */
+static bool gives_way(struct session *session)
 {
     struct forwarding *forwarding = session->forwarding;
-    struct forward_item *item = forward_item_at(forwarding, 0);
-    if (!item->waiter.may_block || item->was_shown || item->state != ITEM_WAITS) {
-        return;
+    const struct forward_item *item = forward_item_at(forwarding, 0);
+    bool is_watched =
+        item->command->id == COMMAND_EXEC && (item->waiter.flags & COMMAND_FLAG_WRITE) == 0 &&
+        forward_decode(session->executor, forward_item_command(forwarding, 0))->slices[1].size > 0;
+    if ((item->command->class == COMMAND_CLASS_READ || is_watched) &&
+        blocked_holds_read(session, is_watched)) {
+        go_on(session, 1);
+        return true;
+    }
+    if (!item->waiter.may_block || forwarding->tries.count > 0) {
+        return false;
     }
     const struct command_arguments *arguments =
         forward_decode(session->executor, forward_item_command(forwarding, 0));
-    if (forward_blocked_needs_ids(item->command, arguments->slices, arguments->count)) {
-        size_t reply_at = buf_size(&forwarding->replies);
-        buf_append_slice(&forwarding->replies, SLICE_LITERAL("*-1\r\n"));
-        item->token = session->answered_index;
-        forward_item_end(forwarding, 0, ITEM_RAN, reply_at);
+    const struct command_context run = run_context(item->command, arguments, NULL, NULL);
+    if (!blocked_prepare(session, &run)) {
+        return false;
     }
+    forward_make_ready(session);
+    return true;
 }
 
 static void refuse_unconfirmed(struct session *session)
@@ -270,10 +280,12 @@ static void start_run(struct session *session)
         return;
     }
     refuse_unconfirmed(session);
-    skip_first_try(session);
     if (forward_item_at(forwarding, 0)->state != ITEM_WAITS) {
         forward_deliver(session);
         go_on(session, 0);
+        return;
+    }
+    if (gives_way(session)) {
         return;
     }
     if (forwarding->tries.count++ == 0) {

@@ -93,6 +93,15 @@ static void pop_from(struct run *run, struct share *share,
     run_add_piece(run, share, &(struct piece){arguments, words, keys.first + 1 + rest});
 }
 
+/* A blocking pop has to run in the decision, whose answer alone then tells what was popped, even
+ * after UNKNOWN (blocking/blocked_return.c). Returns the position of the key that is expected to
+ * have elements, whose shard is the home. */
+static uint32_t expected_position(const struct run *run, const struct command *command)
+{
+    const struct forward_tries *tries = &run->session->forwarding->tries;
+    return (command->flags & COMMAND_FLAG_BLOCKING) == 0 ? 0 : tries->pop_position;
+}
+
 /* A busy queue usually has elements at the first key, and that needs no locks. */
 static void plan_pop(struct run *run, const struct command *command,
                      const struct command_arguments *arguments)
@@ -111,6 +120,8 @@ static void plan_pop(struct run *run, const struct command *command,
         pop_from(run, run_claim(run, arguments->slices[keys.first]), arguments, keys, 0);
         return;
     }
+    struct slice expected = arguments->slices[keys.first + expected_position(run, command)];
+    (void)run_share(run, calls_find_owner(run->replica, hash_slot(expected)));
     for (uint32_t i = 0; i < keys.count; i++) {
         look(run, arguments, WORDS(SLICE_LITERAL("type"), arguments->slices[keys.first + i]));
     }
@@ -124,7 +135,13 @@ static void compute_pop(struct run *run, const struct command *command,
     while (position < keys.count && slice_equals(seen(run, position), SLICE_LITERAL("+none\r\n"))) {
         position++;
     }
-    position = position == keys.count ? 0 : position;
+    position = position == keys.count ? expected_position(run, command) : position;
+    if ((command->flags & COMMAND_FLAG_BLOCKING) != 0 &&
+        share_of(run, position) != run->shares[0]) {
+        run->session->forwarding->tries.pop_position = position;
+        run_refuse(run, CALL_CHANGED, share_of(run, position)->shard);
+        return;
+    }
     pop_from(run, share_of(run, position), arguments, keys, position);
 }
 

@@ -423,6 +423,11 @@ static void after_locks(struct run *run)
         } else if (run->is_computed) {
             run_compute(run);
         }
+        if (run->refusal != CALL_DONE) {
+            unlock_all(run);
+            run->phase = PHASE_OVER;
+            return;
+        }
         allow_time(run, 4);
         decide(run);
     }

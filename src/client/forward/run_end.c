@@ -217,6 +217,7 @@ void run_end_item(struct run *run, enum item_state state)
     run->phase = PHASE_OVER;
     if (run->is_first_pop && reply_is_null(buf_slice(&run->reply))) {
         forwarding->tries.has_tried_first = true;
+        forwarding->tries.pop_position = 1;
         return;
     }
     if (forward_item_at(forwarding, 0)->command->id == COMMAND_WATCH) {

@@ -172,6 +172,7 @@ void executor_destroy(struct executor *executor)
     readers_deinit(executor->readers);
     script_renewals_deinit(executor->renewals);
     forwarder_deinit(executor);
+    blocked_drop_pops(executor->blocked);
     replica_destroy(executor->replica);
     deinit(executor);
     mem_free(executor);
@@ -196,5 +197,5 @@ void executor_note_turn(struct executor *executor, uint64_t us, uint64_t writing
 bool executor_owes_answers(const struct executor *executor)
 {
     return buf_size(&executor->readers->queue) > 0 || forward_owes_answers(executor) ||
-           replica_owes_answers(executor->replica);
+           blocked_is_giving_back(executor->blocked) || replica_owes_answers(executor->replica);
 }

@@ -72,10 +72,10 @@ struct command_events *notify_listen(struct executor *executor)
     struct command_events *events = &executor->events;
     /* A forwarded command that will block needs the events from its first try on. */
     const uint32_t forwarded = shard_events_asked(executor->replica) |
-                               (shard_events_wanted(executor->replica) & BLOCKED_FORWARDED_CLASSES);
+                               (shard_events_wanted(executor->replica) & BLOCKED_CLASSES);
     events->wanted = forwarded;
     if (executor->blocked->clients_count > 0) {
-        events->wanted |= NOTIFY_READY | NOTIFY_ALL_READY;
+        events->wanted |= BLOCKED_CLASSES;
     }
     if (executor->pubsub->subscriptions_count > 0) {
         events->wanted |= NOTIFY_MESSAGE | NOTIFY_SHARD_MESSAGE | executor->notify_classes;

@@ -142,7 +142,7 @@ static enum fate judge_by_round(struct session *session, uint64_t round, enum dr
 {
     enum replica_round_state state = replica_round_state(session->executor->replica, round);
     if (mode == DRAIN_ALL || state == REPLICA_ROUND_DONE) {
-        return mode == DRAIN_READY && blocked_holds_read(session) ? FATE_WAIT : FATE_RUN;
+        return mode == DRAIN_READY && blocked_holds_read(session, false) ? FATE_WAIT : FATE_RUN;
     }
     return mode == DRAIN_GIVE_UP || state == REPLICA_ROUND_FAILED ? FATE_FAIL : FATE_WAIT;
 }

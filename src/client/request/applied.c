@@ -85,24 +85,28 @@ static bool complete(struct executor *executor, const struct applied_command *co
                      bool is_again, uint64_t took_us)
 {
     struct session *session = session_of(command);
-    if (session == NULL) { /* the origin of a call counts its commands */
-        if (!command->is_call) {
-            executor_count_run(executor, &command->run, command->reply_start, took_us);
-        }
-        return false;
+    const struct completion done = {.state = REQUEST_RAN,
+                                    .transport = TRANSPORT_DIRECT,
+                                    .waiter = command->waiter,
+                                    .run = &command->run,
+                                    .reply_start = command->reply_start,
+                                    .took_us = took_us,
+                                    .index = command->index,
+                                    .token = command->done_index,
+                                    .new_number = command->new_number,
+                                    .earlier_run = command->earlier_run,
+                                    .is_part = command->is_part,
+                                    .is_again = is_again};
+    if (session != NULL) {
+        return request_complete(session, &done);
     }
-    return request_complete(session, &(struct completion){.state = REQUEST_RAN,
-                                                          .transport = TRANSPORT_DIRECT,
-                                                          .waiter = command->waiter,
-                                                          .run = &command->run,
-                                                          .reply_start = command->reply_start,
-                                                          .took_us = took_us,
-                                                          .index = command->index,
-                                                          .token = command->done_index,
-                                                          .new_number = command->new_number,
-                                                          .earlier_run = command->earlier_run,
-                                                          .is_part = command->is_part,
-                                                          .is_again = is_again});
+    if (!command->is_call) { /* the origin of a call counts its commands */
+        executor_count_run(executor, &command->run, command->reply_start, took_us);
+    }
+    if (command->waiter != NULL && !command->is_part) {
+        blocked_note_write(executor, NULL, &done);
+    }
+    return false;
 }
 
 static uint64_t measure(struct executor *executor, const struct applied_command *command)
@@ -140,7 +144,6 @@ static void end_command(void *context, struct applied_command *command)
         executor->ended_us = 0; /* telling others takes time that is not the next command's */
     }
     blocked_hear(executor);
-    blocked_note_applied(executor->blocked, command);
     bool is_answered = complete(executor, command, is_again, took_us);
     if (session != NULL && session->is_open && command->waiter->may_block) {
         followers_note_tried(session, is_answered);
@@ -241,7 +244,9 @@ static void fail_write(const struct waiter *waiter, enum request_state state, co
     struct session *session = waiter->client;
     bool was_blocked = blocked_is_parked(session);
     request_fail(session, waiter, state, slice_of_string(error));
-    blocked_leave(session);
+    if (blocked_is_parked(session)) { /* the try was not sent, and will be repeated */
+        return;
+    }
     session_pop_write(session);
     if (was_blocked) {
         followers_renew_reads(session);
@@ -265,7 +270,7 @@ static void give_up_one(struct executor *executor, const struct waiter *waiter,
     if (outcome == AUDIENCE_LEAVES) { /* only the audit log is still told */
         audit_note(session, &(struct audit_act){.command = command_by_id(waiter->command_id),
                                                 .reply = SLICE_LITERAL("-UNKNOWN")});
-    } else if (state == REQUEST_UNKNOWN || !blocked_try_dropped(session)) {
+    } else {
         /* Reads before it have waited at least as long. Attached ones after it lose their place. */
         executor_drain(session, DRAIN_GIVE_UP);
         fail_write(waiter, state, error);

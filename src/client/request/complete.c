@@ -3,7 +3,6 @@
 #include "client/auth/audit.h"
 #include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
-#include "client/forward/forward_events.h"
 #include "client/numbering.h"
 #include "client/request/request.h"
 #include "client/scripting/script_calls.h"
@@ -17,7 +16,7 @@ static bool has_run(const struct completion *done)
     return done->state == REQUEST_RAN || done->state == REQUEST_REPEATED;
 }
 
-static struct slice reply_of(const struct completion *done)
+struct slice request_reply(const struct completion *done)
 {
     struct slice replies = buf_slice(done->run->reply->out);
     return replies.size <= done->reply_start
@@ -51,7 +50,7 @@ static void report_run(struct session *session, const struct completion *done)
 static void report_failure(struct executor *executor, const struct completion *done)
 {
     const struct command *command = done->run->command;
-    struct slice error = reply_of(done);
+    struct slice error = request_reply(done);
     if (!reply_is_error(error, "")) {
         return; /* QUEUED */
     }
@@ -89,49 +88,8 @@ static void audit(const struct session *session, const struct completion *done)
                    (struct audit_act){.arguments = hides_arguments ? NULL : run->arguments,
                                       .via = done->is_part ? "exec" : NULL,
                                       .index = done->index,
-                                      .reply = reply_of(done),
+                                      .reply = request_reply(done),
                                       .events_before = done->audit_events});
-}
-
-/* ---- Blocking ---- */
-
-static bool parks_forwarded(struct session *session, const struct completion *done)
-{
-    const struct command_context *run = done->run;
-    const struct forward_wait wait = {.database = run->database,
-                                      .arguments = run->arguments,
-                                      .arguments_count = run->arguments_count,
-                                      .reply = reply_of(done),
-                                      .is_silent = done->waiter->is_silent,
-                                      .since_ms = forward_taken_ms(session)};
-    bool parks = done->state == REQUEST_RAN && reply_is_null(wait.reply)
-                     ? forward_blocked_park(session, run->command, &wait)
-                     : done->state != REQUEST_WAITED && forward_blocked_stays(session, wait.reply);
-    if (parks) {
-        buf_truncate(&session->output, done->reply_start);
-    } else {
-        forward_blocked_leave(session);
-    }
-    return parks;
-}
-
-/* Whether the client of a blocking command waits on, or was answered that its time is over. */
-static bool blocks(struct session *session, const struct completion *done)
-{
-    const struct command_context *run = done->run;
-    const struct waiter *waiter = done->waiter;
-    if (done->is_part || !session->is_open || !(waiter->may_block || done->is_again)) {
-        return false;
-    }
-    if (done->transport == TRANSPORT_CALLS) {
-        return waiter->may_block && parks_forwarded(session, done);
-    }
-    if (!has_run(done)) {
-        return false;
-    }
-    size_t before = run->reply == &session->reply ? done->reply_start : buf_size(&session->output);
-    return done->is_again ? blocked_stays(session, run->miss, before)
-                          : blocked_begin(session, run, waiter->is_silent, before);
 }
 
 /* ---- What the connection remembers ---- */
@@ -177,7 +135,7 @@ bool request_complete(struct session *session, const struct completion *done)
     if (has_run(done) && !done->is_again) {
         report_run(session, done);
     }
-    if (blocks(session, done)) {
+    if (!done->is_part && blocked_complete(session, done)) {
         return false;
     }
     if (has_run(done) && !done->is_again) {

@@ -91,7 +91,11 @@ static bool admits_write(struct session *session, const struct admitted *write,
                                : executor_stall(session));
     }
     if (write->may_block) {
-        blocked_let_go_first(session, command, write->arguments, write->arguments_count);
+        (void)blocked_let_go_first(
+            session, &(struct command_context){.command = command,
+                                               .database = session->database,
+                                               .arguments = write->arguments,
+                                               .arguments_count = write->arguments_count});
     }
     if (transaction_holds_write(session, command) || followers_hold_write(session) ||
         is_too_heavy(session, write)) {

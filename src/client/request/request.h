@@ -68,6 +68,9 @@ struct completion {
     bool is_again; /* a later try of a blocked client, whose first try was counted and shown */
 };
 
+/* The bytes of the reply. */
+struct slice request_reply(const struct completion *completion);
+
 /* Completes the session's oldest request: statistics, MONITOR, ACL LOG, the slow log, the audit
  * log, blocking, the connection's state, silence and the output limit. Returns false if the client
  * blocks instead, and has no reply yet. Otherwise the transport then removes the request. */

@@ -33,7 +33,7 @@ void shard_news_turn(struct executor *executor)
     }
     executor->slot_losses_seen = shards_losses(executor->replica);
     tracking_note_all_changed(executor);
-    blocked_forwarded_doubt(executor, LIMIT_DATABASES);
+    blocked_doubt(executor, LIMIT_DATABASES);
     if (shards_state(executor->replica)->standing == SHARD_REMOVED) {
         log_gap_close_listeners(executor, "this shard was removed");
     } else if (shard_identity_rejection(executor->replica) != REJECTION_NONE) {

@@ -90,8 +90,7 @@ static void clients(struct info *info)
          info->executor->clients_count, info->figures.peers_count, info->facts->clients_max);
     LINE("blocked_clients:%u\r\ntracking_clients:%u\r\nclients_in_timeout_table:%u\r\n",
          info->executor->waiting_count + info->executor->blocked->clients_count -
-             info->executor->blocked->settling_count - info_keyspace_count_waiting(info->executor) +
-             client_pause_count(info->executor),
+             info_keyspace_count_waiting(info->executor) + client_pause_count(info->executor),
          info->executor->tracking->clients_count, info->executor->blocked->timers_count);
     node_count_clients(info->executor, info->out);
     const struct change_log *changes = replica_changes(info->replica);

@@ -73,6 +73,11 @@ uint64_t calls_number(const struct open_call *open)
     return open->number;
 }
 
+uint32_t calls_shard(const struct open_call *open)
+{
+    return open->to->shard;
+}
+
 bool calls_is_shard_gone(const struct replica *replica, const struct open_call *open)
 {
     return open->target != call_map_target(replica, open->to->shard);
@@ -103,6 +108,20 @@ void calls_send(struct replica *replica, struct open_call *open, const struct ca
     queue_call(replica, open, call, deadline_ms);
     open->to->must_send = true;
     replica->has_new_requests = true;
+}
+
+void calls_resume(struct replica *replica, struct open_call *open)
+{
+    struct buf sent = open->bytes;
+    struct call call;
+    bool is_call = call_decode(buf_slice(&sent), &call);
+    ASSERT(is_call && open->answer.outcome == CALL_UNKNOWN);
+    list_remove(&open->link);
+    open->bytes = (struct buf){0};
+    open->is_answered = false;
+    open->owner = NULL;
+    calls_send(replica, open, &call, CALLS_NO_DEADLINE);
+    buf_deinit(&sent);
 }
 
 void calls_send_unheard(struct replica *replica, uint32_t shard, const struct call *call,

@@ -48,6 +48,7 @@ struct call_origin calls_origin(const struct replica *replica);
  * number valid, until calls_close. owner is what calls_take_answered returns for it. */
 struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_read, void *owner);
 uint64_t calls_number(const struct open_call *open);
+uint32_t calls_shard(const struct open_call *open);
 /* Whether its shard was removed since it was opened. Another one may have that number now. */
 bool calls_is_shard_gone(const struct replica *replica, const struct open_call *open);
 
@@ -57,6 +58,13 @@ bool calls_is_shard_gone(const struct replica *replica, const struct open_call *
  * link does not count. */
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
                 uint64_t deadline_ms);
+
+/* A deadline that is never reached, and to which times can still be added. */
+#define CALLS_NO_DEADLINE (UINT64_MAX / 4)
+
+/* Sends a call again whose outcome is CALL_UNKNOWN, without a deadline and without an owner. It
+ * still takes effect at most once, so its origin and its shard must not have changed. */
+void calls_resume(struct replica *replica, struct open_call *open);
 
 /* NULL until it is answered. Borrowed until calls_close. */
 const struct call_answer *calls_answer(const struct open_call *open);

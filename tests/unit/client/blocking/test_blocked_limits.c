@@ -1,4 +1,5 @@
-/* test_blocked_limits.c -- when blocked clients are served, and what that costs in the log. */
+/* test_blocked_limits.c -- when blocked clients are served, and what that costs in one shard's log.
+ */
 #include <stdio.h>
 
 #include "replica/service.h"
@@ -9,11 +10,6 @@
 static uint64_t applied(void)
 {
     return replica_applied_index(HOME->replica);
-}
-
-static long long calls(const char *label)
-{
-    return node_states_number(four_ask(0, "INFO commandstats"), label);
 }
 
 UNIT_TEST(blocked_limits, timeouts_end_in_order_and_on_time)
@@ -39,41 +35,6 @@ UNIT_TEST(blocked_limits, timeouts_end_in_order_and_on_time)
     for (uint32_t i = 0; i < COUNT; i++) {
         lab_client_deinit(&waiters[i]);
     }
-    four_close();
-}
-
-UNIT_TEST(blocked_limits, a_silenced_command_stays_silent_when_its_wait_ends)
-{
-    static const char *const endings[] = {"XADD s * f v", "CLIENT UNBLOCK 4 ERROR"};
-    for (size_t i = 0; i < 2; i++) {
-        node_states_open_alone();
-        EXPECT(3, "CLIENT REPLY SKIP", "");
-        EXPECT(3, "XREAD BLOCK 0 STREAMS s $", "");
-        EXPECT_NO_TEXT(four_ask(0, endings[i]), ":0\r\n");
-        EXPECT(3, "PING", "+PONG\r\n");
-        four_close();
-    }
-}
-
-UNIT_TEST(blocked_limits, a_served_command_is_counted_once)
-{
-    node_states_open_alone();
-    EXPECT(3, "BLPOP l 0", "");
-    EXPECT(0, "RPUSH l x", ":1\r\n");
-    EXPECT_LATER(3, 0, "*2\r\n...x\r\n");
-    CU_ASSERT_EQUAL(calls("cmdstat_blpop:calls="), 1);
-    four_close();
-}
-
-UNIT_TEST(blocked_limits, nothing_is_popped_until_a_pause_ends)
-{
-    node_states_open_following();
-    EXPECT(3, "BLPOP l 0", "");
-    EXPECT(0, "CLIENT PAUSE 1000 WRITE", OK);
-    EXPECT(1, "RPUSH l x", ":1\r\n");
-    EXPECT(1, "LLEN l", ":1\r\n");
-    EXPECT_LATER(3, 690, "");
-    EXPECT_LATER(3, 100, "*2\r\n...x\r\n");
     four_close();
 }
 

@@ -1,5 +1,151 @@
-/* test_blocked_return.c -- which pops of a pipeline are put back when the client gets no reply. */
+/* test_blocked_return.c -- which pops are put back when the client gets no reply. */
+#include "unit/client/blocking/blocked_lab.h"
 #include "unit/client/pipelines.h"
+
+#define LIST "*3|$1|1|$1|2|$1|3|"
+#define MEMBERS "*4|$1|m|$3|1.5|$1|n|$1|2|"
+#define CONTENTS "LRANGE a 0 -1;ZRANGE {a}z 0 -1 WITHSCORES"
+
+static const char *const pops[] = {
+    "BLPOP a 0",
+    "BRPOP b a 0",
+    "BLMPOP 0 3 b c a RIGHT COUNT 2",
+    "BZPOPMIN b {a}z c 0",
+    "BZMPOP 0 1 {a}z MAX COUNT 2",
+};
+
+static void fill_keys(void)
+{
+    asks(WRITER, "DEL a {a}z;RPUSH a 1 2 3;ZADD {a}z 1.5 m 2 n", "...|:3|:2|");
+}
+
+/* The first waiter's command takes effect, but its node does not learn that for seven seconds. */
+static void pop_unheard(const char *command)
+{
+    struct lab *site = FOLLOWER->lab;
+    const uint32_t calls = forward_lab_count(CALL_RUN);
+    blocked_lab_slow_down();
+    lab_client_say(WAITER(0), command);
+    if (blocked_lab.shards_count == 1) {
+        lab_network_clog(&site->network, LEADER->number, FOLLOWER->number, site->now_ms + 7000);
+    } else {
+        for (int ms = 0; ms < 500 && forward_lab_count(CALL_RUN) == calls; ms++) {
+            shard_lab_run(1);
+        }
+        forward_lab_lose_answers(0);
+    }
+    hears(WAITER(0), "");
+    EXPECT_NO_TEXT(forward_lab_ask(WRITER, "LLEN a;ZCARD {a}z"), ":3\r\n:2\r\n");
+}
+
+static void expect_after_healing(uint64_t ms, const char *contents)
+{
+    shard_lab_run(ms);
+    forward_lab_heal();
+    shard_lab_run(3000);
+    asks(WRITER, CONTENTS, contents);
+}
+
+static void get_unknown(const char *command)
+{
+    fill_keys();
+    pop_unheard(command);
+    hears_within(WAITER(0), "-UNKNOWN ...", 6800);
+}
+
+BLOCKED_TEST(client_blocked_return, a_pop_whose_reply_comes_too_late_is_put_back)
+{
+    for (size_t i = 0; i < sizeof(pops) / sizeof(pops[0]); i++) {
+        asks(WAITER(0), "HELLO 3", "%...");
+        get_unknown(pops[i]);
+        expect_after_healing(1000, LIST MEMBERS);
+        pop_unheard(pops[i]);
+        blocked_lab_connect(0, FOLLOWER);
+        expect_after_healing(7000, LIST MEMBERS);
+    }
+}
+
+BLOCKED_TEST(client_blocked_return, only_a_later_change_of_the_key_keeps_a_late_pop_done)
+{
+    get_unknown("BLPOP a 0");
+    (void)forward_lab_say(WAITER(0), "SET b 1;BRPOP a 0");
+    expect_after_healing(1000, "*2|$1|1|$1|2|" MEMBERS);
+    hears(WAITER(0), "+OK|*2|$1|a|$1|3|");
+    get_unknown("BLPOP a 0");
+    lab_client_say(WAITER(0), "DEL a");
+    expect_after_healing(1000, "*0|" MEMBERS);
+    hears(WAITER(0), ":1|");
+}
+
+BLOCKED_TEST(client_blocked_return, a_large_late_pop_is_put_back_whole)
+{
+    static const char element[1 << 20];
+    const struct slice push[] = {SLICE_LITERAL("RPUSH"), SLICE_LITERAL("a"),
+                                 slice_of(element, sizeof(element))};
+    fill_keys();
+    for (int i = 0; i < 5; i++) {
+        lab_client_send(WRITER, push, 3);
+    }
+    lab_client_say(WRITER, "RPUSH a 4");
+    hears_within(WRITER, "...|:9|", 1000);
+    pop_unheard("BLMPOP 0 1 a LEFT COUNT 9");
+    hears_within(WAITER(0), "-UNKNOWN ...", 6800);
+    shard_lab_run(1000);
+    forward_lab_heal();
+    shard_lab_run(3000);
+    asks(WRITER, "LLEN a;LRANGE a 0 2;LINDEX a -1", ":9|" LIST "$1|4|");
+}
+
+BLOCKED_TEST(client_blocked_return, a_late_move_is_not_undone)
+{
+    get_unknown("BLMOVE a c LEFT LEFT 0");
+    expect_after_healing(1000, "*2|$1|2|$1|3|" MEMBERS);
+    asks(WRITER, "LRANGE c 0 -1", "*1|$1|1|");
+}
+
+BLOCKED_TEST_ON(3, client_blocked_return_shards, a_late_pop_is_put_back_where_its_key_has_moved)
+static void a_late_pop_is_put_back_where_its_key_has_moved(void)
+{
+    get_unknown("BLPOP a 0");
+    CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 1), MOVE_DONE);
+    expect_after_healing(0, LIST MEMBERS);
+}
+
+/* The client leaves before, during or after its try. */
+BLOCKED_TEST(client_blocked_return, a_pop_for_a_parked_client_that_left_is_put_back)
+{
+    blocked_lab_slow_down();
+    for (size_t i = 0; i < sizeof(pops) / sizeof(pops[0]); i++) {
+        uint32_t during_try = 0;
+        for (uint64_t ms = 0; ms < 50; ms += 4) {
+            asks(WRITER, "DEL a {a}z", ":...|");
+            asks(WAITER(0), pops[i], "");
+            (void)forward_lab_say(WRITER, "RPUSH a 1 2 3;ZADD {a}z 1.5 m 2 n");
+            bool is_served = lab_client_hear(WAITER(0), ms)[0] != '\0';
+            during_try += blocked_lab_tries();
+            blocked_lab_connect(0, FOLLOWER);
+            shard_lab_run(200);
+            asks(WRITER, is_served ? "PING" : CONTENTS,
+                 is_served ? "...+PONG|" : ":3|:2|" LIST MEMBERS);
+        }
+        CU_ASSERT_TRUE(during_try > 1);
+    }
+}
+
+BLOCKED_TEST(client_blocked_return, a_first_try_that_pops_nothing_puts_nothing_back)
+{
+    static const char *const tries[] = {"BLPOP a nonsense", "BLMPOP 0 x a LEFT", "BLMPOP 0 2 a b",
+                                        "BLPOP {a}z 0",     "BLPOP none 0",      "BLPOP a 0"};
+    fill_keys();
+    for (size_t i = 0; i < sizeof(tries) / sizeof(tries[0]); i++) {
+        lab_client_say(WAITER(0), tries[i]);
+        blocked_lab_connect(0, FOLLOWER);
+        shard_lab_run(100);
+        asks(WRITER, CONTENTS, LIST MEMBERS);
+    }
+}
+
+/* ---- Pipelines in one batch. A forwarded pop has no command under way behind it. ---- */
 
 #define ONE(element) "$1\r\n" #element "\r\n"
 #define WHOLE "*4\r\n" ONE(1) ONE(2) ONE(3) ONE(4)
@@ -65,18 +211,6 @@ UNIT_TEST(client_blocked_return, only_the_last_pops_that_got_unknown_are_put_bac
         heal();
         EXPECT_REPLY(1, cases[i].question, cases[i].reply);
     }
-    four_close();
-}
-
-UNIT_TEST(client_blocked_return, a_write_that_is_sent_after_unknown_keeps_the_pop_done)
-{
-    node_states_open_following();
-    fill();
-    send_until_unknown("BLPOP l 0");
-    node_states_say(0, "DEL l");
-    heal();
-    EXPECT_HEARD(0, ":1\r\n");
-    EXPECT(1, "EXISTS l", ":0\r\n");
     four_close();
 }
 

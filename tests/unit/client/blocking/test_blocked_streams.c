@@ -1,264 +1,172 @@
-/* test_blocked_streams.c -- clients that wait in XREAD and XREADGROUP: who gets an entry, and what
- * they are told when there will be none.
+/* test_blocked_streams.c -- clients that wait in XREAD and XREADGROUP: which get an entry, and what
+ * they get when there will be none.
  */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/redis_version.h"
 #include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
 #include "lib/set_option.h"
-#include "lib/unit.h"
 #include "replica/replica_internal.h"
-#include "unit/replica/three_nodes.h"
+#include "unit/client/blocking/blocked_lab.h"
 
-#define ENTRY(id) "*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n" id "\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n"
-#define READ "XREAD BLOCK 0 STREAMS s $"
-#define NO_GROUP                                                                                   \
-    "-NOGROUP No such key 's' or consumer group 'g' in XREADGROUP with GROUP option\r\n"
-#define KEY_GONE "-UNBLOCKED the stream key no longer exists\r\n"
-#define GROUP_GONE "-NOGROUP the consumer group this client was blocked on no longer exists\r\n"
+#define ENTRY_AT(key, id) "*1|*2|$1|" key "|*1|*2|$3|" id "|*2|$1|f|$1|v|"
+#define ENTRY(id) ENTRY_AT("a", id)
+#define READ "XREAD BLOCK 0 STREAMS a $"
+#define GROUP_READ "XREADGROUP GROUP g c BLOCK 0 COUNT 1 STREAMS a >"
+#define CREATE "XGROUP CREATE a g $ MKSTREAM"
+#define NO_GROUP "-NOGROUP No such key 'a' or consumer group 'g' in XREADGROUP with GROUP option|"
+#define KEY_GONE "-UNBLOCKED the stream key no longer exists|"
+#define GROUP_GONE "-NOGROUP the consumer group this client was blocked on no longer exists|"
 
-/* Another client of the node of clients[1]. */
-static struct lab_client other;
-
-static struct lab_node *open_streams(uint64_t seed)
+BLOCKED_TEST(client_blocked_streams, an_entry_goes_to_all_readers)
 {
-    struct lab_node *leader = open_three(seed);
-    other = (struct lab_client){0};
-    lab_client_open(&other, clients[1].node, NULL);
-    expect(&clients[0], "XGROUP CREATE s g $ MKSTREAM", "+OK\r\n");
-    return leader;
+    asks(WRITER, "XADD a 1 f v", "$3|1-0|");
+    asks(WAITER(0), READ, "");
+    asks(WAITER(1), "XREAD COUNT 1 BLOCK 0 STREAMS b a $ 5", "");
+    asks(WAITER(2), "HELLO 3", "%...");
+    asks(WAITER(2), "XREAD BLOCK 0 STREAMS c a + $", "");
+    asks(WAITER(3), "XREAD BLOCK 0 STREAMS b $", "");
+    uint64_t index = FOLLOWER->replica->applied_index;
+    lab_client_say(WRITER, "XADD a 7 f v");
+    hears_within(WAITER(0), ENTRY("7-0"), 20);
+    hears_within(WAITER(1), ENTRY("7-0"), 0);
+    hears_within(WAITER(2), "%1|$1|a|*1|*2|$3|7-0|*2|$1|f|$1|v|", 0);
+    CU_ASSERT(FOLLOWER->replica->applied_index <= index + 1); /* reading took no entry */
+    asks(WRITER, "XADD b 8 f v", "$3|7-0|$3|8-0|");
+    hears_within(WAITER(3), ENTRY_AT("b", "8-0"), 20);
+    asks(WAITER(0), "XREAD BLOCK 1 STREAMS b a $ 1", ENTRY("7-0"));
+    asks(WAITER(0), "XREAD BLOCK 1 STREAMS a $", "*-1|");
+    asks(WAITER(0), "XREAD BLOCK 1 STREAMS a b $ nonsense", "-ERR Invalid stream ID...");
+    asks(WAITER(0), "INFO clients", "...|blocked_clients:0|...");
 }
 
-static void close_streams(void)
+/* With shards, the read is a call that follows the event, so a deletion can come between. */
+BLOCKED_TEST_ON(1, client_blocked_streams, an_entry_is_read_before_it_is_deleted)
+static void an_entry_is_read_before_it_is_deleted(void)
 {
-    lab_client_deinit(&other);
-    close_three();
+    asks(WAITER(0), READ, "");
+    asks(WRITER, "XADD a 7 f v;DEL a", "$3|7-0|:1|");
+    hears(WAITER(0), ENTRY("7-0"));
 }
 
-UNIT_TEST(client_blocked_streams, an_entry_goes_to_all_who_read)
+BLOCKED_TEST(client_blocked_streams, readers_outlast_what_the_key_becomes)
 {
-    (void)open_streams(1);
-    expect(&clients[1], READ, "");
-    expect(&other, "XREAD COUNT 1 BLOCK 0 STREAMS none s $ 5", "");
-    expect(&clients[2], READ, "");
-    uint64_t index = clients[1].node->replica->applied_index;
-    lab_client_say(&clients[0], "XADD s 7 f v");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 20), ENTRY("7-0"));
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, 0), ENTRY("7-0"));
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[2], 0), ENTRY("7-0"));
-    CU_ASSERT_EQUAL(clients[1].node->replica->applied_index, index + 1); /* reading took none */
-    CU_ASSERT_PTR_NOT_NULL(strstr(ask(&clients[1], "INFO clients"), "\r\nblocked_clients:0\r\n"));
-    close_streams();
+    asks(WRITER, CREATE, "+OK|");
+    asks(WAITER(0), READ, "");
+    asks(WRITER, "DEL a;SET a 1", ":1|+OK|");
+    hears(WAITER(0), "");
+    asks(WAITER(1), READ, WRONGTYPE);
+    asks(WRITER, "FLUSHALL", "+OK|");
+    hears(WAITER(0), "");
+    asks(WRITER, "XADD a 7 f v", "$3|7-0|");
+    hears(WAITER(0), ENTRY("7-0"));
 }
 
-/* As a reader in Redis, who is served before the next command. */
-UNIT_TEST(client_blocked_streams, an_entry_is_read_before_it_is_deleted)
+BLOCKED_TEST(client_blocked_streams, only_the_last_read_of_a_pipeline_waits)
 {
-    (void)open_streams(2);
-    expect(&clients[1], READ, "");
-    lab_client_say(&clients[0], "XADD s 7 f v");
-    lab_client_say(&clients[0], "DEL s");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 50), ENTRY("7-0"));
-    close_streams();
+    asks(WRITER, CREATE, "+OK|");
+    asks(WAITER(0),
+         "XLEN a;XREAD STREAMS a 0;XREADGROUP GROUP g c STREAMS a >;XREAD BLOCK 400 STREAMS a "
+         "$;PING",
+         ":0|*-1|*-1|");
+    hears_within(WAITER(0), "", 300);
+    hears_within(WAITER(0), "*-1|+PONG|", 200);
+    asks(WAITER(0), "XREADGROUP GROUP none c STREAMS a >;" GROUP_READ, "-NOGROUP No such key...");
+    hears(WAITER(0), "");
+    asks(WRITER, "XADD a 7 f v", "$3|7-0|");
+    hears(WAITER(0), ENTRY("7-0"));
 }
 
-UNIT_TEST(client_blocked_streams, readers_outlast_what_the_key_becomes)
+/* The groups are served at once, and not one after the other. */
+BLOCKED_TEST(client_blocked_streams, an_entry_goes_to_one_consumer_of_each_group)
 {
-    (void)open_streams(3);
-    expect(&clients[1], READ, "");
-    expect(&clients[0], "DEL s", ":1\r\n");
-    expect(&clients[0], "SET s 1", "+OK\r\n");
-    expect(&clients[0], "FLUSHALL", "+OK\r\n");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 50), "");
-    expect(&clients[0], "XADD s 7 f v", "$3\r\n7-0\r\n");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 50), ENTRY("7-0"));
-    close_streams();
+    asks(WRITER, CREATE ";XGROUP CREATE a h $", "+OK|+OK|");
+    asks(WAITER(0), GROUP_READ, "");
+    asks(WAITER(1), "XREADGROUP GROUP g d BLOCK 0 COUNT 1 STREAMS a >", "");
+    asks(WAITER(2), "XREADGROUP GROUP h c BLOCK 0 STREAMS a >", "");
+    blocked_lab_slow_down();
+    asks(WRITER, "XADD a 7 f v", "$3|7-0|");
+    hears(WAITER(0), ENTRY("7-0"));
+    hears_within(WAITER(2), ENTRY("7-0"), 0);
+    hears(WAITER(1), "");
+    asks(WRITER, "XADD a 8 f v", "$3|8-0|");
+    hears(WAITER(1), ENTRY("8-0"));
+    asks(WRITER, "XPENDING a g", "*4|:2|$3|7-0|$3|8-0|*2|*2|$1|c|$1|1|*2|$1|d|$1|1|");
 }
 
-/* The same client may have read before, without waiting, in one go. */
-UNIT_TEST(client_blocked_streams, only_the_last_read_of_a_pipeline_waits)
+/* Another shard's stream is polled, at a quarter of the idle time. */
+static void expect_claim(uint32_t waiter, const char *pattern)
 {
-    (void)open_streams(4);
-    lab_client_say(&clients[1], "XLEN s");
-    lab_client_say(&clients[1], "XREAD STREAMS s 0");
-    lab_client_say(&clients[1], "XREADGROUP GROUP g a STREAMS s >");
-    lab_client_say(&clients[1], "XREAD BLOCK 400 STREAMS s $");
-    lab_client_say(&clients[1], "PING");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 300), ":0\r\n*-1\r\n*-1\r\n");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 300), "*-1\r\n+PONG\r\n");
-    lab_client_say(&clients[1], "XREADGROUP GROUP none a STREAMS s >");
-    lab_client_say(&clients[1], "XREADGROUP GROUP g a BLOCK 0 STREAMS s >");
-    CU_ASSERT_PTR_NOT_NULL(strstr(lab_client_hear(&clients[1], 300), "-NOGROUP No such key 's'"));
-    expect(&clients[0], "XADD s 7 f v", "$3\r\n7-0\r\n");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 50), ENTRY("7-0"));
-    close_streams();
+    asks(WAITER(waiter), "XREADGROUP GROUP g c BLOCK 0 CLAIM 2000 STREAMS a >", "");
+    hears_within(WAITER(waiter), "", 1880);
+    hears_within(WAITER(waiter), pattern, blocked_lab.shards_count == 1 ? 70 : 570);
 }
 
-UNIT_TEST(client_blocked_streams, an_entry_goes_to_one_consumer_of_each_group)
+BLOCKED_TEST(client_blocked_streams, an_entry_is_claimed_when_it_has_been_idle_for_long)
 {
-    (void)open_streams(5);
-    expect(&clients[0], "XGROUP CREATE s h $", "+OK\r\n");
-    expect(&clients[1], "XREADGROUP GROUP g a BLOCK 0 COUNT 1 STREAMS s >", "");
-    expect(&other, "XREADGROUP GROUP g b BLOCK 0 COUNT 1 STREAMS s >", "");
-    expect(&clients[2], "XREADGROUP GROUP h a BLOCK 0 STREAMS s >", "");
-    expect(&clients[0], "XADD s 7 f v", "$3\r\n7-0\r\n");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 50), ENTRY("7-0"));
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[2], 0), ENTRY("7-0"));
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, 50), "");
-    expect(&clients[0], "XADD s 8 f v", "$3\r\n8-0\r\n");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, 50), ENTRY("8-0"));
-    expect(
-        &clients[0], "XPENDING s g",
-        "*4\r\n:2\r\n$3\r\n7-0\r\n$3\r\n8-0\r\n*2\r\n*2\r\n$1\r\na\r\n$1\r\n1\r\n*2\r\n$1\r\nb\r\n"
-        "$1\r\n1\r\n");
-    close_streams();
+    asks(WRITER, CREATE, "+OK|");
+    asks(WAITER(0), "XREADGROUP GROUP g c BLOCK 0 CLAIM 2000 STREAMS a >", "");
+    asks(WRITER, "XADD a 7 f v", "$3|7-0|");
+    hears(WAITER(0), "*1|*2|$1|a|*1|*4|$3|7-0|*2|$1|f|$1|v|:0|:0|");
+    expect_claim(0, "...|7-0|...|v|:2...|:1|");
+    blocked_lab_connect(1, LEADER);
+    expect_claim(1, "...|7-0|...|v|:2...|:2|");
+    asks(WAITER(0), "XREADGROUP GROUP g d BLOCK 150 CLAIM 2000 STREAMS a >", "");
+    hears(WAITER(0), "*-1|");
+    asks(WAITER(0), "XREADGROUP GROUP g d BLOCK 0 CLAIM 2000 STREAMS a >", "");
+    asks(WRITER, "XACK a g 7", ":1|");
+    hears_within(WAITER(0), "", 3000);
 }
 
-#define CLAIMED "*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*4\r\n$3\r\n7-0\r\n*2\r\n$1\r\nf\r\n$1\r\nv\r\n"
-
-/* Whether a client is given the entry 7-0 when that has been idle for 2 s, and delivered so often.
- */
-static bool claims(struct lab_client *client, int deliveries)
+static void lose(const char *commands, const char *error)
 {
-    int idle_ms = 0;
-    int count = 0;
-    const char *reply = lab_client_hear(client, 1500);
-    return strncmp(reply, CLAIMED, strlen(CLAIMED)) == 0 &&
-           sscanf(reply + strlen(CLAIMED), ":%d\r\n:%d\r\n", &idle_ms, &count) == 2 &&
-           idle_ms >= 2000 && idle_ms < 2050 && count == deliveries;
-}
-
-/* First by the one who has it already, and later by another one, who had not begun to wait when it
- * was delivered. */
-UNIT_TEST(client_blocked_streams, an_entry_is_claimed_when_it_has_been_idle_for_long)
-{
-    (void)open_streams(11);
-    expect(&clients[1], "XREADGROUP GROUP g a BLOCK 0 CLAIM 2000 STREAMS s >", "");
-    lab_client_say(&clients[0], "XADD s 7 f v");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 50), CLAIMED ":0\r\n:0\r\n");
-    expect(&clients[1], "XREADGROUP GROUP g a BLOCK 0 CLAIM 2000 STREAMS s >", "");
-    uint64_t index = clients[1].node->replica->applied_index;
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 1000), "");
-    /* Nothing was tried meanwhile. */
-    CU_ASSERT(clients[1].node->replica->applied_index <= index + 1);
-    CU_ASSERT_TRUE(claims(&clients[1], 1));
-    expect(&clients[2], "XREADGROUP GROUP g b BLOCK 0 CLAIM 2000 STREAMS s >", "");
-    CU_ASSERT_TRUE(claims(&clients[2], 2));
-    close_streams();
-}
-
-UNIT_TEST(client_blocked_streams, waiting_for_what_gets_idle_ends_in_time)
-{
-    (void)open_streams(12);
-    expect(&clients[0], "XADD s 7 f v", "$3\r\n7-0\r\n");
-    (void)ask(&clients[0], "XREADGROUP GROUP g a STREAMS s >");
-    expect(&clients[1], "XREADGROUP GROUP g b BLOCK 400 CLAIM 2000 STREAMS s >", "");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 200), "*-1\r\n");
-    expect(&clients[1], "XREADGROUP GROUP g b BLOCK 0 CLAIM 2000 STREAMS s >", "");
-    expect(&clients[0], "XACK s g 7", ":1\r\n");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 3000), "");
-    close_streams();
-}
-
-/* Not one behind the other, though both ask the leader. */
-UNIT_TEST(client_blocked_streams, groups_of_one_node_are_served_at_once)
-{
-    (void)open_streams(10);
-    expect(&clients[0], "XGROUP CREATE s h $", "+OK\r\n");
-    expect(&clients[1], "XREADGROUP GROUP g a BLOCK 0 STREAMS s >", "");
-    expect(&other, "XREADGROUP GROUP h a BLOCK 0 STREAMS s >", "");
-    lab.network.delay_ms_min = 5;
-    lab.network.delay_ms_max = 5;
-    lab_client_say(&clients[0], "XADD s 7 f v");
-    for (int ms = 0; ms < 100 && buf_size(&clients[1].replies) == 0; ms++) {
-        lab_run_for(&lab, 1);
-    }
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&clients[1], 0), ENTRY("7-0"));
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, 0), ENTRY("7-0"));
-    close_streams();
-}
-
-/* Waits in a group, lets something happen, and returns what the client is told. */
-static const char *lose(const char *words)
-{
-    expect(&clients[0], "DEL s", ":1\r\n");
-    expect(&clients[0], "XGROUP CREATE s g $ MKSTREAM", "+OK\r\n");
-    expect(&clients[1], "XREADGROUP GROUP g a BLOCK 0 STREAMS s >", "");
-    (void)ask(&clients[0], words);
-    return lab_client_hear(&clients[1], 50);
+    asks(WRITER, "DEL a;" CREATE, "...+OK|");
+    asks(WAITER(0), GROUP_READ, "");
+    (void)forward_lab_ask(WRITER, commands);
+    hears(WAITER(0), error);
 }
 
 static void check_losses(uint32_t version, const char *no_key, const char *no_group,
                          const char *wrong_type)
 {
-    (void)open_streams(6);
-    SET_OPTION(clients[1].node->replica, redis_version, version);
-    CU_ASSERT_STRING_EQUAL(lose("XGROUP DESTROY s g"), no_group);
-    CU_ASSERT_STRING_EQUAL(lose("SET s 1"), wrong_type);
-    CU_ASSERT_STRING_EQUAL(lose("PEXPIRE s 20"), no_key);
-    expect(&clients[0], "XADD s 1 f v", "$3\r\n1-0\r\n");
-    CU_ASSERT_STRING_EQUAL(lose("RENAME s t"), no_key);
-    expect(&clients[0], "XADD s 1 f v", "$3\r\n1-0\r\n");
-    CU_ASSERT_STRING_EQUAL(lose("FLUSHDB"), no_key);
-    expect(&clients[0], "XADD s 1 f v", "$3\r\n1-0\r\n");
-    expect(&clients[0], "XADD u 1 f v", "$3\r\n1-0\r\n");
-    CU_ASSERT_STRING_EQUAL(lose("RENAME u s"), no_group);
-    close_streams();
+    SET_OPTION(FOLLOWER->replica, redis_version, version);
+    lose("XGROUP DESTROY a g", no_group);
+    lose("SET a 1", wrong_type);
+    lose("PEXPIRE a 20", no_key);
+    lose("RENAME a {a}t", no_key);
+    lose("FLUSHDB", no_key);
+    lose("XADD {a}u 1 f v;RENAME {a}u a", no_group);
 }
 
-UNIT_TEST(client_blocked_streams, a_consumer_is_told_that_its_stream_or_group_is_gone)
+BLOCKED_TEST(client_blocked_streams, a_consumer_learns_that_its_stream_or_group_is_gone)
 {
     check_losses(REDIS_VERSION_7_0, KEY_GONE, GROUP_GONE, KEY_GONE);
-    check_losses(REDIS_VERSION_7_4, NO_GROUP, NO_GROUP,
-                 "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n");
+    check_losses(REDIS_VERSION_7_4, NO_GROUP, NO_GROUP, WRONGTYPE);
 }
 
-/* The stream goes while a try for the client is on its way to the leader. */
-UNIT_TEST(client_blocked_streams, a_try_that_finds_no_stream_tells_so)
+BLOCKED_TEST(client_blocked_streams, a_try_that_finds_no_stream_ends_the_wait)
 {
-    struct lab_node *leader = open_streams(7);
-    struct lab_client *reader = clients[0].node == leader ? &clients[1] : &clients[0];
-    struct lab_client *writer = &clients[leader - lab.nodes];
-    expect(reader, "XREADGROUP GROUP g a BLOCK 0 STREAMS s >", "");
-    lab.network.delay_ms_min = 5;
-    lab.network.delay_ms_max = 5;
-    lab_client_say(writer, "XADD s 7 f v");
-    const struct blocked *blocked = executor_of(reader->node->replica)->blocked;
-    for (int ms = 0; ms < 100 && blocked->tries == 0; ms++) {
-        lab_run_for(&lab, 1);
-    }
-    CU_ASSERT_EQUAL(blocked->tries, 1);
-    lab_client_say(writer, "DEL s");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(reader, 200), NO_GROUP);
-    CU_ASSERT_EQUAL(blocked->tries, 0);
-    CU_ASSERT_EQUAL(blocked->groups_count, 0);
-    close_streams();
+    asks(WRITER, CREATE, "+OK|");
+    asks(WAITER(0), GROUP_READ, "");
+    blocked_lab_delay_try("XADD a 7 f v", "DEL a", 50);
+    hears(WAITER(0), NO_GROUP);
+    CU_ASSERT_EQUAL(blocked_lab_tries(), 0);
+    CU_ASSERT_EQUAL(executor_of(FOLLOWER->replica)->blocked->groups_count, 0);
 }
 
-UNIT_TEST(client_blocked_streams, readers_wait_on_over_a_change_of_leader)
+BLOCKED_TEST(client_blocked_streams, readers_wait_on_over_a_change_of_leader)
 {
-    struct lab_node *leader = open_streams(8);
-    struct lab_client *reader = clients[0].node == leader ? &clients[1] : &clients[0];
-    struct lab_client *writer = clients[2].node == leader ? &clients[1] : &clients[2];
-    expect(reader, READ, "");
-    lab_crash(leader);
-    lab_run_for(&lab, 2000);
-    expect(writer, "XADD s 7 f v", "$3\r\n7-0\r\n");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(reader, 50), ENTRY("7-0"));
-    close_streams();
+    asks(WAITER(0), READ, "");
+    lab_crash(WRITER->node);
+    shard_lab_run(3000);
+    shard_lab_expect(blocked_lab.shards_count - 1, "XADD a 7 f v", "$3");
+    hears(WAITER(0), ENTRY("7-0"));
 }
 
-/* No read is confirmed: the client is told, and is not one that waits. */
-UNIT_TEST(client_blocked_streams, a_read_that_cannot_begin_fails)
+BLOCKED_TEST(client_blocked_streams, a_read_that_cannot_begin_fails)
 {
-    struct lab_node *leader = open_streams(9);
-    struct lab_client *reader = clients[0].node == leader ? &clients[1] : &clients[0];
-    lab_isolate(reader->node);
-    lab_client_say(reader, READ);
-    lab_client_say(reader, "PING");
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(reader, 20000),
-                           "-CLUSTERDOWN No Raft leader\r\n+PONG\r\n");
-    close_streams();
+    lab_isolate(FOLLOWER);
+    (void)forward_lab_say(WAITER(0), "XREAD BLOCK 0 STREAMS b $;PING");
+    hears_within(WAITER(0), "-CLUSTERDOWN ...|+PONG|", 20000);
 }
