@@ -10,6 +10,7 @@ import urllib.error
 import pytest
 
 from lib.cluster import Client, Cluster, Error, Follower, Node, environment, eventually
+from lib.resp import ReplyError
 
 pytestmark = pytest.mark.one_topology(0, "each test builds the shards that it backs up or restores")
 LATER_MS = int(time.time() + 86400) * 1000
@@ -456,6 +457,18 @@ def test_expiry_times_are_kept_between_different_log_clocks(build):
         back_up(late, restored.directory / "backup.db")
         restore(restored, restored.directory / "backup.db", 1)
         assert contents(restored) == data
+
+
+def test_a_write_whose_record_one_shard_dropped_does_not_run_again_after_a_restore(build):
+    with empty_cluster(build) as shards, empty_cluster(build) as restored:
+        first, second = shards.add_shard() + shards.add_shard()
+        shards.move("7000-16383", 1)
+        assert numbered(first, "b", 1) == numbered(second, "a", 2) == 1
+        second.ask("QUORUM", "FORGET-SESSIONS")
+        back_up(first, restored.directory / "backup.db")
+        restore(restored, restored.directory / "backup.db", 1)
+        with pytest.raises(ReplyError, match="FORGOTTEN"):
+            numbered(restored.running(0), "a", 2)
 
 
 def test_a_stopped_shard_refuses_point_in_time_recovery(original):

@@ -9,6 +9,7 @@
 #include "client/node_commands.h"
 #include "client/transaction.h"
 #include "command/command_slots.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "replica/call/calls.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
@@ -80,9 +81,10 @@ bool routing_refuses_read(const struct executor *executor, struct command_contex
     bool forwards = session != NULL && forward_is_on(session);
     uint32_t slot = HASH_SLOTS;
     read->is_forwarded |= forwards;
-    /* It was taken before this node knew of the other shards. */
-    bool is_partial = forwards && (command_concerns_all_keys(read->command) ||
-                                   read->command->id == COMMAND_CLIENT_SESSION);
+    /* It was taken before this node knew of the other shards, and slots have left since. */
+    bool is_partial =
+        forwards && !keyspace_serves_all(read->keyspace) &&
+        (command_concerns_all_keys(read->command) || read->command->id == COMMAND_CLIENT_SESSION);
     if (!is_partial && shard_identity_rejection(executor->replica) == REJECTION_NONE &&
         !command_slots_find_unserved(read, &slot)) {
         return false;

@@ -111,7 +111,7 @@ UNIT_TEST(forward_membership, a_transaction_for_all_shards_needs_no_reply_from_a
 }
 
 /* A follower that is behind takes the commands as a node without shards does. */
-static const char *ask_unaware_follower(struct lab_client *client, const char *commands)
+static const char *ask_unaware_follower(struct lab_client *client, const char *commands, bool moves)
 {
     const struct lab_options options = {.nodes_count = 3, .seed = 1};
     shard_lab_open(0, 0);
@@ -123,8 +123,10 @@ static const char *ask_unaware_follower(struct lab_client *client, const char *c
     lab_isolate(follower);
     (void)shard_lab_add(&options, shard_lab_leader(0));
     shard_lab_run(300);
-    (void)shard_lab_begin_move(SHARD_LAB_SLOT_A, 1);
-    shard_lab_run_to_phase(0, MOVE_RELEASED);
+    if (moves) {
+        (void)shard_lab_begin_move(SHARD_LAB_SLOT_A, 1);
+        shard_lab_run_to_phase(0, MOVE_RELEASED);
+    }
     (void)forward_lab_say(client, commands);
     lab_network_heal(&first->network);
     shard_lab_run(2000);
@@ -134,6 +136,7 @@ static const char *ask_unaware_follower(struct lab_client *client, const char *c
 UNIT_TEST(forward_membership, a_command_for_all_keys_from_before_a_move_is_not_run_on_one_shard)
 {
     static const char *const cases[][2] = {
+        {"DBSIZE;CLIENT SESSION s", ":2\r\n:1\r\n"}, /* no slot has moved */
         {"FLUSHALL", "-TRYAGAIN"},
         {"SWAPDB 0 1", "-TRYAGAIN"},
         {"DBSIZE", "-TRYAGAIN"},
@@ -143,10 +146,10 @@ UNIT_TEST(forward_membership, a_command_for_all_keys_from_before_a_move_is_not_r
         {"EVAL_RO return(redis.call('dbsize')) 0", "-CROSSSLOT"}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct lab_client client;
-        const char *replies = ask_unaware_follower(&client, cases[i][0]);
+        const char *replies = ask_unaware_follower(&client, cases[i][0], i > 0);
         if (strstr(replies, cases[i][1]) == NULL) {
             printf("%s: %s\n", cases[i][0], replies);
-            CU_FAIL("the command was not refused");
+            CU_FAIL("the reply is wrong");
         }
         forward_lab_expect(&client, "EXISTS a b", ":2");
         lab_client_deinit(&client);
