@@ -76,7 +76,6 @@ def test_http_and_transactions_are_logged(cluster):
     logged(file_of(third), event="admin", via="exec", command="flushall", outcome="done")
 
 
-@pytest.mark.fails_on_shards("the calls of forwarded scripts leave no trace")
 def test_the_calls_of_scripts_are_logged(cluster):
     node, key = cluster.nodes[2], cluster.key_in(0, "ann:")
     node.ask("EVAL", "return redis.call('INCR', KEYS[1])", 1, key)

@@ -452,6 +452,7 @@ def test_large_commands_come_in_parts(rig):
         expect_same(rig, source)
 
 
+@pytest.mark.one_topology(1, "the limit belongs to one Raft group, and three would need nine nodes")
 def test_several_nodes_take_less_in_one_write(rig):
     """With this request-timeout they refuse a write of over 8 MB."""
     pieces = [os.urandom(1 << 20) for _ in range(8)]
@@ -460,8 +461,7 @@ def test_several_nodes_take_less_in_one_write(rig):
     data = rdb(string(b"dumped", value), key(1, b"element", b"\1" + text(value)))
     data += aof([b"SET", b"set", value], [b"RPUSH", b"list", *pieces], *transaction)
     rig.write("input", data)
-    with Cluster(rig.cluster.build, len(rig.cluster.shards), 3, ["--request-timeout=500"],
-                 first_leads=True) as cluster:
+    with Cluster(rig.cluster.build, 1, 3, ["--request-timeout=500"], first_leads=True) as cluster:
         client = cluster.client()
         done = cluster.control("import", str(rig.directory / "input"), "-p", cluster.nodes[1].port)
         assert "1: an element is too large for one write" in done.stdout, done.stdout + done.stderr

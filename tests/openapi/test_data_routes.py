@@ -118,15 +118,14 @@ def test_a_retry_runs_once_on_any_node(nodes):
     nodes[2].ask(422, f"/delete?key={FAR}", headers={"Idempotency-Key": "put"})
 
 
-def test_errors_have_their_status(nodes, shards):
+def test_errors_have_their_status(nodes):
     """http-max-body is 1 MB."""
     node = nodes[0]
     command(node, "RPUSH", FAR, "element")
     node.ask(409, f"/get?key={FAR}&ttl=true")
     assert error_code(node, 409, "INCR", FAR) == "WRONGTYPE"
     command(node, "SETRANGE", FARTHER, "2000000", "x")
-    status, text = (500, b"was executed") if shards == 1 else (400, b"too large")  # docs/http-api.md
-    assert text in node.ask(status, "/cmd", ["GET", FARTHER])
+    assert b"was executed" in node.ask(500, "/cmd", ["GET", FARTHER])
     assert b"was executed" in node.ask(500, "/cmd", ["GETDEL", FARTHER])
     node.ask(404, f"/get?key={FARTHER}")
     command(node, "ACL", "SETUSER", "narrow", "on", ">secret", f"~{FARTHER}", "+@all")
