@@ -14,6 +14,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/forward/forward_events.h"
+#include "client/pubsub/change_batch.h"
 #include "client/pubsub/change_feed.h"
 #include "client/pubsub/fanout.h"
 #include "client/pubsub/notify.h"
@@ -27,9 +28,17 @@
 #include "client/scripting/script_renewals.h"
 #include "client/scripting/trace.h"
 #include "client/shard/questions.h"
+#include "client/shard/survey.h"
 #include "client/stats/client_stats.h"
 #include "client/stats/latency.h"
 #include "client/stats/slow_log.h"
+
+static asked_function *const answering[QUESTION_KINDS] = {
+    [QUESTION_SURVEY] = survey_answer,
+    [QUESTION_CHANGES] = change_batch_answer,
+    [QUESTION_COPIES] = node_wait_answer,
+    [QUESTION_DEBUG] = node_debug_answer,
+};
 
 /* The executor and its parts, in one allocation. */
 struct whole_executor {
@@ -106,7 +115,7 @@ static void init(struct executor *executor, uint64_t seed)
     sentinel_init(executor->sentinel, hash_mix(seed, 6));
     tracking_init(executor->tracking, hash_mix(seed, 5));
     change_feeds_init(executor->feeds);
-    questions_init(executor->questions, hash_mix(seed, 9));
+    questions_init(executor->questions, hash_mix(seed, 9), answering);
     export_init(executor->export);
     slow_log_init(executor->slow_log);
     acl_log_init(executor->acl_log);

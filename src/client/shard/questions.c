@@ -6,9 +6,7 @@
 #include "base/level.h"
 #include "base/mem.h"
 #include "client/executor_internal.h"
-#include "client/pubsub/change_batch.h"
 #include "client/scripting/remote_scripts.h"
-#include "client/shard/survey.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shard_lag.h"
 #include "replica/shard/shard_mail.h"
@@ -36,8 +34,9 @@ struct pending {
     uint8_t body[];
 };
 
-void questions_init(struct questions *questions, uint64_t seed)
+void questions_init(struct questions *questions, uint64_t seed, asked_function *const *functions)
 {
+    questions->functions = functions;
     list_init(&questions->asked);
     questions->serial = (uint32_t)seed; /* answers to an earlier run of this node may still come */
     questions->due_ms = UINT64_MAX;
@@ -218,13 +217,8 @@ static enum asked_outcome serve(struct executor *executor, struct pending *pendi
         replica_is_state_missing(executor->replica)) {
         return ASKED_DROPPED;
     }
-    static asked_function *const functions[QUESTION_KINDS] = {
-        [QUESTION_SURVEY] = survey_answer,
-        [QUESTION_CHANGES] = change_batch_answer,
-        [QUESTION_COPIES] = node_wait_answer,
-        [QUESTION_DEBUG] = node_debug_answer,
-    };
-    enum asked_outcome outcome = functions[pending->kind](executor, &pending->asked, answer);
+    enum asked_outcome outcome =
+        executor->questions->functions[pending->kind](executor, &pending->asked, answer);
     if (outcome == ASKED_ANSWERED) {
         struct buf mail = {0};
         bytes_put_u8(&mail, QUESTION_ANSWER);

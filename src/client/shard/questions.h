@@ -101,7 +101,8 @@ bool asked_has_caught_up(struct executor *executor, struct asked *asked);
 /* ---- A node's questions ---- */
 
 struct questions {
-    struct shard_question **open; /* by the low bits of their IDs; NULL: that place is free */
+    asked_function *const *functions; /* that answer, by kind; static */
+    struct shard_question **open;     /* by the low bits of their IDs; NULL: that place is free */
     uint32_t open_count;
     uint32_t open_capacity;
     struct buf free_places; /* a u32 for each */
@@ -112,7 +113,7 @@ struct questions {
     uint64_t due_ms;
 };
 
-void questions_init(struct questions *questions, uint64_t seed);
+void questions_init(struct questions *questions, uint64_t seed, asked_function *const *functions);
 void questions_deinit(struct questions *questions);
 
 /* At the end of a turn: takes answers, and gives those that are ready. While a command is paused,
