@@ -95,7 +95,8 @@ enum {
     LEVEL_CALIBRATED_STEPS = 5,
     /* Each shard records the identity and generation of every other shard in its log. */
     LEVEL_GENERATIONS = 5,
-    /* Nodes report their long scripts to all shards, and any node can kill them. */
+    /* Nodes report their long scripts to all shards, and any node can kill them or ask for a text.
+     */
     LEVEL_SCRIPT_REPORTS = LEVEL_GENERATIONS,
     /* Shard 0 takes options in calls, and tells cluster clients' changes from plain clients'. */
     LEVEL_DEFINITION_CALLS = LEVEL_GENERATIONS,

@@ -87,6 +87,7 @@ struct session_wait {
     struct definition_request *definition;      /* of a wait for shard 0; owned */
     void (*release)(struct session_wait *wait); /* frees the member of the union; may be NULL */
     bool is_aborted;                            /* WAIT_REPLICAS: by CLIENT UNBLOCK ... ERROR */
+    uint32_t argument;                          /* WAIT_SCRIPT_LOAD: it names the script */
     union {
         struct password_check password;     /* WAIT_PASSWORD */
         struct question_set *questions;     /* WAIT_REPLICAS, WAIT_DEBUG; owned */
@@ -97,7 +98,6 @@ struct session_wait {
         uint64_t round;                     /* WAIT_CHANGES, WAIT_CATCH_UP */
         uint64_t ticket;                    /* WAIT_MEMBERSHIP; 0: the outcome has been collected */
         uint64_t purge;                     /* WAIT_PURGE: the ticket of the host */
-        uint32_t argument;                  /* WAIT_SCRIPT_LOAD: it names the script */
         struct slot_walk slot_walk;         /* WAIT_SLOT_WALK */
         struct shard_request shard_request; /* WAIT_SHARD_REQUEST */
         struct change_merge *merge;         /* WAIT_MERGE; owned; NULL: the catalog is awaited */

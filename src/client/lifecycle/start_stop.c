@@ -28,6 +28,7 @@
 #include "client/scripting/script_renewals.h"
 #include "client/scripting/trace.h"
 #include "client/shard/questions.h"
+#include "client/shard/script_sharing.h"
 #include "client/shard/survey.h"
 #include "client/stats/client_stats.h"
 #include "client/stats/latency.h"
@@ -38,6 +39,7 @@ static asked_function *const answering[QUESTION_KINDS] = {
     [QUESTION_CHANGES] = change_batch_answer,
     [QUESTION_COPIES] = node_wait_answer,
     [QUESTION_DEBUG] = node_debug_answer,
+    [QUESTION_SCRIPT_TEXT] = script_sharing_answer,
 };
 
 /* The executor and its parts, in one allocation. */

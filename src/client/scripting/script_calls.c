@@ -90,7 +90,18 @@ static void note(const struct command_context *call, enum command_moment moment)
 static void ask_node(struct command_context *call)
 {
     enum { CALL_STEPS = 1000 };
-    struct session *session = (struct session *)(uintptr_t)call->client;
+    struct executor *executor = call->executor;
+    struct session stand_in = {
+        .executor = executor, .kind = SESSION_RESP, .is_on_plain_port = true};
+    struct session *session =
+        call->client != NULL ? (struct session *)(uintptr_t)call->client : &stand_in;
+    uint64_t origin = call->client != NULL ? 0 : calls_applied_node(executor->replica);
+    if (origin != 0 && origin != calls_origin(executor->replica).node &&
+        slice_is_word(call->arguments[0], "pubsub")) {
+        reply_error(call->reply, "ERR PUBSUB counts the subscribers of the client's node, and this "
+                                 "script runs on another shard. Call it in a script without keys");
+        return;
+    }
     uint64_t begin_us = executor_clock_us(call->executor);
     const struct reply own = session->reply;
     session->reply = *call->reply;
@@ -109,8 +120,8 @@ void script_calls_listen(struct executor *executor, struct command_context *cont
     executor->call_end_steps = 0;
     context->executor = executor;
     context->note_inner = note;
+    context->ask_node = ask_node;
     if (context->client != NULL) {
-        context->ask_node = ask_node;
         monitor_show_script(context->client, context);
     } else if (context->is_forwarded) {
         bool wants_arguments = false;

@@ -28,8 +28,9 @@ enum question_kind {
     QUESTION_SCRIPT_REPORT,
     QUESTION_SCRIPT_KILL,
     /* Only for shards at LEVEL_GENERATIONS. */
-    QUESTION_COPIES, /* node_wait.c */
-    QUESTION_DEBUG,  /* admin/node_debug_data.c */
+    QUESTION_COPIES,      /* node_wait.c */
+    QUESTION_DEBUG,       /* admin/node_debug_data.c */
+    QUESTION_SCRIPT_TEXT, /* script_sharing.h */
     QUESTION_KINDS,
 };
 

@@ -3,7 +3,63 @@
 
 #include "client/executor_internal.h"
 #include "client/transaction.h"
+#include "command/scripting/script_store.h"
 #include "replica/shard/definitions.h"
+#include "replica/shard/shards.h"
+
+/* ---- Searching the shards ----
+ *
+ * The question is a digest. The answer is a zero byte, and then the script if the shard has it.
+ */
+
+enum asked_outcome script_sharing_answer(struct executor *executor, struct asked *asked,
+                                         struct buf *out)
+{
+    struct slice text;
+    if (!asked_has_caught_up(executor, asked)) {
+        return ASKED_WAITS;
+    }
+    buf_append_byte(out, 0);
+    if (script_store_find(replica_keyspace(executor->replica), asked->body, &text) &&
+        text.size <= DEFINITIONS_EVALUATED_BYTES_MAX) {
+        buf_append_slice(out, text);
+    }
+    return ASKED_ANSWERED;
+}
+
+static bool is_searching(const struct session *session, struct slice digest)
+{
+    struct replica *replica = session->executor->replica;
+    bool is_open = false;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        if (shards_silent_ms(replica, i) > SHARD_SILENT_MS_MAX) {
+            continue;
+        }
+        struct question_set *set = session->wait.questions;
+        struct slice answer = questions_ask(set, i, QUESTION_SCRIPT_TEXT, digest);
+        if (answer.size > 1) {
+            definitions_note_evaluated(replica, slice_of(answer.bytes + 1, answer.size - 1));
+            return false;
+        }
+        is_open |= set->questions[i].id != 0;
+    }
+    return is_open && replica_now_ms(replica) < session->wait.until_ms;
+}
+
+/* False: no shard can be asked. */
+static bool begin_search(struct session *session, uint32_t argument, struct slice digest)
+{
+    enum { SEARCH_MS = 500 };
+    (void)questions_await(session, WAIT_SCRIPT_LOAD,
+                          executor_now_ms(session->executor) + SEARCH_MS);
+    session->wait.argument = argument;
+    if (!is_searching(session, digest)) {
+        session_wait_end(session);
+    }
+    return session_waits(session);
+}
+
+/* ---- Loading ---- */
 
 static void begin_load(struct session *session, uint32_t argument, struct slice text)
 {
@@ -21,15 +77,6 @@ static bool is_loading(struct session *session)
     return outcome == DEFINITION_WAITS;
 }
 
-/* Finds the text that an argument has or names, if other shards may lack it. */
-static bool find_unshared(struct replica *replica, const struct command *command,
-                          struct slice argument, struct slice *text)
-{
-    *text = argument;
-    return command->id == COMMAND_SCRIPT_LOAD ? definitions_want_script(replica, argument)
-                                              : definitions_find_evaluated(replica, argument, text);
-}
-
 /* A cluster client loads its scripts on every shard, so its pipelines need not wait. */
 static bool shares(const struct session *session, const struct command *command)
 {
@@ -42,23 +89,36 @@ static bool shares(const struct session *session, const struct command *command)
 static bool load_scripts(struct session *session, const struct command *command,
                          const struct slice *arguments, uint32_t first, uint32_t end)
 {
+    struct replica *replica = session->executor->replica;
+    uint32_t searched = 0;
     if (session_waits_for(session, WAIT_SCRIPT_LOAD)) {
-        if (is_loading(session)) {
+        bool is_search = session->wait.definition == NULL;
+        if (is_search ? is_searching(session, arguments[session->wait.argument])
+                      : is_loading(session)) {
             return true;
         }
-        first = session->wait.argument + 1;
+        searched = session->wait.argument;
+        first = is_search ? searched : searched + 1;
         session_wait_end(session);
     } else if (session_waits(session) || !shares(session, command)) {
         return false; /* a command that waits for something else has passed already */
     }
     for (uint32_t i = first; i < end; i++) {
-        struct slice text;
-        if (find_unshared(session->executor->replica, command, arguments[i], &text)) {
-            if (session->requests_count == 0) {
-                begin_load(session, i, text);
-            }
-            return true;
+        struct slice text = arguments[i];
+        enum script_presence presence =
+            command->id == COMMAND_SCRIPT_LOAD
+                ? SCRIPT_IS_HERE
+                : definitions_find_evaluated(replica, arguments[i], &text);
+        bool loads = presence == SCRIPT_IS_HERE && definitions_want_script(replica, text);
+        if (!loads && (presence != SCRIPT_IS_UNKNOWN || i == searched)) {
+            continue;
         }
+        if (session->requests_count == 0 && loads) {
+            begin_load(session, i, text);
+        } else if (session->requests_count == 0 && !begin_search(session, i, arguments[i])) {
+            continue;
+        }
+        return true;
     }
     return false;
 }

@@ -2,11 +2,13 @@
  *
  * Before SCRIPT LOAD, and when a command first names such a script by its digest, the node loads
  * the script on all shards. The command is stalled meanwhile. SCRIPT LOAD then runs in this shard's
- * log, so it also works while shard 0 is down.
+ * log, so it also works while shard 0 is down. A node that does not know a digest first asks the
+ * shards.
  */
 #ifndef QUORUM_CLIENT_SHARD_SCRIPT_SHARING_H
 #define QUORUM_CLIENT_SHARD_SCRIPT_SHARING_H
 
+#include "client/shard/questions.h"
 #include "command/command.h"
 
 struct session;
@@ -15,5 +17,9 @@ struct session;
  * script cannot be loaded, the command goes on, and may get NOSCRIPT. */
 bool script_sharing_holds(struct session *session, const struct command *command,
                           const struct slice *arguments, uint32_t arguments_count);
+
+/* Answers a QUESTION_SCRIPT_TEXT. */
+enum asked_outcome script_sharing_answer(struct executor *executor, struct asked *asked,
+                                         struct buf *out);
 
 #endif

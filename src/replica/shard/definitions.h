@@ -49,13 +49,19 @@ bool definitions_take_new_default(struct replica *replica);
 /* Whether SCRIPT LOAD of this text should go to shard 0. Otherwise this shard's log takes it. */
 bool definitions_want_script(const struct replica *replica, struct slice text);
 
-/* A plain client of this node has sent this script with EVAL. SCRIPT FLUSH forgets it. */
+/* A plain client has sent this script with EVAL. The node keeps it unless it is too long. SCRIPT
+ * FLUSH forgets it. */
+enum { DEFINITIONS_EVALUATED_BYTES_MAX = 256 * 1024 };
 void definitions_note_evaluated(struct replica *replica, struct slice text);
 
-/* Finds a script that came to this node or its shard with EVAL, and that SCRIPT LOAD should now
- * take to shard 0. The text is borrowed until the next command. */
-MUST_CHECK bool definitions_find_evaluated(struct replica *replica, struct slice digest,
-                                           struct slice *text);
+enum script_presence {
+    SCRIPT_IS_SETTLED, /* SCRIPT LOAD has brought it, or the digest is malformed */
+    SCRIPT_IS_HERE,    /* it came to this node or its shard with EVAL */
+    SCRIPT_IS_UNKNOWN,
+};
+/* Sets the text for SCRIPT_IS_HERE. It is borrowed until the next command. */
+enum script_presence definitions_find_evaluated(struct replica *replica, struct slice digest,
+                                                struct slice *text);
 
 /* ---- Requests ---- */
 

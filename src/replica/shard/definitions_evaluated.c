@@ -9,14 +9,12 @@
 #include "command/scripting/script_store.h"
 #include "script/digest.h"
 
-enum { SCRIPT_BYTES_MAX = 256 * 1024 };
-
 void definitions_note_evaluated(struct replica *replica, struct slice text)
 {
     struct definitions *definitions = replica->shards->definitions;
     char digest[SCRIPT_DIGEST_BYTES];
     struct slice known;
-    if (text.size > SCRIPT_BYTES_MAX) {
+    if (text.size > DEFINITIONS_EVALUATED_BYTES_MAX) {
         return;
     }
     if (definitions->evaluated == NULL) {
@@ -28,18 +26,21 @@ void definitions_note_evaluated(struct replica *replica, struct slice text)
     }
 }
 
-bool definitions_find_evaluated(struct replica *replica, struct slice digest, struct slice *text)
+enum script_presence definitions_find_evaluated(struct replica *replica, struct slice digest,
+                                                struct slice *text)
 {
     struct keyspace *evaluated = replica->shards->definitions->evaluated;
     char folded[SCRIPT_DIGEST_BYTES];
     if (digest.size != SCRIPT_DIGEST_BYTES) {
-        return false;
+        return SCRIPT_IS_SETTLED;
     }
     script_digest_fold(digest.bytes, folded);
-    return !definitions_have_script(replica, folded) &&
-           (script_store_find(replica->keyspace, digest, text) ||
-            (evaluated != NULL && script_store_find(evaluated, digest, text))) &&
-           definitions_want_script(replica, *text);
+    if (definitions_have_script(replica, folded)) {
+        return SCRIPT_IS_SETTLED;
+    }
+    bool is_here = script_store_find(replica->keyspace, digest, text) ||
+                   (evaluated != NULL && script_store_find(evaluated, digest, text));
+    return is_here ? SCRIPT_IS_HERE : SCRIPT_IS_UNKNOWN;
 }
 
 void definitions_forget_evaluated(struct definitions *definitions)

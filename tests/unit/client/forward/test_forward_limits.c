@@ -136,6 +136,35 @@ UNIT_TEST(forward_limits, a_script_that_a_session_or_a_transaction_loads_runs_on
     shard_lab_close();
 }
 
+UNIT_TEST(forward_limits, every_node_finds_the_script_of_an_eval)
+{
+    forward_lab_open(1);
+    forward_lab_expect(shard_lab_client(0), "SCRIPT EXISTS " SEVEN ";EVAL return(7) 1 a",
+                       "*1 :0 :7");
+    forward_lab_expect(shard_lab_client(1), "INCR b;EVALSHA " SEVEN " 1 b", ":1 :7");
+    forward_lab_expect(shard_lab_client(2), "SCRIPT FLUSH", "+OK");
+    shard_lab_expect(1, "EVALSHA " SEVEN " 1 a", "-NOSCRIPT");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_limits, a_script_may_ask_about_its_node)
+{
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    expect_part(client, "EVAL return(redis.call('INFO')) 1 a", "redis_mode:standalone");
+    expect_part(client, "EVAL_RO return(redis.call('INFO')) 1 a", "redis_mode:standalone");
+    expect_part(client, "EVAL return(redis.call('INFO')) 2 a c", "redis_mode:standalone");
+    shard_lab_expect(0, "EVAL return(redis.call('LASTSAVE')) 1 a", ":");
+    shard_lab_expect(0, "EVAL return(redis.call('SLOWLOG','GET')) 1 a", "*");
+    shard_lab_expect(0, "EVAL return(redis.call('MEMORY','STATS')) 1 a", "*");
+    shard_lab_expect(0, "EVAL return(redis.call('MEMORY','DOCTOR')) 1 a", "$");
+    shard_lab_expect(0, "EVAL return(redis.call('PUBSUB','NUMSUB','x')) 0", "*2");
+    shard_lab_expect(0, "EVAL return(redis.call('PUBSUB','CHANNELS')) 0", "*0");
+    shard_lab_expect(0, "EVAL return(redis.call('PUBSUB','NUMPAT')) 0", ":0");
+    shard_lab_expect(0, "EVAL return(redis.call('PUBSUB','NUMPAT')) 1 a", "-ERR PUBSUB counts");
+    forward_lab_close();
+}
+
 UNIT_TEST(forward_limits, scripts_are_shared_again_as_soon_as_shard_0_is_back)
 {
     forward_lab_open(1);
