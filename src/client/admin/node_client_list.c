@@ -2,7 +2,7 @@
 #include "base/number.h"
 #include "base/quote.h"
 #include "client/auth/identity.h"
-#include "client/blocking/blocked.h"
+#include "client/blocking/blocked_client.h"
 #include "client/client_memory.h"
 #include "client/client_pause.h"
 #include "client/node_commands.h"
@@ -25,7 +25,8 @@ static void describe_flags(const struct session *session, char out[FLAGS_BYTES])
         {export_is_client(session), 'S'},
         {session->transaction->is_open, 'x'},
         {pubsub_listens(session), 'P'},
-        {blocked_is_parked(session) || session_waits(session) || client_pause_is_holding(session),
+        {blocked_has_places(session->blocked) || session_waits(session) ||
+             client_pause_is_holding(session),
          'b'},
         {session->tracking->is_on, 't'},
         {session->tracking->is_redirect_broken, 'R'},

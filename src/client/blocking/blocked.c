@@ -247,7 +247,7 @@ void blocked_leave(struct session *session)
 
 bool blocked_is_parked(const struct session *session)
 {
-    return session->blocked != NULL && session->blocked->places != NULL;
+    return blocked_has_places(session->blocked);
 }
 
 void blocked_finish(struct blocked_client *client)

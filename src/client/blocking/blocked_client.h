@@ -56,6 +56,12 @@ struct blocked_client {
 
 #define BLOCKED_NO_TIMER UINT32_MAX
 
+/* blocked_is_parked for a session's client, which may be NULL. */
+static inline bool blocked_has_places(const struct blocked_client *client)
+{
+    return client != NULL && client->places != NULL;
+}
+
 /* Copies arguments and their bytes into one allocation. */
 struct slice *blocked_copy_arguments(const struct slice *arguments, uint32_t count);
 

@@ -16,14 +16,6 @@ static bool has_run(const struct completion *done)
     return done->state == REQUEST_RAN || done->state == REQUEST_REPEATED;
 }
 
-struct slice request_reply(const struct completion *done)
-{
-    struct slice replies = buf_slice(done->run->reply->out);
-    return replies.size <= done->reply_start
-               ? slice_of(NULL, 0)
-               : slice_of(replies.bytes + done->reply_start, replies.size - done->reply_start);
-}
-
 /* EXEC's other arguments are ours. */
 static uint32_t count_shown_arguments(const struct command_context *run)
 {

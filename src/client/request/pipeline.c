@@ -78,12 +78,6 @@ bool pipeline_inspects_session(const struct command *command)
     return command->id == COMMAND_CLIENT_INFO || command->id == COMMAND_CLIENT_LIST;
 }
 
-bool pipeline_changes_users(const struct command *command)
-{
-    return command->id == COMMAND_ACL_SETUSER || command->id == COMMAND_ACL_DELUSER ||
-           command->id == COMMAND_QUORUM_USERS;
-}
-
 /* ---- Replies that are known ---- */
 
 static void finish(struct session *session, const struct request *request,

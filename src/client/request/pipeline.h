@@ -30,7 +30,11 @@ bool pipeline_awaits_database(const struct session *session);
 bool pipeline_inspects_session(const struct command *command);
 
 /* Whether a write may change the permissions of its own client. */
-bool pipeline_changes_users(const struct command *command);
+static inline bool pipeline_changes_users(const struct command *command)
+{
+    return command->id == COMMAND_ACL_SETUSER || command->id == COMMAND_ACL_DELUSER ||
+           command->id == COMMAND_QUORUM_USERS;
+}
 
 /* Takes a request for which request_has_reply holds. Its reply is in the output from start on, and
  * moves to the queue if earlier requests are unanswered. */

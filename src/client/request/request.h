@@ -69,7 +69,13 @@ struct completion {
 };
 
 /* The bytes of the reply. */
-struct slice request_reply(const struct completion *completion);
+static inline struct slice request_reply(const struct completion *done)
+{
+    struct slice replies = buf_slice(done->run->reply->out);
+    return replies.size <= done->reply_start
+               ? slice_of(NULL, 0)
+               : slice_of(replies.bytes + done->reply_start, replies.size - done->reply_start);
+}
 
 /* Completes the session's oldest request: statistics, MONITOR, ACL LOG, the slow log, the audit
  * log, blocking, the connection's state, silence and the output limit. Returns false if the client
