@@ -198,6 +198,9 @@ void call_answers_expire(struct replica *replica)
 
 static struct buf take_large(struct buf *replies, size_t size)
 {
+    if (replies->head > 0) { /* reply_bulk_end may leave a gap before the first reply */
+        memmove(replies->bytes, replies->bytes + replies->head, size);
+    }
     const struct buf large = {mem_realloc(replies->bytes, size), 0, size, size};
     buf_init(replies);
     return large;
