@@ -13,18 +13,6 @@
 #include "replica/apply/run.h"
 #include "wire/reply_reader.h"
 
-/* The error of a refused item says whether a shard has judged the command. */
-static enum request_state state_of(const struct forward_item *item, struct slice reply)
-{
-    static const enum request_state states[] = {[ITEM_RAN] = REQUEST_RAN,
-                                                [ITEM_REPEATED] = REQUEST_REPEATED,
-                                                [ITEM_REFUSED] = REQUEST_REFUSED,
-                                                [ITEM_UNKNOWN] = REQUEST_UNKNOWN,
-                                                [ITEM_WAITED] = REQUEST_WAITED};
-    bool has_timed_out = reply_is_error(reply, "CLUSTERDOWN") || reply_is_error(reply, "TRYAGAIN");
-    return item->state == ITEM_REFUSED && has_timed_out ? REQUEST_NOT_RUN : states[item->state];
-}
-
 static bool is_array(struct slice reply)
 {
     return reply.bytes[0] == '*' && !reply_is_null(reply);
@@ -32,7 +20,7 @@ static bool is_array(struct slice reply)
 
 static enum earlier_run earlier_run_of(const struct forward_item *item, struct slice reply)
 {
-    if (item->state != ITEM_REPEATED) {
+    if (item->state != REQUEST_REPEATED) {
         return EARLIER_RUN_OTHER;
     }
     return reply_is_error(reply, "FORGOTTEN")                 ? EARLIER_RUN_FORGOTTEN
@@ -112,8 +100,8 @@ static struct completion completion_of(const struct session *session,
 {
     /* After FORGOTTEN, the session's next write may have been done before too. */
     bool is_new =
-        item->state == ITEM_RAN && item->number != 0 && !reply_is_error(reply, "FORGOTTEN");
-    return (struct completion){.state = state_of(item, reply),
+        item->state == REQUEST_RAN && item->number != 0 && !reply_is_error(reply, "FORGOTTEN");
+    return (struct completion){.state = item->state,
                                .transport = TRANSPORT_CALLS,
                                .waiter = &item->waiter,
                                .reply_start = buf_size(&session->output),
@@ -160,7 +148,7 @@ static bool deliver_oldest(struct session *session)
     }
     if (!complete(session, &run, reply, done)) {
         forwarding->is_parked = blocked_is_parked(session);
-        item->state = ITEM_WAITS;
+        item->state = REQUEST_PENDING;
         item->was_shown = true;
         return false;
     }
@@ -179,7 +167,7 @@ void forward_deliver(struct session *session)
 {
     struct forwarding *forwarding = session->forwarding;
     bool has_answered = false;
-    while (forwarding->count > 0 && forward_item_at(forwarding, 0)->state != ITEM_WAITS &&
+    while (forwarding->count > 0 && forward_item_at(forwarding, 0)->state != REQUEST_PENDING &&
            !(has_answered && forward_output_is_full(session)) && deliver_oldest(session)) {
         buf_consume(&forwarding->items, forward_item_size(forward_item_at(forwarding, 0)));
         buf_clear(&forwarding->again);

@@ -6,7 +6,6 @@
 #include "client/forward/forward_events.h"
 #include "client/node_commands.h"
 #include "client/numbering.h"
-#include "client/request/pipeline.h"
 #include "client/request/request.h"
 #include "client/scripting/script_debug.h"
 #include "client/transaction.h"
@@ -130,7 +129,6 @@ void forward_push(struct session *session, const struct admitted *given,
         logged.number = numbering_given(session);
     }
     logged.database |= forward_is_wanted(session) ? 0 : BATCH_IS_FOR_SHARD;
-    session->changes_users |= pipeline_changes_users(command);
     enqueue(session, item, &logged);
     session_push_write(session);
     session->is_unsettled |=
@@ -179,18 +177,18 @@ const struct command *forward_next_part(struct executor *executor, struct bytes_
                              part->count);
 }
 
-void forward_item_end(struct forwarding *forwarding, size_t at, enum item_state state,
+void forward_item_end(struct forwarding *forwarding, size_t at, enum request_state state,
                       size_t reply_at)
 {
     struct forward_item *item = forward_item_at(forwarding, at);
-    ASSERT(item->state == ITEM_WAITS);
+    ASSERT(item->state == REQUEST_PENDING);
     item->state = state;
     item->reply_at = reply_at;
     item->reply_size = buf_size(&forwarding->replies) - reply_at;
     forwarding->done_count++;
 }
 
-void forward_item_fail(struct forwarding *forwarding, size_t at, enum item_state state,
+void forward_item_fail(struct forwarding *forwarding, size_t at, enum request_state state,
                        const char *error)
 {
     size_t reply_at = buf_size(&forwarding->replies);
@@ -230,7 +228,7 @@ void forward_end_wait(struct session *session, struct slice reply)
     struct forwarding *forwarding = session->forwarding;
     size_t reply_at = buf_size(&forwarding->replies);
     buf_append_slice(&forwarding->replies, reply);
-    forward_item_end(forwarding, 0, ITEM_WAITED, reply_at);
+    forward_item_end(forwarding, 0, REQUEST_WAITED, reply_at);
     end_parking(session);
 }
 

@@ -4,6 +4,7 @@
 
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
+#include "client/request/request.h"
 #include "client/stats/slow_log.h"
 #include "command/stream/stream_read.h"
 #include "replica/call/calls.h"
@@ -12,15 +13,6 @@
 enum { RUN_SPREAD_COMMANDS_MAX = 32, FORWARD_KEEP_BYTES = 16 * 1024 };
 
 /* ---- The queue ---- */
-
-enum item_state {
-    ITEM_WAITS,
-    ITEM_RAN,
-    ITEM_REPEATED, /* a numbered write that has the answer of its earlier run */
-    ITEM_REFUSED,  /* it has not run, and never will */
-    ITEM_UNKNOWN,
-    ITEM_WAITED, /* forward_end_wait has given the reply */
-};
 
 /* It is followed by its command, as batch_put_command_with writes it. */
 struct forward_item {
@@ -34,7 +26,7 @@ struct forward_item {
     bool is_unconfirmed; /* as its client's login was, which ends with the connection */
     bool was_shown;      /* at the first try of a command that blocks */
 
-    enum item_state state;
+    enum request_state state;
     size_t reply_at; /* in forwarding.replies */
     size_t reply_size;
     uint64_t token;
@@ -67,9 +59,9 @@ const struct command_arguments *forward_decode(struct executor *executor, struct
 const struct command *forward_next_part(struct executor *executor, struct bytes_reader *parts);
 
 /* An item has ended. Its reply is what forwarding.replies has from reply_at on. */
-void forward_item_end(struct forwarding *forwarding, size_t at, enum item_state state,
+void forward_item_end(struct forwarding *forwarding, size_t at, enum request_state state,
                       size_t reply_at);
-void forward_item_fail(struct forwarding *forwarding, size_t at, enum item_state state,
+void forward_item_fail(struct forwarding *forwarding, size_t at, enum request_state state,
                        const char *error);
 
 /* Whether the next reply and the next run wait until the client has read its output. */
@@ -334,7 +326,7 @@ void run_end_pipeline(struct run *run);
 /* Makes run.reply from the steps, for the one item. False: replies are missing. */
 MUST_CHECK bool run_make_reply(struct run *run);
 /* Ends that item with run.reply. */
-void run_end_item(struct run *run, enum item_state state);
+void run_end_item(struct run *run, enum request_state state);
 /* Ends all items, or refuses the run, because a call has not succeeded. */
 void run_end_by(struct run *run, const struct call_answer *answer, uint32_t shard);
 

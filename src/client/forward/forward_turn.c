@@ -96,7 +96,7 @@ static void time_out(const struct run *run)
                        run->refusing_shard);
     }
     run->session->executor->forwarder->figures.timeouts++;
-    forward_item_fail(run->session->forwarding, 0, ITEM_REFUSED, error);
+    forward_item_fail(run->session->forwarding, 0, REQUEST_NOT_RUN, error);
 }
 
 static void note_conflict(const struct run *run, uint64_t now_ms)
@@ -185,7 +185,7 @@ static void trim_replies(struct forwarding *forwarding)
     for (size_t at = 0, left = forwarding->done_count; left > 0;
          at += forward_item_size(forward_item_at(forwarding, at))) {
         const struct forward_item *item = forward_item_at(forwarding, at);
-        if (item->state != ITEM_WAITS) {
+        if (item->state != REQUEST_PENDING) {
             end = max_u64(end, item->reply_at + item->reply_size);
             left--;
         }
@@ -207,7 +207,7 @@ static void end_run(struct run *run)
     if (run->is_over_budget) {
         note_budget(run);
     }
-    if (run->refusal != CALL_DONE && forward_item_at(forwarding, 0)->state == ITEM_WAITS) {
+    if (run->refusal != CALL_DONE && forward_item_at(forwarding, 0)->state == REQUEST_PENDING) {
         delay_ms = follow_refusal(run);
     } else if (run->refusal == CALL_DONE && forwarding->tries.count == 1) {
         forwarding->run_limit =
@@ -259,8 +259,8 @@ static bool gives_way(struct session *session)
 static void refuse_unconfirmed(struct session *session)
 {
     const struct forward_item *item = forward_item_at(session->forwarding, 0);
-    if (item->is_unconfirmed && item->state == ITEM_WAITS && login_falls_short(session)) {
-        forward_item_fail(session->forwarding, 0, ITEM_REFUSED,
+    if (item->is_unconfirmed && item->state == REQUEST_PENDING && login_falls_short(session)) {
+        forward_item_fail(session->forwarding, 0, REQUEST_REFUSED,
                           executor_explain_refusal(session->executor));
     }
 }
@@ -280,7 +280,7 @@ static void start_run(struct session *session)
         return;
     }
     refuse_unconfirmed(session);
-    if (forward_item_at(forwarding, 0)->state != ITEM_WAITS) {
+    if (forward_item_at(forwarding, 0)->state != REQUEST_PENDING) {
         forward_deliver(session);
         go_on(session, 0);
         return;
@@ -299,7 +299,7 @@ static void start_run(struct session *session)
     if (run->form != RUN_DIRECT && forwarding->tries.since_us == 0) {
         forwarding->tries.since_us = executor_clock_us(executor);
     }
-    if (run->refusal == CALL_DONE && forward_item_at(forwarding, 0)->state == ITEM_WAITS) {
+    if (run->refusal == CALL_DONE && forward_item_at(forwarding, 0)->state == REQUEST_PENDING) {
         executor->forwarder->figures.queued += run->queues;
         run_start(run);
     } else {

@@ -29,7 +29,7 @@ bool run_define_waits(struct run *run)
     struct forwarding *forwarding = run->session->forwarding;
     struct forward_item *item = forward_item_at(forwarding, 0);
     if (run->change == NULL && run->changes_definitions &&
-        (item->state == ITEM_RAN || item->state == ITEM_REPEATED)) {
+        (item->state == REQUEST_RAN || item->state == REQUEST_REPEATED)) {
         run->change = definitions_begin_wait(
             run->replica,
             slice_of(buf_slice(&forwarding->replies).bytes + item->reply_at, item->reply_size),
@@ -42,12 +42,12 @@ bool run_define_waits(struct run *run)
     enum definition_outcome outcome =
         definitions_hear(run->replica, run->change, &(struct reply){.out = &forwarding->replies});
     run->phase = PHASE_SPREAD;
-    if (outcome != DEFINITION_WAITS && item->state == ITEM_WAITS) {
+    if (outcome != DEFINITION_WAITS && item->state == REQUEST_PENDING) {
         item->token = run->session->answered_index;
         forward_item_end(forwarding, 0,
-                         outcome == DEFINITION_NOT_DONE  ? ITEM_REFUSED
-                         : outcome == DEFINITION_UNKNOWN ? ITEM_UNKNOWN
-                                                         : ITEM_RAN,
+                         outcome == DEFINITION_NOT_DONE  ? REQUEST_NOT_RUN
+                         : outcome == DEFINITION_UNKNOWN ? REQUEST_UNKNOWN
+                                                         : REQUEST_RAN,
                          reply_at);
     } else if (outcome == DEFINITION_PARTLY && !run->is_exec) { /* EXEC keeps its other replies */
         item->reply_at = reply_at;

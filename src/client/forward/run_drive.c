@@ -124,7 +124,7 @@ static bool take_replies(struct run *run, struct share *share, const struct call
 static void conclude(struct run *run)
 {
     if (!run->has_number) {
-        run_end_item(run, ITEM_RAN);
+        run_end_item(run, REQUEST_RAN);
         return;
     }
     struct share *home = run->shares[0];
@@ -174,7 +174,7 @@ static void complete(struct run *run)
             return;
         }
     }
-    run_end_item(run, ITEM_RAN);
+    run_end_item(run, REQUEST_RAN);
 }
 
 static bool cover_all_slots(const struct run *run)
@@ -566,10 +566,10 @@ void run_note_answer(struct run *run)
             return;
         }
         run->token = calls_answer(run->decision)->token;
-        run_end_item(run, ITEM_RAN);
+        run_end_item(run, REQUEST_RAN);
         return;
     case PHASE_KEEP:
-        run_end_item(run, ITEM_RAN);
+        run_end_item(run, REQUEST_RAN);
         return;
     case PHASE_SPREAD:
     case PHASE_OVER:

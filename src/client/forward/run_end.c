@@ -26,7 +26,7 @@ static void note_missing_reply(const struct run *run, size_t at)
     run->session->reply.is_cut |= run->is_cut && !item->waiter.is_silent && !item->is_own;
 }
 
-static void end_item(const struct run *run, size_t at, enum item_state state, size_t reply_at,
+static void end_item(const struct run *run, size_t at, enum request_state state, size_t reply_at,
                      const struct share *share)
 {
     struct forwarding *forwarding = forwarding_of(run);
@@ -58,10 +58,10 @@ static void end_unknown(const struct run *run, size_t at, const char *error)
     struct forwarding *forwarding = forwarding_of(run);
     note_missing_reply(run, at);
     if (forward_item_at(forwarding, at)->command->class == COMMAND_CLASS_READ) {
-        forward_item_fail(forwarding, at, ITEM_REFUSED,
+        forward_item_fail(forwarding, at, REQUEST_NOT_RUN,
                           "CLUSTERDOWN a shard has not answered within request-timeout. Try again");
     } else {
-        forward_item_fail(forwarding, at, ITEM_UNKNOWN, error);
+        forward_item_fail(forwarding, at, REQUEST_UNKNOWN, error);
     }
 }
 
@@ -74,7 +74,7 @@ static void refuse_item(const struct run *run, size_t at, struct slice error)
         error = slice_of(error.bytes + 1, error.size - 1);
     }
     buf_append_slice(&forwarding->replies, error);
-    forward_item_end(forwarding, at, ITEM_REFUSED, reply_at);
+    forward_item_end(forwarding, at, REQUEST_REFUSED, reply_at);
 }
 
 /* A shard has refused the run, for example for lack of memory. That certainly holds for the oldest
@@ -118,7 +118,7 @@ static void refuse_run(struct run *run, const struct call_answer *answer, uint32
         run_refuse(run, CALL_REFUSED, shard);
     } else {
         note_missing_reply(run, 0);
-        forward_item_fail(forwarding_of(run), 0, ITEM_REFUSED, CALL_ERROR_CUT);
+        forward_item_fail(forwarding_of(run), 0, REQUEST_REFUSED, CALL_ERROR_CUT);
     }
 }
 
@@ -128,7 +128,7 @@ void run_end_by(struct run *run, const struct call_answer *answer, uint32_t shar
     if (answer->outcome == CALL_REPEATED) {
         buf_append_slice(run_begin_reply(run).out, answer->replies);
         run->token = answer->token;
-        run_end_item(run, ITEM_REPEATED);
+        run_end_item(run, REQUEST_REPEATED);
     } else if (is_in_doubt(run, answer)) {
         for (uint32_t i = 0; i < (run->is_pipeline ? run_steps_count(run) : 1); i++) {
             end_unknown(run, run->is_pipeline ? run_step_at(run, i)->item : 0, ERROR_UNKNOWN);
@@ -161,7 +161,7 @@ void run_end_pipeline(struct run *run)
         struct share *share = run->shares[run->tape.bytes[step->tape_at]];
         size_t reply_at = buf_size(&forwarding->replies);
         if (run_merge(run, step, &reply)) {
-            end_item(run, step->item, ITEM_RAN, reply_at, share);
+            end_item(run, step->item, REQUEST_RAN, reply_at, share);
         } else if (has_committed(run, share)) {
             share->replies = slice_of(NULL, 0);
             end_unknown(run, step->item, ERROR_NO_REPLY);
@@ -211,7 +211,7 @@ static void keep_watches(struct run *run)
     }
 }
 
-void run_end_item(struct run *run, enum item_state state)
+void run_end_item(struct run *run, enum request_state state)
 {
     struct forwarding *forwarding = forwarding_of(run);
     run->phase = PHASE_OVER;

@@ -195,7 +195,7 @@ static void cut_pipeline(struct run *run, uint32_t first_shard, struct cut *cut)
          at < buf_size(&forwarding->items) && cut->count < PIPELINE_COMMANDS_MAX;
          at += forward_item_size(item)) {
         item = forward_item_at(forwarding, at);
-        if (item->state != ITEM_WAITS) {
+        if (item->state != REQUEST_PENDING) {
             continue;
         }
         bytes += item->bytes;
@@ -473,7 +473,7 @@ static void plan_alone(struct run *run)
     } else if (!item->is_own &&
                !login_allows_now(run->session, command_as_named(command, arguments->slices),
                                  arguments->slices, arguments->count, refusal)) {
-        forward_item_fail(forwarding, 0, ITEM_REFUSED, refusal);
+        forward_item_fail(forwarding, 0, REQUEST_REFUSED, refusal);
     } else if (command->id == COMMAND_WATCH) {
         plan_watch(run, arguments);
     } else {
@@ -501,7 +501,7 @@ static void meet_long_script(struct run *run, uint32_t shard)
     const struct forward_item *item = forward_item_at(forwarding, 0);
     const struct remote_script *script = remote_scripts_of_shard(executor, shard);
     if (script == NULL || shard == shards_state(run->replica)->number ||
-        run->refusal != CALL_DONE || item->state != ITEM_WAITS) {
+        run->refusal != CALL_DONE || item->state != REQUEST_PENDING) {
         return;
     }
     if (remote_script_is_busy(executor, script) && !item->was_shown &&
@@ -531,7 +531,7 @@ void run_plan(struct run *run)
         plan_pipeline(run, place);
     }
     if (size_of_shares(run) > CALL_BYTES_MAX) {
-        forward_item_fail(run->session->forwarding, 0, ITEM_REFUSED, ERROR_TOO_LARGE);
+        forward_item_fail(run->session->forwarding, 0, REQUEST_REFUSED, ERROR_TOO_LARGE);
     }
     /* Locks would hold up the healthy shards for nothing. */
     for (uint32_t i = 0; i < run->shares_count; i++) {

@@ -14,6 +14,7 @@
 #include "client/request/checks.h"
 #include "client/request/direct.h"
 #include "client/request/node.h"
+#include "client/request/pipeline.h"
 #include "client/scripting/resting.h"
 #include "client/scripting/script_debug.h"
 #include "client/shard/script_sharing.h"
@@ -108,6 +109,7 @@ static enum execute_result execute(struct session *session, const struct admitte
         return node_execute(session, admitted);
     }
     const struct waiter waiter = take_waiter(session, admitted);
+    session->changes_users |= pipeline_changes_users(admitted->command);
     if (transport == TRANSPORT_DIRECT) {
         direct_execute(session, admitted, &waiter);
     } else {

@@ -8,7 +8,6 @@
 #include "client/numbering.h"
 #include "client/request/answer_index.h"
 #include "client/request/checks.h"
-#include "client/request/pipeline.h"
 #include "client/request/readers.h"
 #include "client/request/refusal.h"
 #include "client/request/reply_weight.h"
@@ -136,7 +135,6 @@ static void send_to_log(struct session *session, const struct admitted *admitted
                                         .user = login_given(session),
                                         .number = numbering_given(session)};
     session->write_batch = replica_write(replica, waiter, &given);
-    session->changes_users |= pipeline_changes_users(command);
 }
 
 static void queue_read(struct session *session, const struct admitted *read,

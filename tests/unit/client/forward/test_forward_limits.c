@@ -105,10 +105,10 @@ UNIT_TEST(forward_limits, wait_counts_the_copies_in_the_shards_that_were_written
     shard_lab_close();
 }
 
-UNIT_TEST(forward_limits, a_transaction_cannot_change_the_protocol)
+UNIT_TEST(forward_limits, a_transaction_changes_the_protocol_only_if_hello_cannot_fail)
 {
     forward_lab_open(1);
-    expect_part(shard_lab_client(0), "MULTI;HELLO 3;HGETALL a;EXEC", "-EXECABORT");
+    expect_part(shard_lab_client(0), "MULTI;HELLO 3 AUTH u p;HGETALL a;EXEC", "-EXECABORT");
     expect_part(shard_lab_client(0), "MULTI;HELLO 2;HGETALL a;EXEC", "standalone");
     shard_lab_close();
 }
