@@ -83,7 +83,7 @@ static void put_denial(struct buf *out, const struct acl_denial *denial)
 static void put_shortened(struct buf *out, const struct command_context *call)
 {
     struct buf texts[SHORT_ARGUMENTS_MAX] = {{0}};
-    struct slice words[SHORT_ARGUMENTS_MAX];
+    struct slice words[SHORT_ARGUMENTS_MAX] = {{0}};
     uint32_t count = (uint32_t)min_u64(call->arguments_count, SHORT_ARGUMENTS_MAX);
     for (uint32_t i = 0; i < count; i++) {
         size_t size = call->arguments[i].size;
