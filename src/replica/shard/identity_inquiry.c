@@ -199,6 +199,20 @@ static bool is_expected(const struct replica *replica, struct bytes_reader *read
     return 2 * listed > configuration->members_count;
 }
 
+/* The other shards write only to the addresses that they know, and the leader may have another. */
+static void relay_to_members(struct replica *replica, const struct shard_message *message)
+{
+    const struct raft_configuration *configuration = replica_configuration(replica);
+    if (message->hops > 0 || !shard_send_begin_relay(replica, message)) {
+        return;
+    }
+    for (uint32_t i = 0; i < configuration->members_count; i++) {
+        if (configuration->members[i].id != replica->self) {
+            shard_send_to(replica, configuration->members[i].raft_address);
+        }
+    }
+}
+
 void identity_receive_answer(struct replica *replica, const struct shard_message *message)
 {
     struct shard_identity *identity = &replica->shards->identity;
@@ -213,6 +227,7 @@ void identity_receive_answer(struct replica *replica, const struct shard_message
         }
     } else if (may_be_wiped(replica) && is_expected(replica, &reader)) {
         identity->expecting_cluster = message->cluster;
+        relay_to_members(replica, message);
     }
     identity_review(replica);
 }

@@ -223,7 +223,7 @@ UNIT_TEST(replica_applied_replies, the_effort_of_a_damaged_entry_is_that_of_its_
     struct buf commands = {0};
     struct buf payload = {0};
     open_at(0);
-    const struct effort_state state = {lone->keyspace, lone->scripts};
+    const struct effort_state state = {lone->keyspace, lone->scripts, false};
     lone_put_command(&commands, "SET a 1", NULL);
     uint64_t index = lone_append_command(buf_slice(&commands));
     uint64_t effort =

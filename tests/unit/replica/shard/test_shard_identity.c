@@ -295,6 +295,24 @@ UNIT_TEST(shard_identity, two_wiped_shards_do_not_serve_as_a_new_cluster)
     shard_lab_close();
 }
 
+UNIT_TEST(shard_identity, a_wiped_shard_stops_although_the_others_do_not_know_its_leader)
+{
+    open_shards(2);
+    struct lab *lab = shard_lab.labs[0];
+    stop(1);
+    stop(2);
+    lab->options.nodes_count = lab->options.members_count = 3;
+    lab_copy_wipe(lab);
+    for (uint32_t i = 0; i < 50 && shard_lab_leader(0) != &lab->nodes[2]; i++) {
+        lab_crash(shard_lab_leader(0));
+        start(0);
+    }
+    CU_ASSERT_PTR_EQUAL_FATAL(shard_lab_leader(0), &lab->nodes[2]);
+    start(1);
+    expect_on(&lab->nodes[2], "SET a 1", LOST_DATA);
+    shard_lab_close();
+}
+
 UNIT_TEST(shard_identity, one_reused_address_does_not_stop_another_cluster)
 {
     open_shards(1);
