@@ -72,8 +72,14 @@ static void on_cluster_found(struct peer_net *net)
     (void)net;
 }
 
-static const struct peer_receiver receiver = {is_there,     on_message, on_number,
-                                              on_connected, on_number,  on_cluster_found};
+static void on_shard_part(struct peer_net *net, struct slice begin)
+{
+    (void)net;
+    (void)begin;
+}
+
+static const struct peer_receiver receiver = {
+    is_there, on_message, on_number, on_connected, on_number, on_cluster_found, on_shard_part};
 
 /* The link does not dial: it is handed its connections. */
 static void rest(void)

@@ -54,7 +54,7 @@ static bool complete(struct session *session, struct command_context *run, struc
     }
     done.run = run;
     bool is_answered = request_complete(session, &done);
-    if (is_answered && done.state == REQUEST_RAN && session->tracking->is_on) {
+    if (done.state == REQUEST_RAN && session->tracking->is_on && (is_answered || !done.is_again)) {
         forward_gather_reads(session, run, done.trace);
     }
     return is_answered;
@@ -146,13 +146,14 @@ static bool deliver_oldest(struct session *session)
     } else {
         put_reply(session, &run, reply);
     }
-    if (!complete(session, &run, reply, done)) {
+    bool is_answered = complete(session, &run, reply, done);
+    forward_track_reads(session, item); /* a client that blocks has read its keys too */
+    if (!is_answered) {
         forwarding->is_parked = blocked_is_parked(session);
         item->state = REQUEST_PENDING;
         item->was_shown = true;
         return false;
     }
-    forward_track_reads(session, item);
     if (done.state == REQUEST_RAN && item->command->id == COMMAND_CLIENT_SESSION) {
         numbering_note_shards(session->numbering, forwarding->run->session_last,
                               forwarding->run->may_lack_session && arguments->count > 3);

@@ -100,6 +100,7 @@ struct forwarder {
     struct buf scratch;
     struct buf read_keys; /* forward_gather_reads */
     bool lacks_read_keys;
+    bool has_read_patterns;
 };
 
 void forwarder_init(struct forwarder *forwarder);

@@ -125,6 +125,12 @@ static void gather_keys(struct forwarder *forwarder, const struct command *comma
     for (struct slice key; command_slots_next(&walk, &key);) {
         bytes_put_slice(&forwarder->read_keys, key);
     }
+    /* Only SORT's shard knows which keys its patterns name, so its reply must not be cached. */
+    bool is_sort = command->id == COMMAND_SORT || command->id == COMMAND_SORT_RO;
+    for (uint32_t i = 2; is_sort && i < arguments_count; i++) {
+        forwarder->has_read_patterns |=
+            arguments[i].size > 0 && memchr(arguments[i].bytes, '*', arguments[i].size) != NULL;
+    }
 }
 
 static bool is_read(const struct command *command)
@@ -167,12 +173,13 @@ void forward_track_reads(struct session *session, const struct forward_item *ite
         struct slice key = bytes_get_slice(&keys);
         if (last.bytes == NULL || !slice_equals(key, last)) {
             tracking_note_forwarded_read(session, key, item->waiter.has_caching,
-                                         note_read(session, item, key));
+                                         note_read(session, item, key) ||
+                                             forwarder->has_read_patterns);
         }
         last = key;
     }
     buf_clear_and_shrink(&forwarder->read_keys, FORWARD_KEEP_BYTES);
-    forwarder->lacks_read_keys = false;
+    forwarder->lacks_read_keys = forwarder->has_read_patterns = false;
 }
 
 struct reply *forward_reply_for_push(struct session *session)

@@ -28,7 +28,7 @@ static void report_run(struct session *session, const struct completion *done)
 {
     struct executor *executor = session->executor;
     const struct command_context *run = done->run;
-    if (done->transport == TRANSPORT_CALLS && done->state == REQUEST_RAN) {
+    if (done->transport == TRANSPORT_CALLS) {
         script_calls_replay(session, run, done->trace, done->index);
     }
     executor_count_run(executor, run, done->reply_start, done->took_us);

@@ -1,4 +1,4 @@
-"""test_script_calls.py -- the client's node sees what a script calls, wherever the script runs."""
+"""test_traces.py -- the client's node sees what a command calls and reads, wherever the command runs."""
 
 import json
 
@@ -77,3 +77,18 @@ def test_a_script_with_more_calls_than_a_trace_holds_is_counted(cluster):
     client.ask("CONFIG", "RESETSTAT")
     client.ask("EVAL", "for i = 1, 60000 do redis.call('incr', KEYS[1]) end", 1, cluster.key_in(2, "many"))
     assert int(client.info("stats")["total_commands_processed"]) >= 60000
+
+
+def test_a_read_that_blocks_in_vain_is_tracked(cluster):
+    key, client = cluster.key_in(2, "stream"), tracker(cluster)
+    assert client("XREAD", "BLOCK", 10, "STREAMS", key, "0") is None
+    cluster.client().ask("XADD", key, "*", "f", "v")
+    assert client.read() == [b"invalidate", [key.encode()]]
+
+
+def test_the_reply_of_sort_does_not_outlive_the_keys_of_its_pattern(cluster):
+    tag, other, client = f"{{{cluster.key_in(2, 'sorted')}}}", cluster.client(), tracker(cluster)
+    other.pipeline([("RPUSH", tag, 1), ("SET", f"{tag}1", "old")])
+    assert client("SORT_RO", tag, "GET", f"{tag}*") == [b"old"]
+    other.ask("SET", f"{tag}1", "new")
+    assert client.read() in ([b"invalidate", [key.encode()]] for key in (tag, f"{tag}1"))
