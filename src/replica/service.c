@@ -70,6 +70,14 @@ uint64_t replica_write_watched(struct replica *replica, uint32_t database,
     return batches_add_watched(&replica->batches, database, arguments, arguments_count);
 }
 
+uint64_t replica_write_step(struct replica *replica, const struct waiter *waiter,
+                            const struct given_command *given)
+{
+    replica->has_new_requests = true;
+    batches_watch_open(&replica->batches);
+    return batches_add(&replica->batches, waiter, given);
+}
+
 enum batch_outcome replica_write_outcome(const struct replica *replica, uint64_t batch)
 {
     return batches_outcome(&replica->batches, batch);

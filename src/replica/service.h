@@ -58,6 +58,9 @@ bool replica_has_sent(const struct replica *replica, uint64_t batch);
 /* The same for one whose sender asks what became of it, by the number of its batch. */
 uint64_t replica_write_watched(struct replica *replica, uint32_t database,
                                const struct slice *arguments, uint32_t arguments_count);
+/* The same as a step of a client's command. The waiter names that command, and has no client. */
+uint64_t replica_write_step(struct replica *replica, const struct waiter *waiter,
+                            const struct given_command *given);
 enum batch_outcome replica_write_outcome(const struct replica *replica, uint64_t batch);
 
 /* BATCH_IS_FULL, BATCH_LACKS_REPLICAS and BATCH_DISK_IS_LOW, for a script that is taken now. */

@@ -25,6 +25,24 @@ def test_migrate_needs_only_its_own_permission(cluster):
     client.ask("ACL", "DELUSER", "mover")
 
 
+def test_migrate_deletes_as_its_client(cluster):
+    client = cluster.client(protocol=3)
+    client.pipeline([("MSET", "a", 1, "b", 2), ("CLIENT", "TRACKING", "ON", "NOLOOP"), ("MGET", "a", "b"),
+                     ("CONFIG", "RESETSTAT")])
+    with redis_server() as port:
+        assert client("MIGRATE", "127.0.0.1", port, "", 0, 30000, "KEYS", "a", "b") == b"OK"
+    assert client("PING") == b"PONG"  # and no invalidation
+    assert not {"cmdstat_del", "cmdstat_exec"} & set(cluster.running().info("commandstats"))
+
+
+@pytest.mark.one_topology(3, "the digest of one shard covers more")
+def test_the_digest_of_shards_ignores_their_history(cluster):
+    client = cluster.client()
+    digest = client("DEBUG", "DIGEST")
+    client.pipeline([("ACL", "SETUSER", "new"), *[("EVAL", "return 2", 1, cluster.key_in(i)) for i in range(3)]])
+    assert client("DEBUG", "DIGEST") == digest
+
+
 def test_digests_are_those_of_one_shard(new_cluster, build):
     commands = [("MSET", "a", 1, "b", "two"), ("EXPIREAT", "a", 2**32), ("SADD", "c", "x", "y"),
                 ("SCRIPT", "LOAD", "return 1"), ("DEBUG", "DIGEST-VALUE", "c", "none", "a", "b"),

@@ -5,7 +5,7 @@ import signal
 
 import pytest
 
-from lib.cluster import Client, eventually
+from lib.cluster import Client, Error, eventually
 
 CLUSTER = {"options": ["--request-timeout=30000"], "cluster_enabled": True}
 LIBRARY = "#!lua name=lib\nredis.register_function('seven', function() return 7 end)"
@@ -71,3 +71,49 @@ def test_scripts_load_while_shard_0_is_down(cluster):
     first.start()
     eventually("shard 0 has the script", lambda: first.ask("SCRIPT", "EXISTS", digest) == [1])
     assert b"kept" in users(first)
+
+
+def transact(client, *commands):
+    """Returns the replies of a transaction, with the first word in place of each error."""
+    replies = client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
+    assert isinstance(replies, list), replies
+    return [str(reply).split()[0] if isinstance(reply, Error) else reply for reply in replies]
+
+
+def setter(value):
+    return f"#!lua name=set\nredis.register_function('put', function(k) return redis.call('set', k[1], {value}, 'get') end)"
+
+
+@pytest.mark.parametrize("shard", [0, 1])
+def test_a_transaction_runs_the_code_that_it_has_changed(cluster, shards, shard):
+    client, key = cluster.client(shard), cluster.key_in(2 - shard, f"code{shard}")
+    put, script = ("FCALL", "put", 1, key), "return redis.call('incr', KEYS[1])"
+    assert transact(client, put, ("FUNCTION", "LOAD", setter(1)), put) == ["ERR", b"set", None]
+    dump = client("FUNCTION", "DUMP")
+    assert transact(client, put, ("FUNCTION", "LOAD", "REPLACE", setter(2)), put, ("FUNCTION", "LOAD", setter(3)), put,
+                    ("FUNCTION", "FLUSH"), put, ("FUNCTION", "LIST"), ("FUNCTION", "RESTORE", dump), put, put
+                    ) == [b"1", b"set", b"1", "ERR", b"2", b"OK", "ERR", [], b"OK", b"2", b"1"]
+    # Code that stays the same does not need copies of the keys, so it is free of their limits.
+    assert transact(client, ("FUNCTION", "LOAD", "REPLACE", setter(1)), put, ("KEYS", key)) == [b"set", b"1", [key.encode()]]
+    replies = client.pipeline([("MULTI",), ("FUNCTION", "LOAD", "REPLACE", setter(1) + " "), put,
+                               ("EVAL", "return redis.call('exists', ARGV[1])", 1, key, f"{{{key}}}x"), ("EXEC",)])
+    assert shards == 1 or "Send that change before MULTI" in str(replies[-1])
+    assert (client("FUNCTION", "DUMP") == dump) == (shards > 1)
+    digest = client("SCRIPT", "LOAD", script)
+    add = ("EVALSHA", digest, 1, key)
+    assert transact(client, ("FUNCTION", "DELETE", "set"), put, add, ("SCRIPT", "FLUSH"), add, ("SCRIPT", "EXISTS", digest),
+                    ("SCRIPT", "LOAD", script), add) == [b"OK", "ERR", 2, b"OK", "NOSCRIPT", [0], digest, 3]
+    assert client(*add) == 4
+
+
+def test_a_transaction_has_the_permissions_that_it_has_changed(cluster):
+    client, key = cluster.client(1), cluster.key_in(2, "rights")
+    client.ask("ACL", "SETUSER", "self", "on", "nopass", "+@all", "~*")
+    client.ask("AUTH", "self", "any")
+    revoke, grant = ("ACL", "SETUSER", "self", "-incr"), ("ACL", "SETUSER", "self", "+incr")
+    add, script = ("INCR", key), ("EVAL", "return redis.call('incr', KEYS[1])", 1, key)
+    assert transact(client, add, revoke, add, grant, add) == [1, b"OK", "NOPERM", b"OK", 2]
+    assert transact(client, script, revoke, script) == [3, b"OK", "ERR"]
+    assert transact(client, script, grant, script) == ["ERR", b"OK", 4]
+    assert transact(client, add, ("ACL", "DELUSER", "self"), add, script) == [5, 1, "NOPERM", "NOPERM"]
+    assert cluster.client()("GET", key) == b"5"

@@ -70,13 +70,15 @@ static void note_size(const struct item *item, void *context)
     *largest = max_u64(*largest, keyspace_item_data_bytes(item));
 }
 
-static bool is_never(struct slice key)
+static bool is_never(const struct item *row)
 {
-    (void)key;
+    (void)row;
     return false;
 }
 
-/* A part is its number of slots and its hash. Only that of shard 0 covers the definitions. */
+/* A part is its number of slots and its hash. Only that of shard 0 covers functions and loaded
+ * scripts. The other rows of the library depend on the history of a shard, so no part covers them.
+ */
 static void digest_all(const struct inspection *inspection)
 {
     struct keyspace *keyspace = replica_keyspace(inspection->replica);
@@ -95,7 +97,7 @@ static void digest_all(const struct inspection *inspection)
     reply_integer(inspection->reply, slot_set_count(&state->owned));
     reply_integer(inspection->reply,
                   (int64_t)keyspace_partial_hash(
-                      keyspace, state->number == SHARD_FIRST ? definitions_have_row : is_never));
+                      keyspace, state->number == SHARD_FIRST ? definitions_is_code : is_never));
 }
 
 static void inspect_key(const struct inspection *inspection, struct slice key, bool describes)
@@ -269,11 +271,11 @@ static bool merge(const struct inspection *inspection, struct slice answers[LIMI
 
 static enum execute_result ask_shards(struct session *session, const struct inspection *inspection)
 {
-    enum { WAIT_MS_MIN = 10000, PAUSE_MS = 10 };
+    enum { RELOAD_MS_MIN = 10000, PAUSE_MS = 10 };
     uint64_t now_ms = executor_now_ms(session->executor);
-    struct question_set *set = questions_await(
-        session, WAIT_DEBUG,
-        now_ms + max_u64(replica_options(inspection->replica)->request_timeout_ms, WAIT_MS_MIN));
+    uint64_t wait_ms = max_u64(replica_options(inspection->replica)->request_timeout_ms,
+                               subject_of(inspection->arguments) == RELOAD ? RELOAD_MS_MIN : 0);
+    struct question_set *set = questions_await(session, WAIT_DEBUG, now_ms + wait_ms);
     struct slice answers[LIMIT_SHARDS] = {{0}};
     struct reply merged = {.out = &(struct buf){0}};
     struct inspection whole = *inspection;

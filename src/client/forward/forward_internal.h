@@ -148,6 +148,9 @@ struct run {
     bool is_read;                 /* the commands of its shares only read */
     bool is_exec;                 /* the steps are the commands of a transaction */
     bool is_lent;
+    bool lends_for_definitions; /* only because the transaction uses definitions that it changes */
+    /* While the commands of a transaction are walked, from its first change of definitions on. */
+    struct definitions_preview *preview;
     bool is_computed;
     bool is_first_pop; /* nil does not answer the command */
     bool queues;
@@ -288,14 +291,39 @@ void run_compute(struct run *run);
 /* Has the shards lend the keys of a command. */
 void run_lend_plan(struct run *run, const struct command *command,
                    const struct command_arguments *arguments);
-/* The answers of the shares have the values. Sets the reply, and the effects if there are any. */
+/* The answers of the shares have the values. Sets the effects if there are any, and the reply.
+ * If shard 0 has commands of the transaction to run, it sets the replies of the other steps. */
 void run_lend(struct run *run);
 
 #define ERROR_LENT_TOO_LARGE                                                                       \
     "CROSSSLOT the keys are in different shards, and their values exceed 1 MB. Nothing was "       \
     "changed. Give the keys the same hash tag, as in {user1}.a and {user1}.b"
 
+/* The error for a run that cannot work on lent values, for the given reason. */
+const char *run_lend_error(const struct run *run, const char *reason);
+
 /* ---- run_define.c ---- */
+
+/* Whether only shard 0 may run the command. */
+bool run_is_definition(const struct command *command);
+
+/* The following concern the next command of a transaction. Each walk over the commands calls
+ * run_define_note after every permitted one, and run_define_end at its end. */
+void run_define_note(struct run *run, const struct command *part,
+                     const struct command_arguments *arguments);
+void run_define_end(struct run *run);
+const struct acl_user *run_define_user(const struct run *run);
+/* The keyspace that has its script or function. */
+struct keyspace *run_define_library(const struct run *run, const struct command *part,
+                                    const struct command_arguments *arguments);
+/* Whether it changes definitions, or reads those that the transaction has changed. */
+bool run_define_needs_first(const struct run *run, const struct command *part);
+/* Whether it would run with outdated code or permissions outside shard 0. */
+bool run_define_affects(const struct run *run, const struct command *part,
+                        const struct command_arguments *arguments);
+/* Adds its error as a step, and returns true, if the transaction has removed its code. */
+bool run_define_refuses(struct run *run, const struct command *part,
+                        const struct command_arguments *arguments);
 
 /* Sends the oldest command, and returns true, if it is a change that cannot go by a call. */
 bool run_define_by_message(struct run *run);

@@ -1,8 +1,83 @@
 /* run_define.c -- holds the reply to a change of users, functions, scripts or options until all
- * shards have the change (replica/shard/definitions.h). */
+ * shards have the change (replica/shard/definitions.h), and shows the change to the later commands
+ * of its transaction. */
 #include "client/forward/forward_internal.h"
 
+#include "client/auth/identity.h"
+#include "replica/apply/run.h"
 #include "replica/shard/definitions.h"
+#include "replica/shard/definitions_preview.h"
+
+bool run_is_definition(const struct command *command)
+{
+    return definitions_are_changed_by(command) && command->id != COMMAND_SCRIPT_LOAD;
+}
+
+/* ---- Within a transaction ---- */
+
+void run_define_note(struct run *run, const struct command *part,
+                     const struct command_arguments *arguments)
+{
+    if (run->preview == NULL && run_is_definition(part)) {
+        run->preview = definitions_preview_begin(run->replica, login_user(run->session));
+    }
+    if (run->preview != NULL) {
+        const struct command_context given = run_context(part, arguments, NULL, NULL);
+        definitions_preview_note(run->preview, &given);
+    }
+}
+
+void run_define_end(struct run *run)
+{
+    definitions_preview_end(run->preview);
+    run->preview = NULL;
+}
+
+const struct acl_user *run_define_user(const struct run *run)
+{
+    return run->preview == NULL ? login_user(run->session) : definitions_preview_user(run->preview);
+}
+
+struct keyspace *run_define_library(const struct run *run, const struct command *part,
+                                    const struct command_arguments *arguments)
+{
+    const struct command_context given = run_context(part, arguments, NULL, NULL);
+    return run->preview == NULL ? replica_keyspace(run->replica)
+                                : definitions_preview_library(run->preview, &given);
+}
+
+bool run_define_needs_first(const struct run *run, const struct command *part)
+{
+    const char *group = part->container;
+    if (run->preview == NULL || group == NULL) {
+        return run->is_lent ? definitions_are_changed_by(part) : run_is_definition(part);
+    }
+    return strcmp(group, "function") == 0 || strcmp(group, "script") == 0 ||
+           strcmp(group, "acl") == 0;
+}
+
+bool run_define_affects(const struct run *run, const struct command *part,
+                        const struct command_arguments *arguments)
+{
+    const struct command_context given = run_context(part, arguments, NULL, NULL);
+    return run->preview != NULL && definitions_preview_affects(run->preview, &given);
+}
+
+bool run_define_refuses(struct run *run, const struct command *part,
+                        const struct command_arguments *arguments)
+{
+    struct buf error = {0};
+    struct reply reply = {.out = &error, .protocol = run->protocol};
+    const struct command_context given = run_context(part, arguments, NULL, &reply);
+    bool refuses = run->preview != NULL && definitions_preview_refuses(run->preview, &given);
+    if (refuses) {
+        run_add_local_step(run, buf_slice(&error));
+    }
+    buf_deinit(&error);
+    return refuses;
+}
+
+/* ---- The reply ---- */
 
 bool run_define_by_message(struct run *run)
 {

@@ -145,7 +145,7 @@ static void fail(struct run *run, const struct call_answer *answer, uint32_t sha
         conclude(run);
     } else if (answer->outcome == CALL_TOO_LARGE) {
         struct reply reply = run_begin_reply(run);
-        reply_error(&reply, ERROR_LENT_TOO_LARGE);
+        reply_error(&reply, run_lend_error(run, ERROR_LENT_TOO_LARGE));
         conclude(run);
     } else {
         run_end_by(run, answer, shard);

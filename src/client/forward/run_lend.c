@@ -2,7 +2,6 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/number.h"
-#include "client/auth/identity.h"
 #include "client/scripting/script_calls.h"
 #include "client/scripting/script_renewals.h"
 #include "client/scripting/trace.h"
@@ -28,8 +27,8 @@ static uint32_t find_target_database(const struct command *command,
 void run_lend_plan(struct run *run, const struct command *command,
                    const struct command_arguments *arguments)
 {
-    uint32_t flags =
-        script_demands_flags(replica_keyspace(run->replica), command, arguments->slices);
+    uint32_t flags = script_demands_flags(run_define_library(run, command, arguments), command,
+                                          arguments->slices);
     uint32_t target = find_target_database(command, arguments);
     if (command_runs_script(command) && (flags & COMMAND_FLAG_MAY_REPLICATE) != 0) {
         /* It has no first line that says what it does, and its effects cannot be refused later. */
@@ -63,7 +62,8 @@ static void run_one(struct run *run, struct lend_scratch *scratch, const struct 
     struct executor *executor = run->session->executor;
     struct command_context context = run_context(command, arguments, NULL, reply);
     context.is_full = context.lacks_replicas = context.is_disk_low = false; /* LOCK has checked */
-    context.user = login_user(run->session);
+    context.user = run_define_user(run);
+    context.keyspace = run_define_library(run, command, arguments);
     if (command_runs_script(command)) {
         script_calls_listen(executor, &context);
         trace_begin(executor, &run->trace, run_traces_arguments(run));
@@ -73,6 +73,15 @@ static void run_one(struct run *run, struct lend_scratch *scratch, const struct 
     if (context.needs_renewal) {
         script_renewals_add(executor->renewals, &context);
     }
+}
+
+/* Gives a step the reply that run.reply has from start on. */
+static void keep_in_step(struct run *run, struct step *step, size_t start)
+{
+    step->merge = MERGE_LOCAL;
+    step->tape_at = buf_size(&run->tape);
+    step->tape_size = buf_size(&run->reply) - start;
+    buf_append(&run->tape, buf_slice(&run->reply).bytes + start, step->tape_size);
 }
 
 static void run_item(struct run *run, struct lend_scratch *scratch, struct reply *reply)
@@ -89,12 +98,23 @@ static void run_item(struct run *run, struct lend_scratch *scratch, struct reply
     reply_array(reply, run_steps_count(run));
     for (uint32_t i = 0; i < run_steps_count(run); i++) {
         const struct command *part = forward_next_part(executor, &parts);
-        reply->protocol = run_step_at(run, i)->protocol;
-        if (run_step_at(run, i)->merge != MERGE_LOCAL ||
-            !run_merge(run, run_step_at(run, i), reply)) {
+        struct step *step = run_step_at(run, i);
+        const size_t start = buf_size(&run->reply);
+        reply->protocol = step->protocol;
+        if (step->merge == MERGE_LOCAL && run_merge(run, step, reply)) {
+            continue;
+        }
+        if (step->tape_size > 0) { /* shard 0 runs it, so run_make_reply has to make the reply */
+            run->has_reply = false;
+        } else {
             run_one(run, scratch, part, &executor->forwarder->parts, reply);
         }
+        if (step->tape_size == 0 && run->changes_definitions) {
+            keep_in_step(run, step, start);
+        }
+        run_define_note(run, part, &executor->forwarder->parts);
     }
+    run_define_end(run);
 }
 
 /* False: the values are too large, or malformed. */
@@ -113,6 +133,16 @@ static bool take_values(const struct run *run, struct lend_scratch *scratch)
     return true;
 }
 
+const char *run_lend_error(const struct run *run, const char *reason)
+{
+    return run->lends_for_definitions
+               ? "CROSSSLOT this transaction changes a function, script or permission and then "
+                 "uses "
+                 "it, which exceeds the limits for copying values between shards. Nothing was "
+                 "changed. Send that change before MULTI"
+               : reason;
+}
+
 void run_lend(struct run *run)
 {
     struct lend_scratch *scratch = lend_begin(run->replica, run->shares[0]->answer->clock_ms);
@@ -125,7 +155,10 @@ void run_lend(struct run *run)
     if (refusal != NULL) {
         buf_clear(&run->trace); /* none of those calls takes effect */
         reply = run_begin_reply(run);
-        reply_error(&reply, refusal);
+        reply_error(&reply, run_lend_error(run, refusal));
+        for (uint32_t i = 0; i < run->shares_count; i++) {
+            buf_clear(&run->shares[i]->commands);
+        }
     }
     for (uint32_t i = 0; i < run->shares_count && refusal == NULL && !run->is_read; i++) {
         lend_effects(scratch, run->shares[i]->shard, &run->shares[i]->effects);

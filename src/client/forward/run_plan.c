@@ -70,11 +70,6 @@ static uint32_t default_shard(const struct run *run, const struct forward_item *
     return item->number != 0 || state->standing == SHARD_REMOVED ? SHARD_FIRST : state->number;
 }
 
-static bool is_definition(const struct command *command)
-{
-    return definitions_are_changed_by(command) && command->id != COMMAND_SCRIPT_LOAD;
-}
-
 /* These may use keys that they do not name, in the slots of those that they do. */
 static bool uses_other_keys(const struct command *command)
 {
@@ -123,7 +118,7 @@ static uint32_t place_of_exec(const struct run *run, const struct forward_item *
     for (const struct command *part;
          place != PLACE_SEVERAL && (part = forward_next_part(executor, &parts)) != NULL;) {
         place = part->class == COMMAND_CLASS_NODE || part->across == ACROSS_ALL_SHARDS ||
-                        is_definition(part)
+                        run_is_definition(part)
                     ? PLACE_SEVERAL
                     : join_places(place, place_of(run, part, &executor->forwarder->parts));
     }
@@ -139,7 +134,7 @@ static uint32_t place_of_item(const struct run *run, size_t at)
     if (command->id == COMMAND_WATCH || command->across == ACROSS_ALL_SHARDS) {
         return PLACE_SEVERAL;
     }
-    if (is_definition(command)) {
+    if (run_is_definition(command)) {
         return SHARD_FIRST;
     }
     const struct command_arguments *arguments =
@@ -152,7 +147,7 @@ static uint32_t place_of_item(const struct run *run, size_t at)
 /* A script that only reads is not logged, and a command that waits holds up the later ones. */
 static bool runs_alone(const struct forward_item *item)
 {
-    return item->waiter.may_block || is_definition(item->command) ||
+    return item->waiter.may_block || run_is_definition(item->command) ||
            (item->command->class == COMMAND_CLASS_READ && uses_other_keys(item->command));
 }
 
@@ -228,7 +223,7 @@ static void add_item(struct run *run, size_t at, uint32_t shard)
         claim_keys(run, share, item->command, arguments);
     }
     share->command_flags |= item->waiter.flags;
-    run->changes_definitions |= is_definition(item->command);
+    run->changes_definitions |= run_is_definition(item->command);
     buf_append_slice(&share->commands, command);
     (void)run_add_step(run, at, MERGE_FIRST);
     run_note_piece(run, share);
@@ -291,7 +286,25 @@ struct survey {
     uint32_t home;
     bool needs_lending;
     bool has_definitions;
+    bool uses_new_definitions; /* outside shard 0 */
 };
+
+/* Its permissions may have changed since it was queued, also within the transaction. */
+static bool is_allowed(const struct run *run, const struct command *part,
+                       const struct command_arguments *arguments, struct acl_denial *denial)
+{
+    return forward_item_at(run->session->forwarding, 0)->is_own ||
+           acl_allows(run_define_user(run), command_as_named(part, arguments->slices),
+                      arguments->slices, arguments->count, denial);
+}
+
+static uint32_t place_of_part(const struct run *run, const struct command *part,
+                              const struct command_arguments *arguments)
+{
+    uint32_t place =
+        run_define_needs_first(run, part) ? SHARD_FIRST : place_of(run, part, arguments);
+    return place == PLACE_ANY && run_define_affects(run, part, arguments) ? SHARD_FIRST : place;
+}
 
 static struct survey survey_parts(struct run *run, struct slice commands)
 {
@@ -304,7 +317,8 @@ static struct survey survey_parts(struct run *run, struct slice commands)
             run->is_read &= part->id != COMMAND_HELLO; /* only a logged EXEC can follow it */
             continue;
         }
-        uint32_t place = is_definition(part) ? SHARD_FIRST : place_of(run, part, arguments);
+        uint32_t place = place_of_part(run, part, arguments);
+        struct acl_denial denial;
         struct command_slots walk;
         struct slice key;
         command_slots_begin(&walk, part, arguments->slices, arguments->count);
@@ -316,10 +330,17 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         survey.has_definitions |= definitions_are_changed_by(part);
         run->claims_all |= concerns_all_shards(part, arguments);
         run->walks_keys |= part->across == ACROSS_ALL_SHARDS;
-        run->changes_definitions |= is_definition(part);
-        run->needs_user |= uses_other_keys(part) || is_definition(part);
+        run->changes_definitions |= run_is_definition(part);
+        run->needs_user |= uses_other_keys(part) || run_is_definition(part);
         run->is_read &= part->class == COMMAND_CLASS_READ && !uses_other_keys(part);
+        if (run->changes_definitions && is_allowed(run, part, arguments, &denial)) {
+            survey.uses_new_definitions |=
+                (place != SHARD_FIRST || part->across == ACROSS_ALL_SHARDS) &&
+                run_define_affects(run, part, arguments);
+            run_define_note(run, part, arguments);
+        }
     }
+    run_define_end(run);
     return survey;
 }
 
@@ -349,14 +370,11 @@ static bool add_watches(struct run *run, struct slice watches, uint32_t *place)
     return true;
 }
 
-/* Its permissions may have changed since it was queued. */
 static bool is_denied(struct run *run, const struct command *part,
                       const struct command_arguments *arguments)
 {
     struct acl_denial denial;
-    if (forward_item_at(run->session->forwarding, 0)->is_own ||
-        acl_allows(login_user(run->session), command_as_named(part, arguments->slices),
-                   arguments->slices, arguments->count, &denial)) {
+    if (is_allowed(run, part, arguments, &denial)) {
         return false;
     }
     struct buf error = {0};
@@ -370,9 +388,6 @@ static bool is_denied(struct run *run, const struct command *part,
 static void add_part(struct run *run, const struct command *part,
                      const struct command_arguments *arguments)
 {
-    if (is_denied(run, part, arguments)) {
-        return;
-    }
     if (part->class == COMMAND_CLASS_NODE) { /* it runs when the client is answered */
         run->has_node_parts |= part->id != COMMAND_SELECT && part->id != COMMAND_UNWATCH;
         run->protocol =
@@ -380,12 +395,12 @@ static void add_part(struct run *run, const struct command *part,
         run_add_local_step(run, SLICE_LITERAL("+OK\r\n"));
         return;
     }
-    if (run->is_lent) {
+    if (run->is_lent && !run_define_needs_first(run, part)) {
         (void)run_add_step(run, 0, MERGE_FIRST);
         run_lend_plan(run, part, arguments);
         return;
     }
-    uint32_t place = is_definition(part) ? SHARD_FIRST : place_of(run, part, arguments);
+    uint32_t place = place_of_part(run, part, arguments);
     if (place == PLACE_SEVERAL || part->across == ACROSS_ALL_SHARDS) {
         run_split(run, part, arguments);
         return;
@@ -393,7 +408,7 @@ static void add_part(struct run *run, const struct command *part,
     struct share *share = place == PLACE_ANY ? run->shares[0] : run_share(run, place);
     claim_keys(run, share, part, arguments);
     share->command_flags |=
-        script_demands_flags(replica_keyspace(run->replica), part, arguments->slices);
+        script_demands_flags(run_define_library(run, part, arguments), part, arguments->slices);
     (void)run_add_step(run, 0, MERGE_FIRST);
     run_add_piece(run, share, &(struct piece){arguments, arguments->slices, arguments->count});
 }
@@ -435,16 +450,23 @@ static void plan_exec(struct run *run, const struct forward_item *item,
                                         : default_shard(run, item);
     }
     (void)run_share(run, survey.home);
-    run->is_lent = survey.needs_lending;
+    run->is_lent = survey.needs_lending || survey.uses_new_definitions;
+    run->lends_for_definitions = run->is_lent && !survey.needs_lending;
+    run->changes_definitions |= run->is_lent && survey.has_definitions;
     choose_form(run, join_places(survey.place, survey.home) == PLACE_SEVERAL);
     struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
     for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
-        add_part(run, part, &executor->forwarder->parts);
+        const struct command_arguments *given = &executor->forwarder->parts;
+        if (!is_denied(run, part, given) && !run_define_refuses(run, part, given)) {
+            add_part(run, part, given);
+            run_define_note(run, part, given);
+        }
     }
-    if (!is_watchable || (run->is_lent && (run->walks_keys || survey.has_definitions))) {
+    run_define_end(run);
+    if (!is_watchable || (run->is_lent && run->walks_keys)) {
         struct reply reply = run_begin_reply(run);
         if (is_watchable) {
-            reply_error(&reply, ERROR_MIXED);
+            reply_error(&reply, run_lend_error(run, ERROR_MIXED));
         } else {
             reply_null_array(&reply);
         }

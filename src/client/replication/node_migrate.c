@@ -289,8 +289,11 @@ static void delete_key(struct session *session, struct slice key, const struct i
     batch_put_command(&commands, session->database, del, 2);
     const struct slice exec[EXEC_ARGUMENTS] = {SLICE_LITERAL("exec"), buf_slice(&watches),
                                                buf_slice(&commands)};
-    session->wait.migration->batch =
-        replica_write_watched(session->executor->replica, 0, exec, EXEC_ARGUMENTS);
+    session->wait.migration->batch = replica_write_step(
+        session->executor->replica,
+        &(struct waiter){.sender = session->id, .command_id = COMMAND_MIGRATE},
+        &(struct given_command){
+            .arguments_count = EXEC_ARGUMENTS, .arguments = exec, .user = SLICE_LITERAL("")});
     buf_deinit(&watches);
     buf_deinit(&commands);
 }

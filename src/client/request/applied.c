@@ -16,6 +16,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward_events.h"
 #include "client/log_gap.h"
+#include "client/node_commands.h"
 #include "client/numbering.h"
 #include "client/pubsub/change_feed.h"
 #include "client/pubsub/fanout.h"
@@ -42,6 +43,12 @@
 static struct session *session_of(const struct applied_command *command)
 {
     return command->waiter == NULL ? NULL : command->waiter->client;
+}
+
+/* A deletion that the MIGRATE of one of this node's clients has sent. */
+static bool is_migration(const struct applied_command *command)
+{
+    return command->waiter != NULL && command->waiter->command_id == COMMAND_MIGRATE;
 }
 
 static void begin_command(void *context, struct applied_command *command)
@@ -71,7 +78,11 @@ static void begin_command(void *context, struct applied_command *command)
     }
     executor->resting->run = &command->run;
     command->run.client = session;
-    tracking_begin_command(executor, session, &command->run);
+    bool has_migrator =
+        session == NULL && executor->tracking->clients_count > 0 && is_migration(command);
+    tracking_begin_command(
+        executor, has_migrator ? node_find_client(executor, command->waiter->sender) : session,
+        &command->run);
     if (session != NULL) {
         session_begin_lookups(session, command->run.command);
     }
@@ -100,7 +111,7 @@ static bool complete(struct executor *executor, const struct applied_command *co
     if (session != NULL) {
         return request_complete(session, &done);
     }
-    if (!command->is_call) { /* the origin of a call counts its commands */
+    if (!command->is_call && !is_migration(command)) { /* else the origin counts what was sent */
         executor_count_run(executor, &command->run, command->reply_start, took_us);
     }
     if (command->waiter != NULL && !command->is_part) {

@@ -114,7 +114,7 @@ struct content_hash {
     uint64_t sum;
     uint32_t database;
     bool has_hidden;
-    bool (*has_row)(struct slice key); /* of the library; NULL: all count */
+    bool (*has_row)(const struct item *row); /* of the library; NULL: all count */
 };
 
 static void add_to_content_hash(struct item *item, void *context)
@@ -123,8 +123,7 @@ static void add_to_content_hash(struct item *item, void *context)
     if (hash->database == KEYSPACE_LIBRARY && item_key(item).bytes[0] == KEYSPACE_OPTION) {
         return; /* that is no content, and a new cluster has none */
     }
-    if (hash->database == KEYSPACE_LIBRARY && hash->has_row != NULL &&
-        !hash->has_row(item_key(item))) {
+    if (hash->database == KEYSPACE_LIBRARY && hash->has_row != NULL && !hash->has_row(item)) {
         return;
     }
     if (!hash->has_hidden && keyspace_is_hidden(hash->keyspace, hash->database, item_key(item))) {
@@ -154,7 +153,8 @@ uint64_t keyspace_content_hash(const struct keyspace *keyspace)
     return hash_content((struct content_hash){.keyspace = keyspace});
 }
 
-uint64_t keyspace_partial_hash(const struct keyspace *keyspace, bool (*has_row)(struct slice key))
+uint64_t keyspace_partial_hash(const struct keyspace *keyspace,
+                               bool (*has_row)(const struct item *row))
 {
     return hash_content((struct content_hash){.keyspace = keyspace, .has_row = has_row});
 }

@@ -54,7 +54,8 @@ void keyspace_hide_slots(struct keyspace *keyspace, const struct slot_set *slots
 uint64_t keyspace_stored_hash(const struct keyspace *keyspace);
 /* As keyspace_content_hash, with only some rows of the library. The hashes of disjoint parts add up
  * to that of the whole. */
-uint64_t keyspace_partial_hash(const struct keyspace *keyspace, bool (*has_row)(struct slice key));
+uint64_t keyspace_partial_hash(const struct keyspace *keyspace,
+                               bool (*has_row)(const struct item *row));
 
 /* The slots whose keys commands may use, copied; NULL: all of them, as at first. The keyspace only
  * stores the set, for checks in handlers and for eviction. */

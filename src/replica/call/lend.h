@@ -56,9 +56,10 @@ MUST_CHECK bool lend_take(struct lend_scratch *scratch, const struct lent_values
 
 /* Runs one data command, which may be a script, and appends exactly one reply. The caller sets
  * command, database, arguments, reply, user and the conditions such as is_full, and may set what
- * script_calls_listen does. It gets miss, denial, repeats_error and needs_renewal back. This never
- * pauses, and must not be called while the replica is paused. Without lend_take, it shows what a
- * command replies when none of its keys exist. */
+ * script_calls_listen does, and a keyspace that has the code in place of the node's. It gets miss,
+ * denial, repeats_error and needs_renewal back. This never pauses, and must not be called while the
+ * replica is paused. Without lend_take, it shows what a command replies when none of its keys
+ * exist. */
 void lend_run(struct lend_scratch *scratch, struct command_context *context);
 
 /* Why the whole try must change nothing, as an error for the client; NULL: it may commit. Its

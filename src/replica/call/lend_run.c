@@ -243,7 +243,7 @@ static void begin_to_listen(struct lend_scratch *scratch)
     scratch->meter.steps_max = of_read.steps_max < STEPS_MAX ? of_read.steps_max : STEPS_MAX;
 }
 
-/* Copies the script or function that a command names. run has the node's own keyspace. */
+/* Copies the script or function that a command names. run has the keyspace with that code. */
 static void copy_code(struct lend_scratch *scratch, struct command_context *run)
 {
     enum command_id id = run->command->id;
@@ -304,10 +304,12 @@ static void reply_receivers(const struct replica *replica, const struct command_
     reply_integer(run->reply, (int64_t)count);
 }
 
-static void run_handler(struct lend_scratch *scratch, struct command_context *run)
+static void run_handler(struct lend_scratch *scratch, struct command_context *run,
+                        struct keyspace *library)
 {
     const size_t reply_start = buf_size(run->reply->out);
     replica_prepare_read(scratch->replica, run);
+    run->keyspace = library == NULL ? run->keyspace : library;
     run->is_applied = false;
     if (command_runs_script(run->command)) {
         copy_code(scratch, run);
@@ -353,7 +355,7 @@ void lend_run(struct lend_scratch *scratch, struct command_context *context)
     }
     check_before(scratch, &run);
     if (scratch->refusal == NULL) {
-        run_handler(scratch, &run);
+        run_handler(scratch, &run, context->keyspace);
     }
     context->needs_renewal = run.needs_renewal;
     context->miss = scratch->refusal == NULL ? run.miss : COMMAND_MISS_NONE;

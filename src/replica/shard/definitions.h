@@ -11,6 +11,7 @@
  *     definitions_copy.c      the leader of shard 0 sends what another shard lacks
  *     definitions_apply.c     that shard applies it
  *     definitions_evaluated.c a node keeps the scripts of EVAL, until they have to be loaded
+ *     definitions_preview.c   a node works out what a transaction will make of them
  */
 #ifndef QUORUM_REPLICA_SHARD_DEFINITIONS_H
 #define QUORUM_REPLICA_SHARD_DEFINITIONS_H
@@ -21,6 +22,7 @@
 #include "replica/audience.h"
 
 struct definition_request;
+struct item;
 struct replica;
 
 /* Whether a command of the log changes definitions. */
@@ -29,8 +31,8 @@ static inline bool definitions_are_changed_by(const struct command *command)
     return command->across == ACROSS_DEFINITION;
 }
 
-/* Whether a row of the library is a definition. */
-bool definitions_have_row(struct slice key);
+/* Whether a row of the library is a function or a loaded script. */
+bool definitions_is_code(const struct item *row);
 
 /* Whether there are other shards, or this cluster is about to become one. Otherwise nothing below
  * needs to be asked. */

@@ -21,6 +21,8 @@ enum { DEFINITIONS_COMMAND_BYTES_MAX = 64 * 1024 * 1024 };
 #define DEFINITIONS_TOO_LARGE                                                                      \
     "ERR in a sharded cluster, a command that changes users or functions may have at most 64 MB"
 
+bool definitions_is_too_large(const struct command_context *run);
+
 #define DEFINITIONS_NO_PASSWORD                                                                    \
     "ERR shard 0 has requirepass, and this node has none. Set requirepass on every node of every " \
     "shard"

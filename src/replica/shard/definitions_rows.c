@@ -30,9 +30,11 @@ enum definition_kind definitions_kind_of(struct slice key)
     }
 }
 
-bool definitions_have_row(struct slice key)
+bool definitions_is_code(const struct item *row)
 {
-    return definitions_kind_of(key) != DEFINITION_NONE;
+    enum definition_kind kind = definitions_kind_of(keyspace_item_key(row));
+    return kind == DEFINITION_FUNCTION ||
+           (kind == DEFINITION_SCRIPT && script_store_is_loaded(keyspace_item_value(row).string));
 }
 
 struct slice definitions_read(const struct replica *replica, struct slice key)

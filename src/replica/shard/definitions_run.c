@@ -286,7 +286,7 @@ static bool has_failed(const struct command_context *run)
     return buf_slice(run->reply->out).bytes[0] == '-';
 }
 
-static bool is_too_large(const struct command_context *run)
+bool definitions_is_too_large(const struct command_context *run)
 {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < run->arguments_count; i++) {
@@ -301,7 +301,7 @@ static void load_script(struct replica *replica, struct command_context *run)
     script_digest(run->arguments[2], digest);
     bool is_known = definitions_have_script(replica, digest);
     command_run(run);
-    if (is_known || has_failed(run) || is_too_large(run)) {
+    if (is_known || has_failed(run) || definitions_is_too_large(run)) {
         return;
     }
     if (replica->shards->state.number == SHARD_FIRST) {
@@ -324,7 +324,7 @@ static void run_change(struct replica *replica, struct command_context *run)
         reply_error(run->reply, refusal);
     } else if (run->command->id == COMMAND_SCRIPT_LOAD) {
         load_script(replica, run);
-    } else if (has_others && is_too_large(run)) {
+    } else if (has_others && definitions_is_too_large(run)) {
         reply_error(run->reply, DEFINITIONS_TOO_LARGE);
     } else if (may_be_repeated(replica, run->command) && take_repetition(replica, run)) {
         reply_ok(run->reply);

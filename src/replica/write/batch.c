@@ -142,10 +142,15 @@ void batches_add_owed(struct batches *batches, uint32_t database, const struct s
     (void)add_own(batches, database, arguments, arguments_count);
 }
 
+void batches_watch_open(struct batches *batches)
+{
+    open_batch(batches)->is_watched = true;
+}
+
 uint64_t batches_add_watched(struct batches *batches, uint32_t database,
                              const struct slice *arguments, uint32_t arguments_count)
 {
-    open_batch(batches)->is_watched = true;
+    batches_watch_open(batches);
     return add_own(batches, database, arguments, arguments_count);
 }
 

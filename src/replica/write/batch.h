@@ -83,6 +83,9 @@ uint64_t batches_add_encoded(struct batches *batches, const struct waiter *waite
 void batches_add_owed(struct batches *batches, uint32_t database, const struct slice *arguments,
                       uint32_t arguments_count);
 
+/* Somebody will ask for the outcome of the next command. */
+void batches_watch_open(struct batches *batches);
+
 /* Adds a command that no client waits for, but whose outcome somebody will ask for. Returns as
  * batches_add. */
 uint64_t batches_add_watched(struct batches *batches, uint32_t database,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/unit.h"
+#include "replica/service.h"
 #include "unit/client/forward/forward_lab.h"
 
 #define SEVEN "bc70ae583496ef68242126e5f723b4224435af02" /* the digest of return(7) */
@@ -84,6 +85,17 @@ UNIT_TEST(forward_limits, debug_reaches_all_shards_from_a_follower)
         CU_ASSERT_STRING_EQUAL_FATAL(forward_lab_ask(&client, "DEBUG DIGEST"), digest);
     }
     lab_client_deinit(&client);
+    shard_lab_close();
+}
+
+UNIT_TEST(forward_limits, debug_gives_up_on_a_shard_after_the_request_timeout)
+{
+    forward_lab_open(1);
+    struct replica *replica = shard_lab_leader(0)->replica;
+    lab_crash(shard_lab_leader(2));
+    uint64_t due_ms = replica_now_ms(replica) + replica_options(replica)->request_timeout_ms;
+    expect_part(shard_lab_client(0), "DEBUG DIGEST", "-CLUSTERDOWN");
+    CU_ASSERT(replica_now_ms(replica) < due_ms + 500);
     shard_lab_close();
 }
 
