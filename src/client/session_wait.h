@@ -44,6 +44,7 @@ enum wait_kind {
     WAIT_SHARD_REQUEST, /* QUORUM MOVE-SLOTS and the other requests to shard 0 */
     WAIT_DEFINITIONS,   /* a new shard to receive the cluster's users */
     WAIT_SCRIPT_LOAD,   /* shard/script_sharing.h */
+    WAIT_DEBUGGED_KEYS, /* scripting/script_debug.h */
 };
 
 #define WAIT_NO_DEADLINE UINT64_MAX

@@ -1,5 +1,6 @@
 """test_events.py -- clients block and listen on the keys of every shard."""
 
+import hashlib
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 
@@ -44,6 +45,30 @@ def test_a_write_after_the_reply_is_heard(cluster):
             node.ask("SPUBLISH", key, "x")
             assert subscriber.read() == [b"smessage", key.encode(), b"x"]
         node.ask("DEL", *KEYS)
+
+
+def test_the_node_of_a_client_reports_each_of_its_misses_once(cluster):
+    nodes = cluster.nodes
+    subscribers = [connect(node, ("CONFIG", "SET", "notify-keyspace-events", "Em"),
+                           ("SUBSCRIBE", "__keyevent@0__:keymiss")) for node in nodes]
+    keys = [f"{{{tag}}}absent".encode() for tag in KEYS]
+    script = "for _, key in ipairs(KEYS) do redis.call('get', key) end"
+    reads = [[("GET", key) for key in keys], [("MGET", *keys)], [("SUNION", *keys)]]
+    logged = [[("EVAL", script, 1, key) for key in keys], [("EVAL", script, 3, *keys)]]
+    for commands in reads + logged:
+        connect(nodes[0], *commands)
+        assert sorted(subscribers[0].read()[2] for _ in keys) == keys
+        for subscriber in subscribers if commands in reads else subscribers[:1]:
+            assert subscriber.ask("PING") == [b"pong", b""]
+
+
+@pytest.mark.parametrize("keys, padding", [(KEYS[:1], 300_000), (KEYS, 0)], ids=["large", "spread"])
+def test_a_script_of_eval_is_known_everywhere(cluster, keys, padding):
+    script = f"return {len(keys)}" + " " * padding
+    follower = next((node for node in cluster.nodes[1:4] if node is not cluster.leader(1)), None)
+    (follower or cluster.running()).ask("EVAL", script, len(keys), *keys)
+    digest = hashlib.sha1(script.encode()).hexdigest()
+    assert cluster.running().ask("EVALSHA", digest, 1, "b") == len(keys)
 
 
 def test_caches_are_invalidated(cluster):

@@ -92,3 +92,16 @@ def test_the_reply_of_sort_does_not_outlive_the_keys_of_its_pattern(cluster):
     assert client("SORT_RO", tag, "GET", f"{tag}*") == [b"old"]
     other.ask("SET", f"{tag}1", "new")
     assert client.read() in ([b"invalidate", [key.encode()]] for key in (tag, f"{tag}1"))
+
+
+def test_the_debugger_has_copies_of_the_keys_of_all_shards(cluster):
+    admin, author = cluster.client(), cluster.client()
+    own, large, absent = (cluster.key_in(shard, f"debugged{shard}") for shard in range(3))
+    admin.ask("SET", own, "own")
+    admin.ask("SET", large, "x" * 2**21, "EX", 1000)
+    author.ask("SCRIPT", "DEBUG", "YES")
+    author.ask("EVAL", """return {redis.call('getdel', KEYS[1]), redis.call('append', KEYS[2], 'x'),
+        redis.call('ttl', KEYS[2]) > 0, redis.call('incr', KEYS[3])}""", 3, own, large, absent)
+    author.ask("continue")
+    assert author.read() == [b"own", 2**21 + 1, 1, 1]
+    assert [admin.ask("STRLEN", key) for key in (own, large, absent)] == [3, 2**21, 0]

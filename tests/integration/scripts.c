@@ -131,7 +131,6 @@ static redisContext *begin(const struct cluster *cluster, uint32_t node, const c
 
 void test_debugged_scripts(struct cluster *cluster)
 {
-    /* The debugger runs only on the shard that owns the keys. */
     static const char key[] = "debugger:{c}";
     wait_for_scripts(cluster);
     for (uint32_t i = 0; i < cluster->nodes_count; i++) {

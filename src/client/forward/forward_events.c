@@ -17,7 +17,7 @@
 enum { LOOK_MS = 1000 };
 
 #define TRACKING_CLASSES (NOTIFY_CHANGED | NOTIFY_ALL_READY)
-/* Misses are left out, because most of them happen in reads, which have no place in the log. */
+/* Misses travel in the traces of calls, because reads have no place in the log. */
 #define NOTIFICATION_CLASSES (NOTIFY_ALL | NOTIFY_NEW)
 
 static bool is_sharded(const struct executor *executor)
@@ -198,6 +198,17 @@ static void hear(void *context, struct shard_place place, const struct command_e
         forward_note_change(executor, place, event->key, changer);
         tracking_note_foreign_change(executor, event->key, forward_find_changer(executor, changer),
                                      forward_is_overtaken(executor, place));
+    } else if (event->class == NOTIFY_ALL_READY && event->database == LIMIT_DATABASES) {
+        struct bytes_reader reader = bytes_reader_of(event->key);
+        struct slot_set slots;
+        slot_set_decode(&reader, &slots);
+        forward_note_floor(executor, place.shard, place.index);
+        if (reader.bad) {
+            tracking_tell_shard_changed(executor, place.shard);
+        } else {
+            tracking_tell_slots_moved(executor, place.shard, &slots);
+        }
+        blocked_doubt(executor, event->database);
     } else if (event->class == NOTIFY_ALL_READY) {
         /* FLUSHALL has an event for each database. */
         const struct forward_changes *changes = &executor->forward_events->changes[place.shard];

@@ -215,6 +215,12 @@ static inline uint64_t run_shown_index(const struct run *run, const struct call_
     return run->is_read || answer->index == 0 ? answer->index : answer->index - 1;
 }
 
+/* The reads of a computed command are not the client's. */
+static inline bool run_traces_misses(const struct run *run)
+{
+    return (run->session->executor->notify_classes & NOTIFY_KEY_MISS) != 0 && !run->is_computed;
+}
+
 /* Whether a share may stop between two commands, because no other share has to run later ones. */
 static inline bool run_may_stop(const struct run *run)
 {

@@ -7,6 +7,9 @@
 #include "client/auth/login.h"
 #include "client/blocking/blocked.h"
 #include "client/client_memory.h"
+#include "client/pubsub/fanout.h"
+#include "client/pubsub/notify.h"
+#include "client/scripting/trace.h"
 #include "replica/apply/run.h"
 
 enum {
@@ -152,15 +155,31 @@ static void go_on(struct session *session, uint64_t delay_ms)
 }
 
 /* The replies of later commands may have to wait for the next run. */
-static void keep_traces(const struct run *run)
+static void keep_traces(const struct run *run, struct command_events *misses)
 {
     struct buf *traces = &run->session->forwarding->traces;
-    buf_append_slice(traces, buf_slice(&run->trace));
+    trace_keep(buf_slice(&run->trace), traces, misses);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         if (run->shares[i]->answer != NULL) {
-            buf_append_slice(traces, run->shares[i]->answer->trace);
+            trace_keep(run->shares[i]->answer->trace, traces, misses);
         }
     }
+}
+
+/* A refused run is tried again. This node has reported the misses in its own log already. */
+static void report_misses(const struct run *run, struct command_events *misses)
+{
+    struct executor *executor = run->session->executor;
+    struct bytes_reader tape = bytes_reader_of(buf_slice(&misses->tape));
+    bool has_run = run->refusal == CALL_DONE || run->form == RUN_DIRECT;
+    for (struct command_event event; has_run && command_events_next(&tape, &event);) {
+        if (run->is_read || calls_find_owner(run->replica, hash_slot(event.key)) !=
+                                shards_state(run->replica)->number) {
+            fanout_renew(executor->fanout);
+            notify_publish(executor, &event);
+        }
+    }
+    command_events_deinit(misses);
 }
 
 /* Large or costly commands are spread over the shards in shorter runs, or not at all. A shard that
@@ -213,8 +232,10 @@ static void end_run(struct run *run)
         forwarding->run_limit =
             (uint32_t)min_u64(max_u64(forwarding->run_limit, 1) * 2, RUN_SPREAD_COMMANDS_MAX);
     }
-    keep_traces(run);
+    struct command_events misses = {.wanted = NOTIFY_KEY_MISS};
+    keep_traces(run, &misses);
     forward_deliver(session);
+    report_misses(run, &misses);
     if (run->change != NULL) {
         login_turn(session->executor); /* the client may have deleted its own user */
     }

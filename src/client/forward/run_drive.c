@@ -35,6 +35,7 @@ static struct call call_of(const struct run *run, const struct share *share, enu
     if ((share->flags & CALL_HAS_SCRIPT) != 0 && run_traces_arguments(run)) {
         flags |= CALL_TRACES_ARGUMENTS;
     }
+    flags |= run_traces_misses(run) ? CALL_TRACES_MISSES : 0;
     flags |= CALL_IS_BOUNDED | (run_may_stop(run) ? CALL_MAY_STOP : 0);
     return (struct call){.kind = kind,
                          .flags = flags,

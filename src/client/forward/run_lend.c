@@ -160,6 +160,12 @@ void run_lend(struct run *run)
             buf_clear(&run->shares[i]->commands);
         }
     }
+    struct bytes_reader events = bytes_reader_of(lend_events(scratch));
+    for (struct command_event event; refusal == NULL && command_events_next(&events, &event);) {
+        if (event.class == NOTIFY_KEY_MISS) {
+            trace_miss(&run->trace, event.database, event.key);
+        }
+    }
     for (uint32_t i = 0; i < run->shares_count && refusal == NULL && !run->is_read; i++) {
         lend_effects(scratch, run->shares[i]->shard, &run->shares[i]->effects);
     }

@@ -40,6 +40,7 @@ static asked_function *const answering[QUESTION_KINDS] = {
     [QUESTION_COPIES] = node_wait_answer,
     [QUESTION_DEBUG] = node_debug_answer,
     [QUESTION_SCRIPT_TEXT] = script_sharing_answer,
+    [QUESTION_SCRIPT_NOTE] = script_sharing_take,
 };
 
 /* The executor and its parts, in one allocation. */

@@ -8,6 +8,8 @@
 #include "client/log_gap.h"
 #include "client/pubsub/pubsub.h"
 #include "client/pubsub/tracking.h"
+#include "client/scripting/trace.h"
+#include "replica/call/calls.h"
 #include "replica/shard/shard_events.h"
 
 enum { TAPE_KEEP_BYTES = 64 * 1024 };
@@ -60,6 +62,8 @@ static void on_keyspace_event(void *context, enum keyspace_event event, uint32_t
     }
     if (event == KEYSPACE_ADDED) {
         absences_note_added(executor, database, key);
+    } else if (event == KEYSPACE_MISSED) {
+        trace_miss(calls_trace_of_misses(executor->replica), database, key);
     }
     command_events_put(&executor->events, rows[event].class, database,
                        slice_of_string(rows[event].name), key);
@@ -90,6 +94,7 @@ struct command_events *notify_listen(struct executor *executor)
     bool is_keyspace_heard =
         are_absences_watched || are_caches_told || executor->blocked->groups_count > 0 ||
         (forwarded & (NOTIFY_READY | NOTIFY_CHANGED)) != 0 ||
+        calls_trace_of_misses(executor->replica) != NULL ||
         (events->wanted &
          (NOTIFY_EXPIRED | NOTIFY_NEW | NOTIFY_KEY_MISS | NOTIFY_HASH | NOTIFY_GENERIC)) != 0;
     keyspace_set_listener(replica_keyspace(executor->replica),

@@ -162,6 +162,10 @@ void tracking_note_foreign_change(struct executor *executor, struct slice name, 
                                   bool is_overtaken);
 /* Tells the forwarded sessions that all keys of another shard may have changed. */
 void tracking_tell_shard_changed(struct executor *executor, uint32_t shard);
+/* Invalidates the keys of the slots that a shard gives away. Nobody knows which keys a BCAST client
+ * has cached, so it loses all. */
+void tracking_tell_slots_moved(struct executor *executor, uint32_t shard,
+                               const struct slot_set *slots);
 
 /* ---- Telling ---- */
 

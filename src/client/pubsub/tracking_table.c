@@ -147,6 +147,30 @@ struct tracked_key *tracking_table_take_any(struct tracking_table *table)
     return key;
 }
 
+struct tracked_key *tracking_table_take_slots(struct tracking_table *table,
+                                              const struct slot_set *slots)
+{
+    struct tracked_key *taken = NULL;
+    for (uint32_t i = 0; i < table->buckets_count; i++) {
+        for (struct tracked_key **at = bucket_at(table, i); *at != NULL;) {
+            struct tracked_key *key = *at;
+            if (!slot_set_has(slots, hash_slot(tracked_key_name(key)))) {
+                at = &key->next;
+                continue;
+            }
+            *at = key->next;
+            key->next = taken;
+            taken = key;
+            table->count--;
+            table->clients_count -= key->clients_count;
+        }
+    }
+    while (table->buckets_count > BUCKETS_MIN && table->count < table->buckets_count / 2) {
+        remove_bucket(table);
+    }
+    return taken;
+}
+
 void tracked_key_free(struct tracked_key *key)
 {
     if (key->clients_capacity > 0) {

@@ -15,6 +15,7 @@
 
 #include "base/paged_array.h"
 #include "base/slice.h"
+#include "base/slot_set.h"
 
 struct tracked_key {
     struct tracked_key *next; /* in its bucket; of one that was taken out, its owner's */
@@ -58,6 +59,10 @@ void tracking_table_take(struct tracking_table *table, struct tracked_key *key);
 
 /* Takes any key out, in turn; NULL when there is none. */
 struct tracked_key *tracking_table_take_any(struct tracking_table *table);
+
+/* Takes out the keys of these slots, and returns them as a list by next. It walks all keys. */
+struct tracked_key *tracking_table_take_slots(struct tracking_table *table,
+                                              const struct slot_set *slots);
 
 /* Of a key that was taken out: it concerns that client no more; the others keep their positions.
  * Returns whether the key had that client. */

@@ -28,6 +28,8 @@ enum {
     CHANGED_KEEP_BYTES = 64 * 1024,
     /* A table of so many keys, most of which would have to go, is forgotten in one go. */
     FORGOTTEN_TOGETHER_MIN = 16384,
+    /* A walk over so many keys takes some milliseconds. */
+    WALKED_KEYS_MAX = 100 * 1000,
 };
 
 /* ---- One message ---- */
@@ -120,6 +122,23 @@ void tracking_tell_shard_changed(struct executor *executor, uint32_t shard)
 {
     tracking_hand_out(executor);
     tell_all_changed(executor, shard, false);
+}
+
+void tracking_tell_slots_moved(struct executor *executor, uint32_t shard,
+                               const struct slot_set *slots)
+{
+    struct tracking *tracking = executor->tracking;
+    bool is_large = tracking->remembered.count > WALKED_KEYS_MAX;
+    struct tracked_key *key =
+        is_large ? NULL : tracking_table_take_slots(&tracking->remembered, slots);
+    while (key != NULL) {
+        struct tracked_key *next = key->next;
+        key->next = NULL;
+        tracking_tell_later(tracking, key);
+        key = next;
+    }
+    tracking_hand_out(executor);
+    tell_all_changed(executor, shard, !is_large);
 }
 
 /* ---- Keys that clients have read ---- */

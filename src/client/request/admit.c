@@ -64,7 +64,9 @@ static bool admit_data(struct session *session, const struct admitted *admitted,
     uint32_t count = admitted->arguments_count;
     char reason[NUMBERING_REFUSAL_BYTES];
     const char *error = NULL;
-    if (forward_holds(session, transport == TRANSPORT_CALLS)) {
+    if (forward_holds(session, transport == TRANSPORT_CALLS) ||
+        (script_debug_takes(session, command) &&
+         script_debug_awaits_keys(session, command, arguments, count))) {
         *result = executor_stall(session);
         return false;
     }

@@ -37,6 +37,7 @@
 #include "client/stats/client_stats.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
+#include "replica/call/calls.h"
 #include "replica/shard/shards.h"
 
 /* NULL: it is not from a client of this node, or nobody waits for it any more. */
@@ -214,6 +215,7 @@ static void run_read(void *context, struct command_context *read)
 {
     struct executor *executor = context;
     size_t reply_start = 0;
+    size_t events_before = buf_size(&executor->events.tape);
     (void)notify_listen(executor);
     resting_begin(executor, NULL, false, NULL);
     executor->resting->run = read;
@@ -221,7 +223,9 @@ static void run_read(void *context, struct command_context *read)
     executor_run(executor, read);
     trace_end(executor, read);
     (void)resting_end(executor, &reply_start);
-    if (buf_size(&executor->events.tape) > 0) { /* keymiss */
+    if (calls_trace(executor->replica, &(bool){false}) != NULL) {
+        buf_truncate(&executor->events.tape, events_before); /* the origin reports the misses */
+    } else if (buf_size(&executor->events.tape) > 0) {
         notify_hand_out(executor);
     }
 }

@@ -1,15 +1,24 @@
 /* script_debug.c -- see script_debug.h. */
 #include "client/scripting/script_debug.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "client/auth/identity.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/node_commands.h"
 #include "client/request/readers.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
+#include "command/command_slots.h"
 #include "command/meter.h"
+#include "kv/keyspace/keyspace_slots.h"
+#include "replica/apply/exec.h"
 #include "script/debugger.h"
 #include "script/script.h"
+#include "wire/entry_payload.h"
+#include "wire/reply_reader.h"
 
 #define SYNC_REFUSAL                                                                               \
     "ERR SCRIPT DEBUG SYNC would stop the whole cluster. Use SCRIPT DEBUG YES (redis-cli --ldb): " \
@@ -70,7 +79,106 @@ const char *script_debug_find_refusal(const struct session *session, const struc
                                          : NULL;
 }
 
-/* In the copy of the process. */
+/* ---- Keys of other shards ---- */
+
+/* Queues a transaction that reads PTTL and DUMP of each declared key. */
+static void fetch_keys(struct session *session, const struct command_context *eval)
+{
+    struct buf commands = {0};
+    struct command_slots walk;
+    command_slots_begin(&walk, eval->command, eval->arguments, eval->arguments_count);
+    for (struct slice key; command_slots_next(&walk, &key);) {
+        batch_put_command(&commands, session->database,
+                          (struct slice[]){SLICE_LITERAL("pttl"), key}, 2);
+        batch_put_command(&commands, session->database,
+                          (struct slice[]){SLICE_LITERAL("dump"), key}, 2);
+    }
+    const struct slice exec[EXEC_ARGUMENTS] = {SLICE_LITERAL("exec"), SLICE_LITERAL(""),
+                                               buf_slice(&commands)};
+    forward_push_own(session, exec, EXEC_ARGUMENTS);
+    buf_deinit(&commands);
+}
+
+bool script_debug_awaits_keys(struct session *session, const struct command *command,
+                              const struct slice *arguments, uint32_t arguments_count)
+{
+    const struct command_context eval = {.keyspace = replica_keyspace(session->executor->replica),
+                                         .command = command,
+                                         .arguments = arguments,
+                                         .arguments_count = arguments_count};
+    uint32_t slot;
+    if (session->requests_count > 0 && forward_is_on(session)) {
+        return true;
+    }
+    if (session_waits_for(session, WAIT_DEBUGGED_KEYS)) {
+        session_wait_end(session);
+        return false;
+    }
+    buf_deinit(&session->forwarding->own_reply);
+    if (!forward_is_on(session) || !command_slots_find_unserved(&eval, &slot)) {
+        return false;
+    }
+    (void)session_wait_begin(session, WAIT_DEBUGGED_KEYS, WAIT_NO_DEADLINE);
+    fetch_keys(session, &eval);
+    return true;
+}
+
+static bool is_declared_or_served(const void *context, struct slice key, bool is_served)
+{
+    const struct command_context *eval = context;
+    struct command_slots walk;
+    command_slots_begin(&walk, eval->command, eval->arguments, eval->arguments_count);
+    for (struct slice declared; !is_served && command_slots_next(&walk, &declared);) {
+        is_served = slice_equals(declared, key);
+    }
+    return is_served;
+}
+
+/* Puts the fetched values into the copy of the process. False: the reply has an error. */
+static bool restore_keys(struct command_context *eval, struct slice fetched)
+{
+    struct buf *out = eval->reply->out;
+    struct command_slots walk;
+    if (reply_is_error(fetched, "")) {
+        size_t skipped = reply_is_error(fetched, "EXECABORT") ? strlen(FORWARD_ABORT_PREFIX) : 1;
+        buf_append_byte(out, '-');
+        buf_append(out, fetched.bytes + skipped, fetched.size - skipped);
+        return false;
+    }
+    eval->is_forwarded = true;
+    keyspace_hide_slots(eval->keyspace, &(struct slot_set){{0}});
+    keyspace_set_guard(eval->keyspace, is_declared_or_served, eval);
+    (void)reply_take(&fetched);
+    command_slots_begin(&walk, eval->command, eval->arguments, eval->arguments_count);
+    for (struct slice key; command_slots_next(&walk, &key);) {
+        char ttl[32];
+        long long ttl_ms = reply_take(&fetched).integer;
+        struct slice dump = reply_take_whole(&fetched);
+        (void)keyspace_delete(eval->keyspace, eval->database, key);
+        if (reply_is_error(dump, "")) {
+            buf_append_slice(out, dump);
+        } else if (!reply_is_null(dump)) {
+            (void)snprintf(ttl, sizeof(ttl), "%lld", ttl_ms < 0 ? 0 : ttl_ms + (ttl_ms == 0));
+            const struct slice words[] = {SLICE_LITERAL("restore"), key, slice_of_string(ttl),
+                                          reply_take(&dump).text};
+            struct command_context restore = *eval;
+            restore.command = command_lookup(words[0]);
+            restore.arguments = words;
+            restore.arguments_count = sizeof(words) / sizeof(words[0]);
+            replica_meter_read(((const struct session *)eval->client)->executor->replica,
+                               restore.meter);
+            command_run(&restore);
+        }
+        if (reply_is_error(buf_slice(out), "")) {
+            return false;
+        }
+        buf_clear(out);
+    }
+    return true;
+}
+
+/* ---- The copy of the process ---- */
+
 static void run(void *context, const struct dialogue *client)
 {
     struct command_context *eval = context;
@@ -83,17 +191,18 @@ static void run(void *context, const struct dialogue *client)
     replica_prepare_read(replica, eval);
     eval->prng = &session->executor->prng;
     eval->reply = &reply;
-    replica_meter_read(replica, &meter);
     eval->meter = &meter;
     /* As if by the next entry, for a snapshot may have begun behind the last one. */
     keyspace_set_applied_index(eval->keyspace, replica_applied_index(replica) + 1);
     script_engine_set_rest(eval->scripts, NULL, NULL); /* nobody else has to have a turn */
     script_engine_set_debugger(eval->scripts, debugger);
-    if (acl_allows(eval->user, eval->command, eval->arguments, eval->arguments_count,
-                   &eval->denial)) {
-        command_run(eval);
-    } else { /* the user's rules have changed since the command was taken */
+    struct slice fetched = buf_slice(&session->forwarding->own_reply);
+    if (!acl_allows(eval->user, eval->command, eval->arguments, eval->arguments_count,
+                    &eval->denial)) { /* the user's rules have changed since it was taken */
         acl_refuse(&reply, &eval->denial);
+    } else if (fetched.size == 0 || restore_keys(eval, fetched)) {
+        replica_meter_read(replica, &meter);
+        command_run(eval);
     }
     debugger_end(debugger);
     client->tell(client->context, buf_slice(&out));

@@ -11,12 +11,19 @@
 #define QUORUM_CLIENT_SCRIPTING_SCRIPT_DEBUG_H
 
 #include <stdbool.h>
+#include <stdint.h>
+
+#include "base/slice.h"
 
 struct command;
 struct session;
 
 /* Whether a command of the session is debugged. */
 bool script_debug_takes(const struct session *session, const struct command *command);
+
+/* For a debugged command. True: it stalls while its declared keys are fetched from other shards. */
+bool script_debug_awaits_keys(struct session *session, const struct command *command,
+                              const struct slice *arguments, uint32_t arguments_count);
 
 /* Why a command of a client that debugs cannot be run, or NULL. */
 const char *script_debug_find_refusal(const struct session *session, const struct command *command);

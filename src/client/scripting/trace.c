@@ -3,7 +3,8 @@
  * A record is a u64 hash, which is 0 once it was taken, and a slice with: varint RECORD_* bits, a
  * denial, varint omitted calls, and the calls. A call is: varint CALL_TRACE_* bits, varint
  * microseconds, a slice with its error, a denial, and the command as a batch has it. A denial is a
- * varint reason and a slice with its object.
+ * varint reason and a slice with its object. The record of a miss has MISS_HASH, and a slice with a
+ * u8 database and the key.
  */
 #include "client/scripting/trace.h"
 
@@ -16,6 +17,7 @@
 #include "wire/reply_reader.h"
 
 enum {
+    MISS_HASH = 2, /* those of commands are odd */
     RECORD_REPEATS_ERROR = 1 << 0,
     RECORD_LACKS_KEYS = 1 << 1,
     TRACED_HAS_RUN = 1 << 0,
@@ -175,7 +177,35 @@ void trace_end(struct executor *executor, const struct command_context *run)
     }
 }
 
+void trace_miss(struct buf *out, uint32_t database, struct slice key)
+{
+    if (out != NULL && buf_size(out) + key.size < ARGUMENTS_BYTES_MAX) {
+        bytes_put_u64(out, MISS_HASH);
+        bytes_put_varint(out, 1 + key.size);
+        bytes_put_u8(out, (uint8_t)database);
+        buf_append_slice(out, key);
+    }
+}
+
 /* ---- Reading ---- */
+
+void trace_keep(struct slice trace, struct buf *records, struct command_events *misses)
+{
+    for (struct bytes_reader reader = bytes_reader_of(trace); bytes_left(&reader) > 0;) {
+        uint64_t hash = bytes_get_u64(&reader);
+        struct slice record = bytes_get_slice(&reader);
+        if (reader.bad) {
+            return;
+        }
+        if (hash != MISS_HASH) {
+            bytes_put_u64(records, hash);
+            bytes_put_slice(records, record);
+        } else if (record.size > 0) {
+            command_events_put(misses, NOTIFY_KEY_MISS, record.bytes[0], SLICE_LITERAL("keymiss"),
+                               slice_of(record.bytes + 1, record.size - 1));
+        }
+    }
+}
 
 static struct acl_denial get_denial(struct bytes_reader *reader)
 {

@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "command/command.h"
+#include "command/command_events.h"
 #include "wire/entry_payload.h"
 
 struct executor;
@@ -43,7 +44,13 @@ bool trace_call(struct executor *executor, const struct command_context *call, b
 /* Any forwarded command has ended. Writes its record, if it needs one. */
 void trace_end(struct executor *executor, const struct command_context *run);
 
+/* A key was not found. out may be NULL. */
+void trace_miss(struct buf *out, uint32_t database, struct slice key);
+
 /* ---- Reading ---- */
+
+/* Sorts the trace of an answer into the records of commands and the events of misses. */
+void trace_keep(struct slice trace, struct buf *records, struct command_events *misses);
 
 struct trace {
     struct bytes_reader calls;

@@ -31,6 +31,7 @@ enum question_kind {
     QUESTION_COPIES,      /* node_wait.c */
     QUESTION_DEBUG,       /* admin/node_debug_data.c */
     QUESTION_SCRIPT_TEXT, /* script_sharing.h */
+    QUESTION_SCRIPT_NOTE, /* the same; it gets no answer, and older nodes ignore it */
     QUESTION_KINDS,
 };
 

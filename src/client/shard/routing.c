@@ -7,6 +7,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/node_commands.h"
+#include "client/scripting/script_debug.h"
 #include "client/transaction.h"
 #include "command/command_slots.h"
 #include "kv/keyspace/keyspace_slots.h"
@@ -155,11 +156,6 @@ static enum routing_verdict judge(struct session *session, enum slot_route route
                        "CLUSTERDOWN this cluster has not become a shard of %s yet (shard-of), and "
                        "takes no keys. The node's log says why",
                        options->shard_of);
-    } else if (forward_is_on(session)) { /* a script in the debugger */
-        (void)snprintf(error, ROUTING_ERROR_BYTES,
-                       "WRONGSHARD slot %u belongs to shard %u, and this command is not forwarded. "
-                       "Send it to a node of that shard",
-                       slot, shards_owner(replica, slot));
     } else {
         routing_describe(session->executor, session, slot, error);
     }
@@ -257,9 +253,11 @@ enum routing_verdict routing_check(struct session *session, const struct command
     /* A command that waits for something else has passed already. */
     bool has_passed = session_waits(session) && !session_waits_for(session, WAIT_SLOT);
     bool meets_lock = false;
-    /* MIGRATE and the subscriptions of a forwarded session reach all shards. */
+    /* MIGRATE, the subscriptions and the debugger of a forwarded session reach all shards. */
     has_passed |=
-        command->class == COMMAND_CLASS_NODE && command->first_key > 0 && forward_is_on(session);
+        ((command->class == COMMAND_CLASS_NODE && command->first_key > 0) ||
+         (session->debug_mode != SESSION_DEBUG_NO && script_debug_takes(session, command))) &&
+        forward_is_on(session);
     if (shards_need_routing(replica) && !has_passed &&
         !forward_takes(session, command, arguments, arguments_count)) {
         meets_lock = (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) &&

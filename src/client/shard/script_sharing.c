@@ -5,6 +5,7 @@
 #include "client/transaction.h"
 #include "command/scripting/script_store.h"
 #include "replica/shard/definitions.h"
+#include "replica/shard/shard_mail.h"
 #include "replica/shard/shards.h"
 
 /* ---- Searching the shards ----
@@ -20,8 +21,9 @@ enum asked_outcome script_sharing_answer(struct executor *executor, struct asked
         return ASKED_WAITS;
     }
     buf_append_byte(out, 0);
-    if (script_store_find(replica_keyspace(executor->replica), asked->body, &text) &&
-        text.size <= DEFINITIONS_EVALUATED_BYTES_MAX) {
+    if ((script_store_find(replica_keyspace(executor->replica), asked->body, &text) ||
+         definitions_find_evaluated(executor->replica, asked->body, &text) == SCRIPT_IS_HERE) &&
+        text.size <= DEFINITIONS_SCRIPT_BYTES_MAX) {
         buf_append_slice(out, text);
     }
     return ASKED_ANSWERED;
@@ -38,7 +40,8 @@ static bool is_searching(const struct session *session, struct slice digest)
         struct question_set *set = session->wait.questions;
         struct slice answer = questions_ask(set, i, QUESTION_SCRIPT_TEXT, digest);
         if (answer.size > 1) {
-            definitions_note_evaluated(replica, slice_of(answer.bytes + 1, answer.size - 1));
+            (void)definitions_note_evaluated(replica, slice_of(answer.bytes + 1, answer.size - 1),
+                                             UINT64_MAX);
             return false;
         }
         is_open |= set->questions[i].id != 0;
@@ -57,6 +60,47 @@ static bool begin_search(struct session *session, uint32_t argument, struct slic
         session_wait_end(session);
     }
     return session_waits(session);
+}
+
+/* ---- Scripts that no log has ----
+ *
+ * A script that runs on lent values enters no log, so its node sends it to the other nodes of its
+ * shard. The message is the u64 index that the sender has applied, and the script.
+ */
+
+enum asked_outcome script_sharing_take(struct executor *executor, struct asked *asked,
+                                       struct buf *out)
+{
+    (void)out;
+    struct bytes_reader reader = bytes_reader_of(asked->body);
+    uint64_t index = bytes_get_u64(&reader);
+    if (!reader.bad) {
+        (void)definitions_note_evaluated(executor->replica,
+                                         bytes_get_bytes(&reader, bytes_left(&reader)), index);
+    }
+    return ASKED_DROPPED;
+}
+
+static void note_eval(struct session *session, const struct slice *arguments)
+{
+    struct replica *replica = session->executor->replica;
+    bool may_be_lent = session->transaction->is_open ||
+                       !(slice_is_word(arguments[2], "0") || slice_is_word(arguments[2], "1"));
+    if (!definitions_note_evaluated(replica, arguments[1], UINT64_MAX) || !may_be_lent) {
+        return;
+    }
+    struct shard_question question = {.shard = shards_state(replica)->number};
+    const struct shard_roster *roster = shards_roster(replica, question.shard);
+    struct buf body = {0};
+    bytes_put_u64(&body, replica_applied_index(replica));
+    buf_append_slice(&body, arguments[1]);
+    for (; question.node < roster->count; question.node++) {
+        if (question.node != shard_mail_first_node(replica, question.shard)) {
+            question_send(session->executor, &question, QUESTION_SCRIPT_NOTE, buf_slice(&body));
+        }
+    }
+    question_end(session->executor, &question);
+    buf_deinit(&body);
 }
 
 /* ---- Loading ---- */
@@ -134,7 +178,7 @@ bool script_sharing_holds(struct session *session, const struct command *command
         return load_scripts(session, command, arguments, 2, arguments_count);
     }
     if ((id == COMMAND_EVAL || id == COMMAND_EVAL_RO) && forward_is_on(session)) {
-        definitions_note_evaluated(session->executor->replica, arguments[1]);
+        note_eval(session, arguments);
     }
     return false;
 }

@@ -18,8 +18,7 @@ struct session;
 bool script_sharing_holds(struct session *session, const struct command *command,
                           const struct slice *arguments, uint32_t arguments_count);
 
-/* Answers a QUESTION_SCRIPT_TEXT. */
-enum asked_outcome script_sharing_answer(struct executor *executor, struct asked *asked,
-                                         struct buf *out);
+/* For QUESTION_SCRIPT_TEXT and QUESTION_SCRIPT_NOTE. */
+asked_function script_sharing_answer, script_sharing_take;
 
 #endif

@@ -4,6 +4,7 @@
 #include "client/absences.h"
 #include "client/blocking/blocked.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward_events.h"
 #include "client/log_gap.h"
 #include "client/node_commands.h"
 #include "client/pubsub/fanout.h"
@@ -31,8 +32,15 @@ void shard_news_turn(struct executor *executor)
     if (executor->slot_losses_seen == shards_losses(executor->replica)) {
         return;
     }
+    const struct slot_set *slots = shards_lost_slots(executor->replica, executor->slot_losses_seen);
     executor->slot_losses_seen = shards_losses(executor->replica);
-    tracking_note_all_changed(executor);
+    if (slots == NULL) {
+        tracking_note_all_changed(executor);
+    } else {
+        uint32_t shard = shards_state(executor->replica)->number;
+        forward_note_floor(executor, shard, replica_shown_index(executor->replica));
+        tracking_tell_slots_moved(executor, shard, slots);
+    }
     blocked_doubt(executor, LIMIT_DATABASES);
     if (shards_state(executor->replica)->standing == SHARD_REMOVED) {
         log_gap_close_listeners(executor, "this shard was removed");

@@ -51,6 +51,10 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
     if (!admits_slots(replica, call, answer)) {
         return false;
     }
+    /* A call without keys could still run on a removed shard. Its origin turns to shard 0. */
+    if (replica->shards->state.standing == SHARD_REMOVED && call_is_bounded(replica, call)) {
+        return refuse(answer, CALL_LATER);
+    }
     if (call->definitions != 0 && replica->shards->state.definitions >= call->definitions) {
         return refuse(answer, CALL_LATER);
     }

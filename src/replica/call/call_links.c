@@ -225,6 +225,9 @@ static void visit_awaited(struct replica *replica, struct call_link *link,
 static void take_turn(struct replica *replica, struct call_link *link)
 {
     uint32_t target = call_map_target(replica, link->shard);
+    if (call_link_is_own(replica, link) && replica->shards->state.standing == SHARD_REMOVED) {
+        target = link->target; /* its log still answers the calls that are under way */
+    }
     if (target != link->target || target == 0) {
         /* Another shard may get this number, and must not run what its predecessor has. */
         visit_awaited(replica, link, give_up);

@@ -37,6 +37,7 @@ struct caller {
     struct list link;
     struct call_origin origin;
     uint32_t shard;
+    uint32_t target; /* of its last message */
     char address[LIMIT_ADDRESS_BYTES];
     uint64_t heard_ms;
     uint64_t floor;
@@ -176,7 +177,9 @@ static void begin_message(struct replica *replica, struct caller *caller)
     if (buf_size(&caller->message) == 0) {
         const struct call_header header = {
             .origin = caller->origin,
-            .target = call_map_target(replica, replica->shards->state.number),
+            .target = caller->address[0] == '\0'
+                          ? caller->target
+                          : call_map_target(replica, replica->shards->state.number),
             .mark = call_origins_incarnation(replica, caller->origin.node)};
         call_header_put(&caller->message, &header);
         caller->header_bytes = buf_size(&caller->message);
@@ -358,7 +361,8 @@ void call_serve_receive(struct replica *replica, const struct shard_message *mes
     struct call_header header;
     call_header_get(&reader, &header);
     if (reader.bad || !call_serve_is_ready(replica) ||
-        header.target != call_map_target(replica, replica->shards->state.number)) {
+        (message->address[0] != '\0' && /* a node may call itself after its shard was removed */
+         header.target != call_map_target(replica, replica->shards->state.number))) {
         return;
     }
     struct caller *caller = find_caller(replica->calls, &header.origin);
@@ -377,6 +381,7 @@ void call_serve_receive(struct replica *replica, const struct shard_message *mes
     }
     note_message(replica, caller, message, bytes_left(&reader) > 0);
     caller->shard = message->from;
+    caller->target = header.target;
     caller->heard_ms = replica->now_ms;
     caller->floor = header.mark > caller->floor ? header.mark : caller->floor;
     number_set_add_below(&caller->proposed, caller->floor);

@@ -130,3 +130,10 @@ struct buf *calls_trace(struct replica *replica, bool *wants_arguments)
                ? &replica->calls->trace
                : NULL;
 }
+
+struct buf *calls_trace_of_misses(struct replica *replica)
+{
+    return (replica->calls->running.flags & CALL_TRACES_MISSES) != 0
+               ? calls_trace(replica, &(bool){false})
+               : NULL;
+}

@@ -93,6 +93,8 @@ uint64_t calls_applied_node(const struct replica *replica);
 
 /* Where the commands of the running call write their trace; NULL: none runs, or it wants none. */
 struct buf *calls_trace(struct replica *replica, bool *wants_arguments);
+/* The same if that call has CALL_TRACES_MISSES. */
+struct buf *calls_trace_of_misses(struct replica *replica);
 
 struct call_figures {
     uint64_t locks;          /* granted */

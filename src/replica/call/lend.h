@@ -67,6 +67,9 @@ void lend_run(struct lend_scratch *scratch, struct command_context *context);
  * fault and all later ones have replied with this error, and there are no effects. */
 const char *lend_refusal(const struct lend_scratch *scratch);
 
+/* The events of the commands, as a tape of command_events.h. */
+struct slice lend_events(const struct lend_scratch *scratch);
+
 /* Appends what the commands have done to the keys of a shard, with their events. The home also gets
  * the published messages. Nothing is appended if there is nothing to apply. */
 void lend_effects(struct lend_scratch *scratch, uint32_t shard, struct buf *out);

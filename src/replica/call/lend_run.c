@@ -50,6 +50,11 @@ const char *lend_refusal(const struct lend_scratch *scratch)
     return scratch->refusal;
 }
 
+struct slice lend_events(const struct lend_scratch *scratch)
+{
+    return buf_slice(&scratch->events.tape);
+}
+
 /* ---- What commands do to the scratch ---- */
 
 /* Without lenders, every key counts as absent, and has no entry in the table. */

@@ -17,7 +17,7 @@ void definitions_destroy(struct definitions *definitions)
         LIST_MEMBER(link, struct definition_request, link)->call = NULL;
     }
     definitions_end_request(definitions->offer);
-    definitions_forget_evaluated(definitions);
+    definitions_forget_evaluated(definitions, 0);
     mem_free(definitions);
 }
 

@@ -51,10 +51,12 @@ bool definitions_take_new_default(struct replica *replica);
 /* Whether SCRIPT LOAD of this text should go to shard 0. Otherwise this shard's log takes it. */
 bool definitions_want_script(const struct replica *replica, struct slice text);
 
-/* A plain client has sent this script with EVAL. The node keeps it unless it is too long. SCRIPT
- * FLUSH forgets it. */
-enum { DEFINITIONS_EVALUATED_BYTES_MAX = 256 * 1024 };
-void definitions_note_evaluated(struct replica *replica, struct slice text);
+/* A longer script is not shared. */
+enum { DEFINITIONS_SCRIPT_BYTES_MAX = 32 * 1024 * 1024 };
+
+/* A plain client has sent this script with EVAL, after that entry of this shard's log. The node
+ * keeps it until a later SCRIPT FLUSH. Returns whether it is new. */
+bool definitions_note_evaluated(struct replica *replica, struct slice text, uint64_t index);
 
 enum script_presence {
     SCRIPT_IS_SETTLED, /* SCRIPT LOAD has brought it, or the digest is malformed */

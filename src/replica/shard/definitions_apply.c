@@ -307,7 +307,8 @@ static void put_in_force(struct replica *replica, const struct copy *copy)
     (void)replica->audience.begin_changes(replica->audience.context);
     if (version == 0 || copy->flush_version > version) {
         script_store_flush(replica->keyspace);
-        definitions_forget_evaluated(replica->shards->definitions);
+        definitions_forget_evaluated(replica->shards->definitions,
+                                     keyspace_applied_index(replica->keyspace));
         definitions_write(replica, DEFINITIONS_OFFERS_ROW, slice_of(NULL, 0));
     }
     if (replace_rows(replica, copy)) {

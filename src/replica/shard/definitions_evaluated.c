@@ -7,23 +7,41 @@
 #include "replica/shard/definitions_internal.h"
 
 #include "command/scripting/script_store.h"
+#include "kv/keyspace/keyspace_cost.h"
 #include "script/digest.h"
 
-void definitions_note_evaluated(struct replica *replica, struct slice text)
+enum { EVALUATED_BYTES_MAX = 128 * 1024 * 1024 };
+
+static void drop_evaluated(struct definitions *definitions)
+{
+    if (definitions->evaluated != NULL) {
+        keyspace_destroy(definitions->evaluated);
+        definitions->evaluated = NULL;
+    }
+}
+
+bool definitions_note_evaluated(struct replica *replica, struct slice text, uint64_t index)
 {
     struct definitions *definitions = replica->shards->definitions;
     char digest[SCRIPT_DIGEST_BYTES];
     struct slice known;
-    if (text.size > DEFINITIONS_EVALUATED_BYTES_MAX) {
-        return;
+    if (text.size > DEFINITIONS_SCRIPT_BYTES_MAX || index < definitions->flush_index) {
+        return false;
+    }
+    script_digest(text, digest);
+    if (definitions->evaluated != NULL) {
+        if (script_store_find(definitions->evaluated, slice_of(digest, sizeof(digest)), &known)) {
+            return false;
+        }
+        if (keyspace_data_bytes(definitions->evaluated) + text.size > EVALUATED_BYTES_MAX) {
+            drop_evaluated(definitions);
+        }
     }
     if (definitions->evaluated == NULL) {
         definitions->evaluated = keyspace_create(replica->hash_seed);
     }
-    script_digest(text, digest);
-    if (!script_store_find(definitions->evaluated, slice_of(digest, sizeof(digest)), &known)) {
-        script_store_note(definitions->evaluated, digest, text);
-    }
+    script_store_note(definitions->evaluated, digest, text);
+    return true;
 }
 
 enum script_presence definitions_find_evaluated(struct replica *replica, struct slice digest,
@@ -43,10 +61,8 @@ enum script_presence definitions_find_evaluated(struct replica *replica, struct 
     return is_here ? SCRIPT_IS_HERE : SCRIPT_IS_UNKNOWN;
 }
 
-void definitions_forget_evaluated(struct definitions *definitions)
+void definitions_forget_evaluated(struct definitions *definitions, uint64_t index)
 {
-    if (definitions->evaluated != NULL) {
-        keyspace_destroy(definitions->evaluated);
-        definitions->evaluated = NULL;
-    }
+    definitions->flush_index = index;
+    drop_evaluated(definitions);
 }

@@ -71,6 +71,7 @@ struct definitions {
     bool has_new_default;
     /* definitions_evaluated.c */
     struct keyspace *evaluated; /* NULL: there are no scripts */
+    uint64_t flush_index;       /* of the entry that has last emptied it */
 };
 
 /* ---- definitions_rows.c ---- */
@@ -117,7 +118,7 @@ void definitions_note_reply(struct definition_request *request, struct slice rep
 /* The first shard from this number on that has not reported the version, or SHARD_NONE. */
 uint32_t definitions_find_lacking(const struct replica *replica, uint64_t version, uint32_t from);
 void definitions_send_message(struct replica *replica, struct definition_request *request);
-void definitions_forget_evaluated(struct definitions *definitions);
+void definitions_forget_evaluated(struct definitions *definitions, uint64_t index);
 void definitions_copy_turn(struct replica *replica);
 
 #endif

@@ -41,7 +41,7 @@ static bool would_wait_in_vain(const struct replica *replica)
 bool definitions_want_script(const struct replica *replica, struct slice text)
 {
     const struct shards *shards = replica->shards;
-    if (definitions_are_awaited(replica) || text.size > DEFINITIONS_COMMAND_BYTES_MAX / 2 ||
+    if (definitions_are_awaited(replica) || text.size > DEFINITIONS_SCRIPT_BYTES_MAX ||
         would_wait_in_vain(replica)) {
         return false;
     }

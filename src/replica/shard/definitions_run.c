@@ -275,7 +275,8 @@ static void note_change(struct replica *replica, enum command_id id)
     shard_store_state(replica);
     if (id == COMMAND_SCRIPT_FLUSH) {
         write_version(replica, DEFINITIONS_FLUSH_ROW);
-        definitions_forget_evaluated(replica->shards->definitions);
+        definitions_forget_evaluated(replica->shards->definitions,
+                                     keyspace_applied_index(replica->keyspace));
     } else if (id != COMMAND_ACL_SETUSER && id != COMMAND_SCRIPT_LOAD && id != COMMAND_QUORUM_SET) {
         write_version(replica, DEFINITIONS_REMOVAL_ROW);
     }

@@ -72,6 +72,15 @@ static void end(struct replica *replica, enum move_phase phase, enum move_outcom
     }
 }
 
+static void note_loss(struct shards *shards, bool is_first)
+{
+    if (is_first || shards->losses != shards->move_losses_end) {
+        shards->move_losses_begin = shards->losses;
+    }
+    shards->move_losses_end = ++shards->losses;
+    shards->moved_slots = shards->state.move_slots;
+}
+
 /* ---- The source ---- */
 
 /* Returns whether the state has changed. */
@@ -91,11 +100,11 @@ static bool apply_on_source(struct replica *replica, uint64_t term, const struct
     } else if (step->type == STEP_FREEZE && is_exporting && term == state->move_term &&
                !locks_cover_all(replica)) {
         state->move.phase = MOVE_FROZEN;
-        shards->losses++;
+        note_loss(shards, true);
     } else if (step->type == STEP_RELEASE && is_frozen) {
         slot_set_remove(&state->owned, &state->move_slots);
         slot_set_add(&state->purging, &state->move_slots);
-        shards->losses++;
+        note_loss(shards, false);
         tell_change_feeds(replica, CHANGE_BY_SLOTS_REMOVED, slice_of(NULL, 0));
         end(replica, MOVE_RELEASED, MOVE_DONE);
     } else if (step->outcome != MOVE_DONE &&

@@ -62,7 +62,8 @@ struct shard_place {
 
 struct shard_listener {
     void *context;
-    /* A NOTIFY_ALL_READY for LIMIT_DATABASES means that the shard has given slots away. */
+    /* A NOTIFY_ALL_READY for LIMIT_DATABASES means that the shard has given slots away. Its key
+     * has the encoded slots, or is empty if they are not known. */
     void (*hear)(void *context, struct shard_place place, const struct command_event *event);
     void (*note_break)(void *context, struct shard_place place, enum shard_break kind,
                        uint32_t classes);

@@ -243,9 +243,16 @@ bool shard_event_source_turn(struct replica *replica)
         return false;
     }
     if (source->losses != shards_losses(replica)) {
+        const struct slot_set *slots = shards_lost_slots(replica, source->losses);
+        struct buf encoded = {0};
+        if (slots != NULL) {
+            slot_set_encode(slots, &encoded);
+        }
         source->losses = shards_losses(replica);
         shard_events_record(replica, &(struct command_event){.class = NOTIFY_ALL_READY,
-                                                             .database = LIMIT_DATABASES});
+                                                             .database = LIMIT_DATABASES,
+                                                             .key = buf_slice(&encoded)});
+        buf_deinit(&encoded);
     }
     bool has_more = false;
     uint64_t confirmed = UINT64_MAX;

@@ -54,6 +54,14 @@ uint64_t shards_losses(const struct replica *replica)
     return replica->shards->losses;
 }
 
+const struct slot_set *shards_lost_slots(const struct replica *replica, uint64_t losses)
+{
+    const struct shards *shards = replica->shards;
+    return losses >= shards->move_losses_begin && shards->losses == shards->move_losses_end
+               ? &shards->moved_slots
+               : NULL;
+}
+
 bool shards_need_routing(const struct replica *replica)
 {
     return replica->lacks_slots || replica->has_locks || shard_join_refuses_keys(replica);

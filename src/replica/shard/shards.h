@@ -75,6 +75,8 @@ uint32_t shards_owner(const struct replica *replica, uint32_t slot);
 
 /* Grows whenever this node may have stopped serving some slots. */
 uint64_t shards_losses(const struct replica *replica);
+/* The slots that the losses since that count concern; NULL: any. */
+const struct slot_set *shards_lost_slots(const struct replica *replica, uint64_t losses);
 
 /* Whether this shard has all keys of the cluster, and is not giving any away. */
 bool shards_hold_everything(const struct replica *replica);

@@ -108,6 +108,10 @@ struct shards {
     bool is_purging;       /* state.purging has slots */
     bool is_restoring;     /* the catalog has restored shards that have not claimed their numbers */
     uint64_t losses;
+    /* The losses above the first number and up to the second concern only moved_slots. */
+    uint64_t move_losses_begin;
+    uint64_t move_losses_end;
+    struct slot_set moved_slots;
     uint64_t ended_moves[MOVE_OUTCOMES];
     uint64_t decision_index; /* of the last step that this node proposed by shards_decide */
     uint64_t decision_term;

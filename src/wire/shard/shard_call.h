@@ -129,6 +129,7 @@ enum {
     /* READ: asks for a piece of the replies to the call with the number in lock and the kind in
      * decision. It begins at the offset in token if request is their hash, and otherwise at 0. */
     CALL_FETCHES = 1 << 14,
+    CALL_TRACES_MISSES = 1 << 15, /* the trace also has the keys that were not found */
 };
 
 struct call {

@@ -85,6 +85,22 @@ UNIT_TEST(forward_membership, a_removed_shard_completes_the_commands_that_it_has
     shard_lab_close();
 }
 
+UNIT_TEST(forward_membership, a_write_without_keys_is_answered_while_its_shard_is_removed)
+{
+    forward_lab_open(3);
+    CU_ASSERT_EQUAL(shard_lab_move("10923-16383", 1), MOVE_DONE);
+    struct lab_client *client = shard_lab_client(2);
+    lab_client_say(shard_lab_client(0), "QUORUM REMOVE-SHARD 2");
+    for (uint32_t ms = 0; shard_lab_state(2)->standing != SHARD_REMOVED; ms++) {
+        CU_ASSERT_FATAL(ms < 4000);
+        lab_client_say(client, "PUBLISH x y");
+        shard_lab_run(1);
+    }
+    shard_lab_run(1000);
+    CU_ASSERT_PTR_NULL(strchr(lab_client_hear(client, 0), '-'));
+    shard_lab_close();
+}
+
 UNIT_TEST(forward_membership, a_client_that_blocks_on_a_removed_shard_is_sent_elsewhere)
 {
     open_with_drained_shard();

@@ -182,12 +182,16 @@ UNIT_TEST(forwarded_events, a_move_loses_no_invalidation)
 {
     listeners_open(1);
     track(0, "CLIENT TRACKING ON");
-    listeners_ask(0, "GET a", "_|");
+    track(1, "CLIENT TRACKING ON BCAST PREFIX z");
+    listeners_ask(0, "MGET a b c", "*3|_|_|_|");
     CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_A, 0), MOVE_DONE);
-    listeners_expect(0, ALL_CHANGED ALL_CHANGED); /* the slot was frozen, and then released */
-    listeners_ask(0, "GET a", "_|");
-    shard_lab_expect(1, "SET a 1", "+OK\r\n");
     listeners_expect(0, CHANGED("a"));
+    listeners_expect(1, ALL_CHANGED ALL_CHANGED); /* the slot was frozen, and then released */
+    CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_B, 1), MOVE_DONE);
+    listeners_expect(0, CHANGED("b"));
+    listeners_ask(0, "GET a", "_|");
+    shard_lab_expect(1, "MSET a 1 c 1", "+OK\r\n");
+    listeners_expect(0, CHANGED("a") CHANGED("c"));
     shard_lab_close();
 }
 
