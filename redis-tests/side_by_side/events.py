@@ -149,14 +149,14 @@ def main():
     parser.add_argument("--target-port", type=int, required=True)
     parser.add_argument("--listen-port", type=int, required=True, help="the subscribers' node")
     parser.add_argument("--shards", action="store_true",
-                        help="shards have no common order, and report keymiss only for local reads")
+                        help="shards have no common order")
     options = parser.parse_args()
     failed = 0
     total = 0
     with reference_server() as reference:
         sides = [Side(reference, reference),
                  Side(options.target_port, options.listen_port)]
-        for command in commands(options.target_port == options.listen_port and not options.shards):
+        for command in commands(options.target_port == options.listen_port):
             theirs, ours = run_one(command, sides, by_key if options.shards else list)
             total += 1
             if theirs != ours:
