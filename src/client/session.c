@@ -91,10 +91,14 @@ uint32_t session_wrong_passwords(const struct session *session)
     return session->wrong_passwords;
 }
 
+uint64_t session_input_bytes_max(const struct session *session)
+{
+    return memory_guard_buffer_bytes_max(session->executor->replica);
+}
+
 bool session_input_fits(const struct session *session)
 {
-    return session->input_buffered_bytes <=
-           memory_guard_buffer_bytes_max(session->executor->replica);
+    return session->input_buffered_bytes <= session_input_bytes_max(session);
 }
 
 void session_note_large(struct session *session, uint64_t command_bytes)

@@ -121,6 +121,9 @@ bool session_is_listener(const struct session *session);
  * written to it: what the client takes is then counted anew. */
 void session_note_input(struct session *session, uint64_t buffered_bytes, uint64_t capacity_bytes);
 
+/* The most input for which the node has memory. */
+uint64_t session_input_bytes_max(const struct session *session);
+
 /* Whether the node has memory for the input that was last reported. */
 bool session_input_fits(const struct session *session);
 

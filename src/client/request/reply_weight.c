@@ -3,8 +3,11 @@
 
 #include <string.h>
 
+#include "base/min_max.h"
+#include "base/number.h"
 #include "client/executor_internal.h"
 #include "client/transaction.h"
+#include "command/command_keys.h"
 #include "kv/container.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/types/container_types.h"
@@ -76,13 +79,60 @@ static bool tells_old_string(const struct command *command, const struct slice *
     return false;
 }
 
+/* The share of a collection that a pop takes, if its elements have the average size. */
+static uint64_t weigh_elements(const struct session *session, uint32_t database, struct slice key,
+                               const struct slice *count_text)
+{
+    const struct item *item =
+        keyspace_peek(replica_keyspace(session->executor->replica), database, key);
+    uint64_t wanted = 1;
+    if (item == NULL || (count_text != NULL && !number_parse_uint64(*count_text, &wanted))) {
+        return 0;
+    }
+    struct value value = keyspace_item_value(item);
+    uint64_t count = value.type == VALUE_TYPE_STRING ? 0 : container_count(value.container);
+    return count == 0 ? 0 : container_data_bytes(value.container) / count * min_u64(wanted, count);
+}
+
+/* A pop with several keys takes from the first that has elements. */
+static uint64_t weigh_first_elements(const struct session *session, const struct command *command,
+                                     uint32_t database, const struct slice *arguments,
+                                     uint32_t count)
+{
+    const struct slice *count_text =
+        slice_is_word(arguments[count - 2], "count") ? &arguments[count - 1] : NULL;
+    struct command_keys keys;
+    struct command_key key;
+    uint64_t weight = 0;
+    command_keys_begin(&keys, command, arguments, count);
+    while (weight == 0 && command_keys_next(&keys, &key)) {
+        weight = weigh_elements(session, database, arguments[key.argument], count_text);
+    }
+    return weight;
+}
+
+static uint64_t weigh_write(const struct session *session, const struct command *command,
+                            uint32_t database, const struct slice *arguments, uint32_t count)
+{
+    if (command->extent == EXTENT_NUMBER) {
+        return weigh_elements(session, database, arguments[1], count > 2 ? &arguments[2] : NULL);
+    }
+    if (command->across == ACROSS_LIST_MOVE) {
+        return weigh_elements(session, database, arguments[1], NULL);
+    }
+    if (command->across == ACROSS_POP) {
+        return weigh_first_elements(session, command, database, arguments, count);
+    }
+    return tells_old_string(command, arguments, count)
+               ? weigh_key(session, database, arguments[1], false)
+               : 0;
+}
+
 uint64_t reply_weight_of(const struct session *session, const struct command *command,
                          uint32_t database, const struct slice *arguments, uint32_t arguments_count)
 {
     if (command->class == COMMAND_CLASS_WRITE) {
-        return tells_old_string(command, arguments, arguments_count)
-                   ? weigh_key(session, database, arguments[1], false)
-                   : 0;
+        return weigh_write(session, command, database, arguments, arguments_count);
     }
     if (command->class == COMMAND_CLASS_NODE) {
         return weigh_node(session, command, arguments_count);

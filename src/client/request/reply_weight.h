@@ -2,8 +2,8 @@
  *
  * The reply of a read can wait for the client (answer.c), but not for longer than until the next
  * write of the same client is applied; nor can that of a write. So a write waits, untaken, while
- * what must be answered no later than with it is known to be large: strings, and values of which
- * all elements are asked for. Single elements and parts are not looked at.
+ * what must be answered no later than with it is known to be large: strings, values of which
+ * all elements are asked for, and popped elements. Parts that are only read are not looked at.
  */
 #ifndef QUORUM_CLIENT_REQUEST_REPLY_WEIGHT_H
 #define QUORUM_CLIENT_REQUEST_REPLY_WEIGHT_H

@@ -15,7 +15,8 @@
  *   HOLD_OUTPUT      the client does not read its replies; ends when it has read enough
  * The replies of reads that were taken before wait for the same (replica/answer.c).
  * While there is a hold, input begins with a whole command that waits; so input is bounded by one
- * read after one command. Only a client that waits is read further (resp_input_update).
+ * read after one command. Only a client that waits, or that has stopped reading its replies,
+ * is read further (resp_input_update).
  *
  * Nothing here is closed while its own callback still needs it: every function that may close says
  * so by answering whether the connection lives.
@@ -190,6 +191,7 @@ void resp_conn_tick(struct resp_conn *conn)
     if (!resp_output_survives_limits(conn)) {
         return;
     }
+    resp_input_tick(conn);
     connection_trim(&conn->socket);
     resp_input_note_buffers(conn);
     set_output_bounds(conn); /* CONFIG SET may have changed them */

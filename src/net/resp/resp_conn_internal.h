@@ -18,14 +18,15 @@ struct resp_conn {
     struct session *session;
     struct resp_parser *parser;
     enum hold hold;
-    bool is_finished;  /* no byte of the client is executed any more */
-    bool is_stranger;  /* has not sent the password yet */
-    bool is_hostile;   /* to be closed at once */
-    bool is_unchecked; /* see resp_origin */
-    bool is_denied;    /* by protected mode: to be closed at once */
-    bool is_left;      /* another process has the client: to be closed in a later turn */
-    bool has_had_feed; /* has run QUORUM CHANGES, so its socket holds little unsent output */
-    bool may_be_tls;   /* its first byte will show whether it uses TLS */
+    bool is_finished;   /* no byte of the client is executed any more */
+    bool is_stranger;   /* has not sent the password yet */
+    bool is_hostile;    /* to be closed at once */
+    bool is_unchecked;  /* see resp_origin */
+    bool is_denied;     /* by protected mode: to be closed at once */
+    bool is_left;       /* another process has the client: to be closed in a later turn */
+    bool has_had_feed;  /* has run QUORUM CHANGES, so its socket holds little unsent output */
+    bool may_be_tls;    /* its first byte will show whether it uses TLS */
+    bool is_read_ahead; /* it has stopped reading its replies, perhaps until it has sent all */
     uint64_t ended_ms;
     uint64_t stranger_since_ms;  /* 0: is none */
     uint64_t soft_over_since_ms; /* 0: output is under the soft limit */
@@ -74,6 +75,10 @@ bool resp_input_may_go_on(const struct resp_conn *conn);
 
 /* Executes what a hold kept back; answers whether the connection lives. */
 bool resp_input_go_on(struct resp_conn *conn);
+
+/* Begins to read ahead for a held client that takes no replies. Many libraries send a whole
+ * pipeline before they read, so both sides would otherwise wait for ever. */
+void resp_input_tick(struct resp_conn *conn);
 
 /* Reads, or does not, as the connection's state wants it. */
 void resp_input_update(struct resp_conn *conn);

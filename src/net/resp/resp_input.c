@@ -16,6 +16,7 @@ enum {
     RESP_LARGE_BYTES = 1024 * 1024, /* of a command: the length it gives is believed */
     /* What a client in WAIT or CLIENT PAUSE may send ahead; a disconnect after more is not seen. */
     RESP_PUT_OFF_INPUT_BYTES_MAX = 1024 * 1024,
+    RESP_NOT_READING_MS = 500, /* with a full socket: the client is not just slow */
 };
 
 /* ---- Executing ---- */
@@ -151,12 +152,30 @@ size_t resp_input_take(struct connection *connection, struct slice bytes)
 
 /* ---- Reading ---- */
 
+/* Reading ahead ends before the next read could make survives_limits close the client. */
+static bool has_room_ahead(const struct resp_conn *conn)
+{
+    uint64_t max = resp_guard_query_bytes_max(&conn->common->options, conn->is_stranger);
+    uint64_t bytes = buf_size(&conn->socket.input) + (uint64_t)RESP_READ_BYTES_MAX;
+    return (max == 0 || bytes <= max) && bytes <= session_input_bytes_max(conn->session);
+}
+
+void resp_input_tick(struct resp_conn *conn)
+{
+    if (conn->socket.is_full && conn->hold != HOLD_NONE && !conn->is_stranger && !conn->is_left &&
+        resp_conn_now_ms(conn) - conn->socket.active_ms >= RESP_NOT_READING_MS) {
+        conn->is_read_ahead = true;
+        resp_input_update(conn);
+    }
+}
+
 void resp_input_update(struct resp_conn *conn)
 {
     /* A disconnect shows only after all the input before it. A blocked client that has left must
      * not get an element, so it is read until survives_limits closes it, as in Redis. */
-    bool is_watched = session_is_put_off(conn->session) &&
-                      buf_size(&conn->socket.input) < RESP_PUT_OFF_INPUT_BYTES_MAX;
+    bool is_watched = (session_is_put_off(conn->session) &&
+                       buf_size(&conn->socket.input) < RESP_PUT_OFF_INPUT_BYTES_MAX) ||
+                      (conn->is_read_ahead && has_room_ahead(conn));
     bool is_wanted = session_is_blocked(conn->session) ||
                      ((conn->hold == HOLD_NONE || is_watched) && !conn->is_finished);
     connection_want_input(&conn->socket, is_wanted && !conn->common->is_draining);

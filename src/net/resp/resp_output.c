@@ -62,6 +62,7 @@ static void go_on(struct resp_conn *conn)
 void resp_output_on_sent(struct connection *connection)
 {
     struct resp_conn *conn = resp_conn_of(connection);
+    conn->is_read_ahead = false;
     if (resp_conn_unsent_bytes(conn) == 0) {
         session_note_taken(conn->session); /* what waited for room is answered when it is served */
     }
