@@ -257,7 +257,7 @@ make_beside "chaos (shards)" release "$root/release/chaos" chaos SHARDS=3 SECOND
 make_beside redis release "$root/release/quorum" test-redis COUNT=14000
 make_beside "redis (shards)" release "$root/release/quorumctl" test-redis SHARDS=3 COUNT=6000 SEED=5
 make_beside programs release "$root/release/quorum" test-programs
-make_beside "programs (shards)" release "$root/release/quorum" test-programs SHARDS=3 PROGRAMS=any
+make_beside "programs (shards)" release "$root/release/quorum" test-programs SHARDS=3 PROGRAM=any
 make_beside upgrade release upgrade-programs test-upgrade
 beside "upgrade to shards" tests/shards/upgrade.py "$root/release"
 beside "upgrade of shards" tests/shards/upgrade_sharded.py "$root/release"

@@ -156,9 +156,9 @@ side-by-side: $(BUILD)/quorum $(BUILD)/quorumctl    ## compare random commands w
 	@deps/install.sh build test
 	COUNT=$$(($(or $(COMMANDS),100000) / $(call by_shards,2,4))) SEED=$(or $(SEED),1) \
 	    redis-tests/run.sh $(BUILD) side-by-side
-test-programs: $(BUILD)/quorum           ## run locks and job queues while the leader is killed: SHARDS=3 PROGRAMS=rq
+test-programs: $(BUILD)/quorum           ## run locks and job queues while the leader is killed: SHARDS=3 PROGRAM=rq
 	@deps/install.sh test
-	redis-tests/programs/programs.py $(BUILD) $(call by_shards,--shards) $(PROGRAMS)
+	redis-tests/programs/programs.py $(BUILD) $(call by_shards,--shards) $(PROGRAM)
 test-finding: $(BUILD)/quorum            ## run Sentinel and Cluster clients while the leader is killed: KILLS=2
 	@deps/install.sh build test
 	redis-tests/finding/finding.py $(BUILD)
