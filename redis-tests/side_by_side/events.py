@@ -112,11 +112,12 @@ class Side:
 
 
 def by_key(heard):
-    """Sorts notifications by their key, and keeps the order of those for one key."""
+    """Sorts notifications by their key, and keeps the order of those for one key and of published messages."""
     def key(message):
         found = re.search(rb"__keyspace@\d+__:(.*)|__keyevent@\d+__:.*\n.*\n(.*)", message)
         return found[found.lastindex] if found else b""
-    return [b"".join(sorted(re.split(rb"(?=[*>]4\r\n\$8\r\npmessage)", each), key=key)) for each in heard]
+    starts = rb"(?=[*>]4\r\n\$8\r\npmessage|[*>]3\r\n\$7\r\nmessage)"
+    return [b"".join(sorted(re.split(starts, each), key=key)) for each in heard]
 
 
 def run_one(command, sides, arrange):
