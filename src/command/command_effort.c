@@ -149,7 +149,33 @@ uint64_t command_find_weight(const struct command_context *context)
         bytes = measure_all(context, false);
     } else if (command->first_key == 1 && context->arguments_count > 1) {
         struct measure measure = measure_key(context, 1);
-        bytes = measure.count == 0 ? 0 : share(measure, 1);
+        bytes = measure.count == 0 ? 0 : share(measure, max_u64(context->arguments_count - 2, 1));
     }
     return max_u64(bytes, command_find_effort(context));
+}
+
+bool command_can_be_weighed(const struct command *command)
+{
+    switch ((int)command->id) {
+    case COMMAND_SORT: /* it reads keys that it does not name */
+    case COMMAND_SORT_RO:
+    case COMMAND_RENAME: /* later commands find a value that was not there */
+    case COMMAND_RENAMENX:
+    case COMMAND_MOVE:
+    case COMMAND_HRANDFIELD: /* elements may repeat */
+    case COMMAND_SRANDMEMBER:
+    case COMMAND_ZRANDMEMBER:
+    case COMMAND_HSCAN: /* an option gives the number of elements */
+    case COMMAND_SSCAN:
+    case COMMAND_ZSCAN:
+    case COMMAND_LPOS:
+    case COMMAND_LMPOP:
+    case COMMAND_ZMPOP:
+    case COMMAND_XAUTOCLAIM:
+    case COMMAND_XPENDING:
+    case COMMAND_XINFO_STREAM:
+        return false;
+    default: /* the effort of reading a stream ignores the size of its entries */
+        return !command_runs_script(command) && command->extent != EXTENT_ENTRIES;
+    }
 }

@@ -19,4 +19,7 @@ uint64_t command_find_effort(const struct command_context *context);
 /* The effort, but at least what a short string or a typical element may add to the reply. */
 uint64_t command_find_weight(const struct command_context *context);
 
+/* False: the command's reply or cost may be far above its weight. */
+bool command_can_be_weighed(const struct command *command);
+
 #endif

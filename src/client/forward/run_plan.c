@@ -6,6 +6,7 @@
 #include "client/scripting/remote_scripts.h"
 #include "client/transaction.h"
 #include "command/acl/acl_user.h"
+#include "command/command_effort.h"
 #include "command/command_slots.h"
 #include "command/scripting/script_demands.h"
 #include "replica/apply/exec.h"
@@ -156,18 +157,53 @@ struct cut {
     uint8_t shards[PIPELINE_COMMANDS_MAX];
     uint32_t count;
     uint32_t first_shard_count; /* of the items at the beginning that have the same shard */
+    bool has_write;
+    bool has_unweighed;
 };
+
+static bool can_be_weighed(const struct run *run, size_t at)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    const struct command *command = forward_item_at(forwarding, at)->command;
+    if (command->id != COMMAND_EXEC) {
+        return command_can_be_weighed(command);
+    }
+    struct executor *executor = executor_of_run(run);
+    struct bytes_reader parts =
+        bytes_reader_of(forward_decode(executor, forward_item_command(forwarding, at))->slices[2]);
+    while ((command = forward_next_part(executor, &parts)) != NULL) {
+        if (!command_can_be_weighed(command)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void add_to_cut(const struct run *run, struct cut *cut, size_t at, uint32_t shard)
+{
+    const struct command *command = forward_item_at(run->session->forwarding, at)->command;
+    cut->items[cut->count] = at;
+    cut->shards[cut->count] = (uint8_t)shard;
+    cut->first_shard_count += shard == cut->shards[0] && cut->first_shard_count == cut->count;
+    cut->count++;
+    cut->has_write |= command->class != COMMAND_CLASS_READ;
+    cut->has_unweighed |= !can_be_weighed(run, at);
+}
 
 static bool may_join(struct run *run, const struct cut *cut, size_t at, uint32_t shard)
 {
     const struct forwarding *forwarding = run->session->forwarding;
     const struct forward_item *item = forward_item_at(forwarding, at);
     bool stays = shard == cut->shards[0] && cut->first_shard_count == cut->count;
+    /* An ordered run that writes to several shards cannot stop. So a command of unknown cost, such
+     * as a script, may only be its last one. */
+    bool is_bounded =
+        !cut->has_unweighed || (!cut->has_write && item->command->class == COMMAND_CLASS_READ);
     /* The replies of one shard may have to wait here for those of a slower one. */
-    bool may_spread =
-        run->session->routing == FORWARD_UNORDERED
-            ? buf_size(&forwarding->replies) < WAITING_REPLY_BYTES_MAX
-            : (forwarding->run_limit >= SPREAD_COMMANDS_MIN && cut->count < forwarding->run_limit);
+    bool may_spread = run->session->routing == FORWARD_UNORDERED
+                          ? buf_size(&forwarding->replies) < WAITING_REPLY_BYTES_MAX
+                          : (is_bounded && forwarding->run_limit >= SPREAD_COMMANDS_MIN &&
+                             cut->count < forwarding->run_limit);
     return shard < LIMIT_SHARDS && !runs_alone(item) &&
            item->is_no_touch == forward_item_at(forwarding, 0)->is_no_touch &&
            (stays ||
@@ -180,9 +216,9 @@ static void cut_pipeline(struct run *run, uint32_t first_shard, struct cut *cut)
     const struct forward_item *item = forward_item_at(forwarding, 0);
     size_t bytes = item->bytes;
     uint32_t scripts = 0;
-    cut->items[0] = 0;
-    cut->shards[0] = (uint8_t)first_shard;
-    cut->count = cut->first_shard_count = 1;
+    cut->count = cut->first_shard_count = 0;
+    cut->has_write = cut->has_unweighed = false;
+    add_to_cut(run, cut, 0, first_shard);
     if (runs_alone(item) || forwarding->tries.is_alone) {
         return;
     }
@@ -201,9 +237,7 @@ static void cut_pipeline(struct run *run, uint32_t first_shard, struct cut *cut)
         if (!may_join(run, cut, at, shard)) {
             return;
         }
-        cut->first_shard_count += shard == first_shard && cut->first_shard_count == cut->count;
-        cut->items[cut->count] = at;
-        cut->shards[cut->count++] = (uint8_t)shard;
+        add_to_cut(run, cut, at, shard);
     }
 }
 
@@ -231,15 +265,10 @@ static void add_item(struct run *run, size_t at, uint32_t shard)
 
 static void plan_pipeline(struct run *run, uint32_t first_shard)
 {
-    const struct forwarding *forwarding = run->session->forwarding;
     struct cut cut;
     cut_pipeline(run, first_shard, &cut);
     run->is_pipeline = true;
-    run->is_read = true;
-    for (uint32_t i = 0; i < cut.count; i++) {
-        run->is_read &=
-            forward_item_at(forwarding, cut.items[i])->command->class == COMMAND_CLASS_READ;
-    }
+    run->is_read = !cut.has_write;
     choose_form(run,
                 cut.first_shard_count < cut.count && run->session->routing != FORWARD_UNORDERED);
     for (uint32_t i = 0; i < cut.count; i++) {

@@ -161,6 +161,7 @@ COMMAND(STRLEN, "strlen", READ, handle_strlen, 2, 1, 1, 1, RD | FAST,
         .syntax = "key@0",
         .summary = "Returns the size of a string in bytes.")
 COMMAND(SUBSTR, "substr", READ, handle_getrange, 4, 1, 1, 1, RD,
+        .extent = EXTENT_TEXTS,
         .since = "1.0.0", .group = "string", .complexity = "O(N), N being the bytes returned.",
         .categories = "string", .key_specs = "RO/access@1",
         .syntax = "key@0 start:integer end:integer",

@@ -124,36 +124,91 @@ static uint64_t find_budget(const struct replica *replica)
     return min_u64(memory_guard_buffer_bytes_max(replica), LIMIT_OUTPUT_BYTES);
 }
 
-static bool is_sending(const struct replica *replica, const struct kept_answer *kept)
+/* Whether the origin lives and has not finished the call. Reads have numbers of their own. */
+static bool is_awaited(const struct replica *replica, const struct kept_answer *kept)
 {
-    return !list_is_empty(&kept->sending_link) && replica->now_ms - kept->used_ms < SENDING_MS;
+    return kept->kind != CALL_READ &&
+           call_serve_is_awaited(replica, &(struct call_name){kept->origin->origin, kept->number});
 }
 
-bool call_answers_are_crowded(const struct replica *replica)
+static bool is_sending(const struct replica *replica, const struct kept_answer *kept)
+{
+    return !list_is_empty(&kept->sending_link) &&
+           replica->now_ms - kept->used_ms < replica->options.request_timeout_ms;
+}
+
+/* The answers of an origin that has died do not hold up other calls for long. */
+static uint64_t count_sending_bytes(const struct replica *replica)
 {
     const struct list *sending = &replica->calls->answers.sending;
     uint64_t bytes = 0;
     for (struct list *link = sending->next; link != sending; link = link->next) {
         const struct kept_answer *kept = LIST_MEMBER(link, struct kept_answer, sending_link);
-        bytes += is_sending(replica, kept) ? bytes_of(kept) : 0;
+        if (replica->now_ms - kept->used_ms < SENDING_MS ||
+            (is_sending(replica, kept) && is_awaited(replica, kept))) {
+            bytes += bytes_of(kept);
+        }
     }
+    return bytes;
+}
+
+bool call_answers_are_crowded(const struct replica *replica)
+{
+    uint64_t bytes = count_sending_bytes(replica);
     return bytes > 0 && bytes > find_budget(replica) / 2;
 }
 
-/* Drops the oldest answers, but never the newest. One that is being sent may have no other copy, so
- * it stays as long as a client's output would. */
-static void keep_within_budget(struct replica *replica)
+bool call_answers_reserve(struct replica *replica, const struct call_name *name, uint64_t bytes)
 {
     struct call_answers *answers = &replica->calls->answers;
-    uint64_t budget = find_budget(replica);
+    if (bytes <= CALL_PIECE_BYTES) {
+        return true;
+    }
+    /* Calls run in the order of their proposals, unless a leader change drops them. */
+    if (answers->reserved_bytes > 0 && (call_origins_is_used(replica, &answers->reserved_last) ||
+                                        replica->now_ms - answers->reserved_ms >= SENDING_MS)) {
+        answers->reserved_bytes = 0;
+    }
+    bytes = min_u64(bytes, find_budget(replica));
+    if (answers->reserved_bytes > 0 &&
+        count_sending_bytes(replica) + answers->reserved_bytes + bytes > find_budget(replica)) {
+        return false;
+    }
+    answers->reserved_bytes += bytes;
+    answers->reserved_last = *name;
+    answers->reserved_ms = replica->now_ms;
+    return true;
+}
+
+enum need { NEED_NONE, NEED_IF_LOST, NEED_TO_SEND };
+
+/* Drops the oldest answers that are needed at most so much, but never the newest. */
+static void trim(struct replica *replica, uint64_t bytes_max, enum need need_max)
+{
+    struct call_answers *answers = &replica->calls->answers;
     for (struct list *link = answers->all.next;
-         answers->bytes > budget && link != answers->all.previous;) {
+         answers->bytes > bytes_max && link != answers->all.previous;) {
         struct kept_answer *kept = LIST_MEMBER(link, struct kept_answer, link);
+        enum need need = is_sending(replica, kept)   ? NEED_TO_SEND
+                         : is_awaited(replica, kept) ? NEED_IF_LOST
+                                                     : NEED_NONE;
         link = link->next;
-        if (!is_sending(replica, kept) ||
-            answers->bytes > memory_guard_clients_bytes_max(replica)) {
+        if (need <= need_max) {
             (void)drop(answers, kept);
         }
+    }
+}
+
+/* An answer that its origin needs may have no other copy, so it stays as long as a client's output
+ * would. */
+static void keep_within_budget(struct replica *replica)
+{
+    uint64_t budget = find_budget(replica);
+    if (replica->calls->answers.bytes > budget) {
+        uint64_t bytes_max = max_u64(budget, memory_guard_clients_bytes_max(replica));
+        trim(replica, budget, NEED_NONE);
+        trim(replica, bytes_max, NEED_IF_LOST);
+        trim(replica, bytes_max, NEED_TO_SEND);
     }
 }
 

@@ -2,7 +2,8 @@
  *
  * Every node of a shard builds and keeps the answer to a logged call, so that a leader change loses
  * no reply. An answer goes when its origin confirms it, when nobody has asked for it for long, or
- * when all answers together exceed this node's memory budget. Nothing here is replicated.
+ * when all answers together exceed this node's memory budget and its origin does not await
+ * it from this node. Nothing here is replicated.
  *
  * Replies of more than CALL_PIECE_BYTES are never copied whole. The answer has their first piece,
  * and the origin fetches the others. Only such answers are kept for reads, and only on one node.
@@ -19,6 +20,10 @@ struct call_answers {
     struct list origins;
     struct list sending; /* those whose last piece is not sent yet */
     uint64_t bytes;
+    /* For the large replies that this node expects of its proposals, up to the named one. */
+    uint64_t reserved_bytes;
+    struct call_name reserved_last;
+    uint64_t reserved_ms;
 };
 
 void call_answers_init(struct call_answers *answers);
@@ -51,6 +56,11 @@ void call_answers_confirm(struct replica *replica, const struct call_origin *ori
 
 /* Whether so many pieces wait to be fetched that further calls should wait. */
 bool call_answers_are_crowded(const struct replica *replica);
+
+/* Sets room aside for the estimated replies to a call that this node is about to propose. False:
+ * earlier calls have that room, so this one should wait. */
+MUST_CHECK bool call_answers_reserve(struct replica *replica, const struct call_name *name,
+                                     uint64_t bytes);
 
 /* Drops the answers that nobody asks for any more. */
 void call_answers_expire(struct replica *replica);

@@ -62,14 +62,23 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
 }
 
 /* The log records this verdict, so it may depend on what only this node knows. */
-bool call_gate_defers(struct replica *replica, const struct call *call)
+bool call_gate_defers(struct replica *replica, const struct call_origin *origin,
+                      const struct call *call)
 {
     if (!call_is_bounded(replica, call) || (call->kind != CALL_RUN && call->kind != CALL_LOCK)) {
         return false;
     }
+    if (call_answers_are_crowded(replica)) {
+        return true;
+    }
+    if (replica_is_paused(replica)) {
+        return false;
+    }
     const struct effort_state state = {replica->keyspace, replica->scripts, true};
-    return call_answers_are_crowded(replica) ||
-           ((call->flags & CALL_IS_WEIGHED) != 0 && !replica_is_paused(replica) &&
-            effort_of_commands(&state, call->commands) >
-                min_u64(WEIGHT_BYTES_MAX, call_answers_bytes_max(replica, call) / 4));
+    uint64_t weight = effort_of_commands(&state, call->commands);
+    if ((call->flags & CALL_IS_WEIGHED) != 0 &&
+        weight > min_u64(WEIGHT_BYTES_MAX, call_answers_bytes_max(replica, call) / 4)) {
+        return true;
+    }
+    return !call_answers_reserve(replica, &(struct call_name){*origin, call->number}, weight);
 }

@@ -289,7 +289,8 @@ static void propose(struct replica *replica, const struct call_header *header,
         find_caller(replica->calls, &header->origin)->bytes[false] >= CALL_WINDOW_BYTES;
     uint32_t conditions =
         ((call->flags & CALL_HAS_SCRIPT) != 0 ? replica_conditions(replica) : 0) |
-        (is_behind || call_gate_defers(replica, call) ? CALL_ENTRY_IS_DEFERRED : 0);
+        (is_behind || call_gate_defers(replica, &header->origin, call) ? CALL_ENTRY_IS_DEFERRED
+                                                                       : 0);
     struct buf *out = call_scratch(replica);
     call_entry_put_head(
         out, &(struct call_entry){.header = *header,

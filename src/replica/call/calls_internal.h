@@ -128,7 +128,8 @@ void call_serve_destroy(struct calls *calls);
 /* Whether the shard's slots, locks and users allow a call now. If not, fills in the answer. */
 bool call_gate_admits(struct replica *replica, const struct call *call, struct call_answer *answer);
 /* Whether this node proposes a call with CALL_ENTRY_IS_DEFERRED. */
-bool call_gate_defers(struct replica *replica, const struct call *call);
+bool call_gate_defers(struct replica *replica, const struct call_origin *origin,
+                      const struct call *call);
 
 /* ---- call_read.c ---- */
 

@@ -43,11 +43,17 @@ UNIT_TEST(forward_replies, a_pipeline_waits_for_its_client_and_gets_all_replies)
         {"UNORDERED", "INCR {a}n;GET a;GET c"},
         {"UNORDERED", "STRLEN b;GET c;GET a"},
         {"ORDERED", "MULTI;GETEX a;EXEC"},
-        {"ORDERED", "INCR {a}n;GET c;EVAL return(redis.call('GET','a')) 1 a"}};
+        {"ORDERED", "INCR {a}n;GET c;EVAL return(redis.call('GET','a')) 1 a"},
+        {"ORDERED", "INCR {a}n;STRLEN b;EVAL return(redis.call('GET','c')) 1 c"},
+        {"ORDERED", "INCR {a}n;STRLEN b;SORT {c}l BY nosort GET {c}*"},
+        {"ORDERED", "INCR {a}n;STRLEN b;SUBSTR c 0 -1"},
+        {"ORDERED", "INCR {a}n;STRLEN b;XRANGE {c}s - +"}};
     char words[64];
     forward_lab_open(1);
     struct lab_client *client = shard_lab_client(0);
     (void)forward_lab_ask(client, "SETRANGE a 600000 x;SETRANGE b 600000 x;SETRANGE c 600000 x");
+    (void)forward_lab_ask(client, "COPY c {c}1;RPUSH {c}l 1;"
+                                  "EVAL redis.call('XADD','{c}s','*',1,redis.call('GET','c')) 1 c");
     session_set_output_bounds(client->session, MB, 3 * MB);
     client->is_raw = true;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -153,5 +159,42 @@ UNIT_TEST(forward_replies, a_shard_defers_some_of_many_large_replies)
         lab_client_deinit(&clients[i]);
     }
     shard_lab_expect(0, "GET {a}n", "$2\r\n24");
+    forward_lab_close();
+}
+
+static void pause_followers(bool is_paused)
+{
+    for (uint32_t i = 0; i < 3; i++) {
+        struct lab_node *node = &shard_lab.labs[2]->nodes[i];
+        node->is_paused = is_paused && node != shard_lab_leader(2);
+    }
+}
+
+UNIT_TEST(forward_replies, a_shard_defers_calls_and_drops_no_answer_that_its_origin_awaits)
+{
+    enum { COUNT = 6 };
+    struct lab_client clients[COUNT] = {0};
+    forward_lab_open(3);
+    forward_lab_expect(shard_lab_client(0), "SETRANGE a 5000000 x", ":5000001");
+    for (uint32_t i = 0; i < 3; i++) {
+        shard_lab.labs[2]->nodes[i].replica->self_info.memory.capacity_bytes = 22 * MB;
+    }
+    for (uint32_t is_slow = 0; is_slow < 2; is_slow++) {
+        forward_lab_lose_calls(0, is_slow << CALL_READ);
+        pause_followers(true); /* all calls are proposed before the first one runs */
+        for (uint32_t i = 0; i < COUNT; i++) {
+            lab_client_open(&clients[i], shard_lab_leader(i % 2), NULL);
+            (void)forward_lab_say(&clients[i], "GETEX a");
+            shard_lab_run(5);
+        }
+        pause_followers(false);
+        shard_lab_run(is_slow * 2500);
+        forward_lab_heal();
+        shard_lab_run(2000);
+        for (uint32_t i = 0; i < COUNT; i++) {
+            CU_ASSERT_NSTRING_EQUAL(lab_client_hear(&clients[i], 0), "$5000001", 8);
+            lab_client_deinit(&clients[i]);
+        }
+    }
     forward_lab_close();
 }
