@@ -347,8 +347,8 @@ void run_give_up(struct run *run);
 
 /* ---- run_fetch.c ---- */
 
-/* Once all calls have answers: asks for the next pieces of large replies. False: none is awaited.
- */
+/* Asks for the next pieces of large replies. No shard waits for another, because it would drop its
+ * replies meanwhile. False: the run awaits no call at all. */
 bool run_fetch(struct run *run);
 /* The items have their replies. Frees the other copies, here and on the shards. */
 void run_release_replies(struct run *run);

@@ -69,11 +69,13 @@ static bool is_conflict(enum call_outcome outcome)
     return outcome == CALL_LOCKED || outcome == CALL_CHANGED || outcome == CALL_ABORTED;
 }
 
-/* Time in the queue counts only while no earlier command succeeds. */
+/* Time in the queue counts only while no earlier command succeeds, and time on busy links does not
+ * count. */
 static uint64_t find_deadline_ms(const struct session *session)
 {
     const struct forwarding *forwarding = session->forwarding;
     return max_u64(forward_item_at(forwarding, 0)->taken_ms, forwarding->progress_ms) +
+           forwarding->tries.excused_ms +
            replica_options(session->executor->replica)->request_timeout_ms;
 }
 
@@ -126,7 +128,11 @@ static uint64_t follow_refusal(const struct run *run)
     if (run->refusal == CALL_REFUSED) { /* it is tried again by itself */
         return 0;
     }
-    if (now_ms >= find_deadline_ms(run->session)) {
+    /* Busy links to the other shards must not put off the error for a dead one. */
+    bool is_dead = tries->excused_ms > 0 &&
+                   (run->refusal == CALL_UNSENT || run->refusal == CALL_UNKNOWN) &&
+                   !calls_can_reach(run->replica, run->refusing_shard);
+    if (now_ms + (is_dead ? tries->excused_ms : 0) >= find_deadline_ms(run->session)) {
         time_out(run);
         return 0;
     }
@@ -343,13 +349,25 @@ static void wake_delayed(struct executor *executor)
     }
 }
 
+static void excuse(struct run *run, uint64_t excused_ms)
+{
+    struct forward_tries *tries = &run->session->forwarding->tries;
+    tries->excused_ms =
+        min_u64(tries->excused_ms + excused_ms, replica_now_ms(run->replica) - tries->since_ms);
+    run->deadline_ms = max_u64(run->deadline_ms, find_deadline_ms(run->session));
+}
+
 bool forward_turn(struct executor *executor)
 {
     struct forwarder *forwarder = executor->forwarder;
     if (list_is_empty(&forwarder->sessions)) {
         return false;
     }
-    for (struct run *run; (run = calls_take_answered(executor->replica)) != NULL;) {
+    uint64_t excused_ms;
+    for (struct run *run; (run = calls_take_answered(executor->replica, &excused_ms)) != NULL;) {
+        if (excused_ms > 0) {
+            excuse(run, excused_ms);
+        }
         run_note_answer(run);
         if (run->phase == PHASE_OVER) {
             end_run(run);

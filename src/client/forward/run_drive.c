@@ -499,7 +499,7 @@ static void after_decision(struct run *run)
             unlock(run, share);
         }
     }
-    if (run->awaited == 0 && !run_fetch(run)) {
+    if (!run_fetch(run)) {
         after_finish(run);
     }
 }
@@ -541,7 +541,8 @@ void run_give_up(struct run *run)
 void run_note_answer(struct run *run)
 {
     ASSERT(run->awaited > 0);
-    if (--run->awaited > 0 || run_fetch(run)) {
+    run->awaited--;
+    if (run_fetch(run)) {
         return;
     }
     switch (run->phase) {

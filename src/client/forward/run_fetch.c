@@ -26,7 +26,7 @@ static bool take_piece(struct run *run, struct large_replies *large,
     if (large->answer != answer) {
         large->answer = answer;
         large->hash = 0;
-    } else if (large->call != NULL) {
+    } else if (large->call != NULL && calls_is_taken(large->call)) {
         piece = calls_answer(large->call);
     } else {
         return false;
@@ -62,33 +62,39 @@ static bool is_needless(const struct run *run, uint64_t bytes)
            (!run->is_pipeline && session->reply.bytes_max != 0 && bytes > session->reply.bytes_max);
 }
 
+static uint64_t find_whole_size(const struct run *run, uint32_t position)
+{
+    enum call_kind kind;
+    const struct open_call *source = find_source(run, position, &kind);
+    return source == NULL || !calls_is_taken(source) ? 0 : calls_answer(source)->whole_size;
+}
+
 bool run_fetch(struct run *run)
 {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < run->shares_count; i++) {
+        bytes += find_whole_size(run, i);
+    }
+    for (uint32_t i = 0; bytes > 0 && i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         struct large_replies *large = &share->large;
         enum call_kind kind;
         const struct open_call *source = find_source(run, i, &kind);
-        const struct call_answer *answer = source == NULL ? NULL : calls_answer(source);
-        if (answer == NULL || answer->whole_size == 0) {
+        if (find_whole_size(run, i) == 0 || !take_piece(run, large, calls_answer(source))) {
             continue;
         }
-        bytes += answer->whole_size;
-        if (!take_piece(run, large, answer)) {
-            continue;
-        }
+        struct call fetch = {.kind = CALL_READ,
+                             .flags = CALL_FETCHES,
+                             .lock = calls_number(kind == CALL_FINISH ? share->first : source),
+                             .decision = kind,
+                             .token = buf_size(&large->bytes),
+                             .request = large->hash};
         if (is_needless(run, bytes)) {
             run->is_cut = true;
+            fetch.token = find_whole_size(run, i); /* the empty last piece ends the sending */
+            calls_send_unheard(run->replica, share->shard, &fetch, false);
             continue;
         }
-        const struct call fetch = {.kind = CALL_READ,
-                                   .flags = CALL_FETCHES,
-                                   .lock =
-                                       calls_number(kind == CALL_FINISH ? share->first : source),
-                                   .decision = kind,
-                                   .token = buf_size(&large->bytes),
-                                   .request = large->hash};
         large->call = calls_open(run->replica, share->shard, true, run);
         calls_send(run->replica, large->call, &fetch,
                    replica_now_ms(run->replica) +

@@ -8,7 +8,7 @@
 #include "replica/resources/memory_guard.h"
 
 enum {
-    /* An origin that lives fetches the next piece within this time. */
+    /* An origin that lives fetches the next piece within this time, unless its link is busy. */
     SENDING_MS = 2000,
     UNUSED_MS = 60 * 1000,
 };
@@ -235,7 +235,9 @@ void call_answers_expire(struct replica *replica)
     for (struct list *link = answers->sending.next; link != &answers->sending;) {
         struct kept_answer *kept = LIST_MEMBER(link, struct kept_answer, sending_link);
         link = link->next;
-        if (kept->kind == CALL_READ && replica->now_ms - kept->used_ms > timeout_ms) {
+        if (call_serve_is_lagging(replica, &kept->origin->origin)) {
+            kept->used_ms = replica->now_ms; /* a piece or the next fetch is on its way */
+        } else if (kept->kind == CALL_READ && replica->now_ms - kept->used_ms > timeout_ms) {
             (void)drop(answers, kept);
         }
     }

@@ -20,8 +20,9 @@ struct open_call {
     uint64_t budget_ms; /* the time that calls_send has given it */
     uint64_t first_deadline_ms;
     uint64_t deadline_ms;
-    uint64_t spared_ms; /* its answer may be on a busy link, so it stays open until then */
-    struct buf bytes;   /* the call, and later its answer */
+    uint64_t excused_ms; /* the time that busy links have cost it */
+    uint64_t spared_ms;  /* its answer may be on a busy link, so it stays open until then */
+    struct buf bytes;    /* the call, and later its answer */
     struct call_answer answer;
     /* For call_send.c. */
     bool is_lock;
@@ -42,6 +43,7 @@ struct called_node {
     char address[LIMIT_ADDRESS_BYTES];
     enum { FLOW_UNKNOWN, FLOW_CONTROLLED, FLOW_ABSENT } flow; /* absent in version 0.3.0 */
     bool is_paused;
+    bool is_delayed;
     uint64_t delivered; /* the last message that it has acknowledged */
     uint64_t received;  /* the last message from it */
     uint64_t unacknowledged_bytes;

@@ -127,7 +127,7 @@ void calls_resume(struct replica *replica, struct open_call *open)
 void calls_send_unheard(struct replica *replica, uint32_t shard, const struct call *call,
                         bool is_lazy)
 {
-    struct open_call *open = calls_open(replica, shard, false, NULL);
+    struct open_call *open = calls_open(replica, shard, call->kind == CALL_READ, NULL);
     open->is_unheard = true;
     queue_call(replica, open, call, replica->now_ms + replica->options.request_timeout_ms);
     open->to->must_send |= !is_lazy;
@@ -137,6 +137,11 @@ void calls_send_unheard(struct replica *replica, uint32_t shard, const struct ca
 const struct call_answer *calls_answer(const struct open_call *open)
 {
     return open->is_answered ? &open->answer : NULL;
+}
+
+bool calls_is_taken(const struct open_call *open)
+{
+    return open->is_answered && list_is_empty(&open->link);
 }
 
 void calls_close(struct open_call *open)
@@ -156,16 +161,23 @@ void calls_close(struct open_call *open)
     mem_free(open);
 }
 
-void *calls_take_answered(struct replica *replica)
+void *calls_take_answered(struct replica *replica, uint64_t *excused_ms)
 {
     struct list *link = list_pop_front(&replica->calls->answered);
-    return link == NULL ? NULL : LIST_MEMBER(link, struct open_call, link)->owner;
+    if (link == NULL) {
+        return NULL;
+    }
+    const struct open_call *open = LIST_MEMBER(link, struct open_call, link);
+    *excused_ms = open->excused_ms;
+    return open->owner;
 }
 
 static void note_answered(struct replica *replica, struct open_call *open)
 {
     open->is_awaited = false;
     open->is_answered = true;
+    open->excused_ms =
+        min_u64(open->excused_ms + open->to->lag_ms, replica->now_ms - open->queued_ms);
     call_send_end(open);
     if (open->is_unheard) {
         calls_close(open);
@@ -188,12 +200,15 @@ static void review(struct replica *replica, struct open_call *open)
     const struct call_link *link = open->to;
     uint64_t now_ms = replica->now_ms;
     uint64_t lag_ms = open->is_lost ? shard_lag_ms(replica, link->shard, NULL) : link->lag_ms;
+    uint64_t before_ms = open->deadline_ms;
+    bool is_holder_delayed = open->is_lock && link->node.is_delayed && !link->is_down;
     if (!open->is_lost && call_send_is_advancing(open)) {
         open->deadline_ms = max_u64(open->deadline_ms, now_ms + open->budget_ms);
         open->first_deadline_ms = max_u64(open->first_deadline_ms, now_ms + open->budget_ms);
-    } else if (lag_ms > 0 && !call_send_is_delivered(open)) {
+    } else if ((lag_ms > 0 && !call_send_is_delivered(open)) || is_holder_delayed) {
         open->deadline_ms += now_ms - max_u64(link->reviewed_ms, open->queued_ms);
     }
+    open->excused_ms += open->deadline_ms - before_ms;
     if (lag_ms > 0 && now_ms < open->deadline_ms + lag_ms) {
         open->spared_ms = now_ms + min_u64(lag_ms, SHARD_LINK_SILENT_MS);
     }
@@ -268,6 +283,15 @@ bool calls_can_reach(struct replica *replica, uint32_t shard)
     return !link->is_down;
 }
 
+bool call_links_probe(struct replica *replica, uint32_t shard)
+{
+    if (call_map_target(replica, shard) == 0) {
+        return false;
+    }
+    link_of(replica, shard)->wanted_ms = replica->now_ms + WANTED_MS;
+    return calls_can_reach(replica, shard);
+}
+
 /* ---- Answers ---- */
 
 /* Another node of the shard may still have the answer. */
@@ -314,7 +338,10 @@ static void take_answer(struct replica *replica, struct call_link *link, struct 
         return;
     }
     uint64_t *lowest = &link->lowest_answered[answer.is_read];
-    *lowest = *lowest == 0 ? answer.number : min_u64(*lowest, answer.number);
+    /* A piece can overtake all reads that wait for a busy link. */
+    uint64_t place =
+        answer.is_read && answer.whole_size != 0 && link->lag_ms > 0 ? 1 : answer.number;
+    *lowest = *lowest == 0 ? place : min_u64(*lowest, place);
     uint64_t position = answer.number - window->first;
     struct open_call *open = position < window_size(window) ? *window_at(window, position) : NULL;
     link->answered_bytes += bytes.size + (open == NULL ? 0 : open->window_bytes);

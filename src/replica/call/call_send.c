@@ -113,7 +113,8 @@ static void send_message(struct replica *replica, struct call_link *link)
     struct slice body = buf_slice(&replica->calls->message);
     bool is_called = strcmp(link->address, link->node.address) == 0;
     const struct shard_flow flow = {.number = link->sent,
-                                    .acknowledged = is_called ? link->node.received : 0};
+                                    .acknowledged = is_called ? link->node.received : 0,
+                                    .is_delayed = replica->now_ms < replica->calls->delayed_ms};
     link->node.unacknowledged_bytes = 0;
     if (call_link_is_own(replica, link)) {
         call_serve_receive(replica, &(struct shard_message){.sent_ms = replica->now_ms,
@@ -263,6 +264,9 @@ void call_send_choose_node(struct replica *replica, struct call_link *link)
     follow_leader(replica, link);
     if (replica->now_ms >= link->tick_ms) {
         link->lag_ms = link->is_down ? 0 : shard_lag_ms(replica, link->shard, link->address);
+        if (link->lag_ms > 0) {
+            replica->calls->delayed_ms = replica->now_ms + SHARD_LINK_SILENT_MS;
+        }
         if (is_silent(replica, link)) {
             link->is_down = true;
             link->tries++;
@@ -306,6 +310,7 @@ void call_send_note_answers(struct replica *replica, struct call_link *link,
     node->received = flow->number;
     node->delivered = flow->acknowledged;
     node->is_paused = flow->is_paused;
+    node->is_delayed = flow->is_delayed;
     node->unacknowledged_bytes += message->body.size;
     if (!has_answers && !is_own) {
         measure_round_trip(replica, link, flow->echo_ms);

@@ -41,6 +41,7 @@ struct caller {
     char address[LIMIT_ADDRESS_BYTES];
     uint64_t heard_ms;
     uint64_t floor;
+    bool is_delayed;          /* as its last message has said */
     uint64_t reported_pauses; /* work.pauses at the last progress report */
     struct number_set proposed;
     uint64_t proposed_term;
@@ -88,12 +89,32 @@ static struct caller *find_caller(const struct calls *calls, const struct call_o
     return NULL;
 }
 
+static bool is_alive(const struct replica *replica, const struct caller *caller)
+{
+    return caller != NULL && replica->now_ms - caller->heard_ms <
+                                 AWAITED_MS + shard_lag_ms(replica, caller->shard, caller->address);
+}
+
 bool call_serve_is_awaited(const struct replica *replica, const struct call_name *name)
 {
     const struct caller *caller = find_caller(replica->calls, &name->origin);
-    return caller != NULL && caller->floor <= name->number &&
-           replica->now_ms - caller->heard_ms <
-               AWAITED_MS + shard_lag_ms(replica, caller->shard, caller->address);
+    return is_alive(replica, caller) && caller->floor <= name->number;
+}
+
+bool call_serve_is_lagging(const struct replica *replica, const struct call_origin *origin)
+{
+    const struct caller *caller = find_caller(replica->calls, origin);
+    return is_alive(replica, caller) && shard_lag_ms(replica, caller->shard, caller->address) > 0;
+}
+
+/* Only the oldest lock counts, so that newer ones cannot hide one whose home is dead. */
+static bool are_locks_delayed(struct replica *replica)
+{
+    const struct call_record *oldest = call_table_next(&replica->calls->locks.table, NULL);
+    return oldest != NULL && call_serve_is_awaited(replica, &oldest->name) &&
+           (find_caller(replica->calls, &oldest->name.origin)->is_delayed ||
+            call_serve_is_lagging(replica, &oldest->name.origin)) &&
+           call_links_probe(replica, ((const struct lock *)oldest)->call.shard);
 }
 
 bool call_serve_is_ready(const struct replica *replica)
@@ -153,6 +174,7 @@ static void note_message(const struct replica *replica, struct caller *caller,
     }
     flow->acknowledged = max_u64(flow->acknowledged, message->flow.number);
     flow->echo_ms = message->sent_ms;
+    caller->is_delayed = message->flow.is_delayed;
     /* A higher number than any that was sent is from before a restart of this node. */
     uint64_t acknowledged = message->sent_ms == 0 ? replica->now_ms
                             : message->flow.acknowledged <= flow->number
@@ -191,6 +213,7 @@ static void send_message(struct replica *replica, struct caller *caller)
     struct slice body = buf_slice(&caller->message);
     caller->flow.number += body.size > caller->header_bytes;
     caller->flow.is_paused = replica_is_paused(replica);
+    caller->flow.is_delayed = are_locks_delayed(replica);
     if (caller->address[0] == '\0') {
         call_links_receive(replica, &(struct shard_message){.sent_ms = replica->now_ms,
                                                             .flow = caller->flow,

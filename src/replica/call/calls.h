@@ -55,7 +55,7 @@ bool calls_is_shard_gone(const struct replica *replica, const struct open_call *
 /* Sends it, once. Its number and catalog are filled in, and it is copied. Unless an answer comes
  * before the monotonic deadline, the outcome is CALL_UNSENT or CALL_UNKNOWN. Each report that the
  * shard is still running the call moves the deadline to request-timeout from then. Time on a busy
- * link does not count. */
+ * link does not count, nor does time in which a lock waits for a transaction on a busy link. */
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
                 uint64_t deadline_ms);
 
@@ -69,6 +69,9 @@ void calls_resume(struct replica *replica, struct open_call *open);
 /* NULL until it is answered. Borrowed until calls_close. */
 const struct call_answer *calls_answer(const struct open_call *open);
 
+/* Whether it is answered, and calls_take_answered will not return it any more. */
+bool calls_is_taken(const struct open_call *open);
+
 /* Frees it. A call without an answer may still take effect. NULL is allowed. */
 void calls_close(struct open_call *open);
 
@@ -78,8 +81,9 @@ void calls_send_unheard(struct replica *replica, uint32_t shard, const struct ca
                         bool is_lazy);
 
 /* The owner of the next call that has been answered, once for each call; NULL: there is none. Calls
- * that were opened without an owner are left out, and calls_answer has to be asked for them. */
-void *calls_take_answered(struct replica *replica);
+ * that were opened without an owner are left out, and calls_answer has to be asked for them.
+ * excused_ms gets the time that busy links have cost the call. */
+void *calls_take_answered(struct replica *replica, uint64_t *excused_ms);
 
 /* ---- This shard's part in transactions ---- */
 

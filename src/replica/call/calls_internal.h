@@ -39,6 +39,7 @@ struct calls {
     uint8_t *owners;      /* of all slots, as of catalog version owners_version */
     uint64_t owners_version;
     uint64_t owners_changes;
+    uint64_t delayed_ms; /* until then, its messages say that one of its links is busy */
 
     /* As a node of the called shard. */
     struct list callers;
@@ -98,6 +99,8 @@ void call_map_correct(struct replica *replica, const struct call_answer *answer)
 
 /* The address of the message is "" if this node has answered. */
 void call_links_receive(struct replica *replica, const struct shard_message *message);
+/* As calls_can_reach, but an idle link sends heartbeats for a while, to find out. */
+bool call_links_probe(struct replica *replica, uint32_t shard);
 void call_links_turn(struct replica *replica);
 void call_links_destroy(struct replica *replica);
 
@@ -121,6 +124,8 @@ void call_serve_answer_again(struct replica *replica, const struct call_name *na
 void call_serve_flush(struct replica *replica, bool is_all);
 /* Whether an origin has lately told this node that the call is still open. */
 bool call_serve_is_awaited(const struct replica *replica, const struct call_name *name);
+/* Whether an origin is alive, and the link between it and this node is busy. */
+bool call_serve_is_lagging(const struct replica *replica, const struct call_origin *origin);
 void call_serve_destroy(struct calls *calls);
 
 /* ---- call_gate.c ---- */

@@ -4,6 +4,8 @@
 #include "base/assert.h"
 #include "base/level.h"
 
+enum { FLOW_IS_PAUSED = 1, FLOW_IS_DELAYED = 2 };
+
 enum { FORMAT = 1, FORMAT_EXTENDED = 2, HOPS_END = 256 };
 
 static void put_extension(const struct shard_message *message, struct buf *out)
@@ -18,7 +20,8 @@ static void put_extension(const struct shard_message *message, struct buf *out)
     bytes_put_varint(out, message->flow.acknowledged);
     bytes_put_varint(out, message->flow.lost);
     bytes_put_varint(out, message->flow.echo_ms);
-    bytes_put_varint(out, message->flow.is_paused);
+    bytes_put_varint(out, (message->flow.is_paused ? FLOW_IS_PAUSED : 0) |
+                              (message->flow.is_delayed ? FLOW_IS_DELAYED : 0));
     ASSERT(buf_size(out) - start < ONE_BYTE_VARINT_END);
     out->bytes[out->head + start - 1] = (uint8_t)(buf_size(out) - start);
 }
@@ -86,7 +89,9 @@ bool shard_message_decode(struct slice bytes, struct shard_message *out)
         out->flow.acknowledged = bytes_get_varint(&extended);
         out->flow.lost = bytes_get_varint(&extended);
         out->flow.echo_ms = bytes_get_varint(&extended);
-        out->flow.is_paused = bytes_get_varint(&extended) != 0;
+        uint64_t flags = bytes_get_varint(&extended);
+        out->flow.is_paused = (flags & FLOW_IS_PAUSED) != 0;
+        out->flow.is_delayed = (flags & FLOW_IS_DELAYED) != 0;
     }
     return is_known && !reader.bad && !extended.bad;
 }

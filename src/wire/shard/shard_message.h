@@ -64,6 +64,9 @@ enum shard_refusal {
 struct shard_flow {
     uint64_t number;       /* from 1; a heartbeat or an echo repeats the last one */
     uint64_t acknowledged; /* the last number that has arrived from the other node */
+    /* In CALLS: a link of the origin is busy. In ANSWERS: a busy link delays the transaction that
+     * has the shard's oldest lock. */
+    bool is_delayed;
     /* Only in ANSWERS. */
     uint64_t lost;    /* calls in messages up to this number may have been lost */
     uint64_t echo_ms; /* sent_ms of the last message from the origin */

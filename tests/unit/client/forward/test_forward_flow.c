@@ -120,6 +120,61 @@ UNIT_TEST(forward_flow, a_transaction_finishes_although_the_window_is_full)
     forward_lab_close();
 }
 
+UNIT_TEST(forward_flow, large_replies_are_kept_while_a_piece_takes_longer_than_the_timeout)
+{
+    open_narrow(1, 0);
+    shard_lab_expect(2, "SETRANGE a 2199999 x", ":2200000");
+    shard_lab_expect(0, "SETRANGE b 2199999 x", ":2200000");
+    shard_lab.labs[0]->inbound.bytes_per_ms = 300;
+    struct lab_client *client = shard_lab_client(0);
+    lab_client_say(client, "GET a");
+    expect_reply(client, "$2200000");
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_READ), 2);
+    lab_client_say(client, "MGET a b"); /* the fast shard must not wait for the slow one */
+    expect_reply(client, "*2\r\n$2200000");
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_READ), 2 + 3);
+    forward_lab_expect(client, "MULTI;APPEND b x;GET b;GETDEL a", "+OK +QUEUED +QUEUED +QUEUED");
+    lab_client_say(client, "EXEC");
+    expect_reply(client, "*3\r\n:2200001\r\n$2200001");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_flow, commands_wait_for_a_transaction_that_a_busy_link_delays)
+{
+    open_narrow(1, 0);
+    for (uint32_t i = 0; i < 5; i++) {
+        lab_client_open(&clients[i], shard_lab_leader(i < 3 ? 0 : i - 2), NULL);
+    }
+    set(&clients[0], "{a}x", LARGE_BYTES);
+    shard_lab_run(100);
+    lab_client_say(&clients[1], "RENAME c {a}y"); /* it locks c, and then waits for the link */
+    forward_lab_run_to_lock(1);
+    lab_client_say(&clients[2], "MSET c 1 a 1");
+    lab_client_say(&clients[3], "SET c 2");
+    lab_client_say(&clients[4], "MSET c 3 b 3");
+    for (uint32_t i = 0; i < 5; i++) {
+        expect_reply(&clients[i], i == 1 ? "-ERR no such key" : "+OK");
+        lab_client_deinit(&clients[i]);
+    }
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_flow, a_busy_link_does_not_prolong_the_wait_for_the_locks_of_a_dead_shard)
+{
+    open_narrow(1, 20);
+    lab_client_say(shard_lab_client(0), "MSET c 1 a 1");
+    forward_lab_run_to_lock(2);
+    lab_shards_cut(shard_lab.labs[1], shard_lab.labs[0], true);
+    lab_shards_cut(shard_lab.labs[1], shard_lab.labs[2], true);
+    lab_client_open(&clients[0], shard_lab_leader(0), NULL);
+    set(&clients[0], "{a}x", 2 * LARGE_BYTES);
+    lab_client_say(shard_lab_client(2), "SET a 2");
+    shard_lab_run(6500);
+    CU_ASSERT(unit_begins(lab_client_hear(shard_lab_client(2), 0), "-TRYAGAIN"));
+    lab_client_deinit(&clients[0]);
+    shard_lab_close();
+}
+
 UNIT_TEST(forward_flow, a_node_that_stops_in_the_middle_of_a_message_is_noticed)
 {
     open_narrow(1, 0);
