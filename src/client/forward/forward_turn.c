@@ -128,11 +128,7 @@ static uint64_t follow_refusal(const struct run *run)
     if (run->refusal == CALL_REFUSED) { /* it is tried again by itself */
         return 0;
     }
-    /* Busy links to the other shards must not put off the error for a dead one. */
-    bool is_dead = tries->excused_ms > 0 &&
-                   (run->refusal == CALL_UNSENT || run->refusal == CALL_UNKNOWN) &&
-                   !calls_can_reach(run->replica, run->refusing_shard);
-    if (now_ms + (is_dead ? tries->excused_ms : 0) >= find_deadline_ms(run->session)) {
+    if (now_ms >= find_deadline_ms(run->session)) {
         time_out(run);
         return 0;
     }

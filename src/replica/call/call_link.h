@@ -44,6 +44,7 @@ struct called_node {
     enum { FLOW_UNKNOWN, FLOW_CONTROLLED, FLOW_ABSENT } flow; /* absent in version 0.3.0 */
     bool is_paused;
     bool is_delayed;
+    uint64_t asked_ms;  /* of the link, when that went down */
     uint64_t delivered; /* the last message that it has acknowledged */
     uint64_t received;  /* the last message from it */
     uint64_t unacknowledged_bytes;

@@ -254,6 +254,19 @@ static bool is_silent(const struct replica *replica, const struct call_link *lin
     return link->asked_ms != 0 && replica->now_ms - link->asked_ms > patience_ms;
 }
 
+/* Heartbeats queue behind a long message, so only the lag shows that a stalled link moves again. */
+static void return_to_busy_node(struct replica *replica, struct call_link *link)
+{
+    uint64_t lag_ms = shard_lag_ms(replica, link->shard, link->node.address);
+    if (lag_ms > 0 && replica->now_ms - link->node.asked_ms <=
+                          SHARD_LINK_SILENT_MS + link->round_trip_ms + lag_ms) {
+        link->is_down = false;
+        link->tries = 0;
+        choose(replica, link, link->node.address);
+        link->asked_ms = link->node.asked_ms;
+    }
+}
+
 void call_send_choose_node(struct replica *replica, struct call_link *link)
 {
     if (call_link_is_own(replica, link)) {
@@ -263,11 +276,15 @@ void call_send_choose_node(struct replica *replica, struct call_link *link)
     }
     follow_leader(replica, link);
     if (replica->now_ms >= link->tick_ms) {
+        if (link->is_down) {
+            return_to_busy_node(replica, link);
+        }
         link->lag_ms = link->is_down ? 0 : shard_lag_ms(replica, link->shard, link->address);
         if (link->lag_ms > 0) {
             replica->calls->delayed_ms = replica->now_ms + SHARD_LINK_SILENT_MS;
         }
         if (is_silent(replica, link)) {
+            link->node.asked_ms = link->is_down ? link->node.asked_ms : link->asked_ms;
             link->is_down = true;
             link->tries++;
             choose_next(replica, link);

@@ -152,6 +152,11 @@ UNIT_TEST(forward_flow, commands_wait_for_a_transaction_that_a_busy_link_delays)
     lab_client_say(&clients[2], "MSET c 1 a 1");
     lab_client_say(&clients[3], "SET c 2");
     lab_client_say(&clients[4], "MSET c 3 b 3");
+    shard_lab_run(2000);
+    lab_shards_cut(shard_lab.labs[2], shard_lab.labs[0],
+                   true); /* a short silence changes nothing */
+    shard_lab_run(700);
+    lab_shards_cut(shard_lab.labs[2], shard_lab.labs[0], false);
     for (uint32_t i = 0; i < 5; i++) {
         expect_reply(&clients[i], i == 1 ? "-ERR no such key" : "+OK");
         lab_client_deinit(&clients[i]);
