@@ -140,6 +140,8 @@ clean:                                   ## remove everything that was built
 help:                                    ## print this list
 	@sed -n 's/^unit-%:/unit-DIR:/; s/^\([a-zA-Z0-9-]*\):.*## /  make \1\t/p' \
 	    Makefile conf/install.mk tests/tests.mk | expand -t 26
+	@printf '  make %s-shards\tthe same as make %s SHARDS=3\n' \
+	    $(foreach target,$(SHARDABLE),$(target) $(target)) | expand -t 32
 	@printf '%s\t%s\n' '' '' 'To run just one (more in docs/contributing.md):' '' \
 	    '  unit test' 'make unit-raft TESTS=raft_paper_terms.leader_reverts_on_a_higher_term' \
 	    '  integration test' 'make test-integration TEST="O1 C7"' \
