@@ -176,14 +176,11 @@ def main() -> int:
     parser.add_argument("--count", type=int, default=2000, help="random commands each time")
     options = parser.parse_args()
     print(f"SEED={options.seed}", flush=True)
-    reference = side_by_side.Reference("redis-server")
-    try:
-        test = Test(options, reference.port)
+    with side_by_side.reference_server() as reference:
+        test = Test(options, reference)
         test.run()
-        print("%d passed, %d failed" % tuple(test.counts))
-        return 1 if test.counts[1] else 0
-    finally:
-        reference.stop()
+    print("%d passed, %d failed" % tuple(test.counts))
+    return 1 if test.counts[1] else 0
 
 
 if __name__ == "__main__":
