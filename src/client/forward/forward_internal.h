@@ -170,6 +170,7 @@ struct run {
     uint32_t awaited;
     struct call_origin origin;
     struct open_call *decision;
+    struct open_call *keeping; /* apart from decision, whose answer the home's share still uses */
     uint64_t token;
     enum call_outcome refusal; /* CALL_DONE: there was none */
     uint32_t refusing_shard;

@@ -65,6 +65,7 @@ void run_destroy(struct run *run)
         clear_share(run->shares[i], FORWARD_KEEP_BYTES);
     }
     calls_close(run->decision);
+    calls_close(run->keeping);
     definitions_end_request(run->change);
     if (forwarder->spare_runs_count == SPARE_RUNS_MAX) {
         free_run(run);

@@ -169,8 +169,7 @@ static void complete(struct run *run)
         add_number(run, &call);
         if (call.reply.size > 0) {
             allow_time(run, 4);
-            calls_close(run->decision);
-            run->decision = send_call(run, run->shares[0]->shard, &call);
+            run->keeping = send_call(run, run->shares[0]->shard, &call);
             run->phase = PHASE_KEEP;
             return;
         }
