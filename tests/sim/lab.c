@@ -504,6 +504,7 @@ void lab_close(struct lab *lab)
         struct lab_node *node = &lab->nodes[i];
         if (node->replica != NULL) {
             executor_destroy(executor_of(node->replica));
+            node->replica = NULL; /* the nodes of other shards may send while they close */
         }
         lab_disk_deinit(&node->disk);
         lab_state_deinit(&node->state);
