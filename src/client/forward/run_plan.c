@@ -1,6 +1,7 @@
 /* run_plan.c -- cuts a run from the head of a session's queue, and chooses its form. */
 #include "client/forward/forward_internal.h"
 
+#include "base/min_max.h"
 #include "client/auth/acl_log.h"
 #include "client/auth/login.h"
 #include "client/scripting/remote_scripts.h"
@@ -563,8 +564,8 @@ static void meet_long_script(struct run *run, uint32_t shard)
                    &(struct call_answer){.outcome = CALL_REFUSED, .replies = buf_slice(&error)},
                    shard);
         buf_deinit(&error);
-    } else {
-        forwarding->progress_ms = executor_now_ms(executor);
+    } else { /* the last report may be lost, so only the time up to a report is excused */
+        forwarding->progress_ms = max_u64(forwarding->progress_ms, script->heard_ms);
         forwarding->tries.is_alone = true;
         run_refuse(run, CALL_UNSENT, shard);
     }

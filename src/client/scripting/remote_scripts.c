@@ -19,6 +19,7 @@ enum {
     FIRST_REPORT_MS = 50,
     REPORT_EVERY_MS = 100,
     SILENT_MS = 1000,
+    HOLD_MS = 3 * REPORT_EVERY_MS, /* how long a report keeps commands from its shard */
     ASK_EVERY_MS = 20,
     CALL_WORDS_MAX = 64,
     CALL_WORD_BYTES_MAX = 256,
@@ -194,7 +195,7 @@ const struct remote_script *remote_scripts_of_shard(const struct executor *execu
     for (uint32_t i = 0; i < executor->remote_scripts->count; i++) {
         const struct remote_script *script = &executor->remote_scripts->reports[i];
         if (script->shard == shard && script->is_leader && script->kind != RESTING_NONE &&
-            is_recent(executor, script)) {
+            executor_now_ms(executor) - script->heard_ms < HOLD_MS) {
             return script;
         }
     }
