@@ -53,8 +53,8 @@ enum extent {
     EXTENT_ALL,      /* everything at every key that it names */
     EXTENT_TEXTS,    /* the same of strings alone, which are hardly ever long */
     EXTENT_SMALLEST, /* as many elements as the smallest has */
-    EXTENT_NUMBER,   /* so many elements as the argument behind the key says */
-    EXTENT_RANGE,    /* between two ranks, scores or members, which stand behind the key */
+    EXTENT_NUMBER,   /* the number of elements given by the argument after the key */
+    EXTENT_RANGE,    /* between two ranks, scores or members, given after the key */
     EXTENT_ENTRIES,  /* of streams, behind an ID or between two */
     EXTENT_POINTS,   /* around a place */
     EXTENT_DATABASE, /* all keys, but not their values */

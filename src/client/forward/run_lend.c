@@ -137,9 +137,8 @@ const char *run_lend_error(const struct run *run, const char *reason)
 {
     return run->lends_for_definitions
                ? "CROSSSLOT this transaction changes a function, script or permission and then "
-                 "uses "
-                 "it, which exceeds the limits for copying values between shards. Nothing was "
-                 "changed. Send that change before MULTI"
+                 "uses it, which exceeds the limits for copying values between shards. Nothing "
+                 "was changed. Send that change before MULTI"
                : reason;
 }
 

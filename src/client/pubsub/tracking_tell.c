@@ -28,7 +28,7 @@ enum {
     CHANGED_KEEP_BYTES = 64 * 1024,
     /* A table of so many keys, most of which would have to go, is forgotten in one go. */
     FORGOTTEN_TOGETHER_MIN = 16384,
-    /* A walk over so many keys takes some milliseconds. */
+    /* A larger table would take too long to walk in one turn. */
     WALKED_KEYS_MAX = 100 * 1000,
 };
 

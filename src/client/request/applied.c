@@ -6,6 +6,7 @@
  * right behind it.
  */
 #include "client/request/applied.h"
+#include "base/min_max.h"
 
 #include "base/assert.h"
 #include "client/auth/audit.h"
@@ -392,28 +393,23 @@ static bool end_turn(void *context)
     return has_more || executor->has_resumed || executor->slot_walks_count > 0;
 }
 
-static uint64_t earlier(uint64_t a_ms, uint64_t b_ms)
-{
-    return a_ms < b_ms ? a_ms : b_ms;
-}
-
 static uint64_t deadline_ms(const void *context)
 {
     enum { WAITING_LOOK_MS = 20 }; /* a session in WAIT or SAVE is asked again this often */
     const struct executor *executor = context;
     uint64_t now_ms = executor_now_ms(executor);
-    uint64_t due_ms = earlier(blocked_due_ms(executor), blocked_release_ms(executor));
-    due_ms = earlier(due_ms, change_feeds_due_ms(executor));
-    due_ms = earlier(due_ms, forward_due_ms(executor));
-    due_ms = earlier(due_ms, questions_due_ms(executor));
-    due_ms = earlier(due_ms, forward_events_due_ms(executor));
+    uint64_t due_ms = min_u64(blocked_due_ms(executor), blocked_release_ms(executor));
+    due_ms = min_u64(due_ms, change_feeds_due_ms(executor));
+    due_ms = min_u64(due_ms, forward_due_ms(executor));
+    due_ms = min_u64(due_ms, questions_due_ms(executor));
+    due_ms = min_u64(due_ms, forward_events_due_ms(executor));
     if (replica_waits_for_log(executor->replica)) {
-        due_ms = earlier(due_ms, readers_overdue_ms(executor));
+        due_ms = min_u64(due_ms, readers_overdue_ms(executor));
     }
     if (executor->pause_until_ms > now_ms) {
-        due_ms = earlier(due_ms, executor->pause_until_ms);
+        due_ms = min_u64(due_ms, executor->pause_until_ms);
     }
-    return executor->waiting_count > 0 ? earlier(due_ms, now_ms + WAITING_LOOK_MS) : due_ms;
+    return executor->waiting_count > 0 ? min_u64(due_ms, now_ms + WAITING_LOOK_MS) : due_ms;
 }
 
 struct audience executor_audience(struct executor *executor)

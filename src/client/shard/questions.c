@@ -20,7 +20,7 @@ enum {
     ANSWERS_A_TURN = 32,
     LOOK_MS = 20,
     SET_RESEND_MS = 1000,
-    /* A node that is silent for so many questions has dropped the first one. */
+    /* After this many unanswered sendings, the node has dropped the first one. */
     SET_NODE_TURNS = ASKED_MS_MAX / SET_RESEND_MS,
 };
 

@@ -13,7 +13,7 @@
  *   HOLD_STALLED     the executor does not take the command; ends when the session is touched
  *   HOLD_UNANSWERED  as many are under way as it may have; ends when some are answered
  *   HOLD_OUTPUT      the client does not read its replies; ends when it has read enough
- * The replies of reads that were taken before wait for the same (replica/answer.c).
+ * The replies of reads that were taken before wait for the same (client/request/answer.c).
  * While there is a hold, input begins with a whole command that waits; so input is bounded by one
  * read after one command. Only a client that waits, or that has stopped reading its replies,
  * is read further (resp_input_update).

@@ -54,7 +54,7 @@ MUST_CHECK bool call_answers_send_piece(struct replica *replica, const struct ca
 void call_answers_confirm(struct replica *replica, const struct call_origin *origin,
                           uint64_t floor);
 
-/* Whether so many pieces wait to be fetched that further calls should wait. */
+/* Whether unfetched replies take over half the budget, so that new calls should wait. */
 bool call_answers_are_crowded(const struct replica *replica);
 
 /* Sets room aside for the estimated replies to a call that this node is about to propose. False:
