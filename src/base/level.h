@@ -114,6 +114,8 @@ enum {
     LEVEL_DROPPED_REPLIES = 5,
     /* Keys and fields do not expire while their slot is frozen or being imported. */
     LEVEL_HELD_EXPIRY = 5,
+    /* A script that Quorum stops is undone, and a plain client's script may use any shard. */
+    LEVEL_UNDO = 5,
 
     /* The highest one that this program knows. */
     LEVEL_LATEST = 5,

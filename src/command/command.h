@@ -98,6 +98,9 @@ struct command_context {
     bool is_disk_low;    /* nor what needs room on disks */
     bool is_redis_7_0;   /* redis-version is below 7.2 on the node that took the command */
     bool is_forwarded;   /* its client expects one server, and not just this shard */
+    bool may_escape;     /* its origin takes over if it needs a key that is not served here */
+    bool has_escaped;    /* set by a script or SORT that needed one, and has changed nothing */
+    bool was_undone;     /* set by a script whose writes were taken back */
     bool locks_all_shards; /* it is part of a transaction that has locked all keys of a cluster */
     int64_t now_ms;        /* the log's clock: times to live count from it; equals keyspace_clock */
     int64_t estimate_ms; /* where that clock probably is by now (>= now_ms): only for when a key was
@@ -118,6 +121,8 @@ struct command_context {
     /* Answers a script's call of INFO or another command that the executor implements; NULL: the
      * script cannot call them. */
     void (*ask_node)(struct command_context *inner);
+    /* Takes the place of command_run for a script's data commands; NULL: nothing does. */
+    void (*run_inner)(struct command_context *inner);
     void *executor;
     const void *client; /* whose command it is; NULL: of no client of this node */
     const struct command_context *running; /* for FUNCTION STATS: FCALL that is at rest, or NULL */

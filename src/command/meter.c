@@ -80,6 +80,7 @@ struct meter meter_for_script(const struct command_context *context)
     meter.steps = 0;
     meter.look_at = SCRIPT_LOOK_STEPS;
     meter.script = context->scripts;
+    meter.has_refused = false;
     /* A script may store its own arguments, as a plain command may. */
     meter.free_bytes +=
         count_argument_bytes(context) + (uint64_t)context->arguments_count * ELEMENT_BYTES;
@@ -201,9 +202,11 @@ bool command_may_add(const struct command_context *context, const struct contain
 static void reply_refusal(const struct command_context *context, enum meter_refusal refusal)
 {
     const struct budgets *budgets = keyspace_budgets(context->keyspace);
-    const char *outcome = context->is_in_script
-                              ? "This command was not run; what the script wrote before it remains."
-                              : "This command changed nothing.";
+    const char *outcome =
+        !context->is_in_script ? "This command changed nothing."
+        : keyspace_level(context->keyspace) < LEVEL_UNDO
+            ? "This command was not run; what the script wrote before it remains."
+            : "This command was not run, and a script that fails for this reason changes nothing.";
     switch (refusal) {
     case METER_NO_STEPS:
         reply_error_format(context->reply,
@@ -337,6 +340,7 @@ void command_run(struct command_context *context)
         buf_truncate(reply->out, begin);
         reply_refusal(context, meter->refusal);
         meter->refusal = METER_ALLOWS;
+        meter->has_refused = true;
     }
     /* An error that replaces a long reply is whole, whatever limit the node has for replies. */
     if (!was_cut && buf_size(reply->out) > begin && buf_slice(reply->out).bytes[begin] == '-') {

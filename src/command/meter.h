@@ -53,6 +53,7 @@ struct meter {
     uint64_t free_bytes;       /* growth that is allowed even when memory is used up */
     uint64_t string_bytes_max; /* that the smallest node can save; 0: no limit */
     bool is_overrun;           /* memory is so short that free_bytes does not apply */
+    bool has_refused;          /* a budget has stopped a command */
     enum meter_refusal refusal;
     struct script_engine *script; /* that pays for the steps; NULL outside of scripts */
     const struct meter_host *host;

@@ -5,6 +5,7 @@
  * every node. (Redis leaves such ties open; only ALPHA with BY has them.) Bytes are compared as
  * bytes: no locale.
  */
+#include "base/level.h"
 #include "base/mem.h"
 #include "command/command_events.h"
 #include "command/command_handlers.h"
@@ -157,8 +158,12 @@ static bool find_by_pattern(struct command_context *context, struct slice patter
     buf_append(&key, pattern.bytes, (size_t)(star - pattern.bytes));
     buf_append_slice(&key, element);
     buf_append(&key, rest, rest_size);
-    const struct item *item = keyspace_lookup_read(context->keyspace, context->database,
-                                                   buf_slice(&key), context->estimate_ms);
+    context->has_escaped |= !keyspace_serves(context->keyspace, buf_slice(&key)) &&
+                            keyspace_level(context->keyspace) >= LEVEL_UNDO;
+    const struct item *item = context->has_escaped
+                                  ? NULL
+                                  : keyspace_lookup_read(context->keyspace, context->database,
+                                                         buf_slice(&key), context->estimate_ms);
     buf_deinit(&key);
     if (item == NULL) {
         return false;
@@ -399,7 +404,7 @@ static void finish(struct command_context *context, const struct sort_options *o
     for (uint64_t i = 0; i < number && !command_is_stopped(context); i++) {
         give_out(context, options, entries[i].element, store_result, list);
     }
-    if (command_is_stopped(context)) {
+    if (command_is_stopped(context) || context->has_escaped) {
         container_free(list);
         return;
     }
@@ -491,8 +496,15 @@ void handle_sort(struct command_context *context)
 {
     struct sort_options options = {.count = -1};
     options.gets = mem_alloc(context->arguments_count * sizeof(*options.gets));
-    if (read_options(context, &options) && check_shard(context, &options)) {
+    const size_t reply_start = buf_size(context->reply->out);
+    if (read_options(context, &options) &&
+        (context->may_escape || check_shard(context, &options))) {
         sort(context, &options);
+    }
+    if (context->has_escaped) {
+        buf_truncate(context->reply->out, reply_start);
+        reply_error(context->reply, "TRYAGAIN A transaction across shards holds a key that a "
+                                    "pattern of SORT names. Nothing was changed: try again");
     }
     mem_free(options.gets);
 }

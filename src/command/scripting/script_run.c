@@ -6,6 +6,7 @@
 #include "command/acl/acl_user.h"
 #include "command/command_slots.h"
 #include "command/command_support.h"
+#include "command/command_undo.h"
 #include "command/command_wait.h"
 #include "command/debug_protocol.h"
 #include "command/meter.h"
@@ -39,6 +40,10 @@ struct running {
     bool has_tried_write; /* in a rerun */
     int64_t time_us;      /* its TIME; 0: it has not asked yet */
     struct meter meter;   /* of its commands, if the context has one */
+    const char *stop;     /* its reply, if it has needed a key that is not served here */
+    uint64_t stop_steps;  /* its steps until then */
+    bool is_journaled;    /* from its first write on */
+    struct command_undo undo;
 };
 
 #define FULL "OOM command not allowed when used memory > 'maxmemory'."
@@ -46,6 +51,15 @@ struct running {
 #define FACT_AND_WRITE                                                                             \
     "ERR A script cannot both write and call INFO, MEMORY, PUBSUB or another command whose reply " \
     "differs between nodes: call that command in a separate script"
+#define NON_LOCAL_KEY                                                                              \
+    "ERR Script attempted to access a non local key in a cluster node. It has changed nothing: "   \
+    "give all its keys one hash tag, or send it to the plain port"
+#define OTHER_SHARD                                                                                \
+    "TRYAGAIN The script needs a key of another shard, which this node could not reach for it. "   \
+    "It has changed nothing: try again, after any upgrade has finished"
+#define KEY_IS_HELD                                                                                \
+    "TRYAGAIN A transaction across shards holds a key that the script needs. The script has "      \
+    "changed nothing: try again"
 /* A script can store an error, so entries below LEVEL_NO_LOCAL_FACTS keep their text. */
 #define FORMER_FACT_AND_WRITE                                                                      \
     "ERR This command tells of one node alone, and all nodes run a script that may write: use "    \
@@ -170,6 +184,21 @@ static const char *find_refusal(struct running *running, const struct command *c
     return is_full && (command->flags & COMMAND_FLAG_DENYOOM) != 0 ? FULL : NULL;
 }
 
+static bool can_undo(const struct command_context *context)
+{
+    return keyspace_level(context->keyspace) >= LEVEL_UNDO;
+}
+
+static void begin_write(struct running *running, const struct command_context *inner)
+{
+    script_engine_note_write(inner->scripts);
+    keyspace_set_cause(inner->keyspace, (uint16_t)inner->command->id);
+    if (!running->is_journaled && can_undo(inner)) {
+        running->is_journaled = true;
+        command_undo_begin(&running->undo, inner->keyspace, inner->events);
+    }
+}
+
 /* False after an error: there is no meaning to it in a script. */
 static bool run(struct running *running, struct command_context *inner)
 {
@@ -181,10 +210,9 @@ static bool run(struct running *running, struct command_context *inner)
                            command->name);
     } else if (command->handler != NULL) {
         if (command->class == COMMAND_CLASS_WRITE) {
-            script_engine_note_write(running->context->scripts);
-            keyspace_set_cause(inner->keyspace, (uint16_t)command->id);
+            begin_write(running, inner);
         }
-        command_run(inner);
+        (inner->run_inner == NULL ? command_run : inner->run_inner)(inner);
     } else if (!inner->is_applied && inner->ask_node != NULL && command_tells_of_node(command)) {
         inner->ask_node(inner);
     } else if (!run_connection_command(running, inner)) {
@@ -210,6 +238,38 @@ static const char *find_denial(const struct running *running, struct command_con
                : acl_script_refusal(&inner->denial);
 }
 
+/* Ends the script in a way that pcall cannot catch. */
+static void stop(struct running *running, const char *error)
+{
+    running->stop = error;
+    running->stop_steps = script_engine_steps(running->context->scripts);
+    running->context->has_escaped = true;
+    (void)script_engine_spend(running->context->scripts, UINT64_MAX);
+}
+
+/* Why the script has to stop before a command, or NULL. */
+static const char *find_obstacle(const struct command_context *inner)
+{
+    const struct keyspace *keyspace = inner->keyspace;
+    uint32_t slot;
+    if (inner->is_forwarded && command_concerns_all_keys(inner->command) &&
+        !keyspace_serves_all(keyspace)) {
+        return OTHER_SHARD;
+    }
+    if ((command_replaces_database(inner->command) ||
+         (inner->may_escape && command_concerns_all_keys(inner->command))) &&
+        keyspace_has_guard(keyspace)) {
+        return KEY_IS_HELD;
+    }
+    if (!command_slots_find_unserved(inner, &slot)) {
+        return NULL;
+    }
+    return keyspace_serves_slot(keyspace, slot) ? KEY_IS_HELD
+           : inner->is_forwarded                ? OTHER_SHARD
+                                                : NON_LOCAL_KEY;
+}
+
+/* Below LEVEL_UNDO, the command gets an error and the script goes on. */
 static const char *find_foreign_key(const struct command_context *inner, bool is_forwarded)
 {
     uint32_t slot;
@@ -279,16 +339,26 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     }
     const char *refusal = find_refusal(running, inner.command, arguments, arguments_count);
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
-    refusal = refusal == NULL ? find_foreign_key(&inner, running->context->is_forwarded) : refusal;
+    if (refusal == NULL && !can_undo(&inner)) {
+        refusal = find_foreign_key(&inner, inner.is_forwarded);
+    }
     if (refusal != NULL) {
         refuse(running, &inner, refusal);
+        return false;
+    }
+    const char *obstacle = can_undo(&inner) ? find_obstacle(&inner) : NULL;
+    if (obstacle != NULL) {
+        reply_error(reply, obstacle);
+        stop(running, obstacle);
         return false;
     }
     note(&inner, COMMAND_BEGINS);
     bool has_run = run(running, &inner);
     inner.database = running->database;
     note(&inner, has_run ? COMMAND_ENDED : COMMAND_REFUSED);
-    if (reply->is_cut) {
+    if (inner.has_escaped) { /* SORT */
+        stop(running, KEY_IS_HELD);
+    } else if (reply->is_cut) {
         running->has_cut_reply = true;
         (void)script_engine_spend(inner.scripts, UINT64_MAX);
     }
@@ -356,13 +426,28 @@ static void reply_ended(const struct running *running)
         reply_error(context->reply, FACT_AND_WRITE ". This script has written nothing");
         return;
     }
-    bool has_written = script_engine_has_written(context->scripts);
     reply_error_format(context->reply,
                        "ERR The script was ended, for it took more steps or memory than a script "
                        "may. %s%s",
-                       has_written ? "What it had written by then stays written"
-                                   : "It had written nothing",
+                       !script_engine_has_written(context->scripts) ? "It had written nothing"
+                       : running->is_journaled                      ? "Its writes were undone"
+                                               : "What it had written by then stays written",
                        find_remedy(running));
+}
+
+/* A script's own error keeps its earlier writes, as in Redis. One of Quorum's does not. */
+static void end_journal(struct running *running, bool has_ended, size_t reply_start)
+{
+    struct command_context *context = running->context;
+    struct slice reply = buf_slice(context->reply->out);
+    bool has_failed = reply.size > reply_start && reply.bytes[reply_start] == '-';
+    context->was_undone =
+        running->is_journaled && (!has_ended || (running->meter.has_refused && has_failed));
+    if (context->was_undone) {
+        command_undo_revert(&running->undo);
+    } else if (running->is_journaled) {
+        command_undo_keep(&running->undo);
+    }
 }
 
 static void run_script(struct running *running, struct script_call *script)
@@ -377,9 +462,19 @@ static void run_script(struct running *running, struct script_call *script)
             bytes != 0 && bytes < MEMORY_BYTES_MIN ? MEMORY_BYTES_MIN : bytes;
         running->meter = meter_for_script(context);
     }
-    if (!script_run(context->scripts, script, &host, context->reply)) {
+    const size_t reply_start = buf_size(context->reply->out);
+    const bool has_ended = script_run(context->scripts, script, &host, context->reply);
+    if (running->stop != NULL) {
+        buf_truncate(context->reply->out, reply_start);
+        reply_error(context->reply, running->stop);
+        end_journal(running, false, reply_start);
+        command_charge(context, running->stop_steps + running->meter.steps);
+        return;
+    }
+    if (!has_ended) {
         reply_ended(running);
     }
+    end_journal(running, has_ended, reply_start);
     context->repeats_error = script_repeats_error(context->scripts) || running->has_tried_write;
     context->needs_node = will_rerun(running) && !script_was_killed(context->scripts);
     if (context->needs_node) {
@@ -397,7 +492,8 @@ void script_run_text(struct command_context *context, struct slice text,
     if (!read_keys_count(context, &keys_count)) {
         return;
     }
-    if ((options->flags & SCRIPT_FLAG_NO_CLUSTER) != 0 && !keyspace_serves_all(context->keyspace)) {
+    if ((options->flags & SCRIPT_FLAG_NO_CLUSTER) != 0 && !keyspace_serves_all(context->keyspace) &&
+        !context->may_escape) {
         reply_error(context->reply, "ERR Can not run script on cluster, 'no-cluster' flag is set.");
         return;
     }

@@ -260,6 +260,11 @@ bool keyspace_serves(const struct keyspace *keyspace, struct slice key)
     return slots->guard == NULL ? is_served : slots->guard(slots->guard_context, key, is_served);
 }
 
+bool keyspace_serves_slot(const struct keyspace *keyspace, uint32_t slot)
+{
+    return !keyspace->slots.has_unserved || slot_set_has(&keyspace->slots.served, slot);
+}
+
 void keyspace_set_guard(struct keyspace *keyspace, keyspace_guard *guard, const void *context)
 {
     keyspace->slots.guard = guard;

@@ -62,6 +62,8 @@ uint64_t keyspace_partial_hash(const struct keyspace *keyspace,
 void keyspace_serve_slots(struct keyspace *keyspace, const struct slot_set *slots);
 bool keyspace_serves_all(const struct keyspace *keyspace);
 bool keyspace_serves(const struct keyspace *keyspace, struct slice key);
+/* Whatever a guard says. */
+bool keyspace_serves_slot(const struct keyspace *keyspace, uint32_t slot);
 
 /* While a guard is set, keyspace_serves returns its verdict; is_served is the verdict by slots.
  * keyspace_serves_all ignores it. NULL: there is none, as at first. */

@@ -1,0 +1,26 @@
+/* command_undo.c -- see command_undo.h. */
+#include "command/command_undo.h"
+
+void command_undo_begin(struct command_undo *undo, struct keyspace *keyspace,
+                        struct command_events *events)
+{
+    undo->keyspace = keyspace;
+    undo->events = events;
+    undo->tape_size = events == NULL ? 0 : buf_size(&events->tape);
+    undo->had_overflowed = events != NULL && events->has_overflowed;
+    keyspace_journal_begin(keyspace, &undo->mark);
+}
+
+void command_undo_keep(struct command_undo *undo)
+{
+    keyspace_journal_keep(undo->keyspace, &undo->mark);
+}
+
+void command_undo_revert(struct command_undo *undo)
+{
+    keyspace_journal_undo(undo->keyspace, &undo->mark);
+    if (undo->events != NULL) {
+        buf_truncate(&undo->events->tape, undo->tape_size);
+        undo->events->has_overflowed = undo->had_overflowed;
+    }
+}

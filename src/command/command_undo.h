@@ -1,0 +1,30 @@
+/* command_undo.h -- takes back what several commands have done, so that nobody ever sees it.
+ *
+ * Between command_undo_begin and its end, the keyspace keeps a journal
+ * (kv/keyspace/keyspace_journal.h), and events wait. No snapshot step, housekeeping or other entry
+ * may run meanwhile. Sections nest, and end in the reverse order of their beginnings.
+ */
+#ifndef QUORUM_COMMAND_COMMAND_UNDO_H
+#define QUORUM_COMMAND_COMMAND_UNDO_H
+
+#include "command/command_events.h"
+#include "kv/keyspace/keyspace_journal.h"
+
+struct command_undo {
+    struct keyspace *keyspace;
+    struct command_events *events; /* NULL: nobody listens */
+    struct journal_mark mark;
+    size_t tape_size;
+    bool had_overflowed;
+};
+
+void command_undo_begin(struct command_undo *undo, struct keyspace *keyspace,
+                        struct command_events *events);
+
+/* Ends the section, whose changes stay unless an outer section is reverted. */
+void command_undo_keep(struct command_undo *undo);
+
+/* Ends the section. The keyspace and the events are as they were at its beginning. */
+void command_undo_revert(struct command_undo *undo);
+
+#endif
