@@ -1,7 +1,7 @@
 /* command_undo.c -- see command_undo.h. */
 #include "command/command_undo.h"
 
-void command_undo_begin(struct command_undo *undo, struct keyspace *keyspace,
+void command_undo_begin(struct undo_section *undo, struct keyspace *keyspace,
                         struct command_events *events)
 {
     undo->keyspace = keyspace;
@@ -11,12 +11,12 @@ void command_undo_begin(struct command_undo *undo, struct keyspace *keyspace,
     keyspace_journal_begin(keyspace, &undo->mark);
 }
 
-void command_undo_keep(struct command_undo *undo)
+void command_undo_keep(struct undo_section *undo)
 {
     keyspace_journal_keep(undo->keyspace, &undo->mark);
 }
 
-void command_undo_revert(struct command_undo *undo)
+void command_undo_revert(struct undo_section *undo)
 {
     keyspace_journal_undo(undo->keyspace, &undo->mark);
     if (undo->events != NULL) {

@@ -10,7 +10,7 @@
 #include "command/command_events.h"
 #include "kv/keyspace/keyspace_journal.h"
 
-struct command_undo {
+struct undo_section {
     struct keyspace *keyspace;
     struct command_events *events; /* NULL: nobody listens */
     struct journal_mark mark;
@@ -18,13 +18,13 @@ struct command_undo {
     bool had_overflowed;
 };
 
-void command_undo_begin(struct command_undo *undo, struct keyspace *keyspace,
+void command_undo_begin(struct undo_section *undo, struct keyspace *keyspace,
                         struct command_events *events);
 
 /* Ends the section, whose changes stay unless an outer section is reverted. */
-void command_undo_keep(struct command_undo *undo);
+void command_undo_keep(struct undo_section *undo);
 
 /* Ends the section. The keyspace and the events are as they were at its beginning. */
-void command_undo_revert(struct command_undo *undo);
+void command_undo_revert(struct undo_section *undo);
 
 #endif

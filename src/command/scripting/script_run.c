@@ -43,7 +43,7 @@ struct running {
     const char *stop;     /* its reply, if it has needed a key that is not served here */
     uint64_t stop_steps;  /* its steps until then */
     bool is_journaled;    /* from its first write on */
-    struct command_undo undo;
+    struct undo_section undo;
 };
 
 #define FULL "OOM command not allowed when used memory > 'maxmemory'."
