@@ -5,6 +5,7 @@
 #include "client/blocking/blocked_key_table.h"
 #include "client/executor_internal.h"
 #include "client/pubsub/fanout.h"
+#include "client/pubsub/held_news.h"
 #include "client/transaction.h"
 #include "kv/keyspace/keyspace_peek.h"
 
@@ -57,7 +58,22 @@ static void note(struct executor *executor, struct blocked_key *key)
     blocked_key_table_settle(executor->absent, key);
 }
 
+/* Frees the key, unless the news is held. */
+static void give(struct executor *executor, const struct blocked_key *key)
+{
+    held_news_give(executor,
+                   &(struct news){.kind = NEWS_ADDED, .number = key->database, .key = key->name});
+}
+
 void absences_note_added(struct executor *executor, uint32_t database, struct slice name)
+{
+    const struct blocked_key *key = blocked_key_table_find(executor->absent, database, name);
+    if (key != NULL) {
+        give(executor, key);
+    }
+}
+
+void absences_take_added(struct executor *executor, uint32_t database, struct slice name)
 {
     struct blocked_key *key = blocked_key_table_find(executor->absent, database, name);
     if (key != NULL) {
@@ -65,10 +81,10 @@ void absences_note_added(struct executor *executor, uint32_t database, struct sl
     }
 }
 
-void absences_look_again(struct executor *executor, uint32_t database)
+/* Returns the steps that it took. */
+static uint64_t look_through(struct executor *executor, uint32_t database, bool assumes_change)
 {
     struct keyspace *keyspace = replica_keyspace(executor->replica);
-    bool assumes_change = fanout_is_used_up(executor->fanout, FANOUT_WATCHES);
     uint64_t steps = 0;
     for (uint32_t i = 0; i < executor->absent->buckets_count && executor->absent->count > 0; i++) {
         steps += BUCKET_STEPS;
@@ -78,11 +94,25 @@ void absences_look_again(struct executor *executor, uint32_t database)
             steps += KEY_STEPS + key->name.size / 8;
             if (assumes_change || (key->database == database &&
                                    keyspace_peek(keyspace, database, key->name) != NULL)) {
-                note(executor, key);
+                give(executor, key);
             }
         }
     }
-    fanout_charge(executor->fanout, FANOUT_WATCHES, steps);
+    return steps;
+}
+
+void absences_look_again(struct executor *executor, uint32_t database)
+{
+    if (fanout_is_used_up(executor->fanout, FANOUT_WATCHES)) {
+        held_news_give(executor, &(struct news){.kind = NEWS_ALL_ADDED});
+    } else {
+        fanout_charge(executor->fanout, FANOUT_WATCHES, look_through(executor, database, false));
+    }
+}
+
+void absences_note_all_added(struct executor *executor)
+{
+    (void)look_through(executor, 0, true);
 }
 
 void absences_note_gap(struct transaction *transaction)

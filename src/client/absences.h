@@ -27,6 +27,10 @@ void absences_forget(struct transaction *transaction);
 /* A key came to be: who watched its absence is told, in transaction->has_changed. */
 void absences_note_added(struct executor *executor, uint32_t database, struct slice name);
 
+/* For held_news.h: the same once the change is final, and for every watched key. */
+void absences_take_added(struct executor *executor, uint32_t database, struct slice name);
+void absences_note_all_added(struct executor *executor);
+
 /* Another database took the place of this one: the same for all keys that it has. When
  * one command has used up its allowance for this (fanout.h), all absent keys count as changed. */
 void absences_look_again(struct executor *executor, uint32_t database);

@@ -43,6 +43,7 @@ struct executor {
     struct pubsub *pubsub;
     struct sentinel *sentinel;
     struct tracking *tracking;
+    struct held_news *held_news;
     struct forward_events *forward_events;
     struct change_feeds *feeds;
     struct questions *questions;

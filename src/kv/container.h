@@ -169,6 +169,9 @@ enum container_change {
     CONTAINER_SET_TIME = 16, /* of a field: it expires at index, or not */
 };
 
+/* The index that the listener gets for the removal of a field if all later ones move up. */
+#define CONTAINER_KEEPS_ORDER 1u
+
 /* Notes a change in digest and changes. index and value as the change needs them, else 0 and
  * empty. */
 void container_note(struct full_container *container, enum container_change change, uint64_t index,

@@ -51,9 +51,20 @@ void pointer_list_set(struct pointer_list *list, uint32_t position, void *pointe
     }
 }
 
-static bool has_room_at_end(const struct pointer_block *block)
+static bool has_room(const struct pointer_block *block, uint32_t position)
 {
-    return block->start + block->count < block->capacity;
+    return (position == 0 ? 0 : block->start) + block->count < block->capacity;
+}
+
+/* Half of the room at the end goes to the front, so that further pointers need no move. */
+static void insert_first(struct pointer_block *block, void *pointer)
+{
+    if (block->start == 0) {
+        block->start = (block->capacity - block->count + 1) / 2;
+        memmove(block->items + block->start, block->items, block->count * sizeof(void *));
+    }
+    block->items[--block->start] = pointer;
+    block->count++;
 }
 
 void pointer_list_insert(struct pointer_list *list, uint32_t position, void *pointer,
@@ -64,10 +75,14 @@ void pointer_list_insert(struct pointer_list *list, uint32_t position, void *poi
         list->word = pointer;
         return;
     }
-    if (!pointer_list_has_block(list) || !has_room_at_end(pointer_list_block(list))) {
+    if (!pointer_list_has_block(list) || !has_room(pointer_list_block(list), position)) {
         rebuild(list, bytes);
     }
     struct pointer_block *block = pointer_list_block(list);
+    if (position == 0) {
+        insert_first(block, pointer);
+        return;
+    }
     void **at = block->items + block->start + position;
     memmove(at + 1, at, (block->count - position) * sizeof(void *));
     *at = pointer;

@@ -1,4 +1,4 @@
-/* pointer_list.h -- pointers in an order, for binary search. Adding at the end and removing at
+/* pointer_list.h -- pointers in an order, for binary search. Adding and removing at
  * either end are cheap; elsewhere they take a memmove.
  *
  * Private to kv. The list does not own what it points at. Zeroed memory is an empty list. A list of

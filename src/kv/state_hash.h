@@ -40,6 +40,7 @@ struct mutation {
      * (MUTATION_ELEMENTS; NULL: it goes with its last element). */
     const struct value *value;
     bool is_quiet; /* not part of the chain either: see struct keyspace_change */
+    bool is_undo;  /* no mutation, but news for the recorder: see keyspace_journal.h */
 };
 
 /* Returns the chain with one more mutation. */

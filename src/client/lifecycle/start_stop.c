@@ -17,6 +17,7 @@
 #include "client/pubsub/change_batch.h"
 #include "client/pubsub/change_feed.h"
 #include "client/pubsub/fanout.h"
+#include "client/pubsub/held_news.h"
 #include "client/pubsub/notify.h"
 #include "client/pubsub/pubsub.h"
 #include "client/pubsub/tracking.h"
@@ -49,6 +50,7 @@ struct whole_executor {
     struct client_memory client_memory;
     struct blocked blocked;
     struct blocked_key_table absent;
+    struct held_news held_news;
     struct forwarder forwarder;
     struct readers readers;
     struct resting resting;
@@ -80,6 +82,7 @@ static struct executor *allocate(void)
     executor->client_memory = &whole->client_memory;
     executor->blocked = &whole->blocked;
     executor->absent = &whole->absent;
+    executor->held_news = &whole->held_news;
     executor->forwarder = &whole->forwarder;
     executor->readers = &whole->readers;
     executor->resting = &whole->resting;
@@ -139,6 +142,7 @@ static void deinit(struct executor *executor)
     remote_scripts_deinit(executor->remote_scripts);
     questions_deinit(executor->questions);
     export_deinit(executor->export);
+    held_news_deinit(executor->held_news);
     trace_deinit(executor->trace);
     slow_log_deinit(executor->slow_log);
     acl_log_deinit(executor->acl_log);

@@ -6,6 +6,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward_events.h"
 #include "client/log_gap.h"
+#include "client/pubsub/held_news.h"
 #include "client/pubsub/pubsub.h"
 #include "client/pubsub/tracking.h"
 #include "client/scripting/trace.h"
@@ -31,6 +32,12 @@ static void tell_tracking(struct executor *executor, enum keyspace_event event, 
     }
 }
 
+static bool are_changes_given(const struct executor *executor)
+{
+    const struct replica *replica = executor->replica;
+    return ((shard_events_asked(replica) | shard_events_wanted(replica)) & NOTIFY_CHANGED) != 0;
+}
+
 static void on_keyspace_event(void *context, enum keyspace_event event, uint32_t database,
                               struct slice key)
 {
@@ -54,8 +61,10 @@ static void on_keyspace_event(void *context, enum keyspace_event event, uint32_t
     if (executor->tracking->clients_count > 0) {
         tell_tracking(executor, event, key);
     }
-    if (event == KEYSPACE_CHANGED || event == KEYSPACE_EXPIRED) {
-        forward_events_give_change(executor, key, event == KEYSPACE_EXPIRED);
+    if ((event == KEYSPACE_CHANGED || event == KEYSPACE_EXPIRED) && are_changes_given(executor)) {
+        held_news_give(executor, &(struct news){.kind = NEWS_SHARD_CHANGE,
+                                                .flag = event == KEYSPACE_EXPIRED,
+                                                .key = key});
     }
     if (event == KEYSPACE_FOUND || event == KEYSPACE_CHANGED) {
         return; /* these have no class */
@@ -97,8 +106,9 @@ struct command_events *notify_listen(struct executor *executor)
         calls_trace_of_misses(executor->replica) != NULL ||
         (events->wanted &
          (NOTIFY_EXPIRED | NOTIFY_NEW | NOTIFY_KEY_MISS | NOTIFY_HASH | NOTIFY_GENERIC)) != 0;
-    keyspace_set_listener(replica_keyspace(executor->replica),
-                          is_keyspace_heard ? on_keyspace_event : NULL, executor);
+    struct keyspace *keyspace = replica_keyspace(executor->replica);
+    keyspace_set_listener(keyspace, is_keyspace_heard ? on_keyspace_event : NULL, executor);
+    keyspace_journal_observe(keyspace, held_news_observe, executor);
     return events->wanted == 0 ? NULL : events;
 }
 

@@ -7,6 +7,7 @@
 #include "base/number.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward_events.h"
+#include "client/pubsub/held_news.h"
 #include "client/pubsub/pubsub.h"
 #include "command/command_keys.h"
 #include "replica/shard/shards.h"
@@ -225,11 +226,22 @@ void tracking_begin_command(struct executor *executor, struct session *session,
     tracking->script_state = TRACKING_SCRIPT_UNREAD;
 }
 
-static void remember(struct tracking *tracking, struct slice name)
+void tracking_take_read(struct tracking *tracking, struct slice name, uint64_t reader)
 {
-    struct tracked_key *key = tracking_table_add(&tracking->remembered, name);
-    tracking_table_add_client(&tracking->remembered, key, tracking->reader->tracking->number);
-    tracking->reader->tracking->emptied_shards = 0;
+    struct session *session = tracking_find(tracking, reader);
+    if (session != NULL && session->tracking->is_on) {
+        struct tracked_key *key = tracking_table_add(&tracking->remembered, name);
+        tracking_table_add_client(&tracking->remembered, key, reader);
+        session->tracking->emptied_shards = 0;
+    }
+}
+
+static void remember(const struct tracking *tracking, struct slice name)
+{
+    const struct session *reader = tracking->reader;
+    held_news_give(
+        reader->executor,
+        &(struct news){.kind = NEWS_READ, .number = reader->tracking->number, .key = name});
 }
 
 static void remember_declared(struct tracking *tracking)
@@ -313,8 +325,8 @@ void tracking_tell_later(struct tracking *tracking, struct tracked_key *key)
     tracking->last = key;
 }
 
-static void note_change(struct tracking *tracking, struct slice name, uint64_t changer,
-                        bool is_overtaken)
+void tracking_take_change(struct tracking *tracking, struct slice name, uint64_t changer,
+                          bool is_overtaken)
 {
     if (tracking->broadcasts_count > 0 &&
         buf_size(&tracking->changed) <= TRACKING_CHANGED_BYTES_MAX) {
@@ -350,7 +362,10 @@ void tracking_note_change(struct executor *executor, struct slice name, bool has
         caller != 0 &&
         forward_is_overtaken(executor, (struct shard_place){.shard = shards_state(replica)->number,
                                                             .index = replica_shown_index(replica)});
-    note_change(tracking, name, has_expired ? 0 : changer, is_overtaken);
+    held_news_give(executor, &(struct news){.kind = NEWS_CHANGE,
+                                            .flag = is_overtaken,
+                                            .number = has_expired ? 0 : changer,
+                                            .key = name});
 }
 
 void tracking_note_all_changed(struct executor *executor)
@@ -403,5 +418,5 @@ void tracking_note_unknown_reads(struct session *session, bool has_caching)
 void tracking_note_foreign_change(struct executor *executor, struct slice name, uint64_t changer,
                                   bool is_overtaken)
 {
-    note_change(executor->tracking, name, changer | TRACKING_FOREIGN, is_overtaken);
+    tracking_take_change(executor->tracking, name, changer | TRACKING_FOREIGN, is_overtaken);
 }

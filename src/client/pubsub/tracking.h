@@ -147,6 +147,11 @@ void tracking_note_change(struct executor *executor, struct slice name, bool has
 /* All keys may be other ones. */
 void tracking_note_all_changed(struct executor *executor);
 
+/* For held_news.h: a read by the client with that number, and a change that is final. */
+void tracking_take_read(struct tracking *tracking, struct slice name, uint64_t reader);
+void tracking_take_change(struct tracking *tracking, struct slice name, uint64_t changer,
+                          bool is_overtaken);
+
 /* ---- Forwarded sessions: forward/forward_events.h ---- */
 
 /* Added to the changer of a key of another shard. */

@@ -7,6 +7,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/node_commands.h"
+#include "client/pubsub/held_news.h"
 #include "client/scripting/script_debug.h"
 #include "client/transaction.h"
 #include "command/command_slots.h"
@@ -313,6 +314,8 @@ void routing_note_message(struct executor *executor, const struct command_contex
 {
     if (run->command->id == COMMAND_PUBLISH && executor->applies_own_command &&
         run->denial.reason == ACL_ALLOWED) {
-        shards_publish(executor->replica, run->arguments[1], run->arguments[2]);
+        held_news_give(executor, &(struct news){.kind = NEWS_MESSAGE,
+                                                .key = run->arguments[1],
+                                                .message = run->arguments[2]});
     }
 }

@@ -226,11 +226,9 @@ static void move(struct effects *effects, const struct mutation *arrival)
 /* Takes back the commands that were written for the elements of the current container. */
 static void forget_elements(struct effects *effects)
 {
-    effects->open.name = NULL;
-    buf_clear_and_shrink(&effects->open.arguments, KEEP_BYTES);
-    buf_truncate(&effects->commands, effects->before.bytes);
-    effects->commands_count = effects->before.commands_count;
-    effects->database = effects->before.database;
+    effects_rewind(effects,
+                   &(struct effects_place){effects->before.bytes, effects->before.commands_count,
+                                           effects->before.database, effects->is_too_much});
 }
 
 /* The changes of a container's elements were written one by one. One command replaces them if no
@@ -275,6 +273,9 @@ static void change_library(struct effects *effects, const struct mutation *mutat
 static void on_mutation(void *context, const struct mutation *mutation)
 {
     struct effects *effects = context;
+    if (mutation->is_undo) {
+        return; /* effects_rewind follows */
+    }
     if (mutation->database == KEYSPACE_LIBRARY) {
         change_library(effects, mutation);
         return;
@@ -370,6 +371,23 @@ void effects_forget_database(struct effects *effects)
 {
     ASSERT(buf_size(&effects->commands) == 0);
     effects->database = NO_DATABASE;
+}
+
+struct effects_place effects_place(struct effects *effects)
+{
+    close_open(effects);
+    return (struct effects_place){buf_size(&effects->commands), effects->commands_count,
+                                  effects->database, effects->is_too_much};
+}
+
+void effects_rewind(struct effects *effects, const struct effects_place *place)
+{
+    effects->open.name = NULL;
+    buf_clear_and_shrink(&effects->open.arguments, KEEP_BYTES);
+    buf_truncate(&effects->commands, place->bytes);
+    effects->commands_count = place->commands_count;
+    effects->database = place->database;
+    effects->is_too_much = place->is_too_much;
 }
 
 bool effects_end(struct effects *effects, struct slice *out)

@@ -70,6 +70,16 @@ void effects_forget_database(struct effects *effects);
 void effects_add_message(struct effects *effects, const char *name, struct slice channel,
                          struct slice message);
 
+/* A place in a unit, between two changes, to which effects_rewind can go back. */
+struct effects_place {
+    size_t bytes;
+    uint32_t commands_count;
+    uint32_t database;
+    bool is_too_much;
+};
+struct effects_place effects_place(struct effects *effects);
+void effects_rewind(struct effects *effects, const struct effects_place *place);
+
 /* Ends the unit: its commands, borrowed until effects_clear, which comes before the next one; empty
  * when there are none. False: they are more than bytes_max, and not all are there. */
 MUST_CHECK bool effects_end(struct effects *effects, struct slice *out);

@@ -34,7 +34,9 @@ static void drop_first(struct change_log *log)
     log->first = chunk->next;
     log->last = log->first == NULL ? NULL : log->last;
     log->bytes -= sizeof(*chunk) + chunk->capacity;
-    mem_free(chunk);
+    if (chunk->number >= log->kept_number) {
+        mem_free(chunk);
+    }
 }
 
 static void drop_all(struct change_log *log)
@@ -122,6 +124,47 @@ void change_log_add(struct change_log *log, uint64_t index, enum change_kind kin
         memcpy(chunk->bytes + chunk->used + sizeof(record), key.bytes, key.size);
     }
     chunk->used += (uint32_t)record_bytes;
+}
+
+/* ---- Marks ---- */
+
+void change_log_mark(struct change_log *log, struct change_log_mark *mark)
+{
+    *mark = (struct change_log_mark){*log, log->last == NULL ? 0 : log->last->used};
+    log->kept_number = log->next_number;
+}
+
+/* Chunks that were cut off are still linked to each other, up to the last one of the mark. */
+void change_log_keep(struct change_log *log, const struct change_log_mark *mark)
+{
+    log->kept_number = mark->log.kept_number;
+    struct change_chunk *chunk = mark->log.first;
+    while (chunk != NULL && chunk != log->first) {
+        struct change_chunk *next = chunk == mark->log.last ? NULL : chunk->next;
+        if (chunk->number >= log->kept_number) {
+            mem_free(chunk);
+        }
+        chunk = next;
+    }
+}
+
+void change_log_rewind(struct change_log *log, const struct change_log_mark *mark)
+{
+    bool has_last = log->first != NULL && log->first->number < mark->log.next_number;
+    struct change_chunk *chunk = has_last ? mark->log.last->next : log->first;
+    while (chunk != NULL) {
+        struct change_chunk *next = chunk->next;
+        mem_free(chunk);
+        chunk = next;
+    }
+    const struct change_log now = *log;
+    *log = mark->log;
+    log->bytes_max = now.bytes_max;
+    log->cause = now.cause;
+    if (log->last != NULL) {
+        log->last->next = NULL;
+        log->last->used = mark->used;
+    }
 }
 
 /* ---- Reading ---- */

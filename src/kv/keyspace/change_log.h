@@ -61,7 +61,8 @@ struct change_log {
     uint64_t next_number; /* of the next chunk */
     uint64_t count;       /* of changes, ever; and of cuts by change_log_restart */
     struct change_place end;
-    uint16_t cause; /* of what is changed now */
+    uint16_t cause;       /* of what is changed now */
+    uint64_t kept_number; /* a mark needs the chunks below it, even if they are cut off */
 };
 
 /* Forgets everything: the next changes are of entries from next_index on. */
@@ -74,6 +75,16 @@ void change_log_set_bytes_max(struct change_log *log, uint64_t bytes_max, uint64
 /* Adds a change of the entry of that index. */
 void change_log_add(struct change_log *log, uint64_t index, enum change_kind kind,
                     uint32_t database, struct slice key);
+
+/* The log at one time, for the undo journal. Marks nest, and each ends with one of the two last
+ * calls. No cursor may read past a mark. Rewinding also brings back what was cut off since. */
+struct change_log_mark {
+    struct change_log log;
+    uint32_t used; /* of its last chunk */
+};
+void change_log_mark(struct change_log *log, struct change_log_mark *mark);
+void change_log_keep(struct change_log *log, const struct change_log_mark *mark);
+void change_log_rewind(struct change_log *log, const struct change_log_mark *mark);
 
 /* All changes behind this place are here. */
 struct change_place change_log_begin(const struct change_log *log);

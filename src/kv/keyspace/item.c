@@ -324,6 +324,17 @@ uint8_t *item_extend_box(struct item *item, uint64_t size)
     return box->bytes;
 }
 
+void item_truncate_box(struct item *item, uint64_t size)
+{
+    struct item_box *box = item_box(item);
+    ASSERT(size > ITEM_INLINE_BYTES_MAX && size <= box->size);
+    size_t old_bytes = item_box_bytes(box);
+    box->size = size & INT32_MAX;
+    if (item_box_bytes(box) != old_bytes) {
+        set_word(item, cell_resize(box, old_bytes, item_box_bytes(box)));
+    }
+}
+
 struct item *item_compact(struct item *item)
 {
     struct item_box *box = item_box(item);

@@ -109,6 +109,9 @@ size_t item_box_bytes(const struct item_box *box);
 /* Extends the string of a boxed item with zeros to a larger size. Returns its bytes. */
 uint8_t *item_extend_box(struct item *item, uint64_t size);
 
+/* Cuts the string of a boxed item to a size that it had before. */
+void item_truncate_box(struct item *item, uint64_t size);
+
 /* Passes the item and its box to cell_compact, and returns the item's address. The caller repairs
  * the pointers to the item. */
 struct item *item_compact(struct item *item);

@@ -21,9 +21,6 @@ enum {
 struct keyspace *keyspace_create(uint64_t hash_seed)
 {
     struct keyspace *keyspace = mem_alloc_zeroed(1, sizeof(*keyspace));
-    for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
-        dict_init(&keyspace->databases[i].dict, hash_seed, &keyspace->garbage);
-    }
     keyspace_snapshot_init(keyspace, hash_seed);
     prng_init(&keyspace->access.prng, hash_seed);
     keyspace->level = LEVEL_FIRST;
@@ -33,6 +30,7 @@ struct keyspace *keyspace_create(uint64_t hash_seed)
 /* Moves everything that lives to the garbage. */
 static void discard_all(struct keyspace *keyspace)
 {
+    journal_destroy(keyspace);
     large_containers_deinit(&keyspace->large);
     removals_deinit(&keyspace->removals);
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
@@ -169,6 +167,15 @@ struct spot keyspace_spot(struct keyspace *keyspace, uint32_t database, struct s
     return spot;
 }
 
+uint32_t keyspace_database_of_slot(const struct keyspace *keyspace, uint32_t slot)
+{
+    uint32_t number = 0;
+    while (number < KEYSPACE_DATABASES && keyspace->databases[number].slot != slot) {
+        number++;
+    }
+    return number;
+}
+
 bool keyspace_is_due(const struct keyspace *keyspace, const struct item *item)
 {
     return (item->is_volatile &&
@@ -204,12 +211,9 @@ void keyspace_note(struct keyspace *keyspace, const struct mutation *mutation)
     }
 }
 
-void keyspace_discard(struct keyspace *keyspace, const struct spot *spot)
+struct item *keyspace_take(struct keyspace *keyspace, const struct spot *spot)
 {
-    keyspace_preserve(keyspace, spot);
     struct item *item = *spot->link;
-    keyspace_note_leaving(keyspace, spot, item);
-    keyspace_tell_gone(keyspace, spot, item);
     keyspace_unwatch_fields(keyspace, spot->database, item);
     if (item->is_volatile) {
         expiry_heap_remove(&spot->database->expiries, item);
@@ -221,7 +225,15 @@ void keyspace_discard(struct keyspace *keyspace, const struct spot *spot)
     dict_remove(&spot->database->dict, spot->link);
     keyspace_uncount_item(keyspace, spot->database, item);
     keyspace_resize_data(keyspace, spot->database, item_data_bytes(item), 0);
-    garbage_add_item(&keyspace->garbage, item);
+    return item;
+}
+
+void keyspace_discard(struct keyspace *keyspace, const struct spot *spot)
+{
+    keyspace_preserve(keyspace, spot);
+    keyspace_note_leaving(keyspace, spot, *spot->link);
+    keyspace_tell_gone(keyspace, spot, *spot->link);
+    keyspace_retire(keyspace, spot, keyspace_take(keyspace, spot), false);
 }
 
 static void expire(struct keyspace *keyspace, const struct spot *spot)

@@ -40,6 +40,7 @@ struct container *keyspace_change_begin(struct keyspace_change *change, struct k
         item = *spot.link;
     }
     ASSERT(item->type == type);
+    bool is_logged = keyspace->section != NULL && journal_begin_change(keyspace, &spot, item);
     uint64_t bytes_before = item_memory(item);
     struct container *container = open_container(keyspace, item);
     *change = (struct keyspace_change){.keyspace = keyspace,
@@ -49,7 +50,9 @@ struct container *keyspace_change_begin(struct keyspace_change *change, struct k
                                        .bytes_before = bytes_before,
                                        .data_bytes_before = container_data_bytes(container),
                                        .images_before = images_before};
-    if (keyspace->recorder != NULL) {
+    if (is_logged) {
+        journal_listen(change);
+    } else if (keyspace->recorder != NULL) {
         container_listen(container, database, key, keyspace->recorder->on_element,
                          keyspace->recorder->context);
     }
@@ -68,6 +71,9 @@ bool keyspace_change_end(struct keyspace_change *change)
     keyspace->unpacked_bytes +=
         full->outgrew_pack ? change->data_bytes_before - CONTAINER_EMPTY_DATA_BYTES : 0;
     container_listen(NULL, 0, slice_of(NULL, 0), NULL, NULL);
+    if (keyspace->section != NULL) {
+        journal_end_change(keyspace);
+    }
     if (full->changes > 0) {
         struct value value = {
             .type = container->type, .encoding = container->encoding, .container = container};

@@ -34,7 +34,7 @@ struct keyspace_change {
      * caches are not notified. Set by the caller between the two calls. */
     bool is_quiet;
     /* All elements go. Their removal is noted, and they are left to the key's, which does not take
-     * long however many they are. Set likewise. */
+     * long however many they are. Set before the first removal is noted. */
     bool is_emptied;
 };
 

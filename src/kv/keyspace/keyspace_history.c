@@ -24,13 +24,21 @@ static bool begin_change(struct keyspace *keyspace)
     return true;
 }
 
+static void add_removal(struct keyspace *keyspace, uint64_t hash, uint64_t index)
+{
+    if (keyspace->section != NULL) {
+        journal_save_removals(keyspace, hash);
+    }
+    removals_add(&keyspace->removals, hash, index);
+}
+
 void keyspace_note_leaving(struct keyspace *keyspace, const struct spot *spot,
                            const struct item *item)
 {
     if (spot->number == KEYSPACE_RETRIES) {
         keyspace_uncount_retry(keyspace, item);
     } else if (spot->number < LIMIT_DATABASES && begin_change(keyspace)) {
-        removals_add(&keyspace->removals, hash_in(spot->number, spot->hash), item->modified_index);
+        add_removal(keyspace, hash_in(spot->number, spot->hash), item->modified_index);
     }
 }
 
@@ -46,8 +54,8 @@ static void record_item(struct item *item, void *context)
     struct keyspace *keyspace = recording->keyspace;
     uint64_t hash = dict_hash(&keyspace->databases[recording->database].dict, item_key(item));
     uint64_t index = item->modified_index;
-    removals_add(&keyspace->removals, hash_in(recording->database, hash),
-                 index > recording->least_index ? index : recording->least_index);
+    add_removal(keyspace, hash_in(recording->database, hash),
+                index > recording->least_index ? index : recording->least_index);
 }
 
 /* Records every key of a database as removed, and as changed at least_index or later. */
@@ -63,6 +71,9 @@ static void record_database(struct keyspace *keyspace, uint32_t database, uint64
 
 void keyspace_note_flushing(struct keyspace *keyspace, uint32_t database)
 {
+    if (keyspace->section != NULL) {
+        journal_save_databases(keyspace);
+    }
     if (keyspace->databases[database].dict.count > 0 && begin_change(keyspace)) {
         record_database(keyspace, database, 0);
     }
@@ -81,6 +92,9 @@ void keyspace_note_swapped(struct keyspace *keyspace, uint32_t database)
 
 void keyspace_forget_history(struct keyspace *keyspace)
 {
+    if (keyspace->section != NULL) {
+        journal_save_databases(keyspace);
+    }
     for (uint32_t i = 0; i < LIMIT_DATABASES && begin_change(keyspace); i++) {
         keyspace->removals.cleared_index[i] = keyspace->window.applied_index;
     }

@@ -14,8 +14,10 @@
 #include "kv/keyspace/dict.h"
 #include "kv/keyspace/expiry_heap.h"
 #include "kv/keyspace/garbage.h"
+#include "kv/keyspace/journal_hooks.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_compact.h"
+#include "kv/keyspace/keyspace_journal.h"
 #include "kv/keyspace/keyspace_retries.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/large_containers.h"
@@ -79,6 +81,9 @@ struct database {
     struct walk leaving_walk;
     struct changed_map changed; /* since the last snapshot began: for the next one */
     struct changed_map walked;  /* before that: where the running snapshot has to look */
+    /* Keys that an undo has restored, each with the index of that entry (keyspace_snapshot.c). */
+    struct removed_keys rewritten;
+    struct removed_keys rewritten_earlier; /* before the running or the next snapshot began */
     struct slot_tally tally;
 };
 
@@ -87,6 +92,8 @@ struct snapshot {
     uint64_t fresh_index; /* changes since the last begin have at least this one */
     uint32_t next_slot;   /* never used before */
     uint32_t unseen_slot; /* slots from here on were in no snapshot yet */
+    uint32_t spare_slots[LIMIT_DATABASES]; /* unseen ones that no database has any more */
+    uint32_t spare_count;
     /* Databases flushed before the walk was through with them: what is left of each is its dict and
      * its leaving keys, kept until both are encoded. */
     struct database detached[KEYSPACE_DATABASES];
@@ -145,6 +152,10 @@ struct keyspace {
     struct change_log *changes;      /* NULL: none is kept */
     const struct recorder *recorder; /* NULL: none */
     struct slot_state slots;
+    struct journal_section *section; /* the innermost one; NULL: changes are not journaled */
+    struct journal *journal;         /* NULL before the first section */
+    journal_observer *observer;      /* NULL: none */
+    void *observer_context;
 };
 
 /* A place in a database, with what was found there. */
@@ -158,6 +169,9 @@ struct spot {
 
 /* Looks where a key is, due or not. */
 struct spot keyspace_spot(struct keyspace *keyspace, uint32_t database, struct slice key);
+
+/* The number of the database with a slot, or KEYSPACE_DATABASES. */
+uint32_t keyspace_database_of_slot(const struct keyspace *keyspace, uint32_t slot);
 
 bool keyspace_is_due(const struct keyspace *keyspace, const struct item *item);
 
@@ -241,6 +255,20 @@ void keyspace_log_change(const struct keyspace *keyspace, const struct mutation 
 /* Takes what is at the spot's link out of the keyspace and frees it, large values later. */
 void keyspace_discard(struct keyspace *keyspace, const struct spot *spot);
 
+/* The same without history and events, for an item that was preserved. It is now the caller's. */
+struct item *keyspace_take(struct keyspace *keyspace, const struct spot *spot);
+
+/* Frees an item that was replaced at the spot or removed from it, unless the journal needs it. */
+static inline void keyspace_retire(struct keyspace *keyspace, const struct spot *spot,
+                                   struct item *item, bool is_replaced)
+{
+    if (keyspace->section != NULL) {
+        journal_take_item(keyspace, spot, item, is_replaced);
+    } else {
+        garbage_add_item(&keyspace->garbage, item);
+    }
+}
+
 /* Puts an item that was not there into the keyspace, unstamped. */
 void keyspace_attach(struct keyspace *keyspace, const struct spot *spot, struct item *item,
                      int64_t expiry_ms);
@@ -267,7 +295,8 @@ void keyspace_uncount_retry(struct keyspace *keyspace, const struct item *item);
 /*
  * What snapshots need to hear of changes (keyspace_snapshot.c). If you add a change, call
  * keyspace_preserve before it for every key it overwrites or removes, and the next two for keys
- * that come and go; a change of a key in its place carries is_stored over.
+ * that come and go; a change of a key in its place carries is_stored over. The undo journal needs
+ * more than that: see journal_hooks.h.
  */
 
 /* Encodes the item at the spot, which is about to change, if the running snapshot needs it. */
@@ -276,6 +305,9 @@ void keyspace_encode_ahead(struct keyspace *keyspace, const struct spot *spot);
 static inline void keyspace_preserve(struct keyspace *keyspace, const struct spot *spot)
 {
     changed_map_add(&spot->database->changed, spot->hash);
+    if (keyspace->section != NULL) {
+        journal_save_key(keyspace, spot);
+    }
     if (!spot->database->walk.is_done && spot->link != NULL) {
         keyspace_encode_ahead(keyspace, spot);
     }
@@ -289,13 +321,26 @@ void keyspace_note_removed(struct keyspace *keyspace, const struct spot *spot,
  */
 void keyspace_note_added(struct keyspace *keyspace, const struct spot *spot, struct item *item);
 
-/* Empties a database's tables, or saves them for the running snapshot; gives it a fresh slot. */
-void keyspace_detach(struct keyspace *keyspace, struct database *database);
+/* An undo has put the item, with its former modification index, into the empty spot. */
+void keyspace_note_rewritten(struct keyspace *keyspace, const struct spot *spot,
+                             const struct item *item);
+
+/* Makes an empty database. */
+void keyspace_init_database(struct keyspace *keyspace, struct database *database,
+                            uint64_t hash_seed, uint32_t slot);
+
+/* Empties a database's tables, or saves them for the running snapshot. The caller sees to its slot,
+ * its data bytes and its large containers. */
+void keyspace_clear_tables(struct keyspace *keyspace, struct database *database);
+
+/* A slot without rows for a database, and one that a database has given up. */
+uint32_t keyspace_take_slot(struct keyspace *keyspace);
+void keyspace_return_slot(struct keyspace *keyspace, uint32_t slot);
 
 /* The row of KEYSPACE_LIBRARY that holds the removals. It is no key in memory. */
 #define KEYSPACE_REMOVALS_ROW SLICE_LITERAL("w")
 
-/* Prepares and frees the parts that belong to snapshots. */
+/* Prepares the databases and what belongs to snapshots, and frees the latter. */
 void keyspace_snapshot_init(struct keyspace *keyspace, uint64_t hash_seed);
 void keyspace_snapshot_deinit(struct keyspace *keyspace);
 

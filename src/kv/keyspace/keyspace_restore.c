@@ -121,16 +121,6 @@ static struct item *item_of_row(struct keyspace *keyspace, const struct state_ro
                                                   : NULL;
 }
 
-/* The number of the database with a slot, or KEYSPACE_DATABASES. */
-static uint32_t database_of_slot(const struct keyspace *keyspace, uint32_t slot)
-{
-    uint32_t number = 0;
-    while (number < KEYSPACE_DATABASES && keyspace->databases[number].slot != slot) {
-        number++;
-    }
-    return number;
-}
-
 /* Whatever changes from now on has an index above those of all rows. */
 static void note_index(struct keyspace *keyspace, uint64_t modified_index)
 {
@@ -147,8 +137,8 @@ static enum result restore_part(struct keyspace *keyspace, const struct state_ro
     enum result result = large_containers_restore_part(&keyspace->large, row, &part);
     keyspace->item_bytes += part.memory_bytes;
     if (result == RESULT_OK) {
-        keyspace->databases[database_of_slot(keyspace, part.database_slot)].memory.item_bytes +=
-            part.memory_bytes;
+        keyspace->databases[keyspace_database_of_slot(keyspace, part.database_slot)]
+            .memory.item_bytes += part.memory_bytes;
         note_index(keyspace, row->modified_index);
     }
     return result;
@@ -178,7 +168,7 @@ enum result keyspace_restore_row(struct keyspace *keyspace, const struct state_r
     if (row->slot >= STATE_ROW_PARTS_SLOT_MIN) {
         return row->modified_index > ITEM_INDEX_MASK ? RESULT_CORRUPT : restore_part(keyspace, row);
     }
-    uint32_t number = database_of_slot(keyspace, row->slot);
+    uint32_t number = keyspace_database_of_slot(keyspace, row->slot);
     if (number == KEYSPACE_DATABASES || row->key.size > LIMIT_BULK_BYTES ||
         row->expiry_ms == KEYSPACE_KEEP_EXPIRY || row->modified_index > ITEM_INDEX_MASK) {
         return RESULT_CORRUPT;
@@ -215,7 +205,7 @@ static void count_restored_parts(struct keyspace *keyspace)
 {
     for (uint32_t i = 0; i < keyspace->large.restored_count; i++) {
         const struct container_parts *parts = keyspace->large.restored[i];
-        uint32_t number = database_of_slot(keyspace, parts->database_slot);
+        uint32_t number = keyspace_database_of_slot(keyspace, parts->database_slot);
         keyspace_resize_data(keyspace, &keyspace->databases[number], CONTAINER_EMPTY_DATA_BYTES,
                              container_data_bytes(&parts->container->head));
     }

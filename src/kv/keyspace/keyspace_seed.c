@@ -32,6 +32,8 @@ void keyspace_set_hash_seed(struct keyspace *keyspace, uint64_t hash_seed)
         dict_set_hash_seed(&database->dict, hash_seed);
         dict_set_hash_seed(&database->removed.dict, hash_seed);
         dict_set_hash_seed(&database->leaving.dict, hash_seed);
+        dict_set_hash_seed(&database->rewritten.dict, hash_seed);
+        dict_set_hash_seed(&database->rewritten_earlier.dict, hash_seed);
         changed_map_deinit(&database->changed);
     }
 }

@@ -23,13 +23,19 @@
  * rows are gone for good, or (not saved) it is merged into removed, bit by bit; a key that comes
  * or goes meanwhile is found in either.
  *
- * Slots. One that no snapshot ever showed has no rows, so a flush may keep it: each snapshot sees
- * at most KEYSPACE_DATABASES new ones, and 32 bits of them last.
+ * Rewritten keys. An undo gives an item its former modification index back. The running snapshot
+ * may have encoded it already, and the parts of a large container may lie in other rows now. So the
+ * key is noted in database.rewritten, and counts as changed by that entry. The notes move to
+ * rewritten_earlier when a snapshot begins, and are dropped when it is saved.
+ *
+ * Slots. One that no snapshot ever showed has no rows, so it is used again after a flush: each
+ * snapshot sees at most twice LIMIT_DATABASES new ones, and 32 bits of them last.
  */
 #include "kv/keyspace/keyspace_snapshot.h"
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/stream/stream.h"
@@ -44,15 +50,25 @@ enum { ROW_HEAD_BYTES_MAX = 64 };
 /* Buckets that are fetched into the cache together, before they are looked at. */
 enum { PREFETCH_BUCKETS = 16 };
 
+void keyspace_init_database(struct keyspace *keyspace, struct database *database,
+                            uint64_t hash_seed, uint32_t slot)
+{
+    struct dict empty;
+    dict_init(&empty, hash_seed, &keyspace->garbage);
+    *database = (struct database){.dict = empty,
+                                  .walk.is_done = true,
+                                  .slot = slot,
+                                  .removed.dict = empty,
+                                  .leaving.dict = empty,
+                                  .leaving_walk.is_done = true,
+                                  .rewritten.dict = empty,
+                                  .rewritten_earlier.dict = empty};
+}
+
 void keyspace_snapshot_init(struct keyspace *keyspace, uint64_t hash_seed)
 {
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
-        struct database *database = &keyspace->databases[i];
-        dict_init(&database->removed.dict, hash_seed, &keyspace->garbage);
-        dict_init(&database->leaving.dict, hash_seed, &keyspace->garbage);
-        database->walk.is_done = true;
-        database->leaving_walk.is_done = true;
-        database->slot = i;
+        keyspace_init_database(keyspace, &keyspace->databases[i], hash_seed, i);
     }
     keyspace->databases[KEYSPACE_LIBRARY].slot = STATE_ROW_LIBRARY_SLOT;
     keyspace->databases[KEYSPACE_RETRIES].slot = STATE_ROW_RETRIES_SLOT;
@@ -66,12 +82,20 @@ static void clear_removed(struct removed_keys *removed)
     removed->bytes = 0;
 }
 
+/* Frees the tables that the walk of a snapshot reads. */
+static void clear_walked(struct database *database)
+{
+    dict_clear(&database->dict);
+    clear_removed(&database->leaving);
+    clear_removed(&database->rewritten);
+    clear_removed(&database->rewritten_earlier);
+    changed_map_deinit(&database->walked);
+}
+
 static void drop_detached(struct snapshot *snapshot)
 {
     for (uint32_t i = 0; i < snapshot->detached_count; i++) {
-        dict_clear(&snapshot->detached[i].dict);
-        clear_removed(&snapshot->detached[i].leaving);
-        changed_map_deinit(&snapshot->detached[i].walked);
+        clear_walked(&snapshot->detached[i]);
     }
     snapshot->detached_count = 0;
 }
@@ -80,9 +104,8 @@ void keyspace_snapshot_deinit(struct keyspace *keyspace)
 {
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         clear_removed(&keyspace->databases[i].removed);
-        clear_removed(&keyspace->databases[i].leaving);
         changed_map_deinit(&keyspace->databases[i].changed);
-        changed_map_deinit(&keyspace->databases[i].walked);
+        clear_walked(&keyspace->databases[i]);
     }
     drop_detached(&keyspace->snapshot);
     buf_deinit(&keyspace->window.images);
@@ -145,35 +168,47 @@ static uint64_t changed_index(const struct item *item)
     return unwatched > item->modified_index ? unwatched : item->modified_index;
 }
 
-static bool is_wanted(const struct snapshot_window *window, const struct item *item)
+/* The later of an index and that of a note of the item's key. */
+static uint64_t with_note(struct dict *notes, const struct item *item, uint64_t index)
 {
-    return snapshot_window_has(window, changed_index(item));
+    struct item **note = notes->count == 0
+                             ? NULL
+                             : dict_find(notes, item_key(item), dict_hash(notes, item_key(item)));
+    return note == NULL ? index : max_u64(index, (*note)->modified_index);
+}
+
+static bool is_wanted(const struct snapshot_window *window, struct database *database,
+                      const struct item *item)
+{
+    uint64_t index = with_note(&database->rewritten.dict, item, changed_index(item));
+    return snapshot_window_has(window, with_note(&database->rewritten_earlier.dict, item, index));
 }
 
 void keyspace_encode_ahead(struct keyspace *keyspace, const struct spot *spot)
 {
     struct snapshot_window *window = &keyspace->window;
-    if (is_wanted(window, *spot->link) &&
+    if (is_wanted(window, spot->database, *spot->link) &&
         !dict_scan_is_past(spot->database->walk.cursor, spot->hash)) {
         encode_item(spot->database, *spot->link, &window->images);
     }
 }
 
-static void add_removed(struct keyspace *keyspace, struct removed_keys *removed, struct slice key,
-                        uint64_t hash)
+static struct item *add_removed(struct keyspace *keyspace, struct removed_keys *removed,
+                                struct slice key, uint64_t hash)
 {
     struct value none = value_of_bytes(slice_of(NULL, 0));
     struct item *item = item_create(key, &none, false);
     dict_insert(&removed->dict, item, hash);
     removed->bytes += item_memory(item);
     keyspace->item_bytes += item_memory(item);
+    return item;
 }
 
 void keyspace_note_removed(struct keyspace *keyspace, const struct spot *spot,
                            const struct item *item)
 {
     ASSERT(item->is_stored);
-    add_removed(keyspace, &spot->database->removed, item_key(item), spot->hash);
+    (void)add_removed(keyspace, &spot->database->removed, item_key(item), spot->hash);
 }
 
 void keyspace_note_added(struct keyspace *keyspace, const struct spot *spot, struct item *item)
@@ -192,29 +227,51 @@ void keyspace_note_added(struct keyspace *keyspace, const struct spot *spot, str
     }
 }
 
-void keyspace_detach(struct keyspace *keyspace, struct database *database)
+void keyspace_note_rewritten(struct keyspace *keyspace, const struct spot *spot,
+                             const struct item *item)
+{
+    if (changed_index(item) >= keyspace->snapshot.fresh_index) {
+        return; /* the next snapshot is the first that wants it anyway */
+    }
+    ASSERT(keyspace->window.applied_index >= keyspace->snapshot.fresh_index);
+    struct removed_keys *notes = &spot->database->rewritten;
+    struct item **link = dict_find(&notes->dict, spot->key, spot->hash);
+    struct item *note = link != NULL ? *link : add_removed(keyspace, notes, spot->key, spot->hash);
+    note->modified_index = keyspace->window.applied_index & ITEM_INDEX_MASK;
+}
+
+void keyspace_clear_tables(struct keyspace *keyspace, struct database *database)
 {
     struct snapshot *snapshot = &keyspace->snapshot;
-    large_containers_flush(&keyspace->large, database->slot);
+    expiry_heap_clear(&database->expiries);
+    keyspace_clear_tally(database);
     keyspace_forget_fields(keyspace, database);
     clear_removed(&database->removed);
     changed_map_deinit(&database->changed);
     if (snapshot->is_merging || (database->walk.is_done && database->leaving_walk.is_done)) {
-        dict_clear(&database->dict);
-        clear_removed(&database->leaving);
-        database->leaving_walk.is_done = true;
+        clear_walked(database);
     } else {
         ASSERT(snapshot->detached_count < KEYSPACE_DATABASES);
         snapshot->detached[snapshot->detached_count++] = *database;
-        dict_init(&database->dict, database->dict.hash_seed, database->dict.garbage);
-        database->leaving = (struct removed_keys){.dict = database->dict};
-        database->walked = (struct changed_map){.words = NULL};
-        database->walk.is_done = true;
-        database->leaving_walk.is_done = true;
     }
-    if (database->slot < snapshot->unseen_slot) {
-        ASSERT(snapshot->next_slot < STATE_ROW_PARTS_SLOT_MIN);
-        database->slot = snapshot->next_slot++;
+    keyspace_init_database(keyspace, database, database->dict.hash_seed, database->slot);
+}
+
+uint32_t keyspace_take_slot(struct keyspace *keyspace)
+{
+    struct snapshot *snapshot = &keyspace->snapshot;
+    if (snapshot->spare_count > 0) {
+        return snapshot->spare_slots[--snapshot->spare_count];
+    }
+    ASSERT(snapshot->next_slot < STATE_ROW_PARTS_SLOT_MIN);
+    return snapshot->next_slot++;
+}
+
+void keyspace_return_slot(struct keyspace *keyspace, uint32_t slot)
+{
+    struct snapshot *snapshot = &keyspace->snapshot;
+    if (slot >= snapshot->unseen_slot && snapshot->spare_count < LIMIT_DATABASES) {
+        snapshot->spare_slots[snapshot->spare_count++] = slot;
     }
 }
 
@@ -236,7 +293,7 @@ static void merge_leaving(struct item *item, void *context)
     merge->looks++;
     if (dict_find(&database->dict, key, hash) == NULL &&
         dict_find(&database->removed.dict, key, hash) == NULL) {
-        add_removed(merge->keyspace, &database->removed, key, hash);
+        (void)add_removed(merge->keyspace, &database->removed, key, hash);
     }
 }
 
@@ -288,6 +345,7 @@ void keyspace_snapshot_begin(struct keyspace *keyspace, struct keyspace_meta *me
     struct snapshot_window *window = &keyspace->window;
     struct snapshot *snapshot = &keyspace->snapshot;
     ASSERT(!window->is_running);
+    ASSERT(keyspace->section == NULL);
     ASSERT(snapshot->detached_count == 0);
     (void)keyspace_merge_some(keyspace, UINT32_MAX);
     window->is_running = true;
@@ -295,6 +353,7 @@ void keyspace_snapshot_begin(struct keyspace *keyspace, struct keyspace_meta *me
     window->to_index = window->applied_index;
     snapshot->fresh_index = window->applied_index + 1;
     snapshot->unseen_slot = snapshot->next_slot;
+    snapshot->spare_count = 0;
     *meta = (struct keyspace_meta){.clock_ms = keyspace->clock_ms,
                                    .state_hash = keyspace->state_hash,
                                    .next_slot = snapshot->next_slot};
@@ -304,6 +363,11 @@ void keyspace_snapshot_begin(struct keyspace *keyspace, struct keyspace_meta *me
         ASSERT(none.dict.count == 0);
         database->leaving = database->removed;
         database->removed = none;
+        if (database->rewritten_earlier.dict.count == 0) {
+            none = database->rewritten_earlier;
+            database->rewritten_earlier = database->rewritten;
+            database->rewritten = none;
+        }
         database->walked = database->changed;
         database->changed = changed_map_of(&database->dict);
         database->walk = (struct walk){0, database->dict.count == 0};
@@ -320,15 +384,15 @@ void keyspace_snapshot_begin(struct keyspace *keyspace, struct keyspace_meta *me
 struct step {
     const struct snapshot_window *window;
     struct encode_budget budget;
-    const struct database *database; /* being walked */
-    uint64_t cursor;                 /* of the bucket being visited */
+    struct database *database; /* being walked */
+    uint64_t cursor;           /* of the bucket being visited */
 };
 
 static void visit_item(struct item *item, void *context)
 {
     struct step *step = context;
     step->budget.looks++;
-    if (is_wanted(step->window, item)) {
+    if (is_wanted(step->window, step->database, item)) {
         /* A table that shrank meanwhile is visited again in part. */
         uint64_t hash = dict_hash(&step->database->dict, item_key(item));
         if (!dict_scan_is_past(step->cursor, hash)) {
@@ -417,6 +481,7 @@ bool keyspace_snapshot_step(struct keyspace *keyspace, struct buf *out, size_t b
 {
     struct snapshot *snapshot = &keyspace->snapshot;
     ASSERT(keyspace->window.is_running);
+    ASSERT(keyspace->section == NULL);
     ASSERT(bytes_max > 0);
     ASSERT(items_max > 0);
     struct step step = {
@@ -436,23 +501,32 @@ bool keyspace_snapshot_step(struct keyspace *keyspace, struct buf *out, size_t b
     return is_done;
 }
 
+static void end_walks(struct database *database, bool is_saved)
+{
+    ASSERT(!is_saved || (database->walk.is_done && database->leaving_walk.is_done));
+    database->walk.is_done = true;
+    changed_map_deinit(&database->walked);
+    if (is_saved) {
+        clear_removed(&database->rewritten_earlier);
+    } else {
+        changed_map_deinit(&database->changed); /* the next one looks everywhere */
+    }
+    database->leaving_walk = (struct walk){0, is_saved || database->leaving.dict.count == 0};
+    if (database->leaving_walk.is_done) {
+        clear_removed(&database->leaving);
+    }
+}
+
 void keyspace_snapshot_end(struct keyspace *keyspace, bool is_saved)
 {
     struct snapshot_window *window = &keyspace->window;
     ASSERT(window->is_running);
     ASSERT(!is_saved || buf_size(&window->images) == 0);
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
-        struct database *database = &keyspace->databases[i];
-        ASSERT(!is_saved || (database->walk.is_done && database->leaving_walk.is_done));
-        database->walk.is_done = true;
-        changed_map_deinit(&database->walked);
-        if (!is_saved) {
-            changed_map_deinit(&database->changed); /* the next one looks everywhere */
-        }
-        database->leaving_walk = (struct walk){0, is_saved || database->leaving.dict.count == 0};
-        if (database->leaving_walk.is_done) {
-            clear_removed(&database->leaving);
-        }
+        end_walks(&keyspace->databases[i], is_saved);
+    }
+    for (uint32_t i = 0; journal_flushed_database(keyspace, i) != NULL; i++) {
+        end_walks(journal_flushed_database(keyspace, i), is_saved);
     }
     drop_detached(&keyspace->snapshot);
     buf_deinit(&window->images);
@@ -484,7 +558,9 @@ uint64_t keyspace_snapshot_memory(const struct keyspace *keyspace)
     uint64_t bytes = buf_size(&keyspace->window.images);
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         const struct removed_keys *removed = &keyspace->databases[i].removed;
+        const struct removed_keys *rewritten = &keyspace->databases[i].rewritten;
         bytes += removed->bytes + dict_memory(&removed->dict);
+        bytes += rewritten->bytes + dict_memory(&rewritten->dict);
     }
     return bytes;
 }
@@ -496,6 +572,8 @@ uint64_t keyspace_snapshot_overhead(const struct keyspace *keyspace)
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         bytes += dict_memory(&keyspace->databases[i].removed.dict);
         bytes += dict_memory(&keyspace->databases[i].leaving.dict);
+        bytes += dict_memory(&keyspace->databases[i].rewritten.dict);
+        bytes += dict_memory(&keyspace->databases[i].rewritten_earlier.dict);
         bytes += changed_map_memory(&keyspace->databases[i].changed);
         bytes += changed_map_memory(&keyspace->databases[i].walked);
     }

@@ -61,7 +61,7 @@ bool keyspace_snapshot_holds_flushed(const struct keyspace *keyspace);
 /* Whether one could begin without a pause: none is running, and the last one is dealt with. */
 bool keyspace_snapshot_may_begin(const struct keyspace *keyspace);
 
-/* Bytes of removed keys noted for the next snapshot, and of images encoded ahead of the walk. */
+/* Bytes of keys noted for the next snapshot, and of images encoded ahead of the walk. */
 uint64_t keyspace_snapshot_memory(const struct keyspace *keyspace);
 
 /* Creates a keyspace to be filled from the rows of a saved snapshot, all of which count as saved.

@@ -16,6 +16,9 @@ void keyspace_stamp(const struct keyspace *keyspace, struct item *item)
 void keyspace_attach(struct keyspace *keyspace, const struct spot *spot, struct item *item,
                      int64_t expiry_ms)
 {
+    if (keyspace->section != NULL) {
+        journal_save_key(keyspace, spot);
+    }
     keyspace_note_added(keyspace, spot, item);
     keyspace_tell(keyspace, KEYSPACE_ADDED, spot);
     dict_insert(&spot->database->dict, item, spot->hash);
@@ -62,7 +65,7 @@ static void supplant(struct keyspace *keyspace, const struct spot *spot, struct 
 {
     struct item *old = exchange(keyspace, spot, item, expiry_ms);
     keyspace_tell_gone(keyspace, spot, old);
-    garbage_add_item(&keyspace->garbage, old);
+    keyspace_retire(keyspace, spot, old, true);
 }
 
 void keyspace_put(struct keyspace *keyspace, const struct spot *spot, struct item *item,
@@ -91,7 +94,8 @@ static void store(struct keyspace *keyspace, struct spot *spot, const struct val
     }
     struct item *item = *spot->link;
     uint64_t bytes_before = item_data_bytes(item);
-    if (item->is_volatile == is_volatile && item_overwrite(item, value)) {
+    bool is_needed = keyspace->section != NULL && journal_needs_value(keyspace, spot);
+    if (!is_needed && item->is_volatile == is_volatile && item_overwrite(item, value)) {
         keyspace_resize_data(keyspace, spot->database, bytes_before, item_data_bytes(item));
     } else {
         item = item_create(spot->key, value, is_volatile);
@@ -181,6 +185,9 @@ uint64_t keyspace_append(struct keyspace *keyspace, uint32_t database, struct sl
                                 .number = (int64_t)size};
     keyspace_note(keyspace, &mutation);
     keyspace_preserve(keyspace, &spot);
+    if (keyspace->section != NULL) {
+        journal_save_range(keyspace, &spot, old_size, bytes.size);
+    }
     uint8_t *extended = extend(keyspace, &spot, size);
     if (bytes.size > 0) {
         memcpy(extended + old_size, bytes.bytes, bytes.size);
@@ -207,6 +214,9 @@ uint64_t keyspace_set_range(struct keyspace *keyspace, uint32_t database, struct
         spot = keyspace_spot(keyspace, database, key);
     } else {
         keyspace_preserve(keyspace, &spot);
+    }
+    if (keyspace->section != NULL) {
+        journal_save_range(keyspace, &spot, offset, bytes.size);
     }
     uint64_t size = string_size(*spot.link);
     if (size < offset + bytes.size) {
@@ -262,25 +272,20 @@ void keyspace_move(struct keyspace *keyspace, uint32_t from_database, struct sli
     keyspace_preserve(keyspace, &source);
     struct item *old = *source.link;
     keyspace_note_leaving(keyspace, &source, old);
-    if (old->is_stored) {
-        keyspace_note_removed(keyspace, &source, old);
-    }
     keyspace_tell_gone(keyspace, &source, old);
     int64_t expiry_ms = keyspace_item_expiry(old);
     struct item *item = item_remake(old, to, old->is_volatile);
-    if (old->is_volatile) {
-        expiry_heap_remove(&source.database->expiries, old);
-    }
-    keyspace_unwatch_fields(keyspace, source.database, old);
-    keyspace_uncount_item(keyspace, source.database, old);
-    keyspace_resize_data(keyspace, source.database, item_data_bytes(old), 0);
-    keyspace_tally(keyspace, source.database, old, -1);
-    dict_remove(&source.database->dict, source.link);
+    (void)keyspace_take(keyspace, &source);
+    struct saved_key *origin =
+        keyspace->section != NULL ? journal_move_from(keyspace, &source) : NULL;
     struct spot target = keyspace_spot(keyspace, to_database, to);
     if (target.link != NULL) {
         keyspace_preserve(keyspace, &target);
     }
     keyspace_put(keyspace, &target, item, expiry_ms);
+    if (origin != NULL) {
+        journal_move_to(keyspace, &target, origin);
+    }
     if (item_container(item) != NULL) {
         container_parts_moved(item_container(item), target.database->slot);
     }
@@ -305,10 +310,10 @@ void keyspace_swap_databases(struct keyspace *keyspace, uint32_t a, uint32_t b)
 static void empty(struct keyspace *keyspace, struct database *database)
 {
     keyspace_resize_data(keyspace, database, database->data_bytes, 0);
-    expiry_heap_clear(&database->expiries);
-    keyspace_clear_tally(database);
-    keyspace_detach(keyspace, database);
-    database->memory = (struct database_memory){0};
+    large_containers_flush(&keyspace->large, database->slot);
+    keyspace_clear_tables(keyspace, database);
+    keyspace_return_slot(keyspace, database->slot);
+    database->slot = keyspace_take_slot(keyspace);
 }
 
 void keyspace_flush(struct keyspace *keyspace, uint32_t database)
@@ -317,11 +322,16 @@ void keyspace_flush(struct keyspace *keyspace, uint32_t database)
     struct mutation mutation = {.kind = MUTATION_FLUSH, .database = database};
     keyspace_note(keyspace, &mutation);
     keyspace_note_flushing(keyspace, database);
-    empty(keyspace, &keyspace->databases[database]);
+    if (keyspace->section != NULL) {
+        journal_flush(keyspace, database);
+    } else {
+        empty(keyspace, &keyspace->databases[database]);
+    }
 }
 
 void keyspace_drop_data(struct keyspace *keyspace)
 {
+    ASSERT(keyspace->section == NULL);
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
         empty(keyspace, &keyspace->databases[i]);
     }

@@ -11,7 +11,7 @@ static uint16_t tag_of(uint64_t word)
     return (uint16_t)word;
 }
 
-static uint32_t set_of(uint64_t hash)
+uint32_t removals_set_of(uint64_t hash)
 {
     return (uint32_t)(hash >> TAG_BITS) % REMOVALS_SETS;
 }
@@ -44,7 +44,7 @@ static void insert(struct removals *removals, uint32_t set, uint64_t word)
 
 void removals_add(struct removals *removals, uint64_t hash, uint64_t index)
 {
-    insert(removals, set_of(hash), index << TAG_BITS | tag_of(hash));
+    insert(removals, removals_set_of(hash), index << TAG_BITS | tag_of(hash));
 }
 
 bool removals_has(const struct removals *removals, uint64_t hash, uint64_t after_index)
@@ -52,7 +52,7 @@ bool removals_has(const struct removals *removals, uint64_t hash, uint64_t after
     if (removals->sets == NULL) {
         return false;
     }
-    const uint64_t *ways = removals->sets[set_of(hash)];
+    const uint64_t *ways = removals->sets[removals_set_of(hash)];
     for (uint32_t i = 0; i < REMOVALS_WAYS; i++) {
         if (ways[i] >> TAG_BITS <= after_index) {
             return false;

@@ -35,6 +35,9 @@ struct removals {
 
 void removals_deinit(struct removals *removals);
 
+/* The only set that a key with this hash can change. */
+uint32_t removals_set_of(uint64_t hash);
+
 /* Records a removed key whose last change had that index. */
 void removals_add(struct removals *removals, uint64_t hash, uint64_t index);
 

@@ -183,21 +183,29 @@ static void mix_entry(struct stream *stream, const struct stream_node *node,
     stream_scratch_end(&scratch);
 }
 
-void stream_add_node(struct stream *stream, struct stream_node *node, uint64_t number)
+void stream_insert_node(struct stream *stream, uint32_t position, struct stream_node *node,
+                        uint64_t number)
 {
     uint64_t *bytes = &stream->container.bytes;
     *bytes += stream_node_memory(node);
     stream_part_add(stream, STREAM_PART_NODE, &node->part, number);
-    pointer_list_insert(&stream->nodes, stream_nodes_count(stream), node, bytes);
+    pointer_list_insert(&stream->nodes, position, node, bytes);
     stream->head.length += node->live;
     stream->container.count += node->live + 1u;
     stream->container.text_bytes += node->listpack_size;
+}
+
+void stream_add_node(struct stream *stream, struct stream_node *node, uint64_t number)
+{
+    stream_insert_node(stream, stream_nodes_count(stream), node, number);
+    stream_log_added(stream, &node->part);
 }
 
 uint32_t stream_drop_node(struct stream *stream, uint32_t position)
 {
     struct stream_node *node = stream_node_at(stream, position);
     uint32_t elements = node->live + 1u;
+    stream_log_node_drop(stream, position);
     stream_part_touch(stream, &node->part);
     stream->head.length -= node->live;
     stream->container.count -= elements;
@@ -221,6 +229,7 @@ void stream_replace_node(struct stream *stream, uint32_t position, struct stream
 static void append_to_node(struct stream *stream, uint32_t position, struct stream_new_entry *entry)
 {
     struct stream_node *node = stream_node_at(stream, position);
+    stream_log_node_end(stream, position);
     stream_part_touch(stream, &node->part);
     node->is_kept = false;
     stream->container.bytes -= stream_node_memory(node);
@@ -277,6 +286,7 @@ void stream_end_node(struct stream *stream, const struct container_limits *limit
 {
     if (stream_nodes_count(stream) > 0) {
         struct stream_node *node = stream_node_at(stream, stream_nodes_count(stream) - 1);
+        stream_log_node_end(stream, stream_nodes_count(stream) - 1);
         stream_part_touch(stream, &node->part);
         node->added = (uint16_t)stream_node_entries_max(limits);
         stream_note(stream, CONTAINER_END_NODE, 0, slice_of(NULL, 0), slice_of(NULL, 0));
@@ -286,6 +296,7 @@ void stream_end_node(struct stream *stream, const struct container_limits *limit
 void stream_thin_out(struct stream *stream, uint32_t position, uint32_t offset, uint32_t count)
 {
     struct stream_node *node = stream_node_at(stream, position);
+    stream_log_node_cut(stream, position, offset, count);
     stream_part_touch(stream, &node->part);
     stream->container.bytes -= stream_node_memory(node);
     node = stream_node_remove(node, offset, count);

@@ -91,6 +91,7 @@ static void add_named(struct stream *stream, enum stream_part_kind kind, struct 
                         &stream->container.bytes);
     stream->container.bytes += cell_size(named_size(kind, name_size));
     stream->container.count++;
+    stream_log_added(stream, part);
 }
 
 /* Frees a group or consumer that holds nothing any more. */
@@ -99,6 +100,7 @@ static void drop_named(struct stream *stream, struct stream_part *part, uint32_t
     struct pointer_list *named = &stream->groups->named;
     struct stream_name_slot slot = stream_name_slot_of(part);
     size_t size = named_size(stream_part_kind(part->number), name_size);
+    stream_log_named(stream, part, true);
     stream_part_touch(stream, part);
     stream_part_remove(stream, part);
     pointer_list_remove(slot.list, slot.position, &stream->container.bytes);
@@ -171,6 +173,13 @@ static bool free_some_ids(struct id_table *table, uint64_t *elements_left)
 static bool free_some_of_group(struct stream_group *group, uint64_t *elements_left)
 {
     struct stream *stream = group->stream;
+    /* These go first: a snapshot or the journal may encode them, with their consumers' numbers. */
+    stream->container.count -= group->pending.count;
+    bool is_empty = free_some_ids(&group->pending, elements_left);
+    stream->container.count += group->pending.count;
+    if (!is_empty) {
+        return false;
+    }
     while (stream_consumers_count(group) > 0) {
         uint32_t last = stream_consumers_count(group) - 1;
         struct stream_consumer *consumer = stream_consumer_at(group, last);
@@ -180,10 +189,7 @@ static bool free_some_of_group(struct stream_group *group, uint64_t *elements_le
         drop_named(stream, &consumer->part, consumer->name_size);
         (*elements_left)--;
     }
-    stream->container.count -= group->pending.count;
-    bool is_empty = free_some_ids(&group->pending, elements_left);
-    stream->container.count += group->pending.count;
-    if (!is_empty || *elements_left == 0) {
+    if (*elements_left == 0) {
         return false;
     }
     (*elements_left)--;
@@ -242,6 +248,7 @@ void stream_group_set_last_id(struct stream_group *group, struct stream_id last_
     }
     stream_note(group->stream, CONTAINER_SET_GROUP, (uint64_t)entries_read,
                 stream_group_name(group), stream_id_bytes(last_id, id_bytes));
+    stream_log_named(group->stream, &group->part, false);
     stream_part_touch(group->stream, &group->part);
     group->last_id = last_id;
     group->entries_read = entries_read;
@@ -411,6 +418,7 @@ void stream_consumer_set_times(struct stream_consumer *consumer, int64_t seen_ms
         active_ms == seen_ms ? (uint64_t)seen_ms : hash_mix((uint64_t)seen_ms, (uint64_t)active_ms);
     stream_note(group->stream, CONTAINER_SET_CONSUMER, noted, stream_group_name(group),
                 stream_consumer_name(consumer));
+    stream_log_named(group->stream, &consumer->part, false);
     stream_part_touch(group->stream, &consumer->part);
     consumer->seen_ms = seen_ms;
     consumer->active_ms = active_ms;

@@ -94,3 +94,15 @@ void stream_forget_deleted(struct stream *stream)
         chunk->oldest_ms = INT64_MIN;
     }
 }
+
+void stream_forget_deleted_between(struct stream *stream, struct stream_id first,
+                                   struct stream_id last)
+{
+    for (uint32_t i = 0; i < stream_groups_count(stream); i++) {
+        const struct id_table *pending = &stream_group_at(stream, i)->pending;
+        uint32_t end = pending->count == 0 ? 0 : id_table_chunk_of(pending, last) + 1;
+        for (uint32_t place = id_table_chunk_of(pending, first); place < end; place++) {
+            id_table_chunk_at(pending, place)->oldest_ms = INT64_MIN;
+        }
+    }
+}

@@ -138,15 +138,25 @@ static void add_chunk(struct id_table *table, uint32_t place, const void *record
     if (id_table_is_of_group(table)) {
         chunk->group = table->group;
         stream_part_add(table->group->stream, STREAM_PART_PENDING, &chunk->part, number);
+        stream_log_chunk_added(table, place);
     }
 }
 
-/* Frees a chunk that was touched. */
-static void drop_chunk(struct id_table *table, uint32_t place)
+struct id_chunk *id_table_add_empty_chunk(struct id_table *table, uint32_t place, uint64_t number)
+{
+    add_chunk(table, place, &(struct stream_pending){.consumer = NULL}, 1, number);
+    struct id_chunk *chunk = id_table_chunk_at(table, place);
+    chunk->count = 0;
+    return chunk;
+}
+
+/* The chunk was touched, and the removal of its records was logged. */
+void id_table_drop_chunk(struct id_table *table, uint32_t place)
 {
     struct id_chunk *chunk = id_table_chunk_at(table, place);
     pointer_list_remove(&table->chunks, place, memory_of(table));
     if (id_table_is_of_group(table)) {
+        stream_log_chunk_drop(table, place, chunk);
         stream_part_remove(table->group->stream, &chunk->part);
     }
     *memory_of(table) -= cell_size(sizeof(*chunk)) + cell_size(records_size(table, chunk));
@@ -176,11 +186,13 @@ static void join(struct id_table *table, uint32_t place)
     if (chunk->count + next->count <= ID_CHUNK_RECORDS_MAX / 2) {
         touch(table, chunk);
         touch(table, next);
+        stream_log_splice(table, (struct id_splice){place + 1, 0, next->count, 0});
+        stream_log_splice(table, (struct id_splice){place, chunk->count, 0, next->count});
         reserve(table, chunk, chunk->count + next->count);
         memcpy(id_chunk_at(table, chunk, chunk->count), next->records,
                (size_t)next->count * id_table_record_bytes(table));
         chunk->count += next->count;
-        drop_chunk(table, place + 1);
+        id_table_drop_chunk(table, place + 1);
     }
 }
 
@@ -192,6 +204,7 @@ void *id_table_change(struct id_table *table, struct stream_id id)
     struct id_chunk *chunk = id_table_chunk_at(table, place.chunk);
     ASSERT(place.position < chunk->count);
     touch(table, chunk);
+    stream_log_splice(table, (struct id_splice){place.chunk, place.position, 1, 1});
     return id_chunk_at(table, chunk, place.position);
 }
 
@@ -201,55 +214,63 @@ static void split(struct id_table *table, uint32_t place)
     struct id_chunk *chunk = id_table_chunk_at(table, place);
     uint32_t kept = chunk->count / 2;
     touch(table, chunk);
+    stream_log_splice(table, (struct id_splice){place, kept, chunk->count - kept, 0});
     add_chunk(table, place + 1, id_chunk_at(table, chunk, kept), chunk->count - kept, 0);
     chunk->count = kept;
     shrink(table, chunk);
 }
 
+void id_table_splice(struct id_table *table, struct id_splice splice, const void *records)
+{
+    struct id_chunk *chunk = id_table_chunk_at(table, splice.place);
+    size_t size = id_table_record_bytes(table);
+    ASSERT(splice.position + splice.removed <= chunk->count);
+    touch(table, chunk);
+    stream_log_splice(table, splice);
+    reserve(table, chunk, chunk->count + splice.added - splice.removed);
+    uint8_t *at = id_chunk_at(table, chunk, splice.position);
+    memmove(at + splice.added * size, at + splice.removed * size,
+            (chunk->count - splice.position - splice.removed) * size);
+    if (splice.added > 0) {
+        memcpy(at, records, splice.added * size);
+    }
+    chunk->count += splice.added - splice.removed;
+    table->count += (uint64_t)splice.added - splice.removed;
+}
+
 void id_table_add(struct id_table *table, const void *record)
 {
     struct place place = place_of(table, *(const struct stream_id *)record);
-    table->count++;
     struct id_chunk *chunk =
         id_table_chunks_count(table) == 0 ? NULL : id_table_chunk_at(table, place.chunk);
     if (chunk == NULL) {
         add_chunk(table, 0, record, 1, 0);
+        table->count++;
         return;
     }
     if (chunk->count == ID_CHUNK_RECORDS_MAX) {
         /* At the end, where most are added, full chunks stay full. */
         if (place.chunk + 1 == id_table_chunks_count(table) && place.position == chunk->count) {
             add_chunk(table, place.chunk + 1, record, 1, 0);
+            table->count++;
             return;
         }
         split(table, place.chunk);
         if (place.position > chunk->count) {
             place.position -= chunk->count;
-            chunk = id_table_chunk_at(table, place.chunk + 1);
+            place.chunk++;
         }
     }
-    touch(table, chunk);
-    reserve(table, chunk, chunk->count + 1);
-    uint8_t *at = id_chunk_at(table, chunk, place.position);
-    memmove(at + id_table_record_bytes(table), at,
-            (size_t)(chunk->count - place.position) * id_table_record_bytes(table));
-    memcpy(at, record, id_table_record_bytes(table));
-    chunk->count++;
+    id_table_splice(table, (struct id_splice){place.chunk, place.position, 0, 1}, record);
 }
 
 void id_table_remove(struct id_table *table, struct stream_id id)
 {
     struct place place = place_of(table, id);
     struct id_chunk *chunk = id_table_chunk_at(table, place.chunk);
-    ASSERT(place.position < chunk->count);
-    touch(table, chunk);
-    table->count--;
-    chunk->count--;
-    uint8_t *at = id_chunk_at(table, chunk, place.position);
-    memmove(at, at + id_table_record_bytes(table),
-            (size_t)(chunk->count - place.position) * id_table_record_bytes(table));
+    id_table_splice(table, (struct id_splice){place.chunk, place.position, 1, 0}, NULL);
     if (chunk->count == 0) {
-        drop_chunk(table, place.chunk);
+        id_table_drop_chunk(table, place.chunk);
     } else {
         join(table, place.chunk);
         shrink(table, chunk);
@@ -257,9 +278,10 @@ void id_table_remove(struct id_table *table, struct stream_id id)
 }
 
 /* Takes the chosen records out of a chunk, which may be empty then. */
-static void thin_out(struct id_table *table, struct id_chunk *chunk, id_table_chooser *is_chosen,
+static void thin_out(struct id_table *table, uint32_t place, id_table_chooser *is_chosen,
                      const void *context)
 {
+    struct id_chunk *chunk = id_table_chunk_at(table, place);
     uint32_t kept = 0;
     while (kept < chunk->count && !is_chosen(id_chunk_at(table, chunk, kept), context)) {
         kept++;
@@ -268,6 +290,7 @@ static void thin_out(struct id_table *table, struct id_chunk *chunk, id_table_ch
         return;
     }
     touch(table, chunk);
+    stream_log_splice(table, (struct id_splice){place, 0, chunk->count, 0});
     for (uint32_t i = kept + 1; i < chunk->count; i++) {
         const void *record = id_chunk_at(table, chunk, i);
         if (!is_chosen(record, context)) {
@@ -275,6 +298,7 @@ static void thin_out(struct id_table *table, struct id_chunk *chunk, id_table_ch
         }
     }
     chunk->count = kept;
+    stream_log_splice(table, (struct id_splice){place, 0, 0, kept});
 }
 
 uint64_t id_table_remove_chosen(struct id_table *table, id_table_chooser *is_chosen,
@@ -284,10 +308,10 @@ uint64_t id_table_remove_chosen(struct id_table *table, id_table_chooser *is_cho
     for (uint32_t place = id_table_chunks_count(table); place-- > 0;) {
         struct id_chunk *chunk = id_table_chunk_at(table, place);
         uint32_t before = chunk->count;
-        thin_out(table, chunk, is_chosen, context);
+        thin_out(table, place, is_chosen, context);
         removed += before - chunk->count;
         if (chunk->count == 0) {
-            drop_chunk(table, place);
+            id_table_drop_chunk(table, place);
         } else if (chunk->count < before) {
             join(table, place);
             shrink(table, chunk);
@@ -301,10 +325,12 @@ uint64_t id_table_free_some(struct id_table *table, uint64_t records_max)
 {
     uint64_t freed = 0;
     while (freed < records_max && id_table_chunks_count(table) > 0) {
-        struct id_chunk *chunk = id_table_chunk_at(table, id_table_chunks_count(table) - 1);
+        uint32_t last = id_table_chunks_count(table) - 1;
+        struct id_chunk *chunk = id_table_chunk_at(table, last);
         touch(table, chunk);
+        stream_log_splice(table, (struct id_splice){last, 0, chunk->count, 0});
         freed += chunk->count;
-        drop_chunk(table, id_table_chunks_count(table) - 1);
+        id_table_drop_chunk(table, last);
     }
     table->count -= freed;
     return freed;

@@ -8,6 +8,7 @@
 #define QUORUM_KV_STREAM_STREAM_IDS_H
 
 #include "kv/stream/stream_internal.h"
+#include "kv/stream/stream_undo.h"
 
 #define ID_CHUNK_RECORDS_MAX 64u
 
@@ -73,6 +74,12 @@ static inline void *id_chunk_at(const struct id_table *table, const struct id_ch
  * order, and false is returned if they overlap with others. */
 MUST_CHECK bool id_table_add_chunk(struct id_table *table, const void *records, uint32_t count,
                                    uint64_t number);
+
+/* For stream_undo.c: these change one chunk, which may be empty in between. The chunk to be dropped
+ * is empty, and the records to be added are in order. */
+struct id_chunk *id_table_add_empty_chunk(struct id_table *table, uint32_t place, uint64_t number);
+void id_table_splice(struct id_table *table, struct id_splice splice, const void *records);
+void id_table_drop_chunk(struct id_table *table, uint32_t place);
 
 /* Passes the cells of the chunk at a place to cell_compact. */
 void id_table_compact_chunk(struct id_table *table, uint32_t place);

@@ -148,6 +148,10 @@ void stream_note(struct stream *stream, enum container_change change, uint64_t i
 /* Puts a node, filled and unlinked, at the end; number 0: a new one. */
 void stream_add_node(struct stream *stream, struct stream_node *node, uint64_t number);
 
+/* The same at any position, for a node that was there before. */
+void stream_insert_node(struct stream *stream, uint32_t position, struct stream_node *node,
+                        uint64_t number);
+
 /* Stores the new address of the node at a position. */
 void stream_replace_node(struct stream *stream, uint32_t position, struct stream_node *node);
 
@@ -183,6 +187,8 @@ void stream_let_all_go(struct stream *stream);
 
 /* IDs that were deleted may come again (stream_idle.c). */
 void stream_forget_deleted(struct stream *stream);
+void stream_forget_deleted_between(struct stream *stream, struct stream_id first,
+                                   struct stream_id last);
 
 /* Ends all that is pending for a consumer, without a note (stream_pending.c). */
 void stream_pending_remove_all(struct stream_consumer *consumer);

@@ -130,8 +130,8 @@ void stream_part_add(struct stream *stream, enum stream_part_kind kind, struct s
     if (number == 0) {
         stream_head_touch(stream);
         number = (uint64_t)kind * STREAM_PART_NUMBERS_MAX + stream->next_number++;
+        ASSERT(stream_part_can_be_last(stream, number));
     }
-    ASSERT(stream_part_can_be_last(stream, number));
     *part = (struct stream_part){.number = number};
     if (kind == STREAM_PART_PENDING) {
         chunk_of(part)->previous = stream->groups->last_chunk;
@@ -141,6 +141,24 @@ void stream_part_add(struct stream *stream, enum stream_part_kind kind, struct s
     if (stream->container.parts != NULL) {
         stamp(stream->container.parts, part);
     }
+}
+
+void stream_part_revive(struct stream *stream, struct stream_part *part)
+{
+    struct container_parts *parts = stream->container.parts;
+    if (parts != NULL && parts->gone_count > 0 &&
+        parts->gone[parts->gone_count - 1].number == part->number) {
+        gone_parts_drop(parts, parts->gone_count - 1);
+        part->is_stored = true;
+    }
+}
+
+void stream_part_relink(struct stream *stream, struct id_chunk *chunk, struct id_chunk *previous)
+{
+    unlink_chunk(stream->groups, chunk);
+    chunk->previous = previous;
+    chunk->next = previous == NULL ? stream->groups->first_chunk : previous->next;
+    link_chunk(stream->groups, chunk);
 }
 
 void stream_part_moved(struct stream *stream, const struct stream_part *old,

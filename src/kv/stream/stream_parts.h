@@ -23,6 +23,7 @@
 #include "base/state_row.h"
 #include "kv/container_parts.h"
 #include "kv/stream/stream_internal.h"
+#include "kv/stream/stream_undo.h"
 
 #define STREAM_PART_NUMBERS_MAX (UINT64_C(1) << 60)
 
@@ -33,9 +34,14 @@ static inline enum stream_part_kind stream_part_kind(uint64_t number)
 }
 
 /* Numbers a part, before it is put into the list of nodes or of named parts. A chunk is linked
- * here. number is that of its row, for which stream_part_can_be_last holds; 0: a new one. */
+ * here. number 0: a new one. Otherwise stream_part_can_be_last holds, or the part is revived. */
 void stream_part_add(struct stream *stream, enum stream_part_kind kind, struct stream_part *part,
                      uint64_t number);
+
+/* For stream_undo.c. The part that was removed last has been added again with its number. A chunk
+ * then moves from the end to its place behind another one, or first. */
+void stream_part_revive(struct stream *stream, struct stream_part *part);
+void stream_part_relink(struct stream *stream, struct id_chunk *chunk, struct id_chunk *previous);
 
 /* Whether a number is above those of all parts of its kind. */
 bool stream_part_can_be_last(const struct stream *stream, uint64_t number);
@@ -46,6 +52,7 @@ void stream_part_touch(struct stream *stream, struct stream_part *part);
 /* The head is about to change. */
 static inline void stream_head_touch(struct stream *stream)
 {
+    stream_log_head(stream);
     if (stream->container.parts != NULL) {
         stream_part_touch(stream, &stream->container.parts->stream_head);
     }

@@ -202,13 +202,15 @@ static void remove_at(struct hash_table *hash, struct pack_place place, struct s
                       bool keeps_order)
 {
     struct dense_container *dense = &hash->dense;
-    container_note(&dense->container, CONTAINER_REMOVE, 0, field, slice_of(NULL, 0));
+    keeps_order = keeps_order && dense->container.head.encoding == VALUE_ENCODING_LISTPACK &&
+                  dense->container.count <= HASH_TABLE_ORDERED_MAX;
+    container_tell(&dense->container, CONTAINER_REMOVE, keeps_order ? CONTAINER_KEEPS_ORDER : 0,
+                   field, slice_of(NULL, 0));
+    container_mix(&dense->container, CONTAINER_REMOVE, 0, field, slice_of(NULL, 0));
     if (hash->expiry != NULL) {
         dense_parts_touch(&dense->container, place.index);
         forget_time(hash, field);
     }
-    keeps_order = keeps_order && dense->container.head.encoding == VALUE_ENCODING_LISTPACK &&
-                  dense->container.count <= HASH_TABLE_ORDERED_MAX;
     if (dense->pack != NULL) {
         dense->container.text_bytes -= field.size + packed_value_size(dense->pack, place);
         dense->pack = hash_pack_remove(dense->pack, place, keeps_order);

@@ -1,0 +1,389 @@
+/* stream_undo.c -- see stream_undo.h. */
+#include "kv/stream/stream_undo.h"
+
+#include "kv/inverse_log.h"
+#include "kv/stream/stream_ids.h"
+#include "kv/stream/stream_node.h"
+#include "kv/stream/stream_parts.h"
+
+#define NODE_HEADER_BYTES offsetof(struct stream_node, bytes)
+
+/* What was done, and the further bytes of its step. */
+enum step_kind {
+    HEAD_CHANGED,  /* struct stream_head */
+    PART_ADDED,    /* none */
+    NAMED_CHANGED, /* struct named_state */
+    NAMED_DROPPED, /* struct named_state, name */
+    NODE_CHANGED,  /* header, the bytes that were replaced */
+    NODE_DROPPED,  /* header, all bytes */
+    CHUNK_ADDED,   /* none */
+    CHUNK_CHANGED, /* a struct saved_pending for each removed record */
+    CHUNK_DROPPED, /* struct chunk_link */
+};
+
+struct step {
+    enum step_kind kind;
+    uint32_t place;  /* of a node or chunk */
+    uint32_t offset; /* of the change in it */
+    uint32_t added;  /* records */
+    uint64_t number; /* of the part; of the group of a chunk; the next one of the head */
+};
+
+struct named_state {
+    struct stream_id last_id; /* of a group */
+    int64_t entries_read;
+    uint64_t group; /* of a consumer */
+    int64_t seen_ms;
+    int64_t active_ms;
+};
+
+struct saved_pending {
+    struct stream_id id;
+    uint64_t consumer;
+    int64_t delivered_ms;
+    uint64_t deliveries;
+};
+
+struct chunk_link {
+    uint64_t number;
+    uint64_t previous_group; /* of the chunk before it by number; 0: there was none */
+    uint64_t previous_place;
+};
+
+/* One change is over before another begins, as for container_listen. */
+static const struct stream *logged_stream;
+static struct buf *stream_log;
+
+void stream_undo_listen(const struct stream *stream, struct buf *log)
+{
+    logged_stream = stream;
+    stream_log = log;
+}
+
+/* ---- Logging ---- */
+
+static void log_step(struct step step, struct slice first, struct slice second)
+{
+    size_t begin = inverse_log_begin(stream_log, &step, sizeof(step));
+    buf_append_slice(stream_log, first);
+    buf_append_slice(stream_log, second);
+    inverse_log_end(stream_log, begin);
+}
+
+void stream_log_head(const struct stream *stream)
+{
+    if (stream == logged_stream) {
+        log_step((struct step){.kind = HEAD_CHANGED, .number = stream->next_number},
+                 slice_of(&stream->head, sizeof(stream->head)), slice_of(NULL, 0));
+    }
+}
+
+void stream_log_added(const struct stream *stream, const struct stream_part *part)
+{
+    if (stream == logged_stream) {
+        log_step((struct step){.kind = PART_ADDED, .number = part->number}, slice_of(NULL, 0),
+                 slice_of(NULL, 0));
+    }
+}
+
+void stream_log_named(const struct stream *stream, const struct stream_part *part, bool is_dropped)
+{
+    if (stream != logged_stream) {
+        return;
+    }
+    struct named_state state;
+    struct slice name;
+    if (stream_part_kind(part->number) == STREAM_PART_GROUP) {
+        const struct stream_group *group = (const void *)part;
+        state =
+            (struct named_state){.last_id = group->last_id, .entries_read = group->entries_read};
+        name = stream_group_name(group);
+    } else {
+        const struct stream_consumer *consumer = (const void *)part;
+        state = (struct named_state){.group = consumer->pending.group->part.number,
+                                     .seen_ms = consumer->seen_ms,
+                                     .active_ms = consumer->active_ms};
+        name = stream_consumer_name(consumer);
+    }
+    log_step(
+        (struct step){.kind = is_dropped ? NAMED_DROPPED : NAMED_CHANGED, .number = part->number},
+        slice_of(&state, sizeof(state)), is_dropped ? name : slice_of(NULL, 0));
+}
+
+static uint32_t node_bytes(const struct stream_node *node)
+{
+    return node->entries_end + node->tail_size;
+}
+
+static void log_node(const struct stream_node *node, struct step step, uint32_t end)
+{
+    log_step(step, slice_of(node, NODE_HEADER_BYTES),
+             slice_of(node->bytes + step.offset, end - step.offset));
+}
+
+void stream_log_node_end(const struct stream *stream, uint32_t position)
+{
+    if (stream == logged_stream) {
+        const struct stream_node *node = stream_node_at(stream, position);
+        log_node(
+            node,
+            (struct step){.kind = NODE_CHANGED, .place = position, .offset = node->entries_end},
+            node_bytes(node));
+    }
+}
+
+void stream_log_node_cut(const struct stream *stream, uint32_t position, uint32_t offset,
+                         uint32_t count)
+{
+    if (stream != logged_stream) {
+        return;
+    }
+    const struct stream_node *node = stream_node_at(stream, position);
+    struct stream_entry entry;
+    uint32_t end = offset;
+    while (count > 0 && stream_node_next(node, &end, &entry)) {
+        count--;
+    }
+    log_node(node, (struct step){.kind = NODE_CHANGED, .place = position, .offset = offset}, end);
+}
+
+void stream_log_node_drop(const struct stream *stream, uint32_t position)
+{
+    if (stream == logged_stream) {
+        const struct stream_node *node = stream_node_at(stream, position);
+        log_node(node, (struct step){.kind = NODE_DROPPED, .place = position}, node_bytes(node));
+    }
+}
+
+static bool is_logged(const struct id_table *table)
+{
+    return table->group->stream == logged_stream && id_table_is_of_group(table);
+}
+
+void stream_log_splice(const struct id_table *table, struct id_splice splice)
+{
+    if (!is_logged(table)) {
+        return;
+    }
+    const struct id_chunk *chunk = id_table_chunk_at(table, splice.place);
+    struct saved_pending saved[ID_CHUNK_RECORDS_MAX];
+    for (uint32_t i = 0; i < splice.removed; i++) {
+        const struct stream_pending *pending = id_chunk_at(table, chunk, splice.position + i);
+        saved[i] = (struct saved_pending){pending->id, pending->consumer->part.number,
+                                          pending->delivered_ms, pending->deliveries};
+    }
+    log_step((struct step){CHUNK_CHANGED, splice.place, splice.position, splice.added,
+                           table->group->part.number},
+             slice_of(saved, splice.removed * sizeof(*saved)), slice_of(NULL, 0));
+}
+
+void stream_log_chunk_added(const struct id_table *table, uint32_t place)
+{
+    if (is_logged(table)) {
+        log_step(
+            (struct step){.kind = CHUNK_ADDED, .place = place, .number = table->group->part.number},
+            slice_of(NULL, 0), slice_of(NULL, 0));
+    }
+}
+
+void stream_log_chunk_drop(const struct id_table *table, uint32_t place,
+                           const struct id_chunk *chunk)
+{
+    if (!is_logged(table)) {
+        return;
+    }
+    struct chunk_link link = {.number = chunk->part.number};
+    if (chunk->previous != NULL) {
+        const struct id_table *other = &chunk->previous->group->pending;
+        const struct stream_pending *first = id_chunk_at(other, chunk->previous, 0);
+        link.previous_group = other->group->part.number;
+        link.previous_place = id_table_chunk_of(other, first->id);
+    }
+    log_step(
+        (struct step){.kind = CHUNK_DROPPED, .place = place, .number = table->group->part.number},
+        slice_of(&link, sizeof(link)), slice_of(NULL, 0));
+}
+
+/* ---- The head, groups and consumers ---- */
+
+static void *find_named(const struct stream *stream, uint64_t number)
+{
+    struct stream_part *part = stream_find_named(stream, number);
+    ASSERT(part != NULL);
+    return part;
+}
+
+/* The length follows the nodes. */
+static void restore_head(struct stream *stream, const struct step *step, struct slice bytes)
+{
+    uint64_t length = stream->head.length;
+    stream_head_touch(stream);
+    memcpy(&stream->head, bytes.bytes, sizeof(stream->head));
+    stream->head.length = length;
+    stream->next_number = step->number;
+}
+
+static void remove_added(struct stream *stream, uint64_t number)
+{
+    if (stream_part_kind(number) == STREAM_PART_NODE) {
+        (void)stream_drop_node(stream, stream_nodes_count(stream) - 1);
+    } else if (stream_part_kind(number) == STREAM_PART_GROUP) {
+        stream_group_remove(find_named(stream, number));
+    } else {
+        stream_consumer_remove(find_named(stream, number));
+    }
+}
+
+static void restore_named(struct stream *stream, const struct step *step, struct slice bytes)
+{
+    struct named_state state;
+    memcpy(&state, bytes.bytes, sizeof(state));
+    struct slice name = slice_of(bytes.bytes + sizeof(state), bytes.size - sizeof(state));
+    bool is_group = stream_part_kind(step->number) == STREAM_PART_GROUP;
+    if (step->kind == NAMED_DROPPED) {
+        stream_part_revive(
+            stream,
+            is_group
+                ? &stream_add_group(stream, name, step->number)->part
+                : &stream_add_consumer(find_named(stream, state.group), name, step->number)->part);
+    }
+    void *named = find_named(stream, step->number);
+    if (is_group) {
+        stream_group_set_last_id(named, state.last_id, state.entries_read);
+    } else {
+        stream_consumer_set_times(named, state.seen_ms, state.active_ms);
+    }
+}
+
+/* ---- Nodes ---- */
+
+/* The bytes before and after the saved ones are those of the node as it is now, if there is one. */
+static struct stream_node *rebuild_node(const struct stream_node *now, uint32_t offset,
+                                        struct slice bytes)
+{
+    struct stream_node header;
+    memcpy(&header, bytes.bytes, NODE_HEADER_BYTES);
+    size_t saved = bytes.size - NODE_HEADER_BYTES;
+    size_t rest = node_bytes(&header) - offset - saved;
+    struct stream_node *node = cell_alloc(stream_node_size(&header));
+    memcpy(node, &header, NODE_HEADER_BYTES);
+    memcpy(node->bytes + offset, bytes.bytes + NODE_HEADER_BYTES, saved);
+    if (now != NULL) {
+        ASSERT(offset + rest <= node_bytes(now));
+        memcpy(node->bytes, now->bytes, offset);
+        memcpy(node->bytes + offset + saved, now->bytes + node_bytes(now) - rest, rest);
+        node->part = now->part;
+    }
+    node->is_kept = false;
+    return node;
+}
+
+static void restore_node(struct stream *stream, const struct step *step, struct slice bytes)
+{
+    struct stream_node *node = NULL;
+    if (step->kind == NODE_DROPPED) {
+        node = rebuild_node(NULL, 0, bytes);
+        stream_insert_node(stream, step->place, node, node->part.number);
+        stream_part_revive(stream, &node->part);
+    } else {
+        struct stream_node *now = stream_node_at(stream, step->place);
+        stream_part_touch(stream, &now->part);
+        node = rebuild_node(now, step->offset, bytes);
+        stream->head.length += (uint64_t)node->live - now->live;
+        stream->container.count += (uint64_t)node->live - now->live;
+        stream->container.text_bytes += (uint64_t)node->listpack_size - now->listpack_size;
+        stream->container.bytes += stream_node_memory(node) - stream_node_memory(now);
+        stream_replace_node(stream, step->place, node);
+        stream_node_free(now);
+    }
+    struct stream_entry first;
+    if (stream_node_next(node, &(uint32_t){node->entries_offset}, &first)) {
+        stream_forget_deleted_between(stream, first.id, stream_node_last_added(node));
+    }
+}
+
+/* ---- Pending entries ---- */
+
+static struct id_table *table_of(const struct stream *stream, uint64_t group)
+{
+    return &((struct stream_group *)find_named(stream, group))->pending;
+}
+
+/* The tables of the consumers follow that of the group. */
+static void restore_records(struct stream *stream, const struct step *step, struct slice bytes)
+{
+    struct id_table *table = table_of(stream, step->number);
+    const struct id_chunk *chunk = id_table_chunk_at(table, step->place);
+    for (uint32_t i = 0; i < step->added; i++) {
+        const struct stream_pending *pending = id_chunk_at(table, chunk, step->offset + i);
+        id_table_remove(&pending->consumer->pending, pending->id);
+        stream_let_go(stream, pending->id);
+    }
+    struct stream_pending records[ID_CHUNK_RECORDS_MAX];
+    uint32_t count = (uint32_t)(bytes.size / sizeof(struct saved_pending));
+    for (uint32_t i = 0; i < count; i++) {
+        struct saved_pending saved;
+        memcpy(&saved, bytes.bytes + i * sizeof(saved), sizeof(saved));
+        records[i] = (struct stream_pending){saved.id, find_named(stream, saved.consumer),
+                                             saved.delivered_ms, saved.deliveries};
+        id_table_add(&records[i].consumer->pending, &saved.id);
+    }
+    id_table_splice(table, (struct id_splice){step->place, step->offset, step->added, count},
+                    records);
+    stream->container.count += (uint64_t)count - step->added;
+}
+
+static void remove_chunk(struct stream *stream, struct step step)
+{
+    struct id_table *table = table_of(stream, step.number);
+    step.added = id_table_chunk_at(table, step.place)->count;
+    restore_records(stream, &step, slice_of(NULL, 0));
+    id_table_drop_chunk(table, step.place);
+}
+
+static void restore_chunk(struct stream *stream, const struct step *step, struct slice bytes)
+{
+    struct chunk_link link;
+    memcpy(&link, bytes.bytes, sizeof(link));
+    struct id_chunk *previous = link.previous_group == 0
+                                    ? NULL
+                                    : id_table_chunk_at(table_of(stream, link.previous_group),
+                                                        (uint32_t)link.previous_place);
+    struct id_chunk *chunk =
+        id_table_add_empty_chunk(table_of(stream, step->number), step->place, link.number);
+    stream_part_relink(stream, chunk, previous);
+    stream_part_revive(stream, &chunk->part);
+}
+
+void stream_undo_apply(struct stream *stream, struct slice log)
+{
+    while (log.size > 0) {
+        struct step step;
+        struct slice bytes = inverse_log_take(&log, &step, sizeof(step));
+        switch (step.kind) {
+        case HEAD_CHANGED:
+            restore_head(stream, &step, bytes);
+            break;
+        case PART_ADDED:
+            remove_added(stream, step.number);
+            break;
+        case NAMED_CHANGED:
+        case NAMED_DROPPED:
+            restore_named(stream, &step, bytes);
+            break;
+        case NODE_CHANGED:
+        case NODE_DROPPED:
+            restore_node(stream, &step, bytes);
+            break;
+        case CHUNK_ADDED:
+            remove_chunk(stream, step);
+            break;
+        case CHUNK_CHANGED:
+            restore_records(stream, &step, bytes);
+            break;
+        case CHUNK_DROPPED:
+            restore_chunk(stream, &step, bytes);
+            break;
+        }
+    }
+}

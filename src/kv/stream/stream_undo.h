@@ -1,0 +1,51 @@
+/* stream_undo.h -- takes back changes of a stream.
+ *
+ * Private to kv. The nodes of a stream, its chunks of pending entries and the numbers of all its
+ * parts are replicated. So the steps (inverse_log.h) describe parts, not entries, and the code that
+ * changes a part logs them. They hold no pointers, so they also apply to a copy of the stream.
+ */
+#ifndef QUORUM_KV_STREAM_STREAM_UNDO_H
+#define QUORUM_KV_STREAM_STREAM_UNDO_H
+
+#include "base/buf.h"
+#include "kv/stream/stream.h"
+
+struct id_chunk;
+struct id_table;
+struct stream_part;
+
+/* Has the changes of this stream logged until the next call. NULL: those of none. */
+void stream_undo_listen(const struct stream *stream, struct buf *log);
+
+void stream_undo_apply(struct stream *stream, struct slice log);
+
+/* ---- For the stream*.c files. Each does nothing for a stream that is not logged. ---- */
+
+/* These come before the change. */
+void stream_log_head(const struct stream *stream);
+/* A group or a consumer is changed, or dropped with nothing in it. */
+void stream_log_named(const struct stream *stream, const struct stream_part *part, bool is_dropped);
+/* A node gets entries or another header; loses count entries from an offset on; is dropped. */
+void stream_log_node_end(const struct stream *stream, uint32_t position);
+void stream_log_node_cut(const struct stream *stream, uint32_t position, uint32_t offset,
+                         uint32_t count);
+void stream_log_node_drop(const struct stream *stream, uint32_t position);
+
+/* In the chunk at a place of a table, some records from a position on give way to others. A record
+ * that moves to another chunk is removed first. The table of a consumer is not logged. */
+struct id_splice {
+    uint32_t place;
+    uint32_t position;
+    uint32_t removed;
+    uint32_t added;
+};
+void stream_log_splice(const struct id_table *table, struct id_splice splice);
+
+/* These come after the change. A group, a consumer or the last node was added. */
+void stream_log_added(const struct stream *stream, const struct stream_part *part);
+void stream_log_chunk_added(const struct id_table *table, uint32_t place);
+/* A chunk whose records were logged has left that place, and is still linked by its number. */
+void stream_log_chunk_drop(const struct id_table *table, uint32_t place,
+                           const struct id_chunk *chunk);
+
+#endif
