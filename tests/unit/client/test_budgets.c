@@ -154,6 +154,13 @@ UNIT_TEST(budgets, a_script_adds_no_more_than_its_budget)
                        "local v = string.rep('v', 1000) for i = 1, 1e9 do redis.call(%s) end",
                        calls[i]);
         CU_ASSERT(unit_begins(budget_lab_eval(&clients[i % 3], text), NO_GROWTH));
+        expect(&clients[0], "DBSIZE", ":0\r\n");
+        /* A script that catches the refusal keeps what it has added. */
+        (void)snprintf(text, sizeof(text),
+                       "local v = string.rep('v', 1000) "
+                       "pcall(function() for i = 1, 1e9 do redis.call(%s) end end)",
+                       calls[i]);
+        CU_ASSERT_STRING_EQUAL(budget_lab_eval(&clients[i % 3], text), "$-1\r\n");
         uint64_t bytes = keyspace_data_bytes(leader->replica->keyspace);
         CU_ASSERT(bytes > 150000 && bytes < 220000);
         expect(&clients[0], "FLUSHALL", "+OK\r\n");

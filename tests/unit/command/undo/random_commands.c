@@ -51,7 +51,7 @@ static const char *const common[] = {
     "GETDEL p#",
     "GETEX @s PX &0",
     "GETEX @s PERSIST",
-    "DELEX p# IFNE a",
+    "DELEX d^# IFNE a",
     "DELIFEQ d^# 1",
     "PFADD @y[ %]",
     "PFCOUNT @y",

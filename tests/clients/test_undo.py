@@ -1,0 +1,171 @@
+"""test_undo.py -- nobody sees the writes of a script that Quorum ends and undoes."""
+
+import pytest
+
+from lib.cluster import Client, eventually, redis_server
+
+CLUSTER = {"options": ["--request-timeout=30000", "--command-max-steps=2000000"]}
+# With three shards, the last one has this tag, so a client of the first one is forwarded.
+TAG = "{a}"
+CALL_ALL = "for _, words in ipairs(cjson.decode(ARGV[1])) do redis.call(unpack(words)) end "
+
+
+def key(name):
+    return TAG + name
+
+
+def run(client, commands, ending):
+    words = ",".join("[" + ",".join(f'"{word}"' for word in command) + "]" for command in commands)
+    return client.text("EVAL", CALL_ALL + ending, 1, TAG, f"[{words}]")
+
+
+def undone(client, *commands):
+    reply = run(client, commands, "while true do end")
+    assert "Its writes were undone" in reply, reply
+
+
+def kept(client, *commands):
+    assert run(client, commands, "return 'kept'") == "kept"
+
+
+def connect(node, *commands, protocol=2):
+    client = node.client(protocol)
+    for words in commands:
+        client.ask(*words)
+    return client
+
+
+def fill(client):
+    client.ask("FLUSHALL")
+    client.ask("SET", key("string"), "x" * 1000, "EX", 10000)
+    client.ask("RPUSH", key("list"), *range(3000))
+    client.ask("HSET", key("hash"), *range(6000))
+    client.ask("SADD", key("set"), *(f"m{i}" for i in range(3000)))
+    client.ask("ZADD", key("zset"), *range(6000))
+    client.pipeline(("XADD", key("stream"), i + 1, "f", i) for i in range(3000))
+    client.ask("XGROUP", "CREATE", key("stream"), "g", 0)
+    client.ask("XREADGROUP", "GROUP", "g", "c", "COUNT", 500, "STREAMS", key("stream"), ">")
+
+
+NAMES = ("string", "list", "hash", "set", "zset", "stream", "new")
+WRITES = (("SETRANGE", key("string"), 990, "y" * 20), ("PERSIST", key("string")),
+          ("LTRIM", key("list"), 200, -200), ("HDEL", key("hash"), 0, 100), ("SPOP", key("set"), 9),
+          ("ZPOPMIN", key("zset"), 9), ("XADD", key("stream"), "MAXLEN", 2500, "*", "f", "v"),
+          ("XGROUP", "DESTROY", key("stream"), "g"), ("RENAME", key("list"), key("new")))
+
+
+def dump(client):
+    return [(client.ask("DUMP", key(name)), client.ask("PEXPIRETIME", key(name))) for name in NAMES]
+
+
+@pytest.fixture(params=[0, 2], ids=["first-node", "owner"])
+def node(request, cluster):
+    cluster.client().ask("FLUSHALL")
+    return cluster.running(request.param)
+
+
+def test_only_an_error_of_the_script_itself_keeps_its_writes(node):
+    client = node.client()
+    fill(client)
+    before = dump(client)
+    undone(client, *WRITES)
+    assert dump(client) == before
+    assert "mine" in run(client, WRITES, "error('mine')")
+    assert all(now != then for now, then in zip(dump(client), before))
+
+
+def test_subscribers_hear_only_of_kept_scripts(cluster, node):
+    subscribers = [connect(other, ("CONFIG", "SET", "notify-keyspace-events", "EA"),
+                           ("PSUBSCRIBE", "__keyevent*"), ("SUBSCRIBE", "news"))
+                   for other in cluster.nodes]
+    client = node.client()
+    undone(client, ("SET", key("undone"), 1), ("PUBLISH", "news", "undone"))
+    kept(client, ("SET", key("kept"), 1), ("PUBLISH", "news", "kept"))
+    for subscriber in subscribers:
+        assert {subscriber.read()[-1] for _ in range(2)} == {key("kept").encode(), b"kept"}
+        assert subscriber.ask("PING") == [b"pong", b""]
+
+
+@pytest.mark.parametrize("mode", [(), ("BCAST",)], ids=["default", "broadcast"])
+def test_caches_are_invalidated_only_by_kept_scripts(cluster, node, mode):
+    caches = [connect(other, ("CLIENT", "TRACKING", "ON", *mode), ("GET", key("first")),
+                      ("GET", key("second")), protocol=3) for other in cluster.nodes]
+    client = node.client()
+    undone(client, ("SET", key("first"), 1), ("SET", key("second"), 1))
+    for name in ("second", "first"):
+        kept(client, ("SET", key(name), 1))
+        for cache in caches:
+            assert cache.read() == [b"invalidate", [key(name).encode()]]
+
+
+def test_a_script_that_reads_its_own_write_keeps_the_key_tracked(cluster):
+    owner = cluster.running(2)
+    cache = connect(owner, ("CLIENT", "TRACKING", "ON"), protocol=3)
+    kept(cache, ("SET", key("own"), 1), ("GET", key("own")))
+    assert cache.ask("PING") == b"PONG"
+    owner.ask("SET", key("own"), 2)
+    assert cache.read() == [b"invalidate", [key("own").encode()]]
+
+
+@pytest.mark.parametrize("name", ["present", "absent"])
+def test_watch_notices_only_kept_scripts(node, name):
+    client = connect(node, ("SET", key("present"), 1))
+    for script, result in ((undone, [b"OK"]), (kept, None)):
+        watcher = connect(node, ("WATCH", key(name)))
+        script(client, ("SET", key(name), 2), ("DEL", key(name)))
+        assert watcher.pipeline([("MULTI",), ("SET", key("other"), 1), ("EXEC",)])[-1] == result
+
+
+def test_a_blocked_client_gets_only_a_kept_element(node):
+    waiter = node.client()
+    waiter.send("BLPOP", key("queue"), 0)
+    eventually("it blocks", lambda: node.info("clients")["blocked_clients"] == "1")
+    undone(node.client(), ("RPUSH", key("queue"), "undone"))
+    kept(node.client(), ("RPUSH", key("queue"), "kept"))
+    assert waiter.read() == [key("queue").encode(), b"kept"]
+
+
+def test_the_change_feed_has_only_kept_changes(node):
+    feed = connect(node, ("QUORUM", "CHANGES"))
+    undone(node.client(), ("SET", key("undone"), 1))
+    kept(node.client(), ("SET", key("kept"), 1))
+    while (message := feed.read())[0] != b"change" or message[2][2] is None:
+        assert message[0] != b"gap", message
+    assert message[2][2] == key("kept").encode()
+
+
+@pytest.mark.one_topology(1, "only a single shard has Redis replicas")
+def test_a_redis_replica_gets_only_kept_writes(cluster):
+    client = cluster.client()
+    fill(client)
+    with redis_server("--replicaof", "127.0.0.1", cluster.running().port) as port:
+        replica = Client(port)
+        eventually("it is in sync", lambda: replica.info()["master_link_status"] == "up")
+        subscriber = Client(port)
+        subscriber.ask("SUBSCRIBE", "news")
+        changes = replica.info("persistence")["rdb_changes_since_last_save"]
+        client.ask("MULTI")
+        client.ask("SADD", key("around"), "before")
+        run(client, (*WRITES, ("PUBLISH", "news", "undone"), ("SELECT", 3), ("SET", key("new"), 1),
+                     ("FLUSHALL",)), "while true do end")
+        assert "Its writes were undone" in client.ask("EXEC")[1]
+        client.ask("SADD", key("around"), "after")
+        client.ask("PUBLISH", "news", "kept")
+        assert subscriber.read()[2] == b"kept"
+        info = replica.info()
+        assert int(info["rdb_changes_since_last_save"]) == int(changes) + 2
+        assert replica.ask("SCARD", key("around")) == 2
+        assert replica.ask("DBSIZE") == client.ask("DBSIZE") == 7
+
+
+def test_snapshots_before_and_after_an_undo_restore_the_same_data(new_cluster):
+    node = new_cluster(**CLUSTER).running(2)
+    client = node.client()
+    fill(client)
+    before = dump(client)
+    for _ in range(2):
+        client.ask("SAVE")
+        undone(client, *WRITES)
+    client.ask("SAVE")
+    node.restart()
+    assert eventually("it answers", lambda: dump(node.client())) == before
