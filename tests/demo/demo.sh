@@ -10,6 +10,15 @@ bin=$(cd "${1:?the directory with bin/quorum is missing}" && pwd) || exit 1
 # shellcheck source=tests/lib/nodes.sh
 . "$(dirname "$0")/../lib/nodes.sh"
 
+# The demo must run without Python. It reserves no ports, and takes them from a range of its own.
+find_free_ports() { # count
+    local port=$((32000 + RANDOM % 600))
+    free_ports=()
+    for (( ; ${#free_ports[@]} < $1; port++)); do
+        (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null || free_ports+=("$port")
+    done
+}
+
 nodes=(node-1 node-2 node-3)
 make_cluster "${nodes[@]}"
 

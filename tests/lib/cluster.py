@@ -41,7 +41,7 @@ _reservations: list[socket.socket] = []
 
 
 def free_port() -> int:
-    """Reserves a port until this process ends, by an abstract socket that shell.sh heeds too.
+    """Reserves a port until this process ends, by an abstract socket. Shell tests use this too.
 
     The ports are below the kernel's range for outgoing connections.
     """

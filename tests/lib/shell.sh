@@ -27,7 +27,10 @@ counted() { # seconds, program...
     if [[ $line =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]]; then
         counts=("${BASH_REMATCH[@]:1}")
         # An exit status that says otherwise is believed too, and a program that checks nothing fails.
-        [ "${counts[1]}" -eq 0 ] && { [ $status -ne 0 ] || [ "${counts[0]}" -eq 0 ]; } && counts[1]=1
+        if [ "${counts[1]}" -eq 0 ] && { [ $status -ne 0 ] || [ "${counts[0]}" -eq 0 ]; }; then
+            echo "  FAILED: $2 passed ${counts[0]} checks, with exit status $status"
+            counts[1]=1
+        fi
     else
         echo "$line"
         echo "  FAILED: no counts from $2, exit status $status"
@@ -85,17 +88,13 @@ has() { # pattern, command...
     grep -Eq -- "$1" <<<"$output" || { echo "$output" && return 1; }
 }
 
-# Sets the array free_ports to TCP ports on which nothing listens, and which neither this test nor
-# cluster.py has taken. They are below the kernel's range for outgoing connections.
-taken_ports=' '
+# Sets the array free_ports to free TCP ports, which no other test gets until this one ends. They
+# are below the kernel's range for outgoing connections.
+reserve_ports=$(realpath "$(dirname "${BASH_SOURCE[0]}")")/reserve_ports.py
 find_free_ports() { # count [lowest port] [ports to choose from]
-    local port
-    free_ports=()
-    while [ ${#free_ports[@]} -lt "$1" ]; do
-        port=$((${2:-10000} + RANDOM % ${3:-20000}))
-        [[ $taken_ports == *" $port "* ]] && continue
-        taken_ports+="$port "
-        grep -qs "quorum-test-port-$port" /proc/net/unix && continue
-        (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null || free_ports+=("$port")
-    done
+    local ports lowest=${2:-10000}
+    ports=$(BENCH_PORTS=$lowest-$((lowest + ${3:-20000})) python3 -B "$reserve_ports" $$ "$1") ||
+        give_up "$1 ports cannot be reserved"
+    # shellcheck disable=SC2034 # for the caller
+    read -ra free_ports <<<"$ports"
 }
