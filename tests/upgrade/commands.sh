@@ -14,7 +14,7 @@ nodes=(released present-1 present-2)
 make_cluster lone
 make_cluster "${nodes[@]}"
 start_node lone "$old/quorum"
-start_node released "$old/quorum" "${steady_leader[@]}"
+start_released_first released "$old/quorum" "${steady_leader[@]}"
 start_node present-1 "$new/quorum" "${steady_leader[@]}"
 start_node present-2 "$new/quorum" "${steady_leader[@]}"
 for node in lone "${nodes[@]}"; do must "$node serves" wait_until 20 serves "$node"; done

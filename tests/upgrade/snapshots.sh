@@ -30,7 +30,7 @@ replace_third() { # program, who leads meanwhile
 }
 
 make_cluster "${nodes[@]}"
-start_node released "$old" "${options[@]}"
+start_released_first released "$old" "${options[@]}"
 start_node present "$new" "${options[@]}"
 start_node third "$new" "${options[@]}"
 for node in "${nodes[@]}"; do must "$node serves" wait_until 20 serves "$node"; done

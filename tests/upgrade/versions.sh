@@ -15,6 +15,13 @@ supported_level() { # node
     curl -sf "http://127.0.0.1:${http[$1]}/metrics" | sed -n 's/^quorum_raft_level_known //p'
 }
 
+# Starts the released node of a new cluster, and waits until it listens. The present nodes must start
+# afterwards: without it, they would found the cluster at a level that it does not support.
+start_released_first() { # node, program, option...
+    start_node "$@"
+    must "$1 listens" wait_until 30 prints PONG ask "$1" PING
+}
+
 have_level() { # level, node...
     local node
     for node in "${@:2}"; do prints "$1" info_of "$node" raft_level || return 1; done
