@@ -126,9 +126,10 @@ integration-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/integration
 test-integration: integration-programs   ## kill, pause, restart and add real nodes; TEST="start of a name" PART=1/2 SHARDS=3
 	$(BUILD)/integration $(BUILD)/quorum $(if $(TEST),"$(TEST)")
 # The server with commands that kill it.
+FATAL_WRAPPED := handle_append replica_note_disk replica_note_disk_hangs
 $(BUILD)/quorum-fatal: $(BUILD)/src/server/main.o $(BUILD)/tests/quarantine/fatal_commands.o \
                        $(call archives,$(LAYERS_server))
-	$(call link,-Wl$(comma)--wrap=handle_append $(LDLIBS))
+	$(call link,$(FATAL_WRAPPED:%=-Wl$(comma)--wrap=%) $(LDLIBS))
 quarantine-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/quorum-fatal
 test-quarantine: quarantine-programs     ## test recovery from commands that crash nodes, and QUORUM SKIP
 	pytest-3 --build=$(BUILD) tests/quarantine

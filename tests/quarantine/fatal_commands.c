@@ -4,6 +4,9 @@
  * process, and "APPEND key exhaust" allocates until the process's memory limit ends it. Both change
  * the key first, so a node that ran them and survived would show it. "APPEND path wait" is
  * harmless, but does not return while the file at path exists.
+ *
+ * A node does not count a crash in an entry that its hanging disk has yet to store (quarantine.c).
+ * The tests count crashes exactly, so this program never takes a busy machine's disk for hanging.
  */
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -11,10 +14,14 @@
 
 #include "base/mem.h"
 #include "command/command.h"
+#include "replica/members/health.h"
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
 void __real_handle_append(struct command_context *context);
 void __wrap_handle_append(struct command_context *context);
+void __real_replica_note_disk(struct replica *replica, uint64_t waited_ms, bool is_full);
+void __wrap_replica_note_disk(struct replica *replica, uint64_t waited_ms, bool is_full);
+void __wrap_replica_note_disk_hangs(struct replica *replica, bool hangs);
 
 static void exhaust_memory(void)
 {
@@ -47,5 +54,17 @@ void __wrap_handle_append(struct command_context *context)
     if (slice_is_word(context->arguments[2], "wait")) {
         wait_while_exists(context->arguments[1]);
     }
+}
+
+void __wrap_replica_note_disk(struct replica *replica, uint64_t waited_ms, bool is_full)
+{
+    (void)waited_ms;
+    __real_replica_note_disk(replica, 0, is_full);
+}
+
+void __wrap_replica_note_disk_hangs(struct replica *replica, bool hangs)
+{
+    (void)replica;
+    (void)hangs;
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
