@@ -2,8 +2,9 @@
 # run_all.sh -- every test, stage by stage: what 'make test' and CI run.
 #
 # A stage is a command that ends in a line "N passed, N failed" or "N passed, N failed, N skipped".
-# Its output goes to build/test-logs/, and to the terminal when it fails. Ends in a table of all
-# stages and in one such line for all; exits 0 only if nothing failed and every stage has counted.
+# Its output goes to build/test-logs/; if it fails, its failed checks and its end are printed too.
+# Ends in a table of all stages, the first failed checks, and one such line for all. Exits 0 only if
+# nothing failed and every stage has counted.
 #
 #     tests/run_all.sh [STAGE]...        all stages, or those whose names begin with one of these
 #     tests/run_all.sh --check           the quick stages of 'make check' instead
@@ -23,6 +24,7 @@ passed=0
 failed=0
 skipped=0
 table=''
+failed_stages=()
 
 is_selected() {
     [ ${#selected[@]} -eq 0 ] && return 0
@@ -77,7 +79,11 @@ count_stage() { # name
     read -r good bad skips seconds remark <"$log.counts"
     rm "$log.counts"
     if [ "$bad" -ne 0 ]; then
-        tail -n 100 "$log"
+        failed_stages+=("$1")
+        printf '== failed checks of %s\n' "$1"
+        tests/failures.sh "$log" 60
+        printf '== end of %s\n' "$log"
+        tail -n 40 "$log"
         remark="$remark  $log"
     elif [ "$skips" -ne 0 ]; then
         remark=$(grep -i 'skip' "$log" | grep -v ' passed, ' | tail -n 1)
@@ -173,9 +179,18 @@ check_stages() {
     together
 }
 
+# CI keeps only the end of the output, so the failed stages share ten lines there.
+repeat_failures() {
+    local name count=${#failed_stages[@]}
+    for name in "${failed_stages[@]:0:10}"; do
+        tests/failures.sh "$(log_of "$name")" $((count < 10 ? 10 / count : 1)) | sed "s|^|$name: |"
+    done
+}
+
 # Prints the table and the total. Succeeds if tests ran and none failed.
 summarize() {
     printf '\n%-28s %8s %8s %8s %8s\n%s\n' stage passed failed skipped time "$table"
+    repeat_failures
     if [ "$skipped" -gt 0 ]; then
         echo "$passed passed, $failed failed, $skipped skipped"
     else
@@ -301,6 +316,7 @@ make_beside demo release all demo
 beside format tests/tidy/format.sh
 make_beside tidy release "$root/release/quorum" tidy
 beside "tidy sees subdirectories" tests/tidy/subdirectories.py
+beside "test helpers" tests/tools/test_helpers.sh
 beside version tests/version/run.sh
 together
 lanes=$((lanes - 1))
