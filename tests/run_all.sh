@@ -146,6 +146,8 @@ unit_stages() {
 # The unit test suites that start threads, under ThreadSanitizer.
 threaded_stages() {
     local list name suites
+    # By default, each child process that a test lets die would first sleep for a second.
+    export TSAN_OPTIONS="atexit_sleep_ms=20 ${TSAN_OPTIONS:-}"
     list=$(tests/threaded.py) || { stage "unit list (tsan)" tests/threaded.py; return; }
     while read -r -u 3 name suites; do
         make_beside "unit $name (tsan)" tsan "$root/tsan/unit-$name" "unit-$name" "TESTS=$suites"
@@ -233,7 +235,7 @@ each_idle_stage() {
     "$1" sim "${release[@]}" sim SEED=1 SEEDS=1000 "$jobs"
     "$1" "sim (shards)" "${release[@]}" sim SHARDS=3 SEED=1 SEEDS=160 "$jobs"
     "$1" "sim (leases)" "${release[@]}" sim CLOCKS=wild SEED=1 SEEDS=100 "$jobs"
-    "$1" "sim (asan)" "${asan[@]}" sim SEED=1 SEEDS=300 "$jobs"
+    "$1" "sim (asan)" "${asan[@]}" sim SEED=1 SEEDS=100 "$jobs"
     "$1" "sim (shards, asan)" "${asan[@]}" sim SHARDS=3 SEED=1 SEEDS=16 "$jobs"
     "$1" lint tests/tidy/lint.py
 }

@@ -41,6 +41,9 @@ $(BUILD)/unit-%: $$(call objects,$$(call sources,tests/unit/$$*) $$(wildcard tes
 	$(call link,$(LDLIBS) $(LDLIBS_$*) -lcunit)
 # Most unit tests take longer to compile than to run.
 $(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter asan tsan,$(MODE)),-O0)
+# These layers start no threads, and the suites for ThreadSanitizer spend little time in them.
+$(foreach layer,script command replica client net,$(BUILD)/src/$(layer)/%.o): \
+    CFLAGS += $(if $(filter tsan,$(MODE)),-O0)
 unit: $(UNIT_DIRS:%=unit-%)              ## run all unit tests
 unit-%: $(BUILD)/unit-%                  ## run the unit tests of src/DIR; TESTS="SUITE SUITE.NAME" selects some
 	$< $(TESTS)

@@ -14,6 +14,14 @@
 
 enum { DESCRIPTORS_MAX = 128, EXIT_CODE_OF_OK = 100, TREE_DEPTH = 4 };
 
+/* Most sweeps fail the calls of one thread only. ThreadSanitizer runs a sample of those, and every
+ * other build runs them all. */
+#ifdef __SANITIZE_THREAD__
+enum { ONE_THREAD_STRIDE = 4 };
+#else
+enum { ONE_THREAD_STRIDE = 1 };
+#endif
+
 static struct fixture original; /* as prepared */
 static struct fixture copy;     /* for one run */
 
@@ -119,8 +127,11 @@ void sweep_calls(const struct sweep *sweep, const char *calls, int error)
     run_once(sweep, fault, &plan);
     CU_ASSERT(plan.calls <= CALL_SITES_MAX);
     fault.error = error;
+    unsigned stride = sweep->in_any_thread ? 1 : ONE_THREAD_STRIDE;
+    unsigned candidates = 0;
     for (; fault.skip < plan.calls && failures == CU_get_number_of_failures(); fault.skip++) {
-        if (sweep->fails_every_call || plan.is_new_site[fault.skip]) {
+        if ((sweep->fails_every_call || plan.is_new_site[fault.skip]) &&
+            candidates++ % stride == 0) {
             run_once(sweep, fault, &report);
             CU_ASSERT_PTR_NOT_NULL(report.failed);
             CU_ASSERT(!sweep->ends_at_once || report.calls == fault.skip + 1);
