@@ -41,6 +41,9 @@ $(BUILD)/unit-%: $$(call objects,$$(call sources,tests/unit/$$*) $$(wildcard tes
 	$(call link,$(LDLIBS) $(LDLIBS_$*) -lcunit)
 # Most unit tests take longer to compile than to run.
 $(BUILD)/tests/unit/%.o: CFLAGS += $(if $(filter asan tsan,$(MODE)),-O0)
+# These layers start no threads, and the suites for ThreadSanitizer spend little time in them.
+$(foreach layer,script command replica client net,$(BUILD)/src/$(layer)/%.o): \
+    CFLAGS += $(if $(filter tsan,$(MODE)),-O0)
 unit: $(UNIT_DIRS:%=unit-%)              ## run all unit tests
 unit-%: $(BUILD)/unit-%                  ## run the unit tests of src/DIR; TESTS="SUITE SUITE.NAME" selects some
 	$< $(TESTS)
@@ -126,9 +129,10 @@ integration-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/integration
 test-integration: integration-programs   ## kill, pause, restart and add real nodes; TEST="start of a name" PART=1/2 SHARDS=3
 	$(BUILD)/integration $(BUILD)/quorum $(if $(TEST),"$(TEST)")
 # The server with commands that kill it.
+FATAL_WRAPPED := handle_append replica_note_disk replica_note_disk_hangs
 $(BUILD)/quorum-fatal: $(BUILD)/src/server/main.o $(BUILD)/tests/quarantine/fatal_commands.o \
                        $(call archives,$(LAYERS_server))
-	$(call link,-Wl$(comma)--wrap=handle_append $(LDLIBS))
+	$(call link,$(FATAL_WRAPPED:%=-Wl$(comma)--wrap=%) $(LDLIBS))
 quarantine-programs: $(BUILD)/quorum $(BUILD)/quorumctl $(BUILD)/quorum-fatal
 test-quarantine: quarantine-programs     ## test recovery from commands that crash nodes, and QUORUM SKIP
 	pytest-3 --build=$(BUILD) tests/quarantine
