@@ -85,6 +85,12 @@ struct forward_figures {
     uint64_t queued;    /* tries whose locks queued */
     uint64_t redirections;
     uint64_t timeouts;
+    /* Scripts, transactions and SORTs that were undone on their shard, and taken over here. */
+    uint64_t escapes;
+    uint64_t script_restarts; /* tries of such a command that gave up their locks and began again */
+    uint64_t script_rounds;   /* of further locks and trials */
+    uint64_t shard_locks;     /* tries that locked at least one whole shard */
+    uint64_t cluster_locks;   /* tries that locked every shard whole */
 };
 
 /* Of a node. */

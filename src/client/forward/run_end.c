@@ -48,7 +48,8 @@ static void end_item(const struct run *run, size_t at, enum request_state state,
         item->index = run_shown_index(run, answer);
     } else if (at == 0 && forwarding->tries.since_us != 0) { /* the slow log shows the waiting */
         item->took_us = executor_clock_us(run->session->executor) - forwarding->tries.since_us;
-        item->spread = (struct slow_spread){run->shares_count, forwarding->tries.count};
+        item->spread =
+            (struct slow_spread){.shards = run->shares_count, .tries = forwarding->tries.count};
     }
 }
 

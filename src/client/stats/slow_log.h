@@ -38,6 +38,8 @@ void slow_log_note(const struct session *session, const struct command *command,
 struct slow_spread {
     uint32_t shards;
     uint32_t tries;
+    uint32_t restarts;  /* tries that gave up their locks and began again */
+    bool locks_cluster; /* a try locked every shard whole */
 };
 
 /* The same. Unless spread is zero, the command involved several shards or took locks. It is then
