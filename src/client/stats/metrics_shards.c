@@ -100,6 +100,30 @@ static void write_transactions(struct metric_text *text, const struct shard_figu
                       (int64_t)figures->calls.oldest_lock_ms, METRIC_MILLI);
 }
 
+static void write_scripts(struct metric_text *text, const struct forward_figures *figures)
+{
+    metric_text_counter(text, "quorum_shard_escapes_total",
+                        "Scripts, transactions and SORTs that were undone on the shard where they "
+                        "began, and that this node took over for its clients.",
+                        figures->escapes, METRIC_WHOLE);
+    metric_text_counter(text, "quorum_shard_script_restarts_total",
+                        "Tries of scripts, transactions and SORTs across shards that gave up their "
+                        "locks and began again.",
+                        figures->script_restarts, METRIC_WHOLE);
+    metric_text_counter(text, "quorum_shard_script_rounds_total",
+                        "Rounds in which scripts, transactions and SORTs across shards locked "
+                        "further keys or tried commands on them.",
+                        figures->script_rounds, METRIC_WHOLE);
+    metric_text_counter(
+        text, "quorum_shard_whole_shard_locks_total",
+        "Tries of this node's clients' commands that locked all keys of at least one shard.",
+        figures->shard_locks, METRIC_WHOLE);
+    metric_text_counter(
+        text, "quorum_shard_whole_cluster_locks_total",
+        "Tries of this node's clients' commands that locked all keys of every shard.",
+        figures->cluster_locks, METRIC_WHOLE);
+}
+
 void metrics_write_shards(struct metrics *metrics)
 {
     struct metric_text *text = &metrics->text;
@@ -124,6 +148,7 @@ void metrics_write_shards(struct metrics *metrics)
     write_other_shards(text, &figures);
     write_moves(metrics, &figures);
     write_transactions(text, &figures);
+    write_scripts(text, &figures.forwarded);
     metric_text_counter(text, "quorum_shard_redirects_total", "MOVED and WRONGSHARD replies.",
                         shard_figures_redirects(metrics->executor), METRIC_WHOLE);
 }

@@ -129,6 +129,15 @@ static void write_transactions(const struct shard_figures *figures, struct buf *
     buf_append_format(out, "shard_oldest_lock_ms:%llu\r\n", (u64)figures->calls.oldest_lock_ms);
 }
 
+static void write_scripts(const struct forward_figures *figures, struct buf *out)
+{
+    buf_append_format(out, "shard_escapes:%llu\r\n", (u64)figures->escapes);
+    buf_append_format(out, "shard_script_restarts:%llu\r\n", (u64)figures->script_restarts);
+    buf_append_format(out, "shard_script_rounds:%llu\r\n", (u64)figures->script_rounds);
+    buf_append_format(out, "shard_whole_shard_locks:%llu\r\n", (u64)figures->shard_locks);
+    buf_append_format(out, "shard_whole_cluster_locks:%llu\r\n", (u64)figures->cluster_locks);
+}
+
 void shard_figures_write_info(const struct executor *executor, struct buf *out)
 {
     const struct replica *replica = executor->replica;
@@ -150,6 +159,7 @@ void shard_figures_write_info(const struct executor *executor, struct buf *out)
     write_shards(&figures, out);
     write_moves(replica, &figures, out);
     write_transactions(&figures, out);
+    write_scripts(&figures.forwarded, out);
     buf_append_format(out, "shard_redirects:%llu\r\nshard_token_offset:%llu\r\n",
                       (u64)shard_figures_redirects(executor), (u64)shards_token(replica, 0));
 }

@@ -128,12 +128,17 @@ void slow_log_note_spread(const struct session *session, const struct command_co
     if (spread.shards == 0) {
         note(session->executor, session, run->command, run->arguments, arguments_count);
     } else if (is_slow(session->executor)) {
-        char text[64];
+        struct buf text = {0};
         struct slow_entry *entry =
             add_entry(session->executor, session, run->command, run->arguments, arguments_count);
-        (void)snprintf(text, sizeof(text), "(shards: %u, tries: %u)", spread.shards, spread.tries);
-        reply_bulk_string(&(struct reply){.out = &entry->arguments}, text);
+        buf_append_format(&text, "(shards: %u, tries: %u", spread.shards, spread.tries);
+        if (spread.restarts > 0) {
+            buf_append_format(&text, ", restarts: %u", spread.restarts);
+        }
+        buf_append_format(&text, "%s)", spread.locks_cluster ? ", locks: cluster" : "");
+        reply_bulk(&(struct reply){.out = &entry->arguments}, buf_slice(&text));
         entry->arguments_count++;
+        buf_deinit(&text);
     }
 }
 

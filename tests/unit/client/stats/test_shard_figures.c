@@ -3,7 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/executor.h"
+#include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/stats/metrics.h"
 #include "lib/set_option.h"
 #include "lib/unit.h"
@@ -60,6 +61,28 @@ UNIT_TEST(shard_figures, a_move_is_shown_while_it_runs_and_counted_when_it_ends)
     shard_lab_expect(0, "SET a 2", "-MOVED");
     EXPECT_LINE(info(0), "shard_redirects:2\r");
     EXPECT_LINE(metrics(0), "quorum_shard_redirects_total 2\n");
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_figures, each_counter_of_scripts_has_its_field_and_metric)
+{
+    shard_lab_open(2, 1);
+    executor_of(shard_lab_leader(0)->replica)->forwarder->figures =
+        (struct forward_figures){.escapes = 1,
+                                 .script_restarts = 2,
+                                 .script_rounds = 3,
+                                 .shard_locks = 4,
+                                 .cluster_locks = 5};
+    EXPECT_LINE(info(0), "shard_escapes:1\r");
+    EXPECT_LINE(metrics(0), "quorum_shard_escapes_total 1\n");
+    EXPECT_LINE(info(0), "shard_script_restarts:2\r");
+    EXPECT_LINE(metrics(0), "quorum_shard_script_restarts_total 2\n");
+    EXPECT_LINE(info(0), "shard_script_rounds:3\r");
+    EXPECT_LINE(metrics(0), "quorum_shard_script_rounds_total 3\n");
+    EXPECT_LINE(info(0), "shard_whole_shard_locks:4\r");
+    EXPECT_LINE(metrics(0), "quorum_shard_whole_shard_locks_total 4\n");
+    EXPECT_LINE(info(0), "shard_whole_cluster_locks:5\r");
+    EXPECT_LINE(metrics(0), "quorum_shard_whole_cluster_locks_total 5\n");
     shard_lab_close();
 }
 

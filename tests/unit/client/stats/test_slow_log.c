@@ -2,6 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/executor_internal.h"
+#include "client/stats/slow_log.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
 #include "sim/lab_client.h"
@@ -118,5 +120,26 @@ UNIT_TEST(client_slow_log, cuts_arguments_and_hides_passwords)
     CU_ASSERT_PTR_NOT_NULL(strstr(heard, "k30"));
     CU_ASSERT_PTR_NOT_NULL(strstr(heard, "... (11 more arguments)"));
     CU_ASSERT_PTR_NULL(strstr(heard, "k31"));
+    close_one();
+}
+
+UNIT_TEST(client_slow_log, shows_restarts_and_a_lock_of_the_cluster_only_if_there_were_any)
+{
+    static const struct {
+        struct slow_spread spread;
+        const char *shown;
+    } cases[] = {
+        {{2, 1, 0, false}, "\n(shards: 2, tries: 1)\r"},
+        {{2, 3, 2, false}, "\n(shards: 2, tries: 3, restarts: 2)\r"},
+        {{3, 1, 0, true}, "\n(shards: 3, tries: 1, locks: cluster)\r"},
+        {{3, 5, 4, true}, "\n(shards: 3, tries: 5, restarts: 4, locks: cluster)\r"},
+    };
+    set_slow_log(open_one()->replica, 0, 3);
+    const struct command_context run = {.command = command_by_id(COMMAND_EXEC),
+                                        .arguments = &SLICE_LITERAL("exec")};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        slow_log_note_spread(client.session, &run, 1, cases[i].spread);
+        CU_ASSERT_PTR_NOT_NULL(strstr(ask("SLOWLOG GET 1"), cases[i].shown));
+    }
     close_one();
 }
