@@ -48,6 +48,7 @@ struct executor {
     struct questions *questions;
     struct export *export;
     struct script_renewals *renewals;
+    struct script_spans *spans;
     struct trace_writer *trace;
     struct slow_log *slow_log;
     struct acl_log *acl_log;

@@ -153,6 +153,9 @@ node_command node_quorum_retry, node_quorum_skip;
 /* node_changes.c */
 node_command node_quorum_changes;
 
+/* script_spans.c */
+node_command node_quorum_spanning_scripts;
+
 /* node_shards.c */
 node_command node_quorum_cancel_move, node_quorum_move_slots, node_quorum_rebalance_lock,
     node_quorum_admit_shard, node_quorum_remove_shard, node_quorum_shards;

@@ -5,6 +5,7 @@
 #include "client/catch_up.h"
 #include "client/executor_internal.h"
 #include "client/node_commands.h"
+#include "client/scripting/script_spans.h"
 #include "client/stats/client_stats.h"
 #include "command/admin/cluster_options.h"
 #include "replica/figures.h"
@@ -91,6 +92,7 @@ enum execute_result node_config_resetstat(struct session *session, const struct 
     executor->stats->evicted_clients = 0;
     executor->stats->memory_peak_bytes = 0;
     latency_reset_turns(executor);
+    script_spans_clear(executor->spans);
     slab_reset_counts();
     const struct replica_host *host = node_host(session);
     host->config_resetstat(host->context);

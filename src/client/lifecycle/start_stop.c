@@ -26,6 +26,7 @@
 #include "client/request/readers.h"
 #include "client/scripting/remote_scripts.h"
 #include "client/scripting/script_renewals.h"
+#include "client/scripting/script_spans.h"
 #include "client/scripting/trace.h"
 #include "client/shard/questions.h"
 #include "client/shard/script_sharing.h"
@@ -63,6 +64,7 @@ struct whole_executor {
     struct questions questions;
     struct export export;
     struct script_renewals renewals;
+    struct script_spans spans;
     struct trace_writer trace;
     struct slow_log slow_log;
     struct acl_log acl_log;
@@ -94,6 +96,7 @@ static struct executor *allocate(void)
     executor->questions = &whole->questions;
     executor->export = &whole->export;
     executor->renewals = &whole->renewals;
+    executor->spans = &whole->spans;
     executor->trace = &whole->trace;
     executor->slow_log = &whole->slow_log;
     executor->acl_log = &whole->acl_log;
@@ -139,6 +142,7 @@ static void deinit(struct executor *executor)
     remote_scripts_deinit(executor->remote_scripts);
     questions_deinit(executor->questions);
     export_deinit(executor->export);
+    script_spans_clear(executor->spans);
     trace_deinit(executor->trace);
     slow_log_deinit(executor->slow_log);
     acl_log_deinit(executor->acl_log);

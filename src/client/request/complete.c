@@ -6,6 +6,7 @@
 #include "client/numbering.h"
 #include "client/request/request.h"
 #include "client/scripting/script_calls.h"
+#include "client/scripting/script_spans.h"
 #include "client/stats/client_stats.h"
 #include "client/stats/monitor.h"
 #include "client/transaction.h"
@@ -30,6 +31,9 @@ static void report_run(struct session *session, const struct completion *done)
     const struct command_context *run = done->run;
     if (done->transport == TRANSPORT_CALLS) {
         script_calls_replay(session, run, done->trace, done->index);
+    }
+    if (done->state == REQUEST_RAN && command_runs_script(run->command)) {
+        script_spans_count(executor, run, request_reply(done), done->trace);
     }
     executor_count_run(executor, run, done->reply_start, done->took_us);
     if (!list_is_empty(&executor->monitors)) { /* an EXEC may have selected another database */

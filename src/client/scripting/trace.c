@@ -114,6 +114,16 @@ static size_t size_of_arguments(const struct command_context *call)
     return bytes;
 }
 
+bool trace_is_written(const struct executor *executor)
+{
+    return executor->trace->out != NULL;
+}
+
+void trace_add_arguments(struct executor *executor)
+{
+    executor->trace->wants_arguments = true;
+}
+
 bool trace_call(struct executor *executor, const struct command_context *call, bool has_run,
                 uint64_t took_us)
 {
@@ -242,6 +252,12 @@ bool trace_take(struct buf *records, struct command_context *run, struct trace *
         }
     }
     return false;
+}
+
+bool trace_begins_with_arguments(const struct trace *trace)
+{
+    struct bytes_reader reader = trace->calls;
+    return bytes_left(&reader) > 0 && (bytes_get_varint(&reader) & TRACED_HAS_ARGUMENTS) != 0;
 }
 
 bool trace_next(struct executor *executor, struct trace *trace, struct traced_call *out)

@@ -37,6 +37,12 @@ bool trace_wants_arguments(const struct executor *executor);
 /* A script begins, whose record goes to out. NULL: it gets none. */
 void trace_begin(struct executor *executor, struct buf *out, bool wants_arguments);
 
+/* Whether the script that runs gets a record. */
+bool trace_is_written(const struct executor *executor);
+
+/* That record gets the arguments of the script's calls from now on. */
+void trace_add_arguments(struct executor *executor);
+
 /* The script has called a command, which has run or was refused. False: it gets no record. */
 bool trace_call(struct executor *executor, const struct command_context *call, bool has_run,
                 uint64_t took_us);
@@ -73,6 +79,9 @@ struct traced_call {
     uint64_t took_us;
     struct slice error; /* the beginning of an error reply, or nothing */
 };
+
+/* Whether there is a next call, and it has its arguments. */
+bool trace_begins_with_arguments(const struct trace *trace);
 
 /* The arguments are valid until the next call. */
 bool trace_next(struct executor *executor, struct trace *trace, struct traced_call *out);

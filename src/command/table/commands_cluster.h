@@ -301,6 +301,11 @@ SUBCOMMAND(QUORUM_SKIP, "quorum", "skip", NODE, ON_NODE(node_quorum_skip), -3, 0
         .since = "7.0.15", .group = "cluster", .complexity = "O(N), N being the members.",
         .syntax = "index:integer [FORCE]",
         .summary = "Makes the quarantined command of a log entry fail on every node.")
+SUBCOMMAND(QUORUM_SPANNING_SCRIPTS, "quorum", "spanning-scripts", NODE,
+        ON_NODE(node_quorum_spanning_scripts), 2, 0, 0, 0, ADMIN | NOSCRIPT | ANYTIME,
+        .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
+        .tips = "nondeterministic_output",
+        .summary = "Lists the scripts and functions of this node's clients whose keys span slots.")
 SUBCOMMAND(QUORUM_TRANSFER, "quorum", "transfer", NODE, ON_NODE(node_quorum_transfer), -2, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
