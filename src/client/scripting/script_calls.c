@@ -7,6 +7,7 @@
 #include "client/pubsub/fanout.h"
 #include "client/pubsub/tracking.h"
 #include "client/replication/export.h"
+#include "client/scripting/script_spans.h"
 #include "client/scripting/trace.h"
 #include "client/shard/routing.h"
 #include "client/stats/client_stats.h"
@@ -77,6 +78,7 @@ static void note(const struct command_context *call, enum command_moment moment)
     struct executor *executor = call->executor;
     switch (moment) {
     case COMMAND_BEGINS:
+        script_spans_note_call(executor, call);
         executor->call_begin_us = replica_looked_us(executor->replica);
         return;
     case COMMAND_ENDED:
@@ -118,6 +120,7 @@ void script_calls_listen(struct executor *executor, struct command_context *cont
         return;
     }
     executor->call_end_steps = 0;
+    script_spans_begin(executor->spans, context);
     context->executor = executor;
     context->note_inner = note;
     context->ask_node = ask_node;
