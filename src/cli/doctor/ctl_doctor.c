@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "cli/cluster/ctl_shard_verdict.h"
+#include "cli/cluster/ctl_spanning.h"
 #include "cli/cluster/ctl_verdict.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
@@ -56,9 +57,12 @@ static void examine_all(const struct ctl_target *asked, const struct ctl_survey 
         doctor_examine_shards(&shards, examine_cluster, out);
     } else {
         struct doctor_access access = {0};
+        struct ctl_spanning spanning = {0};
         examine_cluster(survey, out);
         doctor_access_ask(&access, survey, "");
         doctor_access_finish(&access, out);
+        ctl_spanning_ask(&spanning, survey);
+        ctl_spanning_finish(&spanning, out);
     }
     ctl_shard_verdict(&shards, out);
     ctl_shards_release(&shards);
@@ -111,6 +115,8 @@ const struct ctl_command ctl_command_doctor = {
             "certificates, unprotected ports, and nodes with weaker access options than\n"
             "others. If a node runs on this machine, doctor also checks the open file limit\n"
             "and the kernel's memory settings. See docs/monitoring.md.\n\n"
+            "Hints name the scripts and functions whose keys span hash slots, and suggest a\n"
+            "hash tag. Such scripts become slower once their keys are in different shards.\n\n"
             "In a sharded cluster, doctor checks every shard. It also looks for shards\n"
             "without slots, uneven slots or data, moves that stand still, and nodes whose\n"
             "version or cluster-enabled differs.\n\n"

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "cli/cluster/ctl_shard_verdict.h"
+#include "cli/cluster/ctl_spanning.h"
 #include "cli/doctor/doctor_access.h"
 
 enum { WATCH_LOOKS = 12, WATCH_PAUSE_US = 250000, TEXT_BYTES = 128 };
@@ -105,11 +106,13 @@ void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *exam
                            struct ctl_findings *out)
 {
     struct comparisons comparisons = {.version.nodes = {""}};
+    struct ctl_spanning spanning = {0};
     struct ctl_survey *survey = mem_alloc(sizeof(*survey));
     for (uint32_t i = 0; i < shards->count; i++) {
         char error[CTL_ERROR_BYTES];
         if (ctl_survey_take_shard(shards, &shards->shards[i], survey, error)) {
             examine_shard(shards->shards[i].number, survey, examine, &comparisons, out);
+            ctl_spanning_ask(&spanning, survey);
         } else {
             ctl_findings_add(out, CTL_PROBLEM, "%s", error);
             ctl_findings_remedy(out,
@@ -126,5 +129,6 @@ void doctor_examine_shards(const struct ctl_shards *shards, doctor_examine *exam
         "use one value on all nodes; plain-port serves ordinary clients beside cluster clients",
         out);
     doctor_access_finish(&comparisons.access, out);
+    ctl_spanning_finish(&spanning, out);
     watch_moves(shards, out);
 }

@@ -242,6 +242,9 @@ static enum ctl_exit run_job(struct job *job)
         bool only_shows = ctl_options_has(job->options, CTL_OPTION_DRY_RUN) ||
                           job->link.view.standing == CTL_STANDING_ALONE;
         status = only_shows ? show_plan(job) : move_slots(job);
+        if (ctl_options_has(job->options, CTL_OPTION_DRY_RUN)) {
+            shard_review_print_scripts(&job->link.view);
+        }
     }
     shard_link_close(&job->link);
     shard_plan_release(&job->plan);
@@ -332,7 +335,8 @@ static const char exits[] = "0 success, or nothing to do; 1 refused, failed or i
                             "the message explains; 2 invalid command line.";
 
 #define HELP_OF_MOVES                                                                              \
-    "  --dry-run            print and check the plan, but move nothing\n"                          \
+    "  --dry-run            print and check the plan, but move nothing. Also name\n"               \
+    "                       the scripts whose keys span slots\n"                                   \
     "  --ignore-memory      start even if a target seems to lack memory. The\n"                    \
     "                       estimate assumes that all slots of a shard hold equally\n"             \
     "                       much. A target still refuses keys that do not fit\n"                   \

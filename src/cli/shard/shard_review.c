@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "cli/cluster/ctl_spanning.h"
 #include "cli/cluster/ctl_survey.h"
 #include "cli/ctl_reply.h"
 #include "cli/ctl_table.h"
@@ -58,6 +59,31 @@ void shard_review_print(const struct ctl_shards *shards, const struct shard_plan
     (void)fflush(stdout);
     buf_deinit(&out);
     ctl_table_destroy(table);
+}
+
+void shard_review_print_scripts(const struct ctl_shards *shards)
+{
+    struct ctl_spanning spanning = {0};
+    struct ctl_survey *survey = mem_alloc(sizeof(*survey));
+    for (uint32_t i = 0; i < shards->count; i++) {
+        char error[CTL_ERROR_BYTES];
+        if (ctl_survey_take_shard(shards, &shards->shards[i], survey, error)) {
+            ctl_spanning_ask(&spanning, survey);
+        }
+        ctl_survey_release(survey);
+    }
+    mem_free(survey);
+    struct ctl_findings findings = {0};
+    struct buf out = {0};
+    ctl_spanning_finish(&spanning, &findings);
+    for (int i = 0; i < findings.count; i++) {
+        buf_append_format(&out, "%s: ", ctl_grade_names[findings.items[i].grade]);
+        ctl_finding_write(&findings.items[i], &out);
+        buf_append_byte(&out, '\n');
+    }
+    ctl_text_flush(&out);
+    buf_deinit(&out);
+    ctl_findings_clear(&findings);
 }
 
 bool shard_review_online(const struct ctl_shards *shards, const struct shard_plan *plan)

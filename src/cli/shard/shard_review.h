@@ -7,6 +7,9 @@
 /* Prints the moves, and how many slots each shard will have. */
 void shard_review_print(const struct ctl_shards *shards, const struct shard_plan *plan);
 
+/* Prints the scripts whose keys span slots, if there are any. It connects to all nodes. */
+void shard_review_print_scripts(const struct ctl_shards *shards);
+
 /* These return false after printing cause and remedy. */
 bool shard_review_online(const struct ctl_shards *shards, const struct shard_plan *plan);
 bool shard_review_memory(const struct ctl_shards *shards, const struct shard_plan *plan);

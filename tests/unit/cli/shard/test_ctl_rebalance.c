@@ -33,6 +33,25 @@ UNIT_TEST(ctl_rebalance, a_dry_run_prints_the_plan_and_changes_nothing)
     fake_close();
 }
 
+UNIT_TEST(ctl_rebalance, a_dry_run_names_scripts_and_passes_over_older_nodes)
+{
+    open_nearly_even();
+    fake.nodes[0].replies[0] = (struct canned_reply){
+        "QUORUM SPANNING-SCRIPTS", "-ERR unknown subcommand 'SPANNING-SCRIPTS'\r\n"};
+    fake_run("rebalance --dry-run", CTL_OK, "Plan...nothing was moved.\n", "");
+    fake.nodes[2].replies[0] = (struct canned_reply){
+        "QUORUM SPANNING-SCRIPTS",
+        "*2\r\n:1\r\n*12\r\n$4\r\nkind\r\n$8\r\nfunction\r\n$4\r\nname\r\n$1\r\nf\r\n"
+        "$5\r\ncalls\r\n:9\r\n$8\r\nexamined\r\n:5\r\n$8\r\nspanning\r\n:2\r\n"
+        "$4\r\nkeys\r\n*2\r\n$3\r\nq:a\r\n$3\r\nq:b\r\n"};
+    fake_run("rebalance --dry-run", CTL_OK,
+             "Plan...moved.\nhint: 1 script uses ...\nhint: function f ...in 2 of 5 examined calls "
+             "(9 in all)...as in \"{q}:a\"\n",
+             "");
+    fake_run("rebalance", CTL_OK, "Plan...evenly.\n", "");
+    fake_close();
+}
+
 UNIT_TEST(ctl_rebalance, moves_once_and_then_has_nothing_to_do)
 {
     open_nearly_even();
