@@ -105,3 +105,16 @@ def test_the_debugger_has_copies_of_the_keys_of_all_shards(cluster):
     author.ask("continue")
     assert author.read() == [b"own", 2**21 + 1, 1, 1]
     assert [admin.ask("STRLEN", key) for key in (own, large, absent)] == [3, 2**21, 0]
+
+
+def test_a_script_and_its_calls_have_their_own_durations(cluster):
+    """Compares the node's durations with each other, so that the machine's speed does not matter."""
+    client = cluster.client()
+    keys = [cluster.key_in(1, "timed"), cluster.key_in(2, "timed")]
+    client.ask("CONFIG", "SET", "slowlog-log-slower-than", 0)
+    client.ask("CONFIG", "RESETSTAT")
+    client.ask("EVAL", "redis.call('incr', KEYS[1]) return redis.call('decr', KEYS[2])", 2, *keys)
+    slow = {entry[3][0]: entry[2] for entry in client.ask("SLOWLOG", "GET", 3)}
+    client.ask("CONFIG", "SET", "slowlog-log-slower-than", 10000)
+    assert f",usec={slow[b'EVAL']}," in client.info("commandstats")["cmdstat_eval"]
+    assert max(slow[b"incr"], slow[b"decr"]) <= slow[b"EVAL"]

@@ -31,6 +31,7 @@ static void report_run(struct session *session, const struct completion *done)
     const struct command_context *run = done->run;
     if (done->transport == TRANSPORT_CALLS) {
         script_calls_replay(session, run, done->trace, done->index);
+        executor->last_us = done->took_us; /* a script's calls have set it to their own times */
     }
     if (done->state == REQUEST_RAN && command_runs_script(run->command)) {
         script_spans_count(executor, run, request_reply(done), done->trace);

@@ -79,7 +79,10 @@ static void note(const struct command_context *call, enum command_moment moment)
     switch (moment) {
     case COMMAND_BEGINS:
         script_spans_note_call(executor, call);
-        executor->call_begin_us = replica_looked_us(executor->replica);
+        /* A script on lent values never pauses, so the replica does not read the clock for it. */
+        executor->call_begin_us = call->keyspace == replica_keyspace(executor->replica)
+                                      ? replica_looked_us(executor->replica)
+                                      : executor_clock_us(executor);
         return;
     case COMMAND_ENDED:
     case COMMAND_REFUSED:
