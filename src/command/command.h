@@ -121,7 +121,8 @@ struct command_context {
     /* Answers a script's call of INFO or another command that the executor implements; NULL: the
      * script cannot call them. */
     void (*ask_node)(struct command_context *inner);
-    /* Takes the place of command_run for a script's data commands; NULL: nothing does. */
+    /* Takes the place of command_run for a script's data commands, and its owner undoes them after
+     * was_undone. NULL: nothing does. */
     void (*run_inner)(struct command_context *inner);
     void *executor;
     const void *client; /* whose command it is; NULL: of no client of this node */

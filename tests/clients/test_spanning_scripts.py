@@ -114,7 +114,6 @@ def test_functions_are_listed_by_name(node):
     assert (row["kind"], row["text"], counts(row)) == ("function", code.replace("\n", " "), (2, 2, 2))
 
 
-@pytest.mark.fails_on_shards("a script cannot use the keys of all shards")
 def test_commands_on_all_keys_span_slots_unless_their_pattern_has_a_tag(cluster, node):
     client = node.client()
     for words in [("keys", "{q}:*"), ("scan", 0, "count", 5, "match", "{q}:*")]:
@@ -127,7 +126,6 @@ def test_commands_on_all_keys_span_slots_unless_their_pattern_has_a_tag(cluster,
         assert advice in cluster.control("rebalance", "--dry-run").stdout
 
 
-@pytest.mark.fails_on_shards("SORT cannot follow patterns into other shards")
 def test_sort_patterns_count_as_keys(node):
     node.client().ask("EVAL", CALL_ARGUMENTS, 1, "ids", "sort", "ids", "by", "weight:*")
     assert examples(node) == [b"ids", b"weight:*"]

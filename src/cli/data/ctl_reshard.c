@@ -73,9 +73,10 @@ static enum result malformed(const struct resharding *resharding, const char *wh
  * that never commits. */
 static bool is_of_call(struct slice key)
 {
-    return key.size == CALL_ROW_KEY_BYTES &&
-           (key.bytes[0] == CALL_ROW_LOCK || key.bytes[0] == CALL_ROW_DECISION ||
-            key.bytes[0] == CALL_ROW_ORIGIN);
+    return (key.size == CALL_HIDDEN_KEY_BYTES && key.bytes[0] == CALL_ROW_HIDDEN) ||
+           (key.size == CALL_ROW_KEY_BYTES &&
+            (key.bytes[0] == CALL_ROW_LOCK || key.bytes[0] == CALL_ROW_DECISION ||
+             key.bytes[0] == CALL_ROW_ORIGIN));
 }
 
 /* These rows describe the old shard: its slots, the catalog, an unfinished import, the keys that

@@ -13,8 +13,11 @@
  *     run_merge.c        makes one reply from the replies to such pieces
  *     run_compute.c      commands whose shares follow from a look at locked keys
  *     run_lend.c         commands that run here, on the values that the shards lend
+ *     run_step.c         the rounds in which those get further keys, trials and pieces
+ *     run_escape.c       scripts that have to leave their shard
  *     run_define.c       changes that all shards must have before they are answered
- *     run_drive.c        the calls of a run
+ *     run_drive.c        the phases of a run
+ *     run_calls.c        its calls
  *     run_fetch.c        large replies, which come in pieces
  */
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_H
@@ -47,6 +50,12 @@ struct forward_tries {
     bool is_alone;         /* a shard has refused a run, perhaps for another command's sake */
     bool has_tried_first;  /* a pop from several keys has found the first one empty */
     uint32_t pop_position; /* of the key whose shard is the home of a blocking pop */
+    /* Of a lent command. What they have shown of its keys is in forwarding.reach. */
+    bool has_reach;
+    bool needs_locks; /* although it only reads */
+    bool locks_all;
+    bool may_replace;
+    uint32_t restarts;
 };
 
 /* Of a session. */
@@ -69,6 +78,8 @@ struct forwarding {
     uint64_t *write_indexes; /* for WAIT: the entry of its last write in each shard; NULL: none */
     struct run *run;
     struct forward_tries tries;
+    struct buf reach;     /* struct call_key, valid with tries.has_reach */
+    struct buf slots;     /* the claims of the slots that it needs whole, likewise */
     uint64_t progress_ms; /* when a command last succeeded */
     uint64_t written_ms;  /* when a write was last answered */
     uint64_t wake_ms;
@@ -93,6 +104,14 @@ struct forward_figures {
     uint64_t cluster_locks;   /* tries that locked every shard whole */
 };
 
+enum { FORWARD_ESCAPERS = 256 };
+
+/* A script that has escaped from its shard. */
+struct escaper {
+    uint64_t hash;
+    uint32_t escapes; /* since it last needed only one shard */
+};
+
 /* Of a node. */
 struct forwarder {
     struct list sessions;
@@ -101,6 +120,7 @@ struct forwarder {
     struct list spare_runs;
     uint32_t spare_runs_count;
     struct forward_figures figures;
+    struct escaper escapers[FORWARD_ESCAPERS];
     struct command_arguments arguments; /* of an item */
     struct command_arguments parts;     /* of its transaction */
     struct buf words;                   /* struct slice, of a piece that is put together */

@@ -6,8 +6,8 @@
 #include "client/forward/forward.h"
 #include "client/request/request.h"
 #include "client/stats/slow_log.h"
-#include "command/stream/stream_read.h"
 #include "replica/call/calls.h"
+#include "replica/lend/lend.h"
 #include "replica/shard/shards.h"
 
 enum { RUN_SPREAD_COMMANDS_MAX = 32, FORWARD_KEEP_BYTES = 16 * 1024 };
@@ -25,6 +25,7 @@ struct forward_item {
     bool is_own;         /* forward_push_own */
     bool is_unconfirmed; /* as its client's login was, which ends with the connection */
     bool was_shown;      /* at the first try of a command that blocks */
+    bool has_escaped;    /* from its shard, so this node runs it on lent values */
 
     enum request_state state;
     size_t reply_at; /* in forwarding.replies */
@@ -91,6 +92,7 @@ struct share {
     uint32_t command_flags;
     uint32_t count;               /* of commands */
     enum reply_protocol protocol; /* of the reply to the newest one */
+    bool is_stepping;             /* the present round has a call for it: its LOCK, or else call */
     bool has_left; /* the shard was removed meanwhile, and its replies are not needed */
     struct buf claims;
     struct buf watches;
@@ -127,6 +129,7 @@ enum run_phase {
     PHASE_READ,
     PHASE_RECHECK,
     PHASE_LOCK,
+    PHASE_STEP,
     PHASE_DECIDE,
     PHASE_FINISH,
     PHASE_RECORD, /* a numbered write that changes nothing gets its number all the same */
@@ -148,7 +151,10 @@ struct run {
     bool is_read;                 /* the commands of its shares only read */
     bool is_exec;                 /* the steps are the commands of a transaction */
     bool is_lent;
-    bool lends_for_definitions; /* only because the transaction uses definitions that it changes */
+    bool has_rounds;             /* all shards take CALL_STEP */
+    bool has_scripts;            /* or SORT, which may use keys that they do not name */
+    uint32_t lend_flags;         /* CALL_LENDS_KEYS and its relatives */
+    uint32_t lent_command_flags; /* for the shards that a round adds */
     /* While the commands of a transaction are walked, from its first change of definitions on. */
     struct definitions_preview *preview;
     bool is_computed;
@@ -176,6 +182,8 @@ struct run {
     uint32_t refusing_shard;
     uint64_t first_index; /* of shard 0's last answer */
     struct definition_request *change;
+    struct lend_scratch *scratch;
+    bool has_escaped;    /* as an answer has said */
     bool is_cut;         /* a reply is too large for the client, or nobody needs it */
     bool is_over_budget; /* as an answer has said */
     /* Of CLIENT SESSION: the highest number that is done, and whether a record may be missing. */
@@ -271,11 +279,6 @@ void run_plan(struct run *run);
 /* The only slot that KEYS or SCAN concerns, if its pattern has a hash tag; else HASH_SLOTS. */
 uint32_t run_split_find_slot(const struct command *command,
                              const struct command_arguments *arguments);
-/* Checks what the pieces of a command would not notice, such as a missing value. False: the reply
- * has the error. read is set for XREAD and XREADGROUP. */
-MUST_CHECK bool run_split_check(const struct command *command,
-                                const struct command_arguments *arguments, struct reply *reply,
-                                struct stream_read *read);
 /* Adds the step and the pieces of either kind of command. */
 void run_split(struct run *run, const struct command *command,
                const struct command_arguments *arguments);
@@ -295,19 +298,52 @@ void run_compute(struct run *run);
 
 /* ---- run_lend.c ---- */
 
-/* Has the shards lend the keys of a command. */
+/* Whether a command may use keys that it does not name. */
+bool run_uses_other_keys(const struct command *command);
+
+/* Has the shards lend the keys that a command names. */
 void run_lend_plan(struct run *run, const struct command *command,
                    const struct command_arguments *arguments);
-/* The answers of the shares have the values. Sets the effects if there are any, and the reply.
- * If shard 0 has commands of the transaction to run, it sets the replies of the other steps. */
-void run_lend(struct run *run);
+/* After all commands are planned: adds the keys and the wider locks that they are known to need. */
+void run_lend_widen(struct run *run);
+/* Has a shard lend a key. Returns its share. */
+struct share *run_lend_key(struct run *run, const struct call_key *key);
+
+enum lent_progress {
+    /* The effects are set if there are any, and the reply. If shard 0 has commands of the
+     * transaction to run, the replies of the other steps are set instead. */
+    LENT_IS_READY,
+    LENT_NEEDS_ROUND,
+    LENT_BEGINS_AGAIN,
+};
+/* Runs passes, after the first answers of the shares or after a round. This may pause. */
+enum lent_progress run_lend(struct run *run);
+/* Takes the values in a share's answer. False: they are malformed. */
+MUST_CHECK bool run_lend_take(struct run *run, struct share *share);
+/* Notes the keys that the last pass has lacked for later tries, and returns their list. */
+struct slice run_lend_note_keys(const struct run *run);
+/* A round has failed, so the next try takes more care. */
+void run_lend_note_restart(struct run *run, enum call_outcome outcome);
 
 #define ERROR_LENT_TOO_LARGE                                                                       \
     "CROSSSLOT the keys are in different shards, and their values exceed 1 MB. Nothing was "       \
-    "changed. Give the keys the same hash tag, as in {user1}.a and {user1}.b"
+    "changed. That works once all nodes are upgraded, or if the keys have the same hash tag"
 
-/* The error for a run that cannot work on lent values, for the given reason. */
-const char *run_lend_error(const struct run *run, const char *reason);
+/* ---- run_step.c ---- */
+
+/* Sends the calls of a round. */
+void run_step_send(struct run *run);
+/* Takes their answers. Returns the share of one that has not succeeded, or NULL. */
+const struct share *run_step_take(struct run *run);
+
+/* ---- run_escape.c ---- */
+
+/* An item was undone on its shard, because it needs a key that is not served there. */
+void run_note_escape(struct run *run, size_t at);
+/* Whether an item should be lent at once, because it has escaped, or its script usually does. */
+bool run_expects_escape(const struct run *run, size_t at);
+/* The oldest item was lent, and has turned out to need only one shard. */
+void run_note_stay(const struct run *run);
 
 /* ---- run_define.c ---- */
 
@@ -336,6 +372,25 @@ bool run_define_refuses(struct run *run, const struct command *part,
 bool run_define_by_message(struct run *run);
 /* For a run that is over. True: the reply waits for other shards, so call this again later. */
 bool run_define_waits(struct run *run);
+
+/* ---- run_calls.c ---- */
+
+struct call run_call(const struct run *run, const struct share *share, enum call_kind kind);
+/* The first call to a shard, which checks whether its share can run. */
+struct call run_first_call(const struct run *run, const struct share *share, enum call_kind kind);
+/* Adds the number of a write that the home checks. */
+void run_add_number(const struct run *run, struct call *call);
+/* The next phase gets at least this part of request-timeout, however long the commands took. */
+void run_allow_time(struct run *run, uint32_t divisor);
+struct open_call *run_send(struct run *run, uint32_t shard, const struct call *call);
+/* False: some are missing. Those that are left may end in the middle of a reply. */
+bool run_take_replies(struct run *run, struct share *share, const struct call_answer *answer);
+
+void run_lock(struct run *run, struct share *share);
+void run_unlock(struct run *run, const struct share *share);
+void run_unlock_all(struct run *run);
+/* The answer of a share, as the reason why the run has not committed. */
+struct call_answer run_as_refusal(const struct run *run, const struct share *share);
 
 /* ---- run_drive.c ---- */
 

@@ -38,6 +38,8 @@ static void end_queue(struct session *session)
     buf_clear_and_shrink(&forwarding->items, FORWARD_KEEP_BYTES);
     buf_deinit(&forwarding->again);
     buf_deinit(&forwarding->traces);
+    buf_deinit(&forwarding->reach);
+    buf_deinit(&forwarding->slots);
     buf_deinit(&forwarding->pushes);
     list_remove(&forwarding->link);
     list_remove(&forwarding->next_link);
@@ -82,7 +84,11 @@ static uint64_t find_deadline_ms(const struct session *session)
 static void time_out(const struct run *run)
 {
     char error[256];
-    if (is_conflict(run->refusal) || run->refusal == CALL_LATER) {
+    if (run->has_escaped) {
+        (void)snprintf(error, sizeof(error),
+                       "TRYAGAIN the script needs keys of other shards, which works once all nodes "
+                       "are upgraded. The command was not run");
+    } else if (is_conflict(run->refusal) || run->refusal == CALL_LATER) {
         (void)snprintf(error, sizeof(error),
                        "TRYAGAIN %s on shard %u for longer than request-timeout. The command was "
                        "not run",
@@ -288,6 +294,16 @@ static void refuse_unconfirmed(struct session *session)
     }
 }
 
+static void count_locks(const struct run *run)
+{
+    struct forward_figures *figures = &run->session->executor->forwarder->figures;
+    const bool has_all = run->claims_all && run->form == RUN_LOCKED;
+    figures->queued += run->queues;
+    figures->cluster_locks += has_all;
+    figures->shard_locks +=
+        has_all || (run->shares_count > 0 && (run->shares[0]->flags & CALL_CLAIMS_ALL) != 0);
+}
+
 static void start_run(struct session *session)
 {
     struct forwarding *forwarding = session->forwarding;
@@ -323,7 +339,7 @@ static void start_run(struct session *session)
         forwarding->tries.since_us = executor_clock_us(executor);
     }
     if (run->refusal == CALL_DONE && forward_item_at(forwarding, 0)->state == REQUEST_PENDING) {
-        executor->forwarder->figures.queued += run->queues;
+        count_locks(run);
         run_start(run);
     } else {
         run->phase = PHASE_OVER;

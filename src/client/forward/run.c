@@ -39,7 +39,7 @@ static void clear_share(struct share *share, size_t keep_bytes)
     share->large = (struct large_replies){.answer = NULL};
     share->first = share->call = NULL;
     share->answer = NULL;
-    share->has_left = false;
+    share->has_left = share->is_stepping = false;
     share->replies = slice_of(NULL, 0);
     share->flags = share->command_flags = share->count = 0;
 }
@@ -67,6 +67,7 @@ void run_destroy(struct run *run)
     calls_close(run->decision);
     calls_close(run->keeping);
     definitions_end_request(run->change);
+    lend_end(run->scratch);
     if (forwarder->spare_runs_count == SPARE_RUNS_MAX) {
         free_run(run);
         return;

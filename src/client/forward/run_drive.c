@@ -2,7 +2,7 @@
  *
  *     RUN_DIRECT      DIRECT
  *     RUN_VALIDATED   READ, RECHECK
- *     RUN_LOCKED      LOCK, DECIDE, FINISH
+ *     RUN_LOCKED      LOCK, for a lent command any number of STEP, then DECIDE, FINISH
  *
  * This node holds nothing that recovery needs. It unlocks only when it knows that the decision has
  * not committed and never will. Otherwise it closes its calls, and the shards' leaders take over.
@@ -11,113 +11,6 @@
 
 #include "base/assert.h"
 #include "base/min_max.h"
-#include "client/forward/forward_events.h"
-#include "command/admin/retry_store.h"
-#include "replica/apply/retries.h"
-#include "wire/reply_reader.h"
-
-/* A lock that need not wait is given up after this time, so that the others are not held long. */
-enum { LOCK_MS = 1000 };
-
-static struct forward_item *head_of(const struct run *run)
-{
-    return forward_item_at(run->session->forwarding, 0);
-}
-
-/* ---- Calls ---- */
-
-static struct call call_of(const struct run *run, const struct share *share, enum call_kind kind)
-{
-    const struct session *session = run->session;
-    uint32_t flags = share->flags | (session->reply.protocol == REPLY_RESP3 ? CALL_RESP3 : 0) |
-                     (head_of(run)->is_no_touch ? CALL_NO_TOUCH : 0) |
-                     (run->is_unmetered ? CALL_IS_UNMETERED : 0) | CALL_WANTS_TRACE;
-    if ((share->flags & CALL_HAS_SCRIPT) != 0 && run_traces_arguments(run)) {
-        flags |= CALL_TRACES_ARGUMENTS;
-    }
-    flags |= run_traces_misses(run) ? CALL_TRACES_MISSES : 0;
-    flags |= CALL_IS_BOUNDED | (run_may_stop(run) ? CALL_MAY_STOP : 0);
-    return (struct call){.kind = kind,
-                         .flags = flags,
-                         .reply_bytes_max = session->reply.bytes_max,
-                         .client = forward_changer_of(session)};
-}
-
-/* The first call to a shard, which checks whether its share can run. */
-static struct call first_call_of(const struct run *run, const struct share *share,
-                                 enum call_kind kind)
-{
-    const uint32_t admitted = COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
-    struct call call = call_of(run, share, kind);
-    call.flags |= (run->claims_all ? CALL_CLAIMS_ALL : 0) | (run->is_lent ? CALL_LENDS_KEYS : 0);
-    /* The shard may know of a password that this node has yet to hear of
-     * (replica/settings/access.h). */
-    bool needs_current = run->checks_users || head_of(run)->is_unconfirmed;
-    call.definitions = needs_current ? shards_state(run->replica)->definitions + 1 : 0;
-    call.command_flags = run->is_read ? 0 : share->command_flags & admitted;
-    bool is_weighed = run->is_pipeline && !run_may_stop(run);
-    call.flags |= is_weighed ? CALL_IS_WEIGHED : 0;
-    call.claims = buf_slice(&share->claims);
-    call.watches = buf_slice(&share->watches);
-    call.keys = buf_slice(&share->keys);
-    call.commands = buf_slice(kind == CALL_RUN || run->is_read || is_weighed ? &share->commands
-                                                                             : &share->looks);
-    return call;
-}
-
-/* The next phase gets at least this part of request-timeout, however long the commands took. */
-static void allow_time(struct run *run, uint32_t divisor)
-{
-    uint64_t least_ms = replica_options(run->replica)->request_timeout_ms / divisor;
-    run->deadline_ms = max_u64(run->deadline_ms, replica_now_ms(run->replica) + least_ms);
-}
-
-static struct open_call *send_call(struct run *run, uint32_t shard, const struct call *call)
-{
-    struct open_call *open = calls_open(run->replica, shard, call->kind == CALL_READ, run);
-    uint64_t deadline_ms = run->deadline_ms;
-    if (call->kind == CALL_LOCK && !run->queues) {
-        deadline_ms = min_u64(deadline_ms, replica_now_ms(run->replica) + LOCK_MS);
-    }
-    calls_send(run->replica, open, call, deadline_ms);
-    run->awaited++;
-    return open;
-}
-
-static void add_number(const struct run *run, struct call *call)
-{
-    struct executor *executor = run->session->executor;
-    if (run->has_number) {
-        const struct command_arguments *arguments =
-            forward_decode(executor, forward_item_command(run->session->forwarding, 0));
-        bool is_kept = run->has_reply && buf_size(&run->reply) <= RETRY_REPLY_BYTES_MAX &&
-                       !run->has_node_parts;
-        call->retry = arguments->number;
-        call->user = arguments->user;
-        call->request = retries_hash(arguments, &executor->forwarder->parts);
-        call->reply = is_kept ? buf_slice(&run->reply) : slice_of(NULL, 0);
-    }
-}
-
-/* False: some are missing. Those that are left may end in the middle of a reply. */
-static bool take_replies(struct run *run, struct share *share, const struct call_answer *answer)
-{
-    bool is_fetched = share->large.answer == answer && share->large.is_whole;
-    share->answer = answer;
-    share->replies = answer->outcome == CALL_DONE ? answer->replies : slice_of(NULL, 0);
-    share->replies = is_fetched ? buf_slice(&share->large.bytes) : share->replies;
-    run->is_cut |= answer->is_cut;
-    run->is_over_budget |= answer->is_over_budget;
-    if (run->is_exec && !run->is_read && share->replies.size > 0) { /* wrap_shares */
-        bool has_run = reply_take(&share->replies).kind == REPLY_KIND_ARRAY;
-        share->replies = has_run ? share->replies : slice_of(NULL, 0);
-    }
-    run->token = max_u64(run->token, answer->token);
-    run->first_index = share->shard == SHARD_FIRST ? answer->index : run->first_index;
-    run_note_write(run, share);
-    return answer->outcome == CALL_DONE && !answer->is_cut &&
-           (answer->whole_size == 0 || is_fetched);
-}
 
 /* ---- Endings ---- */
 
@@ -129,12 +22,12 @@ static void conclude(struct run *run)
         return;
     }
     struct share *home = run->shares[0];
-    struct call call = call_of(run, home, CALL_RUN);
+    struct call call = run_call(run, home, CALL_RUN);
     call.claims = slice_of(buf_slice(&home->claims).bytes,
                            (size_t)min_u64(buf_size(&home->claims), CLAIM_BYTES));
-    add_number(run, &call);
+    run_add_number(run, &call);
     calls_close(run->decision);
-    run->decision = send_call(run, home->shard, &call);
+    run->decision = run_send(run, home->shard, &call);
     run->phase = PHASE_RECORD;
 }
 
@@ -146,7 +39,7 @@ static void fail(struct run *run, const struct call_answer *answer, uint32_t sha
         conclude(run);
     } else if (answer->outcome == CALL_TOO_LARGE) {
         struct reply reply = run_begin_reply(run);
-        reply_error(&reply, run_lend_error(run, ERROR_LENT_TOO_LARGE));
+        reply_error(&reply, ERROR_LENT_TOO_LARGE);
         conclude(run);
     } else {
         run_end_by(run, answer, shard);
@@ -160,16 +53,21 @@ static void complete(struct run *run)
         run_end_pipeline(run);
         return;
     }
+    if (run->has_escaped) {
+        run->phase = PHASE_OVER;
+        run_note_escape(run, 0);
+        return;
+    }
     bool was_known = run->has_reply;
     if (!was_known && !run_make_reply(run)) {
         return;
     }
     if (run->has_number && !was_known) {
         struct call call = {.kind = CALL_KEEP};
-        add_number(run, &call);
+        run_add_number(run, &call);
         if (call.reply.size > 0) {
-            allow_time(run, 4);
-            run->keeping = send_call(run, run->shares[0]->shard, &call);
+            run_allow_time(run, 4);
+            run->keeping = run_send(run, run->shares[0]->shard, &call);
             run->phase = PHASE_KEEP;
             return;
         }
@@ -202,7 +100,7 @@ static const struct share *take_first_answers(struct run *run)
         if (answer == NULL) {
             continue;
         }
-        if (!take_replies(run, share, answer) &&
+        if (!run_take_replies(run, share, answer) &&
             (failed == NULL || answer->outcome == CALL_CHANGED)) {
             failed = share;
         }
@@ -227,24 +125,24 @@ static void start_unlocked(struct run *run)
     run->phase = run->form == RUN_DIRECT ? PHASE_DIRECT : PHASE_READ;
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
-        struct call call = first_call_of(run, share, run->is_read ? CALL_READ : CALL_RUN);
+        struct call call = run_first_call(run, share, run->is_read ? CALL_READ : CALL_RUN);
         call.flags |= run->form == RUN_VALIDATED ? CALL_WATCHES_KEYS : 0;
-        add_number(run, &call);
-        share->first = send_call(run, share->shard, &call);
+        run_add_number(run, &call);
+        share->first = run_send(run, share->shard, &call);
     }
 }
 
 static void recheck(struct run *run)
 {
     run->phase = PHASE_RECHECK;
-    allow_time(run, 4);
+    run_allow_time(run, 4);
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         buf_append_slice(&share->watches, share->answer->watches);
-        share->call = send_call(run, share->shard,
-                                &(struct call){.kind = CALL_READ,
-                                               .claims = buf_slice(&share->claims),
-                                               .watches = buf_slice(&share->watches)});
+        share->call = run_send(run, share->shard,
+                               &(struct call){.kind = CALL_READ,
+                                              .claims = buf_slice(&share->claims),
+                                              .watches = buf_slice(&share->watches)});
     }
 }
 
@@ -272,10 +170,11 @@ static void after_recheck(struct run *run)
         }
     }
     run->session->executor->forwarder->figures.validated_reads++;
-    if (run->is_lent) {
-        run_lend(run);
+    if (!run->is_lent || run_lend(run) == LENT_IS_READY) {
+        complete(run);
+    } else {
+        run->phase = PHASE_OVER;
     }
-    complete(run);
 }
 
 /* ---- With locks ---- */
@@ -285,43 +184,13 @@ static bool has_work(const struct run *run, const struct share *share)
     return !run->is_read && buf_size(&share->commands) + buf_size(&share->effects) > 0;
 }
 
-static void unlock(struct run *run, const struct share *share)
-{
-    const struct call_answer *answer = share->first == NULL ? NULL : calls_answer(share->first);
-    enum call_outcome outcome = answer == NULL ? CALL_UNSENT : answer->outcome;
-    if (outcome == CALL_DONE || outcome == CALL_CHANGED || outcome == CALL_TOO_LARGE ||
-        outcome == CALL_UNKNOWN) {
-        calls_send_unheard(run->replica, share->shard,
-                           &(struct call){.kind = CALL_UNLOCK,
-                                          .subject = run->origin,
-                                          .lock = calls_number(share->first)},
-                           false);
-    }
-}
-
-static void unlock_all(struct run *run)
-{
-    for (uint32_t i = 0; i < run->shares_count; i++) {
-        unlock(run, run->shares[i]);
-    }
-}
-
-static void lock(struct run *run, struct share *share)
-{
-    struct call call = first_call_of(run, share, CALL_LOCK);
-    call.flags |= run->queues ? CALL_QUEUES : 0;
-    call.shard = run->shares[0]->shard;
-    call.decision = calls_number(run->decision);
-    share->first = send_call(run, share->shard, &call);
-}
-
 /* Locks that queue are taken in the order of the shards, so no two transactions wait for each
  * other. False: all are granted. */
 static bool lock_next(struct run *run)
 {
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
         if (run->positions[shard] != 0 && run_share(run, shard)->first == NULL) {
-            lock(run, run_share(run, shard));
+            run_lock(run, run_share(run, shard));
             return true;
         }
     }
@@ -339,13 +208,13 @@ static void start_locked(struct run *run)
         return;
     }
     for (uint32_t i = locks_home || run->shares_count == 1 ? 0 : 1; i < run->shares_count; i++) {
-        lock(run, run->shares[i]);
+        run_lock(run, run->shares[i]);
     }
 }
 
 static struct call finish_call_of(const struct run *run, const struct share *share)
 {
-    struct call call = call_of(run, share, CALL_FINISH);
+    struct call call = run_call(run, share, CALL_FINISH);
     call.subject = run->origin;
     call.lock = calls_number(share->first);
     call.commands = buf_slice(&share->commands);
@@ -372,9 +241,9 @@ static void decide(struct run *run)
         }
     }
     buf_clear_and_shrink(finish, FORWARD_KEEP_BYTES);
-    struct call call = first_call_of(run, home, CALL_RUN);
+    struct call call = run_first_call(run, home, CALL_RUN);
     if (home->first != NULL) {
-        call = call_of(run, home, CALL_RUN);
+        call = run_call(run, home, CALL_RUN);
         call.flags |= CALL_HOLDS_LOCK;
         call.lock = calls_number(home->first);
         call.commands = run->is_read ? slice_of(NULL, 0) : buf_slice(&home->commands);
@@ -382,54 +251,74 @@ static void decide(struct run *run)
     }
     call.participants = buf_slice(&participants);
     call.token = run->is_read ? 0 : run->token + 1;
-    add_number(run, &call);
+    run_add_number(run, &call);
     calls_send(run->replica, run->decision, &call, run->deadline_ms);
     buf_deinit(&participants);
     run->awaited++;
     run->phase = PHASE_DECIDE;
 }
 
-/* The outcome of a LOCK alone decides nothing. */
-static struct call_answer as_refusal(const struct run *run, const struct share *share)
+/* Otherwise the locks name another origin, or another home. */
+static bool may_decide(const struct run *run)
 {
-    struct call_answer answer = *share->answer;
-    if (answer.outcome == CALL_UNKNOWN) {
-        answer.outcome =
-            calls_can_reach(run->replica, share->shard) && run->queues ? CALL_LOCKED : CALL_UNSENT;
+    const struct call_origin origin = calls_origin(run->replica);
+    return call_origin_equals(&origin, &run->origin) &&
+           !calls_is_shard_gone(run->replica, run->decision);
+}
+
+/* False: the run has ended instead. */
+static bool keeps_locks(struct run *run, const struct share *failed)
+{
+    if (failed == NULL && may_decide(run)) {
+        return true;
     }
-    return answer;
+    const struct call_answer answer = failed == NULL ? (struct call_answer){.outcome = CALL_ABORTED}
+                                                     : run_as_refusal(run, failed);
+    run_unlock_all(run);
+    fail(run, &answer, failed == NULL ? run->shares[0]->shard : failed->shard);
+    return false;
+}
+
+/* All that was asked for is locked. */
+static void use_locks(struct run *run)
+{
+    enum lent_progress progress = LENT_IS_READY;
+    if (run->is_lent) {
+        progress = run_lend(run);
+    } else if (run->is_computed) {
+        run_compute(run);
+    }
+    if (progress == LENT_BEGINS_AGAIN || run->refusal != CALL_DONE) {
+        run_unlock_all(run);
+        run->phase = PHASE_OVER;
+    } else if (keeps_locks(run, NULL) && progress == LENT_IS_READY) { /* a pass may have paused */
+        run_allow_time(run, 4);
+        decide(run);
+    } else if (run->phase != PHASE_OVER) {
+        run_step_send(run);
+    }
 }
 
 static void after_locks(struct run *run)
 {
-    const struct share *failed = take_first_answers(run);
-    const struct call_origin origin = calls_origin(run->replica);
-    if (failed != NULL) {
-        const struct call_answer answer = as_refusal(run, failed);
-        unlock_all(run);
-        fail(run, &answer, failed->shard);
-    } else if (!call_origin_equals(&origin, &run->origin) ||
-               calls_is_shard_gone(run->replica, run->decision)) {
-        /* The locks name another origin, or another home. */
-        unlock_all(run);
-        run_end_by(run, &(struct call_answer){.outcome = CALL_ABORTED}, run->shares[0]->shard);
-    } else if (run->queues && lock_next(run)) {
+    if (!keeps_locks(run, take_first_answers(run)) || (run->queues && lock_next(run))) {
         return;
-    } else if (has_missed_slots(run)) {
-        unlock_all(run);
+    }
+    if (has_missed_slots(run)) {
+        run_unlock_all(run);
     } else {
-        if (run->is_lent) {
-            run_lend(run);
-        } else if (run->is_computed) {
-            run_compute(run);
-        }
-        if (run->refusal != CALL_DONE) {
-            unlock_all(run);
-            run->phase = PHASE_OVER;
-            return;
-        }
-        allow_time(run, 4);
-        decide(run);
+        use_locks(run);
+    }
+}
+
+static void after_steps(struct run *run)
+{
+    const struct share *failed = run_step_take(run);
+    if (failed != NULL) {
+        run_lend_note_restart(run, failed->answer->outcome);
+    }
+    if (keeps_locks(run, failed)) {
+        use_locks(run);
     }
 }
 
@@ -450,13 +339,13 @@ static void after_finish(struct run *run)
     bool has_participants = false;
     bool are_finished = true;
     if (!run->is_read) {
-        (void)take_replies(run, run->shares[0], calls_answer(run->decision));
+        (void)run_take_replies(run, run->shares[0], calls_answer(run->decision));
     }
     for (uint32_t i = 1; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         if (share->call != NULL) {
             share->has_left = has_left(run, share);
-            (void)take_replies(run, share, calls_answer(share->call));
+            (void)run_take_replies(run, share, calls_answer(share->call));
             has_participants = true;
             are_finished &= share->has_left || share->answer->outcome == CALL_DONE;
         }
@@ -479,7 +368,7 @@ static void after_decision(struct run *run)
     const struct call_answer *answer = calls_answer(run->decision);
     if (answer->outcome != CALL_DONE) {
         if (answer->outcome != CALL_UNKNOWN && answer->outcome != CALL_LOST) {
-            unlock_all(run);
+            run_unlock_all(run);
         }
         const struct call_answer copy = *answer;
         fail(run, &copy, run->shares[0]->shard);
@@ -487,15 +376,15 @@ static void after_decision(struct run *run)
     }
     run->session->executor->forwarder->figures.transactions++;
     run->phase = PHASE_FINISH;
-    allow_time(run, 2);
+    run_allow_time(run, 2);
     for (uint32_t i = 1; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         if (has_work(run, share)) {
             struct call call = finish_call_of(run, share);
             call.token = answer->token;
-            share->call = send_call(run, share->shard, &call);
+            share->call = run_send(run, share->shard, &call);
         } else {
-            unlock(run, share);
+            run_unlock(run, share);
         }
     }
     if (!run_fetch(run)) {
@@ -554,6 +443,9 @@ void run_note_answer(struct run *run)
         return;
     case PHASE_LOCK:
         after_locks(run);
+        return;
+    case PHASE_STEP:
+        after_steps(run);
         return;
     case PHASE_DECIDE:
         after_decision(run);

@@ -48,8 +48,9 @@ static void end_item(const struct run *run, size_t at, enum request_state state,
         item->index = run_shown_index(run, answer);
     } else if (at == 0 && forwarding->tries.since_us != 0) { /* the slow log shows the waiting */
         item->took_us = executor_clock_us(run->session->executor) - forwarding->tries.since_us;
-        item->spread =
-            (struct slow_spread){.shards = run->shares_count, .tries = forwarding->tries.count};
+        item->spread = (struct slow_spread){run->shares_count, forwarding->tries.count,
+                                            forwarding->tries.restarts,
+                                            run->claims_all && run->form == RUN_LOCKED};
     }
 }
 
@@ -151,11 +152,18 @@ static bool has_committed(const struct run *run, const struct share *share)
     return !run->is_read && (run->form == RUN_LOCKED || share->answer->outcome == CALL_DONE);
 }
 
+/* Whether all replies of a share have come, and were taken. */
+static bool is_used_up(const struct share *share)
+{
+    return share->replies.size == 0 && (share->answer->whole_size == 0 || share->large.is_whole);
+}
+
 void run_end_pipeline(struct run *run)
 {
     struct forwarding *forwarding = forwarding_of(run);
     struct reply reply = {.out = &forwarding->replies, .protocol = run->session->reply.protocol};
     const struct share *refusing = NULL;
+    bool is_noted[LIMIT_SHARDS] = {false};
     run->phase = PHASE_OVER;
     for (uint32_t i = 0; i < run_steps_count(run); i++) {
         const struct step *step = run_step_at(run, i);
@@ -163,6 +171,11 @@ void run_end_pipeline(struct run *run)
         size_t reply_at = buf_size(&forwarding->replies);
         if (run_merge(run, step, &reply)) {
             end_item(run, step->item, REQUEST_RAN, reply_at, share);
+        } else if (share->answer->has_escaped && is_used_up(share)) {
+            if (!is_noted[run->tape.bytes[step->tape_at]]) { /* the later ones have not run */
+                is_noted[run->tape.bytes[step->tape_at]] = true;
+                run_note_escape(run, step->item);
+            }
         } else if (has_committed(run, share)) {
             share->replies = slice_of(NULL, 0);
             end_unknown(run, step->item, ERROR_NO_REPLY);

@@ -12,6 +12,11 @@ static const struct open_call *find_source(const struct run *run, uint32_t posit
         *kind = position == 0 ? CALL_RUN : CALL_FINISH;
         return position == 0 ? run->decision : share->call;
     }
+    if (run->phase == PHASE_STEP) { /* a LOCK of that phase has no replies */
+        const struct call_answer *answer = share->call == NULL ? NULL : calls_answer(share->call);
+        *kind = answer != NULL && answer->is_read ? CALL_READ : CALL_RUN;
+        return share->call;
+    }
     *kind = run->phase == PHASE_LOCK ? CALL_LOCK : run->is_read ? CALL_READ : CALL_RUN;
     bool is_first =
         run->phase == PHASE_DIRECT || run->phase == PHASE_READ || run->phase == PHASE_LOCK;
@@ -54,7 +59,7 @@ static bool take_piece(struct run *run, struct large_replies *large,
 static bool is_needless(const struct run *run, uint64_t bytes)
 {
     const struct session *session = run->session;
-    if ((run->phase == PHASE_LOCK && !run->is_read) ||
+    if ((run->phase == PHASE_LOCK && !run->is_read) || run->phase == PHASE_STEP ||
         forward_item_at(session->forwarding, 0)->waiter.may_block) {
         return false;
     }

@@ -1,172 +1,363 @@
 /* run_lend.c -- commands that this node runs on the values that the shards lend (lend.h). */
 #include "client/forward/forward_internal.h"
 
-#include "base/number.h"
+#include "client/scripting/resting.h"
 #include "client/scripting/script_calls.h"
 #include "client/scripting/script_renewals.h"
 #include "client/scripting/trace.h"
 #include "command/command_slots.h"
 #include "command/scripting/script_demands.h"
 #include "replica/apply/run.h"
-#include "replica/call/lend.h"
+#include "wire/reply_reader.h"
 
-/* The database into which COPY or MOVE writes. */
-static uint32_t find_target_database(const struct command *command,
-                                     const struct command_arguments *arguments)
+/* After so many, a command locks whole shards. Their number only grows, so its conflicts end. */
+enum { RESTARTS_MAX = 3 };
+
+static struct forward_tries *tries_of(const struct run *run)
 {
-    uint32_t at = command->id == COMMAND_MOVE ? 2 : 0;
-    for (uint32_t i = 3; command->id == COMMAND_COPY && i + 1 < arguments->count; i++) {
-        at = slice_is_word(arguments->slices[i], "db") ? i + 1 : at;
-    }
-    uint64_t database = LIMIT_DATABASES;
-    bool is_valid = at != 0 && number_parse_uint64(arguments->slices[at], &database) &&
-                    database < LIMIT_DATABASES;
-    return is_valid ? (uint32_t)database : arguments->database;
+    return &run->session->forwarding->tries;
 }
 
-void run_lend_plan(struct run *run, const struct command *command,
-                   const struct command_arguments *arguments)
+bool run_uses_other_keys(const struct command *command)
 {
-    uint32_t flags = script_demands_flags(run_define_library(run, command, arguments), command,
-                                          arguments->slices);
-    uint32_t target = find_target_database(command, arguments);
-    if (command_runs_script(command) && (flags & COMMAND_FLAG_MAY_REPLICATE) != 0) {
-        /* It has no first line that says what it does, and its effects cannot be refused later. */
-        flags |= COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
-    }
-    run->is_lent = true;
-    if (command->id == COMMAND_SPUBLISH) { /* its channel is routed as a key is */
-        call_key_put(&run_claim(run, arguments->slices[1])->keys,
-                     &(struct call_key){arguments->database, false, arguments->slices[1]});
-        return;
-    }
-    struct command_keys keys;
-    command_keys_begin_exact(&keys, command, arguments->slices, arguments->count);
-    for (struct command_key found; command_keys_next(&keys, &found);) {
-        struct call_key key = {arguments->database,
-                               !run->is_exec && found.flags.size >= 2 &&
-                                   memcmp(found.flags.bytes, "OW", 2) == 0,
-                               arguments->slices[found.argument]};
-        struct share *share = run_claim(run, key.name);
-        share->command_flags |= flags;
-        if (target != key.database && (command->id == COMMAND_MOVE || found.argument == 2)) {
-            call_key_put(&share->keys, &(struct call_key){target, key.is_overwritten, key.name});
-        }
-        call_key_put(&share->keys, &key);
-    }
+    return command_runs_script(command) || command->id == COMMAND_SORT ||
+           command->id == COMMAND_SORT_RO;
 }
 
-static void run_one(struct run *run, struct lend_scratch *scratch, const struct command *command,
+/* ---- A pass ---- */
+
+static void run_one(struct run *run, const struct command *command,
                     const struct command_arguments *arguments, struct reply *reply)
 {
     struct executor *executor = run->session->executor;
     struct command_context context = run_context(command, arguments, NULL, reply);
-    context.is_full = context.lacks_replicas = context.is_disk_low = false; /* LOCK has checked */
+    size_t reply_start = 0;
     context.user = run_define_user(run);
     context.keyspace = run_define_library(run, command, arguments);
     if (command_runs_script(command)) {
         script_calls_listen(executor, &context);
         trace_begin(executor, &run->trace, run_traces_arguments(run));
     }
-    lend_run(scratch, &context);
+    resting_begin(executor, NULL, false, NULL);
+    executor->resting->run = &context;
+    lend_run(run->scratch, &context);
+    (void)resting_end(executor, &reply_start);
     trace_end(executor, &context);
     if (context.needs_renewal) {
         script_renewals_add(executor->renewals, &context);
     }
 }
 
-/* Gives a step the reply that run.reply has from start on. */
-static void keep_in_step(struct run *run, struct step *step, size_t start)
+/* Whether shard 0 runs the command of a step, because it concerns definitions. */
+static bool is_left_to_shard(const struct step *step)
 {
-    step->merge = MERGE_LOCAL;
-    step->tape_at = buf_size(&run->tape);
-    step->tape_size = buf_size(&run->reply) - start;
-    buf_append(&run->tape, buf_slice(&run->reply).bytes + start, step->tape_size);
+    return step->merge != MERGE_LOCAL && step->tape_size > 0;
 }
 
-static void run_item(struct run *run, struct lend_scratch *scratch, struct reply *reply)
+static void run_parts(struct run *run, struct slice commands, struct reply *reply)
 {
     struct executor *executor = run->session->executor;
-    const struct forwarding *forwarding = run->session->forwarding;
-    const struct command_arguments *arguments =
-        forward_decode(executor, forward_item_command(forwarding, 0));
-    if (!run->is_exec) {
-        run_one(run, scratch, forward_item_at(forwarding, 0)->command, arguments, reply);
-        return;
-    }
-    struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
+    struct bytes_reader parts = bytes_reader_of(commands);
     reply_array(reply, run_steps_count(run));
     for (uint32_t i = 0; i < run_steps_count(run); i++) {
         const struct command *part = forward_next_part(executor, &parts);
-        struct step *step = run_step_at(run, i);
-        const size_t start = buf_size(&run->reply);
+        const struct step *step = run_step_at(run, i);
         reply->protocol = step->protocol;
         if (step->merge == MERGE_LOCAL && run_merge(run, step, reply)) {
             continue;
         }
-        if (step->tape_size > 0) { /* shard 0 runs it, so run_make_reply has to make the reply */
-            run->has_reply = false;
+        if (is_left_to_shard(step)) {
+            reply_null(reply);
         } else {
-            run_one(run, scratch, part, &executor->forwarder->parts, reply);
-        }
-        if (step->tape_size == 0 && run->changes_definitions) {
-            keep_in_step(run, step, start);
+            run_one(run, part, &executor->forwarder->parts, reply);
         }
         run_define_note(run, part, &executor->forwarder->parts);
     }
     run_define_end(run);
 }
 
-/* False: the values are too large, or malformed. */
-static bool take_values(const struct run *run, struct lend_scratch *scratch)
+/* While a pass pauses, the forwarder does nothing else, so its arguments stay valid. As for a long
+ * script on its shard, that time does not count against request-timeout. */
+static void run_pass(struct run *run)
 {
-    size_t bytes = 0;
-    for (uint32_t i = 0; i < run->shares_count; i++) {
-        const struct share *share = run->shares[i];
-        const struct lent_values lent = {share->shard, share->answer->clock_ms,
-                                         buf_slice(&share->keys), share->answer->lent};
-        bytes += lent.values.size;
-        if (bytes > LEND_BYTES_MAX || !lend_take(scratch, &lent)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-const char *run_lend_error(const struct run *run, const char *reason)
-{
-    return run->lends_for_definitions
-               ? "CROSSSLOT this transaction changes a function, script or permission and then "
-                 "uses it, which exceeds the limits for copying values between shards. Nothing "
-                 "was changed. Send that change before MULTI"
-               : reason;
-}
-
-void run_lend(struct run *run)
-{
-    struct lend_scratch *scratch = lend_begin(run->replica, run->shares[0]->answer->clock_ms);
+    const uint64_t begin_ms = replica_now_ms(run->replica);
+    const struct forwarding *forwarding = run->session->forwarding;
+    const struct command_arguments *arguments =
+        forward_decode(run->session->executor, forward_item_command(forwarding, 0));
     struct reply reply = run_begin_reply(run);
-    const char *refusal = ERROR_LENT_TOO_LARGE;
-    if (take_values(run, scratch)) {
-        run_item(run, scratch, &reply);
-        refusal = lend_refusal(scratch);
+    buf_clear(&run->trace);
+    lend_begin_pass(run->scratch);
+    if (run->is_exec) {
+        run_parts(run, arguments->slices[2], &reply);
+    } else {
+        run_one(run, forward_item_at(forwarding, 0)->command, arguments, &reply);
     }
-    if (refusal != NULL) {
-        buf_clear(&run->trace); /* none of those calls takes effect */
-        reply = run_begin_reply(run);
-        reply_error(&reply, run_lend_error(run, refusal));
-        for (uint32_t i = 0; i < run->shares_count; i++) {
-            buf_clear(&run->shares[i]->commands);
+    lend_end_pass(run->scratch);
+    tries_of(run)->excused_ms += replica_now_ms(run->replica) - begin_ms;
+    run->deadline_ms += replica_now_ms(run->replica) - begin_ms;
+}
+
+static void discard_pass(struct run *run)
+{
+    buf_clear(&run->trace);
+    buf_clear(&run->reply);
+    run->has_reply = false;
+}
+
+/* ---- What the command is known to need ---- */
+
+static void begin_reach(const struct run *run)
+{
+    struct forwarding *forwarding = run->session->forwarding;
+    if (!forwarding->tries.has_reach) {
+        forwarding->tries.has_reach = true;
+        buf_clear(&forwarding->reach);
+        buf_clear(&forwarding->slots);
+    }
+}
+
+static void note_width(const struct run *run)
+{
+    const struct lend_width width = lend_wanted_width(run->scratch);
+    tries_of(run)->locks_all |= width.has_all;
+    tries_of(run)->may_replace |= width.may_replace;
+    if (!width.has_all) {
+        bytes_put_u32(&run->session->forwarding->slots, claim_of_slot(width.slot));
+    }
+}
+
+/* A key that rests on a guess must not make the command depend on a shard that is down. */
+struct slice run_lend_note_keys(const struct run *run)
+{
+    struct buf *reach = &run->session->forwarding->reach;
+    const size_t known = buf_size(reach);
+    size_t certain_bytes = 0;
+    const struct slice keys = lend_wanted_keys(run->scratch, &certain_bytes);
+    struct bytes_reader reader = bytes_reader_of(keys);
+    for (struct call_key key; call_key_next(&reader, &key);) {
+        const uint32_t shard = calls_find_owner(run->replica, hash_slot(key.name));
+        if (keys.size - bytes_left(&reader) <= certain_bytes ||
+            (shard < LIMIT_SHARDS && calls_can_reach(run->replica, shard))) {
+            call_key_put(reach, &key);
         }
     }
-    struct bytes_reader events = bytes_reader_of(lend_events(scratch));
-    for (struct command_event event; refusal == NULL && command_events_next(&events, &event);) {
+    return buf_size(reach) == known
+               ? slice_of(NULL, 0)
+               : slice_of(buf_slice(reach).bytes + known, buf_size(reach) - known);
+}
+
+/* A pass without any values finds the keys that a script builds from its arguments. */
+static void look_ahead(struct run *run)
+{
+    run->scratch = lend_begin(run->replica, &(struct lend_setup){.has_rounds = true});
+    run_pass(run);
+    (void)run_lend_note_keys(run);
+    if (lend_next(run->scratch) == LEND_WIDER) {
+        note_width(run);
+    }
+    lend_end(run->scratch);
+    run->scratch = NULL;
+    discard_pass(run);
+}
+
+void run_lend_note_restart(struct run *run, enum call_outcome outcome)
+{
+    struct forward_tries *tries = tries_of(run);
+    discard_pass(run);
+    run->session->executor->forwarder->figures.script_restarts++;
+    tries->restarts++;
+    tries->must_queue |= outcome == CALL_LOCKED;
+}
+
+/* ---- The plan ---- */
+
+struct share *run_lend_key(struct run *run, const struct call_key *key)
+{
+    struct share *share = run_claim(run, key->name);
+    call_key_put(&share->keys, key);
+    return share;
+}
+
+void run_lend_plan(struct run *run, const struct command *command,
+                   const struct command_arguments *arguments)
+{
+    const struct command_context given = run_context(command, arguments, NULL, NULL);
+    struct buf *keys = &run->session->executor->forwarder->scratch;
+    uint32_t flags = script_demands_flags(run_define_library(run, command, arguments), command,
+                                          arguments->slices);
+    if (command_runs_script(command) && (flags & COMMAND_FLAG_MAY_REPLICATE) != 0 &&
+        !run->has_rounds) { /* older shards do not report whether they are full */
+        flags |= COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
+    }
+    run->is_lent = true;
+    run->has_scripts |= run_uses_other_keys(command);
+    run->lent_command_flags |= run_uses_other_keys(command) ? flags : 0;
+    tries_of(run)->may_replace |= command_replaces_database(command);
+    buf_clear(keys);
+    lend_list_keys(&given, keys);
+    struct bytes_reader reader = bytes_reader_of(buf_slice(keys));
+    for (struct call_key key; call_key_next(&reader, &key);) {
+        key.is_overwritten &= !run->is_exec;
+        run_lend_key(run, &key)->command_flags |= flags;
+    }
+    buf_clear_and_shrink(keys, FORWARD_KEEP_BYTES);
+}
+
+static void add_reach(struct run *run)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    const struct shard_catalog *catalog = shards_catalog(run->replica);
+    const struct slice slots = buf_slice(&forwarding->slots);
+    struct bytes_reader keys = bytes_reader_of(buf_slice(&forwarding->reach));
+    /* The number of a write without keys is checked by shard 0, which is never removed. */
+    if (run->shares_count == 0 && (run->has_number || bytes_left(&keys) + slots.size == 0)) {
+        (void)run_share(run, SHARD_FIRST);
+    }
+    for (struct call_key key; call_key_next(&keys, &key);) {
+        (void)run_lend_key(run, &key);
+    }
+    for (size_t at = 0; at < slots.size; at += CLAIM_BYTES) {
+        const uint32_t claim = bytes_read_u32(slots.bytes + at);
+        bytes_put_u32(&run_share(run, calls_find_owner(run->replica, claim_slot(claim)))->claims,
+                      claim);
+    }
+    run->claims_all |= forwarding->tries.locks_all;
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS && run->claims_all; shard++) {
+        if (catalog->shards[shard].exists) {
+            (void)run_share(run, shard);
+        }
+    }
+}
+
+void run_lend_widen(struct run *run)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    const struct forward_tries *tries = &forwarding->tries;
+    const bool is_first = !tries->has_reach;
+    const bool needs_all =
+        !run->is_exec && !command_runs_script(forward_item_at(forwarding, 0)->command);
+    begin_reach(run);
+    if (is_first && run->has_rounds && run->has_scripts && !needs_all) {
+        look_ahead(run);
+    }
+    add_reach(run);
+    run->lend_flags = CALL_LENDS_KEYS | (run->has_rounds ? CALL_LENDS_STUBS : 0) |
+                      (run->has_rounds && !needs_all ? CALL_LENDS_SMALL : 0) |
+                      (run->has_rounds && !tries->may_replace ? CALL_SPARES_MOVES : 0);
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        run->shares[i]->command_flags |= run->lent_command_flags;
+        run->shares[i]->flags |= tries->restarts >= RESTARTS_MAX ? CALL_CLAIMS_ALL : 0;
+    }
+    run->queues |= run->claims_all || tries->restarts >= RESTARTS_MAX;
+    if (run->queues || !run->is_read || tries->needs_locks || buf_size(&forwarding->slots) > 0) {
+        run->form = RUN_LOCKED;
+    } else {
+        run->form = RUN_VALIDATED;
+    }
+}
+
+/* ---- With the values ---- */
+
+bool run_lend_take(struct run *run, struct share *share)
+{
+    const struct lent_values lent = {share->shard, calls_clock_offset(share->first),
+                                     buf_slice(&share->claims), buf_slice(&share->keys),
+                                     share->answer->lent};
+    return lend_take(run->scratch, &lent);
+}
+
+static bool begin_scratch(struct run *run)
+{
+    const struct lend_setup setup = {
+        .has_rounds = run->has_rounds,
+        .width = {.has_all = run->claims_all, .may_replace = tries_of(run)->may_replace}};
+    bool is_sound = true;
+    run->scratch = lend_begin(run->replica, &setup);
+    for (uint32_t i = 0; i < run->shares_count && is_sound; i++) {
+        is_sound = run_lend_take(run, run->shares[i]);
+    }
+    return is_sound;
+}
+
+static void refuse(struct run *run, const char *error)
+{
+    discard_pass(run);
+    struct reply reply = run_begin_reply(run);
+    reply_error(&reply, error);
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        buf_clear(&run->shares[i]->commands);
+    }
+}
+
+/* If shard 0 runs some commands of the transaction, run_make_reply has to make the reply. */
+static void keep_replies_in_steps(struct run *run)
+{
+    struct slice replies = buf_slice(&run->reply);
+    (void)reply_take(&replies);
+    for (uint32_t i = 0; i < run_steps_count(run); i++) {
+        struct step *step = run_step_at(run, i);
+        const struct slice reply = reply_take_whole(&replies);
+        if (is_left_to_shard(step)) {
+            run->has_reply = false;
+            continue;
+        }
+        step->merge = MERGE_LOCAL;
+        step->tape_at = buf_size(&run->tape);
+        step->tape_size = reply.size;
+        buf_append_slice(&run->tape, reply);
+    }
+}
+
+static void take_result(struct run *run)
+{
+    struct bytes_reader events = bytes_reader_of(lend_events(run->scratch));
+    for (struct command_event event; command_events_next(&events, &event);) {
         if (event.class == NOTIFY_KEY_MISS) {
             trace_miss(&run->trace, event.database, event.key);
         }
     }
-    for (uint32_t i = 0; i < run->shares_count && refusal == NULL && !run->is_read; i++) {
-        lend_effects(scratch, run->shares[i]->shard, &run->shares[i]->effects);
+    for (uint32_t i = 0; i < run->shares_count && !run->is_read; i++) {
+        lend_effects(run->scratch, run->shares[i]->shard, &run->shares[i]->effects);
     }
-    lend_end(scratch);
+    if (run->is_exec && run->changes_definitions) {
+        keep_replies_in_steps(run);
+    }
+    if (run->shares_count == 1 && !run->claims_all) {
+        run_note_stay(run);
+    }
+    lend_end(run->scratch);
+    run->scratch = NULL;
+}
+
+enum lent_progress run_lend(struct run *run)
+{
+    if (run->scratch == NULL && !begin_scratch(run)) {
+        refuse(run, "ERR A shard has sent malformed values. Nothing was changed: report this bug");
+        return LENT_IS_READY;
+    }
+    while (lend_next(run->scratch) == LEND_PASS) {
+        run_pass(run);
+    }
+    switch (lend_next(run->scratch)) {
+    case LEND_ROUND:
+        if (run->form == RUN_LOCKED) {
+            return LENT_NEEDS_ROUND;
+        }
+        (void)run_lend_note_keys(run);
+        tries_of(run)->needs_locks = true;
+        discard_pass(run);
+        return LENT_BEGINS_AGAIN;
+    case LEND_WIDER:
+        note_width(run);
+        run_lend_note_restart(run, CALL_DONE);
+        return LENT_BEGINS_AGAIN;
+    case LEND_REFUSED:
+        refuse(run, lend_refusal(run->scratch));
+        return LENT_IS_READY;
+    case LEND_PASS:
+    case LEND_DONE:
+        break;
+    }
+    take_result(run);
+    return LENT_IS_READY;
 }

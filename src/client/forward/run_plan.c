@@ -12,6 +12,7 @@
 #include "command/scripting/script_demands.h"
 #include "replica/apply/exec.h"
 #include "replica/shard/definitions.h"
+#include "replica/shard/shard_identity.h"
 
 enum {
     PLACE_ANY = SHARD_NONE - 2, /* it has no keys */
@@ -27,9 +28,6 @@ enum {
 #define ERROR_TOO_LARGE                                                                            \
     "CROSSSLOT this command is too large to be forwarded to another shard. Nothing was changed. "  \
     "Split it, or give its keys the same hash tag and send it with a cluster client"
-#define ERROR_MIXED                                                                                \
-    "CROSSSLOT this transaction has a command with keys in different shards, and one that "        \
-    "concerns all shards. Nothing was changed. Send them separately, or use a hash tag"
 
 static struct executor *executor_of_run(const struct run *run)
 {
@@ -72,18 +70,11 @@ static uint32_t default_shard(const struct run *run, const struct forward_item *
     return item->number != 0 || state->standing == SHARD_REMOVED ? SHARD_FIRST : state->number;
 }
 
-/* These may use keys that they do not name, in the slots of those that they do. */
-static bool uses_other_keys(const struct command *command)
-{
-    return command_runs_script(command) || command->id == COMMAND_SORT ||
-           command->id == COMMAND_SORT_RO;
-}
-
 static void claim_keys(struct run *run, struct share *share, const struct command *command,
                        const struct command_arguments *arguments)
 {
     struct command_slots walk;
-    bool is_wide = uses_other_keys(command);
+    bool is_wide = run_uses_other_keys(command);
     command_slots_begin(&walk, command, arguments->slices, arguments->count);
     for (struct slice key; command_slots_next(&walk, &key);) {
         bytes_put_u32(&share->claims, is_wide ? claim_of_slot(hash_slot(key)) : claim_of_key(key));
@@ -93,6 +84,7 @@ static void claim_keys(struct run *run, struct share *share, const struct comman
         }
     }
     share->flags |= command_runs_script(command) ? CALL_HAS_SCRIPT : 0;
+    share->flags |= is_wide && (run->is_pipeline || run->has_rounds) ? CALL_MAY_ESCAPE : 0;
 }
 
 static void choose_form(struct run *run, bool is_spread)
@@ -133,7 +125,8 @@ static uint32_t place_of_item(const struct run *run, size_t at)
     const struct forwarding *forwarding = run->session->forwarding;
     const struct forward_item *item = forward_item_at(forwarding, at);
     const struct command *command = item->command;
-    if (command->id == COMMAND_WATCH || command->across == ACROSS_ALL_SHARDS) {
+    if (command->id == COMMAND_WATCH || command->across == ACROSS_ALL_SHARDS ||
+        run_expects_escape(run, at)) {
         return PLACE_SEVERAL;
     }
     if (run_is_definition(command)) {
@@ -150,7 +143,7 @@ static uint32_t place_of_item(const struct run *run, size_t at)
 static bool runs_alone(const struct forward_item *item)
 {
     return item->waiter.may_block || run_is_definition(item->command) ||
-           (item->command->class == COMMAND_CLASS_READ && uses_other_keys(item->command));
+           (item->command->class == COMMAND_CLASS_READ && run_uses_other_keys(item->command));
 }
 
 struct cut {
@@ -304,6 +297,7 @@ static void plan_command(struct run *run, const struct command *command,
         run_split(run, command, arguments);
     } else if (command->across == ACROSS_LEND) {
         run_lend_plan(run, command, arguments);
+        run_lend_widen(run);
     } else {
         run_compute_plan(run, command, arguments);
     }
@@ -361,8 +355,9 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         run->claims_all |= concerns_all_shards(part, arguments);
         run->walks_keys |= part->across == ACROSS_ALL_SHARDS;
         run->changes_definitions |= run_is_definition(part);
-        run->needs_user |= uses_other_keys(part) || run_is_definition(part);
-        run->is_read &= part->class == COMMAND_CLASS_READ && !uses_other_keys(part);
+        run->has_scripts |= run_uses_other_keys(part);
+        run->needs_user |= run_uses_other_keys(part) || run_is_definition(part);
+        run->is_read &= part->class == COMMAND_CLASS_READ && !run_uses_other_keys(part);
         if (run->changes_definitions && is_allowed(run, part, arguments, &denial)) {
             survey.uses_new_definitions |=
                 (place != SHARD_FIRST || part->across == ACROSS_ALL_SHARDS) &&
@@ -473,15 +468,19 @@ static void plan_exec(struct run *run, const struct forward_item *item,
     run->is_read = item->number == 0;
     struct survey survey = survey_parts(run, arguments->slices[2]);
     bool is_watchable = add_watches(run, arguments->slices[1], &survey.place);
+    /* A script can be undone only while no other shard has run the rest of its transaction. */
+    const bool may_leave = run->has_scripts && run->has_rounds &&
+                           (item->has_escaped || run->claims_all || survey.has_definitions);
+    run->is_lent = survey.needs_lending || survey.uses_new_definitions || may_leave;
     if (run->claims_all || survey.home == PLACE_ANY) {
         bool has_one = survey.place < LIMIT_SHARDS && item->number == 0 && !run->claims_all;
-        survey.home = has_one           ? survey.place
-                      : run->claims_all ? SHARD_FIRST
-                                        : default_shard(run, item);
+        survey.home = has_one                           ? survey.place
+                      : run->claims_all || run->is_lent ? SHARD_FIRST
+                                                        : default_shard(run, item);
     }
     (void)run_share(run, survey.home);
-    run->is_lent = survey.needs_lending || survey.uses_new_definitions;
-    run->lends_for_definitions = run->is_lent && !survey.needs_lending;
+    run->is_lent |= run->has_scripts && run->has_rounds &&
+                    join_places(survey.place, survey.home) == PLACE_SEVERAL;
     run->changes_definitions |= run->is_lent && survey.has_definitions;
     choose_form(run, join_places(survey.place, survey.home) == PLACE_SEVERAL);
     struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
@@ -493,18 +492,17 @@ static void plan_exec(struct run *run, const struct forward_item *item,
         }
     }
     run_define_end(run);
-    if (!is_watchable || (run->is_lent && run->walks_keys)) {
+    if (!is_watchable) {
         struct reply reply = run_begin_reply(run);
-        if (is_watchable) {
-            reply_error(&reply, run_lend_error(run, ERROR_MIXED));
-        } else {
-            reply_null_array(&reply);
-        }
+        reply_null_array(&reply);
         return;
     }
     (void)add_watches(run, arguments->slices[1], NULL);
     if (!run->is_read) {
         wrap_shares(run, arguments);
+    }
+    if (run->is_lent) {
+        run_lend_widen(run);
     }
 }
 
@@ -520,6 +518,7 @@ static void plan_alone(struct run *run)
     char refusal[ACL_REFUSAL_BYTES];
     run->has_number = item->number != 0;
     run->checks_users = true;
+    run->has_rounds = shard_identity_all_at_level_5(run->replica);
     if (command->id == COMMAND_EXEC) {
         plan_exec(run, item, arguments);
     } else if (!item->is_own &&

@@ -2,36 +2,16 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/number.h"
-#include "command/collection/list_support.h"
-#include "command/scan_options.h"
+#include "command/across/across.h"
 #include "replica/apply/run.h"
 
 /* ---- For all shards ---- */
 
-/* Invalid arguments are left to the shards, which reply with the error. */
-static struct scan_options read_scan(const struct command *command,
-                                     const struct command_arguments *arguments)
-{
-    struct buf error = {0};
-    struct reply nowhere = {.out = &error};
-    struct command_context context = run_context(command, arguments, NULL, &nowhere);
-    struct scan_options options;
-    if (!scan_read_cursor(&context, 1, &options) ||
-        !scan_read_options(&context, 2, true, &options)) {
-        options = (struct scan_options){.matches_all = true};
-    }
-    buf_deinit(&error);
-    return options;
-}
-
 uint32_t run_split_find_slot(const struct command *command,
                              const struct command_arguments *arguments)
 {
-    if (command->id == COMMAND_SCAN) {
-        const struct scan_options options = read_scan(command, arguments);
-        return options.matches_all ? HASH_SLOTS : hash_slot_of_pattern(options.pattern);
-    }
-    return command->id == COMMAND_KEYS ? hash_slot_of_pattern(arguments->slices[1]) : HASH_SLOTS;
+    const struct command_context given = run_context(command, arguments, NULL, NULL);
+    return across_find_slot(&given);
 }
 
 static uint64_t find_number(const struct command *command,
@@ -39,7 +19,8 @@ static uint64_t find_number(const struct command *command,
 {
     uint64_t number = 0;
     if (command->merge == MERGE_SCAN) {
-        return read_scan(command, arguments).cursor;
+        const struct command_context given = run_context(command, arguments, NULL, NULL);
+        return across_find_cursor(&given);
     }
     bool has_number = command->merge == MERGE_SESSION && arguments->count > 3 &&
                       number_parse_uint64(arguments->slices[3], &number);
@@ -76,34 +57,14 @@ static void split_for_all(struct run *run, const struct command *command,
 
 /* ---- By keys ---- */
 
-/* Where the keys are among the arguments. */
-struct layout {
-    uint32_t first;
-    uint32_t count;
-    uint32_t step;
-    bool has_ids; /* one for each key follows the keys */
-};
-
-static struct piece cut_piece(const struct run *run, const struct command_arguments *arguments,
-                              const struct layout *layout, uint32_t from, uint32_t to)
-{
-    size_t count = (size_t)(to - from) * layout->step;
-    struct slice *words = run_words(run, layout->first + 2 * count);
-    const struct slice *keys = arguments->slices + layout->first + (size_t)from * layout->step;
-    memcpy(words, arguments->slices, layout->first * sizeof(*words));
-    memcpy(words + layout->first, keys, count * sizeof(*words));
-    if (layout->has_ids) {
-        memcpy(words + layout->first + count, keys + layout->count, count * sizeof(*words));
-    }
-    return (struct piece){arguments, words,
-                          layout->first + (uint32_t)count * (layout->has_ids ? 2 : 1)};
-}
-
 /* Consecutive keys of one shard make a piece, so the replies come in the order of the keys. */
-static void split_by_keys(struct run *run, const struct command *command,
-                          const struct command_arguments *arguments, const struct layout *layout)
+static void split_by_keys(struct run *run, const struct command_context *given,
+                          const struct command_arguments *arguments,
+                          const struct across_layout *layout)
 {
+    const struct command *command = given->command;
     (void)run_add_step(run, 0, command->merge);
+    struct slice *words = run_words(run, arguments->count);
     struct share *share = NULL;
     for (uint32_t from = 0, to = 0; to <= layout->count; to++) {
         struct share *next = NULL;
@@ -117,45 +78,28 @@ static void split_by_keys(struct run *run, const struct command *command,
             }
         }
         if (next != share && share != NULL) {
-            const struct piece piece = cut_piece(run, arguments, layout, from, to);
-            run_add_piece(run, share, &piece);
+            const uint32_t count = across_cut(given, layout, from, to, words);
+            run_add_piece(run, share, &(struct piece){arguments, words, count});
             from = to;
         }
         share = next;
     }
 }
 
-bool run_split_check(const struct command *command, const struct command_arguments *arguments,
-                     struct reply *reply, struct stream_read *read)
-{
-    struct command_context context = run_context(command, arguments, NULL, reply);
-    bool ends[2];
-    if (command->merge == MERGE_STREAMS || command->across == ACROSS_GROUP_READ) {
-        return command_read_stream_options(&context, read);
-    }
-    if (command->across == ACROSS_LIST_MOVE) {
-        return command_read_move(&context, &ends[0], &ends[1]);
-    }
-    return command->key_step != 2 || command_check_pairs(&context);
-}
-
 void run_split(struct run *run, const struct command *command,
                const struct command_arguments *arguments)
 {
     struct buf error = {0};
-    struct stream_read read = {.keys_count = 0};
+    struct reply reply = {.out = &error};
+    const struct command_context given = run_context(command, arguments, NULL, &reply);
+    struct across_layout layout;
     if (command->across == ACROSS_ALL_SHARDS) {
         split_for_all(run, command, arguments);
-    } else if (!run_split_check(command, arguments, &(struct reply){.out = &error}, &read)) {
+    } else if (across_find_layout(&given, &layout)) {
+        split_by_keys(run, &given, arguments, &layout);
+    } else {
         (void)run_share(run, run->shares_count > 0 ? run->shares[0]->shard : SHARD_FIRST);
         run_add_local_step(run, buf_slice(&error));
         buf_deinit(&error);
-    } else if (command->id == COMMAND_XREAD) {
-        split_by_keys(run, command, arguments,
-                      &(struct layout){read.streams, read.keys_count, 1, true});
-    } else {
-        uint32_t step = (uint32_t)command->key_step;
-        split_by_keys(run, command, arguments,
-                      &(struct layout){1, (arguments->count - 1) / step, step, false});
     }
 }

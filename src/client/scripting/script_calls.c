@@ -57,7 +57,7 @@ static void end_call(struct executor *executor, const struct command_context *ca
 {
     uint64_t took_us = 0;
     if (has_run) {
-        /* A script that runs on lent values may yet be thrown away (replica/call/lend.h). */
+        /* A script that runs on lent values may yet be thrown away (replica/lend/lend.h). */
         if (call->keyspace == replica_keyspace(executor->replica)) {
             export_note_message(executor->export, call);
             routing_note_message(executor, call);

@@ -184,16 +184,17 @@ static const char *find_refusal(struct running *running, const struct command *c
     return is_full && (command->flags & COMMAND_FLAG_DENYOOM) != 0 ? FULL : NULL;
 }
 
+/* Whoever runs the script's commands in its own way also undoes them. */
 static bool can_undo(const struct command_context *context)
 {
-    return keyspace_level(context->keyspace) >= LEVEL_UNDO;
+    return keyspace_level(context->keyspace) >= LEVEL_UNDO || context->run_inner != NULL;
 }
 
 static void begin_write(struct running *running, const struct command_context *inner)
 {
     script_engine_note_write(inner->scripts);
     keyspace_set_cause(inner->keyspace, (uint16_t)inner->command->id);
-    if (!running->is_journaled && can_undo(inner)) {
+    if (!running->is_journaled && inner->run_inner == NULL && can_undo(inner)) {
         running->is_journaled = true;
         command_undo_begin(&running->undo, inner->keyspace, inner->events);
     }
@@ -430,8 +431,8 @@ static void reply_ended(const struct running *running)
                        "ERR The script was ended, for it took more steps or memory than a script "
                        "may. %s%s",
                        !script_engine_has_written(context->scripts) ? "It had written nothing"
-                       : running->is_journaled                      ? "Its writes were undone"
-                                               : "What it had written by then stays written",
+                       : can_undo(context)                          ? "Its writes were undone"
+                                           : "What it had written by then stays written",
                        find_remedy(running));
 }
 
@@ -441,9 +442,9 @@ static void end_journal(struct running *running, bool has_ended, size_t reply_st
     struct command_context *context = running->context;
     struct slice reply = buf_slice(context->reply->out);
     bool has_failed = reply.size > reply_start && reply.bytes[reply_start] == '-';
-    context->was_undone =
-        running->is_journaled && (!has_ended || (running->meter.has_refused && has_failed));
-    if (context->was_undone) {
+    context->was_undone = can_undo(context) && script_engine_has_written(context->scripts) &&
+                          (!has_ended || (running->meter.has_refused && has_failed));
+    if (running->is_journaled && context->was_undone) {
         command_undo_revert(&running->undo);
     } else if (running->is_journaled) {
         command_undo_keep(&running->undo);

@@ -2,12 +2,15 @@
 #include "command/transfer/large_value.h"
 
 #include "base/assert.h"
+#include "kv/types/container_types.h"
 #include "kv/types/hash_table.h"
 #include "kv/types/list.h"
 
 enum {
     RANGE_BYTES_MAX = 16 * 1024,
     TOUCHED_KEPT_BYTES = 256,
+    /* An element counts as at least this much when deciding whether a value is large. */
+    ELEMENT_BYTES_MIN = 64,
     SEEK_STEPS_PER_WORK = 32,
 };
 
@@ -123,7 +126,11 @@ static bool send_members(struct large_value *large, const struct container *cont
     struct element element;
     DEBUG_ASSERT(large->position <= container_count(container));
     while (large->position < container_count(container) && !record_queue_is_full(large->queue)) {
-        put_element(large, container, elements_at(container, large->position++, &element));
+        const struct element *next = elements_at(container, large->position++, &element);
+        if (!large->skips_due_fields || large->type != VALUE_TYPE_HASH ||
+            hash_table_is_living(hash_table_of_const(container), next->member)) {
+            put_element(large, container, next);
+        }
     }
     return large->position == container_count(container);
 }
@@ -174,6 +181,17 @@ static void send_touched_members(struct large_value *large, const struct contain
 static bool has_members(enum value_type type)
 {
     return type == VALUE_TYPE_HASH || type == VALUE_TYPE_SET || type == VALUE_TYPE_ZSET;
+}
+
+/* The compact encodings keep an order that only the whole value carries. */
+bool large_value_is_above(const struct value *value, uint64_t bytes)
+{
+    if (value->container == NULL) {
+        return value->encoding == VALUE_ENCODING_RAW && value->string.size > bytes;
+    }
+    return value->encoding != VALUE_ENCODING_LISTPACK && value->encoding != VALUE_ENCODING_INTSET &&
+           (container_data_bytes(value->container) > bytes ||
+            container_count(value->container) * ELEMENT_BYTES_MIN > bytes);
 }
 
 void large_value_begin(struct large_value *large, const struct value *value)

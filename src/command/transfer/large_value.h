@@ -36,10 +36,14 @@ struct large_value {
     uint32_t database;
     struct slice key;
     enum value_type type;
-    uint64_t position;  /* the length of the prefix */
-    struct buf touched; /* names of members or consumers that the running change has altered */
+    bool skips_due_fields; /* only for a value that does not change */
+    uint64_t position;     /* the length of the prefix */
+    struct buf touched;    /* names of members or consumers that the running change has altered */
     struct stream_cursor stream;
 };
+
+/* Whether a value can travel in pieces, and exceeds about this many bytes. */
+bool large_value_is_above(const struct value *value, uint64_t bytes);
 
 /* The caller has set the queue, the database and the key, and zeroed the rest. */
 void large_value_begin(struct large_value *large, const struct value *value);

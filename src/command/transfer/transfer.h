@@ -68,6 +68,17 @@ struct transfer_progress transfer_sender_progress(const struct transfer_sender *
 void transfer_put_key(struct buf *out, uint32_t database, struct slice key,
                       const struct value *value, int64_t expiry_ms);
 
+/* The same without the due fields of a hash, which would come back under an earlier clock. */
+void transfer_put_living(struct buf *out, uint32_t database, struct slice key,
+                         const struct value *value, int64_t expiry_ms);
+
+/* Appends the next records of a value that travels in pieces, about 1 MB or 4 ms of work at most,
+ * and returns true if they are the last. Due fields are left out, and so is the key's expiry time.
+ * The cursor is empty at first, and is untrusted. The pieces begin again if it does not fit the
+ * value, as after the removal of fields. The value must not change in any other way. */
+bool transfer_put_piece(struct buf *out, uint32_t database, struct slice key,
+                        const struct value *value, struct buf *cursor);
+
 /* Appends a record that reports the stored replies which the keyspace has dropped early, if there
  * are any. The target must be at LEVEL_DROPPED_REPLIES. */
 void transfer_put_drops(struct buf *out, struct keyspace *keyspace);
@@ -77,6 +88,8 @@ struct transfer_target {
     const struct slot_set *slots; /* a record for any other slot is malformed; NULL: all slots */
     int64_t shift_ms;             /* added to every time on the source's log clock */
     bool is_visible;              /* clients see these keys, so one that is due expires first */
+    bool is_in_pieces; /* of transfer_put_piece: nothing expires while they are applied */
+    struct slice row;  /* if it has bytes, this row of the library stands for every key */
 };
 
 /* Applies whole records as part of a log entry, with the same result on every node. The bytes are

@@ -314,7 +314,7 @@ static bool change_elements(const struct transfer_target *target,
 
 /* ---- Records ---- */
 
-static bool apply_record(const struct transfer_target *target, const struct transfer_record *record)
+static bool apply_record(const struct transfer_target *target, struct transfer_record *record)
 {
     struct bytes_reader reader = bytes_reader_of(record->body);
     if (record->key.size > LIMIT_BULK_BYTES) {
@@ -329,6 +329,10 @@ static bool apply_record(const struct transfer_target *target, const struct tran
     if (record->database >= LIMIT_DATABASES ||
         (target->slots != NULL && !slot_set_has(target->slots, hash_slot(record->key)))) {
         return false;
+    }
+    if (target->row.size > 0) {
+        record->database = KEYSPACE_LIBRARY;
+        record->key = target->row;
     }
     if (target->is_visible) {
         (void)keyspace_lookup_write(target->keyspace, record->database, record->key);
@@ -385,7 +389,7 @@ static enum result apply_records(const struct transfer_target *target, struct sl
 enum result transfer_apply(const struct transfer_target *target, struct slice records)
 {
     bool is_import = target->slots != NULL && keyspace_level(target->keyspace) >= LEVEL_HELD_EXPIRY;
-    if (!is_import) {
+    if (!is_import && !target->is_in_pieces) {
         return apply_records(target, records);
     }
     keyspace_suspend_expiry(target->keyspace, true);

@@ -4,6 +4,7 @@
 #include "command/admin/retry_store.h"
 #include "command/transfer/transfer.h"
 #include "kv/types/container_types.h"
+#include "kv/types/hash_table.h"
 
 enum record_kind record_put_value(struct buf *body, const struct value *value, int64_t expiry_ms)
 {
@@ -43,4 +44,21 @@ void transfer_put_drops(struct buf *out, struct keyspace *keyspace)
                                                   buf_slice(&body)});
         buf_deinit(&body);
     }
+}
+
+void transfer_put_living(struct buf *out, uint32_t database, struct slice key,
+                         const struct value *value, int64_t expiry_ms)
+{
+    const struct field_expiry *fields =
+        value->type == VALUE_TYPE_HASH ? hash_table_expiry(hash_table_of_const(value->container))
+                                       : NULL;
+    if (fields == NULL || !field_expiry_has_due(fields)) {
+        transfer_put_key(out, database, key, value, expiry_ms);
+        return;
+    }
+    struct container *copy = container_copy(value->container, 0);
+    struct value living = *value;
+    living.container = copy;
+    transfer_put_key(out, database, key, &living, expiry_ms);
+    container_free(copy);
 }

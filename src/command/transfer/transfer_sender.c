@@ -25,8 +25,6 @@
 
 enum {
     LARGE_BYTES = 32 * 1024,
-    /* An element counts as at least this much when deciding whether a value is large. */
-    ELEMENT_BYTES_MIN = 64,
     SCAN_BUCKETS = 16,
     STEP_SCANS_MAX = 64,
     REPLY_BYTES_PER_WORK = 32,
@@ -252,17 +250,6 @@ static void on_mutation(void *context, const struct mutation *mutation)
 
 /* ---- Steps ---- */
 
-/* The compact encodings keep an order that only the whole value carries. */
-static bool is_large(const struct transfer_sender *sender, const struct value *value)
-{
-    if (value->container == NULL) {
-        return value->encoding == VALUE_ENCODING_RAW && value->string.size > sender->large_bytes;
-    }
-    return value->encoding != VALUE_ENCODING_LISTPACK && value->encoding != VALUE_ENCODING_INTSET &&
-           (bytes_of(value) > sender->large_bytes ||
-            container_count(value->container) * ELEMENT_BYTES_MIN > sender->large_bytes);
-}
-
 static void send_use(struct transfer_sender *sender, uint32_t database, const struct item *item)
 {
     const struct keyspace *keyspace = sender->keyspace;
@@ -282,7 +269,7 @@ static void send_key(struct transfer_sender *sender, uint32_t database, const st
     struct record_queue *queue = &sender->queue;
     struct slice key = keyspace_item_key(item);
     struct value value = keyspace_item_value(item);
-    if (database != KEYSPACE_RETRIES && is_large(sender, &value)) {
+    if (database != KEYSPACE_RETRIES && large_value_is_above(&value, sender->large_bytes)) {
         follow(sender, database, key, &value);
         return;
     }

@@ -49,11 +49,16 @@ void keyspace_destroy(struct keyspace *keyspace)
     mem_free(keyspace);
 }
 
-void keyspace_bury(struct keyspace *keyspace, struct keyspace *old)
+void keyspace_destroy_gradually(struct keyspace *keyspace, struct keyspace *old)
 {
     discard_all(old);
     garbage_take(&keyspace->garbage, &old->garbage);
     keyspace->item_bytes += old->item_bytes;
+    mem_free(old);
+}
+
+void keyspace_bury(struct keyspace *keyspace, struct keyspace *old)
+{
     keyspace->stats.hits += old->stats.hits;
     keyspace->stats.misses += old->stats.misses;
     keyspace->stats.expired_keys += old->stats.expired_keys;
@@ -65,7 +70,7 @@ void keyspace_bury(struct keyspace *keyspace, struct keyspace *old)
                         &(struct keyspace_access){old->access.is_counting, old->access.log_factor,
                                                   old->access.decay_minutes});
     keyspace->uses = old->uses;
-    mem_free(old);
+    keyspace_destroy_gradually(keyspace, old);
 }
 
 static void find_due(struct keyspace *keyspace)
@@ -301,6 +306,16 @@ uint32_t keyspace_remove_due(struct keyspace *keyspace, uint32_t count_max)
         removed++;
     }
     return removed + keyspace_remove_due_fields(keyspace, count_max - removed);
+}
+
+void keyspace_remove_due_at(struct keyspace *keyspace, uint32_t database, struct slice key)
+{
+    struct spot spot = keyspace_spot(keyspace, database, key);
+    if (spot.link != NULL && keyspace_is_due(keyspace, *spot.link)) {
+        expire(keyspace, &spot);
+    } else if (spot.link != NULL && item_is_timed(*spot.link)) {
+        keyspace_remove_due_fields_at(keyspace, &spot);
+    }
 }
 
 const struct item *keyspace_earliest(const struct keyspace *keyspace, uint32_t database)

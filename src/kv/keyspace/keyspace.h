@@ -43,6 +43,9 @@ struct value;
 struct keyspace *keyspace_create(uint64_t hash_seed);
 void keyspace_destroy(struct keyspace *keyspace);
 
+/* Ends another keyspace, whose memory is freed bit by bit by this one's housekeeping. */
+void keyspace_destroy_gradually(struct keyspace *keyspace, struct keyspace *old);
+
 /* Takes the place of another keyspace, which ends: its memory is freed bit by bit by this one's
  * housekeeping, its figures (keyspace_stats) and keyspace_set_access go on here. */
 void keyspace_bury(struct keyspace *keyspace, struct keyspace *old);
@@ -99,6 +102,9 @@ uint64_t keyspace_applied_index(const struct keyspace *keyspace);
  * then, if there are fewer, fields of hashes. Returns how many of both. Part of applying an entry:
  * count_max must be the same on all nodes. */
 uint32_t keyspace_remove_due(struct keyspace *keyspace, uint32_t count_max);
+
+/* Removes one key if it is due, or else its due fields. This does not count as an access. */
+void keyspace_remove_due_at(struct keyspace *keyspace, uint32_t database, struct slice key);
 
 /* The key of a database whose expiry time comes first, the lowest if several; NULL: none expires.
  */

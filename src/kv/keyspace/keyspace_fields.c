@@ -97,6 +97,23 @@ static uint32_t earliest(const struct keyspace *keyspace)
     return found;
 }
 
+static uint32_t remove_at(struct keyspace *keyspace, const struct spot *spot, uint32_t count_max)
+{
+    struct keyspace_change change;
+    struct hash_table *hash = hash_table_of(
+        keyspace_change_begin(&change, keyspace, spot->number, spot->key, VALUE_TYPE_HASH));
+    uint32_t removed = hash_table_remove_due(hash, count_max);
+    ASSERT(removed > 0);
+    keyspace->stats.expired_fields +=
+        keyspace_is_hidden(keyspace, spot->number, spot->key) ? 0 : removed;
+    keyspace_tell(keyspace, KEYSPACE_FIELDS_EXPIRED, spot);
+    if (hash_table_count(hash) == 0) {
+        keyspace_tell(keyspace, KEYSPACE_EMPTIED, spot);
+    }
+    (void)keyspace_change_end(&change);
+    return removed;
+}
+
 static uint32_t remove_some(struct keyspace *keyspace, uint32_t number, uint32_t count_max)
 {
     struct database *database = &keyspace->databases[number];
@@ -110,18 +127,14 @@ static uint32_t remove_some(struct keyspace *keyspace, uint32_t number, uint32_t
                              &container_limits_default);
         return 0;
     }
-    struct keyspace_change change;
-    struct hash_table *hash =
-        hash_table_of(keyspace_change_begin(&change, keyspace, number, spot.key, VALUE_TYPE_HASH));
-    uint32_t removed = hash_table_remove_due(hash, count_max);
-    ASSERT(removed > 0);
-    keyspace->stats.expired_fields += keyspace_is_hidden(keyspace, number, spot.key) ? 0 : removed;
-    keyspace_tell(keyspace, KEYSPACE_FIELDS_EXPIRED, &spot);
-    if (hash_table_count(hash) == 0) {
-        keyspace_tell(keyspace, KEYSPACE_EMPTIED, &spot);
+    return remove_at(keyspace, &spot, count_max);
+}
+
+void keyspace_remove_due_fields_at(struct keyspace *keyspace, const struct spot *spot)
+{
+    if (hash_table_next_time(hash_of(*spot->link)) <= keyspace->expiry.due_ms) {
+        (void)remove_at(keyspace, spot, UINT32_MAX);
     }
-    (void)keyspace_change_end(&change);
-    return removed;
 }
 
 uint32_t keyspace_remove_due_fields(struct keyspace *keyspace, uint32_t keys_max)

@@ -29,6 +29,9 @@ bool keyspace_fields_are_over(const struct item *item);
  * many as take as long as removing keys_max keys, and returns how many. No key is due. */
 uint32_t keyspace_remove_due_fields(struct keyspace *keyspace, uint32_t keys_max);
 
+/* Removes all due fields of the timed hash at a spot. */
+void keyspace_remove_due_fields_at(struct keyspace *keyspace, const struct spot *spot);
+
 /* The earliest time of all fields, and of those that are not due yet; or KEYSPACE_NEVER. */
 int64_t keyspace_next_field_time(const struct keyspace *keyspace);
 int64_t keyspace_next_field_time_ahead(const struct keyspace *keyspace);

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/level.h"
+#include "command/command_undo.h"
 #include "command/meter.h"
 #include "replica/apply/exec_weight.h"
 #include "replica/apply/metering.h"
@@ -49,7 +50,7 @@ static uint32_t count_commands(struct slice commands, struct command_arguments *
     return count;
 }
 
-void exec_run(struct replica *replica, const struct applied_command *whole, struct prng *prng)
+void exec_run(struct replica *replica, struct applied_command *whole, struct prng *prng)
 {
     struct slice watches = replica->arguments.slices[1];
     struct slice commands = replica->arguments.slices[2];
@@ -73,10 +74,20 @@ void exec_run(struct replica *replica, const struct applied_command *whole, stru
         meter_allow_for_size(whole->run.meter, commands.size);
         meter_allow_for_size(read_meter, commands.size);
     }
+    struct undo_section undo;
+    if (whole->run.may_escape) {
+        command_undo_begin(&undo, replica->keyspace, whole->run.events);
+    }
     reply_array(reply, count);
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < count && !whole->run.has_escaped; i++) {
         enum result result = batch_get_command(&reader, &replica->inner_arguments);
         ASSERT(result == RESULT_OK);
-        run_part(replica, whole, &replica->inner_arguments, prng, read_meter);
+        whole->run.has_escaped =
+            !run_part(replica, whole, &replica->inner_arguments, prng, read_meter);
+    }
+    if (whole->run.has_escaped) {
+        command_undo_revert(&undo);
+    } else if (whole->run.may_escape) {
+        command_undo_keep(&undo);
     }
 }

@@ -25,6 +25,6 @@ bool exec_is_control(const struct command *command);
 bool exec_may_wait(const struct replica *replica, const struct command *command);
 
 /* Runs the transaction that replica->arguments hold, with exactly one reply. */
-void exec_run(struct replica *replica, const struct applied_command *whole, struct prng *prng);
+void exec_run(struct replica *replica, struct applied_command *whole, struct prng *prng);
 
 #endif

@@ -208,7 +208,8 @@ static void run_new(struct replica *replica, struct applied_command *command, st
         answer.protocol = number->protocol;
         answer.reply = buf_slice(&retries->text);
     }
-    if (command->run.denial.reason == ACL_ALLOWED && !replica->work->is_ending) {
+    if (command->run.denial.reason == ACL_ALLOWED && !replica->work->is_ending &&
+        !(command->run.may_escape && command->run.has_escaped)) {
         retry_store_keep(replica->keyspace, &id, &answer);
         command->new_number = number->number;
     }

@@ -185,7 +185,7 @@ static bool may_be_piece(const struct command *command)
                                command->id == COMMAND_UNLINK || command_replaces_database(command));
 }
 
-void run_part(struct replica *replica, const struct applied_command *whole,
+bool run_part(struct replica *replica, const struct applied_command *whole,
               const struct command_arguments *arguments, struct prng *prng,
               struct meter *read_meter)
 {
@@ -202,6 +202,7 @@ void run_part(struct replica *replica, const struct applied_command *whole,
                                    .is_call = whole->is_call,
                                    .is_own_call = whole->is_own_call};
     part.run.is_forwarded = whole->run.is_forwarded;
+    part.run.may_escape = whole->run.may_escape;
     if (whole->is_call) { /* the origin does not know the conditions of this shard */
         part.run.is_full |= whole->run.is_full;
         part.run.lacks_replicas |= whole->run.lacks_replicas;
@@ -232,4 +233,5 @@ void run_part(struct replica *replica, const struct applied_command *whole,
         }
     }
     buf_deinit(&errors);
+    return !(part.run.may_escape && part.run.has_escaped);
 }

@@ -42,8 +42,9 @@ void run_end(struct replica *replica, struct applied_command *command);
 /* Runs a command as a part of whole, which has begun: into the reply of that, counted, shown and
  * with its events. What cannot be run there is answered with an error; a command about the client's
  * connection or node runs on the client's own node alone. A read runs only where its reply is
- * wanted, so it is charged to read_meter; NULL: it runs everywhere, as below LEVEL_BUDGETS. */
-void run_part(struct replica *replica, const struct applied_command *whole,
+ * wanted, so it is charged to read_meter; NULL: it runs everywhere, as below LEVEL_BUDGETS. False:
+ * it has escaped (command.h), and whole has to be undone. */
+bool run_part(struct replica *replica, const struct applied_command *whole,
               const struct command_arguments *arguments, struct prng *prng,
               struct meter *read_meter);
 

@@ -22,7 +22,7 @@
 #include "replica/apply/watches.h"
 #include "replica/apply/work.h"
 #include "replica/call/decisions.h"
-#include "replica/call/lend.h"
+#include "replica/lend/lend_shard.h"
 #include "replica/quarantine/quarantine.h"
 #include "replica/write/fair_share.h"
 
@@ -65,7 +65,9 @@ static void run_command(struct replica *replica, struct applied_call *applied,
         .is_call = true,
         .is_own_call = applied->is_own};
     const struct lock *holder = replica->calls->locks.holder;
+    const size_t trace_size = buf_size(&replica->calls->trace);
     run.run.is_forwarded = true;
+    run.run.may_escape = call_may_escape(replica, &applied->entry.call);
     run.run.locks_all_shards = holder != NULL && (holder->call.flags & CALL_CLAIMS_ALL) != 0;
     run.run.is_full |= (applied->entry.conditions & BATCH_IS_FULL) != 0;
     run.run.lacks_replicas |= (applied->entry.conditions & BATCH_LACKS_REPLICAS) != 0;
@@ -88,6 +90,7 @@ static void run_command(struct replica *replica, struct applied_call *applied,
         run_whole(replica, &run, applied->prng);
     }
     keyspace_set_unnoted(replica->keyspace, false);
+    applied->answer.has_escaped = run.run.may_escape && run.run.has_escaped;
     /* The reply to PUBLISH differs between nodes too, but is short. */
     bool is_alike = command_replies_alike(command);
     applied->reply_bytes += is_alike ? buf_size(applied->reply.out) - begin : 0;
@@ -96,7 +99,11 @@ static void run_command(struct replica *replica, struct applied_call *applied,
     run_end(replica, &run);
     *(is_read ? &applied->read_steps : &applied->steps) += meter.steps;
     applied->answer.token = run.done_index;
-    if (applied->reply.is_cut) {
+    if (applied->answer.has_escaped) {
+        buf_truncate(applied->reply.out, begin);
+        buf_truncate(&replica->calls->trace, trace_size);
+        applied->reply.is_cut = false;
+    } else if (applied->reply.is_cut) {
         buf_truncate(applied->reply.out, begin);
         reply_error(&applied->reply, CALL_ERROR_CUT);
         applied->reply.is_cut = false;
@@ -161,7 +168,7 @@ static void run_share(struct replica *replica, struct applied_call *applied)
     raise_token(replica, applied);
     applied->answer.token = shards_token(replica, applied->answer.index);
     if (applied->entry.call.effects.size > 0 && !replica->quarantine->is_skipping) {
-        lend_apply(replica, applied->entry.call.effects);
+        applied->steps += lend_apply(replica, applied->entry.call.effects);
     }
     while (bytes_left(&reader) > 0 && !replica->work->is_ending &&
            batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
@@ -170,7 +177,7 @@ static void run_share(struct replica *replica, struct applied_call *applied)
         if (command != NULL) {
             run_command(replica, applied, command);
         }
-        if (review_budgets(replica, applied)) {
+        if (review_budgets(replica, applied) || applied->answer.has_escaped) {
             break;
         }
     }
@@ -228,7 +235,7 @@ static void commit(struct replica *replica, struct applied_call *applied)
         decisions_add(replica, &applied->name,
                       &(struct decision){token, call->catalog, call->participants});
     }
-    if (call->retry.size > 0) {
+    if (call->retry.size > 0 && !applied->answer.has_escaped) {
         const struct numbered_write write = write_of(call);
         retries_keep(replica->keyspace, &write, token, call->reply);
     }
@@ -254,7 +261,7 @@ static void apply_run(struct replica *replica, struct applied_call *applied)
     locks_release(replica, lock);
 }
 
-/* A refused LOCK counts as a RUN. */
+/* A STEP and a refused LOCK count as a RUN. */
 static enum call_kind kept_kind(const struct applied_call *applied)
 {
     return applied->entry.call.kind == CALL_FINISH ? CALL_FINISH : CALL_RUN;
@@ -264,7 +271,7 @@ static void keep_answer(struct replica *replica, const struct applied_call *appl
                         const struct call_name *name)
 {
     struct call_answer answer = applied->answer;
-    answer.replies = buf_slice(applied->reply.out);
+    answer.replies = answer.lent.size > 0 ? answer.replies : buf_slice(applied->reply.out);
     if (!replica->work->is_ending) {
         call_answers_keep(replica, name, kept_kind(applied), &answer, applied->is_bounded);
     }
@@ -292,6 +299,7 @@ static void apply_finish(struct replica *replica, struct applied_call *applied)
     struct lock *lock = locks_find(replica, &name);
     if (lock != NULL && lock->granted_ms != 0) {
         locks_enter(replica, lock);
+        replica->calls->locks.is_confined = call_may_escape(replica, &applied->entry.call);
         run_share(replica, applied);
         locks_leave(replica);
         locks_release(replica, lock);
@@ -339,11 +347,11 @@ static bool is_deferred(const struct replica *replica, const struct applied_call
             replica->calls->entry_reply_bytes >= ENTRY_REPLY_BYTES);
 }
 
-/* CALL_RUN and CALL_LOCK, which must not take effect twice. */
+/* CALL_RUN, CALL_STEP and CALL_LOCK, which must not take effect twice. */
 static void apply_once(struct replica *replica, struct applied_call *applied, bool is_new)
 {
     if (!is_new) {
-        if (applied->is_own && applied->entry.call.kind == CALL_RUN) {
+        if (applied->is_own && applied->entry.call.kind != CALL_LOCK) {
             call_serve_answer_again(replica, &applied->name);
         }
         return;
@@ -357,6 +365,9 @@ static void apply_once(struct replica *replica, struct applied_call *applied, bo
         applied->answer.is_over_budget = true;
     } else if (applied->entry.call.kind == CALL_RUN) {
         apply_run(replica, applied);
+    } else if (applied->entry.call.kind == CALL_STEP) {
+        applied->steps +=
+            call_step_run(replica, &applied->name.origin, &applied->entry.call, &applied->answer);
     } else if (call_gate_admits(replica, &applied->entry.call, &applied->answer)) {
         locks_add(replica, &applied->name, applied->entry.bytes);
         return;
@@ -372,6 +383,7 @@ static void dispatch(struct replica *replica, struct applied_call *applied, bool
     switch (call->kind) {
     case CALL_RUN:
     case CALL_LOCK:
+    case CALL_STEP:
         apply_once(replica, applied, is_new);
         return;
     case CALL_FINISH:

@@ -1,6 +1,7 @@
 /* call_gate.c -- checks a call against the shard's slots and locks, and against its budgets. */
 #include "replica/call/calls_internal.h"
 
+#include "base/level.h"
 #include "replica/apply/effort.h"
 
 /* Of a share that cannot stop: a few milliseconds of work. */
@@ -12,8 +13,8 @@ static bool refuse(struct call_answer *answer, enum call_outcome outcome)
     return false;
 }
 
-static bool admits_slots(struct replica *replica, const struct call *call,
-                         struct call_answer *answer)
+bool call_gate_admits_slots(struct replica *replica, const struct call *call,
+                            struct call_answer *answer)
 {
     const struct shard_state *state = &replica->shards->state;
     bool is_frozen = state->move.phase == MOVE_FROZEN;
@@ -48,7 +49,7 @@ static bool meets_lock(const struct replica *replica, const struct call *call)
 
 bool call_gate_admits(struct replica *replica, const struct call *call, struct call_answer *answer)
 {
-    if (!admits_slots(replica, call, answer)) {
+    if (!call_gate_admits_slots(replica, call, answer)) {
         return false;
     }
     /* A call without keys could still run on a removed shard. Its origin turns to shard 0. */
@@ -59,6 +60,11 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
         return refuse(answer, CALL_LATER);
     }
     return !meets_lock(replica, call) || refuse(answer, CALL_LOCKED);
+}
+
+bool call_may_escape(const struct replica *replica, const struct call *call)
+{
+    return (call->flags & CALL_MAY_ESCAPE) != 0 && keyspace_level(replica->keyspace) >= LEVEL_UNDO;
 }
 
 /* The log records this verdict, so it may depend on what only this node knows. */

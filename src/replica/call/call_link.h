@@ -24,6 +24,7 @@ struct open_call {
     uint64_t spared_ms;  /* its answer may be on a busy link, so it stays open until then */
     struct buf bytes;    /* the call, and later its answer */
     struct call_answer answer;
+    struct clock_offset offset;
     /* For call_send.c. */
     bool is_lock;
     uint32_t sendings;
@@ -59,7 +60,9 @@ struct call_link {
     uint64_t answered_bytes; /* of answers and their calls, since they last counted as progress */
     uint64_t reviewed_ms;
     uint64_t tick_ms;
-    uint64_t wanted_ms; /* it stays active until then */
+    uint64_t wanted_ms;         /* it stays active until then */
+    struct clock_offset offset; /* as the answers to locks have shown it */
+    uint64_t offset_ms;         /* when the last of them came; 0: there was none */
     /* The choice of a node. */
     bool is_down;
     uint32_t tries;                    /* of nodes, since it went down */

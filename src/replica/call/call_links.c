@@ -45,6 +45,7 @@ static void retarget(struct call_link *link, uint32_t target)
     link->address[0] = '\0';
     link->node = (struct called_node){.flow = FLOW_UNKNOWN};
     link->is_down = false;
+    link->offset_ms = 0;
 }
 
 /* ---- Calls ---- */
@@ -137,6 +138,11 @@ void calls_send_unheard(struct replica *replica, uint32_t shard, const struct ca
 const struct call_answer *calls_answer(const struct open_call *open)
 {
     return open->is_answered ? &open->answer : NULL;
+}
+
+struct clock_offset calls_clock_offset(const struct open_call *open)
+{
+    return open->offset;
 }
 
 bool calls_is_taken(const struct open_call *open)
@@ -326,6 +332,30 @@ static void take_progress(struct replica *replica, const struct window *window,
     }
 }
 
+/* The shard has read its clock between the sending and the answer. A slow answer says little, so
+ * earlier ones narrow it down unless they contradict it. Only a lock has the leader's own clock. */
+static void note_clock(const struct replica *replica, struct open_call *open)
+{
+    enum { DRIFT_DIVISOR = 1000 };
+    struct call_link *link = open->to;
+    const int64_t clock_ms = (int64_t)min_u64((uint64_t)open->answer.clock_ms, INT64_MAX / 2);
+    const int64_t drift_ms = (int64_t)(replica->now_ms - link->offset_ms) / DRIFT_DIVISOR + 1;
+    const struct clock_offset known = {link->offset.least_ms - drift_ms,
+                                       link->offset.most_ms + drift_ms};
+    struct clock_offset *offset = &open->offset;
+    *offset = (struct clock_offset){clock_ms - (int64_t)replica->now_ms,
+                                    clock_ms - (int64_t)open->queued_ms};
+    if (link->offset_ms != 0 && known.least_ms <= offset->most_ms &&
+        known.most_ms >= offset->least_ms) {
+        offset->least_ms = known.least_ms > offset->least_ms ? known.least_ms : offset->least_ms;
+        offset->most_ms = known.most_ms < offset->most_ms ? known.most_ms : offset->most_ms;
+    }
+    if (open->is_lock) {
+        link->offset = *offset;
+        link->offset_ms = replica->now_ms;
+    }
+}
+
 static void take_answer(struct replica *replica, struct call_link *link, struct slice bytes)
 {
     struct call_answer answer;
@@ -361,6 +391,9 @@ static void take_answer(struct replica *replica, struct call_link *link, struct 
     buf_append_slice(&open->bytes, bytes);
     bool is_same = call_answer_decode(buf_slice(&open->bytes), &open->answer);
     ASSERT(is_same);
+    if (answer.clock_ms != 0) {
+        note_clock(replica, open);
+    }
     note_answered(replica, open);
 }
 

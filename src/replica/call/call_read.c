@@ -9,7 +9,6 @@
 #include "replica/apply/run.h"
 #include "replica/apply/watches.h"
 #include "replica/apply/work.h"
-#include "replica/call/lend.h"
 #include "replica/quarantine/divergence.h"
 #include "replica/read/due_reads.h"
 #include "replica/time/patience.h"
@@ -96,7 +95,8 @@ void call_read_destroy(struct calls *calls)
 /* ---- Answering ---- */
 
 /* Returns whether the command is one that never takes long. */
-static bool run_command(struct replica *replica, const struct call *call, struct reply *reply)
+static bool run_command(struct replica *replica, const struct call *call, struct reply *reply,
+                        struct call_answer *answer)
 {
     const struct command_arguments *arguments = &replica->arguments;
     const struct command *command = command_resolve(arguments->slices, arguments->count, reply);
@@ -109,26 +109,35 @@ static bool run_command(struct replica *replica, const struct call *call, struct
         return true;
     }
     struct command_context context = run_context(command, arguments, NULL, reply);
+    const size_t begin = buf_size(reply->out);
+    const size_t trace_size = buf_size(&replica->calls->trace);
     context.user = run_find_user(replica);
+    context.may_escape = call_may_escape(replica, call);
     keyspace_set_unnoted(replica->keyspace,
                          (call->flags & CALL_NO_TOUCH) != 0 && command->id != COMMAND_TOUCH);
     replica->audience.run_read(replica->audience.context, &context);
     keyspace_set_unnoted(replica->keyspace, false);
+    if (context.may_escape && context.has_escaped) {
+        buf_truncate(reply->out, begin);
+        buf_truncate(&replica->calls->trace, trace_size);
+        reply->is_cut = false;
+        answer->has_escaped = true;
+    }
     return (command->flags & COMMAND_FLAG_FAST) != 0;
 }
 
 /* Returns whether the call has reached a budget of CALL_MAY_STOP. */
 static bool run_commands(struct replica *replica, const struct call *call, struct reply *reply,
-                         uint64_t begin_us)
+                         uint64_t begin_us, struct call_answer *answer)
 {
     enum { CLOCK_COMMANDS = 32 };
     struct bytes_reader reader = bytes_reader_of(call->commands);
     bool may_stop = (call->flags & CALL_MAY_STOP) != 0;
     for (uint32_t count = 1;
-         bytes_left(&reader) > 0 && !reply->is_cut && !replica->work->is_ending &&
-         batch_get_command(&reader, &replica->arguments) == RESULT_OK;
+         bytes_left(&reader) > 0 && !reply->is_cut && !answer->has_escaped &&
+         !replica->work->is_ending && batch_get_command(&reader, &replica->arguments) == RESULT_OK;
          count++) {
-        bool is_fast = run_command(replica, call, reply) && count % CLOCK_COMMANDS != 0;
+        bool is_fast = run_command(replica, call, reply, answer) && count % CLOCK_COMMANDS != 0;
         if (may_stop && (buf_size(reply->out) >= CALL_STOP_BYTES ||
                          (!is_fast && replica_monotonic_us(replica) - begin_us >= STOP_US))) {
             return true;
@@ -146,17 +155,6 @@ static void put_watches(struct keyspace *keyspace, struct slice keys, struct buf
     }
 }
 
-static bool lend(struct replica *replica, const struct call *call, struct buf *out)
-{
-    struct command_context read;
-    replica_prepare_read(replica, &read);
-    const struct lend_source source = {
-        .keyspace = replica->keyspace,
-        .script_us = replica->script_clock.applied_us,
-        .access_ms = (call->flags & CALL_NO_TOUCH) != 0 ? KEYSPACE_UNTOUCHED : read.estimate_ms};
-    return lend_values(&source, call->keys, out);
-}
-
 /* The slices of the answer lie in calls->replies, one after the other. */
 static void look(struct replica *replica, const struct call *call, struct call_answer *answer)
 {
@@ -171,8 +169,8 @@ static void look(struct replica *replica, const struct call *call, struct call_a
     uint64_t begin_us = replica_monotonic_us(replica);
     buf_clear_and_shrink(out, CALL_KEEP_BYTES);
     buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
-    answer->is_over_budget =
-        (call->flags & CALL_IS_WEIGHED) == 0 && run_commands(replica, call, &reply, begin_us);
+    answer->is_over_budget = (call->flags & CALL_IS_WEIGHED) == 0 &&
+                             run_commands(replica, call, &reply, begin_us, answer);
     answer->trace = buf_slice(&replica->calls->trace);
     answer->took_us = replica_monotonic_us(replica) - begin_us;
     answer->is_cut = reply.is_cut || buf_size(out) > reply.bytes_max;
@@ -182,7 +180,7 @@ static void look(struct replica *replica, const struct call *call, struct call_a
         put_watches(replica->keyspace, call->keys, out);
     }
     size_t watches_end = buf_size(out);
-    if ((call->flags & CALL_LENDS_KEYS) != 0 && !lend(replica, call, out)) {
+    if ((call->flags & CALL_LENDS_KEYS) != 0 && !call_step_lend(replica, call, out)) {
         answer->outcome = CALL_TOO_LARGE;
         return;
     }
@@ -197,7 +195,11 @@ static void look(struct replica *replica, const struct call *call, struct call_a
         answer->lent = bytes_get_bytes(&reader, lent_end - watches_end);
         answer->slots = bytes_get_bytes(&reader, bytes_left(&reader));
     }
-    answer->clock_ms = keyspace_clock(replica->keyspace) - keyspace_epoch(replica->keyspace);
+    /* The log's clock stands still in an idle shard. Under a lock, it shows the grant. */
+    struct command_context read;
+    replica_prepare_read(replica, &read);
+    answer->clock_ms = (replica->calls->locks.holder != NULL ? read.now_ms : read.estimate_ms) -
+                       keyspace_epoch(replica->keyspace);
 }
 
 static void give_answer(struct replica *replica, const struct waiting_read *read,
@@ -227,6 +229,8 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
         locks_enter(replica, lock);
         look(replica, &read->call, &answer);
         locks_leave(replica);
+    } else if ((read->call.flags & CALL_HOLDS_LOCK) != 0) {
+        (void)call_step_run(replica, &read->origin, &read->call, &answer);
     } else if (call_gate_admits(replica, &read->call, &answer)) {
         due_reads_begin(replica, &read->due, read->since_ms, false);
         look(replica, &read->call, &answer);

@@ -28,6 +28,14 @@ void call_row_delete(struct keyspace *keyspace, uint8_t letter, const struct cal
     (void)keyspace_delete(keyspace, KEYSPACE_LIBRARY, key_of(letter, name, key));
 }
 
+struct slice call_row_name_hidden(const struct call_name *lock, uint32_t number,
+                                  uint8_t key[CALL_HIDDEN_KEY_BYTES])
+{
+    (void)key_of(CALL_ROW_HIDDEN, lock, key);
+    bytes_set_u32(key + CALL_ROW_KEY_BYTES, number);
+    return slice_of(key, CALL_HIDDEN_KEY_BYTES);
+}
+
 struct slice call_row_read(struct keyspace *keyspace, uint8_t letter, const struct call_name *name)
 {
     uint8_t key[CALL_ROW_KEY_BYTES];

@@ -20,6 +20,10 @@ void call_row_store(struct keyspace *keyspace, uint8_t letter, const struct call
                     struct slice value);
 void call_row_delete(struct keyspace *keyspace, uint8_t letter, const struct call_name *name);
 
+/* Writes the key of a value that a lock owns. */
+struct slice call_row_name_hidden(const struct call_name *lock, uint32_t number,
+                                  uint8_t key[CALL_HIDDEN_KEY_BYTES]);
+
 /* Borrowed until the keyspace changes; without bytes: there is no such row. */
 struct slice call_row_read(struct keyspace *keyspace, uint8_t letter, const struct call_name *name);
 

@@ -34,7 +34,8 @@ void call_send_queue(struct open_call *open, const struct call *call)
     bool is_decision =
         call->participants.size > 0 || call->token != 0 || (call->flags & CALL_HOLDS_LOCK) != 0;
     open->is_lock = call->kind == CALL_LOCK;
-    bool is_held = open->is_read || open->is_lock || (call->kind == CALL_RUN && !is_decision);
+    bool is_held = open->is_read || open->is_lock || (call->kind == CALL_RUN && !is_decision) ||
+                   call->kind == CALL_STEP;
     list_push_back(is_held ? &open->to->held : &open->to->urgent, &open->link);
 }
 

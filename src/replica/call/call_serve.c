@@ -284,8 +284,8 @@ static const char *find_refusal(struct replica *replica, const struct call *call
                                 char text[REFUSAL_BYTES])
 {
     const struct command *any = command_by_id(COMMAND_SET);
-    bool is_checked =
-        call->kind == CALL_LOCK || (call->kind == CALL_RUN && (call->flags & CALL_HOLDS_LOCK) == 0);
+    bool is_checked = call->kind == CALL_LOCK || call->kind == CALL_STEP ||
+                      (call->kind == CALL_RUN && (call->flags & CALL_HOLDS_LOCK) == 0);
     if (!is_checked) {
         return NULL;
     }
@@ -351,7 +351,8 @@ static void take_call(struct replica *replica, struct caller *caller,
                       const struct call_header *header, struct slice bytes)
 {
     struct call call;
-    if (!call_decode(bytes, &call)) {
+    if (!call_decode(bytes, &call) ||
+        (call.kind == CALL_STEP && keyspace_level(replica->keyspace) < LEVEL_UNDO)) {
         return;
     }
     bool is_read = call.kind == CALL_READ;
@@ -372,7 +373,7 @@ static void take_call(struct replica *replica, struct caller *caller,
             number_set_add(&caller->proposed, call.number)) {
             propose(replica, header, &call, bytes);
         }
-    } else if (call.kind == CALL_RUN) {
+    } else if (call.kind == CALL_RUN || call.kind == CALL_STEP) {
         call_serve_answer_again(replica, &name);
     } else if (call.kind != CALL_LOCK) { /* the other kinds may be repeated */
         propose(replica, header, &call, bytes);

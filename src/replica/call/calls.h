@@ -8,12 +8,12 @@
  *     call_serve.c      a node of the called shard proposes them, and sends the answers
  *     call_read.c       it answers reads, and granted locks, from its state
  *     call_apply.c      a call at its place in the log
+ *     call_step.c       further locks, values and trials for a transaction that holds a lock
  *     call_origins.c    which calls of each origin were applied
  *     call_answers.h    their answers, until the origin has them
  *     locks.h           the locks of transactions
  *     decisions.h       the records of committed transactions
  *     call_recovery.c   a leader ends the transactions whose origin is gone
- *     lend.h            commands that need the values of several shards
  */
 #ifndef QUORUM_REPLICA_CALL_CALLS_H
 #define QUORUM_REPLICA_CALL_CALLS_H
@@ -68,6 +68,9 @@ void calls_resume(struct replica *replica, struct open_call *open);
 
 /* NULL until it is answered. Borrowed until calls_close. */
 const struct call_answer *calls_answer(const struct open_call *open);
+
+/* What the clock_ms of its answer shows, together with those of recent locks. */
+struct clock_offset calls_clock_offset(const struct open_call *open);
 
 /* Whether it is answered, and calls_take_answered will not return it any more. */
 bool calls_is_taken(const struct open_call *open);

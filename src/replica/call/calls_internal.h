@@ -118,7 +118,7 @@ void call_serve_end_read(struct calls *calls, const struct call_origin *origin,
 /* Queues an answer for an origin, if that has called this node. */
 void call_serve_answer(struct replica *replica, const struct call_origin *origin,
                        const struct call_answer *answer);
-/* The same for a CALL_RUN that was applied before. */
+/* The same for a CALL_RUN or CALL_STEP that was applied before. */
 void call_serve_answer_again(struct replica *replica, const struct call_name *name);
 /* Hands out the queued answers: those for this node, or those for the others too. */
 void call_serve_flush(struct replica *replica, bool is_all);
@@ -132,6 +132,11 @@ void call_serve_destroy(struct calls *calls);
 
 /* Whether the shard's slots, locks and users allow a call now. If not, fills in the answer. */
 bool call_gate_admits(struct replica *replica, const struct call *call, struct call_answer *answer);
+/* The same for the slots alone. */
+bool call_gate_admits_slots(struct replica *replica, const struct call *call,
+                            struct call_answer *answer);
+/* Whether a call has CALL_MAY_ESCAPE, and the shard's feature level honours that. */
+bool call_may_escape(const struct replica *replica, const struct call *call);
 /* Whether this node proposes a call with CALL_ENTRY_IS_DEFERRED. */
 bool call_gate_defers(struct replica *replica, const struct call_origin *origin,
                       const struct call *call);
@@ -143,6 +148,15 @@ bool call_gate_defers(struct replica *replica, const struct call_origin *origin,
 bool call_read_add(struct replica *replica, const struct call_origin *origin,
                    const struct call *call, struct slice bytes);
 void call_read_destroy(struct calls *calls);
+
+/* ---- call_step.c ---- */
+
+/* Appends the values that a call asks for. False: they are too large. */
+MUST_CHECK bool call_step_lend(struct replica *replica, const struct call *call, struct buf *out);
+/* Runs a CALL_STEP in the log, or a CALL_READ with CALL_HOLDS_LOCK. The slices of the answer lie in
+ * calls.replies. Returns the steps of its writes. */
+uint64_t call_step_run(struct replica *replica, const struct call_origin *origin,
+                       const struct call *call, struct call_answer *answer);
 
 /* ---- call_recovery.c ---- */
 

@@ -99,6 +99,35 @@ bool locks_cover_all(const struct replica *replica)
     return find_wide(&replica->calls->locks, false, 0) != NULL;
 }
 
+bool locks_hold_moves(const struct replica *replica)
+{
+    const struct lock *lock = find_wide(&replica->calls->locks, false, 0);
+    return lock != NULL && (lock->call.flags & CALL_SPARES_MOVES) == 0;
+}
+
+bool locks_include(const struct replica *replica, const struct lock *lock, uint32_t claim)
+{
+    for (const struct lock_claim *own = replica->calls->locks.slots[claim_slot(claim)];
+         own != NULL && !claims_all(&lock->call); own = own->next) {
+        if (own->lock == lock && claims_overlap(claim, own->claim)) {
+            return true;
+        }
+    }
+    return claims_all(&lock->call);
+}
+
+/* No earlier lock on all keys can be there while this one is granted. */
+bool locks_may_extend(const struct replica *replica, const struct lock *lock, struct slice claims)
+{
+    for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {
+        if (find_by_claim(&replica->calls->locks, bytes_read_u32(claims.bytes + at), lock->place) !=
+            NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool guard_key(const void *context, struct slice key, bool is_served)
 {
     const struct locks *locks = context;
@@ -107,7 +136,7 @@ static bool guard_key(const void *context, struct slice key, bool is_served)
         return lock == locks->holder;
     }
     lock = find_wide(locks, false, 0);
-    return is_served && (lock == NULL || lock == locks->holder);
+    return is_served && (lock == NULL ? !locks->is_confined : lock == locks->holder);
 }
 
 bool calls_is_locked(const struct replica *replica, struct slice key)
@@ -137,7 +166,7 @@ static struct lock *create(const struct replica *replica, const struct call_name
     return lock;
 }
 
-static void link_lock(struct locks *locks, struct lock *lock)
+static void link_claims(struct locks *locks, struct lock *lock)
 {
     size_t count = lock->call.claims.size / CLAIM_BYTES;
     if (locks->slots == NULL) {
@@ -153,12 +182,9 @@ static void link_lock(struct locks *locks, struct lock *lock)
         }
         *first = &lock->claims[i];
     }
-    call_table_add(&locks->table, &lock->record);
-    locks->granted_count += lock->granted_ms != 0;
-    locks->claims_all_count += claims_all(&lock->call);
 }
 
-static void free_lock(struct locks *locks, struct lock *lock)
+static void unlink_claims(struct lock *lock)
 {
     for (size_t i = 0; i < lock->call.claims.size / CLAIM_BYTES; i++) {
         const struct lock_claim *claim = &lock->claims[i];
@@ -167,10 +193,24 @@ static void free_lock(struct locks *locks, struct lock *lock)
             claim->next->previous = claim->previous;
         }
     }
+    mem_free(lock->claims);
+}
+
+static void link_lock(struct locks *locks, struct lock *lock)
+{
+    link_claims(locks, lock);
+    call_table_add(&locks->table, &lock->record);
+    locks->granted_count += lock->granted_ms != 0;
+    locks->claims_all_count += claims_all(&lock->call);
+}
+
+static void free_lock(struct locks *locks, struct lock *lock)
+{
+    unlink_claims(lock);
     call_table_remove(&locks->table, &lock->record);
     locks->granted_count -= lock->granted_ms != 0;
     locks->claims_all_count -= claims_all(&lock->call);
-    mem_free(lock->claims);
+    buf_deinit(&lock->extended);
     mem_free(lock);
 }
 
@@ -209,10 +249,48 @@ void locks_add(struct replica *replica, const struct call_name *name, struct sli
     put_in_force(replica);
 }
 
+void locks_extend(struct replica *replica, struct lock *lock, struct slice claims,
+                  uint64_t hidden_count)
+{
+    if (claims.size == 0 && hidden_count <= lock->call.token) {
+        return;
+    }
+    struct buf *all = call_scratch(replica);
+    struct buf bytes = {0};
+    struct call call = lock->call;
+    buf_append_slice(all, call.claims);
+    buf_append_slice(all, claims);
+    call.claims = buf_slice(all);
+    call.token = max_u64(call.token, hidden_count);
+    call_encode(&call, &bytes);
+    unlink_claims(lock);
+    buf_deinit(&lock->extended);
+    lock->extended = bytes;
+    lock->bytes = buf_slice(&lock->extended);
+    bool is_call = call_decode(lock->bytes, &lock->call);
+    ASSERT(is_call);
+    link_claims(&replica->calls->locks, lock);
+    store(replica, lock);
+}
+
+struct slice locks_find_hidden(const struct replica *replica, uint64_t number,
+                               uint8_t name[CALL_HIDDEN_KEY_BYTES])
+{
+    const struct lock *lock = replica->calls->locks.holder;
+    return lock == NULL || number >= lock->call.token
+               ? slice_of(NULL, 0)
+               : call_row_name_hidden(&lock->record.name, (uint32_t)number, name);
+}
+
 void locks_release(struct replica *replica, struct lock *lock)
 {
     struct locks *locks = &replica->calls->locks;
     DEBUG_ASSERT(locks->holder != lock);
+    for (uint32_t i = 0; i < lock->call.token; i++) {
+        uint8_t name[CALL_HIDDEN_KEY_BYTES];
+        (void)keyspace_delete(replica->keyspace, KEYSPACE_LIBRARY,
+                              call_row_name_hidden(&lock->record.name, i, name));
+    }
     call_row_delete(replica->keyspace, CALL_ROW_LOCK, &lock->record.name);
     free_lock(locks, lock);
     for (struct lock *next = next_lock(locks, NULL);
@@ -239,6 +317,7 @@ void locks_leave(struct replica *replica)
 {
     struct locks *locks = &replica->calls->locks;
     locks->holder = NULL;
+    locks->is_confined = false;
     keyspace_set_clock(replica->keyspace, locks->clock_ms);
 }
 

@@ -5,6 +5,7 @@
  * evicted. For the lock's own transaction, time stands still at the moment of the grant.
  *
  * Row CALL_ROW_LOCK: u64 place in the order, u64 log clock at the grant or 0, and the CALL_LOCK.
+ * A CALL_STEP adds its claims to that call, and sets its token to the number of hidden values.
  */
 #ifndef QUORUM_REPLICA_CALL_LOCKS_H
 #define QUORUM_REPLICA_CALL_LOCKS_H
@@ -21,6 +22,7 @@ struct lock {
     int64_t granted_ms; /* 0: it waits */
     struct call call;   /* borrows from bytes */
     struct slice bytes;
+    struct buf extended; /* has the bytes after a CALL_STEP */
     struct lock_claim *claims;
 };
 
@@ -30,6 +32,7 @@ struct locks {
     uint64_t claims_all_count;
     struct lock_claim **slots; /* the claims in each slot; NULL until the first lock */
     const struct lock *holder; /* between locks_enter and locks_leave */
+    bool is_confined;          /* the holder may use nothing but its claims */
     int64_t clock_ms;          /* the log's clock meanwhile */
 };
 
@@ -48,9 +51,24 @@ bool locks_touch(const struct replica *replica, const struct slot_set *slots);
 /* Whether a granted lock covers all keys. */
 bool locks_cover_all(const struct replica *replica);
 
+/* The same for a lock whose transaction may flush or swap databases. No slot can move meanwhile. */
+bool locks_hold_moves(const struct replica *replica);
+
+/* Whether a claim lies within those of a lock. */
+bool locks_include(const struct replica *replica, const struct lock *lock, uint32_t claim);
+
+/* Whether a granted lock can get further claims without waiting or overtaking an earlier one. */
+bool locks_may_extend(const struct replica *replica, const struct lock *lock, struct slice claims);
+void locks_extend(struct replica *replica, struct lock *lock, struct slice claims,
+                  uint64_t hidden_count);
+
+/* The name in the library of a hidden value of the holder; empty: it has none with that number. */
+struct slice locks_find_hidden(const struct replica *replica, uint64_t number,
+                               uint8_t name[CALL_HIDDEN_KEY_BYTES]);
+
 /* Adds the lock of an encoded CALL_LOCK, and grants it if it need not wait. */
 void locks_add(struct replica *replica, const struct call_name *name, struct slice call);
-/* Frees it, and grants those that have waited for it. */
+/* Frees it with its hidden values, and grants those that have waited for it. */
 void locks_release(struct replica *replica, struct lock *lock);
 
 /* Between these two calls, commands may use the lock's keys, also in frozen slots. */

@@ -98,7 +98,7 @@ static bool apply_on_source(struct replica *replica, uint64_t term, const struct
             end(replica, MOVE_THAWED, MOVE_MISMATCH);
         }
     } else if (step->type == STEP_FREEZE && is_exporting && term == state->move_term &&
-               !locks_cover_all(replica)) {
+               !locks_hold_moves(replica)) {
         state->move.phase = MOVE_FROZEN;
         note_loss(shards, true);
     } else if (step->type == STEP_RELEASE && is_frozen) {
@@ -181,7 +181,7 @@ static void take_chunk(struct replica *replica, const struct shard_step *step)
     enum move_outcome outcome = MOVE_FLUSHED;
     state->move.chunks++;
     /* The source may have been flushed or swapped already, and this shard is about to be. */
-    if (import_mark_is_set(replica->keyspace) && !locks_cover_all(replica)) {
+    if (import_mark_is_set(replica->keyspace) && !locks_hold_moves(replica)) {
         outcome = transfer_apply(&target, step->bytes) == RESULT_OK ? MOVE_DONE : MOVE_MISMATCH;
     }
     if (outcome == MOVE_DONE && step->type == STEP_ACCEPT) {

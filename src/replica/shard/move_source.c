@@ -159,7 +159,7 @@ static void consider_freezing(struct replica *replica, const struct transfer_pro
                     replica->now_ms - source->copied_ms >= CATCH_UP_MS;
     bool is_responsive = source->attempts == 0;
     if (is_close && is_responsive && target->definitions >= state->definitions &&
-        !locks_cover_all(replica)) {
+        !locks_hold_moves(replica)) {
         decide(replica, STEP_FREEZE, MOVE_DONE);
     }
 }

@@ -26,6 +26,6 @@ const char *call_kind_name(enum call_kind kind)
     static const char *const names[CALL_KINDS] = {
         [CALL_READ] = "read",     [CALL_RUN] = "run",       [CALL_LOCK] = "lock",
         [CALL_FINISH] = "finish", [CALL_UNLOCK] = "unlock", [CALL_RESOLVE] = "resolve",
-        [CALL_FORGET] = "forget", [CALL_KEEP] = "keep"};
+        [CALL_FORGET] = "forget", [CALL_KEEP] = "keep",     [CALL_STEP] = "step"};
     return names[kind];
 }

@@ -4,7 +4,8 @@
 #include "base/hash.h"
 #include "wire/shard/shard_state.h"
 
-enum { ANSWER_IS_READ = 1, ANSWER_IS_CUT = 2, ANSWER_IS_OVER_BUDGET = 4, WHOLE_BYTES = 16 };
+enum { ANSWER_IS_READ = 1, ANSWER_IS_CUT = 2, ANSWER_IS_OVER_BUDGET = 4, ANSWER_HAS_ESCAPED = 8 };
+enum { WHOLE_BYTES = 16 };
 
 uint32_t claim_of_key(struct slice key)
 {
@@ -148,7 +149,8 @@ bool call_decode(struct slice bytes, struct call *out)
 void call_answer_encode(const struct call_answer *answer, struct buf *out)
 {
     uint64_t bits = (answer->is_read ? ANSWER_IS_READ : 0) | (answer->is_cut ? ANSWER_IS_CUT : 0) |
-                    (answer->is_over_budget ? ANSWER_IS_OVER_BUDGET : 0);
+                    (answer->is_over_budget ? ANSWER_IS_OVER_BUDGET : 0) |
+                    (answer->has_escaped ? ANSWER_HAS_ESCAPED : 0);
     uint8_t whole[WHOLE_BYTES];
     bytes_set_u64(whole, answer->whole_size);
     bytes_set_u64(whole + 8, answer->whole_hash);
@@ -171,6 +173,7 @@ bool call_answer_decode(struct slice bytes, struct call_answer *out)
     out->is_read = (bits & ANSWER_IS_READ) != 0;
     out->is_cut = (bits & ANSWER_IS_CUT) != 0;
     out->is_over_budget = (bits & ANSWER_IS_OVER_BUDGET) != 0;
+    out->has_escaped = (bits & ANSWER_HAS_ESCAPED) != 0;
     out->number = get_number(&reader);
     out->index = get_number(&reader);
     out->token = get_number(&reader);

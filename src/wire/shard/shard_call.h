@@ -32,6 +32,8 @@ enum {
 /* The first byte, and the size, of the keys of the library rows that calls leave behind. */
 enum { CALL_ROW_LOCK = 'L', CALL_ROW_DECISION = 'R', CALL_ROW_ORIGIN = 'O' };
 enum { CALL_ROW_KEY_BYTES = 25 };
+/* A value that a lock owns has the key of that lock with this letter, and a u32 number after it. */
+enum { CALL_ROW_HIDDEN = 'H', CALL_HIDDEN_KEY_BYTES = CALL_ROW_KEY_BYTES + 4 };
 
 /* ---- Claims ----
  *
@@ -102,6 +104,10 @@ enum call_kind {
     CALL_FORGET,
     /* Stores the reply of a numbered write, which was not known when it committed. */
     CALL_KEEP,
+    /* From LEVEL_UNDO on: extends a granted lock by the claims without waiting, lends the keys, and
+     * runs the effects as a trial. With a token, it applies them, and the lock then owns that many
+     * hidden values. A READ with CALL_HOLDS_LOCK does the same if nothing has to change. */
+    CALL_STEP,
     CALL_KINDS,
 };
 
@@ -111,10 +117,10 @@ enum {
     CALL_CLAIMS_ALL = 1 << 1,   /* every key of the shard; the answer lists its slots */
     CALL_QUEUES = 1 << 2,       /* LOCK: waits for earlier locks instead of being refused */
     CALL_WATCHES_KEYS = 1 << 3, /* the answer has a watch for each of keys */
-    CALL_LENDS_KEYS = 1 << 4,   /* the answer has the values of keys (replica/call/lend.h) */
+    CALL_LENDS_KEYS = 1 << 4,   /* the answer has the values of keys (replica/lend/lend.h) */
     CALL_MAY_STOP = 1 << 5,     /* may leave out the commands after a large or costly one */
     CALL_IS_UNMETERED = 1 << 6, /* the commands are pieces of one, and must not fail separately */
-    CALL_HOLDS_LOCK = 1 << 7,   /* RUN: its transaction has a lock here, which ends with it */
+    CALL_HOLDS_LOCK = 1 << 7,   /* its transaction has a lock here, which a RUN ends */
     CALL_NO_TOUCH = 1 << 8,     /* CLIENT NO-TOUCH */
     CALL_HAS_SCRIPT = 1 << 9,   /* its commands need the conditions of BATCH_IS_FULL and others */
     /* The answer has a trace. Older nodes ignore both flags, and older origins never set them. */
@@ -130,6 +136,12 @@ enum {
      * decision. It begins at the offset in token if request is their hash, and otherwise at 0. */
     CALL_FETCHES = 1 << 14,
     CALL_TRACES_MISSES = 1 << 15, /* the trace also has the keys that were not found */
+    /* A script or SORT that needs a key that is not served is undone with its transaction, and the
+     * call stops before it. In a FINISH, only the claims are served. */
+    CALL_MAY_ESCAPE = 1 << 16,
+    CALL_LENDS_STUBS = 1 << 17,  /* with CALL_LENDS_KEYS: LEND_WHAT_FITS */
+    CALL_LENDS_SMALL = 1 << 18,  /* with both: LEND_SMALL */
+    CALL_SPARES_MOVES = 1 << 19, /* with CALL_CLAIMS_ALL: it will not flush or swap databases */
 };
 
 struct call {
@@ -156,7 +168,7 @@ struct call {
     struct slice watches;  /* replica/apply/watches.h; the call is refused if one has changed */
     struct slice keys;     /* struct call_key */
     struct slice commands; /* as batch_put_command writes them */
-    struct slice effects;  /* replica/call/lend.h; applied before the commands */
+    struct slice effects;  /* replica/lend/lend.h; applied before the commands */
     /* RUN: for each other shard of the transaction, a varint shard and a slice with its FINISH. */
     struct slice participants;
     /* RUN and KEEP of a numbered write whose commands do not have the number themselves. */
@@ -199,6 +211,7 @@ struct call_answer {
     bool is_cut;
     /* The commands were large or costly. With CALL_MAY_STOP, those without a reply have not run. */
     bool is_over_budget;
+    bool has_escaped; /* the first command without a reply has: CALL_MAY_ESCAPE */
     uint64_t number;
     uint64_t index;   /* of the last entry of the shard's log that the answer reflects */
     uint64_t token;   /* the fencing token of the reply */
@@ -215,6 +228,12 @@ struct call_answer {
     struct slice lent;
     struct slice slots; /* as slot_set_encode writes them */
     struct slice trace; /* client/scripting/trace.h */
+};
+
+/* By how much such a clock is ahead of the origin's monotonic one. */
+struct clock_offset {
+    int64_t least_ms;
+    int64_t most_ms;
 };
 
 void call_answer_encode(const struct call_answer *answer, struct buf *out);

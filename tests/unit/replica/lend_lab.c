@@ -6,14 +6,17 @@
 #include "command/meter.h"
 #include "command/transfer/transfer.h"
 #include "kv/keyspace/keyspace_peek.h"
+#include "kv/keyspace/value_digest.h"
 #include "kv/value.h"
-#include "wire/shard/shard_call.h"
+#include "replica/call/calls_internal.h"
+#include "replica/lend/lend_shard.h"
 
-enum { WORDS_MAX = 256 };
+enum { WORDS_MAX = 256, ROUNDS_MAX = 5000 };
 
 struct lend_lab lend_lab;
 static struct command_events heard;
 static struct buf replies;
+static const char *compared; /* the commands of lend_lab_compare */
 
 /* ---- Events ---- */
 
@@ -31,6 +34,11 @@ static struct command_events *begin_changes(void *context)
     heard.wanted = ~NOTIFY_KEY_MISS;
     heard.count_receivers = count_receivers;
     return &heard;
+}
+
+static void begin_command(void *context, struct applied_command *command)
+{
+    command->run.events = begin_changes(context);
 }
 
 static void on_event(void *context, enum keyspace_event event, uint32_t database, struct slice key)
@@ -55,8 +63,9 @@ static void describe_events(uint32_t shard, struct buf *out)
     struct command_event event;
     buf_truncate(out, 0);
     while (command_events_next(&tape, &event)) {
-        uint32_t hearer = event.class == NOTIFY_MESSAGE ? 0 : shard_of(event.key);
-        if (shard == LEND_WHOLE || shard == hearer) {
+        uint32_t hearer =
+            event.class == NOTIFY_MESSAGE || event.key.size == 0 ? 0 : shard_of(event.key);
+        if (shard == LEND_WHOLE || shard == hearer || event.class == NOTIFY_ALL_READY) {
             buf_append_format(out, "%u %.*s %.*s;", (unsigned)event.database, (int)event.name.size,
                               (const char *)event.name.bytes, (int)event.key.size,
                               (const char *)event.key.bytes);
@@ -72,6 +81,7 @@ void lend_lab_open(void)
     static struct audience audience;
     audience = audience_of_none;
     audience.begin_changes = begin_changes;
+    audience.begin_command = begin_command;
     lone_open_with(&(struct lone_setup){.members = 3, .audience = &audience});
     lend_lab = (struct lend_lab){.keyspaces[LEND_WHOLE] = lone->keyspace};
     for (uint32_t i = 0; i <= LEND_SHARDS; i++) {
@@ -146,8 +156,7 @@ static const char *run_all(struct lend_scratch *scratch, struct keyspace *keyspa
                                           .arguments = words,
                                           .arguments_count = count,
                                           .reply = &reply,
-                                          .user = lend_lab.user,
-                                          .is_full = lend_lab.is_full};
+                                          .user = lend_lab.user};
         CU_ASSERT_PTR_NOT_NULL_FATAL(context.command);
         if (context.command->id == COMMAND_SELECT) {
             database = (uint32_t)(words[1].bytes[0] - '0');
@@ -202,20 +211,77 @@ static int64_t clock_of(uint32_t shard)
     return keyspace_clock(lend_lab.keyspaces[shard]) - keyspace_epoch(lend_lab.keyspaces[shard]);
 }
 
-static void take(struct lend_scratch *scratch, uint32_t shard, const char *keys)
+static void take(struct lend_scratch *scratch, uint32_t shard, struct slice keys)
 {
     struct buf list = {0};
     struct buf values = {0};
-    lend_lab_list(keys, shard, &list);
-    uint64_t hash = keyspace_state_hash(lend_lab.keyspaces[shard]);
-    const struct lend_source source = {lend_lab.keyspaces[shard], lone->script_clock.applied_us,
-                                       KEYSPACE_UNTOUCHED};
+    struct bytes_reader reader = bytes_reader_of(keys);
+    for (struct call_key key; call_key_next(&reader, &key);) {
+        if (shard_of(key.name) == shard) {
+            call_key_put(&list, &key);
+        }
+    }
+    const uint64_t hash = keyspace_state_hash(lend_lab.keyspaces[shard]);
+    const struct lend_source source = {.keyspace = lend_lab.keyspaces[shard],
+                                       .rule =
+                                           lend_lab.lacks_rounds ? LEND_ALL_OR_NONE : LEND_SMALL,
+                                       .script_us = lone->script_clock.applied_us,
+                                       .access_ms = KEYSPACE_UNTOUCHED,
+                                       .conditions = lend_lab.is_full ? BATCH_IS_FULL : 0,
+                                       .room_bytes = UINT64_MAX};
+    const int64_t offset_ms = clock_of(shard) - (int64_t)lone->now_ms;
     CU_ASSERT(lend_values(&source, buf_slice(&list), &values));
     CU_ASSERT_EQUAL(keyspace_state_hash(lend_lab.keyspaces[shard]), hash);
-    CU_ASSERT(lend_take(scratch, &(struct lent_values){shard, clock_of(shard), buf_slice(&list),
-                                                       buf_slice(&values)}));
+    CU_ASSERT(lend_take(scratch,
+                        &(struct lent_values){
+                            .shard = shard,
+                            .offset = {offset_ms, offset_ms + (shard == 1 ? lend_lab.slow_ms : 0)},
+                            .keys = buf_slice(&list),
+                            .values = buf_slice(&values)}));
     buf_deinit(&list);
     buf_deinit(&values);
+}
+
+/* The lone replica stands for a shard that holds a lock. LEND_WHOLE ends that. */
+static void act_as(uint32_t shard)
+{
+    static const struct lock lock = {.call.token = UINT32_MAX};
+    lone->keyspace = lend_lab.keyspaces[shard];
+    lone->calls->locks.holder = shard == LEND_WHOLE ? NULL : &lock;
+}
+
+static void answer(struct lend_scratch *scratch, uint32_t shard)
+{
+    struct buf asked = {0};
+    struct buf answers = {0};
+    const struct lend_question question = lend_ask(scratch, shard, &asked);
+    const uint64_t hash = keyspace_state_hash(lend_lab.keyspaces[shard]);
+    act_as(shard);
+    if (question.hidden_count > 0) {
+        (void)lend_apply(lone, buf_slice(&asked));
+    } else {
+        (void)lend_try(lone, buf_slice(&asked), question.is_logged,
+                       &(struct reply){.out = &answers});
+        CU_ASSERT_EQUAL(keyspace_state_hash(lone->keyspace), hash);
+    }
+    act_as(LEND_WHOLE);
+    CU_ASSERT_FATAL(lend_hear(scratch, shard, buf_slice(&answers)));
+    buf_deinit(&asked);
+    buf_deinit(&answers);
+}
+
+static void run_round(struct lend_scratch *scratch)
+{
+    size_t certain_bytes = 0;
+    const struct slice keys = lend_wanted_keys(scratch, &certain_bytes);
+    for (uint32_t shard = 0; shard < LEND_SHARDS; shard++) {
+        if (keys.size > 0) {
+            take(scratch, shard, keys);
+        }
+        answer(scratch, shard);
+    }
+    lend_end_round(scratch);
+    CU_ASSERT_FATAL(++lend_lab.rounds < ROUNDS_MAX);
 }
 
 static void apply(struct lend_scratch *scratch, uint32_t shard)
@@ -224,38 +290,69 @@ static void apply(struct lend_scratch *scratch, uint32_t shard)
     lend_effects(scratch, shard, &effects);
     lend_lab.has_effects[shard] = buf_size(&effects) > 0;
     buf_truncate(&heard.tape, 0);
-    lone->keyspace = lend_lab.keyspaces[shard];
-    lend_apply(lone, buf_slice(&effects));
-    lone->keyspace = lend_lab.keyspaces[LEND_WHOLE];
+    act_as(shard);
+    (void)lend_apply(lone, buf_slice(&effects));
+    act_as(LEND_WHOLE);
     describe_events(LEND_WHOLE, &lend_lab.events[shard]);
     buf_deinit(&effects);
 }
 
+/* Returns a scratch that needs no further pass or round. */
+static struct lend_scratch *try_once(const struct lend_setup *setup, const char *keys,
+                                     const char *commands)
+{
+    struct lend_scratch *scratch = lend_begin(lone, setup);
+    struct buf list = {0};
+    lend_lab_list(keys, LEND_WHOLE, &list);
+    for (uint32_t shard = 0; shard < LEND_SHARDS; shard++) {
+        take(scratch, shard, buf_slice(&list));
+    }
+    buf_deinit(&list);
+    for (enum lend_state state; (state = lend_next(scratch)) <= LEND_ROUND;) {
+        if (state == LEND_ROUND) {
+            run_round(scratch);
+        } else {
+            lend_begin_pass(scratch);
+            (void)run_all(scratch, NULL, commands);
+            lend_end_pass(scratch);
+        }
+    }
+    return scratch;
+}
+
 const char *lend_lab_run(const char *keys, const char *commands)
 {
-    struct lend_scratch *scratch = lend_begin(lone, clock_of(0));
-    for (uint32_t shard = 0; keys != NULL && shard < LEND_SHARDS; shard++) {
-        take(scratch, shard, keys);
+    const uint64_t hash = keyspace_state_hash(lone->keyspace);
+    const int64_t applied_us = lone->script_clock.applied_us;
+    struct lend_setup setup = {.has_rounds = !lend_lab.lacks_rounds};
+    lend_lab.rounds = 0;
+    struct lend_scratch *scratch = try_once(&setup, keys, commands);
+    while (lend_next(scratch) == LEND_WIDER) {
+        setup.width.has_all = true;
+        setup.width.may_replace |= lend_wanted_width(scratch).may_replace;
+        lend_end(scratch);
+        scratch = try_once(&setup, keys, commands);
     }
-    uint64_t hash = keyspace_state_hash(lone->keyspace);
-    int64_t applied_us = lone->script_clock.applied_us;
-    const char *text = run_all(scratch, NULL, commands);
     CU_ASSERT_EQUAL(keyspace_state_hash(lone->keyspace), hash);
     CU_ASSERT_EQUAL(lone->script_clock.applied_us, applied_us);
     CU_ASSERT_EQUAL(buf_size(&heard.tape), 0);
     lend_lab.refusal = lend_refusal(scratch);
+    lend_lab.has_locked_all = setup.width.has_all;
     for (uint32_t shard = 0; shard < LEND_SHARDS; shard++) {
         apply(scratch, shard);
     }
     lend_end(scratch);
-    return text;
+    return lend_lab.refusal != NULL ? lend_lab.refusal : (const char *)buf_slice(&replies).bytes;
 }
 
 /* ---- Comparing ---- */
 
+/* A stream that has come in pieces marks its finished nodes in another way. */
 static void put_item(struct buf *out, const struct item *item)
 {
     struct value value = keyspace_item_value(item);
+    value =
+        value.type == VALUE_TYPE_STREAM ? value_of_integer((int64_t)value_digest(&value)) : value;
     transfer_put_key(out, 0, keyspace_item_key(item), &value, keyspace_item_expiry(item));
 }
 
@@ -268,7 +365,10 @@ static void compare_key(const struct item *item, void *database)
     struct buf records[2] = {{0}};
     put_item(&records[0], item);
     put_item(&records[1], other);
-    CU_ASSERT(slice_equals(buf_slice(&records[0]), buf_slice(&records[1])));
+    if (!slice_equals(buf_slice(&records[0]), buf_slice(&records[1]))) {
+        printf("\n%s\n  the key %.*s differs\n", compared, (int)key.size, (const char *)key.bytes);
+        CU_FAIL("lending makes a difference");
+    }
     buf_deinit(&records[0]);
     buf_deinit(&records[1]);
 }
@@ -276,7 +376,7 @@ static void compare_key(const struct item *item, void *database)
 static void compare_text(const char *commands, const char *lent, const char *direct)
 {
     if (strcmp(lent, direct) != 0) {
-        printf("\n%s\n  lent:   %s\n  direct: %s\n", commands, lent, direct);
+        printf("\n%s\n  lent:   %.999s\n  direct: %.999s\n", commands, lent, direct);
         CU_FAIL("lending makes a difference");
     }
 }
@@ -284,6 +384,7 @@ static void compare_text(const char *commands, const char *lent, const char *dir
 void lend_lab_compare(const char *keys, const char *commands)
 {
     struct buf text = {0};
+    compared = commands;
     buf_append_format(&text, "%s%c", lend_lab_run(keys, commands), 0);
     compare_text(commands, (const char *)buf_slice(&text).bytes,
                  lend_lab_ask(LEND_WHOLE, commands));

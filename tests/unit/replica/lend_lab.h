@@ -8,7 +8,7 @@
 #define QUORUM_TESTS_UNIT_REPLICA_LEND_LAB_H
 
 #include "command/command_events.h"
-#include "replica/call/lend.h"
+#include "replica/lend/lend.h"
 #include "unit/replica/lone.h"
 
 enum { LEND_SHARDS = 3, LEND_WHOLE = LEND_SHARDS };
@@ -20,8 +20,12 @@ struct lend_lab {
     struct buf events[LEND_SHARDS + 1]; /* of the last commands, as "db name key;" */
     const struct acl_user *user;
     bool is_full;
+    bool lacks_rounds; /* as below LEVEL_UNDO */
+    int64_t slow_ms;   /* how long the answers of the second shard take */
     /* Of the last lend_lab_run. */
     bool has_effects[LEND_SHARDS];
+    uint32_t rounds;
+    bool has_locked_all;
     const char *refusal;
     enum command_miss miss;
 };
@@ -35,8 +39,8 @@ void lend_lab_close(void);
 const char *lend_lab_ask(uint32_t keyspace, const char *commands);
 /* Runs a command with one key on its shard, and on the keyspace with all keys. */
 void lend_lab_prepare(const char *command);
-/* Lends the keys, runs the commands and applies the effects. keys are words such as "a1", "b1@2"
- * for another database, and "c1!" for a key that is overwritten. */
+/* Lends the keys, runs passes and rounds, and applies the effects. keys are words such as "a1",
+ * "b1@2" for another database, and "c1!" for a key that is overwritten. */
 const char *lend_lab_run(const char *keys, const char *commands);
 /* Asserts that lending gives the replies, contents and events that one keyspace gives. */
 void lend_lab_compare(const char *keys, const char *commands);

@@ -52,8 +52,7 @@ UNIT_TEST(forward_commands, elements_move_between_values_of_any_size)
                        ":1101 $4 last $4 last");
     forward_lab_expect(client, "LMOVE b c LEFT LEFT;LMOVE c a UP LEFT", "$-1 -ERR syntax error");
     forward_lab_expect(client, "LMPOP 3 b c a RIGHT;LLEN a", "*2 $1 c *1 $4 last :1100");
-    shard_lab_expect(0, "RENAME a b",
-                     "-CROSSSLOT the keys are in different shards, and their values exceed 1 MB");
+    forward_lab_expect(client, "RENAME a b;LLEN b;EXISTS a", "+OK :1100 :0");
     forward_lab_expect(client, "LMPOP 2 a b;BZMPOP 0 2 a b", "-ERR syntax error -ERR syntax error");
     forward_lab_expect(client, "SET b 1;RENAME b a;GET a", "+OK +OK $1 1");
     forward_lab_expect(client, "SADD b m;SMOVE b c m;SMOVE b c m;SMEMBERS c", ":1 :1 :0 *1 $1 m");
@@ -85,9 +84,8 @@ UNIT_TEST(forward_commands, a_transaction_has_any_keys_and_node_commands)
     forward_lab_expect(client, "SELECT 0;MULTI;RENAME a c;APPEND c !;GET c;EXEC",
                        "+OK +OK +QUEUED +QUEUED +QUEUED *3 +OK :2 $2 1!");
     forward_lab_expect(client, "MULTI;COPY c a;SPUBLISH b x;EXEC", "+OK +QUEUED +QUEUED *2 :1 :0");
-    (void)forward_lab_ask(client, "MULTI;RENAME c a;FLUSHALL");
-    shard_lab_expect(0, "EXEC", "-CROSSSLOT this transaction has a command");
-    forward_lab_expect(client, "GET c", "$2 1!");
+    forward_lab_expect(client, "MULTI;RENAME c a;DBSIZE;FLUSHALL;SET c 2;EXEC;KEYS *",
+                       "+OK +QUEUED +QUEUED +QUEUED +QUEUED *4 +OK :2 +OK +OK *1 $1 c");
     forward_lab_close();
 }
 

@@ -179,7 +179,8 @@ UNIT_TEST(forward_faults, a_full_shard_refuses_the_whole_transaction)
     lab_begin_turn(full);
     replica_set_disk_state(full->replica, REPLICA_DISK_LOW);
     shard_lab_expect(0, "MSET a 2 c 2", "-DISKFULL");
-    shard_lab_expect(0, "EVAL return\t1 2 a c", "-DISKFULL");
+    shard_lab_expect(0, "EVAL redis.call('SET','a',2) 2 a c", "-DISKFULL");
+    shard_lab_expect(0, "EVAL return(redis.call('DEL','a')) 2 a c", ":0");
     const struct slice words[] = {SLICE_LITERAL("EVAL"),
                                   SLICE_LITERAL("#!lua flags=no-writes\nreturn 1"),
                                   SLICE_LITERAL("2"), SLICE_LITERAL("a"), SLICE_LITERAL("c")};
@@ -364,7 +365,7 @@ UNIT_TEST(forward_faults, a_spent_budget_does_not_stop_half_of_a_command)
     forward_lab_expect(client, "CONFIG SET command-max-steps 1000000;MSET {a}x 1 {c}x 1",
                        "+OK +OK");
     (void)forward_lab_ask(client, "MULTI;EVAL while(1)do\tend 1 c;MSET a 1 c 1;DEL {a}x {c}x;EXEC");
-    forward_lab_expect(client, "EXISTS a c;EXISTS {a}x {c}x", ":2 :0");
+    forward_lab_expect(client, "EXISTS a c;EXISTS {a}x {c}x", ":0 :2");
     forward_lab_close();
 }
 

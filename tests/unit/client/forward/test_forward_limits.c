@@ -17,16 +17,16 @@ static void expect_part(struct lab_client *client, const char *commands, const c
     }
 }
 
-UNIT_TEST(forward_limits, a_script_cannot_use_commands_for_all_keys)
+UNIT_TEST(forward_limits, a_script_sees_the_keys_of_all_shards)
 {
     forward_lab_open(1);
     struct lab_client *client = shard_lab_client(0);
+    forward_lab_expect(client, "SET a 1;MULTI;EVAL return(redis.call('FLUSHALL')) 1 c;EXEC;DBSIZE",
+                       "+OK +OK +QUEUED *1 +OK :0");
     forward_lab_expect(client, "MSET a 1 b 1 c 1", "+OK");
-    expect_part(client, "EVAL return(redis.call('DBSIZE')) 0", "-CROSSSLOT");
-    expect_part(client, "EVAL_RO return(redis.call('KEYS','*')) 1 a", "-CROSSSLOT");
-    expect_part(client, "MULTI;EVAL return(redis.call('FLUSHALL')) 1 c;EXEC", "-CROSSSLOT");
-    expect_part(client, "EVAL return(redis.call('GET','a')) 0", "declare the key");
-    forward_lab_expect(client, "DBSIZE", ":3");
+    forward_lab_expect(client, "EVAL return(redis.call('DBSIZE')) 0", ":3");
+    forward_lab_expect(client, "EVAL_RO return(#redis.call('KEYS','*')) 1 a", ":3");
+    forward_lab_expect(client, "EVAL return(redis.call('GET','a')) 0", "$1 1");
     forward_lab_expect(client, "CLIENT ROUTING SHARD", "+OK");
     forward_lab_expect(client, "EVAL return(redis.call('DBSIZE')) 0", ":1");
     shard_lab_close();

@@ -68,11 +68,11 @@ UNIT_TEST(forward_long, a_client_waits_for_a_share_that_recovery_has_begun)
     struct lab_client *client = shard_lab_client(0);
     shard_lab_leader(0)->replica->options.request_timeout_ms = 1500;
     forward_lab_lose_calls(0, 1 << CALL_FINISH);
-    (void)forward_lab_say(client, "MULTI;INCR a;EVAL " WRITE " 1 c;EXEC");
+    (void)forward_lab_say(client, "INCR a;EVAL " WRITE " 1 c");
     (void)lab_client_hear(client, 1600);
     CU_ASSERT(replica_is_paused(shard_lab_leader(1)->replica));
     forward_lab_heal();
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 10000), "*2\r\n:1\r\n:1\r\n");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 10000), ":1\r\n:1\r\n");
     forward_lab_close();
 }
 

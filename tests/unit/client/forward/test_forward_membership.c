@@ -158,8 +158,8 @@ UNIT_TEST(forward_membership, a_command_for_all_keys_from_before_a_move_is_not_r
         {"DBSIZE", "-TRYAGAIN"},
         {"MULTI;KEYS *;EXEC", "-TRYAGAIN"},
         {"MULTI;SET b 1;FLUSHDB;EXEC", "-TRYAGAIN"},
-        {"EVAL redis.call('flushall') 0", "-CROSSSLOT"},
-        {"EVAL_RO return(redis.call('dbsize')) 0", "-CROSSSLOT"}};
+        {"EVAL redis.call('flushall') 0", "-TRYAGAIN"},
+        {"EVAL_RO return(redis.call('dbsize')) 0", "-TRYAGAIN"}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct lab_client client;
         const char *replies = ask_unaware_follower(&client, cases[i][0], i > 0);

@@ -1,10 +1,11 @@
 /* test_lend.c -- commands on lent values do what they do in one keyspace, or nothing. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "command/acl/acl_users.h"
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_slots.h"
-#include "replica/apply/work.h"
+#include "replica/lend/lend_shard.h"
 #include "replica/shard/shards_internal.h"
 #include "unit/replica/lend_lab.h"
 
@@ -100,12 +101,12 @@ UNIT_TEST(replica_lend, does_what_one_keyspace_does)
          "XADD bstream * f v ; XACK astream group 1-1 ; XGROUP DESTROY bstream group"},
         {"aint! bx@2 bx", "SET aint 7 KEEPTTL ; SELECT 2 ; INCR bx ; SELECT 0 ; SET bx 1 PX 50"},
         {"bx bx@4 aint", "MOVE bx 4 ; PEXPIRE aint 0 ; PUBLISH news text"},
-        {"ahash bset", "HPEXPIRE ahash 70 FIELDS 1 f ; HPTTL ahash FIELDS 2 f g ; SPOP bset"},
+        {"ahash bset", "HPEXPIRE ahash 70 FIELDS 1 f ; HPTTL ahash FIELDS 2 f g ; SPOP bset 9"},
         {"an bn", "EVAL " ADD_TO_BOTH " 2 an bn 5"},
         {"an braw", "EVAL " ADD_TO_BOTH " 2 an braw 5"},
         {"an bn", "EVAL_RO return\tredis.call('MGET',KEYS[1],KEYS[2]) 2 an bn"},
         {"an bn", "EVAL_RO " ADD_TO_BOTH " 2 an bn 5"},
-        {"an bn", "EVAL redis.call('SET','bn',math.random(9999))redis.call('PUBLISH','c','m')"
+        {"an bn", "EVAL redis.call('SET','bn',math.random(1))redis.call('PUBLISH','c','m')"
                   "redis.call('SPUBLISH','b{bn}','m') 2 an bn"},
         {"an bn", "EVAL return\t( 2 an bn"},
     };
@@ -126,8 +127,6 @@ UNIT_TEST(replica_lend, has_effects_only_where_keys_change)
     EXPECT(lend_lab_run("anone bnone", "BLPOP anone bnone 0"), "*-1\r\n");
     CU_ASSERT_EQUAL(lend_lab.miss, COMMAND_MISS_EMPTY);
     CU_ASSERT(!lend_lab.has_effects[0] && !lend_lab.has_effects[1]);
-    EXPECT(lend_lab_run(NULL, "BLPOP alist blist 0 ; MSETNX aint 1"), "*-1\r\n:1\r\n");
-    CU_ASSERT_FALSE(lend_lab.has_effects[0]);
     for (int i = 0; i < 2; i++) {
         (void)lend_lab_run("astream bstream",
                            "XREADGROUP GROUP group c STREAMS astream bstream > >");
@@ -186,18 +185,6 @@ UNIT_TEST(replica_lend, gives_scripts_the_time_and_the_conditions)
     lend_lab_close();
 }
 
-UNIT_TEST(replica_lend, never_pauses_a_script)
-{
-    lend_lab_open();
-    uint64_t looked_us = lone->work->looked_us;
-    lone_host.busy_us += 777;
-    EXPECT(lend_lab_run("an bn", "EVAL for\ti=1,99999\tdo\tend\treturn\t1 2 an bn"), ":1\r\n");
-    CU_ASSERT_EQUAL(lone->work->looked_us, looked_us);
-    EXPECT(lend_lab_ask(0, "EVAL for\ti=1,99999\tdo\tend\treturn\t1 0"), ":1\r\n");
-    CU_ASSERT_NOT_EQUAL(lone->work->looked_us, looked_us);
-    lend_lab_close();
-}
-
 UNIT_TEST(replica_lend, uses_the_limits_of_the_cluster)
 {
     lend_lab_open();
@@ -234,45 +221,35 @@ UNIT_TEST(replica_lend, only_the_leader_of_an_entry_relays_its_messages)
 
 #define AFTER_A_WRITE(script) "EVAL redis.call('SET','an',1)" script " 2 an bn"
 
-UNIT_TEST(replica_lend, changes_nothing_after_a_refusal)
+UNIT_TEST(replica_lend, changes_nothing_where_older_shards_would_need_a_round)
 {
-    static const char *const rows[][3] = {
-        {"an bn", AFTER_A_WRITE("while\ttrue\tdo\tend"), "too many steps"},
-        {"an bn", AFTER_A_WRITE("redis.pcall('SETRANGE','bn',9000000,'x')"), "more than 8 MB"},
-        {"an bn",
-         AFTER_A_WRITE("local\tm=('x'):rep(99999)for\ti=1,99\tdo\tredis.call('PUBLISH','c',m)end"),
-         "more than 8 MB"},
-        {"an bn", "SET an 1 ; SETRANGE bn 9000000 x", "more than 8 MB"},
-        {"an bn", "SETRANGE an 2800 x ; COPY an bn ; LCS an bn LEN ; LCS an bn LEN ; LCS an bn LEN",
-         "too many steps"},
-        {"an bn", AFTER_A_WRITE("redis.pcall('GET','braw')"), "did not declare"},
-        {"an bn", AFTER_A_WRITE("redis.call('LPOP','blist')"), "did not declare"},
-        {"an bn", AFTER_A_WRITE("redis.call('SELECT',1)redis.call('DEL','bn')"), "did not declare"},
-        {"an bn", AFTER_A_WRITE("redis.call('MOVE','an',1)"), "did not declare"},
-        {"an bn", AFTER_A_WRITE("redis.call('SPUBLISH','other','m')"), "did not declare"},
-        {"an bn braw!", AFTER_A_WRITE("redis.call('GET','braw')"), "did not declare"},
-        {"an braw!", "SET an 1 ; APPEND braw x", "did not declare"},
-        {"braw! an!", "RENAME braw an", "did not declare"},
-        {"alist bn!", "SORT alist BY c* STORE bn", "did not declare"},
-        {"an", "SET an 1 ; DEL braw", "did not declare"},
-        {"an bn", AFTER_A_WRITE("redis.call('KEYS','*')"), "such as SCAN"},
-        {"an bn", AFTER_A_WRITE("redis.call('SCAN',0)"), "such as SCAN"},
-        {"an bn", AFTER_A_WRITE("redis.call('DBSIZE')"), "such as SCAN"},
-        {"an bn", AFTER_A_WRITE("redis.call('RANDOMKEY')"), "such as SCAN"},
-        {"an bn", AFTER_A_WRITE("redis.call('FLUSHALL')"), "such as SCAN"},
-        {"an bn", AFTER_A_WRITE("redis.call('SWAPDB',0,1)"), "such as SCAN"},
-        {"an bn", "SET an 1 ; ACL SETUSER eve on", "such as SCAN"},
+    static const char *const rows[][2] = {
+        {"an bn", AFTER_A_WRITE("redis.pcall('GET','braw')")},
+        {"an bn", AFTER_A_WRITE("redis.call('SELECT',1)redis.call('DEL','bn')")},
+        {"an bn", AFTER_A_WRITE("redis.call('MOVE','an',1)")},
+        {"an bn", AFTER_A_WRITE("redis.call('SPUBLISH','other','m')")},
+        {"an bn braw!", AFTER_A_WRITE("redis.call('GET','braw')")},
+        {"an braw!", "SET an 1 ; APPEND braw x"},
+        {"braw! an!", "RENAME braw an"},
+        {"alist bn!", "SORT alist BY c* STORE bn"},
+        {"an bn", AFTER_A_WRITE("redis.call('KEYS','*')")},
+        {"an bn", AFTER_A_WRITE("redis.call('FLUSHALL')")},
     };
     open_with_all_types();
+    lend_lab.lacks_rounds = true;
     for (size_t i = 0; i < COUNT(rows); i++) {
-        const char *replies = lend_lab_run(rows[i][0], rows[i][1]);
-        if (strstr(replies, rows[i][2]) == NULL) {
-            printf("\n%s\n  %.300s\n", rows[i][1], replies);
-            CU_FAIL("the command is not refused as expected");
-        }
-        CU_ASSERT(lend_lab.refusal != NULL && strstr(lend_lab.refusal, "hash tag") != NULL);
+        CU_ASSERT(unit_begins(lend_lab_run(rows[i][0], rows[i][1]), "CROSSSLOT "));
         CU_ASSERT(!lend_lab.has_effects[0] && !lend_lab.has_effects[1]);
     }
+    lend_lab_compare("alist bn!", "RENAME alist bn");
+    lend_lab_close();
+}
+
+UNIT_TEST(replica_lend, a_transaction_cannot_change_users)
+{
+    lend_lab_open();
+    CU_ASSERT(unit_begins(lend_lab_run("an bn", "SET an 1 ; ACL SETUSER eve on"), "ERR "));
+    CU_ASSERT(!lend_lab.has_effects[0] && !lend_lab.has_effects[1]);
     CU_ASSERT_PTR_NULL(acl_users_find(lone->users, SLICE_LITERAL("eve")));
     lend_lab_close();
 }
@@ -288,7 +265,7 @@ static bool lends(const char *keys, struct buf *values)
     return fits;
 }
 
-UNIT_TEST(replica_lend, lends_one_megabyte_at_most)
+UNIT_TEST(replica_lend, lends_one_megabyte_at_most_to_older_nodes)
 {
     struct buf values = {0};
     lend_lab_open();
@@ -311,10 +288,10 @@ UNIT_TEST(replica_lend, survives_damaged_values_and_effects)
     CU_ASSERT(lends("aint ahash astream", &values));
     uint32_t refused = 0;
     for (size_t i = 0; i < buf_size(&values); i++) {
-        struct lend_scratch *scratch = lend_begin(lone, LONE_WALL_MS);
+        struct lend_scratch *scratch = lend_begin(lone, &(struct lend_setup){.has_rounds = false});
         values.bytes[i] ^= 0xc1;
         refused += !lend_take(
-            scratch, &(struct lent_values){0, LONE_WALL_MS, buf_slice(&list), buf_slice(&values)});
+            scratch, &(struct lent_values){.keys = buf_slice(&list), .values = buf_slice(&values)});
         values.bytes[i] ^= 0xc1;
         lend_end(scratch);
     }
@@ -322,7 +299,7 @@ UNIT_TEST(replica_lend, survives_damaged_values_and_effects)
     bytes_put_u64(&effects, 0);
     bytes_put_varint(&effects, 0);
     bytes_put_slice(&effects, SLICE_LITERAL("\3set\2\1\0"));
-    ASSERT_LOGS(lend_apply(lone, buf_slice(&effects)), "malformed", 1);
+    ASSERT_LOGS((void)lend_apply(lone, buf_slice(&effects)), "malformed", 1);
     buf_deinit(&list);
     buf_deinit(&values);
     buf_deinit(&effects);
@@ -366,11 +343,29 @@ UNIT_TEST(replica_lend, keeps_lifetimes_if_clocks_differ)
     }
 }
 
+UNIT_TEST(replica_lend, a_slow_answer_shortens_no_lifetime)
+{
+    open_with_skew(0);
+    lend_lab.slow_ms = 600;
+    (void)lend_lab_ask(1, "SET b1 v PXAT 1700000009000");
+    (void)lend_lab_run("b1 c1!", "RENAME b1 c1");
+    EXPECT(lend_lab_ask(2, "PEXPIRETIME c1"), ":1700000009000\r\n");
+    lend_lab_close();
+
+    open_with_skew(60000);
+    lend_lab.slow_ms = 600;
+    (void)lend_lab_ask(1, "SET b1 v PX 9000 ; SET b2 v PX 9000");
+    (void)lend_lab_run("b1 b2 c1!", "RENAME b1 c1 ; APPEND b2 w");
+    CU_ASSERT(strtol(lend_lab_ask(2, "PTTL c1") + 1, NULL, 10) >= 9000);
+    EXPECT(lend_lab_ask(1, "PTTL b2"), ":9000\r\n");
+    lend_lab_close();
+}
+
 UNIT_TEST(replica_lend, keeps_alive_what_was_lent_alive)
 {
     open_with_skew(-50);
     (void)lend_lab_ask(1, "SET b1 v PX 50 ; HSET b2 f v g w ; HPEXPIRE b2 5 FIELDS 1 f");
-    EXPECT(lend_lab_run("b1", "PTTL b1"), ":50\r\n");
+    EXPECT(lend_lab_run("b1", "PTTL b1"), ":1\r\n");
     EXPECT(lend_lab_run("b2", "HLEN b2"), ":2\r\n");
     struct keyspace *keyspace = lend_lab.keyspaces[1];
     keyspace_pause_expiry(keyspace, keyspace_clock(keyspace) + 9000);

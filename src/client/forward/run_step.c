@@ -1,0 +1,89 @@
+/* run_step.c -- the rounds of a lent command: further keys, trials and pieces (lend.h). */
+#include "client/forward/forward_internal.h"
+
+#include "base/assert.h"
+
+/* From now on, the keys and claims of a share are those that the round adds. */
+static void want_keys(struct run *run)
+{
+    struct bytes_reader reader = bytes_reader_of(run_lend_note_keys(run));
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        buf_clear(&run->shares[i]->keys);
+        buf_clear(&run->shares[i]->claims);
+    }
+    for (struct call_key key; call_key_next(&reader, &key);) {
+        run_lend_key(run, &key)->command_flags |= run->lent_command_flags;
+    }
+}
+
+static void send_step(struct run *run, struct share *share)
+{
+    const struct lend_question question = lend_ask(run->scratch, share->shard, &share->effects);
+    const bool is_whole = run->claims_all || (share->flags & CALL_CLAIMS_ALL) != 0;
+    const bool is_logged = question.is_logged || (buf_size(&share->keys) > 0 && !is_whole);
+    share->is_stepping = buf_size(&share->keys) + buf_size(&share->effects) > 0;
+    if (share->is_stepping) {
+        const struct call call = {
+            .kind = is_logged ? CALL_STEP : CALL_READ,
+            .flags = (run_call(run, share, CALL_STEP).flags & (CALL_NO_TOUCH | CALL_IS_BOUNDED)) |
+                     CALL_HOLDS_LOCK | run->lend_flags,
+            .lock = calls_number(share->first),
+            .token = question.hidden_count,
+            .command_flags = question.hidden_count > 0 ? COMMAND_FLAG_DENYOOM : 0,
+            .claims = buf_slice(&share->claims),
+            .keys = buf_slice(&share->keys),
+            .effects = buf_slice(&share->effects)};
+        share->call = run_send(run, share->shard, &call);
+    }
+    buf_clear(&share->effects);
+}
+
+void run_step_send(struct run *run)
+{
+    run->phase = PHASE_STEP;
+    run->session->executor->forwarder->figures.script_rounds++;
+    run_allow_time(run, 2);
+    want_keys(run);
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        struct share *share = run->shares[i];
+        if (share->first != NULL) {
+            send_step(run, share);
+        } else {
+            share->is_stepping = true;
+            run_lock(run, share);
+        }
+    }
+    ASSERT(run->awaited > 0); /* the first thing that a pass lacks is no guess */
+}
+
+static bool take_answer(struct run *run, struct share *share)
+{
+    const struct call_answer *answer =
+        calls_answer(share->call == NULL ? share->first : share->call);
+    return run_take_replies(run, share, answer) &&
+           (buf_size(&share->keys) == 0 || run_lend_take(run, share)) &&
+           (share->call == NULL || lend_hear(run->scratch, share->shard, share->replies));
+}
+
+const struct share *run_step_take(struct run *run)
+{
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        struct share *share = run->shares[i];
+        if (!share->is_stepping) {
+            continue;
+        }
+        if (!take_answer(run, share)) {
+            return share;
+        }
+        run->session->forwarding->fetched_bytes -= share->large.bytes.capacity;
+        buf_deinit(&share->large.bytes);
+        share->large = (struct large_replies){.answer = NULL};
+        calls_close(share->call);
+        share->call = NULL;
+        share->answer = calls_answer(share->first);
+        share->replies = slice_of(NULL, 0);
+        share->is_stepping = false;
+    }
+    lend_end_round(run->scratch);
+    return NULL;
+}

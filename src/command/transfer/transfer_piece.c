@@ -1,0 +1,79 @@
+/* transfer_piece.c -- transfer_put_piece of transfer.h: a large value that does not change.
+ *
+ * Any node can continue at a cursor. Its bytes are the value's count of elements, the position, and
+ * the fields of struct stream_cursor.
+ */
+#include "command/transfer/large_value.h"
+#include "command/transfer/transfer.h"
+
+enum { STEP_BYTES = 256 * 1024, STEPS = 4, WHOLE_BYTES_MAX = 32 * 1024 };
+
+static uint64_t count_of(const struct value *value)
+{
+    return value->container == NULL ? value->string.size : container_count(value->container);
+}
+
+static bool read_cursor(struct slice bytes, const struct value *value, struct large_value *large)
+{
+    struct bytes_reader reader = bytes_reader_of(bytes);
+    const uint64_t count = bytes_get_varint(&reader);
+    const uint64_t position = bytes_get_varint(&reader);
+    struct stream_cursor stream = {.sent_id = record_get_id(&reader)};
+    stream.pending_id = record_get_id(&reader);
+    const uint8_t stage = bytes_get_u8(&reader);
+    stream.has_group = bytes_get_u8(&reader) != 0;
+    stream.has_consumer = bytes_get_u8(&reader) != 0;
+    const struct slice group = bytes_get_slice(&reader);
+    const struct slice consumer = bytes_get_slice(&reader);
+    if (reader.bad || count != count_of(value) || position > count || stage > STREAM_STAGE_DONE) {
+        return false;
+    }
+    stream.stage = (enum stream_stage)stage;
+    buf_append_slice(&stream.group, group);
+    buf_append_slice(&stream.consumer, consumer);
+    large->type = value->type;
+    large->position = position;
+    large->stream = stream;
+    return true;
+}
+
+static void write_cursor(const struct large_value *large, const struct value *value,
+                         struct buf *out)
+{
+    buf_clear(out);
+    bytes_put_varint(out, count_of(value));
+    bytes_put_varint(out, large->position);
+    record_put_id(out, large->stream.sent_id);
+    record_put_id(out, large->stream.pending_id);
+    bytes_put_u8(out, (uint8_t)large->stream.stage);
+    bytes_put_u8(out, large->stream.has_group);
+    bytes_put_u8(out, large->stream.has_consumer);
+    bytes_put_slice(out, buf_slice(&large->stream.group));
+    bytes_put_slice(out, buf_slice(&large->stream.consumer));
+}
+
+bool transfer_put_piece(struct buf *out, uint32_t database, struct slice key,
+                        const struct value *value, struct buf *cursor)
+{
+    if (!large_value_is_above(value, WHOLE_BYTES_MAX)) {
+        transfer_put_living(out, database, key, value, KEYSPACE_NEVER);
+        return true;
+    }
+    struct record_queue queue = {.step_bytes = STEP_BYTES};
+    struct large_value large = {
+        .queue = &queue, .database = database, .key = key, .skips_due_fields = true};
+    if (!read_cursor(buf_slice(cursor), value, &large)) {
+        large_value_begin(&large, value);
+    }
+    bool is_done = false;
+    for (uint32_t i = 0; i < STEPS && !is_done; i++) {
+        is_done = large_value_send(&large, value);
+        while (buf_size(&queue.records) > 0) {
+            record_queue_take(&queue, out);
+        }
+    }
+    write_cursor(&large, value, cursor);
+    large_value_deinit(&large);
+    record_queue_deinit(&queue);
+    return is_done;
+}

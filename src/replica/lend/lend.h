@@ -1,0 +1,118 @@
+/* lend.h -- runs a script, transaction or command whose keys are in several shards.
+ *
+ * The shards lock its keys, and lend the small values (lend_shard.h). The origin runs a PASS of the
+ * commands in a scratch keyspace. Nothing of a pass is visible outside, and no pass waits for the
+ * network. When it lacks something, it goes on with guesses to learn what else it will need, and is
+ * discarded. One ROUND of calls then brings all that:
+ *
+ *   - further keys are locked and lent;
+ *   - commands on a large value get a TRIAL on its shard, which answers and undoes them;
+ *   - a large value is fetched in pieces, if a command needs all of it beside other shards' keys;
+ *   - a large result is sent in pieces, and its shard keeps it HIDDEN under the lock.
+ *
+ * The first pass without a guess has the replies and the EFFECTS, which the shards apply when the
+ * transaction commits: whole small values, the tried commands, and the revealing of hidden values.
+ *
+ *     lend_begin, lend_take
+ *     lend_next  --> LEND_PASS    lend_begin_pass, lend_run ..., lend_end_pass
+ *                    LEND_ROUND   lend_wanted_keys, lend_ask; lend_take, lend_hear; lend_end_round
+ *                    LEND_DONE    lend_effects
+ */
+#ifndef QUORUM_REPLICA_LEND_LEND_H
+#define QUORUM_REPLICA_LEND_LEND_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/buf.h"
+#include "base/result.h"
+#include "command/command.h"
+#include "wire/shard/shard_call.h"
+
+struct lend_scratch;
+struct replica;
+
+/* Locks on more than single keys. */
+struct lend_width {
+    bool has_all;     /* every shard, whole */
+    bool may_replace; /* and no slot moves meanwhile, so that databases can be flushed or swapped */
+    uint32_t slot;    /* in lend_wanted_width without has_all: that slot */
+};
+
+struct lend_setup {
+    /* All shards are at LEVEL_UNDO. Otherwise a command that would need a round is refused. */
+    bool has_rounds;
+    struct lend_width width;
+};
+
+/* Begins with no keys. A pass before any lend_take is short, and shows which keys are wanted. */
+struct lend_scratch *lend_begin(struct replica *replica, const struct lend_setup *setup);
+void lend_end(struct lend_scratch *scratch);
+
+struct lent_values {
+    uint32_t shard;
+    struct clock_offset offset; /* only the first one of each shard counts */
+    struct slice claims;
+    struct slice keys;
+    struct slice values; /* of lend_values */
+};
+
+/* Adds keys of one shard. The first shard is the home. False: the values are malformed. */
+MUST_CHECK bool lend_take(struct lend_scratch *scratch, const struct lent_values *lent);
+
+enum lend_state {
+    LEND_PASS,
+    LEND_ROUND,
+    LEND_WIDER, /* it has to begin again with the locks of lend_wanted_width */
+    LEND_DONE,
+    LEND_REFUSED, /* it must change nothing, and its reply is lend_refusal */
+};
+enum lend_state lend_next(const struct lend_scratch *scratch);
+
+const char *lend_refusal(const struct lend_scratch *scratch);
+struct lend_width lend_wanted_width(const struct lend_scratch *scratch);
+
+/* ---- A pass ---- */
+
+void lend_begin_pass(struct lend_scratch *scratch);
+
+/* Runs one data command, which may be a script, and appends exactly one reply. Each pass must run
+ * the same ones. The caller sets command, database, arguments, reply and user, and may set what
+ * script_calls_listen does, and a keyspace that has the code in place of the node's. It gets miss,
+ * denial, repeats_error and needs_renewal back. This may pause (replica/apply/work.h). */
+void lend_run(struct lend_scratch *scratch, struct command_context *context);
+
+void lend_end_pass(struct lend_scratch *scratch);
+
+/* Appends a struct call_key for each key that a command names, and for SPUBLISH's channel. */
+void lend_list_keys(const struct command_context *given, struct buf *out);
+
+/* ---- A round ---- */
+
+/* The keys that the last pass has lacked, as a list of struct call_key. The first certain_bytes of
+ * it do not rest on a guess. */
+struct slice lend_wanted_keys(const struct lend_scratch *scratch, size_t *certain_bytes);
+
+struct lend_question {
+    bool is_logged;        /* its trial writes, or it hides values */
+    uint64_t hidden_count; /* not 0: it is to be applied, and the lock owns so many values then */
+};
+
+/* Appends what a shard is to try or hide in this round, if anything. */
+struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, struct buf *out);
+
+/* Takes the answers of lend_try. False: they are malformed. */
+MUST_CHECK bool lend_hear(struct lend_scratch *scratch, uint32_t shard, struct slice answers);
+
+void lend_end_round(struct lend_scratch *scratch);
+
+/* ---- The result ---- */
+
+/* The events of the commands that have run here, as a tape of command_events.h. */
+struct slice lend_events(const struct lend_scratch *scratch);
+
+/* Appends what the commands have done to the keys of a shard, with their events. The home also gets
+ * the published messages. Nothing is appended if there is nothing to apply. */
+void lend_effects(struct lend_scratch *scratch, uint32_t shard, struct buf *out);
+
+#endif

@@ -1,0 +1,213 @@
+/* lend_effects.c -- the scratch writes what each shard has to apply (lend_format.h). */
+#include "base/hash.h"
+#include "command/transfer/transfer.h"
+#include "kv/keyspace/keyspace_cost.h"
+#include "kv/keyspace/keyspace_peek.h"
+#include "replica/lend/lend_internal.h"
+
+enum {
+    /* Larger values are hidden first, so that the commit is one short entry. */
+    WHOLE_BYTES_MAX = 256 * 1024,
+    /* Once the effects have this much in whole values, only very small ones are added. */
+    ALL_WHOLE_BYTES_MAX = 2 * 1024 * 1024,
+    TINY_BYTES = 512,
+};
+
+void lend_put_action(struct buf *out, const struct action *action)
+{
+    bytes_put_varint(out, 0);
+    bytes_put_varint(out, action->kind);
+    bytes_put_slice(out, action->head);
+    bytes_put_slice(out, action->body);
+}
+
+void lend_put_header(const struct lender *lender, int64_t script_us, struct slice changes,
+                     struct buf *out)
+{
+    bytes_put_u64(out, (uint64_t)-lender->shift_ms);
+    bytes_put_varint(out, (uint64_t)script_us);
+    bytes_put_slice(out, changes);
+}
+
+/* The decision carries the effects of all shards. */
+static void count_bytes(struct lend_scratch *scratch, size_t bytes)
+{
+    enum { FRAME_BYTES = 16 };
+    scratch->written_bytes += bytes + FRAME_BYTES;
+    if (scratch->written_bytes > CALL_BYTES_MAX) {
+        lend_refuse(scratch, LEND_TOO_MUCH_DATA);
+    }
+}
+
+/* ---- Events ---- */
+
+/* An event that concerns no lent key goes to the home. */
+static void hand_out_events(struct lend_scratch *scratch)
+{
+    struct bytes_reader tape = bytes_reader_of(buf_slice(&scratch->events.tape));
+    (void)bytes_get_bytes(&tape, scratch->events_done);
+    for (struct command_event event; !tape.bad && command_events_next(&tape, &event);) {
+        const struct lent_key *key =
+            event.class == NOTIFY_MESSAGE
+                ? NULL
+                : lent_keys_find(&scratch->lent, event.database, event.key);
+        struct buf *out =
+            &(key == NULL || key->lender == NULL ? scratch->lenders[0] : key->lender)->events;
+        bytes_put_varint(out, event.class);
+        bytes_put_varint(out, event.database);
+        bytes_put_slice(out, event.name);
+        bytes_put_slice(out, event.key);
+        count_bytes(scratch, event.name.size + event.key.size);
+    }
+    scratch->events_done = buf_size(&scratch->events.tape);
+}
+
+void lend_log(struct lend_scratch *scratch, struct lender *lender, const struct action *action)
+{
+    hand_out_events(scratch);
+    lend_put_action(&lender->events, action);
+    lend_put_action(&lender->trial, action);
+    lender->trial_writes = true;
+    count_bytes(scratch, action->head.size + action->body.size);
+}
+
+/* ---- Values ---- */
+
+static void put_record(const struct command *cause, const struct lent_key *key,
+                       const struct value *value, int64_t expiry_ms, struct buf *out)
+{
+    struct buf record = {0};
+    transfer_put_key(&record, key->database, key->name, value, expiry_ms);
+    bytes_put_slice(out, slice_of_string(cause->name));
+    bytes_put_slice(out, buf_slice(&record));
+    buf_deinit(&record);
+}
+
+/* If the shifts between the clocks are in doubt, a key rather expires late than early. */
+static int64_t find_expiry_ms(const struct lend_scratch *scratch, const struct lent_key *key,
+                              const struct item *item)
+{
+    const int64_t expiry_ms = keyspace_item_expiry(item);
+    return expiry_ms == key->expiry_ms || expiry_ms >= KEYSPACE_NEVER - scratch->doubt_ms
+               ? expiry_ms
+               : expiry_ms + scratch->doubt_ms;
+}
+
+static void put_change(struct lend_scratch *scratch, const struct lent_key *key, struct buf *out)
+{
+    const struct item *item = keyspace_peek(scratch->keyspace, key->database, key->name);
+    const struct value value = item == NULL ? value_of_integer(0) : keyspace_item_value(item);
+    if (item != NULL) {
+        put_record(key->changer, key, &value, find_expiry_ms(scratch, key, item), out);
+        scratch->whole_bytes += keyspace_item_data_bytes(item);
+        return;
+    }
+    if (key->creator != NULL) { /* WATCH, tracking and the feed notice that it has existed */
+        put_record(key->creator, key, &value, KEYSPACE_NEVER, out);
+    }
+    put_record(key->changer, key, NULL, KEYSPACE_NEVER, out);
+}
+
+bool lend_is_bulky(struct lend_scratch *scratch, const struct lent_key *key)
+{
+    const struct item *item =
+        key->changer == NULL ? NULL : keyspace_peek(scratch->keyspace, key->database, key->name);
+    return item != NULL && scratch->setup.has_rounds &&
+           keyspace_item_data_bytes(item) >
+               (scratch->whole_bytes < ALL_WHOLE_BYTES_MAX ? WHOLE_BYTES_MAX : TINY_BYTES);
+}
+
+/* Returns the number under which the shard has the value, or will have it after the next rounds. */
+static uint64_t hide(struct lend_scratch *scratch, struct lent_key *key)
+{
+    const uint64_t id = hash_mix(lend_id_of_value(scratch, key), ACTION_HIDE);
+    struct lender *lender = key->lender;
+    struct lend_answer hidden;
+    if (lend_recall(scratch, id, &hidden)) {
+        return hidden.steps;
+    }
+    scratch->is_stopped = true; /* the pieces are taken from the scratch as it is now */
+    if (!scratch->is_guessing) {
+        lend_remember(scratch, id, &(struct lend_answer){.steps = lender->hidden_count});
+        key_list_add(&lender->hidings, key);
+        scratch->wants_round = true;
+        return lender->hidden_count++;
+    }
+    return 0;
+}
+
+static struct action reveal(struct lend_scratch *scratch, struct lent_key *key, struct buf *head)
+{
+    int64_t expiry_ms =
+        find_expiry_ms(scratch, key, keyspace_peek(scratch->keyspace, key->database, key->name));
+    if (expiry_ms != KEYSPACE_NEVER &&
+        __builtin_sub_overflow(expiry_ms, key->lender->shift_ms, &expiry_ms)) {
+        expiry_ms = KEYSPACE_NEVER - 1;
+    }
+    bytes_put_varint(head, hide(scratch, key));
+    bytes_put_varint(head, key->database);
+    bytes_put_u64(head, (uint64_t)(expiry_ms < 1 ? 1 : expiry_ms));
+    bytes_put_slice(head, slice_of_string(key->changer->name));
+    return (struct action){ACTION_REVEAL, buf_slice(head), key->name};
+}
+
+void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
+{
+    if (key->changer == NULL) {
+        return;
+    }
+    struct buf bytes = {0};
+    struct action action = {.kind = ACTION_CHANGES};
+    /* A due key that the shard still has must expire before the events of the new one. */
+    if (key->was_absent && !key->is_written) {
+        put_record(key->changer, key, NULL, KEYSPACE_NEVER, &key->lender->changes);
+    }
+    if (lend_is_bulky(scratch, key)) {
+        action = reveal(scratch, key, &bytes);
+    } else {
+        put_change(scratch, key, &bytes);
+        action.body = buf_slice(&bytes);
+    }
+    lend_log(scratch, key->lender, &action);
+    buf_deinit(&bytes);
+    key->is_written = true;
+    key->changer = key->creator = NULL;
+}
+
+void lend_write_back_all(struct lend_scratch *scratch)
+{
+    for (uint32_t i = 0; i < scratch->changed.count; i++) {
+        lend_write_back(scratch, scratch->changed.keys[i]);
+    }
+    scratch->changed.count = 0;
+}
+
+/* A key that no action has touched goes into the changes, which shards of any level understand. */
+void lend_complete_effects(struct lend_scratch *scratch)
+{
+    if (scratch->lenders_count == 0) {
+        return;
+    }
+    hand_out_events(scratch);
+    for (uint32_t i = 0; i < scratch->changed.count; i++) {
+        struct lent_key *key = scratch->changed.keys[i];
+        if (key->changer != NULL && !key->is_written && !lend_is_bulky(scratch, key)) {
+            const size_t before = buf_size(&key->lender->changes);
+            put_change(scratch, key, &key->lender->changes);
+            count_bytes(scratch, buf_size(&key->lender->changes) - before);
+            key->changer = NULL;
+        }
+    }
+    lend_write_back_all(scratch);
+}
+
+void lend_effects(struct lend_scratch *scratch, uint32_t shard, struct buf *out)
+{
+    const struct lender *lender = lend_find_lender(scratch, shard);
+    if (lender != NULL && lend_next(scratch) == LEND_DONE &&
+        (buf_size(&lender->changes) + buf_size(&lender->events) > 0 || scratch->has_taken_time)) {
+        lend_put_header(lender, scratch->has_taken_time ? scratch->script_us : 0,
+                        buf_slice(&lender->changes), out);
+        buf_append_slice(out, buf_slice(&lender->events));
+    }
+}

@@ -1,0 +1,61 @@
+/* lend_format.h -- private: the bytes that a shard and the origin of a lent command exchange.
+ *
+ * Effects and trials are stored in log entries and snapshots, so a change needs a feature level.
+ * Numbers are varints unless a width is given. Records are those of command/transfer.
+ *
+ * LENT VALUES
+ *
+ *     u64 epoch, u64 how long expiry stays paused, u64 the last TIME of the shard's scripts
+ *     u64 the earliest expiry time of a lent key or field
+ *     conditions, room, slice stubs      except under LEND_ALL_OR_NONE
+ *     a record for each key that exists
+ *
+ * A stub stands for a value that stays on its shard. Its entry is a struct call_key, the value's
+ * data bytes, and for a list its length and how many elements of each end are lent. Its record has
+ * the key's expiry time, and either 0 or those ends with one element between them.
+ *
+ * EFFECTS AND TRIALS
+ *
+ *     u64 shift       from the scratch's clock to the shard's log clock
+ *     time            the last TIME that a script has taken, or 0
+ *     slice changes   each a slice with a command's name, and one with a record
+ *     events          each a class, a database, a slice name and a slice key
+ *
+ * From LEVEL_UNDO on, an event of class 0 is an action: 0, its kind, a slice head, a slice body.
+ *
+ *     KIND      HEAD                                      BODY
+ *     CHANGES                                             as the changes above
+ *     COMMAND   ACTION_* bits, u64 seed, u64 log clock    as batch_put_command writes it
+ *     HIDE      number                                    records for that hidden value
+ *     REVEAL    number, database, u64 expiry, slice name  the key that gets the hidden value
+ *     LEND      database                                  a key, whose record is the answer
+ *     FETCH     database, slice cursor                    a key, whose next piece is the answer
+ *
+ * The answer to an action of a trial is ANSWER_* bits, steps, a slice and a slice cursor.
+ */
+#ifndef QUORUM_REPLICA_LEND_LEND_FORMAT_H
+#define QUORUM_REPLICA_LEND_LEND_FORMAT_H
+
+/* Append only. */
+enum lend_action {
+    ACTION_CHANGES,
+    ACTION_COMMAND,
+    ACTION_HIDE,
+    ACTION_REVEAL,
+    ACTION_LEND,
+    ACTION_FETCH,
+};
+
+enum {
+    ACTION_IS_ASKED = 1 << 0, /* the trial answers with its reply */
+    ACTION_IS_RESP3 = 1 << 1,
+    ACTION_IS_IN_SCRIPT = 1 << 2,
+    ACTION_IS_UNMETERED = 1 << 3, /* although it is asked */
+};
+
+enum {
+    ANSWER_IS_REFUSAL = 1 << 0, /* a budget has stopped the command, which has changed nothing */
+    ANSWER_IS_LAST = 1 << 1,    /* piece */
+};
+
+#endif

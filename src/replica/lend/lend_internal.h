@@ -1,0 +1,232 @@
+/* lend_internal.h -- private: the scratch of lend.h, and what its files share.
+ *
+ *     lend_scratch.c   its life, its clock, and the values that it takes
+ *     lend_pass.c      a pass, its scripts and its budgets
+ *     lend_route.c     where each command runs: here, in pieces, or on its shard
+ *     lend_local.c     commands in the scratch, and what they change
+ *     lend_remote.c    commands on a shard: their trials, answers and guesses
+ *     lend_effects.c   what each shard has to apply
+ *     lend_round.c     the questions of a round, and their answers
+ *
+ * Every command of a pass has an ID: a hash of its arguments, the clock, and the histories of its
+ * keys. The keys are locked, so equal IDs mean equal results. The ID therefore finds the answer of
+ * an earlier trial, and seeds the command's random numbers.
+ *
+ * The scratch's clock is that of the home, and its epoch is 0.
+ */
+#ifndef QUORUM_REPLICA_LEND_LEND_INTERNAL_H
+#define QUORUM_REPLICA_LEND_LEND_INTERNAL_H
+
+#include "command/command_undo.h"
+#include "command/meter.h"
+#include "kv/keyspace/recorder.h"
+#include "replica/lend/lend.h"
+#include "replica/lend/lend_format.h"
+#include "replica/lend/lend_keys.h"
+
+struct key_list {
+    struct lent_key **keys;
+    uint32_t count;
+    uint32_t capacity;
+};
+
+void key_list_add(struct key_list *list, struct lent_key *key);
+
+/* An action whose answer is awaited. */
+struct asked_action {
+    uint64_t id;
+    uint64_t likeness;        /* the answer is the guess for commands with this hash; or 0 */
+    struct lent_key *fetched; /* NULL: it is no FETCH */
+};
+
+struct lender {
+    uint32_t shard;
+    int64_t shift_ms; /* from its log clock to that of the scratch */
+    struct buf claims;
+    uint64_t hidden_count;
+
+    /* Of the present pass. */
+    struct buf changes; /* the two parts of its effects */
+    struct buf events;
+    struct buf trial; /* the actions of events, and those that only read */
+    bool trial_writes;
+    struct buf asked;  /* struct asked_action, for those in trial */
+    size_t asked_size; /* of trial, up to the last of them */
+    bool asked_writes; /* trial_writes at that point */
+    struct buf sent;   /* struct asked_action, of the present round */
+    struct key_list fetches;
+    struct key_list hidings; /* their numbers end at hidden_count */
+    uint32_t hidings_done;
+};
+
+struct lend_scratch {
+    struct replica *replica;
+    struct lend_setup setup;
+    struct keyspace *keyspace;
+    struct lender *lenders[LIMIT_SHARDS]; /* the home comes first */
+    uint32_t lenders_count;
+    struct lent_keys lent;
+    struct container *answers; /* a hash from IDs to what lend_remember has stored */
+    uint64_t seed;
+    uint32_t conditions; /* of all lenders together */
+    uint64_t room_bytes; /* of the one with the least */
+
+    /* Time. */
+    struct clock_offset home_offset;
+    int64_t latest_offset_ms; /* from this node's monotonic clock to the latest lender's */
+    int64_t earliest_ms;      /* at which something that was lent expires */
+    int64_t doubt_ms;         /* about the shifts, if the clocks differ */
+    int64_t now_ms;
+    uint32_t renewals;      /* of now_ms */
+    int64_t lent_script_us; /* TIME goes on from the latest of the lenders */
+    int64_t read_us;
+
+    /* What the passes have shown. */
+    uint32_t passes;
+    uint64_t repeated_steps;
+    const char *refusal;
+    bool wants_wider;
+    struct lend_width wanted_width;
+    bool wants_round;
+    bool is_complete;
+
+    /* The present pass. */
+    bool is_journaled;
+    struct undo_section section;
+    struct recorder recorder;
+    struct command_events events;
+    size_t events_done; /* bytes of the tape that the lenders have got */
+    struct meter meter; /* of all its commands together */
+    struct meter node_meter;
+    uint64_t base;    /* of all IDs */
+    uint64_t history; /* of all keys together */
+    int64_t script_us;
+    bool has_taken_time;
+    uint64_t written_bytes;
+    uint64_t whole_bytes;
+    struct key_list changed;
+    struct buf wanted; /* lend_wanted_keys */
+    size_t certain_bytes;
+    uint64_t wanted_count;
+    uint32_t parts;    /* lend_run */
+    uint64_t commands; /* with those of scripts */
+    uint64_t script_steps;
+    bool is_guessing;
+    bool has_guessed_keys;
+    uint64_t guess_commands_end;
+    uint64_t guess_steps_end;
+    uint64_t guessed_replies;
+    bool is_stopped;
+
+    /* The command that runs in the scratch; NULL: what happens there is no command's doing. */
+    const struct command *running;
+    uint64_t pattern_history; /* of the keys that SORT has made up */
+    bool lacks_pattern_key;
+};
+
+/* A command of a pass, with its keys. */
+struct routed {
+    struct command_context *run;
+    struct key_list keys;
+    struct key_list needed; /* the stubs among them that do not suffice for it */
+    uint64_t likeness;      /* a hash of its arguments */
+    uint64_t id;
+    bool writes;
+    bool is_spread;  /* over several shards */
+    bool is_guessed; /* one of its keys is */
+    bool is_certain; /* to succeed, so its reply is not needed */
+};
+
+/* ---- lend_scratch.c ---- */
+
+struct lender *lend_find_lender(const struct lend_scratch *scratch, uint32_t shard);
+/* Undoes the last pass, if that is still to be done. */
+void lend_rewind(struct lend_scratch *scratch);
+/* Sets now_ms for the next pass. */
+void lend_choose_time(struct lend_scratch *scratch);
+/* Applies records of a lender. They are no command's doing. */
+MUST_CHECK bool lend_apply_records(struct lend_scratch *scratch, const struct lender *lender,
+                                   struct slice records);
+
+/* The pass lacks something, so it needs a round, and whatever follows is a guess. */
+void lend_miss(struct lend_scratch *scratch);
+/* Stops the pass. Unless it is guessing, the command fails with this error. */
+void lend_refuse(struct lend_scratch *scratch, const char *error);
+/* Finds a key, and wants it if it is not lent. */
+struct lent_key *lend_use_key(struct lend_scratch *scratch, uint32_t database, struct slice name);
+
+struct lend_answer {
+    uint64_t bits; /* ANSWER_* */
+    uint64_t steps;
+    struct slice bytes;
+};
+void lend_remember(struct lend_scratch *scratch, uint64_t id, const struct lend_answer *answer);
+/* Borrowed until the next lend_remember. */
+MUST_CHECK bool lend_recall(const struct lend_scratch *scratch, uint64_t id,
+                            struct lend_answer *out);
+
+#define LEND_NO_MEMORY                                                                             \
+    "OOM this node has too little memory to copy these values between shards. Nothing was "        \
+    "changed: give the keys one hash tag, such as {user1}, or use a node with more memory"
+#define LEND_TOO_MUCH_DATA                                                                         \
+    "ERR the changes are too many for one transaction across shards. Nothing was changed: split "  \
+    "the work, or give the keys one hash tag, such as {user1}"
+
+/* ---- lend_route.c ---- */
+
+/* Runs a data command that is no script. */
+void lend_route(struct lend_scratch *scratch, struct command_context *run);
+
+/* ---- lend_local.c ---- */
+
+void lend_listen(struct lend_scratch *scratch);
+/* Returns false if a budget has refused the command. */
+bool lend_run_locally(struct lend_scratch *scratch, const struct routed *routed);
+/* Appends the reply that the command would have if its stubs did not exist, and changes nothing. */
+void lend_run_without_stubs(struct lend_scratch *scratch, const struct routed *routed);
+/* Whether a command needs only the known ends of its list. */
+bool lend_fits_ends(const struct routed *routed);
+/* Runs such a command on those ends. Returns whether it has changed the list. */
+bool lend_run_on_ends(const struct routed *routed);
+
+/* ---- lend_remote.c ---- */
+
+/* Runs a command on a shard that has all its keys. Returns false if a budget has refused it. */
+bool lend_run_remotely(struct lend_scratch *scratch, struct lender *lender,
+                       const struct routed *routed);
+/* Adds a write whose result is known to the effects. */
+void lend_log_command(struct lend_scratch *scratch, struct lender *lender,
+                      const struct routed *routed);
+/* A hash that stands for the present value of a key. */
+uint64_t lend_id_of_value(const struct lend_scratch *scratch, const struct lent_key *key);
+/* Appends a guess at the reply to a command on stubs. */
+void lend_guess(struct lend_scratch *scratch, const struct routed *routed);
+/* Puts the value of a stub into the scratch. False: a round has to bring it. */
+bool lend_bring(struct lend_scratch *scratch, struct lent_key *key);
+/* Asks for the value of a stub, and leaves the scratch alone. */
+void lend_want_value(struct lend_scratch *scratch, struct lent_key *key);
+/* Brings every value that an earlier round has answered with. */
+void lend_bring_known(struct lend_scratch *scratch);
+
+/* ---- lend_effects.c ---- */
+
+struct action {
+    enum lend_action kind;
+    struct slice head;
+    struct slice body;
+};
+void lend_put_action(struct buf *out, const struct action *action);
+void lend_put_header(const struct lender *lender, int64_t script_us, struct slice changes,
+                     struct buf *out);
+/* Adds an action to the effects, after the events so far. */
+void lend_log(struct lend_scratch *scratch, struct lender *lender, const struct action *action);
+/* Whether a changed key would travel in pieces. */
+bool lend_is_bulky(struct lend_scratch *scratch, const struct lent_key *key);
+/* Hands the changes of a key, or of all keys, to the shard, so that later actions see them. This
+ * stops the pass if a value has to be hidden first. */
+void lend_write_back(struct lend_scratch *scratch, struct lent_key *key);
+void lend_write_back_all(struct lend_scratch *scratch);
+/* The same at the end of a complete pass. */
+void lend_complete_effects(struct lend_scratch *scratch);
+
+#endif

@@ -1,0 +1,198 @@
+/* lend_local.c -- commands that run in the scratch, and what they change there. */
+#include "base/assert.h"
+#include "base/hash.h"
+#include "replica/lend/lend_internal.h"
+#include "replica/replica_internal.h"
+#include "wire/reply_reader.h"
+
+/* ---- What commands do to the scratch ---- */
+
+static void on_element(void *context, const struct element_change *change)
+{
+    (void)context;
+    (void)change;
+}
+
+/* A quiet mutation only notes when a consumer was seen. Writing the whole stream back for that
+ * would wake its other blocked consumers, whose tries would then do the same. */
+static void on_mutation(void *context, const struct mutation *mutation)
+{
+    struct lend_scratch *scratch = context;
+    if (scratch->running == NULL || mutation->database >= LIMIT_DATABASES || mutation->is_quiet) {
+        return;
+    }
+    struct lent_key *key = lend_use_key(scratch, mutation->database, mutation->key);
+    DEBUG_ASSERT(!key->is_stub || key->is_guessed || mutation->kind == MUTATION_SET ||
+                 mutation->kind == MUTATION_SET_CONTAINER || mutation->kind == MUTATION_DELETE ||
+                 mutation->kind == MUTATION_MOVE_TO);
+    if (key->changer == NULL) {
+        key_list_add(&scratch->changed, key);
+    }
+    key->is_stub = key->ends.is_known = false;
+    key->changer = scratch->running;
+}
+
+/* BY and GET make up names. */
+static void note_pattern_key(struct lend_scratch *scratch, uint32_t database, struct slice name)
+{
+    struct lent_key *key = lend_use_key(scratch, database, name);
+    if (key->is_stub && !key->is_guessed) {
+        lend_want_value(scratch, key);
+    }
+    scratch->lacks_pattern_key |= key->is_stub || key->is_guessed;
+    scratch->pattern_history = hash_mix(scratch->pattern_history, key->history);
+}
+
+static void on_event(void *context, enum keyspace_event event, uint32_t database, struct slice key)
+{
+    struct lend_scratch *scratch = context;
+    if (scratch->running == NULL || database >= LIMIT_DATABASES) {
+        return;
+    }
+    enum command_id id = scratch->running->id;
+    if ((event == KEYSPACE_FOUND || event == KEYSPACE_MISSED) &&
+        (id == COMMAND_SORT || id == COMMAND_SORT_RO)) {
+        note_pattern_key(scratch, database, key);
+    }
+    if (event == KEYSPACE_ADDED) {
+        lend_use_key(scratch, database, key)->creator = scratch->running;
+        command_events_put(&scratch->events, NOTIFY_NEW, database, SLICE_LITERAL("new"), key);
+    } else if (event == KEYSPACE_MISSED) {
+        command_events_put(&scratch->events, NOTIFY_KEY_MISS, database, SLICE_LITERAL("keymiss"),
+                           key);
+    }
+}
+
+/* Every message is kept, because other nodes may have subscribers. */
+static uint64_t count_one_receiver(void *context, bool is_sharded, struct slice channel)
+{
+    (void)context;
+    (void)is_sharded;
+    (void)channel;
+    return 1;
+}
+
+void lend_listen(struct lend_scratch *scratch)
+{
+    scratch->recorder =
+        (struct recorder){.context = scratch, .on_element = on_element, .on_mutation = on_mutation};
+    keyspace_set_recorder(scratch->keyspace, &scratch->recorder);
+    keyspace_set_listener(scratch->keyspace, on_event, scratch);
+    /* Misses are left out unless they are asked for: they alone would make effects necessary. */
+    uint32_t misses = scratch->replica->options.notify_classes & NOTIFY_KEY_MISS;
+    scratch->events =
+        (struct command_events){.wanted = NOTIFY_ALL | NOTIFY_NEW | NOTIFY_READY | NOTIFY_MESSAGE |
+                                          NOTIFY_SHARD_MESSAGE | misses,
+                                .count_receivers = count_one_receiver,
+                                .context = scratch};
+}
+
+/* ---- Running ---- */
+
+/* Returns false if a budget has refused the command. */
+static bool run_seeded(const struct routed *routed, struct command_events *events)
+{
+    struct command_context run = *routed->run;
+    struct meter *meter = run.meter;
+    const bool had_refused = meter != NULL && meter->has_refused;
+    struct prng prng;
+    prng_init(&prng, routed->id);
+    run.prng = &prng;
+    run.events = events;
+    if (meter != NULL) {
+        meter->has_refused = false;
+    }
+    command_run(&run);
+    routed->run->miss = run.miss;
+    const bool is_refused = meter != NULL && meter->has_refused;
+    if (meter != NULL) {
+        meter->has_refused |= had_refused;
+    }
+    return !is_refused;
+}
+
+bool lend_run_locally(struct lend_scratch *scratch, const struct routed *routed)
+{
+    scratch->running = routed->run->command;
+    const bool has_run = run_seeded(routed, &scratch->events);
+    scratch->running = NULL;
+    return has_run;
+}
+
+void lend_run_without_stubs(struct lend_scratch *scratch, const struct routed *routed)
+{
+    struct undo_section section;
+    command_undo_begin(&section, scratch->keyspace, NULL);
+    for (uint32_t i = 0; i < routed->keys.count; i++) {
+        const struct lent_key *key = routed->keys.keys[i];
+        if (key->is_stub) {
+            (void)keyspace_delete(scratch->keyspace, key->database, key->name);
+        }
+    }
+    if (routed->keys.count > 0 || !routed->writes) {
+        (void)run_seeded(routed, NULL);
+    } else {
+        reply_ok(routed->run->reply);
+    }
+    command_undo_revert(&section);
+}
+
+/* ---- The ends of a list ----
+ *
+ * A job queue is used at its ends, so its commands need no trial however long it is.
+ */
+
+static bool is_push(enum command_id id)
+{
+    return id == COMMAND_LPUSH || id == COMMAND_RPUSH || id == COMMAND_LPUSHX ||
+           id == COMMAND_RPUSHX;
+}
+
+static uint64_t *end_of(const struct routed *routed)
+{
+    const struct command_context *run = routed->run;
+    const enum command_id id = run->command->id;
+    struct list_ends *ends = &routed->keys.keys[0]->ends;
+    const bool is_head = id == COMMAND_LINDEX
+                             ? slice_equals(run->arguments[2], SLICE_LITERAL("0"))
+                             : id == COMMAND_LPUSH || id == COMMAND_LPUSHX || id == COMMAND_LPOP;
+    return is_head ? &ends->head : &ends->tail;
+}
+
+bool lend_fits_ends(const struct routed *routed)
+{
+    const struct command_context *run = routed->run;
+    const enum command_id id = run->command->id;
+    if (routed->keys.count != 1 || !routed->keys.keys[0]->ends.is_known) {
+        return false;
+    }
+    const bool takes_one =
+        id == COMMAND_LINDEX
+            ? slice_equals(run->arguments[2], SLICE_LITERAL("0")) ||
+                  slice_equals(run->arguments[2], SLICE_LITERAL("-1"))
+            : (id == COMMAND_LPOP || id == COMMAND_RPOP) && run->arguments_count == 2;
+    return takes_one ? *end_of(routed) > 0 : is_push(id) || id == COMMAND_LLEN;
+}
+
+bool lend_run_on_ends(const struct routed *routed)
+{
+    const struct command_context *run = routed->run;
+    const enum command_id id = run->command->id;
+    struct buf *out = run->reply->out;
+    const size_t start = buf_size(out);
+    if (!run_seeded(routed, NULL)) {
+        return false;
+    }
+    if ((is_push(id) || id == COMMAND_LLEN) && !run->reply->is_cut) {
+        struct slice reply = slice_of(buf_slice(out).bytes + start, buf_size(out) - start);
+        const int64_t length = reply_take(&reply).integer;
+        buf_truncate(out, start);
+        reply_integer(run->reply, length + (int64_t)routed->keys.keys[0]->ends.missing);
+    }
+    if (is_push(id)) {
+        *end_of(routed) += run->arguments_count - 2;
+    } else if (routed->writes) {
+        --*end_of(routed);
+    }
+    return routed->writes;
+}

@@ -1,0 +1,279 @@
+/* lend_pass.c -- a pass of lend.h: its scripts, its budgets, and what its end means. */
+#include "base/assert.h"
+#include "base/hash.h"
+#include "base/min_max.h"
+#include "command/acl/acl_user.h"
+#include "command/scripting/function_store.h"
+#include "command/scripting/script_store.h"
+#include "kv/keyspace/keyspace_cost.h"
+#include "replica/apply/work.h"
+#include "replica/lend/lend_internal.h"
+#include "replica/replica_internal.h"
+
+enum {
+    /* Further passes together may take as many steps as one command. */
+    FREE_PASSES = 8,
+    REPEATED_COMMAND_STEPS = 200,
+    /* The pass before any lock only looks for keys, so it need not reach the end. */
+    FIRST_LOOK_STEPS = 200 * 1000,
+};
+
+#define TOO_MANY_ROUNDS                                                                            \
+    "ERR The script needs too many rounds between shards, because its calls depend on each "       \
+    "other. Nothing was changed: give its keys one hash tag, such as {user1}, split the work, or " \
+    "raise command-max-steps"
+#define ABANDONED "TRYAGAIN This node could not finish the command. Nothing was changed"
+
+/* ---- Budgets ---- */
+
+static uint64_t find_room(void *context)
+{
+    const struct lend_scratch *scratch = context;
+    const struct meter *node = &scratch->node_meter;
+    const uint64_t growth =
+        minus_u64(keyspace_data_bytes(scratch->keyspace), scratch->meter.data_bytes_begin);
+    return minus_u64(min_u64(scratch->room_bytes, node->host->find_room(node->host_context)),
+                     growth);
+}
+
+static bool rest(void *context)
+{
+    struct lend_scratch *scratch = context;
+    return !scratch->is_stopped && work_rest(scratch->replica);
+}
+
+/* A guess can send a script into an endless loop. */
+static bool rest_in_script(void *context)
+{
+    struct lend_scratch *scratch = context;
+    scratch->script_steps = script_engine_steps(scratch->replica->scripts);
+    if ((scratch->is_guessing && scratch->script_steps > scratch->guess_steps_end) ||
+        (scratch->lenders_count == 0 && scratch->script_steps > FIRST_LOOK_STEPS)) {
+        scratch->is_stopped = true;
+    }
+    return rest(scratch);
+}
+
+/* ---- Scripts ---- */
+
+static void run_inner(struct command_context *inner)
+{
+    struct lend_scratch *scratch = inner->events->context;
+    lend_route(scratch, inner);
+    if (scratch->is_stopped) {
+        (void)script_engine_spend(inner->scripts, UINT64_MAX);
+    }
+}
+
+/* Copies the script or function that a command names. run has the keyspace with that code. */
+static void copy_code(struct lend_scratch *scratch, struct command_context *run)
+{
+    enum command_id id = run->command->id;
+    struct slice named = run->arguments[1];
+    char digest[SCRIPT_DIGEST_BYTES];
+    if (id == COMMAND_FCALL || id == COMMAND_FCALL_RO) {
+        function_store_copy(run->keyspace, scratch->keyspace, named);
+        return;
+    }
+    if (id == COMMAND_EVAL || id == COMMAND_EVAL_RO) {
+        script_digest(named, digest);
+    } else if (named.size == SCRIPT_DIGEST_BYTES) {
+        script_digest_fold(named.bytes, digest);
+    } else {
+        return;
+    }
+    struct slice text;
+    if (script_store_use(run, digest, &text)) {
+        script_store_load(scratch->keyspace, digest, text);
+    }
+}
+
+/* As in the log, a script that has asked for a fact of this node and written nothing runs again as
+ * a read. Its TIME reaches the replicated clock of scripts only by the effects. */
+static void run_script(struct lend_scratch *scratch, struct command_context *run)
+{
+    struct replica *replica = scratch->replica;
+    struct script_clock clock = {.applied_us = scratch->script_us, .read_us = scratch->read_us};
+    const size_t reply_start = buf_size(run->reply->out);
+    run->clock = &clock;
+    run->run_inner = run_inner;
+    ASSERT(!script_engine_is_running(replica->scripts));
+    script_engine_forget_last(replica->scripts);
+    script_engine_set_rest(replica->scripts, rest_in_script, scratch);
+    command_run(run);
+    if (run->needs_node && !scratch->is_stopped) {
+        buf_truncate(run->reply->out, reply_start);
+        run->is_applied = false;
+        run->is_rerun = true;
+        command_run(run);
+    }
+    script_engine_set_rest(replica->scripts, work_rest, replica);
+    scratch->has_taken_time |= clock.applied_us != scratch->script_us;
+    scratch->script_us = clock.applied_us;
+    if (clock.read_us > replica->script_clock.read_us) {
+        replica->script_clock.read_us = clock.read_us;
+    }
+    run->clock = NULL;
+}
+
+/* The scratch can undo a script's writes, but the lenders have its actions. So the pass is
+ * repeated, and the script then only gets its error again. */
+static void run_undoable_script(struct lend_scratch *scratch, struct command_context *run)
+{
+    const uint64_t id = hash_mix(scratch->seed, scratch->parts);
+    const size_t reply_start = buf_size(run->reply->out);
+    const uint64_t steps = scratch->meter.steps;
+    struct lend_answer failure;
+    struct prng prng;
+    if (lend_recall(scratch, id, &failure)) {
+        buf_append_slice(run->reply->out, failure.bytes);
+        command_charge(run, failure.steps);
+        return;
+    }
+    prng_init(&prng, id);
+    run->prng = &prng;
+    run_script(scratch, run);
+    run->prng = NULL;
+    const bool was_killed = script_was_killed(run->scripts);
+    if (scratch->is_stopped || !(run->was_undone || was_killed)) {
+        return;
+    }
+    if (!scratch->is_guessing || was_killed) {
+        const struct slice out = buf_slice(run->reply->out);
+        failure = (struct lend_answer){
+            .steps = scratch->meter.steps - steps,
+            .bytes = slice_of(out.bytes + reply_start, out.size - reply_start)};
+        lend_remember(scratch, id, &failure);
+    }
+    scratch->is_stopped = true;
+}
+
+/* ---- Commands ---- */
+
+/* Outside of a script, the reply to PUBLISH counts the subscribers of this node. */
+static void reply_receivers(const struct replica *replica, const struct command_context *run)
+{
+    const struct audience *audience = &replica->audience;
+    const struct command_events *events = audience->begin_changes(audience->context);
+    bool is_sharded = run->command->id == COMMAND_SPUBLISH;
+    uint64_t count = events == NULL || (events->wanted & NOTIFY_MESSAGE) == 0
+                         ? 0
+                         : events->count_receivers(events->context, is_sharded, run->arguments[1]);
+    audience->end_changes(audience->context);
+    reply_integer(run->reply, (int64_t)count);
+}
+
+static void run_handler(struct lend_scratch *scratch, struct command_context *run,
+                        struct keyspace *library)
+{
+    const size_t reply_start = buf_size(run->reply->out);
+    const bool is_script = command_runs_script(run->command);
+    replica_prepare_read(scratch->replica, run);
+    run->keyspace = library == NULL ? run->keyspace : library;
+    run->is_applied = false;
+    if (is_script) {
+        copy_code(scratch, run);
+    }
+    run->keyspace = scratch->keyspace;
+    run->now_ms = run->estimate_ms = run->told_ms = scratch->now_ms;
+    run->is_applied = run->command->class == COMMAND_CLASS_WRITE;
+    run->is_full = run->is_applied && (scratch->conditions & BATCH_IS_FULL) != 0;
+    run->lacks_replicas = (scratch->conditions & BATCH_LACKS_REPLICAS) != 0;
+    run->is_disk_low = (scratch->conditions & BATCH_DISK_IS_LOW) != 0;
+    run->events = &scratch->events;
+    run->meter = &scratch->meter;
+    if (is_script) {
+        run_undoable_script(scratch, run);
+    } else {
+        lend_route(scratch, run);
+    }
+    if (run->command->id == COMMAND_PUBLISH || run->command->id == COMMAND_SPUBLISH) {
+        buf_truncate(run->reply->out, reply_start);
+        reply_receivers(scratch->replica, run);
+    }
+}
+
+void lend_run(struct lend_scratch *scratch, struct command_context *context)
+{
+    struct command_context run = *context;
+    run.keyspace = scratch->keyspace;
+    scratch->parts++;
+    if (scratch->is_stopped) {
+        reply_null(context->reply);
+    } else if (run.command->handler == NULL) {
+        reply_error(context->reply, "ERR Command not allowed inside a transaction");
+    } else if (!acl_context_allows(&run, command_as_named(run.command, run.arguments),
+                                   run.arguments, run.arguments_count, &context->denial)) {
+        acl_refuse(context->reply, &context->denial);
+    } else {
+        run_handler(scratch, &run, context->keyspace);
+        context->needs_renewal = run.needs_renewal;
+        context->miss = run.miss;
+        context->repeats_error = run.repeats_error;
+    }
+}
+
+/* ---- Passes ---- */
+
+static void reset_key(struct lent_key *key)
+{
+    key->is_stub = key->was_stub;
+    key->is_written = key->is_uncertain = key->is_guessed = false;
+    key->ends = key->was_stub ? key->lent_ends : (struct list_ends){.is_known = false};
+    key->history = 0;
+    key->changer = key->creator = NULL;
+}
+
+static void reset_lender(struct lender *lender)
+{
+    buf_clear(&lender->changes);
+    buf_clear(&lender->events);
+    buf_clear(&lender->trial);
+    buf_clear(&lender->asked);
+    lender->asked_size = 0;
+    lender->trial_writes = lender->asked_writes = false;
+}
+
+void lend_begin_pass(struct lend_scratch *scratch)
+{
+    static const struct meter_host host = {rest, find_room};
+    lend_rewind(scratch);
+    lend_choose_time(scratch);
+    for (uint32_t i = 0; i < scratch->lent.count; i++) {
+        reset_key(scratch->lent.keys[i]);
+    }
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        reset_lender(scratch->lenders[i]);
+    }
+    scratch->passes++;
+    scratch->base = scratch->history = hash_mix(scratch->seed, (uint64_t)scratch->now_ms);
+    scratch->script_us = scratch->lent_script_us;
+    scratch->has_taken_time = false;
+    scratch->is_guessing = scratch->has_guessed_keys = scratch->is_stopped = false;
+    scratch->events_done = scratch->certain_bytes = 0;
+    scratch->written_bytes = scratch->whole_bytes = scratch->wanted_count = 0;
+    scratch->commands = scratch->script_steps = scratch->guessed_replies = 0;
+    scratch->parts = scratch->changed.count = 0;
+    buf_clear(&scratch->wanted);
+    replica_meter_read(scratch->replica, &scratch->node_meter);
+    meter_init(&scratch->meter, scratch->keyspace, &host, scratch);
+    scratch->meter.string_bytes_max = scratch->node_meter.string_bytes_max;
+    scratch->is_journaled = true;
+    command_undo_begin(&scratch->section, scratch->keyspace, &scratch->events);
+}
+
+void lend_end_pass(struct lend_scratch *scratch)
+{
+    if (scratch->passes > FREE_PASSES) {
+        scratch->repeated_steps +=
+            scratch->script_steps + scratch->commands * REPEATED_COMMAND_STEPS;
+    }
+    if (scratch->replica->work->is_ending) {
+        scratch->refusal = ABANDONED;
+    } else if (!scratch->is_guessing && !scratch->is_stopped) {
+        lend_complete_effects(scratch);
+        scratch->is_complete = true;
+    } else if (scratch->repeated_steps > scratch->meter.steps_max) {
+        scratch->refusal = TOO_MANY_ROUNDS;
+    }
+}

@@ -1,0 +1,157 @@
+/* lend_round.c -- the questions of a round, and their answers (lend.h). */
+#include "command/transfer/transfer.h"
+#include "kv/container.h"
+#include "kv/keyspace/keyspace_peek.h"
+#include "replica/lend/lend_internal.h"
+#include "replica/lend/lend_shard.h"
+
+enum { ROUND_FETCHES_MAX = 16 * 1024, FREE_ANSWER_BYTES = 32 * 1024 * 1024 };
+
+/* ---- Questions ---- */
+
+/* Adds the next pieces of the values that a shard is to hide. A round takes one piece of a value
+ * that has several, which bounds the shard's work. */
+static void put_hidings(struct lend_scratch *scratch, struct lender *lender, struct buf *out)
+{
+    struct buf head = {0};
+    struct buf records = {0};
+    bool is_last = true;
+    while (is_last && lender->hidings_done < lender->hidings.count &&
+           buf_size(out) < LEND_BYTES_MAX / 2) {
+        struct lent_key *key = lender->hidings.keys[lender->hidings_done];
+        const struct value value =
+            keyspace_item_value(keyspace_peek(scratch->keyspace, key->database, key->name));
+        buf_clear(&head);
+        buf_clear(&records);
+        bytes_put_varint(&head,
+                         lender->hidden_count - lender->hidings.count + lender->hidings_done);
+        is_last = transfer_put_piece(&records, 0, slice_of(NULL, 0), &value, &key->cursor);
+        lend_put_action(out, &(struct action){ACTION_HIDE, buf_slice(&head), buf_slice(&records)});
+        if (is_last) {
+            buf_deinit(&key->cursor);
+            lender->hidings_done++;
+        }
+    }
+    buf_deinit(&head);
+    buf_deinit(&records);
+}
+
+/* They come before the trial, because they are for the values as they were locked. */
+static void put_fetches(struct lender *lender, struct buf *out)
+{
+    struct buf head = {0};
+    for (uint32_t i = 0; i < lender->fetches.count && i < ROUND_FETCHES_MAX; i++) {
+        const struct asked_action asked = {.fetched = lender->fetches.keys[i]};
+        buf_clear(&head);
+        bytes_put_varint(&head, asked.fetched->database);
+        bytes_put_slice(&head, buf_slice(&asked.fetched->cursor));
+        lend_put_action(out, &(struct action){ACTION_FETCH, buf_slice(&head), asked.fetched->name});
+        buf_append(&lender->sent, &asked, sizeof(asked));
+    }
+    buf_deinit(&head);
+}
+
+struct lend_question lend_ask(struct lend_scratch *scratch, uint32_t shard, struct buf *out)
+{
+    struct lender *lender = lend_find_lender(scratch, shard);
+    if (lender == NULL || lender->hidings.count + lender->fetches.count + lender->asked_size == 0) {
+        return (struct lend_question){.is_logged = false};
+    }
+    lend_put_header(lender, 0, slice_of(NULL, 0), out);
+    if (lender->hidings.count > 0) {
+        put_hidings(scratch, lender, out);
+        return (struct lend_question){.is_logged = true, .hidden_count = lender->hidden_count};
+    }
+    const struct lend_question question = {.is_logged = lender->asked_writes};
+    put_fetches(lender, out);
+    buf_append(out, buf_slice(&lender->trial).bytes, lender->asked_size);
+    buf_append_slice(&lender->sent, buf_slice(&lender->asked));
+    buf_clear(&lender->asked);
+    lender->asked_size = 0;
+    lender->asked_writes = false;
+    return question;
+}
+
+/* ---- Answers ---- */
+
+static bool take_piece(struct lend_scratch *scratch, struct lent_key *key,
+                       const struct lend_answer *answer, struct slice cursor)
+{
+    lend_rewind(scratch);
+    buf_clear(&key->cursor);
+    if (!lend_apply_records(scratch, key->lender, answer->bytes)) {
+        return false;
+    }
+    if ((answer->bits & ANSWER_IS_LAST) == 0) {
+        buf_append_slice(&key->cursor, cursor);
+        return true;
+    }
+    key->is_fetching = key->was_stub = false;
+    if (key->expiry_ms != KEYSPACE_NEVER &&
+        keyspace_peek_stored(scratch->keyspace, key->database, key->name) != NULL) {
+        keyspace_set_expiry(scratch->keyspace, key->database, key->name, key->expiry_ms);
+    }
+    return true;
+}
+
+bool lend_hear(struct lend_scratch *scratch, uint32_t shard, struct slice answers)
+{
+    struct lender *lender = lend_find_lender(scratch, shard);
+    struct bytes_reader reader = bytes_reader_of(answers);
+    if (lender == NULL || (buf_size(&lender->sent) > 0) != (answers.size > 0)) {
+        return false;
+    }
+    while (bytes_left(&reader) > 0 && buf_size(&lender->sent) > 0) {
+        struct asked_action asked;
+        memcpy(&asked, buf_slice(&lender->sent).bytes, sizeof(asked));
+        buf_consume(&lender->sent, sizeof(asked));
+        struct lend_answer answer = {.bits = bytes_get_varint(&reader)};
+        answer.steps = bytes_get_varint(&reader);
+        answer.bytes = bytes_get_slice(&reader);
+        const struct slice cursor = bytes_get_slice(&reader);
+        if (reader.bad ||
+            (asked.fetched != NULL && !take_piece(scratch, asked.fetched, &answer, cursor))) {
+            return false;
+        }
+        if (asked.fetched == NULL) {
+            lend_remember(scratch, asked.id, &answer);
+        }
+        if (asked.likeness != 0 && answer.bytes.size <= LEND_BYTES_MAX) {
+            lend_remember(scratch, asked.likeness, &answer);
+        }
+    }
+    buf_clear(&lender->sent);
+    return true;
+}
+
+static void drop_fetched(struct key_list *fetches)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < fetches->count; i++) {
+        if (fetches->keys[i]->is_fetching) {
+            fetches->keys[kept++] = fetches->keys[i];
+        }
+    }
+    fetches->count = kept;
+}
+
+void lend_end_round(struct lend_scratch *scratch)
+{
+    const struct meter *node = &scratch->node_meter;
+    const uint64_t answer_bytes = container_memory(scratch->answers);
+    buf_clear(&scratch->wanted);
+    scratch->certain_bytes = 0;
+    scratch->wants_round = false;
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        struct lender *lender = scratch->lenders[i];
+        drop_fetched(&lender->fetches);
+        if (lender->hidings_done == lender->hidings.count) {
+            lender->hidings.count = lender->hidings_done = 0;
+        }
+        scratch->wants_round |= lender->fetches.count + lender->hidings.count > 0;
+    }
+    if (answer_bytes > FREE_ANSWER_BYTES &&
+        answer_bytes > node->host->find_room(node->host_context)) {
+        scratch->refusal = LEND_NO_MEMORY;
+    }
+}

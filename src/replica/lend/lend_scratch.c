@@ -1,0 +1,358 @@
+/* lend_scratch.c -- the life of a scratch, its clock, the values that it takes and what it lacks.
+ */
+#include "base/hash.h"
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "command/transfer/transfer.h"
+#include "kv/keyspace/keyspace_change.h"
+#include "kv/keyspace/keyspace_cost.h"
+#include "kv/keyspace/keyspace_limits.h"
+#include "kv/keyspace/keyspace_peek.h"
+#include "kv/keyspace/keyspace_slots.h"
+#include "kv/types/hash_table.h"
+#include "replica/lend/lend_internal.h"
+#include "replica/lend/lend_shard.h"
+#include "replica/replica_internal.h"
+#include "script/script.h"
+
+enum {
+    /* Clocks that differ by no more than this count as equal, as they do for a move. */
+    AGREEING_MS = 100,
+    RENEWALS_MAX = 2,
+    /* After a miss, a pass goes on for this much, and for as much again as it has done before. */
+    GUESS_COMMANDS = 1024,
+    GUESS_STEPS = 200 * 1000,
+    ROUND_KEYS_MIN = 32 * 1024,
+};
+
+/* Sums of a few such times cannot overflow. */
+#define TIME_MS_MAX (INT64_MAX / 16)
+
+#define NEEDS_UPGRADE                                                                              \
+    "CROSSSLOT The command needs keys that it did not declare, or more than 1 MB of other "        \
+    "shards' values, and has changed nothing. That works once all nodes are upgraded"
+
+void key_list_add(struct key_list *list, struct lent_key *key)
+{
+    list->keys = mem_grow(list->keys, list->count, &list->capacity, sizeof(struct lent_key *));
+    list->keys[list->count++] = key;
+}
+
+/* ---- Life ---- */
+
+struct lend_scratch *lend_begin(struct replica *replica, const struct lend_setup *setup)
+{
+    struct lend_scratch *scratch = mem_alloc_zeroed(1, sizeof(*scratch));
+    scratch->replica = replica;
+    scratch->setup = *setup;
+    scratch->keyspace = keyspace_create(replica->hash_seed);
+    scratch->lent.keyspace = scratch->keyspace;
+    scratch->answers = keyspace_create_container(scratch->keyspace, VALUE_TYPE_HASH);
+    scratch->seed = hash_mix(replica->hash_seed, prng_next(&replica->prng));
+    scratch->room_bytes = UINT64_MAX;
+    scratch->earliest_ms = KEYSPACE_NEVER;
+    scratch->latest_offset_ms = replica->wall_ms - (int64_t)replica->now_ms;
+    scratch->read_us = replica->script_clock.read_us;
+    keyspace_set_settings(scratch->keyspace, keyspace_level(replica->keyspace), 0);
+    keyspace_set_limits(scratch->keyspace, keyspace_limits(replica->keyspace));
+    keyspace_set_budgets(scratch->keyspace, keyspace_budgets(replica->keyspace));
+    keyspace_set_applied_index(scratch->keyspace, 1);
+    lend_listen(scratch);
+    return scratch;
+}
+
+static void free_lender(struct lender *lender)
+{
+    struct buf *bufs[] = {&lender->claims, &lender->changes, &lender->events,
+                          &lender->trial,  &lender->asked,   &lender->sent};
+    for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
+        buf_deinit(bufs[i]);
+    }
+    mem_free(lender->fetches.keys);
+    mem_free(lender->hidings.keys);
+    mem_free(lender);
+}
+
+void lend_end(struct lend_scratch *scratch)
+{
+    if (scratch == NULL) {
+        return;
+    }
+    if (scratch->is_journaled) {
+        command_undo_keep(&scratch->section);
+    }
+    lent_keys_deinit(&scratch->lent);
+    container_free(scratch->answers);
+    struct keyspace_stats stats;
+    keyspace_get_stats(scratch->keyspace, &stats);
+    if (stats.memory_bytes > LEND_BYTES_MAX) {
+        keyspace_destroy_gradually(scratch->replica->keyspace, scratch->keyspace);
+    } else {
+        keyspace_destroy(scratch->keyspace);
+    }
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        free_lender(scratch->lenders[i]);
+    }
+    mem_free(scratch->changed.keys);
+    buf_deinit(&scratch->wanted);
+    command_events_deinit(&scratch->events);
+    mem_free(scratch);
+}
+
+void lend_rewind(struct lend_scratch *scratch)
+{
+    if (scratch->is_journaled) {
+        scratch->is_journaled = false;
+        command_undo_revert(&scratch->section);
+    }
+}
+
+/* ---- Time ---- */
+
+static bool is_time(int64_t time_ms)
+{
+    return time_ms >= -TIME_MS_MAX && time_ms <= TIME_MS_MAX;
+}
+
+/* How much a shard's clock is ahead of the home's. A slow answer leaves that in doubt, and is no
+ * proof that the clocks differ. Times of day stay exactly as they are if they may agree. */
+static int64_t find_skew_ms(struct lend_scratch *scratch, struct clock_offset offset)
+{
+    const int64_t least_ms = offset.least_ms - scratch->home_offset.most_ms;
+    const int64_t most_ms = offset.most_ms - scratch->home_offset.least_ms;
+    if (least_ms <= AGREEING_MS && most_ms >= -AGREEING_MS) {
+        return 0;
+    }
+    scratch->doubt_ms += most_ms - least_ms;
+    return least_ms + (most_ms - least_ms) / 2;
+}
+
+static struct lender *add_lender(struct lend_scratch *scratch, const struct lent_values *lent,
+                                 int64_t epoch_ms)
+{
+    const bool is_home = scratch->lenders_count == 0;
+    scratch->home_offset = is_home ? lent->offset : scratch->home_offset;
+    const int64_t skew_ms = find_skew_ms(scratch, lent->offset);
+    if (is_home || lent->offset.least_ms - skew_ms > scratch->latest_offset_ms) {
+        scratch->latest_offset_ms = lent->offset.least_ms - skew_ms;
+    }
+    struct lender *lender = mem_alloc_zeroed(1, sizeof(*lender));
+    lender->shard = lent->shard;
+    lender->shift_ms = -skew_ms - epoch_ms;
+    buf_append_slice(&lender->claims, lent->claims);
+    scratch->lenders[scratch->lenders_count++] = lender;
+    return lender;
+}
+
+static int64_t find_present_ms(const struct lend_scratch *scratch)
+{
+    return (int64_t)scratch->replica->now_ms + scratch->latest_offset_ms;
+}
+
+/* The time is the present, so that a slow shard shortens no lifetime, but whatever was lent stays
+ * alive. Another time makes all answers of trials useless, so it is seldom renewed. */
+void lend_choose_time(struct lend_scratch *scratch)
+{
+    int64_t now_ms = find_present_ms(scratch);
+    if (now_ms >= scratch->earliest_ms && keyspace_paused_ms(scratch->keyspace) == 0) {
+        now_ms = scratch->earliest_ms - 1;
+    }
+    const bool is_stale =
+        now_ms - scratch->now_ms > AGREEING_MS && scratch->renewals < RENEWALS_MAX;
+    if (scratch->passes == 0 || now_ms < scratch->now_ms || is_stale) {
+        scratch->renewals += scratch->passes > 0 && is_stale;
+        scratch->now_ms = now_ms;
+    }
+    keyspace_rewind_clock(scratch->keyspace, scratch->now_ms);
+}
+
+/* ---- Taking values ---- */
+
+struct lender *lend_find_lender(const struct lend_scratch *scratch, uint32_t shard)
+{
+    for (uint32_t i = 0; i < scratch->lenders_count; i++) {
+        if (scratch->lenders[i]->shard == shard) {
+            return scratch->lenders[i];
+        }
+    }
+    return NULL;
+}
+
+bool lend_apply_records(struct lend_scratch *scratch, const struct lender *lender,
+                        struct slice records)
+{
+    const struct transfer_target target = {
+        .keyspace = scratch->keyspace, .shift_ms = lender->shift_ms, .is_in_pieces = true};
+    return transfer_apply(&target, records) == RESULT_OK;
+}
+
+/* Without rounds, the stubs are the keys that the command only overwrites. */
+static bool take_keys(struct lend_scratch *scratch, struct lender *lender, struct slice keys)
+{
+    struct bytes_reader reader = bytes_reader_of(keys);
+    for (struct call_key listed; call_key_next(&reader, &listed);) {
+        struct lent_key *key = lent_keys_add(&scratch->lent, listed.database, listed.name);
+        const struct item *item = keyspace_peek_stored(scratch->keyspace, key->database, key->name);
+        key->was_stub = !scratch->setup.has_rounds && item != NULL && listed.is_overwritten &&
+                        (key->lender == NULL || key->was_stub);
+        key->lender = lender;
+        key->was_absent = item == NULL;
+        key->expiry_ms = item == NULL ? KEYSPACE_NEVER : keyspace_item_expiry(item);
+    }
+    return !reader.bad;
+}
+
+static bool take_stubs(struct lend_scratch *scratch, struct slice stubs)
+{
+    struct bytes_reader reader = bytes_reader_of(stubs);
+    for (struct call_key listed; call_key_next(&reader, &listed);) {
+        struct lent_key *key = lent_keys_find(&scratch->lent, listed.database, listed.name);
+        if (key == NULL || key->lender == NULL) {
+            return false;
+        }
+        key->was_stub = true;
+        key->data_bytes = bytes_get_varint(&reader);
+        const uint64_t length = bytes_get_varint(&reader);
+        if (length > 0) {
+            struct list_ends *ends = &key->lent_ends;
+            ends->is_known = true;
+            ends->head = bytes_get_varint(&reader);
+            ends->tail = bytes_get_varint(&reader);
+            ends->missing = length - ends->head - ends->tail - 1;
+        }
+    }
+    return !reader.bad;
+}
+
+bool lend_take(struct lend_scratch *scratch, const struct lent_values *lent)
+{
+    struct bytes_reader reader = bytes_reader_of(lent->values);
+    const int64_t epoch_ms = (int64_t)bytes_get_u64(&reader);
+    const int64_t paused_ms = (int64_t)bytes_get_u64(&reader);
+    const int64_t script_us = (int64_t)bytes_get_u64(&reader);
+    const int64_t earliest_ms = (int64_t)bytes_get_u64(&reader);
+    struct slice stubs = slice_of(NULL, 0);
+    if (scratch->setup.has_rounds) {
+        scratch->conditions |= (uint32_t)bytes_get_varint(&reader);
+        scratch->room_bytes = min_u64(scratch->room_bytes, bytes_get_varint(&reader));
+        stubs = bytes_get_slice(&reader);
+    }
+    if (reader.bad || !is_time(epoch_ms) || !is_time(paused_ms) || !is_time(script_us) ||
+        !is_time(lent->offset.least_ms) || !is_time(lent->offset.most_ms)) {
+        return false;
+    }
+    lend_rewind(scratch);
+    struct lender *lender = lend_find_lender(scratch, lent->shard);
+    lender = lender == NULL ? add_lender(scratch, lent, epoch_ms) : lender;
+    if (script_us > scratch->lent_script_us) {
+        scratch->lent_script_us = script_us;
+    }
+    if (is_time(earliest_ms) && earliest_ms + lender->shift_ms < scratch->earliest_ms) {
+        scratch->earliest_ms = earliest_ms + lender->shift_ms;
+    }
+    keyspace_set_clock(scratch->keyspace, find_present_ms(scratch)); /* as the time of their use */
+    if (paused_ms > 0) {
+        keyspace_pause_expiry(scratch->keyspace, KEYSPACE_NEVER);
+    }
+    return lend_apply_records(scratch, lender, bytes_get_bytes(&reader, bytes_left(&reader))) &&
+           take_keys(scratch, lender, lent->keys) && take_stubs(scratch, stubs);
+}
+
+/* ---- What a pass lacks ---- */
+
+void lend_refuse(struct lend_scratch *scratch, const char *error)
+{
+    if (!scratch->is_guessing && scratch->refusal == NULL) {
+        scratch->refusal = error;
+    }
+    scratch->is_stopped = true;
+}
+
+void lend_miss(struct lend_scratch *scratch)
+{
+    if (!scratch->setup.has_rounds) {
+        lend_refuse(scratch, NEEDS_UPGRADE);
+    }
+    if (!scratch->is_guessing) {
+        scratch->guess_commands_end = 2 * scratch->commands + GUESS_COMMANDS;
+        scratch->guess_steps_end = 2 * scratch->script_steps + GUESS_STEPS;
+    }
+    scratch->is_guessing = true;
+    scratch->wants_round = true;
+}
+
+struct lent_key *lend_use_key(struct lend_scratch *scratch, uint32_t database, struct slice name)
+{
+    struct lent_key *key = lent_keys_add(&scratch->lent, database, name);
+    if (key->lender != NULL || key->is_guessed) {
+        return key;
+    }
+    const bool is_certain = !scratch->is_guessing;
+    lend_miss(scratch);
+    key->is_guessed = scratch->has_guessed_keys = true;
+    if (scratch->wanted_count++ < max_u64(ROUND_KEYS_MIN, scratch->lent.count / 2)) {
+        call_key_put(&scratch->wanted, &(struct call_key){database, false, key->name});
+    }
+    scratch->certain_bytes = is_certain ? buf_size(&scratch->wanted) : scratch->certain_bytes;
+    return key;
+}
+
+struct slice lend_wanted_keys(const struct lend_scratch *scratch, size_t *certain_bytes)
+{
+    *certain_bytes = scratch->certain_bytes;
+    return buf_slice(&scratch->wanted);
+}
+
+/* ---- Answers ---- */
+
+void lend_remember(struct lend_scratch *scratch, uint64_t id, const struct lend_answer *answer)
+{
+    struct buf stored = {0};
+    bytes_put_u64(&stored, answer->bits);
+    bytes_put_u64(&stored, answer->steps);
+    buf_append_slice(&stored, answer->bytes);
+    (void)hash_table_set(hash_table_of(scratch->answers), slice_of(&id, sizeof(id)),
+                         buf_slice(&stored), &container_limits_default);
+    buf_deinit(&stored);
+}
+
+bool lend_recall(const struct lend_scratch *scratch, uint64_t id, struct lend_answer *out)
+{
+    struct element_scratch unused; /* the zeros in a stored answer make it no number */
+    struct slice stored;
+    if (!hash_table_get(hash_table_of(scratch->answers), slice_of(&id, sizeof(id)), &stored,
+                        &unused)) {
+        return false;
+    }
+    struct bytes_reader reader = bytes_reader_of(stored);
+    out->bits = bytes_get_u64(&reader);
+    out->steps = bytes_get_u64(&reader);
+    out->bytes = bytes_get_bytes(&reader, bytes_left(&reader));
+    return true;
+}
+
+/* ---- The outcome ---- */
+
+enum lend_state lend_next(const struct lend_scratch *scratch)
+{
+    return scratch->refusal != NULL ? LEND_REFUSED
+           : scratch->wants_wider   ? LEND_WIDER
+           : scratch->wants_round   ? LEND_ROUND
+           : scratch->is_complete   ? LEND_DONE
+                                    : LEND_PASS;
+}
+
+const char *lend_refusal(const struct lend_scratch *scratch)
+{
+    return scratch->refusal;
+}
+
+struct lend_width lend_wanted_width(const struct lend_scratch *scratch)
+{
+    return scratch->wanted_width;
+}
+
+struct slice lend_events(const struct lend_scratch *scratch)
+{
+    return buf_slice(&scratch->events.tape);
+}
