@@ -27,6 +27,7 @@ struct step {
     uint32_t transaction;
     uint32_t key;
     bool is_append;
+    bool has_any_key;
     uint64_t value;
     uint64_t length;   /* as the history gives it */
     uint32_t position; /* of an appended value in its list, from 1; 0: no read shows it */
@@ -124,8 +125,10 @@ static bool read_step(struct check *check, struct slice *words)
 {
     struct step step = {.transaction = check->transactions_count - 1};
     struct slice kind = take_until(words, ' ');
-    uint64_t key;
-    if (!take_number(words, &key) || key >= SERIAL_KEYS_MAX) {
+    struct slice name = take_until(words, ' ');
+    uint64_t key = 0;
+    step.has_any_key = slice_is_word(kind, "a") && slice_is_word(name, "?");
+    if (!step.has_any_key && (!number_parse_uint64(name, &key) || key >= SERIAL_KEYS_MAX)) {
         return reject(check, &step, "the key is malformed");
     }
     while (check->keys_count <= key) {
@@ -217,10 +220,26 @@ static bool find_writers(struct check *check, uint32_t number, uint32_t appends_
     return true;
 }
 
+/* If no list shows the value, any key will do: it is missing there too. */
+static uint32_t find_key(const struct check *check, uint64_t value)
+{
+    for (uint32_t key = 0; key < check->keys_count; key++) {
+        for (uint32_t i = 0; i < check->keys[key].count; i++) {
+            if (check->keys[key].elements[i].value == value) {
+                return key;
+            }
+        }
+    }
+    return 0;
+}
+
 static bool place_appends(struct check *check)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < check->steps_count; i++) {
+        if (check->steps[i].has_any_key) {
+            check->steps[i].key = find_key(check, check->steps[i].value);
+        }
         if (check->steps[i].is_append) {
             check->entries[count++] = (struct entry){check->steps[i].key, check->steps[i].value, i};
         }

@@ -25,6 +25,9 @@
  * the appends of a failed or unknown transaction count. End a history with a final read of every
  * key, or lost appends can go unnoticed.
  *
+ * A script may choose its keys, so without its reply they are not known. The KEY of such an append
+ * is ?, which stands for the list that shows VALUE. No other list may get the same value.
+ *
  *     1 10 20 ok a 0 7 1 a 1 8 0 r 2 -
  *     2 15 0 unknown a 0 9 0
  *     0 90 95 final r 0 7,9 r 1 8 r 2 -

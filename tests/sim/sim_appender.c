@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/min_max.h"
+#include "base/number.h"
 #include "linear/serial.h"
 #include "wire/reply_reader.h"
 
@@ -14,6 +15,8 @@ enum {
     SHALLOW_MAX = 5,
     READS_ONE_IN = 5,
     RESEND_ONE_IN = 8,
+    LONG_RUN_ONE_IN = 4,
+    LONG_VALUES_MAX = 4,
 };
 
 /* Each argument is a value to append, or the kind of a read. Its reply is like that of EXEC. */
@@ -22,12 +25,39 @@ static const char script[] = "local\tr={}for\ti,k\tin\tipairs(KEYS)do\tlocal\ta=
                              "a=='l'and\tredis.call('llen',k)or\tredis.call('rpush',k,a)end\t"
                              "return\tr";
 
+/* The arguments are the number of lists, and for each step a key's number and a word as above. */
+static const char chase_script[] =
+    "local r,p={},0 for i=2,#ARGV,2 do "
+    "local n,a=(ARGV[i]+p)%ARGV[1],ARGV[i+1] "
+    "local k='list'..n..({'{a}','{b}','{c}',''})[n%4+1] "
+    "local v=a=='r' and redis.call('lrange',k,0,-1) or a=='l' and redis.call('llen',k) or "
+    "redis.call('rpush',k,a:sub(1,1)=='0' and ('0'):rep(9000)..a or a) "
+    "r[i/2]=v p=a=='r' and tonumber(v[#v] or 0) or v end return r";
+
 static uint64_t below(const struct sim_appender *appender, uint64_t bound)
 {
     return sim_asker_below(&appender->asker, bound);
 }
 
 /* ---- Drawing ---- */
+
+/* The first step that a script with pointers runs; steps_count: the item has no such script. */
+static uint32_t first_chased(const struct sim_item *item)
+{
+    return item->form == SIM_CHASE ? 0 : item->form == SIM_MULTI_CHASE ? 1 : item->steps_count;
+}
+
+static void draw_pointers(struct sim_appender *appender, struct sim_item *item)
+{
+    const uint32_t first = first_chased(item);
+    for (uint32_t i = 0; i < item->steps_count; i++) {
+        struct sim_step *step = &item->steps[i];
+        step->is_pointed = i > first;
+        step->is_long = i >= first && step->kind == 'a' && appender->lists->long_values_left > 0;
+        appender->lists->long_values_left -= step->is_long;
+    }
+    item->declared_count = (uint32_t)below(appender, item->steps_count - first + 1);
+}
 
 /* first: a key with which all keys of the item must go. */
 static void draw_item(struct sim_appender *appender, enum sim_form form, uint32_t first,
@@ -52,6 +82,7 @@ static void draw_item(struct sim_appender *appender, enum sim_form form, uint32_
     if (appender->asker.is_hot) {
         item->steps[0].key = first;
     }
+    draw_pointers(appender, item);
 }
 
 static void draw_items(struct sim_appender *appender, uint32_t first)
@@ -64,9 +95,12 @@ static void draw_items(struct sim_appender *appender, uint32_t first)
     uint64_t count = !is_pipeline ? 1 : 1 + below(appender, is_deep ? SIM_ITEMS_MAX : SHALLOW_MAX);
     appender->items_count = 0;
     for (uint64_t i = 0; i < count; i++) {
-        static const enum sim_form forms[] = {SIM_SINGLE, SIM_MULTI, SIM_MULTI, SIM_SCRIPT};
+        static const enum sim_form forms[] = {SIM_SINGLE, SIM_MULTI, SIM_MULTI,      SIM_SCRIPT,
+                                              SIM_CHASE,  SIM_CHASE, SIM_MULTI_CHASE};
+        uint64_t forms_count = appender->asker.line.client.is_plain ? 7 : 4;
         bool is_single = is_deep || (is_pipeline && below(appender, 2) == 0);
-        draw_item(appender, is_single ? SIM_SINGLE : forms[below(appender, 4)], first, only_reads);
+        draw_item(appender, is_single ? SIM_SINGLE : forms[below(appender, forms_count)], first,
+                  only_reads);
     }
 }
 
@@ -105,14 +139,46 @@ static uint32_t send_script(struct sim_asker *asker, const struct sim_item *item
     return answer;
 }
 
+/* Only the first declared key is sure to be used. */
+static uint32_t send_chase(struct sim_asker *asker, const struct sim_item *item)
+{
+    const struct sim_appender *appender = asker->context;
+    const struct sim_step *first = &item->steps[first_chased(item)];
+    struct buf words = {0};
+    bool writes = false;
+    buf_append_format(&words, "%u", item->declared_count);
+    for (const struct sim_step *step = first; step < first + item->declared_count; step++) {
+        buf_append_format(&words, " list%u%s", step->key, sim_asker_tag(asker, step->key));
+    }
+    buf_append_format(&words, " %u", appender->lists->count);
+    for (const struct sim_step *step = first; step < item->steps + item->steps_count; step++) {
+        if (step->kind == 'a') {
+            buf_append_format(&words, " %u %s%" PRIu64, step->key, step->is_long ? "0" : "",
+                              step->value);
+            writes = true;
+        } else {
+            buf_append_format(&words, " %u %c", step->key, step->kind);
+        }
+    }
+    uint32_t answer = sim_asker_eval(asker, writes, chase_script, buf_slice(&words));
+    buf_deinit(&words);
+    return answer;
+}
+
 static uint32_t send_item(struct sim_asker *asker, const struct sim_item *item)
 {
-    if (item->form != SIM_MULTI) {
+    if (item->form == SIM_CHASE) {
+        return send_chase(asker, item);
+    }
+    if (item->form == SIM_SINGLE || item->form == SIM_SCRIPT) {
         return item->form == SIM_SCRIPT ? send_script(asker, item) : send_step(asker, item->steps);
     }
     (void)sim_asker_say(asker, "MULTI");
-    for (uint32_t i = 0; i < item->steps_count; i++) {
+    for (uint32_t i = 0; i < first_chased(item); i++) {
         (void)send_step(asker, &item->steps[i]);
+    }
+    if (item->form == SIM_MULTI_CHASE) {
+        (void)send_chase(asker, item);
     }
     return sim_asker_say(asker, "EXEC");
 }
@@ -128,7 +194,7 @@ static void ask_for_token(struct sim_appender *appender)
 {
     const struct sim_item *last = &appender->items[appender->items_count - 1];
     for (uint32_t i = 0; i < last->steps_count; i++) {
-        if (last->steps[i].kind == 'a') {
+        if (last->steps[i].kind == 'a' && !last->steps[i].is_pointed) {
             appender->least_token =
                 max_u64(appender->least_token, appender->lists->tokens[last->steps[i].key] + 1);
         }
@@ -186,7 +252,9 @@ static void ask(struct sim_asker *asker)
     }
     if (buf_size(&appender->watched) > 0) {
         appender->items_count = 0;
-        draw_item(appender, SIM_MULTI, appender->items[0].steps[0].key, false);
+        bool chases = asker->line.client.is_plain && below(appender, 3) == 0;
+        draw_item(appender, chases ? SIM_MULTI_CHASE : SIM_MULTI, appender->items[0].steps[0].key,
+                  false);
     } else if (!asker->is_hot && below(appender, WATCH_ONE_IN) == 0) {
         send_watches(appender, first);
         return;
@@ -201,10 +269,21 @@ static void ask(struct sim_asker *asker)
 
 /* ---- Writing the history ---- */
 
-/* False: the reply cannot be that of the step. */
-static bool put_step(const struct sim_step *step, struct slice *reply, struct buf *out)
+static bool take_value(struct slice *reply, uint64_t *value)
+{
+    struct slice text = reply_take(reply).text;
+    while (text.size > 1 && text.bytes[0] == '0') {
+        text = slice_of(text.bytes + 1, text.size - 1);
+    }
+    return number_parse_uint64(text, value);
+}
+
+/* The pointer becomes the length, or the last value read. False: the reply does not fit. */
+static bool put_step(const struct sim_step *step, struct slice *reply, uint64_t *pointer,
+                     struct buf *out)
 {
     struct reply_element element = reply_take(reply);
+    *pointer = step->kind == 'r' ? 0 : (uint64_t)element.integer;
     buf_append_format(out, " %c %u ", step->kind, step->key);
     if (step->kind == 'a') {
         buf_append_format(out, "%" PRIu64 " ", step->value);
@@ -214,8 +293,10 @@ static bool put_step(const struct sim_step *step, struct slice *reply, struct bu
         return element.kind == REPLY_KIND_INTEGER && element.integer >= (step->kind == 'a');
     }
     for (uint64_t i = 0; i < element.count; i++) {
-        buf_append_slice(out, i == 0 ? SLICE_LITERAL("") : SLICE_LITERAL(","));
-        buf_append_slice(out, reply_take(reply).text);
+        if (!take_value(reply, pointer)) {
+            return false;
+        }
+        buf_append_format(out, "%s%" PRIu64, i == 0 ? "" : ",", *pointer);
     }
     buf_append_slice(out, element.count == 0 ? SLICE_LITERAL("-") : SLICE_LITERAL(""));
     return element.kind == REPLY_KIND_ARRAY;
@@ -226,14 +307,21 @@ static void put_steps(struct sim_appender *appender, const struct sim_item *item
                       struct slice reply, struct buf *out)
 {
     bool is_answered = reply.size > 0 && reply.bytes[0] != '-';
-    bool is_valid =
-        !is_answered || item->form == SIM_SINGLE || reply_take(&reply).count == item->steps_count;
-    for (const struct sim_step *step = item->steps;
-         is_valid && step < item->steps + item->steps_count; step++) {
+    bool is_nested = item->form == SIM_MULTI_CHASE;
+    bool is_valid = !is_answered || item->form == SIM_SINGLE ||
+                    reply_take(&reply).count == (is_nested ? 2 : item->steps_count);
+    uint64_t pointer = 0;
+    for (uint32_t i = 0; is_valid && i < item->steps_count; i++) {
+        struct sim_step step = item->steps[i];
         if (is_answered) {
-            is_valid = put_step(step, &reply, out);
-        } else if (step->kind == 'a') {
-            buf_append_format(out, " a %u %" PRIu64 " 0", step->key, step->value);
+            step.key = (uint32_t)((step.key + step.is_pointed * pointer) % appender->lists->count);
+            is_valid =
+                (!is_nested || i != 1 || reply_take(&reply).count == item->steps_count - 1) &&
+                put_step(&step, &reply, &pointer, out);
+        } else if (step.kind == 'a' && step.is_pointed) {
+            buf_append_format(out, " a ? %" PRIu64 " 0", step.value);
+        } else if (step.kind == 'a') {
+            buf_append_format(out, " a %u %" PRIu64 " 0", step.key, step.value);
         }
     }
     if (!is_valid) {
@@ -270,6 +358,7 @@ static void record(struct sim_appender *appender, const struct sim_item *item, u
     put_steps(appender, item, is_done ? reply : (struct slice){0}, &lists->history);
     buf_append_byte(&lists->history, '\n');
     lists->committed += is_done;
+    lists->chased += is_done && first_chased(item) < item->steps_count;
     lists->watched += is_done && is_watched;
     appender->asker.writes += is_done && item->steps[0].kind == 'a';
 }
@@ -293,7 +382,8 @@ static void judge_token(struct sim_appender *appender)
     appender->lists->tokens_count++;
     for (uint32_t i = 0; i < last->steps_count; i++) {
         uint64_t *known = &appender->lists->tokens[last->steps[i].key];
-        *known = last->steps[i].kind == 'a' ? max_u64(*known, token) : *known;
+        bool is_written = last->steps[i].kind == 'a' && !last->steps[i].is_pointed;
+        *known = is_written ? max_u64(*known, token) : *known;
     }
 }
 
@@ -382,6 +472,9 @@ void sim_lists_init(struct sim_lists *lists, struct sim *sim)
 {
     uint64_t most = prng_below(&sim->prng, 3) == 0 ? SIM_LISTS_MAX : 2 * SIM_KEY_GROUPS;
     *lists = (struct sim_lists){.count = 2 + (uint32_t)prng_below(&sim->prng, most - 1)};
+    if (prng_below(&sim->prng, LONG_RUN_ONE_IN) == 0) {
+        lists->long_values_left = 1 + (uint32_t)prng_below(&sim->prng, LONG_VALUES_MAX);
+    }
 }
 
 void sim_appender_init(struct sim_appender *appender, struct sim *sim, struct sim_lists *lists,

@@ -4,6 +4,9 @@
  * depends on watched reads. Some clients waive the order of different keys, and some number their
  * writes and resend them on other nodes. The history must be strictly serializable
  * (linear/serial.h), and the fencing token of a write must exceed all earlier ones of its keys.
+ *
+ * Plain clients also send scripts that follow pointers: what one step finds selects the list of the
+ * next one. In some runs they append a few long values, so that those lists are too large to lend.
  */
 #ifndef QUORUM_TESTS_SIM_SIM_APPENDER_H
 #define QUORUM_TESTS_SIM_SIM_APPENDER_H
@@ -18,25 +21,35 @@ struct sim_lists {
     uint64_t values;    /* given out */
     uint64_t pipelines; /* given out, as clients of the history */
     uint64_t tokens[SIM_LISTS_MAX];
+    uint32_t long_values_left;
     struct buf history;
-    uint64_t committed, watched, resent, tokens_count;
+    uint64_t committed, chased, watched, resent, tokens_count;
 };
 
 struct sim_step {
     char kind; /* as in linear/serial.h */
     uint32_t key;
     uint64_t value;
+    bool is_pointed; /* the result of the step before is added to its key */
+    bool is_long;    /* its value gets leading zeros */
 };
 
-enum sim_form { SIM_SINGLE, SIM_MULTI, SIM_SCRIPT };
+enum sim_form {
+    SIM_SINGLE,
+    SIM_MULTI,
+    SIM_SCRIPT,
+    SIM_CHASE,       /* a script that follows pointers */
+    SIM_MULTI_CHASE, /* MULTI with the first step, and such a script for the others */
+};
 
 /* One transaction. */
 struct sim_item {
     enum sim_form form;
     struct sim_step steps[SIM_STEPS_MAX];
     uint32_t steps_count;
-    uint32_t answer;  /* its index */
-    struct buf reply; /* of a numbered one: the first that it got */
+    uint32_t declared_count; /* of the keys of a script that follows pointers */
+    uint32_t answer;         /* its index */
+    struct buf reply;        /* of a numbered one: the first that it got */
 };
 
 enum sim_manner { SIM_ORDERED, SIM_UNORDERED, SIM_NUMBERING };

@@ -7,7 +7,7 @@
 #include "base/assert.h"
 #include "sim/sim_route.h"
 
-enum { HANG_UP_ONE_IN = 150, SWITCH_ONE_IN = 8, TEXT_BYTES = 512, ROUND_MS_MAX = 5000 };
+enum { HANG_UP_ONE_IN = 150, SWITCH_ONE_IN = 8, TEXT_BYTES = 1280, ROUND_MS_MAX = 5000 };
 
 static void on_reply(struct sim_line *line, uint32_t tag, struct slice reply)
 {
@@ -51,6 +51,18 @@ uint32_t sim_asker_say(struct sim_asker *asker, const char *format, ...)
     buf_clear(&asker->answers[index].reply);
     sim_line_say(&asker->line, index, "%s", text);
     return index;
+}
+
+uint32_t sim_asker_eval(struct sim_asker *asker, bool writes, const char *script,
+                        struct slice words)
+{
+    char word[TEXT_BYTES];
+    (void)snprintf(word, sizeof(word), "%s", script);
+    for (char *space = strchr(word, ' '); space != NULL; space = strchr(space, ' ')) {
+        *space = '\t';
+    }
+    return sim_asker_say(asker, "%s %s %.*s", writes ? "EVAL" : "EVAL_RO", word, (int)words.size,
+                         (const char *)words.bytes);
 }
 
 void sim_asker_fail(struct sim_asker *asker, const char *reason)

@@ -48,6 +48,10 @@ static inline uint64_t sim_asker_below(const struct sim_asker *asker, uint64_t b
 /* Sends words that are separated by single spaces. Returns the index of their answer. */
 uint32_t sim_asker_say(struct sim_asker *asker, const char *format, ...) PRINTF_LIKE(2, 3);
 
+/* The same for EVAL or EVAL_RO. The script may contain spaces. The words begin with numkeys. */
+uint32_t sim_asker_eval(struct sim_asker *asker, bool writes, const char *script,
+                        struct slice words);
+
 /* Fails the run, and shows the replies of the round. */
 void sim_asker_fail(struct sim_asker *asker, const char *reason);
 

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/min_max.h"
 
-enum { SWEEP_ONE_IN = 4, WIPE_ONE_IN = 3, WIPE_MS_MAX = 1500 };
+enum { HAUL_ONE_IN = 8, SWEEP_ONE_IN = 4, WIPE_ONE_IN = 3, WIPE_MS_MAX = 1500 };
 
 static uint64_t below(struct sim_crowd *crowd, uint64_t bound)
 {
@@ -45,6 +45,13 @@ static void draw_askers(struct sim_crowd *crowd)
         sim_banker_init(&crowd->bankers[i], sim, &crowd->bank);
         crowd->bankers[i].asker.line.client.is_plain |= i == 0;
         crowd->askers[crowd->askers_count++] = &crowd->bankers[i].asker;
+    }
+    if (below(crowd, HAUL_ONE_IN) == 0) {
+        sim_cargo_init(&crowd->cargo, sim);
+        for (uint32_t i = 0; i < SIM_HAULERS; i++) {
+            sim_hauler_init(&crowd->haulers[i], sim, &crowd->cargo);
+            crowd->askers[crowd->askers_count++] = &crowd->haulers[i].asker;
+        }
     }
     crowd->writers_count = crowd->askers_count;
     crowd->sweep.record = &crowd->record;
@@ -178,6 +185,9 @@ void sim_crowd_check_end(struct sim_crowd *crowd)
     struct sim *sim = crowd->sim;
     sim_appender_check_end(&crowd->appenders[0]);
     sim_banker_check_end(&crowd->bankers[0]);
+    if (crowd->haulers[0].cargo != NULL) {
+        sim_hauler_check_end(&crowd->haulers[0]);
+    }
     if (crowd->askers_count > crowd->writers_count) {
         sim_sweeper_check_end(&crowd->sweepers[0]);
     }
@@ -202,6 +212,8 @@ static void count(const struct sim_crowd *crowd, uint64_t *counts)
         counts[SIM_NUMBERED] += crowd->appenders[i].numbered;
     }
     counts[SIM_APPENDS] = crowd->lists.committed;
+    counts[SIM_CHASES] = crowd->lists.chased;
+    counts[SIM_HAULS] = crowd->cargo.hauls;
     counts[SIM_WATCHED] = crowd->lists.watched;
     counts[SIM_RESENT] = crowd->lists.resent;
     counts[SIM_TRANSFERS] = crowd->bank.transfers;

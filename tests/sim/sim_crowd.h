@@ -2,6 +2,7 @@
  *
  *     sim_appender.c   transactions that append to lists
  *     sim_banker.c     transfers between accounts
+ *     sim_hauler.c     scripts that rename a large value, and count all keys
  *     sim_sweeper.c    flushes and swaps of databases
  *     sim_tenant.c     fencing tokens and blocking pops
  *
@@ -13,13 +14,20 @@
 
 #include "sim/sim_appender.h"
 #include "sim/sim_banker.h"
+#include "sim/sim_hauler.h"
 #include "sim/sim_retrier.h"
 #include "sim/sim_shards_internal.h"
 #include "sim/sim_sweeper.h"
 #include "sim/sim_tenant.h"
 #include "sim/sim_typed.h"
 
-enum { SIM_TENANTS = 2, SIM_APPENDERS_MAX = 4, SIM_BANKERS_MAX = 3, SIM_SWEEPERS_MAX = 2 };
+enum {
+    SIM_TENANTS = 2,
+    SIM_APPENDERS_MAX = 4,
+    SIM_BANKERS_MAX = 3,
+    SIM_HAULERS = 2,
+    SIM_SWEEPERS_MAX = 2
+};
 
 struct sim_crowd {
     struct sim_world *world;
@@ -36,10 +44,12 @@ struct sim_crowd {
     struct sim_appender appenders[SIM_APPENDERS_MAX];
     struct sim_bank bank;
     struct sim_banker bankers[SIM_BANKERS_MAX];
+    struct sim_cargo cargo;
+    struct sim_hauler haulers[SIM_HAULERS];
     struct sim_sweep sweep;
     struct sim_sweeper sweepers[SIM_SWEEPERS_MAX];
-    /* Of those that the run uses. The appenders and bankers come first, and are the writers. */
-    struct sim_asker *askers[SIM_APPENDERS_MAX + SIM_BANKERS_MAX + SIM_SWEEPERS_MAX];
+    /* Of those that the run uses. The sweepers come last; all others are the writers. */
+    struct sim_asker *askers[SIM_APPENDERS_MAX + SIM_BANKERS_MAX + SIM_HAULERS + SIM_SWEEPERS_MAX];
     uint32_t askers_count;
     uint32_t writers_count;
 };

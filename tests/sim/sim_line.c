@@ -16,7 +16,7 @@ enum {
     ANSWER_SLACK_MS = 50,
     BLOCK_MS_MAX = 500, /* the longest in sim_draw.c */
     WORDS_MAX = 32,
-    TEXT_BYTES = 512,
+    TEXT_BYTES = 1280,
 };
 
 bool sim_line_begins(struct slice reply, const char *begin)

@@ -7,7 +7,9 @@
 #include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "replica/call/call_rows.h"
 #include "replica/call/calls.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/disk_full.h"
@@ -104,17 +106,35 @@ static struct call_figures figures_of(const struct lab_node *node)
     return figures;
 }
 
+static void count_hidden(const struct item *item, void *context)
+{
+    *(uint64_t *)context +=
+        call_row_is_hidden(keyspace_item_key(item), &(struct call_name){0}, &(uint32_t){0});
+}
+
+static bool has_hidden_values(const struct lab_node *node)
+{
+    uint64_t count = 0;
+    keyspace_for_each(node->replica->keyspace, KEYSPACE_LIBRARY, count_hidden, &count);
+    return count > 0;
+}
+
 void sim_world_count(struct sim_world *world, const struct lab_node *node)
 {
     const struct forward_figures figures = node->replica == NULL
                                                ? (struct forward_figures){0}
                                                : executor_of(node->replica)->forwarder->figures;
-    const uint64_t now[] = {figures.transactions, figures.conflicts, figures.queued,
-                            figures_of(node).recovered};
+    const uint64_t now[] = {
+        figures.transactions, figures.conflicts,     figures.queued,
+        figures.escapes,      figures.script_rounds, figures.script_restarts,
+        figures.shard_locks,  figures.cluster_locks, figures_of(node).recovered};
     uint64_t *counted = world->sites[node->lab->options.site].counted[node->number];
     for (size_t i = 0; i < sizeof(now) / sizeof(now[0]); i++) {
         world->counts[SIM_COMMITS + i] += minus_u64(now[i], counted[i]);
         counted[i] = now[i];
+    }
+    if (figures_of(node).locks > 0 && has_hidden_values(node)) {
+        world->counts[SIM_HIDING_RUNS] = 1;
     }
 }
 
@@ -270,6 +290,9 @@ static void check_node(struct lab_node *node, const struct shard_catalog *catalo
     }
     if (keyspace_slot_keys(keyspace, &foreign).all > 0) {
         lab_fail(node->lab, "node %u has keys of other shards' slots", node->number + 1);
+    }
+    if (has_hidden_values(node)) {
+        lab_fail(node->lab, "node %u has a hidden value in the end", node->number + 1);
     }
     if (keyspace_stored_hash(keyspace) !=
         keyspace_stored_hash(node->lab->nodes[0].replica->keyspace)) {

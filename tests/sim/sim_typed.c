@@ -48,10 +48,8 @@ static bool is_refusal_of_values(struct slice reply)
         "-WRONGPASS ", /* there is no such user, now */
         "-LOADING this node has not loaded the cluster's users yet", /* AUTH; docs/users.md */
         "-NOPERM ",
-        "-ERR BY option of SORT denied", /* the keys are in several shards */
+        "-ERR BY option of SORT denied", /* to a cluster client, or by the ACL */
         "-ERR GET option of SORT denied",
-        "-CROSSSLOT A command with keys in several shards used a key or shard channel that",
-        "-CROSSSLOT this transaction has a command with keys in different shards, and one",
         "-ERR SWAPDB is not allowed in cluster mode",
     };
     for (size_t i = 0; i < sizeof(begins) / sizeof(begins[0]); i++) {

@@ -14,6 +14,12 @@ static struct slice key_of(uint8_t letter, const struct call_name *name,
     return slice_of(key, CALL_ROW_KEY_BYTES);
 }
 
+static struct call_name name_of(struct slice key)
+{
+    return (struct call_name){{bytes_read_u64(key.bytes + 1), bytes_read_u64(key.bytes + 9)},
+                              bytes_read_u64(key.bytes + 17)};
+}
+
 void call_row_store(struct keyspace *keyspace, uint8_t letter, const struct call_name *name,
                     struct slice value)
 {
@@ -36,6 +42,16 @@ struct slice call_row_name_hidden(const struct call_name *lock, uint32_t number,
     return slice_of(key, CALL_HIDDEN_KEY_BYTES);
 }
 
+bool call_row_is_hidden(struct slice key, struct call_name *lock, uint32_t *number)
+{
+    if (key.size != CALL_HIDDEN_KEY_BYTES || key.bytes[0] != CALL_ROW_HIDDEN) {
+        return false;
+    }
+    *lock = name_of(key);
+    *number = bytes_read_u32(key.bytes + CALL_ROW_KEY_BYTES);
+    return true;
+}
+
 struct slice call_row_read(struct keyspace *keyspace, uint8_t letter, const struct call_name *name)
 {
     uint8_t key[CALL_ROW_KEY_BYTES];
@@ -54,9 +70,7 @@ static void visit_item(const struct item *item, void *context)
     const struct row_walk *walk = context;
     struct slice key = keyspace_item_key(item);
     if (key.size == CALL_ROW_KEY_BYTES && key.bytes[0] == walk->letter) {
-        const struct call_name name = {
-            {bytes_read_u64(key.bytes + 1), bytes_read_u64(key.bytes + 9)},
-            bytes_read_u64(key.bytes + 17)};
+        const struct call_name name = name_of(key);
         walk->visit(walk->context, &name, keyspace_item_value(item).string);
     }
 }

@@ -24,6 +24,9 @@ void call_row_delete(struct keyspace *keyspace, uint8_t letter, const struct cal
 struct slice call_row_name_hidden(const struct call_name *lock, uint32_t number,
                                   uint8_t key[CALL_HIDDEN_KEY_BYTES]);
 
+/* Whether a key of the library is such a key. If so, this sets its lock and its number. */
+bool call_row_is_hidden(struct slice key, struct call_name *lock, uint32_t *number);
+
 /* Borrowed until the keyspace changes; without bytes: there is no such row. */
 struct slice call_row_read(struct keyspace *keyspace, uint8_t letter, const struct call_name *name);
 

@@ -4,6 +4,7 @@
  * The cost is bounded: of large tables, only the oldest records are checked.
  */
 #include "base/assert.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "replica/call/calls_internal.h"
 #include "replica/call/number_set.h"
 
@@ -166,6 +167,16 @@ static void check_used(struct replica *replica, struct slice origins)
     }
 }
 
+static void check_hidden(const struct item *item, void *context)
+{
+    struct call_name name;
+    uint32_t number = 0;
+    if (call_row_is_hidden(keyspace_item_key(item), &name, &number)) {
+        const struct lock *lock = locks_find(context, &name);
+        ASSERT(lock != NULL && lock->granted_ms != 0 && number < lock->call.token);
+    }
+}
+
 static void check_rows(struct replica *replica)
 {
     struct buf *origins = &replica->shards->checked.origins;
@@ -174,6 +185,7 @@ static void check_rows(struct replica *replica)
     if (keyspace_keys_count(replica->keyspace, KEYSPACE_LIBRARY) <= LIBRARY_ROWS_CHECKED) {
         ASSERT(count_rows(replica->keyspace, CALL_ROW_LOCK) == replica->calls->locks.table.count);
         ASSERT(count_rows(replica->keyspace, CALL_ROW_DECISION) == replica->calls->decisions.count);
+        keyspace_for_each(replica->keyspace, KEYSPACE_LIBRARY, check_hidden, replica);
         buf_clear(origins);
         call_rows_visit(replica->keyspace, CALL_ROW_ORIGIN, copy_origin, origins);
     }

@@ -51,6 +51,16 @@ UNIT_TEST(serial, wrong_lists_are_rejected)
     expect("1 1 2 ok a 0 1 0 a 0 2 0\n0 8 9 final r 0 2,1\n", "own later");
 }
 
+UNIT_TEST(serial, an_append_to_an_unknown_key_is_found_by_its_value)
+{
+    expect("1 1 2 unknown a ? 1 0 a ? 2 0\n0 8 9 final r 0 - r 1 2 r 2 1\n", NULL);
+    expect("1 1 2 unknown a ? 1 0 a ? 2 0\n0 8 9 final r 0 - r 1 -\n", NULL);
+    expect("1 1 2 unknown a ? 1 0 a ? 2 0\n0 8 9 final r 0 - r 1 2\n", "lacks a committed");
+    expect("1 1 2 failed a ? 1 0\n0 8 9 final r 0 - r 1 1\n", "failed transaction");
+    expect("1 1 2 unknown a ? 1 0\n0 8 9 final r 0 1 r 1 1\n", "no line appends 1");
+    expect("1 1 2 ok r ? 1\n", "malformed");
+}
+
 UNIT_TEST(serial, cycles_are_rejected)
 {
     const char *const histories[] = {
