@@ -5,19 +5,24 @@ under transactions across shards. Their data directories and backups open in the
     tests/shards/upgrade_sharded.py build/release
 """
 
+import itertools
 import sys
 import threading
 import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
-from lib.cluster import Cluster, Node, eventually, quorumctl  # noqa: E402
+from lib.cluster import Cluster, Error, Node, eventually, quorumctl  # noqa: E402
 from upgrade import leads, run_story, upgrade  # noqa: E402
 
 RELEASE = "01113e35"
 PASSWORD = "upgrade-secret"
 TAGS = "bca"  # one for each shard
 SAVED = [f"{{{tag}}}saved" for tag in TAGS]
+INCREMENT_KEYS = "for _, key in ipairs(KEYS) do redis.call('INCR', key) end return redis.call('MGET', unpack(KEYS))"
+INCREMENT_BOTH = "redis.call('INCR', KEYS[1]) return redis.call('INCR', ARGV[1])"
+INCREMENT_AND_APPEND = "redis.call('INCR', KEYS[1]) return redis.call('APPEND', KEYS[2], 'x')"
+LARGE = 2_000_000  # bytes; version 0.3.0 lends at most 1 MB
 
 
 class Writer(threading.Thread):
@@ -102,11 +107,43 @@ class Story:
         eventually("the level rises", lambda: {level_of(node) for node in nodes} == {5})
         self.await_progress()
 
+    def assert_declared_scripts_work(self) -> None:
+        for node in (shard[0] for shard in self.cluster.shards):
+            keys = [f"{{{tag}}}declared" for tag in TAGS]
+            node.ask("DEL", *keys)
+            assert node.ask("EVAL", INCREMENT_KEYS, 3, *keys) == [b"1"] * 3 == node.ask("MGET", *keys)
+
+    def assert_wider_scripts(self, homes: list[int], do_work: bool) -> None:
+        """Each script writes in its home, and then needs an undeclared key or a large value of the
+        next shard. It is sent through a node of each shard."""
+        for home, node in itertools.product(homes, (shard[0] for shard in self.cluster.shards)):
+            own, other, large = (f"{{{TAGS[(home + i) % 3]}}}wider-{name}" for i, name in
+                                 ((0, "own"), (1, "other"), (1, "large")))
+            for script, words in ((INCREMENT_BOTH, (1, own, other)), (INCREMENT_AND_APPEND, (2, own, large))):
+                node.ask("DEL", own, other, large)
+                node.ask("SETRANGE", large, LARGE - 1, "x")
+                with node.client() as client:
+                    reply = client("EVAL", script, *words)
+                found = (node.ask("GET", own), node.ask("EXISTS", other) + node.ask("STRLEN", large) - LARGE)
+                case = (home, node.data.name, script, reply, found)
+                assert isinstance(reply, Error) != do_work, case
+                assert do_work or reply.startswith(("CROSSSLOT ", "TRYAGAIN ")), case
+                assert found == ((b"1", 1) if do_work else (None, 0)), case
+            node.ask("DEL", large)
+
     def a_shard_is_upgraded_before_shard_0(self) -> None:
         self.upgrade_shard(2)
 
+    def scripts_beyond_the_old_limits_change_nothing_on_the_upgraded_shard(self) -> None:
+        self.assert_declared_scripts_work()
+        self.assert_wider_scripts([2], do_work=False)
+
     def shard_0_is_upgraded_before_another_shard(self) -> None:
         self.upgrade_shard(0, leader_first=True)
+
+    def one_old_shard_keeps_the_old_limits(self) -> None:
+        self.assert_declared_scripts_work()
+        self.assert_wider_scripts([0, 2], do_work=False)
 
     def slots_move_between_the_versions(self) -> None:
         for shard in (2, 1):
@@ -115,6 +152,13 @@ class Story:
 
     def the_last_shard_is_upgraded(self) -> None:
         self.upgrade_shard(1)
+
+    def scripts_use_any_key(self) -> None:
+        for node in self.cluster.nodes:
+            eventually("the node knows that all shards are upgraded",
+                       lambda: node.ask("EVAL", "return redis.call('MGET', unpack(ARGV))", 0, *SAVED))
+        self.assert_declared_scripts_work()
+        self.assert_wider_scripts([0, 1, 2], do_work=True)
 
     def every_transaction_survives_a_crash_of_all_nodes(self) -> None:
         for writer in self.writers.values():
@@ -142,9 +186,12 @@ class Story:
 
 STEPS = [
     Story.a_shard_is_upgraded_before_shard_0,
+    Story.scripts_beyond_the_old_limits_change_nothing_on_the_upgraded_shard,
     Story.shard_0_is_upgraded_before_another_shard,
+    Story.one_old_shard_keeps_the_old_limits,
     Story.slots_move_between_the_versions,
     Story.the_last_shard_is_upgraded,
+    Story.scripts_use_any_key,
     Story.every_transaction_survives_a_crash_of_all_nodes,
     Story.the_old_backups_are_restored,
     Story.the_old_series_continues,
