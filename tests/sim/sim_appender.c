@@ -15,7 +15,6 @@ enum {
     SHALLOW_MAX = 5,
     READS_ONE_IN = 5,
     RESEND_ONE_IN = 8,
-    LONG_RUN_ONE_IN = 4,
     LONG_VALUES_MAX = 4,
 };
 
@@ -313,6 +312,9 @@ static void put_steps(struct sim_appender *appender, const struct sim_item *item
     uint64_t pointer = 0;
     for (uint32_t i = 0; is_valid && i < item->steps_count; i++) {
         struct sim_step step = item->steps[i];
+        if (is_answered && is_nested && i == 1 && sim_line_begins(reply, "-DISKFULL ")) {
+            break; /* The checker rejects any value that the script has appended nevertheless. */
+        }
         if (is_answered) {
             step.key = (uint32_t)((step.key + step.is_pointed * pointer) % appender->lists->count);
             is_valid =
@@ -468,11 +470,11 @@ static void judge(struct sim_asker *asker)
 
 /* ---- The beginning and the end ---- */
 
-void sim_lists_init(struct sim_lists *lists, struct sim *sim)
+void sim_lists_init(struct sim_lists *lists, struct sim *sim, bool has_long_values)
 {
     uint64_t most = prng_below(&sim->prng, 3) == 0 ? SIM_LISTS_MAX : 2 * SIM_KEY_GROUPS;
     *lists = (struct sim_lists){.count = 2 + (uint32_t)prng_below(&sim->prng, most - 1)};
-    if (prng_below(&sim->prng, LONG_RUN_ONE_IN) == 0) {
+    if (has_long_values) {
         lists->long_values_left = 1 + (uint32_t)prng_below(&sim->prng, LONG_VALUES_MAX);
     }
 }

@@ -72,7 +72,7 @@ struct sim_appender {
     uint64_t first_begin; /* of the items */
 };
 
-void sim_lists_init(struct sim_lists *lists, struct sim *sim);
+void sim_lists_init(struct sim_lists *lists, struct sim *sim, bool has_long_values);
 void sim_appender_init(struct sim_appender *appender, struct sim *sim, struct sim_lists *lists,
                        uint32_t number);
 

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/min_max.h"
 
-enum { HAUL_ONE_IN = 8, SWEEP_ONE_IN = 4, WIPE_ONE_IN = 3, WIPE_MS_MAX = 1500 };
+enum { SWEEP_ONE_IN = 4, WIPE_ONE_IN = 3, WIPE_MS_MAX = 1500 };
 
 static uint64_t below(struct sim_crowd *crowd, uint64_t bound)
 {
@@ -35,7 +35,7 @@ static void draw_recorders(struct sim_crowd *crowd)
 static void draw_askers(struct sim_crowd *crowd)
 {
     struct sim *sim = crowd->sim;
-    sim_lists_init(&crowd->lists, sim);
+    sim_lists_init(&crowd->lists, sim, crowd->world->has_large_values);
     for (uint64_t i = 0, count = 2 + below(crowd, SIM_APPENDERS_MAX - 1); i < count; i++) {
         sim_appender_init(&crowd->appenders[i], sim, &crowd->lists, (uint32_t)i);
         crowd->askers[crowd->askers_count++] = &crowd->appenders[i].asker;
@@ -46,7 +46,7 @@ static void draw_askers(struct sim_crowd *crowd)
         crowd->bankers[i].asker.line.client.is_plain |= i == 0;
         crowd->askers[crowd->askers_count++] = &crowd->bankers[i].asker;
     }
-    if (below(crowd, HAUL_ONE_IN) == 0) {
+    if (crowd->world->has_large_values && below(crowd, 3) > 0) {
         sim_cargo_init(&crowd->cargo, sim);
         for (uint32_t i = 0; i < SIM_HAULERS; i++) {
             sim_hauler_init(&crowd->haulers[i], sim, &crowd->cargo);

@@ -19,6 +19,10 @@ enum {
     CALM_MS_MAX = 90000,
     FAULTLESS_ONE_IN = 8,
     REPLACED_ONE_IN = 2,
+    LARGE_ONE_IN = 6,
+    /* Each part of a script waits for a log entry, and a large value takes many steps. */
+    PART_STEPS = 1500,
+    LARGE_PART_STEPS = 500000,
     CLOG_MS_MAX = 1500,
     /* Once all shards have leaders and all clients have answers, locks may stay for so long. */
     RECOVERY_MS_MAX = 5000,
@@ -76,7 +80,8 @@ void sim_world_open_site(struct sim_world *world, const struct lab_node *joins)
                                   .request_timeout_ms = (uint32_t)sim->request_timeout_ms,
                                   .timers = {.follows_round_trips = true},
                                   .withhold_ms = 1000,
-                                  .script_part_steps = 1500,
+                                  .script_part_steps =
+                                      world->has_large_values ? LARGE_PART_STEPS : PART_STEPS,
                                   .incarnation_step_max = 1 << 20,
                                   .is_cluster = true};
     options.timers.replication_delay_ms = (uint32_t)(below(2) * below(30));
@@ -113,6 +118,7 @@ static void draw(uint64_t seed)
     prng_init(&sim->prng, seed);
     sim->is_faultless = below(FAULTLESS_ONE_IN) == 0;
     sim->request_timeout_ms = sim->is_faultless ? 2000 : 500 + below(1500);
+    run.world.has_large_values = below(LARGE_ONE_IN) == 0;
     run.pause_ms = 100 + below(1500);
     run.aimed_per_cent = below(2) * below(25);
     run.lock_per_mille = below(2) * below(30);

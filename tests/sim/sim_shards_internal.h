@@ -39,6 +39,7 @@ struct sim_copy {
 
 struct sim_world {
     uint64_t seed;
+    bool has_large_values; /* too large to be lent to another shard */
     struct lab_shards labs;
     struct sim_site sites[SIM_SITES_MAX];
     struct sim_mover mover;
