@@ -236,6 +236,9 @@ test-clients: $(BUILD)/quorum $(BUILD)/quorumctl    ## test what clients see, on
 	pytest-3 --build=$(BUILD) tests/clients -k "$(TEST)"
 test-shard-events: $(BUILD)/quorum       ## check blocking commands, notifications and tracking across shards
 	pytest-3 --build=$(BUILD) tests/clients/test_events.py
+.PHONY: test-backlog
+test-backlog: $(BUILD)/quorum            ## drain a job queue with scripts across shards while leaders are killed: BACKLOG=100000
+	BACKLOG=$(BACKLOG) pytest-3 --build=$(BUILD) -s tests/shards/test_backlog.py
 .PHONY: test-backup-shards
 test-backup-shards: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test backups, restores and recovery of shards
 	pytest-3 --build=$(BUILD) tests/shards/test_backup.py
@@ -287,6 +290,10 @@ bench-quick: $(BENCHED)    ## run only the main benchmarks (under 3 minutes)
 bench-forwarding: $(BUILD)/quorum $(BUILD)/bench    ## measure the plain port and transactions across shards (3 minutes)
 	@deps/install.sh build test
 	@tests/bench/run.py $(BUILD) build/bench --only forwarding
+.PHONY: bench-spanning
+bench-spanning: $(BUILD)/quorum $(BUILD)/delay-proxy    ## measure scripts and large values across shards (3 minutes)
+	@deps/install.sh build test
+	@cd build && ../tests/bench/spanning.py $(abspath $(BUILD))
 .PHONY: bench-steps
 bench-steps: $(BUILD)/quorum    ## compare the prices of metered operations with CPU time, beside Redis
 	@deps/install.sh build test

@@ -25,6 +25,7 @@ import network
 import pipelines
 import servers
 import shards
+import spanning
 import storage
 import writes
 from profiles import Profiles
@@ -71,7 +72,7 @@ class Plan:
         if not is_quick:
             self.phases += ["overload", "types", "growth", "nodes", "values", "storage", "start",
                             "containers", "snapshots", "network", "pipelines", "writes", "memory",
-                            "shards", "forwarding"]
+                            "shards", "forwarding", "spanning"]
 
 
 class Bench:
@@ -443,6 +444,9 @@ class Bench:
 
     def phase_forwarding(self) -> None:
         self.add(forwarding.run(self.build, self.directory, self.plan.rounds))
+
+    def phase_spanning(self) -> None:
+        self.texts.append(spanning.run(self.build, self.directory))
 
     def run(self, phases):
         try:

@@ -99,9 +99,10 @@ def quorumctl(build: Path, *arguments: Any, **variables: str) -> subprocess.Comp
                           env=environment(**variables), check=False)
 
 
-def released_build(commit: str) -> Path | None:
+def released_build(commit: str, is_optimized: bool = False) -> Path | None:
     """Builds a release once, and returns the directory of its programs. None: no Git history."""
-    done = subprocess.run([Path(__file__).with_name("released.sh"), commit], text=True,
+    done = subprocess.run([Path(__file__).with_name("released.sh"), commit,
+                           *(["optimized"] if is_optimized else [])], text=True,
                           stdout=subprocess.PIPE, check=False)
     if done.returncode == 3:
         return None

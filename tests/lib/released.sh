@@ -2,17 +2,20 @@
 # released.sh -- builds a released version and prints the directory of its sources; quorum and
 # quorumctl are in build/release/ there.
 #
-#     tests/lib/released.sh [COMMIT]    8cfcecd (0.1.0, the default), 85071259 (0.2.0), 01113e35 (0.3.0)
+#     tests/lib/released.sh [COMMIT [optimized]]
+#
+# COMMIT is 8cfcecd (0.1.0, the default), 85071259 (0.2.0), 01113e35 (0.3.0)
 #
 # The release comes from this repository's history, and is built once. Exits with 3 where that
 # history is missing (an archive of the sources, a shallow clone).
 set -euo pipefail
 released=${1:-8cfcecd}
 cd "$(dirname "$0")/../.."
-sources=$PWD/build/released/$released
+sources=$PWD/build/released/$released${2:+-$2}
 programs=(build/release/quorum build/release/quorumctl)
-# Tests need the release's behaviour, not its speed: this build is not suitable for benchmarks.
+# Tests need the release's behaviour, not its speed: only benchmarks ask for 'optimized'.
 cheaply=(FLAGS_whole= LINK_FLAGS= 'FLAGS_release=-O0 -g0 -Wno-error')
+if [ "${2:-}" = optimized ]; then cheaply=(); fi
 
 mkdir -p "$sources"
 exec 9>"$sources.lock"

@@ -60,6 +60,14 @@ enum verdict bank_transfer(struct transactor *client, enum form form)
                                  from, to, amount);
         return settle(client, 1);
     }
+    if (form == FORM_CHASE) { /* It writes before it finds the other account. */
+        (void)redisAppendCommand(client->connection, "EVAL %s 1 %s %s %d",
+                                 "local left = redis.call('DECRBY', KEYS[1], ARGV[2]) "
+                                 "local to = left % 2 == 0 and KEYS[1] or ARGV[1] "
+                                 "return redis.call('INCRBY', to, ARGV[2])",
+                                 from, to, amount);
+        return settle(client, 1);
+    }
     (void)redisAppendCommand(client->connection, "MULTI");
     (void)redisAppendCommand(client->connection, "DECRBY %s %d", from, amount);
     (void)redisAppendCommand(client->connection, "INCRBY %s %d", to, amount);
@@ -78,8 +86,13 @@ static uint32_t send_audit(struct transactor *client, enum form form)
         transactor_name_key("account", i, names[i]);
         words[3 + i] = names[i];
     }
+    if (form == FORM_CHASE) {
+        words[1] = "local r = {} for i, key in ipairs(ARGV) do r[i] = redis.call('GET', key) end "
+                   "return r";
+        words[2] = "0";
+    }
     if (form != FORM_MULTI) {
-        int skipped = form == FORM_SCRIPT ? 0 : 2;
+        int skipped = form == FORM_SCRIPT || form == FORM_CHASE ? 0 : 2;
         (void)redisAppendCommandArgv(client->connection, 3 + ACCOUNTS - skipped, words + skipped,
                                      NULL);
         return 1;

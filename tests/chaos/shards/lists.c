@@ -1,6 +1,7 @@
 /* lists.c -- transactions that append to lists and read them; see transactor.h. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "chaos/clients_pipeline.h"
 #include "chaos/shards/transactor.h"
@@ -15,10 +16,26 @@ static const char script[] = "local replies = {} "
                              "end "
                              "return replies";
 
+/* ARGV has the first list of the window, the window's size, and a list and a value for each step.
+ * The length or last value that a step finds is added to the list of the next one. */
+static const char chase_script[] =
+    "local replies, pointer = {}, 0 "
+    "for i = 3, #ARGV, 2 do "
+    "  local number = ARGV[1] + (ARGV[i] + pointer) % ARGV[2] "
+    "  local key = ({'{a}', '{b}', '{c}', ''})[number % 4 + 1] .. 'list' .. number "
+    "  local reads = ARGV[i + 1] == '0' "
+    "  local reply = reads and redis.call('LRANGE', key, 0, -1) "
+    "                or redis.call('RPUSH', key, ARGV[i + 1]) "
+    "  replies[#replies + 1] = reply "
+    "  pointer = reads and tonumber(reply[#reply] or 0) or reply "
+    "end "
+    "return replies";
+
 struct step {
     uint32_t key;
     char name[TRANSACTOR_KEY_BYTES];
-    uint64_t value; /* 0: it reads */
+    uint64_t value;  /* 0: it reads */
+    bool is_pointed; /* its key depends on the step before, whose reply is not known */
 };
 
 static struct step draw_step(struct transactor *client, uint32_t window, bool may_append)
@@ -54,7 +71,42 @@ static void send_script(struct transactor *client, const struct step *steps, uin
     (void)redisAppendCommandArgv(client->connection, (int)(3 + 2 * count), words, NULL);
 }
 
+/* It declares any number of its keys, but only the first one is sure to be used. */
+static void send_chase(struct transactor *client, struct step *steps, uint32_t count,
+                       bool may_append)
+{
+    const uint32_t declared = check_random(&client->random, count + 1);
+    char numbers[3 + 2 * STEPS_MAX][24];
+    uint64_t values[3 + 2 * STEPS_MAX] = {declared, steps[0].key - steps[0].key % WINDOW_KEYS,
+                                          WINDOW_KEYS};
+    const char *words[5 + 3 * STEPS_MAX] = {may_append ? "EVAL" : "EVAL_RO", chase_script};
+    for (uint32_t i = 0; i < count; i++) {
+        steps[i].is_pointed = i > 0;
+        words[3 + i] = steps[i].name;
+        values[3 + 2 * i] = steps[i].key;
+        values[4 + 2 * i] = steps[i].value;
+    }
+    for (uint32_t i = 0; i < 3 + 2 * count; i++) {
+        (void)snprintf(numbers[i], sizeof(numbers[i]), "%" PRIu64, values[i]);
+        words[i == 0 ? 2 : 2 + declared + i] = numbers[i];
+    }
+    (void)redisAppendCommandArgv(client->connection, (int)(5 + declared + 2 * count), words, NULL);
+}
+
 /* ---- The history ---- */
+
+/* Sets the key of a step from the reply to the step before. */
+static void follow_pointer(struct step *step, const redisReply *before)
+{
+    uint64_t pointer = before->type == REDIS_REPLY_INTEGER ? (uint64_t)before->integer : 0;
+    if (before->elements > 0) {
+        pointer = strtoull(before->element[before->elements - 1]->str, NULL, 10);
+    }
+    step->key =
+        step->key - step->key % WINDOW_KEYS + (uint32_t)((step->key + pointer) % WINDOW_KEYS);
+    step->is_pointed = false;
+    transactor_name_key("list", step->key, step->name);
+}
 
 static void begin_line(struct transactor *client, uint64_t begin_us, const char *outcome)
 {
@@ -74,7 +126,9 @@ static void note_step(struct transactor *client, const struct step *step, const 
         FAIL("a step on %s is answered with type %d: %s", step->name, reply->type,
              reply->str == NULL ? "" : reply->str);
     }
-    if (step->value != 0) {
+    if (step->value != 0 && step->is_pointed) {
+        buf_append_format(&client->history, " a ? %" PRIu64 " 0", step->value);
+    } else if (step->value != 0) {
         buf_append_format(&client->history, " a %u %" PRIu64 " %lld", step->key, step->value,
                           reply == NULL ? 0 : reply->integer);
     } else if (reply != NULL) {
@@ -136,6 +190,8 @@ enum verdict lists_act(struct transactor *client, enum form form, uint32_t windo
     }
     if (form == FORM_SCRIPT) {
         send_script(client, steps, count, may_append);
+    } else if (form == FORM_CHASE) {
+        send_chase(client, steps, count, may_append);
     } else {
         (void)redisAppendCommand(client->connection, "MULTI");
         for (uint32_t i = 0; i < count; i++) {
@@ -145,11 +201,15 @@ enum verdict lists_act(struct transactor *client, enum form form, uint32_t windo
     }
     enum verdict verdict;
     uint64_t begin_us = clients_now_us();
-    redisReply *reply = transactor_take(client, form == FORM_SCRIPT ? 1 : count + 2, &verdict);
+    bool is_script = form == FORM_SCRIPT || form == FORM_CHASE;
+    redisReply *reply = transactor_take(client, is_script ? 1 : count + 2, &verdict);
     CHECK(reply == NULL || reply->elements == count);
     begin_line(client, begin_us, name_of(verdict));
     note_step(client, &watched, reply == NULL ? NULL : seen);
     for (uint32_t i = 0; i < count; i++) {
+        if (reply != NULL && steps[i].is_pointed) {
+            follow_pointer(&steps[i], reply->element[i - 1]);
+        }
         note_step(client, &steps[i], reply == NULL ? NULL : reply->element[i]);
     }
     freeReplyObject(reply);

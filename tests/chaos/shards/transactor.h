@@ -10,7 +10,8 @@
 
 enum { TRANSACTOR_KEY_BYTES = 32 };
 
-enum form { FORM_PIPELINE, FORM_MULTI, FORM_WATCH, FORM_SCRIPT, FORMS };
+/* FORM_CHASE is a script that follows pointers: what it finds selects its next key. */
+enum form { FORM_PIPELINE, FORM_MULTI, FORM_WATCH, FORM_SCRIPT, FORM_CHASE, FORMS };
 enum verdict { VERDICT_OK, VERDICT_FAILED, VERDICT_UNKNOWN, VERDICTS };
 
 struct transactor {

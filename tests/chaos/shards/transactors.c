@@ -135,6 +135,8 @@ static void show(struct transactors *all)
         check_note("%s: %llu done, %llu not done, %llu unknown", names[work], sums[VERDICT_OK],
                    sums[VERDICT_FAILED], sums[VERDICT_UNKNOWN]);
     }
+    check_note("list scripts that followed pointers: %llu done",
+               atomic_load(&all->counts[WORK_LISTS][FORM_CHASE][VERDICT_OK]));
 }
 
 void transactors_judge(struct transactors *all, const char *directory)
