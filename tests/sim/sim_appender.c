@@ -31,7 +31,7 @@ static const char chase_script[] =
     "local k='list'..n..({'{a}','{b}','{c}',''})[n%4+1] "
     "local v=a=='r' and redis.call('lrange',k,0,-1) or a=='l' and redis.call('llen',k) or "
     "redis.call('rpush',k,a:sub(1,1)=='0' and ('0'):rep(9000)..a or a) "
-    "r[i/2]=v p=a=='r' and tonumber(v[#v] or 0) or v end return r";
+    "r[i/2]=v p=a=='r' and tonumber((v[#v] or '0'):sub(-9)) or v end return r";
 
 static uint64_t below(const struct sim_appender *appender, uint64_t bound)
 {

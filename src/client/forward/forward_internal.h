@@ -152,6 +152,7 @@ struct run {
     bool is_exec;                 /* the steps are the commands of a transaction */
     bool is_lent;
     bool has_rounds;             /* all shards take CALL_STEP */
+    bool expects_rounds;         /* they do, or this node has yet to learn that of a new shard */
     bool has_scripts;            /* or SORT, which may use keys that they do not name */
     uint32_t lend_flags;         /* CALL_LENDS_KEYS and its relatives */
     uint32_t lent_command_flags; /* for the shards that a round adds */
@@ -340,6 +341,9 @@ const struct share *run_step_take(struct run *run);
 
 /* An item was undone on its shard, because it needs a key that is not served there. */
 void run_note_escape(struct run *run, size_t at);
+/* For a command that has failed without rounds. True: it may soon have them, so it is tried again.
+ */
+bool run_waits_for_rounds(struct run *run);
 /* Whether an item should be lent at once, because it has escaped, or its script usually does. */
 bool run_expects_escape(const struct run *run, size_t at);
 /* The oldest item was lent, and has turned out to need only one shard. */

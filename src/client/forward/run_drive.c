@@ -38,6 +38,9 @@ static void fail(struct run *run, const struct call_answer *answer, uint32_t sha
         reply_null_array(&reply);
         conclude(run);
     } else if (answer->outcome == CALL_TOO_LARGE) {
+        if (run_waits_for_rounds(run)) {
+            return;
+        }
         struct reply reply = run_begin_reply(run);
         reply_error(&reply, ERROR_LENT_TOO_LARGE);
         conclude(run);

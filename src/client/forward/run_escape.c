@@ -39,6 +39,17 @@ void run_note_escape(struct run *run, size_t at)
     }
 }
 
+bool run_waits_for_rounds(struct run *run)
+{
+    if (run->has_rounds || !run->expects_rounds) {
+        return false;
+    }
+    run->has_escaped = true;
+    run->phase = PHASE_OVER;
+    run_refuse(run, CALL_LATER, run->shares[0]->shard);
+    return true;
+}
+
 bool run_expects_escape(const struct run *run, size_t at)
 {
     if (forward_item_at(run->session->forwarding, at)->has_escaped) {

@@ -352,6 +352,10 @@ enum lent_progress run_lend(struct run *run)
         run_lend_note_restart(run, CALL_DONE);
         return LENT_BEGINS_AGAIN;
     case LEND_REFUSED:
+        if (run_waits_for_rounds(run)) {
+            discard_pass(run);
+            return LENT_BEGINS_AGAIN;
+        }
         refuse(run, lend_refusal(run->scratch));
         return LENT_IS_READY;
     case LEND_PASS:

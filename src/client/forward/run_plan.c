@@ -84,7 +84,7 @@ static void claim_keys(struct run *run, struct share *share, const struct comman
         }
     }
     share->flags |= command_runs_script(command) ? CALL_HAS_SCRIPT : 0;
-    share->flags |= is_wide && (run->is_pipeline || run->has_rounds) ? CALL_MAY_ESCAPE : 0;
+    share->flags |= is_wide && (run->is_pipeline || run->expects_rounds) ? CALL_MAY_ESCAPE : 0;
 }
 
 static void choose_form(struct run *run, bool is_spread)
@@ -469,7 +469,7 @@ static void plan_exec(struct run *run, const struct forward_item *item,
     struct survey survey = survey_parts(run, arguments->slices[2]);
     bool is_watchable = add_watches(run, arguments->slices[1], &survey.place);
     /* A script can be undone only while no other shard has run the rest of its transaction. */
-    const bool may_leave = run->has_scripts && run->has_rounds &&
+    const bool may_leave = run->has_scripts && run->expects_rounds &&
                            (item->has_escaped || run->claims_all || survey.has_definitions);
     run->is_lent = survey.needs_lending || survey.uses_new_definitions || may_leave;
     if (run->claims_all || survey.home == PLACE_ANY) {
@@ -479,7 +479,7 @@ static void plan_exec(struct run *run, const struct forward_item *item,
                                                         : default_shard(run, item);
     }
     (void)run_share(run, survey.home);
-    run->is_lent |= run->has_scripts && run->has_rounds &&
+    run->is_lent |= run->has_scripts && run->expects_rounds &&
                     join_places(survey.place, survey.home) == PLACE_SEVERAL;
     run->changes_definitions |= run->is_lent && survey.has_definitions;
     choose_form(run, join_places(survey.place, survey.home) == PLACE_SEVERAL);
@@ -519,6 +519,7 @@ static void plan_alone(struct run *run)
     run->has_number = item->number != 0;
     run->checks_users = true;
     run->has_rounds = shard_identity_all_at_level_5(run->replica);
+    run->expects_rounds = run->has_rounds || !shard_identity_any_below_level_5(run->replica);
     if (command->id == COMMAND_EXEC) {
         plan_exec(run, item, arguments);
     } else if (!item->is_own &&

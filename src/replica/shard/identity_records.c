@@ -79,6 +79,20 @@ bool shard_identity_all_at_level_5(const struct replica *replica)
     return keyspace_level(replica->keyspace) >= LEVEL_GENERATIONS;
 }
 
+/* A new shard reports no generation at first, but has logged one before it takes part in a move. */
+bool shard_identity_any_below_level_5(const struct replica *replica)
+{
+    const struct shards *shards = replica->shards;
+    for (uint32_t i = 0; shards->catalog != NULL && i < LIMIT_SHARDS; i++) {
+        const struct shard_status *status = shards_status(replica, i);
+        if (i != shards->state.number && status != NULL && identity_known(replica, i) == NULL &&
+            (!status->has_access || status->move.number != 0)) {
+            return true;
+        }
+    }
+    return keyspace_level(replica->keyspace) < LEVEL_GENERATIONS;
+}
+
 /* Of two generations with one number, the first stays. */
 static bool supersedes(const struct shard_record *record, const struct shard_record *old)
 {

@@ -48,6 +48,10 @@ uint64_t shard_identity_generation(const struct replica *replica, uint32_t shard
 /* Whether every shard is known to be at feature level 5, from which on a shard has a generation. */
 bool shard_identity_all_at_level_5(const struct replica *replica);
 
+/* Whether this or another shard is known to be below that level. For a moment after a shard has
+ * joined, neither is known. */
+bool shard_identity_any_below_level_5(const struct replica *replica);
+
 /* ---- Admission by an operator ---- */
 
 /* How long the other nodes get to show that the shard is still running elsewhere. */
