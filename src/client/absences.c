@@ -59,15 +59,17 @@ static void note(struct executor *executor, struct blocked_key *key)
 }
 
 /* Frees the key, unless the news is held. */
-static void give(struct executor *executor, const struct blocked_key *key)
+static void give(struct executor *executor, struct blocked_key *key)
 {
-    held_news_give(executor,
-                   &(struct news){.kind = NEWS_ADDED, .number = key->database, .key = key->name});
+    const struct news news = {.kind = NEWS_ADDED, .number = key->database, .key = key->name};
+    if (!held_news_hold(executor->held_news, &news)) {
+        note(executor, key);
+    }
 }
 
 void absences_note_added(struct executor *executor, uint32_t database, struct slice name)
 {
-    const struct blocked_key *key = blocked_key_table_find(executor->absent, database, name);
+    struct blocked_key *key = blocked_key_table_find(executor->absent, database, name);
     if (key != NULL) {
         give(executor, key);
     }
@@ -103,10 +105,11 @@ static uint64_t look_through(struct executor *executor, uint32_t database, bool 
 
 void absences_look_again(struct executor *executor, uint32_t database)
 {
-    if (fanout_is_used_up(executor->fanout, FANOUT_WATCHES)) {
-        held_news_give(executor, &(struct news){.kind = NEWS_ALL_ADDED});
-    } else {
-        fanout_charge(executor->fanout, FANOUT_WATCHES, look_through(executor, database, false));
+    bool assumes_change = fanout_is_used_up(executor->fanout, FANOUT_WATCHES);
+    if (!assumes_change ||
+        !held_news_hold(executor->held_news, &(struct news){.kind = NEWS_ALL_ADDED})) {
+        fanout_charge(executor->fanout, FANOUT_WATCHES,
+                      look_through(executor, database, assumes_change));
     }
 }
 

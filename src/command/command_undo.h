@@ -3,6 +3,9 @@
  * Between command_undo_begin and its end, the keyspace keeps a journal
  * (kv/keyspace/keyspace_journal.h), and events wait. No snapshot step, housekeeping or other entry
  * may run meanwhile. Sections nest, and end in the reverse order of their beginnings.
+ *
+ * The outermost section lies inside the calls of the replica's audience that begin and end a whole
+ * command or a run of changes (replica/audience.h), because their end hands the events out.
  */
 #ifndef QUORUM_COMMAND_COMMAND_UNDO_H
 #define QUORUM_COMMAND_COMMAND_UNDO_H

@@ -98,8 +98,9 @@ def test_caches_are_invalidated_only_by_kept_scripts(cluster, node, mode):
             assert cache.read() == [b"invalidate", [key(name).encode()]]
 
 
+@pytest.mark.one_topology(1, "with several shards, such a key is invalidated at once")
 def test_a_script_that_reads_its_own_write_keeps_the_key_tracked(cluster):
-    owner = cluster.running(2)
+    owner = cluster.running()
     cache = connect(owner, ("CLIENT", "TRACKING", "ON"), protocol=3)
     kept(cache, ("SET", key("own"), 1), ("GET", key("own")))
     assert cache.ask("PING") == b"PONG"

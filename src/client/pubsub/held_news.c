@@ -1,24 +1,10 @@
 /* held_news.c -- see held_news.h. */
 #include "client/pubsub/held_news.h"
 
-#include "base/bytes.h"
 #include "base/mem.h"
-#include "client/absences.h"
-#include "client/executor_internal.h"
-#include "client/forward/forward_events.h"
-#include "client/pubsub/tracking.h"
-#include "client/replication/export.h"
-#include "replica/shard/shards.h"
 
-/* The first is that of the event tape. */
-enum { TAPE_BYTES_MAX = 128 * 1024 * 1024, TAPE_KEEP_BYTES = 64 * 1024 };
-
-/* How things stood when a section began. */
-struct held_section {
-    size_t tape_size;
-    bool had_overflowed;
-    struct effects_place exported;
-};
+/* As for the event tape. */
+enum { TAPE_BYTES_MAX = 128 * 1024 * 1024 };
 
 void held_news_deinit(struct held_news *held)
 {
@@ -26,98 +12,33 @@ void held_news_deinit(struct held_news *held)
     mem_free(held->sections);
 }
 
-static void pass_on(struct executor *executor, const struct news *news)
+bool held_news_hold(struct held_news *held, const struct news *news)
 {
-    switch (news->kind) {
-    case NEWS_READ:
-        tracking_take_read(executor->tracking, news->key, news->number);
-        break;
-    case NEWS_CHANGE:
-        tracking_take_change(executor->tracking, news->key, news->number, news->flag);
-        break;
-    case NEWS_SHARD_CHANGE:
-        forward_events_give_change(executor, news->key, news->flag);
-        break;
-    case NEWS_ADDED:
-        absences_take_added(executor, (uint32_t)news->number, news->key);
-        break;
-    case NEWS_ALL_ADDED:
-        absences_note_all_added(executor);
-        break;
-    case NEWS_MESSAGE:
-        shards_publish(executor->replica, news->key, news->message);
-        break;
-    }
-}
-
-void held_news_give(struct executor *executor, const struct news *news)
-{
-    struct held_news *held = executor->held_news;
     /* A read waits only so that it does not overtake a change. */
     if (held->sections_count == 0 || (news->kind == NEWS_READ && buf_size(&held->tape) == 0)) {
-        pass_on(executor, news);
-    } else if (buf_size(&held->tape) > TAPE_BYTES_MAX) {
+        return false;
+    }
+    if (buf_size(&held->tape) > TAPE_BYTES_MAX) {
         held->has_overflowed = true;
-    } else {
-        bytes_put_u8(&held->tape, (uint8_t)news->kind);
-        bytes_put_u8(&held->tape, news->flag);
-        bytes_put_varint(&held->tape, news->number);
-        bytes_put_slice(&held->tape, news->key);
-        bytes_put_slice(&held->tape, news->message);
+        return true;
     }
+    bytes_put_u8(&held->tape, (uint8_t)news->kind);
+    bytes_put_u8(&held->tape, news->flag);
+    bytes_put_varint(&held->tape, news->number);
+    bytes_put_slice(&held->tape, news->key);
+    bytes_put_slice(&held->tape, news->message);
+    return true;
 }
 
-static void release(struct executor *executor)
+bool held_news_next(struct bytes_reader *tape, struct news *out)
 {
-    struct held_news *held = executor->held_news;
-    struct bytes_reader reader = bytes_reader_of(buf_slice(&held->tape));
-    while (bytes_left(&reader) > 0) {
-        struct news news = {.kind = (enum news_kind)bytes_get_u8(&reader)};
-        news.flag = bytes_get_u8(&reader) != 0;
-        news.number = bytes_get_varint(&reader);
-        news.key = bytes_get_slice(&reader);
-        news.message = bytes_get_slice(&reader);
-        pass_on(executor, &news);
+    if (bytes_left(tape) == 0) {
+        return false;
     }
-    if (held->has_overflowed) {
-        held->has_overflowed = false;
-        tracking_note_all_changed(executor);
-        shard_events_note_gap(executor->replica);
-        absences_note_all_added(executor);
-    }
-}
-
-static void begin(struct executor *executor)
-{
-    struct held_news *held = executor->held_news;
-    held->sections = mem_grow(held->sections, held->sections_count, &held->sections_capacity,
-                              sizeof(*held->sections));
-    struct held_section *section = &held->sections[held->sections_count++];
-    *section = (struct held_section){.tape_size = buf_size(&held->tape),
-                                     .had_overflowed = held->has_overflowed};
-    if (executor->export->is_on) {
-        section->exported = effects_place(&executor->export->effects);
-    }
-}
-
-void held_news_observe(void *context, enum journal_event event)
-{
-    struct executor *executor = context;
-    struct held_news *held = executor->held_news;
-    if (event == JOURNAL_BEGUN) {
-        begin(executor);
-        return;
-    }
-    const struct held_section *section = &held->sections[--held->sections_count];
-    if (event == JOURNAL_UNDONE) {
-        buf_truncate(&held->tape, section->tape_size);
-        held->has_overflowed = section->had_overflowed;
-        if (executor->export->is_on) {
-            effects_rewind(&executor->export->effects, &section->exported);
-        }
-    }
-    if (held->sections_count == 0 && held->tape.bytes != NULL) {
-        release(executor);
-        buf_clear_and_shrink(&held->tape, TAPE_KEEP_BYTES);
-    }
+    out->kind = (enum news_kind)bytes_get_u8(tape);
+    out->flag = bytes_get_u8(tape) != 0;
+    out->number = bytes_get_varint(tape);
+    out->key = bytes_get_slice(tape);
+    out->message = bytes_get_slice(tape);
+    return true;
 }

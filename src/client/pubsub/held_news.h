@@ -1,12 +1,8 @@
 /* held_news.h -- private: what must not leave this node while its changes can still be undone.
  *
  * While the undo journal (kv/keyspace/keyspace_journal.h) has a section open, news for tracking
- * clients, for watchers of absent keys and for other shards waits here. It is passed on in its
- * order when the outermost section is kept. An undo drops it, and rewinds the stream for Redis
- * replicas. Everything else waits on the event tape anyway (command/command_undo.h).
- *
- * If too much waits, the rest is dropped. All keys then count as changed, and other shards miss
- * messages, as they do when their own queue is full.
+ * clients, for watchers of absent keys and for other shards waits here. notify_sections.h passes it
+ * on or drops it. Everything else waits on the event tape anyway (command/command_undo.h).
  */
 #ifndef QUORUM_CLIENT_PUBSUB_HELD_NEWS_H
 #define QUORUM_CLIENT_PUBSUB_HELD_NEWS_H
@@ -15,24 +11,20 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "kv/keyspace/keyspace_journal.h"
+#include "base/bytes.h"
 
-struct executor;
 struct held_section;
 
 /* Of an executor. Zeroed memory is valid. */
 struct held_news {
     struct buf tape;
-    bool has_overflowed;
+    bool has_overflowed; /* there was too much, and the rest is missing */
     struct held_section *sections;
     uint32_t sections_count;
     uint32_t sections_capacity;
 };
 
 void held_news_deinit(struct held_news *held);
-
-/* The observer of the replica's keyspace; context is the executor. */
-void held_news_observe(void *context, enum journal_event event);
 
 enum news_kind {
     NEWS_READ,         /* number: the tracking client that has read the key */
@@ -51,7 +43,10 @@ struct news {
     struct slice message;
 };
 
-/* Passes it on at once, or holds a copy. */
-void held_news_give(struct executor *executor, const struct news *news);
+/* Keeps a copy if the news has to wait. False: the caller passes it on now. */
+bool held_news_hold(struct held_news *held, const struct news *news);
+
+/* Reads the next news off the tape, borrowed from it; false at its end. */
+bool held_news_next(struct bytes_reader *tape, struct news *out);
 
 #endif

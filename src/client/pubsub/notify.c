@@ -7,6 +7,7 @@
 #include "client/forward/forward_events.h"
 #include "client/log_gap.h"
 #include "client/pubsub/held_news.h"
+#include "client/pubsub/notify_sections.h"
 #include "client/pubsub/pubsub.h"
 #include "client/pubsub/tracking.h"
 #include "client/scripting/trace.h"
@@ -62,9 +63,11 @@ static void on_keyspace_event(void *context, enum keyspace_event event, uint32_t
         tell_tracking(executor, event, key);
     }
     if ((event == KEYSPACE_CHANGED || event == KEYSPACE_EXPIRED) && are_changes_given(executor)) {
-        held_news_give(executor, &(struct news){.kind = NEWS_SHARD_CHANGE,
-                                                .flag = event == KEYSPACE_EXPIRED,
-                                                .key = key});
+        const struct news news = {
+            .kind = NEWS_SHARD_CHANGE, .flag = event == KEYSPACE_EXPIRED, .key = key};
+        if (!held_news_hold(executor->held_news, &news)) {
+            forward_events_give_change(executor, key, news.flag);
+        }
     }
     if (event == KEYSPACE_FOUND || event == KEYSPACE_CHANGED) {
         return; /* these have no class */
@@ -108,7 +111,7 @@ struct command_events *notify_listen(struct executor *executor)
          (NOTIFY_EXPIRED | NOTIFY_NEW | NOTIFY_KEY_MISS | NOTIFY_HASH | NOTIFY_GENERIC)) != 0;
     struct keyspace *keyspace = replica_keyspace(executor->replica);
     keyspace_set_listener(keyspace, is_keyspace_heard ? on_keyspace_event : NULL, executor);
-    keyspace_journal_observe(keyspace, held_news_observe, executor);
+    keyspace_journal_observe(keyspace, notify_section, executor);
     return events->wanted == 0 ? NULL : events;
 }
 

@@ -236,12 +236,13 @@ void tracking_take_read(struct tracking *tracking, struct slice name, uint64_t r
     }
 }
 
-static void remember(const struct tracking *tracking, struct slice name)
+static void remember(struct tracking *tracking, struct slice name)
 {
     const struct session *reader = tracking->reader;
-    held_news_give(
-        reader->executor,
-        &(struct news){.kind = NEWS_READ, .number = reader->tracking->number, .key = name});
+    const struct news news = {.kind = NEWS_READ, .number = reader->tracking->number, .key = name};
+    if (!held_news_hold(reader->executor->held_news, &news)) {
+        tracking_take_read(tracking, name, news.number);
+    }
 }
 
 static void remember_declared(struct tracking *tracking)
@@ -362,10 +363,13 @@ void tracking_note_change(struct executor *executor, struct slice name, bool has
         caller != 0 &&
         forward_is_overtaken(executor, (struct shard_place){.shard = shards_state(replica)->number,
                                                             .index = replica_shown_index(replica)});
-    held_news_give(executor, &(struct news){.kind = NEWS_CHANGE,
-                                            .flag = is_overtaken,
-                                            .number = has_expired ? 0 : changer,
-                                            .key = name});
+    const struct news news = {.kind = NEWS_CHANGE,
+                              .flag = is_overtaken,
+                              .number = has_expired ? 0 : changer,
+                              .key = name};
+    if (!held_news_hold(executor->held_news, &news)) {
+        tracking_take_change(tracking, name, news.number, is_overtaken);
+    }
 }
 
 void tracking_note_all_changed(struct executor *executor)

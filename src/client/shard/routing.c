@@ -314,8 +314,10 @@ void routing_note_message(struct executor *executor, const struct command_contex
 {
     if (run->command->id == COMMAND_PUBLISH && executor->applies_own_command &&
         run->denial.reason == ACL_ALLOWED) {
-        held_news_give(executor, &(struct news){.kind = NEWS_MESSAGE,
-                                                .key = run->arguments[1],
-                                                .message = run->arguments[2]});
+        const struct news news = {
+            .kind = NEWS_MESSAGE, .key = run->arguments[1], .message = run->arguments[2]};
+        if (!held_news_hold(executor->held_news, &news)) {
+            shards_publish(executor->replica, news.key, news.message);
+        }
     }
 }

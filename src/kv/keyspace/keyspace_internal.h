@@ -14,10 +14,10 @@
 #include "kv/keyspace/dict.h"
 #include "kv/keyspace/expiry_heap.h"
 #include "kv/keyspace/garbage.h"
-#include "kv/keyspace/journal_hooks.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_compact.h"
 #include "kv/keyspace/keyspace_journal.h"
+#include "kv/keyspace/keyspace_journal_hooks.h"
 #include "kv/keyspace/keyspace_retries.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/large_containers.h"
@@ -296,7 +296,7 @@ void keyspace_uncount_retry(struct keyspace *keyspace, const struct item *item);
  * What snapshots need to hear of changes (keyspace_snapshot.c). If you add a change, call
  * keyspace_preserve before it for every key it overwrites or removes, and the next two for keys
  * that come and go; a change of a key in its place carries is_stored over. The undo journal needs
- * more than that: see journal_hooks.h.
+ * more than that: see keyspace_journal_hooks.h.
  */
 
 /* Encodes the item at the spot, which is about to change, if the running snapshot needs it. */

@@ -1,9 +1,9 @@
 /* keyspace_journal.c -- sections of the undo journal: see keyspace_journal.h, and
- * journal_internal.h for the design. */
+ * keyspace_journal_internal.h for the design. */
 #include "kv/keyspace/keyspace_journal.h"
 
 #include "base/mem.h"
-#include "kv/keyspace/journal_internal.h"
+#include "kv/keyspace/keyspace_journal_internal.h"
 
 /* Of the table of saved keys, between sections. */
 enum { KEPT_BUCKETS_MAX = 1024 };

@@ -16,7 +16,7 @@
  * knew of that key is void. It hears nothing when a flush or a swap is undone.
  *
  * A change costs about as much again as what it overwrites. For each key, a section holds at most a
- * few times the data of its value, however often that changes (journal_internal.h).
+ * few times the data of its value, however often that changes (keyspace_journal_internal.h).
  */
 #ifndef QUORUM_KV_KEYSPACE_KEYSPACE_JOURNAL_H
 #define QUORUM_KV_KEYSPACE_KEYSPACE_JOURNAL_H

@@ -94,8 +94,8 @@ static void store(struct keyspace *keyspace, struct spot *spot, const struct val
     }
     struct item *item = *spot->link;
     uint64_t bytes_before = item_data_bytes(item);
-    bool is_needed = keyspace->section != NULL && journal_needs_value(keyspace, spot);
-    if (!is_needed && item->is_volatile == is_volatile && item_overwrite(item, value)) {
+    bool is_free = keyspace->section == NULL || journal_allows_overwrite(keyspace, spot);
+    if (is_free && item->is_volatile == is_volatile && item_overwrite(item, value)) {
         keyspace_resize_data(keyspace, spot->database, bytes_before, item_data_bytes(item));
     } else {
         item = item_create(spot->key, value, is_volatile);

@@ -1,6 +1,6 @@
 /* saved_keys.h -- the keys that sections of the undo journal have changed, as a hash table.
  *
- * Private to the journal: see journal_internal.h.
+ * Private to the journal: see keyspace_journal_internal.h.
  */
 #ifndef QUORUM_KV_KEYSPACE_SAVED_KEYS_H
 #define QUORUM_KV_KEYSPACE_SAVED_KEYS_H

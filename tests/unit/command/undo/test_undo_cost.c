@@ -1,6 +1,6 @@
 /* test_undo_cost.c -- what the undo journal holds, and how it meets snapshots in rare moments. */
-#include "kv/keyspace/journal_internal.h"
 #include "kv/keyspace/keyspace_cost.h"
+#include "kv/keyspace/keyspace_journal_internal.h"
 #include "lib/unit.h"
 #include "unit/command/command_lab.h"
 #include "unit/kv/keyspace/snapshot_store.h"

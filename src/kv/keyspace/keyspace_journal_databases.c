@@ -1,5 +1,6 @@
-/* journal_databases.c -- flushes and swaps in the undo journal: see journal_internal.h. */
-#include "kv/keyspace/journal_internal.h"
+/* keyspace_journal_databases.c -- flushes and swaps in the undo journal: see
+ * keyspace_journal_internal.h. */
+#include "kv/keyspace/keyspace_journal_internal.h"
 
 void journal_save_databases(struct keyspace *keyspace)
 {

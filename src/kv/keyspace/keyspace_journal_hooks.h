@@ -1,9 +1,9 @@
-/* journal_hooks.h -- what the undo journal (keyspace_journal.h) needs to hear of changes.
+/* keyspace_journal_hooks.h -- what the undo journal (keyspace_journal.h) needs to hear of changes.
  *
  * For the keyspace*.c files alone. They call these only while keyspace->section is set.
  */
-#ifndef QUORUM_KV_KEYSPACE_JOURNAL_HOOKS_H
-#define QUORUM_KV_KEYSPACE_JOURNAL_HOOKS_H
+#ifndef QUORUM_KV_KEYSPACE_KEYSPACE_JOURNAL_HOOKS_H
+#define QUORUM_KV_KEYSPACE_KEYSPACE_JOURNAL_HOOKS_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -17,8 +17,8 @@ struct spot;
 /* The key at the spot is about to change, to come or to go. This precedes all calls below. */
 void journal_save_key(struct keyspace *keyspace, const struct spot *spot);
 
-/* Whether the value at the spot must be replaced instead of being overwritten. */
-bool journal_needs_value(struct keyspace *keyspace, const struct spot *spot);
+/* Whether the item at the spot may be overwritten now. Otherwise it must be replaced. */
+bool journal_allows_overwrite(struct keyspace *keyspace, const struct spot *spot);
 
 /* So many bytes of the string at the spot are about to be written, perhaps beyond its end. */
 void journal_save_range(struct keyspace *keyspace, const struct spot *spot, uint64_t offset,

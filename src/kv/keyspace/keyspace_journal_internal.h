@@ -1,4 +1,4 @@
-/* journal_internal.h -- what the undo journal (keyspace_journal.h) is made of.
+/* keyspace_journal_internal.h -- what the undo journal (keyspace_journal.h) is made of.
  *
  * DESIGN. A section has one struct saved_key for each key that it has changed. A key is named by
  * the slot of its database, which SWAPDB does not change. The key's original value is in one of
@@ -9,20 +9,21 @@
  *     held     the journal owns it, and what the keyspace has instead needs no log
  *
  * A live value becomes held when it is replaced or removed. A copy of it becomes held when it is a
- * pack that is about to change, or when its log has cost more than a copy would. That bounds the
- * memory and the work. Undo takes out what each saved key has now, applies each log to its value,
- * and puts the values back with the ordinary code, which keeps all tables and counts right.
+ * pack or a short string that is about to change, or when its log has cost more than a copy would.
+ * That bounds the memory and the work. Undo takes out what each saved key has now, applies each log
+ * to its value, and puts the values back with the ordinary code, which keeps all tables and counts
+ * right.
  *
  * A flush sets the database aside until the outermost section ends. The fresh database in its place
  * has only keys that were written since, so another flush removes those one by one.
  *
- *     keyspace_journal.c     sections, and the state that belongs to no key
- *     journal_keys.c         saving, merging and restoring keys
- *     journal_databases.c    flushes and swaps
- *     saved_keys.c           the table of saved keys
+ *     keyspace_journal.c              sections, and the state that belongs to no key
+ *     keyspace_journal_keys.c         saving, merging and restoring keys
+ *     keyspace_journal_databases.c    flushes and swaps
+ *     saved_keys.c                    the table of saved keys
  */
-#ifndef QUORUM_KV_KEYSPACE_JOURNAL_INTERNAL_H
-#define QUORUM_KV_KEYSPACE_JOURNAL_INTERNAL_H
+#ifndef QUORUM_KV_KEYSPACE_KEYSPACE_JOURNAL_INTERNAL_H
+#define QUORUM_KV_KEYSPACE_KEYSPACE_JOURNAL_INTERNAL_H
 
 #include "kv/keyspace/keyspace_internal.h"
 #include "kv/keyspace/saved_keys.h"
@@ -81,7 +82,7 @@ struct journal {
     const struct keyspace_change *change;
 };
 
-/* ---- journal_keys.c. The section has ended, and keyspace->section is NULL meanwhile. ---- */
+/* ---- keyspace_journal_keys.c. keyspace->section is NULL during these calls. ---- */
 
 /* Passes the saved keys of an inner section to the outer one. */
 void journal_merge_keys(struct keyspace *keyspace, struct journal_section *section);
@@ -95,7 +96,7 @@ void journal_empty_keys(struct keyspace *keyspace, struct journal_section *secti
 /* Gives the emptied keys their original values, and frees the saved keys. */
 void journal_restore_keys(struct keyspace *keyspace, struct journal_section *section);
 
-/* ---- journal_databases.c ---- */
+/* ---- keyspace_journal_databases.c ---- */
 
 /* Puts the databases back in their places. The fresh ones are empty. */
 void journal_restore_databases(struct keyspace *keyspace, const struct journal_section *section);

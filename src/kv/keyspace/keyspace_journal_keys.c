@@ -1,8 +1,9 @@
-/* journal_keys.c -- the keys of the undo journal: see journal_internal.h and journal_hooks.h. */
+/* keyspace_journal_keys.c -- the keys of the undo journal: see keyspace_journal_internal.h and
+ * keyspace_journal_hooks.h. */
 #include "base/min_max.h"
 #include "kv/inverse_log.h"
-#include "kv/keyspace/journal_internal.h"
 #include "kv/keyspace/keyspace_change.h"
+#include "kv/keyspace/keyspace_journal_internal.h"
 #include "kv/stream/stream_undo.h"
 #include "kv/types/container_types.h"
 #include "kv/types/element_undo.h"
@@ -115,12 +116,18 @@ static bool bound_log(struct keyspace *keyspace, struct saved_key *saved, const 
     return saved->origin != NULL;
 }
 
-bool journal_needs_value(struct keyspace *keyspace, const struct spot *spot)
+/* Copying a short string costs less than replacing its item in all tables. */
+bool journal_allows_overwrite(struct keyspace *keyspace, const struct spot *spot)
 {
-    return find(keyspace, spot)->origin != NULL;
+    struct saved_key *saved = find(keyspace, spot);
+    struct item *item = *spot->link;
+    if (saved->origin != NULL && !item->is_boxed) {
+        hold(saved, item_remake(item, spot->key, item->is_volatile));
+    }
+    return saved->origin == NULL;
 }
 
-/* A string without a box is replaced when it is written to. */
+/* A string without a box is stored anew as a whole, and saved then. */
 void journal_save_range(struct keyspace *keyspace, const struct spot *spot, uint64_t offset,
                         uint64_t size)
 {
