@@ -81,6 +81,12 @@ bool script_engine_spend(struct script_engine *engine, uint64_t steps)
     return !budget->is_over;
 }
 
+void script_engine_stop(struct script_engine *engine)
+{
+    engine->steps_max = script_engine_steps(engine);
+    (void)script_engine_spend(engine, UINT64_MAX);
+}
+
 static void on_steps(lua_State *lua, lua_Debug *activation)
 {
     (void)activation;

@@ -41,7 +41,6 @@ struct running {
     int64_t time_us;      /* its TIME; 0: it has not asked yet */
     struct meter meter;   /* of its commands, if the context has one */
     const char *stop;     /* its reply, if it has needed a key that is not served here */
-    uint64_t stop_steps;  /* its steps until then */
     bool is_journaled;    /* from its first write on */
     struct undo_section undo;
 };
@@ -243,9 +242,8 @@ static const char *find_denial(const struct running *running, struct command_con
 static void stop(struct running *running, const char *error)
 {
     running->stop = error;
-    running->stop_steps = script_engine_steps(running->context->scripts);
     running->context->has_escaped = true;
-    (void)script_engine_spend(running->context->scripts, UINT64_MAX);
+    script_engine_stop(running->context->scripts);
 }
 
 /* Why the script has to stop before a command, or NULL. */
@@ -469,7 +467,7 @@ static void run_script(struct running *running, struct script_call *script)
         buf_truncate(context->reply->out, reply_start);
         reply_error(context->reply, running->stop);
         end_journal(running, false, reply_start);
-        command_charge(context, running->stop_steps + running->meter.steps);
+        command_charge(context, script_engine_steps(context->scripts) + running->meter.steps);
         return;
     }
     if (!has_ended) {

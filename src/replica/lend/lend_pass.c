@@ -61,7 +61,7 @@ static void run_inner(struct command_context *inner)
     struct lend_scratch *scratch = inner->events->context;
     lend_route(scratch, inner);
     if (scratch->is_stopped) {
-        (void)script_engine_spend(inner->scripts, UINT64_MAX);
+        script_engine_stop(inner->scripts);
     }
 }
 
