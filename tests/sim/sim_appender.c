@@ -309,11 +309,15 @@ static void put_steps(struct sim_appender *appender, const struct sim_item *item
     bool is_nested = item->form == SIM_MULTI_CHASE;
     bool is_valid = !is_answered || item->form == SIM_SINGLE ||
                     reply_take(&reply).count == (is_nested ? 2 : item->steps_count);
+    bool is_unknown = appender->asker.answers[item->answer].outcome == SIM_MAYBE;
     uint64_t pointer = 0;
     for (uint32_t i = 0; is_valid && i < item->steps_count; i++) {
         struct sim_step step = item->steps[i];
         if (is_answered && is_nested && i == 1 && sim_line_begins(reply, "-DISKFULL ")) {
             break; /* The checker rejects any value that the script has appended nevertheless. */
+        }
+        if (is_unknown && is_nested && i == 1) { /* A full disk can refuse the script alone. */
+            buf_append_format(out, "\n0 %" PRIu64 " 0 unknown", appender->asker.begin);
         }
         if (is_answered) {
             step.key = (uint32_t)((step.key + step.is_pointed * pointer) % appender->lists->count);

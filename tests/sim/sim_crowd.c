@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/min_max.h"
 
-enum { SWEEP_ONE_IN = 4, WIPE_ONE_IN = 3, WIPE_MS_MAX = 1500 };
+enum { UNLOCK_MS = 200, SWEEP_ONE_IN = 4, WIPE_ONE_IN = 3, WIPE_MS_MAX = 1500 };
 
 static uint64_t below(struct sim_crowd *crowd, uint64_t bound)
 {
@@ -185,9 +185,6 @@ void sim_crowd_check_end(struct sim_crowd *crowd)
     struct sim *sim = crowd->sim;
     sim_appender_check_end(&crowd->appenders[0]);
     sim_banker_check_end(&crowd->bankers[0]);
-    if (crowd->haulers[0].cargo != NULL) {
-        sim_hauler_check_end(&crowd->haulers[0]);
-    }
     if (crowd->askers_count > crowd->writers_count) {
         sim_sweeper_check_end(&crowd->sweepers[0]);
     }
@@ -200,6 +197,10 @@ void sim_crowd_check_end(struct sim_crowd *crowd)
     for (uint32_t tag = 0; tag < SIM_TAGS && lab_shards_failures(&world->labs) == 0; tag++) {
         crowd->record.tag = tag;
         sim_recorder_check_end(&crowd->recorders[0], sim_world_owner(world, tag));
+    }
+    if (crowd->haulers[0].cargo != NULL) {
+        sim_hauler_check_end(&crowd->haulers[0]);
+        lab_run_for(&sim->lab, UNLOCK_MS); /* Its locks outlive its reply. */
     }
 }
 
