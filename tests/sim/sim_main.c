@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 #include "base/logger.h"
+#include "base/slab.h"
 #include "base/version.h"
 #include "sim/lab_floor.h"
 #include "sim/sim_shards.h"
@@ -136,6 +137,7 @@ static const char *target_name(void)
 
 static uint64_t run_seed(uint64_t seed, struct sim_totals *totals, struct buf *history)
 {
+    slab_trim_all(); /* Otherwise the nodes would take extra turns for an earlier run's memory. */
     return has_shards ? sim_shards_run(seed, totals, history)
                       : sim_run(seed, SIM_CLOCKS_DRAWN, totals, history);
 }
