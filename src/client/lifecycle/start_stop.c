@@ -35,6 +35,7 @@
 #include "client/stats/client_stats.h"
 #include "client/stats/latency.h"
 #include "client/stats/slow_log.h"
+#include "replica/apply/work.h"
 
 static asked_function *const answering[QUESTION_KINDS] = {
     [QUESTION_SURVEY] = survey_answer,
@@ -187,6 +188,7 @@ enum result executor_create(const struct replica_start *start, uint64_t now_ms, 
 
 void executor_destroy(struct executor *executor)
 {
+    work_give_up(executor->replica); /* A paused pass of a script uses the forwarder's run. */
     /* Sessions that end with their reads ask the replica whether that is to be written down. */
     long_reads_deinit(executor->long_reads);
     readers_deinit(executor->readers);
