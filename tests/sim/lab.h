@@ -50,7 +50,7 @@ struct lab_node {
     uint64_t applied_before;    /* this turn */
     uint64_t busy_until_ms;     /* with that, and paused; 0: it is not */
     uint64_t paused_ms;         /* in all */
-    uint64_t working_ms;        /* with shards: when it was last seen in a long command */
+    uint64_t working_ms;        /* with shards: when it last had a reason to hold commands */
     uint64_t paused_since_ms;
     uint64_t turns;
     uint64_t turns_at; /* turns taken at turns_at_ms */

@@ -222,6 +222,7 @@ static void check_wait(struct sim_client *client, const struct sim_operation *op
 {
     uint64_t waited = waited_ms(client, operation);
     uint64_t limit_ms = sim_route_patience_ms(client->sim, &client->client) + ANSWER_SLACK_MS;
+    limit_ms += sim_route_excused_ms(&client->client, operation->taken_ms);
     if (client->client.is_slow) { /* what it takes late may have to wait for a script as well */
         limit_ms += client->sim->request_timeout_ms;
     }

@@ -34,10 +34,7 @@ static void check_wait(struct sim_line *line, const struct sim_line_command *com
     limit_ms += command->may_block ? BLOCK_MS_MAX : 0;
     /* A reply that a slow client reads late may also have to wait for a script. */
     limit_ms += line->client.is_slow ? line->sim->request_timeout_ms : 0;
-    /* docs/sharding.md: forwarded commands wait while their node runs a long command. */
-    if (line->client.is_plain && node->working_ms > command->taken_ms) {
-        limit_ms += lab_by_clock_of(node, node->working_ms - command->taken_ms);
-    }
+    limit_ms += sim_route_excused_ms(&line->client, command->taken_ms);
     /* docs/limits.md: the work of the client's own earlier commands does not count. */
     limit_ms +=
         command->is_postponed ? node->replica->share->extended_ms - command->extended_ms : 0;

@@ -86,6 +86,14 @@ uint64_t sim_route_patience_ms(const struct sim *sim, const struct lab_client *c
     return client->is_plain ? 2 * (sim->request_timeout_ms + TICK_MS) : sim->request_timeout_ms;
 }
 
+uint64_t sim_route_excused_ms(const struct lab_client *client, uint64_t taken_ms)
+{
+    const struct lab_node *node = client->node;
+    return client->is_plain && node->working_ms > taken_ms
+               ? lab_by_clock_of(node, node->working_ms - taken_ms)
+               : 0;
+}
+
 bool sim_route_follow(struct lab_client *client, const struct lab_node *moved_to,
                       uint32_t unanswered)
 {

@@ -27,6 +27,8 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
 /* How long a command may wait. A forwarded one counts from the reply before it, and its last try,
  * its decision and its FINISH may together take one more request-timeout. */
 uint64_t sim_route_patience_ms(const struct sim *sim, const struct lab_client *client);
+/* What a command may wait in addition: long commands and busy links hold up forwarded ones. */
+uint64_t sim_route_excused_ms(const struct lab_client *client, uint64_t taken_ms);
 
 /* Closes the connection of a redirected client. False: it must wait for its answers first. */
 bool sim_route_follow(struct lab_client *client, const struct lab_node *moved_to,

@@ -5,6 +5,8 @@
 #include <stdio.h>
 
 #include "base/hash.h"
+#include "replica/call/call_link.h"
+#include "replica/call/calls_internal.h"
 #include "sim/sim_crowd.h"
 #include "sim/sim_damage.h"
 
@@ -216,6 +218,17 @@ static void strike(void)
 
 /* ---- The run ---- */
 
+/* A node runs a long command, or a shard has told it that a lock's holder waits for a busy link. */
+static bool holds_commands(const struct replica *replica)
+{
+    bool holds = replica_is_paused(replica);
+    for (uint32_t i = 0; i < replica->calls->links_end; i++) {
+        const struct call_link *link = replica->calls->links[i];
+        holds |= link != NULL && link->node.is_delayed && !link->is_down;
+    }
+    return holds;
+}
+
 static void step(uint64_t ms)
 {
     lab_run_for(&sim->lab, ms);
@@ -223,7 +236,7 @@ static void step(uint64_t ms)
         struct sim_site *site = &run.world.sites[i];
         for (uint32_t n = 0; n < site->sim.lab.nodes_count; n++) {
             struct lab_node *node = &site->sim.lab.nodes[n];
-            if (node->replica != NULL && replica_is_paused(node->replica)) {
+            if (node->replica != NULL && holds_commands(node->replica)) {
                 node->working_ms = sim->lab.now_ms;
             }
             sim_world_observe(&run.world, node);
