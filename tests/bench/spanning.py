@@ -27,7 +27,6 @@ from shards import CALM, Line, probing, run_program
 RELEASE = "01113e35"
 ROUND_TRIP_MS = 20
 BACKLOGS = (100, 1_000_000)
-RENAMED_BYTES = 100_000_000
 FIELD_BYTES = 1000
 QUEUED_JOBS = 20_000
 QUEUE_SECONDS = 1.5
@@ -180,7 +179,7 @@ def backlog(options: argparse.Namespace, directory: str) -> list[Line]:
 
 def rename(options: argparse.Namespace, directory: str) -> list[Line]:
     """Meanwhile, a client of each shard's leader writes another key of that shard."""
-    part = RENAMED_BYTES // 100
+    whole, part = options.megabytes * 1_000_000, 1_000_000
     fills = {"string": lambda key, at: ("SETRANGE", key, at, random.randbytes(part)),
              "hash": lambda key, at: ("HSET", key, *(word for field in range(at, at + part, FIELD_BYTES)
                                                      for word in (field, random.randbytes(FIELD_BYTES))))}
@@ -188,7 +187,7 @@ def rename(options: argparse.Namespace, directory: str) -> list[Line]:
     for kind, fill in random.sample(list(fills.items()), len(fills)):
         with running(options.build, directory, 2) as cluster, cluster.leader().client() as client:
             source, target = cluster.key_in(0), cluster.key_in(1)
-            load(client, (fill(source, at) for at in range(0, RENAMED_BYTES, part)))
+            load(client, (fill(source, at) for at in range(0, whole, part)))
             times, waits = [], []
             for _ in range(3):
                 for nodes in cluster.shards:
@@ -199,9 +198,9 @@ def rename(options: argparse.Namespace, directory: str) -> list[Line]:
                 waits.append(max(write.took_ms for write in first + second))
                 source, target = target, source
             size = client.ask("STRLEN", source) if kind == "string" else client.ask("HLEN", source) * FIELD_BYTES
-            if size != RENAMED_BYTES or client.ask("EXISTS", target):
+            if size != whole or client.ask("EXISTS", target):
                 raise ServerError(f"the {kind} has not arrived whole")
-        lines.append((f"longest wait of other keys, RENAME of a {kind} of 100 MB",
+        lines.append((f"longest wait of other keys, RENAME of a {kind} of {options.megabytes} MB",
                       f"{statistics.median(waits):.0f} ms (worst {max(waits):.0f}, of {statistics.median(times):.1f} s)",
                       "50 ms"))
     return lines
@@ -276,6 +275,7 @@ def parse(arguments: Sequence[str] | None) -> argparse.Namespace:
     parser.add_argument("--only", default=",".join(PARTS), help="parts, with commas between")
     parser.add_argument("--old", help="the directory with the quorum to compare with")
     parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--megabytes", type=int, default=100, help="of the part 'rename'")
     parser.add_argument("--requests", type=int, default=150_000, help="of each run of the part 'evalsha'")
     return parser.parse_args(arguments)
 
