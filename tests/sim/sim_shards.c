@@ -218,13 +218,13 @@ static void strike(void)
 
 /* ---- The run ---- */
 
-/* A node runs a long command, or a shard has told it that a lock's holder waits for a busy link. */
+/* A node runs a long command, or one of its links is busy, or that of a lock's holder. */
 static bool holds_commands(const struct replica *replica)
 {
     bool holds = replica_is_paused(replica);
     for (uint32_t i = 0; i < replica->calls->links_end; i++) {
         const struct call_link *link = replica->calls->links[i];
-        holds |= link != NULL && link->node.is_delayed && !link->is_down;
+        holds |= link != NULL && (link->lag_ms > 0 || link->node.is_delayed) && !link->is_down;
     }
     return holds;
 }
