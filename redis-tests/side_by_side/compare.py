@@ -161,21 +161,22 @@ class Comparison:
 
     def _same(self, command, ours, theirs):
         a, b = resp.parse(ours), resp.parse(theirs)
-        several = relays.relayed(command)
-        if several is not None:
-            a, b = in_order(a), in_order(b)
-        elif command[0].upper() == b"EXEC":
-            several = self.queued
-        if several is not None:
-            return (a[0] == b[0] == b"*" and bool(a[1]) and bool(b[1]) and len(a[1]) == len(b[1]) and
-                    all(x == y or self._same_trees(each, x, y)
-                        for each, x, y in zip(several, a[1], b[1])))
+        if command[0].upper() == b"EXEC":
+            return self._same_each(self.queued, a, b)
         # Only these two ask.
         needs_before = command[0].upper() in PICKS | {b"OBJECT"} and self.before is not None
         return self._same_trees(command, a, b, resp.parse(self.before) if needs_before else None)
 
+    def _same_each(self, commands, a, b):
+        """As _same_trees(), of the replies of a transaction or a relay."""
+        return (a[0] == b[0] == b"*" and bool(a[1]) and bool(b[1]) and len(a[1]) == len(b[1]) and
+                all(x == y or self._same_trees(each, x, y)
+                    for each, x, y in zip(commands, a[1], b[1])))
+
     def _same_trees(self, command, a, b, before=None):
         """As same(), of replies already parsed and not equal."""
+        if (relayed := relays.relayed(command)) is not None:
+            return self._same_each(relayed, in_order(a), in_order(b))
         name = command[0].upper()
         if is_error(a) or is_error(b):
             # WITHSCORE may stand there, as from Redis 7.2 on: another word is not one too many.

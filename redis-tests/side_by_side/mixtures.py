@@ -19,7 +19,9 @@ WRITES = [
     "MSET K N K N", "{RPUSH|LPUSH} L N", "RPUSH L N N", "LPOP L", "ZADD Z N N", "XADD X N-1 f N",
     "{MOVE K|COPY K k0 DB} {0|1}", "RENAME K K", "INCR L", "PUBLISH channel N", "SPUBLISH shard N",
     f"EVAL {SCRIPT} 1 K", f"EVALSHA {hashlib.sha1(SCRIPT.encode()).hexdigest()} 1 K",
-    f"SCRIPT LOAD {SCRIPT}",
+    f"SCRIPT LOAD {SCRIPT}", "EVAL return(redis.call('INCR',ARGV[1])) {0|1 K} K",
+    "EVAL return(redis.call('RPUSH','l'..redis.call('INCR',KEYS[1])%2,ARGV[1])) 1 K {N|N|WIDE}",
+    "EVAL return(redis.call(unpack(ARGV))) 0 {RPOPLPUSH L L|RENAME L L|MOVE K 1|DBSIZE}",
 ]
 READS = [
     "GET K", "GET K", "MGET K K", "EXISTS K L", "LRANGE L 0 -1", "ZRANGE Z 0 -1 WITHSCORES", "DBSIZE",
@@ -127,6 +129,8 @@ class Mixer:
     def _word(self, word: str) -> str:
         if word == "LARGE":  # so that a pipeline does not fit into one batch
             return "x" * self.random.randrange(1500000)
+        if word == "WIDE":  # so that a shard does not lend the value whole
+            return "w" * 9000
         if word in ("N", "N-1", "nameN"):
             self.number += 1
             return word.replace("N", str(self.number))

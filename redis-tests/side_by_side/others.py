@@ -9,6 +9,8 @@ FIELD_TYPES = [b"u8", b"i8", b"u1", b"i1", b"u63", b"u64", b"i64", b"i65", b"u0"
                b"", b"u", b"i-1", b"U8"]
 # 0 would wait for ever.
 TIMEOUTS = [b"0.01", b"0.01", b"0.001", b"abc", b"-1", b"", b"1e400", b"nan", b"-0.5"]
+# It parses a number: Redis's SORT takes an errno left from earlier for its own.
+CLEAR_ERRNO = [b"ZADD", b"none", b"XX", b"0", b"a"]
 
 
 class Others:
@@ -143,9 +145,7 @@ class Others:
 
     def sort_of_copy(self, make, command):
         """The step of a SORT of a key that is made for it."""
-        # The ZADD parses a number: Redis's SORT takes an errno left from earlier for its own.
-        return [[b"DEL", command[1]], make, [b"ZADD", b"none", b"XX", b"0", b"a"],
-                command, [b"DEL", command[1]]]
+        return [[b"DEL", command[1]], make, CLEAR_ERRNO, command, [b"DEL", command[1]]]
 
     # Transactions.
 

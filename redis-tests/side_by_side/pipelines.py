@@ -20,7 +20,6 @@ from collections.abc import Callable
 
 import mixtures
 import resp
-import scattered
 from mixtures import Command
 from side_by_side import flatten, reference_server, show, show_reply, shrink
 
@@ -143,14 +142,13 @@ def parse_arguments() -> argparse.Namespace:
                         help="transfer leadership among these nodes during every pipeline")
     parser.add_argument("--kill", type=int, metavar="PID",
                         help="kill this process, the leader, during the first pipeline")
-    parser.add_argument("--shards", action="store_true",
-                        help="keep to what a sharded target supports (scattered.py)")
+    parser.add_argument("--shards", action="store_true", help="the target has several shards")
     return parser.parse_args()
 
 
 def compare(options: argparse.Namespace, pair: Pair) -> bool:
     generator = random.Random(options.seed)
-    mixer = (scattered.Mixer if options.shards else mixtures.Mixer)(generator)
+    mixer = mixtures.Mixer(generator)
     done = 0
     while done < options.count:
         groups = mixer.pipeline(generator.randrange(GROUPS_MAX // 4, GROUPS_MAX))

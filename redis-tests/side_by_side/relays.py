@@ -1,13 +1,26 @@
 """relays.py -- a script that is always the same: it runs the commands that it gets as arguments, and
-returns their replies, so that each can be compared as if it had been sent by itself."""
+returns their replies, so that each can be compared as if it had been sent by itself.
+
+An argument such as "->hash:1" is a pointer. The script replaces it with the word in that key."""
 
 import hashlib
 
 _BODY = b"""
+    local function follow(word)
+        local kind = word:match('^%->(%a+):')
+        local found = kind == 'string' and redis.call('GET', word) or
+            kind == 'hash' and redis.call('HGET', word, 'next') or
+            kind == 'list' and redis.call('LINDEX', word, 0)
+        return found and follow(found) or word
+    end
     local replies, at = {}, 1
     while at <= #arguments do
         local size = tonumber(arguments[at])
-        local reply = redis.pcall(unpack(arguments, at + 1, at + size))
+        local words = {unpack(arguments, at + 1, at + size)}
+        for i = 2, size do
+            words[i] = follow(words[i])
+        end
+        local reply = redis.pcall(unpack(words))
         if reply == nil then
             reply = false
         end

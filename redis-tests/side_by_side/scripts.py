@@ -5,7 +5,7 @@ random programs (programs.py), whose replies have to be equal byte for byte.
 """
 
 import programs
-from arguments import mixed_case
+from arguments import NAMED_KEYS, mixed_case
 from relays import LIBRARY, RELAY, RELAY_RESP3, digest
 
 # About one node, and so refused in a script that writes; redis-server answers.
@@ -27,18 +27,21 @@ class Scripts:
             if not is_of_a_node(command) and command[0].upper() not in self.left_out:
                 return command
 
-    def keys_to_declare(self, _commands: list[list[bytes]]) -> list[bytes]:
-        """The keys that a script with these commands must declare. One server needs none."""
-        return []
+    def keys_to_declare(self, commands: list[list[bytes]]) -> list[bytes]:
+        """None, some or all of the keys of a script's commands, or one that it may not use."""
+        keys = [word for command in commands for word in command[1:] if word in NAMED_KEYS]
+        return self.random.choice([[], keys[:1], keys[-2:], keys, [self.any_key()]])
 
     def row_relay(self) -> list:
+        return self.relay([self.scripted() for _ in range(self.random.randint(1, 6))])
+
+    def relay(self, commands: list[list[bytes]]) -> list[list[bytes]]:
+        """The step of a script that runs these commands."""
         random = self.random
-        commands, words = [], []
-        for _ in range(random.randint(1, 6)):
-            commands.append(command := self.scripted())
-            words += [b"%d" % len(command), mixed_case(random, command[0])] + command[1:]
         keys = self.keys_to_declare(commands)
-        words = [b"%d" % len(keys)] + keys + words
+        words = [b"%d" % len(keys)] + keys
+        for command in commands:
+            words += [b"%d" % len(command), mixed_case(random, command[0])] + command[1:]
         # Maps that become arrays for the client would come in any order.
         relay = random.choice([RELAY, RELAY_RESP3 if self.protocol == 3 else RELAY])
         way = random.random()

@@ -97,7 +97,7 @@ def look_around():
     commands = []
     for database in (b"0", b"1", b"2", b"15"):
         commands += [[b"SELECT", database], [b"KEYS", b"*"], [b"DBSIZE"]]
-        for key in arguments.KEYS + arguments.TYPED_KEYS + arguments.LEX_KEYS:
+        for key in arguments.NAMED_KEYS:
             commands += [[b"OBJECT", b"ENCODING", key], [b"PTTL", key], [b"PEXPIRETIME", key]]
             # One of these fits; the others compare errors.
             commands += [[b"GET", key], [b"LRANGE", key, b"0", b"-1"], [b"HGETALL", key],
@@ -181,7 +181,7 @@ def parse_arguments():
     parser.add_argument("--count", type=int, default=20000, help="commands, at least")
     parser.add_argument("--protocol", type=int, choices=(2, 3), default=2)
     parser.add_argument("--shards", action="store_true",
-                        help="keep to what a sharded target supports (scattered.py)")
+                        help="add the steps for a sharded target (scattered.py)")
     return parser.parse_args()
 
 
@@ -196,8 +196,8 @@ def main():
             print("\n".join(wrong))
             return 1
         choices = (random.Random(options.seed), theirs - ours, options.protocol)
-        generator = (scattered.Generator(reference, *choices) if options.shards
-                     else generate.Generator(*choices))
+        generator = (scattered if options.shards else generate).Generator(*choices)
+        counters = scattered.read_counters(options.target_port)
         tail = look_around()
         done = 0
         while done < options.count:
@@ -208,6 +208,8 @@ def main():
                 report(pair, steps, tail, difference)
                 return 1
             done += len(commands)
+        if options.shards and not scattered.has_used_all_paths(options.target_port, counters):
+            return 1
         print("%d commands, 0 differences" % done)
         return 0
 
