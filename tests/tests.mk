@@ -232,7 +232,7 @@ test-shard-definitions: $(BUILD)/quorum  ## check that shards share users, funct
 test-whole-cluster: $(BUILD)/quorum      ## test the plain port, INFO keyspace and the change feed of shards
 	pytest-3 --build=$(BUILD) tests/clients/test_whole_cluster.py
 .PHONY: test-clients test-shard-events
-test-clients: $(BUILD)/quorum $(BUILD)/quorumctl    ## test what clients see, on one shard and on three: TEST=name
+test-clients: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test what clients see, on one shard and on three: TEST=name
 	pytest-3 --build=$(BUILD) tests/clients -k "$(TEST)"
 test-shard-events: $(BUILD)/quorum       ## check blocking commands, notifications and tracking across shards
 	pytest-3 --build=$(BUILD) tests/clients/test_events.py
