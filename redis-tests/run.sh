@@ -192,12 +192,9 @@ counted 180 "$python" redis-tests/side_by_side/events.py --target-port "$followe
     "${sharded[@]}"
 check 'the nodes answer as Redis 7.4 again' set_redis_version 7.4.0 "${ports[@]}"
 timeout 10 redis-cli -p "$leader" FLUSHALL >"$directory/flushall"
-# Its scripts use undeclared keys.
-if [ ${#sharded[@]} -eq 0 ]; then
-    echo '== The debugger of scripts, word for word with redis-server'
-    counted 180 "$python" redis-tests/side_by_side/debugger.py --target-port "$leader"
-    counted 180 "$python" redis-tests/side_by_side/debugger.py --target-port "$follower"
-fi
+echo '== The debugger of scripts, word for word with redis-server'
+counted 180 "$python" redis-tests/side_by_side/debugger.py --target-port "$leader" "${sharded[@]}"
+counted 180 "$python" redis-tests/side_by_side/debugger.py --target-port "$follower" "${sharded[@]}"
 others=()
 for port in "${ports[@]}"; do [ "$port" = "$follower" ] || others+=("$port"); done
 timeout 10 redis-cli -p "$leader" FLUSHALL >"$directory/flushall"

@@ -41,6 +41,8 @@ local s = ('x'):rep(300)
 redis.call('lpush', 'z', 1)
 """
 STEPS = ["s"] * 20
+# Of the keys of other shards, the debugger has only the declared ones.
+ALL_KEYS = [b"k", b"l", b"x", b"z", b"none"]
 # What is said to a script, one command of the debugger a line.
 SESSIONS = [
     (LINES, STEPS),
@@ -60,11 +62,11 @@ SESSIONS = [
 ]
 
 
-def hold(port, script, said):
+def hold(port, script, said, keys):
     """What a server says in a session, up to the end of the connection."""
     connection = resp.Connection(port, 2)
     heard = connection.ask([[b"SCRIPT", b"DEBUG", b"YES"]])
-    heard += connection.ask([[b"EVAL", script.encode("latin-1"), b"1", b"k", b"v"]])
+    heard += connection.ask([[b"EVAL", script.encode("latin-1"), b"%d" % len(keys), *keys, b"v"]])
     for line in said:
         if b"+<endsession>" in heard[-1]:
             break
@@ -95,12 +97,14 @@ def main():
     """Holds all sessions on both and says which went another way."""
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--target-port", type=int, required=True, help="of a server without keys")
+    parser.add_argument("--shards", action="store_true", help="declare all keys")
     options = parser.parse_args()
+    keys = ALL_KEYS if options.shards else ALL_KEYS[:1]
     failed = 0
     with reference_server() as reference:
         for script, said in SESSIONS:
-            theirs = hold(reference, script, said)
-            difference = first_difference(theirs, hold(options.target_port, script, said))
+            theirs = hold(reference, script, said, keys)
+            difference = first_difference(theirs, hold(options.target_port, script, said, keys))
             if difference or theirs[-1] != b":0\r\n":
                 failed += 1
                 print("  FAILED: %r, %s" % (script[:60], " ".join(said[:10])))

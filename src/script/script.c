@@ -160,6 +160,11 @@ void script_engine_set_level(struct script_engine *engine, uint32_t level)
     engine->is_level_new = true; /* a script that is at rest keeps the level that it began with */
 }
 
+bool script_engine_has_debugger(const struct script_engine *engine)
+{
+    return engine->redis.debugger != NULL;
+}
+
 void script_engine_set_debugger(struct script_engine *engine, struct debugger *debugger)
 {
     engine->redis.debugger = debugger;

@@ -64,6 +64,7 @@ bool script_engine_spend(struct script_engine *engine, uint64_t steps);
 
 /* The next scripts run in a debugger (debugger.h); NULL: no longer. */
 void script_engine_set_debugger(struct script_engine *engine, struct debugger *debugger);
+bool script_engine_has_debugger(const struct script_engine *engine);
 
 /* From now on, or no longer, scripts are over at once, also the one that is at rest: nobody needs
  * what they do. */

@@ -107,6 +107,19 @@ def test_the_debugger_has_copies_of_the_keys_of_all_shards(cluster):
     assert [admin.ask("STRLEN", key) for key in (own, large, absent)] == [3, 2**21, 0]
 
 
+@pytest.mark.one_topology(3, "one shard has all keys")
+@pytest.mark.parametrize("owner", [0, 1])
+@pytest.mark.parametrize("call", ["'get', ARGV[1]", "'dbsize'"], ids=["key", "all-keys"])
+def test_the_debugger_says_which_keys_it_lacks_and_goes_on(cluster, owner, call):
+    author = cluster.client()
+    author.ask("SCRIPT", "DEBUG", "YES")
+    author.ask("EVAL", f"return {{redis.pcall({call}).err, redis.call('incr', KEYS[1])}}",
+               1, cluster.key_in(owner, "declared"), cluster.key_in(2, "undeclared"))
+    author.ask("continue")
+    error, count = author.read()
+    assert b"Declare each key" in error and count == 1
+
+
 def test_a_script_and_its_calls_have_their_own_durations(cluster):
     """Compares the node's durations with each other, so that the machine's speed does not matter."""
     client = cluster.client()

@@ -145,7 +145,6 @@ static bool restore_keys(struct command_context *eval, struct slice fetched)
         buf_append(out, fetched.bytes + skipped, fetched.size - skipped);
         return false;
     }
-    eval->is_forwarded = true;
     keyspace_hide_slots(eval->keyspace, &(struct slot_set){{0}});
     keyspace_set_guard(eval->keyspace, is_declared_or_served, eval);
     (void)reply_take(&fetched);
@@ -192,6 +191,7 @@ static void run(void *context, const struct dialogue *client)
     eval->prng = &session->executor->prng;
     eval->reply = &reply;
     eval->meter = &meter;
+    eval->is_forwarded = forward_is_on(session);
     /* As if by the next entry, for a snapshot may have begun behind the last one. */
     keyspace_set_applied_index(eval->keyspace, replica_applied_index(replica) + 1);
     script_engine_set_rest(eval->scripts, NULL, NULL); /* nobody else has to have a turn */

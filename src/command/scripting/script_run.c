@@ -60,6 +60,9 @@ struct running {
 #define KEY_IS_HELD                                                                                \
     "TRYAGAIN A transaction across shards holds a key that the script needs. The script has "      \
     "changed nothing: try again"
+#define NOT_IN_DEBUGGER                                                                            \
+    "ERR Of the keys of other shards, the debugger has only those that the script declares. "      \
+    "Declare each key that the script uses, or debug it on a cluster with one shard"
 /* A script can store an error, so entries below LEVEL_NO_LOCAL_FACTS keep their text. */
 #define FORMER_FACT_AND_WRITE                                                                      \
     "ERR This command tells of one node alone, and all nodes run a script that may write: use "    \
@@ -291,6 +294,15 @@ static const char *find_foreign_key(const struct command_context *inner, bool is
                         : "ERR Script attempted to access a non local key in a cluster node";
 }
 
+/* The debugger's copy of the process cannot fetch keys. Its session goes on after the error. */
+static const char *find_missing_key(const struct command_context *inner)
+{
+    if (script_engine_has_debugger(inner->scripts) && inner->is_forwarded) {
+        return find_obstacle(inner) == NULL ? NULL : NOT_IN_DEBUGGER;
+    }
+    return can_undo(inner) ? NULL : find_foreign_key(inner, inner->is_forwarded);
+}
+
 /* A command of a later feature level is unknown, as it is to nodes of an earlier version. */
 static const struct command *find_command(const struct running *running,
                                           const struct slice *arguments, uint32_t arguments_count)
@@ -340,9 +352,7 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     }
     const char *refusal = find_refusal(running, inner.command, arguments, arguments_count);
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
-    if (refusal == NULL && !can_undo(&inner)) {
-        refusal = find_foreign_key(&inner, inner.is_forwarded);
-    }
+    refusal = refusal == NULL ? find_missing_key(&inner) : refusal;
     if (refusal != NULL) {
         refuse(running, &inner, refusal);
         return false;
