@@ -93,12 +93,10 @@ def test_a_transaction_runs_the_code_that_it_has_changed(cluster, shards, shard)
     assert transact(client, put, ("FUNCTION", "LOAD", "REPLACE", setter(2)), put, ("FUNCTION", "LOAD", setter(3)), put,
                     ("FUNCTION", "FLUSH"), put, ("FUNCTION", "LIST"), ("FUNCTION", "RESTORE", dump), put, put
                     ) == [b"1", b"set", b"1", "ERR", b"2", b"OK", "ERR", [], b"OK", b"2", b"1"]
-    # Code that stays the same does not need copies of the keys, so it is free of their limits.
     assert transact(client, ("FUNCTION", "LOAD", "REPLACE", setter(1)), put, ("KEYS", key)) == [b"set", b"1", [key.encode()]]
-    replies = client.pipeline([("MULTI",), ("FUNCTION", "LOAD", "REPLACE", setter(1) + " "), put,
-                               ("EVAL", "return redis.call('exists', ARGV[1])", 1, key, f"{{{key}}}x"), ("EXEC",)])
-    assert shards == 1 or "Send that change before MULTI" in str(replies[-1])
-    assert (client("FUNCTION", "DUMP") == dump) == (shards > 1)
+    undeclared = ("EVAL", "return redis.call('exists', ARGV[1])", 1, key, f"{{{key}}}x")
+    assert transact(client, ("FUNCTION", "LOAD", "REPLACE", setter(1) + " "), put, undeclared) == [b"set", b"1", 0]
+    assert client("FUNCTION", "DUMP") != dump
     digest = client("SCRIPT", "LOAD", script)
     add = ("EVALSHA", digest, 1, key)
     assert transact(client, ("FUNCTION", "DELETE", "set"), put, add, ("SCRIPT", "FLUSH"), add, ("SCRIPT", "EXISTS", digest),
