@@ -305,7 +305,7 @@ beside "cluster clients" redis-tests/shards/clients.py "$root/release"
 beside users "${pytest[@]}" tests/users
 beside "live import" "${pytest[@]}" tests/import_live
 beside "copied disks" "${pytest[@]}" tests/shards/test_copies.py
-beside clients "${pytest[@]}" tests/clients
+make_beside clients release "$root/release/wall_clock_preload.so" test-clients
 beside "import into shards" "${pytest[@]}" tests/shards/test_shard_import.py
 beside "tls clients" tests/tls/run.sh "$root/release"
 beside "tls hardened" tests/tls/hardened.sh "$root/release"
