@@ -29,6 +29,7 @@ TYPES = [
     (arguments.STREAM_KEYS, b"'XADD', k, i .. '-1', 'f', e"),
     (arguments.HLL_KEYS, b"'PFADD', k, unpack(numbers(i))"),
 ]
+TYPE_WEIGHTS = [2, 1, 2, 6, 2, 2, 1, 1, 3, 1]  # lists have the most paths
 FILL = b"""local k = KEYS[1] or ARGV[3]
 local function numbers(i) local all = {} for j = 1, 50 do all[j] = i * 50 + j end return all end
 redis.call('DEL', k)
@@ -61,7 +62,7 @@ def has_used_all_paths(port: int, before: dict[str, int]) -> bool:
 class Generator(generate.Generator):
     """Steps from one seed."""
 
-    WEIGHTS = {**generate.Generator.WEIGHTS, "fill": 4, "one_type": 8, "pointers": 4,
+    WEIGHTS = {**generate.Generator.WEIGHTS, "fill": 4, "one_type": 12, "pointers": 4,
                "scripts_in_multi": 3, "sort_by": 2}
 
     def single(self) -> Command:
@@ -83,13 +84,13 @@ class Generator(generate.Generator):
 
     def command_on(self, keys: list[bytes]) -> Command:
         """A command for a script that uses one of the keys."""
-        if self.random.random() < 0.15:
+        if self.random.random() < 0.1:
             source, target = self.random.choices(keys, k=2)
             return self.random.choice([[b"RENAME", source, target], [b"DUMP", source],
                                        [b"COPY", source, target, b"REPLACE"]])
         while True:
             command = self.scripted()
-            if any(word in keys for word in command[1:3]) or self.random.random() < 0.01:
+            if any(word in keys for word in command[1:3]):
                 return command
 
     def row_fill(self) -> list[Command]:
@@ -97,9 +98,14 @@ class Generator(generate.Generator):
 
     def row_one_type(self) -> list[Command]:
         """Commands that depend on each other, because they share a few large values."""
-        keys, call = self.random.choice(TYPES)
-        fills = [self.fill(keys, call) for _ in range(self.random.randrange(3))]
-        commands = [self.command_on(keys) for _ in range(self.random.randint(2, 10))]
+        keys, call = self.random.choices(TYPES, TYPE_WEIGHTS)[0]
+        few = self.random.sample(keys, 2)
+        fills = [self.fill([key], call) for key in few if self.random.random() < 0.8]
+        drawn = [self.command_on(keys) for _ in range(self.random.randint(3, 14))]
+        # Keys of all shards keep a script from running on one of them.
+        commands = [[b"EXISTS", b"a", b"b", b"c"]] + [
+            [self.random.choice(few) if word in keys and at < 3 else word
+             for at, word in enumerate(command)] for command in drawn]
         if self.random.random() < 0.25:
             return [*fills, [b"MULTI"], *commands, [b"EXEC"]]
         return fills + self.relay(commands)
