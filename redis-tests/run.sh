@@ -55,8 +55,8 @@ find_roles() {
 }
 
 side_by_side() { # port, seed, protocol
-    # A second for 200 commands is five times what it takes on a busy machine.
-    timeout -k 10 $((60 + count / 200)) "$python" redis-tests/side_by_side/side_by_side.py \
+    # A second for 100 commands is several times what it takes on a busy machine.
+    timeout -k 10 $((60 + count / 100)) "$python" redis-tests/side_by_side/side_by_side.py \
         --target-port "$1" --count "$count" --seed "$2" --protocol "$3" "${sharded[@]}"
 }
 

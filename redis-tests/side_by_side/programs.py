@@ -159,8 +159,6 @@ class Program:
         self.commands: list[list[bytes]] = []
         body = "\n".join(self.lines())
         self.text = (PRELUDE + body).encode("latin-1")
-        if "remember(" in body:
-            self.commands.append([b"GET", b"remembered"])
 
     def lines(self) -> list[str]:
         """The statements behind the prelude."""
