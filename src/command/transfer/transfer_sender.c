@@ -47,6 +47,18 @@ struct followed {
     uint8_t key[];
 };
 
+/* What an undo has to take back (kv/keyspace/keyspace_journal.h). */
+struct saved_position {
+    struct followed *followed; /* NULL: it is no longer followed */
+    uint64_t position;
+};
+
+struct section {
+    size_t queued_bytes;
+    uint64_t queued_work;
+    uint32_t positions_count;
+};
+
 struct transfer_sender {
     struct keyspace *keyspace;
     struct slot_set slots;
@@ -73,6 +85,13 @@ struct transfer_sender {
     /* From the first element of a change until its mutation. */
     bool is_changing;
     struct followed *changing; /* NULL: the key is not followed */
+
+    struct section *sections;
+    uint32_t sections_count;
+    uint32_t sections_capacity;
+    struct saved_position *positions;
+    uint32_t positions_count;
+    uint32_t positions_capacity;
 
     uint64_t copied_at; /* the value of queue.taken at which all was sent once; UINT64_MAX before */
     bool is_finishing;
@@ -168,12 +187,52 @@ static void start_again(struct transfer_sender *sender, struct followed *followe
     mark_dirty(sender, value->database, value->key);
     (void)hash_table_remove(hash_table_of(sender->followed[value->database]), value->key, false);
     sender->followed_count--;
+    for (uint32_t i = 0; i < sender->positions_count; i++) {
+        struct saved_position *saved = &sender->positions[i];
+        saved->followed = saved->followed == followed ? NULL : saved->followed;
+    }
     set_unsent(sender, followed, 0);
     leave_state(sender, followed);
     free_followed(followed);
 }
 
 /* ---- Changes ---- */
+
+/* A busy large key may have many changes undone, and must not begin again for each of them. */
+static void on_section(void *context, enum journal_event event)
+{
+    struct transfer_sender *sender = context;
+    struct record_queue *queue = &sender->queue;
+    if (event == JOURNAL_BEGUN) {
+        sender->sections = mem_grow(sender->sections, sender->sections_count,
+                                    &sender->sections_capacity, sizeof(*sender->sections));
+        sender->sections[sender->sections_count++] =
+            (struct section){buf_size(&queue->records), queue->work, sender->positions_count};
+        return;
+    }
+    const struct section *section = &sender->sections[--sender->sections_count];
+    if (event == JOURNAL_UNDONE) {
+        buf_truncate(&queue->records, section->queued_bytes);
+        queue->work = section->queued_work;
+        while (sender->positions_count > section->positions_count) {
+            const struct saved_position *saved = &sender->positions[--sender->positions_count];
+            if (saved->followed != NULL) {
+                saved->followed->value.position = saved->position;
+            }
+        }
+    }
+    sender->positions_count = sender->sections_count == 0 ? 0 : sender->positions_count;
+}
+
+static void save_position(struct transfer_sender *sender, struct followed *followed)
+{
+    if (followed != NULL && sender->sections_count > 0) {
+        sender->positions = mem_grow(sender->positions, sender->positions_count,
+                                     &sender->positions_capacity, sizeof(*sender->positions));
+        sender->positions[sender->positions_count++] =
+            (struct saved_position){followed, followed->value.position};
+    }
+}
 
 static void on_element(void *context, const struct element_change *change)
 {
@@ -182,6 +241,7 @@ static void on_element(void *context, const struct element_change *change)
         sender->is_changing = true;
         sender->changing =
             sender->is_spoiled ? NULL : find_followed(sender, change->database, change->key);
+        save_position(sender, sender->changing);
     }
     struct followed *followed = sender->changing;
     if (followed == NULL) {
@@ -241,10 +301,10 @@ static void on_mutation(void *context, const struct mutation *mutation)
         return;
     }
     struct followed *followed = find_followed(sender, database, mutation->key);
-    if (followed != NULL) {
-        follow_mutation(sender, followed, mutation);
-    } else {
+    if (followed == NULL) {
         mark_dirty(sender, database, mutation->key);
+    } else if (!mutation->is_undo) {
+        follow_mutation(sender, followed, mutation);
     }
 }
 
@@ -449,7 +509,7 @@ struct transfer_sender *transfer_sender_create(struct keyspace *keyspace,
     struct transfer_sender *sender = mem_alloc_zeroed(1, sizeof(*sender));
     sender->keyspace = keyspace;
     sender->slots = *slots;
-    sender->recorder = (struct recorder){sender, on_element, on_mutation};
+    sender->recorder = (struct recorder){sender, on_element, on_mutation, on_section};
     sender->queue.step_bytes = LARGE_BYTES;
     sender->large_bytes = LARGE_BYTES;
     sender->copied_at = UINT64_MAX;
@@ -496,5 +556,7 @@ void transfer_sender_destroy(struct transfer_sender *sender)
         container_free(sender->followed[i]);
     }
     record_queue_deinit(&sender->queue);
+    mem_free(sender->sections);
+    mem_free(sender->positions);
     mem_free(sender);
 }

@@ -22,6 +22,9 @@ void keyspace_journal_observe(struct keyspace *keyspace, journal_observer *obser
 static void tell(const struct keyspace *keyspace, const struct journal_section *section,
                  enum journal_event event)
 {
+    if (keyspace->recorder != NULL && keyspace->recorder->on_section != NULL) {
+        keyspace->recorder->on_section(keyspace->recorder->context, event);
+    }
     if (section->is_observed && keyspace->observer != NULL) {
         keyspace->observer(keyspace->observer_context, event);
     }

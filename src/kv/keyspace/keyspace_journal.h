@@ -12,8 +12,9 @@
  * of hits and misses, and keyspace_steps, because that work was done.
  *
  * The listener and the recorder hear every change when it is made. The listener hears nothing of an
- * undo. The recorder gets a MUTATION_DELETE with is_undo for each key that is restored: whatever it
- * knew of that key is void. It hears nothing when a flush or a swap is undone.
+ * undo. The recorder gets a MUTATION_DELETE with is_undo for each key that is restored. Unless it
+ * rewinds by itself, whatever it has heard of that key is void. It hears nothing when a flush or a
+ * swap is undone.
  *
  * A change costs about as much again as what it overwrites. For each key, a section holds at most a
  * few times the data of its value, however often that changes (keyspace_journal_internal.h).

@@ -11,15 +11,18 @@
 #define QUORUM_KV_KEYSPACE_RECORDER_H
 
 #include "kv/container.h"
+#include "kv/keyspace/keyspace_journal.h"
 #include "kv/state_hash.h"
 
 struct keyspace;
 
 struct recorder {
-    void *context; /* first argument of both */
+    void *context; /* first argument of each */
     container_listener *on_element;
     /* About to be done, but for MUTATION_ELEMENTS: those have been. */
     void (*on_mutation)(void *context, const struct mutation *mutation);
+    /* Hears of the sections of the undo journal, after any mutations with is_undo. May be NULL. */
+    journal_observer *on_section;
 };
 
 /* Borrowed until the next call; NULL: nobody hears. */

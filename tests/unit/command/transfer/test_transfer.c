@@ -3,6 +3,7 @@
 
 #include "command/admin/retry_store.h"
 #include "kv/keyspace/keyspace_change.h"
+#include "kv/keyspace/keyspace_journal.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/stream/stream_group.h"
 #include "kv/types/hash_table.h"
@@ -208,5 +209,33 @@ UNIT_TEST(transfer, merges_stored_replies_by_number)
         CU_ASSERT(state == RETRY_IS_DONE ? answer.index == number && number > 150
                                          : state == RETRY_IS_BEHIND && number < 250);
     }
+    transfer_lab_close(&lab);
+}
+
+/* A busy large key gets many trials, and its move would never end if each began it again. */
+UNIT_TEST(transfer, an_undone_change_of_a_large_value_sends_nothing)
+{
+    static const char *const changes[][2] = {{"HSET", "new 1"}, {"HDEL", "f1"}, {"HSET", "f2 x"}};
+    struct transfer_lab lab;
+    char key[16] = "k0";
+    transfer_lab_open(&lab, 1);
+    for (uint32_t i = 1; !slot_set_has(&lab.slots, hash_slot(slice_of_string(key))); i++) {
+        (void)snprintf(key, sizeof(key), "k%u", i);
+    }
+    for (uint32_t i = 0; i < 1000; i++) {
+        transfer_lab_run(&lab, "HSET %s f%u v", key, i);
+    }
+    transfer_lab_start(&lab, 1024);
+    transfer_lab_level(&lab);
+    for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
+        struct journal_mark mark;
+        keyspace_journal_begin(lab.source, &mark);
+        transfer_lab_run(&lab, "%s %s %s", changes[i][0], key, changes[i][1]);
+        keyspace_journal_undo(lab.source, &mark);
+        CU_ASSERT_EQUAL(transfer_sender_progress(lab.sender).backlog_bytes, 0);
+    }
+    transfer_lab_run(&lab, "HDEL %s f5", key);
+    transfer_lab_level(&lab);
+    CU_ASSERT_EQUAL(transfer_lab_differences(&lab), 0);
     transfer_lab_close(&lab);
 }
