@@ -1,9 +1,9 @@
 /* keyspace_journal.c -- sections of the undo journal: see keyspace_journal.h, and
- * journal_internal.h for the design. */
+ * keyspace_journal_internal.h for the design. */
 #include "kv/keyspace/keyspace_journal.h"
 
 #include "base/mem.h"
-#include "kv/keyspace/journal_internal.h"
+#include "kv/keyspace/keyspace_journal_internal.h"
 
 /* Of the table of saved keys, between sections. */
 enum { KEPT_BUCKETS_MAX = 1024 };
@@ -22,6 +22,9 @@ void keyspace_journal_observe(struct keyspace *keyspace, journal_observer *obser
 static void tell(const struct keyspace *keyspace, const struct journal_section *section,
                  enum journal_event event)
 {
+    if (keyspace->recorder != NULL && keyspace->recorder->on_section != NULL) {
+        keyspace->recorder->on_section(keyspace->recorder->context, event);
+    }
     if (section->is_observed && keyspace->observer != NULL) {
         keyspace->observer(keyspace->observer_context, event);
     }
