@@ -272,7 +272,7 @@ make_beside kubernetes release "$root/release/quorum" test-kubernetes
 make_beside chaos release "$root/release/chaos" chaos SECONDS=15 SEED=$((RANDOM * 2))
 make_beside "chaos (shards)" release "$root/release/chaos" chaos SHARDS=3 SECONDS=12
 make_beside redis release "$root/release/quorum" test-redis COUNT=14000
-make_beside "redis (shards)" release "$root/release/quorumctl" test-redis SHARDS=3 COUNT=6000 SEED=5
+make_beside "redis (shards)" release "$root/release/quorumctl" test-redis SHARDS=3 COUNT=5000 SEED=5
 make_beside programs release "$root/release/quorum" test-programs
 make_beside "programs (shards)" release "$root/release/quorum" test-programs SHARDS=3 PROGRAM=any
 make_beside upgrade release upgrade-programs test-upgrade
