@@ -32,6 +32,7 @@ struct script_engine {
     struct arena_image *world; /* without any script; NULL: there was none yet */
     struct prepared_scripts prepared;
     uint64_t expected_steps; /* falls with each script that takes less */
+    bool lacked_memory;      /* the last script has failed for that reason */
     bool repeats_error;      /* the last script did: script_repeats_error */
 };
 

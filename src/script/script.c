@@ -404,7 +404,9 @@ static int run_protected(lua_State *lua)
     lua_math_set_generator(lua, run->call->chance);
     lua_pushvalue(lua, RUNNER_EXPLAINER);
     int arguments = push_script(lua, run->call);
-    bool has_failed = lua_pcall(lua, arguments, 1, 2) != 0;
+    const int status = lua_pcall(lua, arguments, 1, 2);
+    const bool has_failed = status != 0;
+    run->engine->lacked_memory = status == LUA_ERRMEM;
     run->engine->repeats_error = is_error_of_call(lua);
     if (has_failed) {
         reply_failure(lua, run);
@@ -504,7 +506,7 @@ bool script_run(struct script_engine *engine, const struct script_call *call,
                       .reply_begin = buf_size(reply->out),
                       .was_cut = reply->is_cut};
     engine_begin(engine);
-    engine->repeats_error = false;
+    engine->repeats_error = engine->lacked_memory = false;
     script_engine_forget_last(engine);
     bool is_over = true;
     if (engine_prepare(engine, &source, digest, reply)) {
@@ -528,6 +530,11 @@ bool script_run(struct script_engine *engine, const struct script_call *call,
 bool script_was_killed(const struct script_engine *engine)
 {
     return engine->killed_at[0] != '\0';
+}
+
+bool script_lacked_memory(const struct script_engine *engine)
+{
+    return engine->lacked_memory;
 }
 
 bool script_repeats_error(const struct script_engine *engine)

@@ -106,6 +106,9 @@ MUST_CHECK bool script_run(struct script_engine *engine, const struct script_cal
 /* Whether somebody killed the last script. */
 bool script_was_killed(const struct script_engine *engine);
 
+/* Whether the last script has failed because Lua had no memory left. */
+bool script_lacked_memory(const struct script_engine *engine);
+
 /* Whether the last script's reply is an error that a command which it called was answered with. */
 bool script_repeats_error(const struct script_engine *engine);
 

@@ -170,3 +170,19 @@ def test_snapshots_before_and_after_an_undo_restore_the_same_data(new_cluster):
     client.ask("SAVE")
     node.restart()
     assert eventually("it answers", lambda: dump(node.client())) == before
+
+
+@pytest.mark.parametrize("ending, error", [
+    ("redis.call('info')", "cannot both write and call"),
+    ("local texts = {} for i = 1, 9 do texts[i] = string.rep(i, 1e8) end", "not enough memory"),
+], ids=["fact", "memory"])
+def test_another_refusal_of_quorum_undoes_a_script_too(node, ending, error):
+    client = connect(node, ("DEL", key("new")), ("CONFIG", "SET", "command-max-steps", 500000000))
+    try:
+        assert error in run(client, [("SET", key("new"), 1)], ending)
+        assert client.ask("EXISTS", key("new")) == 0
+        caught = f"pcall(function() {ending} end) redis.call('hget', '{key('new')}', 'f')"
+        assert "WRONGTYPE" in run(client, [("SET", key("new"), 1)], caught)
+        assert client.ask("EXISTS", key("new")) == 1
+    finally:
+        client.ask("CONFIG", "SET", "command-max-steps", 2000000)

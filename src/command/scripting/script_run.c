@@ -12,6 +12,7 @@
 #include "command/meter.h"
 #include "command/scripting/script_clock.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "wire/reply_reader.h"
 
 /* Scripts with one of these run though there is no memory for writes. */
 #define NEEDS_NO_MEMORY (SCRIPT_FLAG_ALLOW_OOM | SCRIPT_FLAG_NO_WRITES)
@@ -42,6 +43,7 @@ struct running {
     struct meter meter;   /* of its commands, if the context has one */
     const char *stop;     /* its reply, if it has needed a key that is not served here */
     uint64_t stop_steps;  /* its steps until then */
+    bool was_refused;     /* the last error of its calls is one that Redis would not give */
     bool is_journaled;    /* from its first write on */
     struct undo_section undo;
 };
@@ -354,6 +356,7 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
     refusal = refusal == NULL ? find_missing_key(&inner) : refusal;
     if (refusal != NULL) {
+        running->was_refused = strcmp(refusal, FACT_AND_WRITE) == 0;
         refuse(running, &inner, refusal);
         return false;
     }
@@ -367,6 +370,10 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     bool has_run = run(running, &inner);
     inner.database = running->database;
     note(&inner, has_run ? COMMAND_ENDED : COMMAND_REFUSED);
+    if (reply_is_error(buf_slice(reply->out), "")) {
+        running->was_refused = running->meter.has_refused;
+        running->meter.has_refused = false;
+    }
     if (inner.has_escaped) { /* SORT */
         stop(running, KEY_IS_HELD);
     } else if (reply->is_cut) {
@@ -453,7 +460,8 @@ static void end_journal(struct running *running, bool has_ended, size_t reply_st
     struct slice reply = buf_slice(context->reply->out);
     bool has_failed = reply.size > reply_start && reply.bytes[reply_start] == '-';
     context->was_undone = can_undo(context) && script_engine_has_written(context->scripts) &&
-                          (!has_ended || (running->meter.has_refused && has_failed));
+                          (!has_ended || (running->was_refused && has_failed) ||
+                           script_lacked_memory(context->scripts));
     if (running->is_journaled && context->was_undone) {
         command_undo_revert(&running->undo);
     } else if (running->is_journaled) {

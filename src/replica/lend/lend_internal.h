@@ -117,6 +117,8 @@ struct lend_scratch {
     uint64_t guess_steps_end;
     uint64_t guessed_replies;
     bool is_stopped;
+    const struct command *last_read; /* in a script, before any guess; NULL: there was none */
+    struct buf last_reply;
 
     /* The command that runs in the scratch; NULL: what happens there is no command's doing. */
     const struct command *running;

@@ -253,6 +253,7 @@ void lend_begin_pass(struct lend_scratch *scratch)
     scratch->events_done = scratch->certain_bytes = 0;
     scratch->written_bytes = scratch->whole_bytes = scratch->wanted_count = 0;
     scratch->commands = scratch->script_steps = scratch->guessed_replies = 0;
+    scratch->last_read = NULL;
     scratch->parts = scratch->changed.count = 0;
     buf_clear(&scratch->wanted);
     replica_meter_read(scratch->replica, &scratch->node_meter);

@@ -11,6 +11,8 @@
 #include "replica/lend/lend_internal.h"
 #include "wire/reply_reader.h"
 
+enum { LIKE_LAST_PASS = 4, LAST_REPLY_BYTES_MAX = 1024 };
+
 #define NOT_ACROSS_SHARDS                                                                          \
     "ERR This command cannot be part of a transaction that combines keys of several shards. "      \
     "Nothing was changed: send it separately"
@@ -117,11 +119,16 @@ static void note_guessed(struct lend_scratch *scratch, const struct routed *rout
     }
 }
 
+/* A key that is not lent counts as absent. That ends a loop over numbered keys at once, so later
+ * passes take turns with another guess: that the key is like the last one. */
 static void run_as_guess(struct lend_scratch *scratch, const struct routed *routed)
 {
     note_guessed(scratch, routed);
     if (routed->needed.count > 0) {
         lend_guess(scratch, routed);
+    } else if (scratch->last_read == routed->run->command && scratch->passes >= LIKE_LAST_PASS &&
+               scratch->passes % 2 == 0) {
+        buf_append_slice(routed->run->reply->out, buf_slice(&scratch->last_reply));
     } else {
         (void)lend_run_locally(scratch, routed);
     }
@@ -472,5 +479,13 @@ static void route(struct lend_scratch *scratch, struct command_context *run, boo
 
 void lend_route(struct lend_scratch *scratch, struct command_context *run)
 {
+    const size_t start = buf_size(run->reply->out);
     route(scratch, run, false);
+    const struct slice out = buf_slice(run->reply->out);
+    if (run->is_in_script && run->command->class == COMMAND_CLASS_READ && !scratch->is_guessing &&
+        out.size - start <= LAST_REPLY_BYTES_MAX) {
+        scratch->last_read = run->command;
+        buf_clear(&scratch->last_reply);
+        buf_append(&scratch->last_reply, out.bytes + start, out.size - start);
+    }
 }

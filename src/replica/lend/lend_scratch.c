@@ -95,6 +95,7 @@ void lend_end(struct lend_scratch *scratch)
     }
     mem_free(scratch->changed.keys);
     buf_deinit(&scratch->wanted);
+    buf_deinit(&scratch->last_reply);
     command_events_deinit(&scratch->events);
     mem_free(scratch);
 }

@@ -79,9 +79,9 @@ UNIT_TEST(script_facts, never_reach_a_write)
         CU_ASSERT(unit_begins(budget_lab_eval(&clients[i % 3], scripts[i]), REFUSAL));
     }
     /* A script that catches the error and then writes is not run again. */
-    EXPECT_EVAL(0, "if redis.pcall('INFO').err then return redis.call('INCR', 'n') end", ":2\r\n");
+    EXPECT_EVAL(0, "if redis.pcall('INFO').err then return redis.call('INCR', 'n') end", ":1\r\n");
     for (uint32_t i = 0; i < 3; i++) {
-        expect(&clients[i], "MGET a n", "*2\r\n$-1\r\n$1\r\n2\r\n");
+        expect(&clients[i], "MGET a n", "*2\r\n$-1\r\n$1\r\n1\r\n");
     }
     close_three();
 }

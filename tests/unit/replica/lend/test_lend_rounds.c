@@ -71,6 +71,16 @@ UNIT_TEST(replica_lend_rounds, a_long_chain_of_dependent_calls_takes_few_rounds)
     lend_lab_close();
 }
 
+UNIT_TEST(replica_lend_rounds, a_loop_over_numbered_keys_takes_few_rounds)
+{
+    lend_lab_open();
+    lend_lab_compare("", "EVAL for\ti=1,3000\tdo\tredis.call('SET','b'..i,i)end 0");
+    lend_lab_compare("",
+                     "EVAL local\tn=1\twhile\tredis.call('GET','b'..n)do\tn=n+1\tend\treturn\tn 0");
+    CU_ASSERT(lend_lab.rounds < 12);
+    lend_lab_close();
+}
+
 UNIT_TEST(replica_lend_rounds, a_guess_neither_loops_nor_locks_all_shards)
 {
     open_filled(300);
