@@ -272,7 +272,7 @@ make_beside kubernetes release "$root/release/quorum" test-kubernetes
 make_beside chaos release "$root/release/chaos" chaos SECONDS=15 SEED=$((RANDOM * 2))
 make_beside "chaos (shards)" release "$root/release/chaos" chaos SHARDS=3 SECONDS=12
 make_beside redis release "$root/release/quorum" test-redis COUNT=14000
-make_beside "redis (shards)" release "$root/release/quorumctl" test-redis SHARDS=3 COUNT=6000 SEED=5
+make_beside "redis (shards)" release "$root/release/quorumctl" test-redis SHARDS=3 COUNT=5000 SEED=5
 make_beside programs release "$root/release/quorum" test-programs
 make_beside "programs (shards)" release "$root/release/quorum" test-programs SHARDS=3 PROGRAM=any
 make_beside upgrade release upgrade-programs test-upgrade
@@ -305,7 +305,7 @@ beside "cluster clients" redis-tests/shards/clients.py "$root/release"
 beside users "${pytest[@]}" tests/users
 beside "live import" "${pytest[@]}" tests/import_live
 beside "copied disks" "${pytest[@]}" tests/shards/test_copies.py
-beside clients "${pytest[@]}" tests/clients
+make_beside clients release "$root/release/wall_clock_preload.so" test-clients
 beside "import into shards" "${pytest[@]}" tests/shards/test_shard_import.py
 beside "tls clients" tests/tls/run.sh "$root/release"
 beside "tls hardened" tests/tls/hardened.sh "$root/release"

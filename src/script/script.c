@@ -166,6 +166,11 @@ void script_engine_set_level(struct script_engine *engine, uint32_t level)
     engine->is_level_new = true; /* a script that is at rest keeps the level that it began with */
 }
 
+bool script_engine_has_debugger(const struct script_engine *engine)
+{
+    return engine->redis.debugger != NULL;
+}
+
 void script_engine_set_debugger(struct script_engine *engine, struct debugger *debugger)
 {
     engine->redis.debugger = debugger;
@@ -405,7 +410,9 @@ static int run_protected(lua_State *lua)
     lua_math_set_generator(lua, run->call->chance);
     lua_pushvalue(lua, RUNNER_EXPLAINER);
     int arguments = push_script(lua, run->call);
-    bool has_failed = lua_pcall(lua, arguments, 1, 2) != 0;
+    const int status = lua_pcall(lua, arguments, 1, 2);
+    const bool has_failed = status != 0;
+    run->engine->lacked_memory = status == LUA_ERRMEM;
     run->engine->repeats_error = is_error_of_call(lua);
     if (has_failed) {
         reply_failure(lua, run);
@@ -505,7 +512,7 @@ bool script_run(struct script_engine *engine, const struct script_call *call,
                       .reply_begin = buf_size(reply->out),
                       .was_cut = reply->is_cut};
     engine_begin(engine);
-    engine->repeats_error = false;
+    engine->repeats_error = engine->lacked_memory = false;
     script_engine_forget_last(engine);
     bool is_over = true;
     if (engine_prepare(engine, &source, digest, reply)) {
@@ -529,6 +536,11 @@ bool script_run(struct script_engine *engine, const struct script_call *call,
 bool script_was_killed(const struct script_engine *engine)
 {
     return engine->killed_at[0] != '\0';
+}
+
+bool script_lacked_memory(const struct script_engine *engine)
+{
+    return engine->lacked_memory;
 }
 
 bool script_repeats_error(const struct script_engine *engine)

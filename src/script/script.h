@@ -68,6 +68,7 @@ void script_engine_stop(struct script_engine *engine);
 
 /* The next scripts run in a debugger (debugger.h); NULL: no longer. */
 void script_engine_set_debugger(struct script_engine *engine, struct debugger *debugger);
+bool script_engine_has_debugger(const struct script_engine *engine);
 
 /* From now on, or no longer, scripts are over at once, also the one that is at rest: nobody needs
  * what they do. */
@@ -108,6 +109,9 @@ MUST_CHECK bool script_run(struct script_engine *engine, const struct script_cal
 
 /* Whether somebody killed the last script. */
 bool script_was_killed(const struct script_engine *engine);
+
+/* Whether the last script has failed because Lua had no memory left. */
+bool script_lacked_memory(const struct script_engine *engine);
 
 /* Whether the last script's reply is an error that a command which it called was answered with. */
 bool script_repeats_error(const struct script_engine *engine);

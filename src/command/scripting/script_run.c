@@ -12,6 +12,7 @@
 #include "command/meter.h"
 #include "command/scripting/script_clock.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "wire/reply_reader.h"
 
 /* Scripts with one of these run though there is no memory for writes. */
 #define NEEDS_NO_MEMORY (SCRIPT_FLAG_ALLOW_OOM | SCRIPT_FLAG_NO_WRITES)
@@ -41,6 +42,7 @@ struct running {
     int64_t time_us;      /* its TIME; 0: it has not asked yet */
     struct meter meter;   /* of its commands, if the context has one */
     const char *stop;     /* its reply, if it has needed a key that is not served here */
+    bool was_refused;     /* the last error of its calls is one that Redis would not give */
     bool is_journaled;    /* from its first write on */
     struct undo_section undo;
 };
@@ -59,6 +61,9 @@ struct running {
 #define KEY_IS_HELD                                                                                \
     "TRYAGAIN A transaction across shards holds a key that the script needs. The script has "      \
     "changed nothing: try again"
+#define NOT_IN_DEBUGGER                                                                            \
+    "ERR Of the keys of other shards, the debugger has only those that the script declares. "      \
+    "Declare each key that the script uses, or debug it on a cluster with one shard"
 /* A script can store an error, so entries below LEVEL_NO_LOCAL_FACTS keep their text. */
 #define FORMER_FACT_AND_WRITE                                                                      \
     "ERR This command tells of one node alone, and all nodes run a script that may write: use "    \
@@ -289,6 +294,15 @@ static const char *find_foreign_key(const struct command_context *inner, bool is
                         : "ERR Script attempted to access a non local key in a cluster node";
 }
 
+/* The debugger's copy of the process cannot fetch keys. Its session goes on after the error. */
+static const char *find_missing_key(const struct command_context *inner)
+{
+    if (script_engine_has_debugger(inner->scripts) && inner->is_forwarded) {
+        return find_obstacle(inner) == NULL ? NULL : NOT_IN_DEBUGGER;
+    }
+    return can_undo(inner) ? NULL : find_foreign_key(inner, inner->is_forwarded);
+}
+
 /* A command of a later feature level is unknown, as it is to nodes of an earlier version. */
 static const struct command *find_command(const struct running *running,
                                           const struct slice *arguments, uint32_t arguments_count)
@@ -338,10 +352,9 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     }
     const char *refusal = find_refusal(running, inner.command, arguments, arguments_count);
     refusal = refusal == NULL ? find_denial(running, &inner) : refusal;
-    if (refusal == NULL && !can_undo(&inner)) {
-        refusal = find_foreign_key(&inner, inner.is_forwarded);
-    }
+    refusal = refusal == NULL ? find_missing_key(&inner) : refusal;
     if (refusal != NULL) {
+        running->was_refused = strcmp(refusal, FACT_AND_WRITE) == 0;
         refuse(running, &inner, refusal);
         return false;
     }
@@ -355,6 +368,10 @@ static bool call(void *context, const struct slice *arguments, uint32_t argument
     bool has_run = run(running, &inner);
     inner.database = running->database;
     note(&inner, has_run ? COMMAND_ENDED : COMMAND_REFUSED);
+    if (reply_is_error(buf_slice(reply->out), "")) {
+        running->was_refused = running->meter.has_refused;
+        running->meter.has_refused = false;
+    }
     if (inner.has_escaped) { /* SORT */
         stop(running, KEY_IS_HELD);
     } else if (reply->is_cut) {
@@ -441,7 +458,8 @@ static void end_journal(struct running *running, bool has_ended, size_t reply_st
     struct slice reply = buf_slice(context->reply->out);
     bool has_failed = reply.size > reply_start && reply.bytes[reply_start] == '-';
     context->was_undone = can_undo(context) && script_engine_has_written(context->scripts) &&
-                          (!has_ended || (running->meter.has_refused && has_failed));
+                          (!has_ended || (running->was_refused && has_failed) ||
+                           script_lacked_memory(context->scripts));
     if (running->is_journaled && context->was_undone) {
         command_undo_revert(&running->undo);
     } else if (running->is_journaled) {
