@@ -109,14 +109,18 @@ static uint32_t place_of_exec(const struct run *run, const struct forward_item *
     struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
     bool writes = (item->waiter.flags & (COMMAND_FLAG_WRITE | COMMAND_FLAG_MAY_REPLICATE)) != 0;
     uint32_t place = writes && arguments->slices[1].size == 0 ? PLACE_ANY : PLACE_SEVERAL;
+    bool has_script = false;
+    bool loads_script = false;
     for (const struct command *part;
          place != PLACE_SEVERAL && (part = forward_next_part(executor, &parts)) != NULL;) {
+        has_script |= run_uses_other_keys(part);
+        loads_script |= definitions_are_changed_by(part);
         place = part->class == COMMAND_CLASS_NODE || part->across == ACROSS_ALL_SHARDS ||
                         run_is_definition(part)
                     ? PLACE_SEVERAL
                     : join_places(place, place_of(run, part, &executor->forwarder->parts));
     }
-    return place;
+    return has_script && loads_script ? PLACE_SEVERAL : place; /* an undo leaves definitions */
 }
 
 /* The shard to which an item goes just as it is, or PLACE_SEVERAL. */

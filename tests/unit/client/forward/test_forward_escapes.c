@@ -48,6 +48,15 @@ UNIT_TEST(forward_escapes, a_transaction_is_undone_with_its_script_and_runs_once
     forward_lab_close();
 }
 
+UNIT_TEST(forward_escapes, a_transaction_that_loads_a_script_is_never_undone)
+{
+    forward_lab_open(1);
+    forward_lab_expect(shard_lab_client(0), "RPUSH a c;MULTI;SCRIPT LOAD return(7);" FOLLOW ";EXEC",
+                       ":1 +OK +QUEUED +QUEUED *2 $40 bc70ae583496ef68242126e5f723b4224435af02 :1");
+    CU_ASSERT_EQUAL(figures_of(0)->escapes, 0);
+    forward_lab_close();
+}
+
 UNIT_TEST(forward_escapes, a_pipeline_keeps_its_order_around_a_script)
 {
     forward_lab_open(1);
