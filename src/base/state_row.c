@@ -8,7 +8,7 @@ static bool has_value(enum state_row_type type)
     return type != STATE_ROW_REMOVED && type != STATE_ROW_SLOT_REMOVED;
 }
 
-void state_row_encode(const struct state_row *row, struct buf *out)
+void state_row_encode_head(const struct state_row *row, struct buf *out)
 {
     ASSERT(row->type <= STATE_ROW_TYPE_MAX);
     bytes_put_varint(out, row->slot);
@@ -17,7 +17,15 @@ void state_row_encode(const struct state_row *row, struct buf *out)
     if (has_value(row->type)) {
         bytes_put_u64(out, (uint64_t)row->expiry_ms);
         bytes_put_varint(out, row->modified_index);
-        bytes_put_slice(out, row->value);
+        bytes_put_varint(out, row->value.size);
+    }
+}
+
+void state_row_encode(const struct state_row *row, struct buf *out)
+{
+    state_row_encode_head(row, out);
+    if (has_value(row->type)) {
+        buf_append_slice(out, row->value);
     }
 }
 

@@ -70,6 +70,8 @@ struct state_row {
 
 /* Appends a row. */
 void state_row_encode(const struct state_row *row, struct buf *out);
+/* The same without the bytes of its value, which the caller appends. */
+void state_row_encode_head(const struct state_row *row, struct buf *out);
 
 /* The order of rows: by slot, then key. Below, at or above 0, as qsort wants it. */
 int state_row_compare(const struct state_row *a, const struct state_row *b);

@@ -200,6 +200,9 @@ void keyspace_note(struct keyspace *keyspace, const struct mutation *mutation)
 {
     /* Else no snapshot would ever hold it. */
     ASSERT(keyspace->window.applied_index >= keyspace->snapshot.fresh_index);
+    if (keyspace->snapshot.long_row.missing > 0) {
+        long_row_preserve(keyspace, mutation);
+    }
     keyspace->state_hash = state_hash_mix(keyspace->state_hash, mutation);
     keyspace->stats.mutations++;
     keyspace->steps += MUTATION_STEPS + (mutation->key.size + mutation->bytes.size) / BYTES_A_STEP;

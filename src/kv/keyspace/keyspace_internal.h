@@ -21,6 +21,7 @@
 #include "kv/keyspace/keyspace_retries.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/keyspace/large_containers.h"
+#include "kv/keyspace/long_row.h"
 #include "kv/keyspace/recorder.h"
 #include "kv/keyspace/removals.h"
 #include "kv/snapshot_window.h"
@@ -98,6 +99,7 @@ struct snapshot {
      * its leaving keys, kept until both are encoded. */
     struct database detached[KEYSPACE_DATABASES];
     uint32_t detached_count;
+    struct long_row long_row;
 };
 
 /* A large hash whose elements a restore has still to add. */

@@ -108,6 +108,7 @@ void keyspace_snapshot_deinit(struct keyspace *keyspace)
         clear_walked(&keyspace->databases[i]);
     }
     drop_detached(&keyspace->snapshot);
+    long_row_deinit(&keyspace->snapshot.long_row);
     buf_deinit(&keyspace->window.images);
     mem_free(keyspace->awaited_hashes); /* of a restore that was given up */
     keyspace->awaited_hashes = NULL;
@@ -382,7 +383,7 @@ void keyspace_snapshot_begin(struct keyspace *keyspace, struct keyspace_meta *me
 
 /* One call of keyspace_snapshot_step. */
 struct step {
-    const struct snapshot_window *window;
+    struct keyspace *keyspace;
     struct encode_budget budget;
     struct database *database; /* being walked */
     uint64_t cursor;           /* of the bucket being visited */
@@ -392,10 +393,15 @@ static void visit_item(struct item *item, void *context)
 {
     struct step *step = context;
     step->budget.looks++;
-    if (is_wanted(step->window, step->database, item)) {
+    if (is_wanted(&step->keyspace->window, step->database, item)) {
         /* A table that shrank meanwhile is visited again in part. */
         uint64_t hash = dict_hash(&step->database->dict, item_key(item));
-        if (!dict_scan_is_past(step->cursor, hash)) {
+        if (dict_scan_is_past(step->cursor, hash)) {
+            return;
+        }
+        if (item->is_boxed && long_row_begin(step->keyspace, step->database, item)) {
+            step->budget.out_size_max = 0; /* the next steps are for its row */
+        } else {
             encode_item(step->database, item, step->budget.out);
         }
     }
@@ -485,9 +491,10 @@ bool keyspace_snapshot_step(struct keyspace *keyspace, struct buf *out, size_t b
     ASSERT(bytes_max > 0);
     ASSERT(items_max > 0);
     struct step step = {
-        .window = &keyspace->window,
+        .keyspace = keyspace,
         .budget = {.out = out, .out_size_max = buf_size(out) + bytes_max, .looks_max = items_max}};
-    bool is_done = hand_over_images(&step, &keyspace->window.images) &&
+    bool is_done = long_row_step(keyspace, &step.budget) &&
+                   hand_over_images(&step, &keyspace->window.images) &&
                    large_containers_step(&keyspace->large, &step.budget);
     for (uint32_t i = 0; is_done && i < snapshot->detached_count; i++) {
         is_done = walk_database(&step, &snapshot->detached[i]);
@@ -498,7 +505,7 @@ bool keyspace_snapshot_step(struct keyspace *keyspace, struct buf *out, size_t b
     for (uint32_t i = 0; is_done && i < KEYSPACE_DATABASES; i++) {
         is_done = walk_database(&step, &keyspace->databases[i]);
     }
-    return is_done;
+    return is_done && buf_size(&snapshot->long_row.row) == 0;
 }
 
 static void end_walks(struct database *database, bool is_saved)
@@ -529,6 +536,7 @@ void keyspace_snapshot_end(struct keyspace *keyspace, bool is_saved)
         end_walks(journal_flushed_database(keyspace, i), is_saved);
     }
     drop_detached(&keyspace->snapshot);
+    long_row_deinit(&keyspace->snapshot.long_row);
     buf_deinit(&window->images);
     if (is_saved && window->from_index <= window->to_index) {
         window->from_index = window->to_index + 1;
@@ -568,7 +576,8 @@ uint64_t keyspace_snapshot_memory(const struct keyspace *keyspace)
 uint64_t keyspace_snapshot_overhead(const struct keyspace *keyspace)
 {
     const struct snapshot *snapshot = &keyspace->snapshot;
-    uint64_t bytes = keyspace->window.images.capacity + keyspace->large.shared.bytes;
+    uint64_t bytes = keyspace->window.images.capacity + snapshot->long_row.row.capacity +
+                     keyspace->large.shared.bytes;
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         bytes += dict_memory(&keyspace->databases[i].removed.dict);
         bytes += dict_memory(&keyspace->databases[i].leaving.dict);

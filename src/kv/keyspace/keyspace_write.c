@@ -332,6 +332,7 @@ void keyspace_flush(struct keyspace *keyspace, uint32_t database)
 void keyspace_drop_data(struct keyspace *keyspace)
 {
     ASSERT(keyspace->section == NULL);
+    long_row_preserve(keyspace, NULL);
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
         empty(keyspace, &keyspace->databases[i]);
     }

@@ -93,6 +93,9 @@ void *calls_take_answered(struct replica *replica, uint64_t *excused_ms);
 /* Whether a transaction has locked a key. An empty slice without bytes stands for any key. */
 bool calls_is_locked(const struct replica *replica, struct slice key);
 
+/* Whether the last hidden value of some lock is a string, which may still be growing. */
+bool calls_are_hiding_string(const struct replica *replica);
+
 /* The client of the call whose commands or effects are being applied; else 0. */
 uint64_t calls_applied_client(const struct replica *replica);
 /* The node that has sent the call whose commands are being applied; else 0. */

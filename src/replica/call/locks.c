@@ -5,7 +5,9 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
+#include "kv/value.h"
 #include "replica/call/calls_internal.h"
 
 struct lock_claim {
@@ -182,10 +184,12 @@ static void link_claims(struct locks *locks, struct lock *lock)
         }
         *first = &lock->claims[i];
     }
+    locks->hiding_count += lock->call.token != 0;
 }
 
-static void unlink_claims(struct lock *lock)
+static void unlink_claims(struct locks *locks, struct lock *lock)
 {
+    locks->hiding_count -= lock->call.token != 0;
     for (size_t i = 0; i < lock->call.claims.size / CLAIM_BYTES; i++) {
         const struct lock_claim *claim = &lock->claims[i];
         *claim->previous = claim->next;
@@ -206,7 +210,7 @@ static void link_lock(struct locks *locks, struct lock *lock)
 
 static void free_lock(struct locks *locks, struct lock *lock)
 {
-    unlink_claims(lock);
+    unlink_claims(locks, lock);
     call_table_remove(&locks->table, &lock->record);
     locks->granted_count -= lock->granted_ms != 0;
     locks->claims_all_count -= claims_all(&lock->call);
@@ -263,7 +267,7 @@ void locks_extend(struct replica *replica, struct lock *lock, struct slice claim
     call.claims = buf_slice(all);
     call.token = max_u64(call.token, hidden_count);
     call_encode(&call, &bytes);
-    unlink_claims(lock);
+    unlink_claims(&replica->calls->locks, lock);
     buf_deinit(&lock->extended);
     lock->extended = bytes;
     lock->bytes = buf_slice(&lock->extended);
@@ -280,6 +284,25 @@ struct slice locks_find_hidden(const struct replica *replica, uint64_t number,
     return lock == NULL || number >= lock->call.token
                ? slice_of(NULL, 0)
                : call_row_name_hidden(&lock->record.name, (uint32_t)number, name);
+}
+
+bool calls_are_hiding_string(const struct replica *replica)
+{
+    const struct locks *locks = &replica->calls->locks;
+    for (const struct lock *lock = NULL;
+         locks->hiding_count > 0 && (lock = next_lock(locks, lock)) != NULL;) {
+        uint8_t name[CALL_HIDDEN_KEY_BYTES];
+        const struct item *item =
+            lock->call.token == 0
+                ? NULL
+                : keyspace_peek(replica->keyspace, KEYSPACE_LIBRARY,
+                                call_row_name_hidden(&lock->record.name,
+                                                     (uint32_t)lock->call.token - 1, name));
+        if (item != NULL && keyspace_item_value(item).type == VALUE_TYPE_STRING) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void locks_release(struct replica *replica, struct lock *lock)

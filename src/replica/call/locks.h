@@ -30,6 +30,7 @@ struct locks {
     struct call_table table;
     uint64_t granted_count;
     uint64_t claims_all_count;
+    uint64_t hiding_count;     /* of the locks that own hidden values */
     struct lock_claim **slots; /* the claims in each slot; NULL until the first lock */
     const struct lock *holder; /* between locks_enter and locks_leave */
     bool is_confined;          /* the holder may use nothing but its claims */

@@ -21,6 +21,7 @@
 #include "base/assert.h"
 #include "base/logger.h"
 #include "kv/keyspace/keyspace_cost.h"
+#include "replica/call/calls.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/log_debt.h"
@@ -243,7 +244,10 @@ static bool save_is_due(struct replica *replica)
         !keyspace_snapshot_may_begin(replica->keyspace) || skips_are_ahead(replica)) {
         return false;
     }
-    return save->is_wanted || replica->debt->wants_snapshot || is_scheduled(replica);
+    /* Each snapshot would write a string again that is arriving in pieces. */
+    const bool waits = save->log_bytes - save->saved_log_bytes < 2 * (uint64_t)LIMIT_BULK_BYTES &&
+                       calls_are_hiding_string(replica);
+    return save->is_wanted || replica->debt->wants_snapshot || (!waits && is_scheduled(replica));
 }
 
 /* What somebody asked for is not delayed. */
