@@ -1,5 +1,5 @@
-/* long_row.c -- see long_row.h. */
-#include "kv/keyspace/long_row.h"
+/* keyspace_long_row.c -- see keyspace_long_row.h. */
+#include "kv/keyspace/keyspace_long_row.h"
 
 #include "base/min_max.h"
 #include "kv/keyspace/keyspace_internal.h"

@@ -1,10 +1,10 @@
-/* long_row.h -- private to kv: the snapshot row of a long string, which is copied over many steps.
+/* keyspace_long_row.h -- private to kv: the snapshot row of a long string, copied in many steps.
  *
  * Copying 100 MB at once would hold up every client. The walk passes such a key as usual, and the
  * next steps complete its row. A change of the key completes it at once.
  */
-#ifndef QUORUM_KV_KEYSPACE_LONG_ROW_H
-#define QUORUM_KV_KEYSPACE_LONG_ROW_H
+#ifndef QUORUM_KV_KEYSPACE_KEYSPACE_LONG_ROW_H
+#define QUORUM_KV_KEYSPACE_KEYSPACE_LONG_ROW_H
 
 #include "kv/snapshot_window.h"
 #include "kv/state_hash.h"

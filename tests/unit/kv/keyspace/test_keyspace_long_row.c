@@ -1,4 +1,4 @@
-/* test_long_row.c -- a snapshot copies a long string over many steps, whatever happens to it. */
+/* test_keyspace_long_row.c -- a snapshot copies a long string over many steps. */
 #include "kv/value.h"
 #include "lib/unit.h"
 #include "unit/kv/keyspace/snapshot_store.h"
