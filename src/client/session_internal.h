@@ -111,7 +111,8 @@ struct session {
     bool has_tls;
     bool has_certificate;
     bool is_on_plain_port;
-    bool awaits_debugger; /* its EVAL is the next to be answered: session_debug */
+    bool awaits_debugger;     /* its EVAL is the next to be answered: session_debug */
+    bool is_flushing_scripts; /* a SCRIPT FLUSH may be among its requests */
     bool is_no_evict;
     bool is_no_touch;
     bool is_held_back; /* counted in held_back_count: client_pause.h */

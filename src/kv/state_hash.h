@@ -43,6 +43,13 @@ struct mutation {
     bool is_undo;  /* no mutation, but news for the recorder: see keyspace_journal.h */
 };
 
+/* Whether a command removes the key. */
+static inline bool mutation_is_removal(const struct mutation *mutation)
+{
+    return mutation->kind == MUTATION_DELETE || mutation->kind == MUTATION_MOVE_FROM ||
+           (mutation->kind == MUTATION_ELEMENTS && mutation->value == NULL);
+}
+
 /* Returns the chain with one more mutation. */
 uint64_t state_hash_mix(uint64_t chain, const struct mutation *mutation);
 

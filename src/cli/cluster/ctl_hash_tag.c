@@ -94,7 +94,9 @@ void ctl_hash_tag_advise(const struct slice *keys, size_t count, struct buf *out
     }
     size_t size = measure_tag(keys, count);
     if (size == 0) {
-        buf_append_format(out, "its keys have no common prefix, so add the same hash tag to each");
+        buf_append_format(
+            out,
+            "its keys have no common prefix that can be a tag, so add the same hash tag to each");
         return;
     }
     buf_append_format(out, "make the common prefix a hash tag, as in ");

@@ -55,6 +55,9 @@ struct forward_tries {
     bool needs_locks; /* although it only reads */
     bool locks_all;
     bool may_replace;
+    bool has_guessed_shard; /* it may not need one of the shards that its reach has */
+    bool needs_certain_shards;
+    bool is_killed;
     uint32_t restarts;
 };
 
@@ -175,6 +178,10 @@ uint64_t forward_due_ms(const struct executor *executor);
 /* Where the session's next invalidation goes. As in Redis, it follows the reply of a command that
  * is under way, which may have caused it. */
 struct reply *forward_reply_for_push(struct session *session);
+
+/* Ends the oldest script or function of this node's clients that is between two rounds. False:
+ * there is none. */
+bool forward_kill_script(struct executor *executor, bool is_function);
 
 /* ---- For a command that blocks ---- */
 

@@ -323,6 +323,9 @@ enum lent_progress run_lend(struct run *run);
 MUST_CHECK bool run_lend_take(struct run *run, struct share *share);
 /* Notes the keys that the last pass has lacked for later tries, and returns their list. */
 struct slice run_lend_note_keys(const struct run *run);
+/* A shard has failed. True: the command may not need it, and begins again with only those shards
+ * that it certainly needs. */
+bool run_lend_drop_guesses(struct run *run);
 /* A round has failed, so the next try takes more care. */
 void run_lend_note_restart(struct run *run, enum call_outcome outcome);
 

@@ -7,7 +7,8 @@
 #include "replica/apply/retries.h"
 #include "wire/reply_reader.h"
 
-/* A lock that need not wait is given up after this time, so that the others are not held long. */
+/* A lock that need not wait is given up after this time, so that the others are not held long. So
+ * is a read that may not need its shard. */
 enum { LOCK_MS = 1000 };
 
 static struct forward_item *head_of(const struct run *run)
@@ -64,7 +65,8 @@ struct open_call *run_send(struct run *run, uint32_t shard, const struct call *c
 {
     struct open_call *open = calls_open(run->replica, shard, call->kind == CALL_READ, run);
     uint64_t deadline_ms = run->deadline_ms;
-    if (call->kind == CALL_LOCK && (call->flags & CALL_QUEUES) == 0) {
+    if ((call->kind == CALL_LOCK && (call->flags & CALL_QUEUES) == 0) ||
+        (run->phase == PHASE_READ && run->session->forwarding->tries.has_guessed_shard)) {
         deadline_ms = min_u64(deadline_ms, replica_now_ms(run->replica) + LOCK_MS);
     }
     calls_send(run->replica, open, call, deadline_ms);

@@ -31,6 +31,14 @@ static void conclude(struct run *run)
     run->phase = PHASE_RECORD;
 }
 
+/* Whether a shard is down or full, and nothing has been decided. */
+static bool is_fault(const struct run *run, const struct call_answer *answer)
+{
+    return run->phase != PHASE_DECIDE &&
+           (answer->outcome == CALL_UNSENT || answer->outcome == CALL_UNKNOWN ||
+            answer->outcome == CALL_REFUSED);
+}
+
 static void fail(struct run *run, const struct call_answer *answer, uint32_t shard)
 {
     if (answer->outcome == CALL_CHANGED && run->phase != PHASE_RECHECK) {
@@ -44,6 +52,8 @@ static void fail(struct run *run, const struct call_answer *answer, uint32_t sha
         struct reply reply = run_begin_reply(run);
         reply_error(&reply, ERROR_LENT_TOO_LARGE);
         conclude(run);
+    } else if (is_fault(run, answer) && run_lend_drop_guesses(run)) {
+        run->phase = PHASE_OVER;
     } else {
         run_end_by(run, answer, shard);
     }

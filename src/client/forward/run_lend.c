@@ -126,7 +126,33 @@ static void note_width(const struct run *run)
     }
 }
 
-/* A key that rests on a guess must not make the command depend on a shard that is down. */
+/* A key that rests on a guess must not make the command depend on a shard that is down or full. */
+static bool accepts_guess(const struct run *run, struct slice key)
+{
+    struct forward_tries *tries = tries_of(run);
+    const uint32_t shard = calls_find_owner(run->replica, hash_slot(key));
+    if (shard >= LIMIT_SHARDS || !calls_can_reach(run->replica, shard)) {
+        return false;
+    }
+    if (run->positions[shard] != 0) {
+        return true;
+    }
+    tries->has_guessed_shard = !tries->needs_certain_shards;
+    return tries->has_guessed_shard;
+}
+
+bool run_lend_drop_guesses(struct run *run)
+{
+    struct forward_tries *tries = tries_of(run);
+    if (!run->is_lent || !tries->has_guessed_shard) {
+        return false;
+    }
+    tries->has_guessed_shard = tries->has_reach = false;
+    tries->needs_certain_shards = true;
+    discard_pass(run);
+    return true;
+}
+
 struct slice run_lend_note_keys(const struct run *run)
 {
     struct buf *reach = &run->session->forwarding->reach;
@@ -135,9 +161,7 @@ struct slice run_lend_note_keys(const struct run *run)
     const struct slice keys = lend_wanted_keys(run->scratch, &certain_bytes);
     struct bytes_reader reader = bytes_reader_of(keys);
     for (struct call_key key; call_key_next(&reader, &key);) {
-        const uint32_t shard = calls_find_owner(run->replica, hash_slot(key.name));
-        if (keys.size - bytes_left(&reader) <= certain_bytes ||
-            (shard < LIMIT_SHARDS && calls_can_reach(run->replica, shard))) {
+        if (keys.size - bytes_left(&reader) <= certain_bytes || accepts_guess(run, key.name)) {
             call_key_put(reach, &key);
         }
     }
@@ -334,6 +358,13 @@ enum lent_progress run_lend(struct run *run)
     if (run->scratch == NULL && !begin_scratch(run)) {
         refuse(run, "ERR A shard has sent malformed values. Nothing was changed: report this bug");
         return LENT_IS_READY;
+    }
+    if (tries_of(run)->is_killed) {
+        refuse(run, "ERR Script killed by user with SCRIPT KILL... Nothing was changed");
+        return LENT_IS_READY;
+    }
+    if (lend_is_restricted(run->scratch) && run_lend_drop_guesses(run)) {
+        return LENT_BEGINS_AGAIN;
     }
     while (lend_next(run->scratch) == LEND_PASS) {
         run_pass(run);

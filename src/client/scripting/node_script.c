@@ -1,5 +1,6 @@
 /* node_script.c -- SCRIPT KILL and FUNCTION KILL: see replica/apply/script_permit.h. */
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/node_commands.h"
 #include "client/scripting/remote_scripts.h"
 
@@ -84,7 +85,9 @@ static enum execute_result kill_script(struct session *session, enum resting_kin
         return EXECUTE_STALLED;
     }
     session_wait_end(session);
-    if (strcmp(result, "OK") == 0) {
+    if (strcmp(result, "OK") == 0 ||
+        (strcmp(result, NOT_BUSY) == 0 && !session->is_in_exec &&
+         forward_kill_script(session->executor, kind == RESTING_FUNCTION))) {
         reply_ok(&session->reply);
     } else {
         reply_error(&session->reply, result);

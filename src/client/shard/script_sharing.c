@@ -171,6 +171,11 @@ bool script_sharing_holds(struct session *session, const struct command *command
                           const struct slice *arguments, uint32_t arguments_count)
 {
     enum command_id id = command->id;
+    session->is_flushing_scripts &= session->requests_count > 0;
+    if (session->is_flushing_scripts && command_runs_script(command)) {
+        return true; /* what this node knows of the scripts is about to change */
+    }
+    session->is_flushing_scripts |= id == COMMAND_SCRIPT_FLUSH && forward_is_on(session);
     if (id == COMMAND_EVALSHA || id == COMMAND_EVALSHA_RO) {
         return load_scripts(session, command, arguments, 1, 2);
     }

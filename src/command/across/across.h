@@ -13,8 +13,9 @@
 
 /* The only slot that KEYS or SCAN concerns, if its pattern has a hash tag; else HASH_SLOTS. */
 uint32_t across_find_slot(const struct command_context *given);
-/* The cursor of SCAN; 0 if its arguments are invalid. */
+/* The cursor and the COUNT of SCAN; 0 if its arguments are invalid. */
 uint64_t across_find_cursor(const struct command_context *given);
+uint64_t across_find_count(const struct command_context *given);
 
 /* Where the keys are among the arguments. */
 struct across_layout {

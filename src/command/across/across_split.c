@@ -39,6 +39,11 @@ uint64_t across_find_cursor(const struct command_context *given)
     return read_scan(given).cursor;
 }
 
+uint64_t across_find_count(const struct command_context *given)
+{
+    return (uint64_t)read_scan(given).count;
+}
+
 static bool find_streams(struct command_context *context, struct across_layout *out)
 {
     struct stream_read read;

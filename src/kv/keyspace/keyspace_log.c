@@ -18,10 +18,7 @@ static enum change_kind change_of(const struct mutation *mutation)
     if (mutation->kind == MUTATION_EXPIRED) {
         return CHANGE_EXPIRED;
     }
-    bool is_emptied = mutation->kind == MUTATION_ELEMENTS && mutation->value == NULL;
-    bool is_removal =
-        is_emptied || mutation->kind == MUTATION_DELETE || mutation->kind == MUTATION_MOVE_FROM;
-    return is_removal ? CHANGE_REMOVED : CHANGE_WRITTEN;
+    return mutation_is_removal(mutation) ? CHANGE_REMOVED : CHANGE_WRITTEN;
 }
 
 void keyspace_log_change(const struct keyspace *keyspace, const struct mutation *mutation)

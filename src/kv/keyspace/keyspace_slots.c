@@ -73,6 +73,11 @@ bool keyspace_scan_is_past(const struct keyspace *keyspace, uint64_t cursor, str
     return dict_scan_is_past(cursor, dict_hash(&keyspace->databases[0].dict, key));
 }
 
+uint64_t keyspace_scan_cursor(const struct keyspace *keyspace, struct slice key)
+{
+    return (uint32_t)dict_hash(&keyspace->databases[0].dict, key);
+}
+
 /* ---- Counting ---- */
 
 static void add_to_tally(const struct keyspace *keyspace, struct slot_tally *tally,

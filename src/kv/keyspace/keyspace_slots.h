@@ -99,5 +99,7 @@ uint64_t keyspace_scan_slots(struct keyspace *keyspace, uint32_t database, uint6
 
 /* Whether a scan that continues at this cursor has passed the place of a key. */
 bool keyspace_scan_is_past(const struct keyspace *keyspace, uint64_t cursor, struct slice key);
+/* A cursor at which a scan continues with this key. It has 32 bits, so it fits a number of Lua. */
+uint64_t keyspace_scan_cursor(const struct keyspace *keyspace, struct slice key);
 
 #endif

@@ -70,6 +70,8 @@ enum lend_state {
 enum lend_state lend_next(const struct lend_scratch *scratch);
 
 const char *lend_refusal(const struct lend_scratch *scratch);
+/* Whether one of the shards refuses writes, as when it is full. */
+bool lend_is_restricted(const struct lend_scratch *scratch);
 struct lend_width lend_wanted_width(const struct lend_scratch *scratch);
 
 /* ---- A pass ---- */

@@ -93,19 +93,28 @@ static int64_t find_expiry_ms(const struct lend_scratch *scratch, const struct l
                : expiry_ms + scratch->doubt_ms;
 }
 
-static void put_change(struct lend_scratch *scratch, const struct lent_key *key, struct buf *out)
+static void put_earlier_changes(struct lent_key *key, struct buf *out)
+{
+    const struct value any = value_of_integer(0);
+    for (size_t at = 0; at < buf_size(&key->earlier); at += sizeof(struct earlier_change)) {
+        struct earlier_change earlier;
+        memcpy(&earlier, buf_slice(&key->earlier).bytes + at, sizeof(earlier));
+        put_record(earlier.changer, key, earlier.is_removal ? NULL : &any, KEYSPACE_NEVER, out);
+    }
+    buf_clear(&key->earlier);
+}
+
+static void put_change(struct lend_scratch *scratch, struct lent_key *key, struct buf *out)
 {
     const struct item *item = keyspace_peek(scratch->keyspace, key->database, key->name);
-    const struct value value = item == NULL ? value_of_integer(0) : keyspace_item_value(item);
-    if (item != NULL) {
-        put_record(key->changer, key, &value, find_expiry_ms(scratch, key, item), out);
-        scratch->whole_bytes += keyspace_item_data_bytes(item);
+    put_earlier_changes(key, out);
+    if (item == NULL) {
+        put_record(key->changer, key, NULL, KEYSPACE_NEVER, out);
         return;
     }
-    if (key->creator != NULL) { /* WATCH, tracking and the feed notice that it has existed */
-        put_record(key->creator, key, &value, KEYSPACE_NEVER, out);
-    }
-    put_record(key->changer, key, NULL, KEYSPACE_NEVER, out);
+    const struct value value = keyspace_item_value(item);
+    put_record(key->changer, key, &value, find_expiry_ms(scratch, key, item), out);
+    scratch->whole_bytes += keyspace_item_data_bytes(item);
 }
 
 bool lend_is_bulky(struct lend_scratch *scratch, const struct lent_key *key)
@@ -163,6 +172,12 @@ void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
         put_record(key->changer, key, NULL, KEYSPACE_NEVER, &key->lender->changes);
     }
     if (lend_is_bulky(scratch, key)) {
+        put_earlier_changes(key, &bytes);
+        if (buf_size(&bytes) > 0) {
+            action.body = buf_slice(&bytes);
+            lend_log(scratch, key->lender, &action);
+            buf_clear(&bytes);
+        }
         action = reveal(scratch, key, &bytes);
     } else {
         put_change(scratch, key, &bytes);
@@ -171,7 +186,7 @@ void lend_write_back(struct lend_scratch *scratch, struct lent_key *key)
     lend_log(scratch, key->lender, &action);
     buf_deinit(&bytes);
     key->is_written = true;
-    key->changer = key->creator = NULL;
+    key->changer = NULL;
 }
 
 void lend_write_back_all(struct lend_scratch *scratch)

@@ -5,6 +5,7 @@
  *     lend_route.c     where each command runs: here, in pieces, or on its shard
  *     lend_local.c     commands in the scratch, and what they change
  *     lend_remote.c    commands on a shard: their trials, answers and guesses
+ *     lend_scan.c      keys that are read ahead for a loop of SCAN
  *     lend_effects.c   what each shard has to apply
  *     lend_round.c     the questions of a round, and their answers
  *
@@ -57,6 +58,17 @@ struct lender {
     struct key_list fetches;
     struct key_list hidings; /* their numbers end at hidden_count */
     uint32_t hidings_done;
+};
+
+/* The last SCAN of a pass. */
+struct scan_window {
+    uint64_t iteration; /* a hash of its options */
+    uint64_t cursor;    /* that it has returned */
+    uint64_t count;     /* of the last window */
+    uint64_t end;       /* the cursor after the window */
+    struct buf reply;   /* of the shards */
+    struct buf keys;    /* those in reply, in the order of the cursors */
+    size_t taken;
 };
 
 struct lend_scratch {
@@ -119,6 +131,7 @@ struct lend_scratch {
     bool is_stopped;
     const struct command *last_read; /* in a script, before any guess; NULL: there was none */
     struct buf last_reply;
+    struct scan_window window;
 
     /* The command that runs in the scratch; NULL: what happens there is no command's doing. */
     const struct command *running;
@@ -209,6 +222,18 @@ bool lend_bring(struct lend_scratch *scratch, struct lent_key *key);
 void lend_want_value(struct lend_scratch *scratch, struct lent_key *key);
 /* Brings every value that an earlier round has answered with. */
 void lend_bring_known(struct lend_scratch *scratch);
+
+/* ---- lend_scan.c ---- */
+
+/* Notes the reply to a SCAN that does not continue the last one. */
+void lend_scan_begin(struct lend_scratch *scratch, const struct command_context *run,
+                     struct slice reply);
+bool lend_scan_continues(const struct lend_scratch *scratch, const struct command_context *run);
+/* For one that does. Returns 0, or the COUNT with which the shards have to fill window.reply. */
+uint64_t lend_scan_widen(struct lend_scratch *scratch, const struct command_context *run);
+void lend_scan_fill(struct lend_scratch *scratch);
+/* Replies with the next keys of the window. */
+void lend_scan_reply(struct lend_scratch *scratch, const struct command_context *run);
 
 /* ---- lend_effects.c ---- */
 

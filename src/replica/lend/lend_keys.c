@@ -9,6 +9,7 @@ void lent_keys_deinit(struct lent_keys *table)
 {
     for (uint32_t i = 0; i < table->count; i++) {
         buf_deinit(&table->keys[i]->cursor);
+        buf_deinit(&table->keys[i]->earlier);
         mem_free(table->keys[i]);
     }
     for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {

@@ -16,6 +16,12 @@ struct list_ends {
     uint64_t tail;
 };
 
+/* WATCH, tracking and the change feed notice a change although a later one replaces its value. */
+struct earlier_change {
+    const struct command *changer;
+    bool is_removal;
+};
+
 struct lent_key {
     struct slice name;
     uint32_t database;
@@ -41,7 +47,8 @@ struct lent_key {
     struct list_ends ends;
     uint64_t history;              /* a hash of the commands that have made its value */
     const struct command *changer; /* of a change that the shard has yet to get, or NULL */
-    const struct command *creator; /* the last command that has added it since, or NULL */
+    bool is_removed;               /* by that change */
+    struct buf earlier;            /* struct earlier_change, for those before it */
 };
 
 /* Set keyspace, and zero the rest. */

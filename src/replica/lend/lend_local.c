@@ -25,9 +25,14 @@ static void on_mutation(void *context, const struct mutation *mutation)
     DEBUG_ASSERT(!key->is_stub || key->is_guessed || mutation->kind == MUTATION_SET ||
                  mutation->kind == MUTATION_SET_CONTAINER || mutation->kind == MUTATION_DELETE ||
                  mutation->kind == MUTATION_MOVE_TO);
+    const bool is_removal = mutation_is_removal(mutation);
     if (key->changer == NULL) {
         key_list_add(&scratch->changed, key);
+    } else if (key->changer != scratch->running || key->is_removed != is_removal) {
+        const struct earlier_change earlier = {key->changer, key->is_removed};
+        buf_append(&key->earlier, &earlier, sizeof(earlier));
     }
+    key->is_removed = is_removal;
     key->is_stub = key->ends.is_known = false;
     key->changer = scratch->running;
 }
@@ -55,7 +60,6 @@ static void on_event(void *context, enum keyspace_event event, uint32_t database
         note_pattern_key(scratch, database, key);
     }
     if (event == KEYSPACE_ADDED) {
-        lend_use_key(scratch, database, key)->creator = scratch->running;
         command_events_put(&scratch->events, NOTIFY_NEW, database, SLICE_LITERAL("new"), key);
     } else if (event == KEYSPACE_MISSED) {
         command_events_put(&scratch->events, NOTIFY_KEY_MISS, database, SLICE_LITERAL("keymiss"),

@@ -221,7 +221,8 @@ static void reset_key(struct lent_key *key)
     key->is_written = key->is_uncertain = key->is_guessed = false;
     key->ends = key->was_stub ? key->lent_ends : (struct list_ends){.is_known = false};
     key->history = 0;
-    key->changer = key->creator = NULL;
+    key->changer = NULL;
+    buf_clear(&key->earlier);
 }
 
 static void reset_lender(struct lender *lender)
@@ -254,6 +255,7 @@ void lend_begin_pass(struct lend_scratch *scratch)
     scratch->written_bytes = scratch->whole_bytes = scratch->wanted_count = 0;
     scratch->commands = scratch->script_steps = scratch->guessed_replies = 0;
     scratch->last_read = NULL;
+    scratch->window.cursor = 0;
     scratch->parts = scratch->changed.count = 0;
     buf_clear(&scratch->wanted);
     replica_meter_read(scratch->replica, &scratch->node_meter);

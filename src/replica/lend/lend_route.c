@@ -415,6 +415,51 @@ static void run_on_all(struct lend_scratch *scratch, struct routed *routed)
     scratch->base = routed->writes ? hash_mix(scratch->base, routed->id) : scratch->base;
 }
 
+/* Returns false if the pass cannot go on, or the shards have refused. The reply is then complete.
+ */
+static bool fill_window(struct lend_scratch *scratch, const struct routed *routed, uint64_t count)
+{
+    struct command_context run = *routed->run;
+    struct reply reply = {.out = &scratch->window.reply, .protocol = run.reply->protocol};
+    struct slice *words = mem_alloc((run.arguments_count + 2) * sizeof(*words));
+    char number[NUMBER_INT64_BYTES];
+    memcpy(words, run.arguments, run.arguments_count * sizeof(*words));
+    words[run.arguments_count++] = SLICE_LITERAL("count");
+    words[run.arguments_count++] = slice_of(number, number_format_uint64(count, number));
+    run.arguments = words;
+    run.reply = &reply;
+    if (!scratch->is_guessing) {
+        run_on_all(scratch, &(struct routed){.run = &run, .id = hash_mix(routed->id, count)});
+    }
+    mem_free(words);
+    scratch->is_stopped |= scratch->is_guessing;
+    if (scratch->is_stopped) {
+        reply_null(routed->run->reply);
+    } else if (reply_is_error(buf_slice(reply.out), "")) {
+        buf_append_slice(routed->run->reply->out, buf_slice(reply.out));
+    } else {
+        lend_scan_fill(scratch);
+        return true;
+    }
+    return false;
+}
+
+static void scan(struct lend_scratch *scratch, struct routed *routed)
+{
+    const struct command_context *run = routed->run;
+    const size_t start = buf_size(run->reply->out);
+    if (!lend_scan_continues(scratch, run)) {
+        run_on_all(scratch, routed);
+        const struct slice out = buf_slice(run->reply->out);
+        lend_scan_begin(scratch, run, slice_of(out.bytes + start, out.size - start));
+        return;
+    }
+    const uint64_t count = lend_scan_widen(scratch, run);
+    if (count == 0 || fill_window(scratch, routed, count)) {
+        lend_scan_reply(scratch, run);
+    }
+}
+
 /* Such as SCRIPT EXISTS or FUNCTION LIST in a transaction. */
 static bool uses_library(const struct command *command)
 {
@@ -458,7 +503,9 @@ static void route(struct lend_scratch *scratch, struct command_context *run, boo
         return;
     }
     gather_keys(scratch, &routed);
-    if (command_concerns_all_keys(run->command)) {
+    if (run->command->id == COMMAND_SCAN && run->is_in_script) {
+        scan(scratch, &routed);
+    } else if (command_concerns_all_keys(run->command)) {
         run_on_all(scratch, &routed);
     } else if (uses_library(run->command)) {
         run_on_library(scratch, &routed);

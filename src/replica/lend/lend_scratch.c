@@ -96,6 +96,8 @@ void lend_end(struct lend_scratch *scratch)
     mem_free(scratch->changed.keys);
     buf_deinit(&scratch->wanted);
     buf_deinit(&scratch->last_reply);
+    buf_deinit(&scratch->window.reply);
+    buf_deinit(&scratch->window.keys);
     command_events_deinit(&scratch->events);
     mem_free(scratch);
 }
@@ -346,6 +348,11 @@ enum lend_state lend_next(const struct lend_scratch *scratch)
 const char *lend_refusal(const struct lend_scratch *scratch)
 {
     return scratch->refusal;
+}
+
+bool lend_is_restricted(const struct lend_scratch *scratch)
+{
+    return (scratch->conditions & (BATCH_IS_FULL | BATCH_LACKS_REPLICAS | BATCH_DISK_IS_LOW)) != 0;
 }
 
 struct lend_width lend_wanted_width(const struct lend_scratch *scratch)

@@ -5,7 +5,8 @@
 #include "lib/unit_text.h"
 
 #define AS_IN(key) "make the common prefix a hash tag, as in \"" key "\""
-#define NO_PREFIX "its keys have no common prefix, so add the same hash tag to each"
+#define NO_PREFIX                                                                                  \
+    "its keys have no common prefix that can be a tag, so add the same hash tag to each"
 #define TEN "0123456789"
 
 /* words: up to three keys, separated by spaces. */

@@ -1,0 +1,124 @@
+"""test_scripts_in_rounds.py -- scripts behave as on one shard although they need many rounds."""
+
+import hashlib
+
+import pytest
+
+from lib.cluster import Error, eventually
+
+# Walks the keys that match ARGV[1] from the cursor ARGV[2], and stops after ARGV[3] calls.
+WALK = """local cursor, seen = ARGV[2], {}
+for _ = 1, tonumber(ARGV[3]) do
+    local reply = redis.call('SCAN', tonumber(cursor), 'MATCH', ARGV[1])
+    cursor = reply[1]
+    assert(#reply[2] < 100, 'far more keys than COUNT')
+    for _, key in ipairs(reply[2]) do
+        seen[#seen + 1] = key
+        %s
+    end
+    if cursor == '0' then break end
+end
+return {cursor, seen}"""
+CACHE = """redis.call('INCR', KEYS[1])
+return redis.call('GET', ARGV[1]) or redis.call('GET', ARGV[2])"""
+
+
+@pytest.fixture
+def client(cluster):
+    client = cluster.running().client()
+    client.ask("FLUSHALL")
+    return client
+
+
+def fill(client, prefix, count):
+    names = [f"{prefix}{i}".encode() for i in range(count)]
+    client.ask("MSET", *(word for name in names for word in (name, 1)))
+    return names
+
+
+def rounds_of(node):
+    return int(node.info().get("shard_script_rounds", 0))
+
+
+def test_a_scan_loop_deletes_by_pattern_in_few_rounds(cluster, client):
+    node = cluster.running()
+    before = rounds_of(node)
+    doomed, kept = fill(client, "tmp:", 4000), fill(client, "kept:", 4000)
+    cursor, seen = client.ask("EVAL", WALK % "redis.call('DEL', key)", 0, "tmp:*", 0, 100000)
+    assert (cursor, sorted(seen)) == (b"0", sorted(doomed))
+    assert sorted(client.ask("KEYS", "*")) == sorted(kept)
+    assert rounds_of(node) - before < 30
+
+
+def test_a_client_continues_at_the_cursor_of_a_script(client):
+    names = fill(client, "key:", 2000)
+    cursor, seen = client.ask("EVAL", WALK % "", 0, "key:*", 0, 7)
+    assert cursor != b"0"
+    while cursor != b"0":
+        cursor, more = client.ask("SCAN", cursor, "COUNT", 300)
+        seen += more
+    assert set(seen) == set(names)
+
+
+def test_a_scan_loop_does_not_see_keys_that_it_has_deleted(client):
+    client.ask("MSET", *(word for i in range(600) for word in (f"key:{i}", f"key:{i ^ 1}")))
+    with_partner = "redis.call('DEL', key, redis.call('GET', key) or key)"
+    _, seen = client.ask("EVAL", WALK % with_partner, 0, "key:*", 0, 100000)
+    assert client.ask("DBSIZE") == 0
+    assert 300 <= len(seen) < 400  # both keys of a pair can be in one reply
+
+
+@pytest.mark.one_topology(3, "one shard fails as a whole")
+@pytest.mark.parametrize("fault", ["full", "dead"])
+def test_a_branch_that_is_not_taken_needs_no_shard(new_cluster, fault):
+    cluster = new_cluster()
+    client, (own, hit, spare) = cluster.client(), (cluster.key_in(shard) for shard in range(3))
+    client.ask("MSET", hit, "cached", spare, "x" * 3000000)
+    if fault == "full":
+        cluster.running(2).ask("CONFIG", "SET", "maxmemory", "2mb")
+        eventually("it is full", lambda: client.text("SET", "{%s}" % spare, 1).startswith("OOM"))
+    else:
+        for node in cluster.shards[2]:
+            node.kill()
+    assert client("EVAL_RO", CACHE.replace("INCR", "GET"), 1, own, hit, spare) == b"cached"
+    assert client("EVAL", CACHE, 1, own, hit, spare) == b"cached"
+    assert client("GET", own) == b"1"
+
+
+@pytest.mark.one_topology(3, "one shard has no rounds")
+def test_script_kill_ends_a_script_between_its_rounds(new_cluster):
+    cluster = new_cluster(1, ["--command-max-steps=100000000000"])
+    node, length = cluster.running(), 20000
+    client, killer = node.client(), node.client()
+    client.ask("MSET", *(word for i in range(length) for word in (f"k{i}", f"k{i + 1}")))
+    client.send("EVAL", "local key = 'k0' while key do key = redis.call('GETDEL', key) end", 0)
+    eventually("it has had some rounds", lambda: rounds_of(node) > 300)
+    assert isinstance(killer("FUNCTION", "KILL"), Error)
+    assert killer("SCRIPT", "KILL") == b"OK"
+    assert "killed" in client.read()
+    assert client("DBSIZE") == length
+
+
+def test_the_change_feed_has_each_command_of_a_script(cluster, client):
+    feed = cluster.running().client(3)
+    own, brief, stored = (cluster.key_in(shard) for shard in range(3))
+    feed.ask("QUORUM", "CHANGES")
+    client.ask("EVAL", """local brief, stored = unpack(ARGV)
+        redis.call('SET', brief, 1) redis.call('INCR', brief) redis.call('DEL', brief)
+        redis.call('SADD', KEYS[1], 1) redis.call('SUNIONSTORE', stored, KEYS[1])
+        redis.call('SADD', stored, 2) redis.call('EXPIRE', stored, 100)""", 1, own, brief, stored)
+    events = {}
+    while sum(map(len, events.values())) < 7:
+        if isinstance(change := feed.read()[-1], list):
+            events.setdefault(change[2].decode(), []).append(change[0])
+    assert events == {own: [b"sadd"], brief: [b"set", b"incr", b"del"],
+                      stored: [b"sunionstore", b"sadd", b"expire"]}
+    assert sorted(client.ask("SMEMBERS", stored)) == [b"1", b"2"]
+
+
+def test_a_pipeline_flushes_a_script_and_brings_it_back(cluster, client):
+    text = "return 7"
+    replies = client.pipeline([("SCRIPT", "LOAD", text), ("SCRIPT", "FLUSH"),
+                               ("EVAL", text, 1, cluster.key_in(1)),
+                               ("EVALSHA", hashlib.sha1(text.encode()).hexdigest(), 1, cluster.key_in(2))])
+    assert replies[2:] == [7, 7]
