@@ -1,6 +1,7 @@
 /* mem.c -- allocation that cannot fail. */
 #include "base/mem.h"
 
+#include <malloc.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,11 +41,14 @@ static void advise_pages(void *memory, size_t size, int advice)
 }
 
 /* Fresh memory costs a fault a page when it is first written: 8,000 of 4 KiB for a value of 32 MB,
- * which on a virtual machine can take longer than an election. */
+ * which on a virtual machine can take longer than an election. The advice covers every page of the
+ * block. A part of them would split its mapping, and realloc would then have to copy it. */
 static void *advise(void *memory, size_t size)
 {
     if (size >= HUGE_BYTES_MIN) {
-        advise_pages(memory, size, MADV_HUGEPAGE);
+        const size_t before = (uintptr_t)memory % PAGE_BYTES;
+        advise_pages((uint8_t *)memory - before,
+                     before + malloc_usable_size(memory) + PAGE_BYTES - 1, MADV_HUGEPAGE);
     }
     return memory;
 }
@@ -126,8 +130,11 @@ void mem_grant(void *memory, size_t size)
 
 void mem_populate(void *memory, size_t size)
 {
+    if (size >= HUGE_BYTES_MIN) {
+        advise_pages(memory, size, MADV_HUGEPAGE);
+    }
     /* Kernels before 5.14 refuse: then each page comes with its fault. */
-    (void)madvise(advise(memory, size), size, MADV_POPULATE_WRITE);
+    (void)madvise(memory, size, MADV_POPULATE_WRITE);
 }
 
 void mem_discard(void *memory, size_t size)

@@ -72,6 +72,8 @@ void trace_begin(struct executor *executor, struct buf *out, bool wants_argument
     struct trace_writer *writer = executor->trace;
     writer->out = out;
     writer->wants_arguments = wants_arguments;
+    writer->is_for_this_node = out != NULL && calls_applied_node(executor->replica) ==
+                                                  calls_origin(executor->replica).node;
 }
 
 static void put_denial(struct buf *out, const struct acl_denial *denial)
@@ -138,6 +140,10 @@ bool trace_call(struct executor *executor, const struct command_context *call, b
     bool is_whole = has_arguments && used + size_of_arguments(call) <= ARGUMENTS_BYTES_MAX;
     writer->lacks_keys |= !is_whole && has_run && call->command != NULL &&
                           (call->command->flags & COMMAND_FLAG_READONLY) != 0;
+    if (writer->is_for_this_node && !is_wanted && has_run) {
+        writer->has_left_out = true;
+        return false;
+    }
     if (used >= CALLS_BYTES_MAX) {
         writer->omitted++;
         return true;
@@ -169,7 +175,9 @@ void trace_end(struct executor *executor, const struct command_context *run)
     if (out == NULL && run->denial.reason != ACL_ALLOWED) {
         out = calls_trace(executor->replica, &(bool){false});
     }
-    if (out != NULL && buf_size(out) < RECORDS_BYTES_MAX) {
+    const bool is_needless = writer->has_left_out && buf_size(&writer->calls) == 0 &&
+                             !run->repeats_error && run->denial.reason == ACL_ALLOWED;
+    if (out != NULL && !is_needless && buf_size(out) < RECORDS_BYTES_MAX) {
         struct buf *head = &executor->scratch;
         buf_clear(head);
         bytes_put_varint(head, (run->repeats_error ? RECORD_REPEATS_ERROR : 0) |

@@ -21,6 +21,8 @@ struct executor;
 struct trace_writer {
     struct buf *out; /* for the record of the script that runs; NULL: it gets none */
     bool wants_arguments;
+    bool is_for_this_node;
+    bool has_left_out; /* a call, which this node has counted at once */
     bool lacks_keys;
     uint64_t omitted;
     struct buf calls;
@@ -43,7 +45,8 @@ bool trace_is_written(const struct executor *executor);
 /* That record gets the arguments of the script's calls from now on. */
 void trace_add_arguments(struct executor *executor);
 
-/* The script has called a command, which has run or was refused. False: it gets no record. */
+/* The script has called a command, which has run or was refused. False: it gets no record, and
+ * the caller counts it. */
 bool trace_call(struct executor *executor, const struct command_context *call, bool has_run,
                 uint64_t took_us);
 
