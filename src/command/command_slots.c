@@ -1,11 +1,29 @@
 /* command_slots.c -- see command_slots.h. */
 #include "command/command_slots.h"
 
+#include "base/number.h"
 #include "kv/keyspace/keyspace_slots.h"
+
+/* Scripts are frequent, so their key specification is not parsed for every call. */
+static void begin_script(struct command_slots *walk, const struct slice *arguments, uint32_t count)
+{
+    int64_t declared = 0;
+    const bool is_valid =
+        count > 2 && number_parse_int64(arguments[2], &declared) && declared <= count - 3;
+    walk->is_searched = false;
+    walk->keys.arguments = arguments;
+    walk->keys.next = 3;
+    walk->keys.last = is_valid ? 2 + declared : -1;
+    walk->keys.step = 1;
+}
 
 void command_slots_begin(struct command_slots *walk, const struct command *command,
                          const struct slice *arguments, uint32_t count)
 {
+    if (command_runs_script(command)) {
+        begin_script(walk, arguments, count);
+        return;
+    }
     walk->is_searched = (command->flags & COMMAND_FLAG_MOVABLEKEYS) != 0;
     if (walk->is_searched) {
         command_keys_begin_exact(&walk->keys, command, arguments, count);

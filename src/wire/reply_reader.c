@@ -259,7 +259,9 @@ bool reply_is_null(struct slice reply)
 
 bool reply_is_error(struct slice reply, const char *beginning)
 {
+    if (reply.size == 0 || reply.bytes[0] != '-') {
+        return false;
+    }
     size_t size = strlen(beginning);
-    return reply.size > size && reply.bytes[0] == '-' &&
-           memcmp(reply.bytes + 1, beginning, size) == 0;
+    return reply.size > size && memcmp(reply.bytes + 1, beginning, size) == 0;
 }

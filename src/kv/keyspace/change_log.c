@@ -99,6 +99,8 @@ static bool has_room(const struct change_chunk *chunk, uint64_t index, uint64_t 
            index - chunk->index <= UINT32_MAX;
 }
 
+enum { PREFETCH_BYTES = 256 };
+
 void change_log_add(struct change_log *log, uint64_t index, enum change_kind kind,
                     uint32_t database, struct slice key)
 {
@@ -124,6 +126,9 @@ void change_log_add(struct change_log *log, uint64_t index, enum change_kind kin
         memcpy(chunk->bytes + chunk->used + sizeof(record), key.bytes, key.size);
     }
     chunk->used += (uint32_t)record_bytes;
+    if (chunk->capacity - chunk->used > PREFETCH_BYTES) { /* the ring is larger than the caches */
+        __builtin_prefetch(chunk->bytes + chunk->used + PREFETCH_BYTES, 1);
+    }
 }
 
 /* ---- Marks ---- */
