@@ -237,8 +237,9 @@ test-clients: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test what cl
 test-shard-events: $(BUILD)/quorum       ## check blocking commands, notifications and tracking across shards
 	pytest-3 --build=$(BUILD) tests/clients/test_events.py
 .PHONY: test-backlog
-test-backlog: $(BUILD)/quorum            ## drain a job queue with scripts across shards while leaders are killed: BACKLOG=100000
-	BACKLOG=$(BACKLOG) pytest-3 --build=$(BUILD) -s tests/shards/test_backlog.py
+test-backlog: $(BUILD)/quorum            ## have gocraft/work drain a queue on three shards while leaders are killed; needs Go: BACKLOG=100000
+	cd redis-tests/gocraft && test -z "$$(gofmt -l .)" && go vet . && go build -o $(abspath $(BUILD))/gocraft .
+	redis-tests/gocraft/backlog.py $(BUILD) $(BUILD)/gocraft $(BACKLOG)
 .PHONY: test-backup-shards
 test-backup-shards: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test backups, restores and recovery of shards
 	pytest-3 --build=$(BUILD) tests/shards/test_backup.py
@@ -313,7 +314,7 @@ tidy: $(call archives,$(PURE))           ## check the rules for layers, purity a
 	tests/tidy/tidy.sh $(BUILD)
 check-format:                            ## fail if clang-format would change a file
 	@tests/tidy/format.sh
-lint:                                    ## run clang-tidy, shellcheck, pyflakes and tsc on files changed since the release
+lint:                                    ## run clang-tidy, shellcheck, pyflakes, gofmt and tsc on files changed since the release
 	@tests/tidy/lint.py
 format:                                  ## format every C file with clang-format
 	clang-format-14 -i $$(git ls-files -co --exclude-standard '*.[ch]')

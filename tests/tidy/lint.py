@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""lint.py -- clang-tidy, shellcheck, pyflakes and tsc on every file that is new or changed since RELEASED.
+"""lint.py -- clang-tidy, shellcheck, pyflakes, gofmt and tsc on every file that has changed since RELEASED.
 
     tests/tidy/lint.py [FILE]...        these files, changed or not
 
@@ -33,6 +33,7 @@ COMMANDS = {
     "shell": ["shellcheck", "--severity=warning", "--external-sources", "--source-path=SCRIPTDIR",
               "--format=gcc"],
     "python": ["pyflakes3"],
+    "go": ["gofmt", "-d", "-e"],
     "console": ["tsc", "--allowJs", "--checkJs", "--noEmit", "--noUnusedLocals", "--skipLibCheck",
                 "--target", "es2022", "--lib", "es2022,dom,dom.iterable", "--typeRoots", "src/console"],
 }
@@ -73,6 +74,8 @@ def language_of(path: Path) -> str | None:
     """None: nothing here checks it. Of headers, only what runs is worth a pass of its own."""
     if path.suffix == ".c":
         return "c"
+    if path.suffix == ".go":
+        return "go"
     if path.suffix == ".js":
         return "console" if path.parent.name == "console" else None
     if path.suffix == ".h":
@@ -136,7 +139,8 @@ def install() -> set[str]:
     has_tidy = subprocess.run(["deps/install.sh", "lint-c"], check=False).returncode == 0
     if not has_tidy and run("apt-cache", "search", "--names-only", f"^{CLANG_TIDY}$"):
         sys.exit(f"lint: {CLANG_TIDY} cannot be installed\n0 passed, 1 failed")
-    return set(COMMANDS) if has_tidy else set(COMMANDS) - {"c"}
+    missing = {"c": not has_tidy, "go": shutil.which("gofmt") is None}
+    return {language for language in COMMANDS if not missing.get(language)}
 
 
 def main() -> int:
