@@ -159,7 +159,7 @@ def main() -> int:
     print("\n".join(findings))
     skipped = len(tasks) - len(able)
     if skipped:
-        print(f"skipped: this system has no {CLANG_TIDY} for {skipped} files in C")
+        print(f"skipped: this system lacks {CLANG_TIDY} or gofmt for {skipped} files")
     print(f"{len(able) - len(findings)} passed, {len(findings)} failed, {skipped} skipped")
     return 1 if findings else 0
 

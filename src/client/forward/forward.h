@@ -15,6 +15,7 @@
  *     run_lend.c         commands that run here, on the values that the shards lend
  *     run_step.c         the rounds in which those get further keys, trials and pieces
  *     run_escape.c       scripts that have to leave their shard
+ *     run_kill.c         SCRIPT KILL between two rounds
  *     run_define.c       changes that all shards must have before they are answered
  *     run_drive.c        the phases of a run
  *     run_calls.c        its calls

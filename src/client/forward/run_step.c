@@ -3,8 +3,6 @@
 
 #include "base/assert.h"
 
-enum { KILLABLE_MS = 50 };
-
 /* From now on, the keys and claims of a share are those that the round adds. */
 static void want_keys(struct run *run)
 {
@@ -88,34 +86,4 @@ const struct share *run_step_take(struct run *run)
     }
     lend_end_round(run->scratch);
     return NULL;
-}
-
-static bool is_killable(const struct run *run, bool is_function)
-{
-    if (run == NULL || run->phase != PHASE_STEP) {
-        return false;
-    }
-    const struct forwarding *forwarding = run->session->forwarding;
-    const enum command_id id = forward_item_at(forwarding, 0)->command->id;
-    const bool calls_function = id == COMMAND_FCALL || id == COMMAND_FCALL_RO;
-    return replica_now_ms(run->replica) - forwarding->tries.since_ms >= KILLABLE_MS &&
-           (run->is_exec ? run->has_scripts
-                         : command_runs_script(command_by_id(id)) && calls_function == is_function);
-}
-
-bool forward_kill_script(struct executor *executor, bool is_function)
-{
-    struct list *sessions = &executor->forwarder->sessions;
-    struct forwarding *oldest = NULL;
-    for (struct list *link = sessions->next; link != sessions; link = link->next) {
-        struct forwarding *forwarding = LIST_MEMBER(link, struct forwarding, link);
-        if (is_killable(forwarding->run, is_function) &&
-            (oldest == NULL || forwarding->tries.since_ms < oldest->tries.since_ms)) {
-            oldest = forwarding;
-        }
-    }
-    if (oldest != NULL) {
-        oldest->tries.is_killed = true;
-    }
-    return oldest != NULL;
 }

@@ -25,6 +25,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "kv/keyspace/recorder.h"
+
 struct keyspace;
 
 /* Names a section. It may be copied. */
@@ -42,8 +44,6 @@ bool keyspace_journal_is_open(const struct keyspace *keyspace);
 /* For whoever passes changes on, and has to hold them back or take them back. The observer is
  * called after a section has begun or ended. One that is set within a section hears nothing of that
  * section. NULL: there is none. */
-enum journal_event { JOURNAL_BEGUN, JOURNAL_KEPT, JOURNAL_UNDONE };
-typedef void journal_observer(void *context, enum journal_event event);
 void keyspace_journal_observe(struct keyspace *keyspace, journal_observer *observer, void *context);
 
 #endif

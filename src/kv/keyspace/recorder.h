@@ -11,10 +11,13 @@
 #define QUORUM_KV_KEYSPACE_RECORDER_H
 
 #include "kv/container.h"
-#include "kv/keyspace/keyspace_journal.h"
 #include "kv/state_hash.h"
 
 struct keyspace;
+
+/* What becomes of a section of keyspace_journal.h. */
+enum journal_event { JOURNAL_BEGUN, JOURNAL_KEPT, JOURNAL_UNDONE };
+typedef void journal_observer(void *context, enum journal_event event);
 
 struct recorder {
     void *context; /* first argument of each */
