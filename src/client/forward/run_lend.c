@@ -378,8 +378,9 @@ enum lent_progress run_lend(struct run *run)
         tries_of(run)->needs_locks = true;
         discard_pass(run);
         return LENT_BEGINS_AGAIN;
-    case LEND_WIDER:
+    case LEND_WIDER: /* it has to queue for its locks again, so request-timeout begins anew */
         note_width(run);
+        run->session->forwarding->progress_ms = replica_now_ms(run->replica);
         run_lend_note_restart(run, CALL_DONE);
         return LENT_BEGINS_AGAIN;
     case LEND_REFUSED:
