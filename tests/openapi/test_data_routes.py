@@ -135,12 +135,13 @@ def test_errors_have_their_status(nodes):
     assert error_code(node, 403, "DEL", FARTHER, FAR, headers=narrow) == "NOPERM"
 
 
-@pytest.mark.one_topology(3, "only shards have these limits")
-def test_the_limits_of_shards_have_their_status(nodes):
+def test_commands_use_large_values_and_undeclared_keys_of_any_shard(nodes):
     command(nodes[0], "SETRANGE", FARTHER, "2000000", "x")
-    assert error_code(nodes[0], 400, "RENAME", FARTHER, FAR) == "CROSSSLOT"
+    assert command(nodes[0], "RENAME", FARTHER, FAR) == "OK"
+    assert command(nodes[0], "STRLEN", FAR) == 2000001
+    command(nodes[0], "SET", OWN[0], "own")
     undeclared = f"return redis.call('GET', '{OWN[0]}')"
-    assert error_code(nodes[0], 400, "EVAL", undeclared, "2", FAR, FARTHER) == "CROSSSLOT"
+    assert command(nodes[0], "EVAL", undeclared, "2", FAR, FARTHER) == "own"
 
 
 @pytest.mark.one_topology(3, "a shard dies")
