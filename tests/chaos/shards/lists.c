@@ -32,10 +32,10 @@ static const char chase_script[] =
     "return replies";
 
 struct step {
+    uint64_t value; /* 0: it reads */
     uint32_t key;
-    char name[TRANSACTOR_KEY_BYTES];
-    uint64_t value;  /* 0: it reads */
     bool is_pointed; /* its key depends on the step before, whose reply is not known */
+    char name[TRANSACTOR_KEY_BYTES];
 };
 
 static struct step draw_step(struct transactor *client, uint32_t window, bool may_append)
