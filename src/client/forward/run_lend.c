@@ -10,7 +10,8 @@
 #include "replica/apply/run.h"
 #include "wire/reply_reader.h"
 
-/* After so many, a command locks whole shards. Their number only grows, so its conflicts end. */
+/* After this many restarts, a command locks whole shards. It only ever adds shards, so its
+ * conflicts end. */
 enum { RESTARTS_MAX = 3 };
 
 static struct forward_tries *tries_of(const struct run *run)
@@ -378,7 +379,7 @@ enum lent_progress run_lend(struct run *run)
         tries_of(run)->needs_locks = true;
         discard_pass(run);
         return LENT_BEGINS_AGAIN;
-    case LEND_WIDER: /* it has to queue for its locks again, so request-timeout begins anew */
+    case LEND_WIDER: /* the command queues for its locks again, so request-timeout restarts */
         note_width(run);
         run->session->forwarding->progress_ms = replica_now_ms(run->replica);
         run_lend_note_restart(run, CALL_DONE);

@@ -79,7 +79,7 @@ static void note(const struct command_context *call, enum command_moment moment)
     switch (moment) {
     case COMMAND_BEGINS:
         script_spans_note_call(executor, call);
-        /* A script on lent values never pauses, so the replica does not read the clock for it. */
+        /* The replica's last reading of the clock may be old for a script on lent values. */
         executor->call_begin_us = call->keyspace == replica_keyspace(executor->replica)
                                       ? replica_looked_us(executor->replica)
                                       : executor_clock_us(executor);

@@ -127,7 +127,7 @@ bool journal_allows_overwrite(struct keyspace *keyspace, const struct spot *spot
     return saved->origin == NULL;
 }
 
-/* A string without a box is stored anew as a whole, and saved then. */
+/* A write replaces a string without a box completely, and the journal saves it at that point. */
 void journal_save_range(struct keyspace *keyspace, const struct spot *spot, uint64_t offset,
                         uint64_t size)
 {

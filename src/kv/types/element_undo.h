@@ -1,6 +1,6 @@
 /* element_undo.h -- takes back changes of the elements of a list, hash, set or sorted set.
  *
- * Private to kv. The steps (inverse_log.h) are made from what a container's listener is told, and
+ * Private to kv. The steps (inverse_log.h) come from the changes that a container reports, and
  * they apply to any container with the same elements in the same order, whatever its form.
  */
 #ifndef QUORUM_KV_TYPES_ELEMENT_UNDO_H

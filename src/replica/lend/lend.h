@@ -97,7 +97,7 @@ struct slice lend_wanted_keys(const struct lend_scratch *scratch, size_t *certai
 
 struct lend_question {
     bool is_logged;        /* its trial writes, or it hides values */
-    uint64_t hidden_count; /* not 0: it is to be applied, and the lock owns so many values then */
+    uint64_t hidden_count; /* if not 0, the shard applies it, and the lock owns this many values */
 };
 
 /* Appends what a shard is to try or hide in this round, if anything. */
