@@ -8,11 +8,6 @@
 /* Of the table of saved keys, between sections. */
 enum { KEPT_BUCKETS_MAX = 1024 };
 
-bool keyspace_journal_is_open(const struct keyspace *keyspace)
-{
-    return keyspace->section != NULL;
-}
-
 void keyspace_journal_observe(struct keyspace *keyspace, journal_observer *observer, void *context)
 {
     keyspace->observer = observer;

@@ -38,9 +38,6 @@ void keyspace_journal_begin(struct keyspace *keyspace, struct journal_mark *mark
 void keyspace_journal_keep(struct keyspace *keyspace, const struct journal_mark *mark);
 void keyspace_journal_undo(struct keyspace *keyspace, const struct journal_mark *mark);
 
-/* Whether there is a section, so that changes may yet be undone. */
-bool keyspace_journal_is_open(const struct keyspace *keyspace);
-
 /* For whoever passes changes on, and has to hold them back or take them back. The observer is
  * called after a section has begun or ended. One that is set within a section hears nothing of that
  * section. NULL: there is none. */

@@ -19,8 +19,7 @@ bool long_row_begin(struct keyspace *keyspace, const struct database *database, 
     const struct value value = item_value(item);
     const uint32_t number = keyspace_database_of_slot(keyspace, database->slot);
     if (value.type != VALUE_TYPE_STRING || value.string.size < LONG_BYTES ||
-        buf_size(&long_row->row) > 0 || number == KEYSPACE_DATABASES ||
-        keyspace->section != NULL) { /* an undo changes keys without a mutation */
+        buf_size(&long_row->row) > 0 || number == KEYSPACE_DATABASES) {
         return false;
     }
     const struct state_row row = {.slot = database->slot,
