@@ -70,18 +70,10 @@ static struct across_host host_of(struct computing *computing)
 
 /* ---- Pops from the first key that has elements ---- */
 
-static struct across_layout find_keys(const struct command_context *given)
-{
-    struct across_layout keys;
-    bool is_valid = across_find_layout(given, &keys);
-    ASSERT(is_valid); /* run_compute_plan has checked */
-    return keys;
-}
-
 static void pop_from(const struct computing *computing, struct share *share,
                      const struct command_context *given, uint32_t position)
 {
-    const struct across_layout keys = find_keys(given);
+    const struct across_layout keys = across_layout_of(given);
     struct slice *words = run_words(computing->run, given->arguments_count);
     const uint32_t count = across_cut(given, &keys, position, position + 1, words);
     (void)run_add_step(computing->run, 0, MERGE_FIRST);
@@ -101,7 +93,7 @@ static uint32_t expected_position(const struct run *run, const struct command *c
 static void plan_pop(struct computing *computing, const struct command_context *given)
 {
     struct run *run = computing->run;
-    const struct across_layout keys = find_keys(given);
+    const struct across_layout keys = across_layout_of(given);
     const struct slice *names = given->arguments + keys.first;
     if (!run->session->forwarding->tries.has_tried_first && !run->has_number && !run->queues) {
         run->form = RUN_DIRECT;
@@ -120,7 +112,7 @@ static void plan_pop(struct computing *computing, const struct command_context *
 static void compute_pop(struct computing *computing, const struct command_context *given)
 {
     struct run *run = computing->run;
-    const uint32_t count = find_keys(given).count;
+    const uint32_t count = across_layout_of(given).count;
     uint32_t position = 0;
     while (position < count &&
            slice_equals(seen(computing, position), SLICE_LITERAL("+none\r\n"))) {

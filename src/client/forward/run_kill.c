@@ -9,11 +9,11 @@ static bool is_killable(const struct run *run, bool is_function)
         return false;
     }
     const struct forwarding *forwarding = run->session->forwarding;
-    const enum command_id id = forward_item_at(forwarding, 0)->command->id;
-    const bool calls_function = id == COMMAND_FCALL || id == COMMAND_FCALL_RO;
+    const struct command *command = forward_item_at(forwarding, 0)->command;
+    const bool calls_function = command->id == COMMAND_FCALL || command->id == COMMAND_FCALL_RO;
     return replica_now_ms(run->replica) - forwarding->tries.since_ms >= KILLABLE_MS &&
            (run->is_exec ? run->has_scripts
-                         : command_runs_script(command_by_id(id)) && calls_function == is_function);
+                         : command_runs_script(command) && calls_function == is_function);
 }
 
 bool forward_kill_script(struct executor *executor, bool is_function)

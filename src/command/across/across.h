@@ -29,6 +29,8 @@ struct across_layout {
 /* Also checks what the pieces would not notice, such as a missing value. False: given->reply has
  * the error. */
 MUST_CHECK bool across_find_layout(const struct command_context *given, struct across_layout *out);
+/* The same for a command that across_find_layout has accepted before. */
+struct across_layout across_layout_of(const struct command_context *given);
 
 /* Writes the command for the keys from one position to before another, and returns the number of
  * its words. There must be room for as many words as given has. */

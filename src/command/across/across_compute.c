@@ -111,17 +111,9 @@ static void compute_msetnx(const struct across_host *host, const struct command_
 
 /* ---- XREADGROUP ---- */
 
-static struct across_layout find_streams(const struct command_context *given)
-{
-    struct across_layout layout;
-    bool is_valid = across_find_layout(given, &layout);
-    ASSERT(is_valid);
-    return layout;
-}
-
 static void look_xreadgroup(const struct across_host *host, const struct command_context *given)
 {
-    const struct across_layout keys = find_streams(given);
+    const struct across_layout keys = across_layout_of(given);
     for (uint32_t i = 0; i < keys.count; i++) {
         host->look(host->context, WORDS(SLICE_LITERAL("xpending"), given->arguments[keys.first + i],
                                         given->arguments[keys.group], SLICE_LITERAL("-"),
@@ -132,7 +124,7 @@ static void look_xreadgroup(const struct across_host *host, const struct command
 /* If one stream would be refused, only that one is read, so nothing is delivered. */
 static void compute_xreadgroup(const struct across_host *host, const struct command_context *given)
 {
-    const struct across_layout keys = find_streams(given);
+    const struct across_layout keys = across_layout_of(given);
     struct buf error = {0};
     struct reply nowhere = {.out = &error};
     struct command_context context = *given;

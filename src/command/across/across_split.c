@@ -1,6 +1,7 @@
 /* across_split.c -- finds the keys and the slot of a command, and cuts it into pieces. */
 #include "command/across/across.h"
 
+#include "base/assert.h"
 #include "base/hash_slot.h"
 #include "command/collection/list_support.h"
 #include "command/command_keys.h"
@@ -74,6 +75,14 @@ bool across_find_layout(const struct command_context *given, struct across_layou
     bool ends[2];
     return command->across == ACROSS_LIST_MOVE ? command_read_move(&context, &ends[0], &ends[1])
                                                : out->step != 2 || command_check_pairs(&context);
+}
+
+struct across_layout across_layout_of(const struct command_context *given)
+{
+    struct across_layout layout;
+    bool is_valid = across_find_layout(given, &layout);
+    ASSERT(is_valid);
+    return layout;
 }
 
 uint32_t across_cut(const struct command_context *given, const struct across_layout *layout,
