@@ -130,7 +130,7 @@ enum script_kill {
 enum script_kill replica_kill_script(struct replica *replica);
 
 /* Monotonic microseconds when the script that runs last asked whether it may go on, which it does
- * before each of its commands. */
+ * before each of its commands. 0: it has only just begun. */
 uint64_t replica_looked_us(const struct replica *replica);
 
 /* ---- The rest ---- */

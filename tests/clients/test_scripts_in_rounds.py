@@ -86,17 +86,32 @@ def test_a_branch_that_is_not_taken_needs_no_shard(new_cluster, fault):
 
 
 @pytest.mark.one_topology(3, "one shard has no rounds")
-def test_script_kill_ends_a_script_between_its_rounds(new_cluster):
+@pytest.mark.parametrize("killers_shard", [0, 2])
+def test_script_kill_ends_a_script_between_its_rounds(new_cluster, killers_shard):
     cluster = new_cluster(1, ["--command-max-steps=100000000000"])
     node, length = cluster.running(), 20000
-    client, killer = node.client(), node.client()
+    client, killer = node.client(), cluster.client(killers_shard)
     client.ask("MSET", *(word for i in range(length) for word in (f"k{i}", f"k{i + 1}")))
     client.send("EVAL", "local key = 'k0' while key do key = redis.call('GETDEL', key) end", 0)
     eventually("it has had some rounds", lambda: rounds_of(node) > 300)
     assert isinstance(killer("FUNCTION", "KILL"), Error)
-    assert killer("SCRIPT", "KILL") == b"OK"
+    eventually("it is killed", lambda: killer.ask("SCRIPT", "KILL"))
     assert "killed" in client.read()
     assert client("DBSIZE") == length
+
+
+@pytest.mark.parametrize("ending", ["discard", "conflict", "exec"])
+def test_script_load_in_a_transaction_loads_only_if_it_runs(cluster, client, ending):
+    text = f"return '{ending}'"
+    digest = hashlib.sha1(text.encode()).hexdigest()
+    client.ask("WATCH", "loading")
+    if ending == "conflict":
+        client.ask("INCR", "loading")
+    client.pipeline([("MULTI",), ("SCRIPT", "LOAD", text),
+                     ("DISCARD" if ending == "discard" else "EXEC",)])
+    for shard in range(3):
+        reply = client("EVALSHA", digest, 1, cluster.key_in(shard))
+        assert reply == b"exec" if ending == "exec" else "NOSCRIPT" in reply
 
 
 def test_the_change_feed_has_each_command_of_a_script(cluster, client):

@@ -107,14 +107,26 @@ def test_the_debugger_has_copies_of_the_keys_of_all_shards(cluster):
     assert [admin.ask("STRLEN", key) for key in (own, large, absent)] == [3, 2**21, 0]
 
 
+def test_the_debugger_has_the_undeclared_keys_of_a_script(cluster):
+    admin, author = cluster.client(), cluster.client()
+    first, second, third = (cluster.key_in(shard, f"followed{shard}") for shard in (1, 2, 0))
+    admin.pipeline([("SET", first, second), ("SELECT", 3), ("RPUSH", second, third, "kept")])
+    author.ask("SCRIPT", "DEBUG", "YES")
+    author.ask("EVAL", """local list = redis.call('getdel', ARGV[1]) redis.call('select', 3)
+        return {list, redis.call('incr', redis.call('lpop', list))}""", 0, first)
+    author.ask("continue")
+    assert author.read() == [second.encode(), 1]
+    assert admin.pipeline([("LLEN", second), ("EXISTS", third), ("SELECT", 0),
+                           ("EXISTS", first)]) == [2, 0, b"OK", 1]
+
+
 @pytest.mark.one_topology(3, "one shard has all keys")
 @pytest.mark.parametrize("owner", [0, 1])
-@pytest.mark.parametrize("call", ["'get', ARGV[1]", "'dbsize'"], ids=["key", "all-keys"])
-def test_the_debugger_says_which_keys_it_lacks_and_goes_on(cluster, owner, call):
+def test_the_debugger_says_which_keys_it_lacks_and_goes_on(cluster, owner):
     author = cluster.client()
     author.ask("SCRIPT", "DEBUG", "YES")
-    author.ask("EVAL", f"return {{redis.pcall({call}).err, redis.call('incr', KEYS[1])}}",
-               1, cluster.key_in(owner, "declared"), cluster.key_in(2, "undeclared"))
+    author.ask("EVAL", "return {redis.pcall('dbsize').err, redis.call('incr', KEYS[1])}",
+               1, cluster.key_in(owner, "declared"))
     author.ask("continue")
     error, count = author.read()
     assert b"Declare each key" in error and count == 1

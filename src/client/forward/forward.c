@@ -138,9 +138,11 @@ void forward_push(struct session *session, const struct admitted *given,
 void forward_push_own(struct session *session, const struct slice *arguments,
                       uint32_t arguments_count)
 {
+    const struct command *command = command_lookup(arguments[0]);
     buf_clear(&session->forwarding->own_reply);
     enqueue(session,
-            (struct forward_item){.command = command_lookup(arguments[0]),
+            (struct forward_item){.command = command,
+                                  .has_escaped = command_runs_script(command),
                                   .taken_ms = executor_now_ms(session->executor),
                                   .is_own = true},
             &(struct given_command){.database = session->database,

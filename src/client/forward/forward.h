@@ -79,6 +79,7 @@ struct forwarding {
     struct buf pushes;    /* invalidations that follow the replies of the run */
     struct reply to_pushes;
     struct buf own_reply;    /* forward_push_own */
+    struct buf own_keys;     /* struct call_key: those that the debugger has fetched */
     uint64_t *write_indexes; /* for WAIT: the entry of its last write in each shard; NULL: none */
     struct run *run;
     struct forward_tries tries;
@@ -121,6 +122,7 @@ struct forwarder {
     struct list sessions;
     struct list ready;
     struct list delayed;
+    struct list stepping_runs; /* those that have had a round, oldest first */
     struct list spare_runs;
     uint32_t spare_runs_count;
     struct forward_figures figures;
@@ -154,9 +156,10 @@ bool forward_holds(struct session *session, bool is_forwarded);
 void forward_push(struct session *session, const struct admitted *given,
                   const struct waiter *waiter);
 
-/* Queues WATCH or EXEC for a node command that stalls meanwhile, and that has checked permissions.
+/* Queues WATCH, EXEC or EVAL for a node command that stalls meanwhile, and that has checked permissions.
  * The reply goes to forwarding.own_reply, and the client sees nothing. That of WATCH is followed by
- * the watches, which do not become the connection's. */
+ * the watches, which do not become the connection's. EVAL changes nothing, and unless it is refused
+ * its reply is "+" and the undeclared keys that it may use, as struct call_key. */
 void forward_push_own(struct session *session, const struct slice *arguments,
                       uint32_t arguments_count);
 
@@ -180,9 +183,16 @@ uint64_t forward_due_ms(const struct executor *executor);
  * is under way, which may have caused it. */
 struct reply *forward_reply_for_push(struct session *session);
 
-/* Ends the oldest script or function of this node's clients that is between two rounds. False:
- * there is none. */
-bool forward_kill_script(struct executor *executor, bool is_function);
+/* A script or function of this node's client that has been in rounds for a while. */
+struct lent_script {
+    uint64_t id; /* 0: there is none. No run of struct resting has such a number. */
+    bool is_function;
+    uint64_t running_ms;
+};
+/* Returns the oldest one that is not killed yet. */
+struct lent_script forward_find_script(const struct executor *executor);
+/* Ends it after its round. False: it has ended already. */
+bool forward_kill_script(struct executor *executor, uint64_t id);
 
 /* ---- For a command that blocks ---- */
 

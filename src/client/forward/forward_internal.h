@@ -151,7 +151,7 @@ struct run {
     bool is_read;                 /* the commands of its shares only read */
     bool is_exec;                 /* the steps are the commands of a transaction */
     bool is_lent;
-    bool has_rounds;             /* all shards take CALL_STEP */
+    bool has_rounds;             /* all shards that have reported take CALL_STEP */
     bool expects_rounds;         /* they do, or this node has yet to learn that of a new shard */
     bool has_scripts;            /* or SORT, which may use keys that they do not name */
     uint32_t lend_flags;         /* CALL_LENDS_KEYS and its relatives */
@@ -208,6 +208,8 @@ struct run *run_create(struct session *session);
 void run_destroy(struct run *run);
 void run_free_spares(struct forwarder *forwarder);
 
+/* Whether a shard can be reached, and is known to have the feature level that the run needs. */
+bool run_can_use(const struct run *run, uint32_t shard);
 /* Adds the share if it is new. */
 struct share *run_share(struct run *run, uint32_t shard);
 /* That of a key's shard, which now claims the key. If no shard is known, the run is refused, and
@@ -356,6 +358,8 @@ void run_note_stay(const struct run *run);
 
 /* Whether only shard 0 may run the command. */
 bool run_is_definition(const struct command *command);
+/* The same within a transaction, where SCRIPT LOAD goes to shard 0 too unless that is down. */
+bool run_is_definition_part(const struct run *run, const struct command *part);
 
 /* The following concern the next command of a transaction. Each walk over the commands calls
  * run_define_note after every permitted one, and run_define_end at its end. */

@@ -28,6 +28,7 @@ void forwarder_init(struct forwarder *forwarder)
     list_init(&forwarder->sessions);
     list_init(&forwarder->ready);
     list_init(&forwarder->delayed);
+    list_init(&forwarder->stepping_runs);
     list_init(&forwarder->spare_runs);
 }
 

@@ -1,6 +1,8 @@
 /* run.c -- the life of a run, and the parts that plans are made of. */
 #include "client/forward/forward_internal.h"
 
+#include "replica/shard/shard_identity.h"
+
 #include "base/mem.h"
 #include "client/auth/identity.h"
 #include "replica/shard/definitions.h"
@@ -15,6 +17,7 @@ struct run *run_create(struct session *session)
         spare == NULL ? mem_alloc_zeroed(1, sizeof(*run)) : LIST_MEMBER(spare, struct run, link);
     forwarder->spare_runs_count -= spare != NULL;
     memset(run, 0, offsetof(struct run, link));
+    list_init(&run->link);
     run->session = session;
     run->protocol = session->reply.protocol;
     run->replica = session->executor->replica;
@@ -68,6 +71,7 @@ void run_destroy(struct run *run)
     calls_close(run->keeping);
     definitions_end_request(run->change);
     lend_end(run->scratch);
+    list_remove(&run->link);
     if (forwarder->spare_runs_count == SPARE_RUNS_MAX) {
         free_run(run);
         return;
@@ -96,6 +100,12 @@ void run_refuse(struct run *run, enum call_outcome outcome, uint32_t shard)
         run->refusal = outcome;
         run->refusing_shard = shard;
     }
+}
+
+bool run_can_use(const struct run *run, uint32_t shard)
+{
+    return calls_can_reach(run->replica, shard) &&
+           (!run->is_lent || !run->has_rounds || shard_identity_is_at_level_5(run->replica, shard));
 }
 
 struct share *run_share(struct run *run, uint32_t shard)

@@ -15,10 +15,17 @@ bool run_is_definition(const struct command *command)
 
 /* ---- Within a transaction ---- */
 
+bool run_is_definition_part(const struct run *run, const struct command *part)
+{
+    return run_is_definition(part) ||
+           (definitions_are_changed_by(part) &&
+            (run->is_lent || calls_can_reach(run->replica, SHARD_FIRST)));
+}
+
 void run_define_note(struct run *run, const struct command *part,
                      const struct command_arguments *arguments)
 {
-    if (run->preview == NULL && run_is_definition(part)) {
+    if (run->preview == NULL && run_is_definition_part(run, part)) {
         run->preview = definitions_preview_begin(run->replica, login_user(run->session));
     }
     if (run->preview != NULL) {
@@ -50,7 +57,7 @@ bool run_define_needs_first(const struct run *run, const struct command *part)
 {
     const char *group = part->container;
     if (run->preview == NULL || group == NULL) {
-        return run->is_lent ? definitions_are_changed_by(part) : run_is_definition(part);
+        return run_is_definition_part(run, part);
     }
     return strcmp(group, "function") == 0 || strcmp(group, "script") == 0 ||
            strcmp(group, "acl") == 0;

@@ -28,7 +28,7 @@ void run_note_escape(struct run *run, size_t at)
 {
     uint64_t hash = 0;
     struct escaper *escaper = find_escaper(run, at, &hash);
-    if (!shard_identity_all_at_level_5(run->replica)) {
+    if (!shard_identity_heard_at_level_5(run->replica)) {
         run_refuse(run, CALL_LATER, run->shares[0]->shard);
         return;
     }

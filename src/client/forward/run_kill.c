@@ -1,34 +1,44 @@
 /* run_kill.c -- SCRIPT KILL for a lent script that is waiting for a round. */
 #include "client/forward/forward_internal.h"
 
+#include "base/hash.h"
+
 enum { KILLABLE_MS = 50 };
 
-static bool is_killable(const struct run *run, bool is_function)
+static struct lent_script describe(const struct run *run)
 {
-    if (run == NULL || run->phase != PHASE_STEP) {
-        return false;
-    }
     const struct forwarding *forwarding = run->session->forwarding;
     const struct command *command = forward_item_at(forwarding, 0)->command;
-    const bool calls_function = command->id == COMMAND_FCALL || command->id == COMMAND_FCALL_RO;
-    return replica_now_ms(run->replica) - forwarding->tries.since_ms >= KILLABLE_MS &&
-           (run->is_exec ? run->has_scripts
-                         : command_runs_script(command) && calls_function == is_function);
+    const uint64_t running_ms = replica_now_ms(run->replica) - forwarding->tries.since_ms;
+    if (run->phase != PHASE_STEP || running_ms < KILLABLE_MS || forwarding->tries.is_killed ||
+        !(run->is_exec ? run->has_scripts : command_runs_script(command))) {
+        return (struct lent_script){.id = 0};
+    }
+    return (struct lent_script){
+        .id = hash_mix(run->session->id, forwarding->tries.since_ms) | UINT64_C(1) << 63,
+        .is_function = command->id == COMMAND_FCALL || command->id == COMMAND_FCALL_RO,
+        .running_ms = running_ms};
 }
 
-bool forward_kill_script(struct executor *executor, bool is_function)
+struct lent_script forward_find_script(const struct executor *executor)
 {
-    struct list *sessions = &executor->forwarder->sessions;
-    struct forwarding *oldest = NULL;
-    for (struct list *link = sessions->next; link != sessions; link = link->next) {
-        struct forwarding *forwarding = LIST_MEMBER(link, struct forwarding, link);
-        if (is_killable(forwarding->run, is_function) &&
-            (oldest == NULL || forwarding->tries.since_ms < oldest->tries.since_ms)) {
-            oldest = forwarding;
+    const struct list *runs = &executor->forwarder->stepping_runs;
+    struct lent_script script = {.id = 0};
+    for (struct list *link = runs->next; link != runs && script.id == 0; link = link->next) {
+        script = describe(LIST_MEMBER(link, struct run, link));
+    }
+    return script;
+}
+
+bool forward_kill_script(struct executor *executor, uint64_t id)
+{
+    const struct list *runs = &executor->forwarder->stepping_runs;
+    for (struct list *link = runs->next; link != runs && id != 0; link = link->next) {
+        const struct run *run = LIST_MEMBER(link, struct run, link);
+        if (describe(run).id == id) {
+            run->session->forwarding->tries.is_killed = true;
+            return true;
         }
     }
-    if (oldest != NULL) {
-        oldest->tries.is_killed = true;
-    }
-    return oldest != NULL;
+    return false;
 }

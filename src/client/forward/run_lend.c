@@ -132,7 +132,7 @@ static bool accepts_guess(const struct run *run, struct slice key)
 {
     struct forward_tries *tries = tries_of(run);
     const uint32_t shard = calls_find_owner(run->replica, hash_slot(key));
-    if (shard >= LIMIT_SHARDS || !calls_can_reach(run->replica, shard)) {
+    if (shard >= LIMIT_SHARDS || !run_can_use(run, shard)) {
         return false;
     }
     if (run->positions[shard] != 0) {
@@ -354,6 +354,14 @@ static void take_result(struct run *run)
     run->scratch = NULL;
 }
 
+static void list_keys(struct run *run)
+{
+    discard_pass(run);
+    struct buf *out = run_begin_reply(run).out;
+    buf_append_byte(out, '+');
+    buf_append_slice(out, buf_slice(&run->session->forwarding->reach));
+}
+
 enum lent_progress run_lend(struct run *run)
 {
     if (run->scratch == NULL && !begin_scratch(run)) {
@@ -395,6 +403,10 @@ enum lent_progress run_lend(struct run *run)
     case LEND_DONE:
         break;
     }
-    take_result(run);
+    if (!run->is_exec && forward_item_at(run->session->forwarding, 0)->is_own) {
+        list_keys(run);
+    } else {
+        take_result(run);
+    }
     return LENT_IS_READY;
 }

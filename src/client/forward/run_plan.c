@@ -116,7 +116,7 @@ static uint32_t place_of_exec(const struct run *run, const struct forward_item *
         has_script |= run_uses_other_keys(part);
         loads_script |= definitions_are_changed_by(part);
         place = part->class == COMMAND_CLASS_NODE || part->across == ACROSS_ALL_SHARDS ||
-                        run_is_definition(part)
+                        run_is_definition_part(run, part)
                     ? PLACE_SEVERAL
                     : join_places(place, place_of(run, part, &executor->forwarder->parts));
     }
@@ -358,9 +358,9 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         survey.has_definitions |= definitions_are_changed_by(part);
         run->claims_all |= concerns_all_shards(part, arguments);
         run->walks_keys |= part->across == ACROSS_ALL_SHARDS;
-        run->changes_definitions |= run_is_definition(part);
+        run->changes_definitions |= run_is_definition_part(run, part);
         run->has_scripts |= run_uses_other_keys(part);
-        run->needs_user |= run_uses_other_keys(part) || run_is_definition(part);
+        run->needs_user |= run_uses_other_keys(part) || run_is_definition_part(run, part);
         run->is_read &= part->class == COMMAND_CLASS_READ && !run_uses_other_keys(part);
         if (run->changes_definitions && is_allowed(run, part, arguments, &denial)) {
             survey.uses_new_definitions |=
@@ -522,7 +522,7 @@ static void plan_alone(struct run *run)
     char refusal[ACL_REFUSAL_BYTES];
     run->has_number = item->number != 0;
     run->checks_users = true;
-    run->has_rounds = shard_identity_all_at_level_5(run->replica);
+    run->has_rounds = shard_identity_heard_at_level_5(run->replica);
     run->expects_rounds = run->has_rounds || !shard_identity_any_below_level_5(run->replica);
     if (command->id == COMMAND_EXEC) {
         plan_exec(run, item, arguments);
@@ -591,7 +591,7 @@ void run_plan(struct run *run)
     }
     /* Locks would hold up the healthy shards for nothing. */
     for (uint32_t i = 0; i < run->shares_count; i++) {
-        if (!calls_can_reach(run->replica, run->shares[i]->shard)) {
+        if (!run_can_use(run, run->shares[i]->shard)) {
             run_refuse(run, CALL_UNSENT, run->shares[i]->shard);
         }
         meet_long_script(run, run->shares[i]->shard);

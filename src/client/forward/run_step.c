@@ -45,6 +45,17 @@ void run_step_send(struct run *run)
     run_allow_time(run, 2);
     want_keys(run);
     for (uint32_t i = 0; i < run->shares_count; i++) {
+        if (run->shares[i]->first == NULL && !run_can_use(run, run->shares[i]->shard)) {
+            run_lend_note_restart(run, CALL_UNSENT);
+            run_unlock_all(run);
+            run->phase = PHASE_OVER; /* the next plan has that shard, and waits for it */
+            return;
+        }
+    }
+    if (list_is_empty(&run->link)) {
+        list_push_back(&run->session->executor->forwarder->stepping_runs, &run->link);
+    }
+    for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         if (share->first != NULL) {
             send_step(run, share);

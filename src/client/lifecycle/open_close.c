@@ -177,6 +177,7 @@ void session_release(struct session *session)
     buf_deinit(&session->forwarding->items);
     buf_deinit(&session->forwarding->replies);
     buf_deinit(&session->forwarding->own_reply);
+    buf_deinit(&session->forwarding->own_keys);
     mem_free(session->forwarding->write_indexes);
     numbering_end(session->numbering);
     login_end(session);

@@ -72,6 +72,13 @@ static bool choose_script(struct session *session, enum resting_kind kind)
     return true;
 }
 
+static bool kill_lent(struct session *session, enum resting_kind kind)
+{
+    const struct lent_script script = forward_find_script(session->executor);
+    return !session->is_in_exec && script.is_function == (kind == RESTING_FUNCTION) &&
+           forward_kill_script(session->executor, script.id);
+}
+
 /* Asks again and again until the script is over. */
 static enum execute_result kill_script(struct session *session, enum resting_kind kind)
 {
@@ -85,9 +92,7 @@ static enum execute_result kill_script(struct session *session, enum resting_kin
         return EXECUTE_STALLED;
     }
     session_wait_end(session);
-    if (strcmp(result, "OK") == 0 ||
-        (strcmp(result, NOT_BUSY) == 0 && !session->is_in_exec &&
-         forward_kill_script(session->executor, kind == RESTING_FUNCTION))) {
+    if (strcmp(result, "OK") == 0 || (strcmp(result, NOT_BUSY) == 0 && kill_lent(session, kind))) {
         reply_ok(&session->reply);
     } else {
         reply_error(&session->reply, result);

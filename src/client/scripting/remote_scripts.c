@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "client/shard/questions.h"
 #include "client/stats/client_stats.h"
 #include "client/transaction.h"
@@ -44,19 +45,40 @@ static bool has_long_command(const struct executor *executor)
             !resting->run->is_applied);
 }
 
+/* The command that is paused, or else a script that is between two rounds. */
+static struct remote_script describe_own(const struct executor *executor)
+{
+    const struct resting *resting = executor->resting;
+    if (has_long_command(executor)) {
+        const enum resting_kind kind = resting_kind(resting);
+        return (struct remote_script){
+            .run = resting->runs,
+            .kind = kind,
+            .running_ms = executor_now_ms(executor) - resting->begun_ms,
+            .is_leader = replica_raft_status(executor->replica)->role == RAFT_LEADER,
+            .has_written = kind >= RESTING_SCRIPT && resting->run->is_applied &&
+                           script_engine_has_written(replica_scripts(executor->replica))};
+    }
+    const struct lent_script lent = forward_find_script(executor);
+    return (struct remote_script){.run = lent.id,
+                                  .kind = lent.id == 0       ? RESTING_NONE
+                                          : lent.is_function ? RESTING_FUNCTION
+                                                             : RESTING_SCRIPT,
+                                  .running_ms = lent.running_ms};
+}
+
 static void put_report(struct executor *executor, struct buf *out)
 {
     const struct resting *resting = executor->resting;
-    enum resting_kind kind = has_long_command(executor) ? resting_kind(resting) : RESTING_NONE;
+    const struct remote_script own = describe_own(executor);
     bytes_put_u8(out, QUESTION_SCRIPT_REPORT);
-    bytes_put_u64(out, resting->runs);
-    bytes_put_varint(out, kind);
+    bytes_put_u64(out, own.run);
+    bytes_put_varint(out, own.kind);
     bytes_put_varint(out, resting->killed_run);
-    bytes_put_varint(out, executor_now_ms(executor) - resting->begun_ms);
-    bytes_put_varint(out, replica_raft_status(executor->replica)->role == RAFT_LEADER);
-    bytes_put_varint(out, kind >= RESTING_SCRIPT && resting->run->is_applied &&
-                              script_engine_has_written(replica_scripts(executor->replica)));
-    if (kind == RESTING_FUNCTION) {
+    bytes_put_varint(out, own.running_ms);
+    bytes_put_varint(out, own.is_leader);
+    bytes_put_varint(out, own.has_written);
+    if (own.kind == RESTING_FUNCTION && has_long_command(executor)) {
         struct slice words[CALL_WORDS_MAX];
         uint32_t count = (uint32_t)min_u64(resting->run->arguments_count, CALL_WORDS_MAX);
         for (uint32_t i = 0; i < count; i++) {
@@ -74,7 +96,7 @@ void remote_scripts_turn(struct executor *executor)
     if (!calls_are_needed(replica)) {
         return;
     }
-    uint64_t run = has_long_command(executor) ? executor->resting->runs : 0;
+    uint64_t run = has_long_command(executor) ? executor->resting->runs : forward_find_script(executor).id;
     if (run == scripts->reported_run &&
         (run == 0 || executor_now_ms(executor) < scripts->reported_ms + REPORT_EVERY_MS)) {
         return;
@@ -82,9 +104,8 @@ void remote_scripts_turn(struct executor *executor)
     struct buf report = {0};
     put_report(executor, &report);
     for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
-        /* A generation shows that the shard has the feature level of these reports. */
         bool is_told = shards_catalog(replica)->shards[shard].exists &&
-                       shard_identity_generation(replica, shard) != 0;
+                       shard_identity_is_at_level_5(replica, shard);
         for (uint32_t i = 0; is_told && i < shards_roster(replica, shard)->count; i++) {
             shard_mail_send_to_node(replica, shard, i, buf_slice(&report));
         }
@@ -101,6 +122,8 @@ void remote_scripts_take_kill(struct executor *executor, const struct shard_mail
     struct buf report = {0};
     if (run == executor->resting->runs) {
         (void)replica_kill_script(executor->replica);
+    } else if (forward_kill_script(executor, run)) {
+        executor->resting->killed_run = run;
     }
     put_report(executor, &report);
     shard_mail_send(executor->replica,

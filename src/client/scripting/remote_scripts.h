@@ -18,7 +18,7 @@ struct remote_script {
     char address[LIMIT_ADDRESS_BYTES];
     uint64_t heard_ms;
     uint64_t asked_ms; /* when this node last asked to kill it */
-    uint64_t run;      /* as in struct resting; it stands in place of a question's ID */
+    uint64_t run;      /* of struct resting or lent_script, in place of a question's ID */
     /* The body of the report: varints in this order, and then the call. */
     enum resting_kind kind;
     uint64_t killed_run;

@@ -63,7 +63,9 @@ static void end_call(struct executor *executor, const struct command_context *ca
             routing_note_message(executor, call);
         }
         tracking_note_call(executor, call);
-        took_us = executor_measure(executor, call->command, executor->call_begin_us);
+        if (executor->call_begin_us != 0) {
+            took_us = executor_measure(executor, call->command, executor->call_begin_us);
+        }
         executor->call_end_steps = script_engine_steps(call->scripts);
     }
     if (!trace_call(executor, call, has_run, took_us)) {
@@ -73,16 +75,24 @@ static void end_call(struct executor *executor, const struct command_context *ca
     }
 }
 
+/* The replica's last reading of the clock may be old for a script on lent values. */
+static uint64_t find_begin_us(const struct executor *executor, const struct command_context *call)
+{
+    uint64_t begin_us = 0;
+    if (call->keyspace == replica_keyspace(executor->replica)) {
+        begin_us = replica_looked_us(executor->replica);
+        begin_us = begin_us == 0 && call->is_applied ? executor->ended_us : begin_us;
+    }
+    return begin_us != 0 ? begin_us : executor_clock_us(executor);
+}
+
 static void note(const struct command_context *call, enum command_moment moment)
 {
     struct executor *executor = call->executor;
     switch (moment) {
     case COMMAND_BEGINS:
         script_spans_note_call(executor, call);
-        /* The replica's last reading of the clock may be old for a script on lent values. */
-        executor->call_begin_us = call->keyspace == replica_keyspace(executor->replica)
-                                      ? replica_looked_us(executor->replica)
-                                      : executor_clock_us(executor);
+        executor->call_begin_us = trace_is_untimed(executor) ? 0 : find_begin_us(executor, call);
         return;
     case COMMAND_ENDED:
     case COMMAND_REFUSED:

@@ -19,6 +19,7 @@
 #include "script/script.h"
 #include "wire/entry_payload.h"
 #include "wire/reply_reader.h"
+#include "wire/shard/shard_call.h"
 
 #define SYNC_REFUSAL                                                                               \
     "ERR SCRIPT DEBUG SYNC would stop the whole cluster. Use SCRIPT DEBUG YES (redis-cli --ldb): " \
@@ -81,17 +82,39 @@ const char *script_debug_find_refusal(const struct session *session, const struc
 
 /* ---- Keys of other shards ---- */
 
-/* Queues a transaction that reads PTTL and DUMP of each declared key. */
-static void fetch_keys(struct session *session, const struct command_context *eval)
+/* Adds the declared keys to those that a trial run has used. True: some are in other shards. */
+static bool list_keys(struct session *session, const struct command_context *eval)
 {
-    struct buf commands = {0};
+    struct buf *keys = &session->forwarding->own_keys;
+    const struct slice used = buf_slice(&session->forwarding->own_reply);
     struct command_slots walk;
+    if (used.size > 0 && used.bytes[0] == '+') {
+        buf_append(keys, used.bytes + 1, used.size - 1);
+    }
     command_slots_begin(&walk, eval->command, eval->arguments, eval->arguments_count);
     for (struct slice key; command_slots_next(&walk, &key);) {
-        batch_put_command(&commands, session->database,
-                          (struct slice[]){SLICE_LITERAL("pttl"), key}, 2);
-        batch_put_command(&commands, session->database,
-                          (struct slice[]){SLICE_LITERAL("dump"), key}, 2);
+        call_key_put(keys, &(struct call_key){.database = session->database, .name = key});
+    }
+    buf_deinit(&session->forwarding->own_reply);
+    struct bytes_reader reader = bytes_reader_of(buf_slice(keys));
+    for (struct call_key key; call_key_next(&reader, &key);) {
+        if (!keyspace_serves(eval->keyspace, key.name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Queues a transaction that reads PTTL and DUMP of each listed key. */
+static void fetch_keys(struct session *session)
+{
+    struct buf commands = {0};
+    struct bytes_reader keys = bytes_reader_of(buf_slice(&session->forwarding->own_keys));
+    for (struct call_key key; call_key_next(&keys, &key);) {
+        batch_put_command(&commands, key.database,
+                          (struct slice[]){SLICE_LITERAL("pttl"), key.name}, 2);
+        batch_put_command(&commands, key.database,
+                          (struct slice[]){SLICE_LITERAL("dump"), key.name}, 2);
     }
     const struct slice exec[EXEC_ARGUMENTS] = {SLICE_LITERAL("exec"), SLICE_LITERAL(""),
                                                buf_slice(&commands)};
@@ -102,34 +125,37 @@ static void fetch_keys(struct session *session, const struct command_context *ev
 bool script_debug_awaits_keys(struct session *session, const struct command *command,
                               const struct slice *arguments, uint32_t arguments_count)
 {
+    struct forwarding *forwarding = session->forwarding;
     const struct command_context eval = {.keyspace = replica_keyspace(session->executor->replica),
                                          .command = command,
                                          .arguments = arguments,
                                          .arguments_count = arguments_count};
-    uint32_t slot;
     if (session->requests_count > 0 && forward_is_on(session)) {
         return true;
     }
-    if (session_waits_for(session, WAIT_DEBUGGED_KEYS)) {
-        session_wait_end(session);
-        return false;
+    if (!session_waits_for(session, WAIT_DEBUGGED_KEYS)) {
+        buf_deinit(&forwarding->own_reply);
+        buf_deinit(&forwarding->own_keys);
+        if (!forward_is_on(session)) {
+            return false;
+        }
+        (void)session_wait_begin(session, WAIT_DEBUGGED_KEYS, WAIT_NO_DEADLINE);
+        forward_push_own(session, arguments, arguments_count);
+        return true;
     }
-    buf_deinit(&session->forwarding->own_reply);
-    if (!forward_is_on(session) || !command_slots_find_unserved(&eval, &slot)) {
-        return false;
+    if (buf_size(&forwarding->own_keys) == 0 && list_keys(session, &eval)) {
+        fetch_keys(session);
+        return true;
     }
-    (void)session_wait_begin(session, WAIT_DEBUGGED_KEYS, WAIT_NO_DEADLINE);
-    fetch_keys(session, &eval);
-    return true;
+    session_wait_end(session);
+    return false;
 }
 
-static bool is_declared_or_served(const void *context, struct slice key, bool is_served)
+static bool is_fetched_or_served(const void *context, struct slice name, bool is_served)
 {
-    const struct command_context *eval = context;
-    struct command_slots walk;
-    command_slots_begin(&walk, eval->command, eval->arguments, eval->arguments_count);
-    for (struct slice declared; !is_served && command_slots_next(&walk, &declared);) {
-        is_served = slice_equals(declared, key);
+    struct bytes_reader keys = bytes_reader_of(buf_slice(context));
+    for (struct call_key key; !is_served && call_key_next(&keys, &key);) {
+        is_served = slice_equals(key.name, name);
     }
     return is_served;
 }
@@ -137,8 +163,9 @@ static bool is_declared_or_served(const void *context, struct slice key, bool is
 /* Puts the fetched values into the copy of the process. False: the reply has an error. */
 static bool restore_keys(struct command_context *eval, struct slice fetched)
 {
+    const struct session *session = eval->client;
     struct buf *out = eval->reply->out;
-    struct command_slots walk;
+    struct bytes_reader keys = bytes_reader_of(buf_slice(&session->forwarding->own_keys));
     if (reply_is_error(fetched, "")) {
         size_t skipped = reply_is_error(fetched, "EXECABORT") ? strlen(FORWARD_ABORT_PREFIX) : 1;
         buf_append_byte(out, '-');
@@ -146,26 +173,25 @@ static bool restore_keys(struct command_context *eval, struct slice fetched)
         return false;
     }
     keyspace_hide_slots(eval->keyspace, &(struct slot_set){{0}});
-    keyspace_set_guard(eval->keyspace, is_declared_or_served, eval);
+    keyspace_set_guard(eval->keyspace, is_fetched_or_served, &session->forwarding->own_keys);
     (void)reply_take(&fetched);
-    command_slots_begin(&walk, eval->command, eval->arguments, eval->arguments_count);
-    for (struct slice key; command_slots_next(&walk, &key);) {
+    for (struct call_key key; call_key_next(&keys, &key);) {
         char ttl[32];
         long long ttl_ms = reply_take(&fetched).integer;
         struct slice dump = reply_take_whole(&fetched);
-        (void)keyspace_delete(eval->keyspace, eval->database, key);
+        (void)keyspace_delete(eval->keyspace, key.database, key.name);
         if (reply_is_error(dump, "")) {
             buf_append_slice(out, dump);
         } else if (!reply_is_null(dump)) {
             (void)snprintf(ttl, sizeof(ttl), "%lld", ttl_ms < 0 ? 0 : ttl_ms + (ttl_ms == 0));
-            const struct slice words[] = {SLICE_LITERAL("restore"), key, slice_of_string(ttl),
+            const struct slice words[] = {SLICE_LITERAL("restore"), key.name, slice_of_string(ttl),
                                           reply_take(&dump).text};
             struct command_context restore = *eval;
             restore.command = command_lookup(words[0]);
+            restore.database = key.database;
             restore.arguments = words;
             restore.arguments_count = sizeof(words) / sizeof(words[0]);
-            replica_meter_read(((const struct session *)eval->client)->executor->replica,
-                               restore.meter);
+            replica_meter_read(session->executor->replica, restore.meter);
             command_run(&restore);
         }
         if (reply_is_error(buf_slice(out), "")) {

@@ -21,7 +21,8 @@ struct session;
 /* Whether a command of the session is debugged. */
 bool script_debug_takes(const struct session *session, const struct command *command);
 
-/* For a debugged command. True: it stalls while its declared keys are fetched from other shards. */
+/* For a debugged command. True: it stalls while a trial run finds the keys that it uses, or while
+ * those are fetched from other shards. */
 bool script_debug_awaits_keys(struct session *session, const struct command *command,
                               const struct slice *arguments, uint32_t arguments_count);
 

@@ -105,7 +105,7 @@ void script_spans_note_call(struct executor *executor, const struct command_cont
         key_span_add(&spans->span, call->command, call->arguments, call->arguments_count);
     } else if (spans->watch == SCRIPT_WATCH_TRACE) {
         spans->watch = SCRIPT_WATCH_NONE;
-        if (trace_is_written(executor)) {
+        if (trace_is_written(executor) && !trace_is_untimed(executor)) {
             choose_trace(executor, call);
         }
     }

@@ -74,6 +74,7 @@ void trace_begin(struct executor *executor, struct buf *out, bool wants_argument
     writer->wants_arguments = wants_arguments;
     writer->is_for_this_node = out != NULL && calls_applied_node(executor->replica) ==
                                                   calls_origin(executor->replica).node;
+    writer->is_spare = out != NULL && calls_answer_is_spare(executor->replica);
 }
 
 static void put_denial(struct buf *out, const struct acl_denial *denial)
@@ -121,6 +122,12 @@ bool trace_is_written(const struct executor *executor)
     return executor->trace->out != NULL;
 }
 
+bool trace_is_untimed(const struct executor *executor)
+{
+    const struct trace_writer *writer = executor->trace;
+    return writer->is_spare && !writer->is_for_this_node && !writer->wants_arguments;
+}
+
 void trace_add_arguments(struct executor *executor)
 {
     executor->trace->wants_arguments = true;
@@ -140,9 +147,9 @@ bool trace_call(struct executor *executor, const struct command_context *call, b
     bool is_whole = has_arguments && used + size_of_arguments(call) <= ARGUMENTS_BYTES_MAX;
     writer->lacks_keys |= !is_whole && has_run && call->command != NULL &&
                           (call->command->flags & COMMAND_FLAG_READONLY) != 0;
-    if (writer->is_for_this_node && !is_wanted && has_run) {
+    if ((writer->is_for_this_node || writer->is_spare) && !is_wanted && has_run) {
         writer->has_left_out = true;
-        return false;
+        return !writer->is_for_this_node;
     }
     if (used >= CALLS_BYTES_MAX) {
         writer->omitted++;

@@ -22,6 +22,7 @@ struct trace_writer {
     struct buf *out; /* for the record of the script that runs; NULL: it gets none */
     bool wants_arguments;
     bool is_for_this_node;
+    bool is_spare; /* calls_answer_is_spare: calls that matter only to statistics are left out */
     bool has_left_out; /* a call, which this node has counted at once */
     bool lacks_keys;
     uint64_t omitted;
@@ -41,6 +42,8 @@ void trace_begin(struct executor *executor, struct buf *out, bool wants_argument
 
 /* Whether the script that runs gets a record. */
 bool trace_is_written(const struct executor *executor);
+/* Whether nobody will see the durations of its calls. */
+bool trace_is_untimed(const struct executor *executor);
 
 /* That record gets the arguments of the script's calls from now on. */
 void trace_add_arguments(struct executor *executor);

@@ -121,12 +121,16 @@ static bool is_loading(struct session *session)
     return outcome == DEFINITION_WAITS;
 }
 
-/* A cluster client loads its scripts on every shard, so its pipelines need not wait. */
+/* A cluster client loads its scripts on every shard, so its pipelines need not wait. A queued
+ * SCRIPT LOAD may never run, so its transaction does the loading. */
 static bool shares(const struct session *session, const struct command *command)
 {
-    return forward_is_on(session) ||
-           (command->id == COMMAND_SCRIPT_LOAD && session->requests_count == 0 &&
-            !session->transaction->is_open && definitions_are_shared(session->executor->replica));
+    if (command->id != COMMAND_SCRIPT_LOAD) {
+        return forward_is_on(session);
+    }
+    return !session->transaction->is_open &&
+           (forward_is_on(session) ||
+            (session->requests_count == 0 && definitions_are_shared(session->executor->replica)));
 }
 
 /* Loads the scripts of the arguments from first up to end. */

@@ -16,7 +16,6 @@
 #include "kv/keyspace/keyspace_limits.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_retries.h"
-#include "kv/keyspace/keyspace_slots.h"
 #include "kv/value.h"
 
 struct answers {
@@ -179,7 +178,7 @@ bool retry_store_may_lack(struct keyspace *keyspace, const struct retry_id *id, 
     uint64_t last = read_answers(item).last;
     buf_deinit(&key);
     if (last == 0) { /* The earlier writes of a session may all have gone to other shards. */
-        return keyspace_level(keyspace) < LEVEL_DROPPED_REPLIES || keyspace_serves_all(keyspace) ||
+        return keyspace_level(keyspace) < LEVEL_DROPPED_REPLIES ||
                retry_store_dropped_until(keyspace) != 0;
     }
     /* A record that was written after all dropped ones has a higher number than they had. */

@@ -168,6 +168,15 @@ struct item *item_remake(struct item *item, struct slice key, bool is_volatile)
     return copy;
 }
 
+bool item_copy_to(const struct item *item, void *memory, size_t size)
+{
+    const bool fits = !item->is_boxed && item_size(item) <= size;
+    if (fits) {
+        memcpy(memory, item, item_size(item));
+    }
+    return fits;
+}
+
 void item_free_shell(struct item *item)
 {
     cell_free(item, item_size(item));

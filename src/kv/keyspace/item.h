@@ -70,6 +70,10 @@ struct item *item_create_container(struct slice key, struct container *container
  * the box or container. The old one is an empty shell: free it with item_free_shell. */
 struct item *item_remake(struct item *item, struct slice key, bool is_volatile);
 
+/* Copies an item that has no box or container to memory of the caller. False: it does not fit. The
+ * copy serves only for reading and for item_remake. */
+bool item_copy_to(const struct item *item, void *memory, size_t size);
+
 /* Frees the item's own memory, not its box or container. */
 void item_free_shell(struct item *item);
 

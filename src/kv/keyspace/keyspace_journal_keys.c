@@ -80,6 +80,22 @@ static void hold(struct saved_key *saved, struct item *item)
     saved->origin = NULL;
 }
 
+static bool holds_small_item(const struct saved_key *saved)
+{
+    return (const void *)saved->held == saved->small_item;
+}
+
+/* The caller owns the result, which may be NULL. */
+static struct item *take_held(struct saved_key *saved)
+{
+    struct item *item = saved->held;
+    if (holds_small_item(saved)) {
+        item = item_remake(item, item_key(item), item->is_volatile);
+    }
+    saved->held = NULL;
+    return item;
+}
+
 static struct container *copy_container(struct keyspace *keyspace, const struct container *from)
 {
     if (from->is_pack) {
@@ -122,7 +138,10 @@ bool journal_allows_overwrite(struct keyspace *keyspace, const struct spot *spot
     struct saved_key *saved = find(keyspace, spot);
     struct item *item = *spot->link;
     if (saved->origin != NULL && !item->is_boxed) {
-        hold(saved, item_remake(item, spot->key, item->is_volatile));
+        void *room = saved->origin->small_item;
+        hold(saved, item_copy_to(item, room, sizeof(saved->small_item))
+                        ? room
+                        : item_remake(item, spot->key, item->is_volatile));
     }
     return saved->origin == NULL;
 }
@@ -240,7 +259,7 @@ void journal_end_change(struct keyspace *keyspace)
 
 static void forget(struct keyspace *keyspace, struct saved_key *saved)
 {
-    if (saved->held != NULL) {
+    if (saved->held != NULL && !holds_small_item(saved)) {
         garbage_add_item(&keyspace->garbage, saved->held);
     }
     saved_keys_remove(&keyspace->journal->keys, saved);
@@ -288,8 +307,7 @@ void journal_merge_keys(struct keyspace *keyspace, struct journal_section *secti
         if (heir != NULL && heir != saved) {
             buf_append_slice(&heir->log, buf_slice(&saved->log));
             heir->work += saved->work;
-            heir->held = saved->held;
-            saved->held = NULL;
+            heir->held = take_held(saved);
         }
     }
     for (struct list *link = keys->next; link != keys; link = link->next) {
@@ -358,15 +376,15 @@ static void undo_in_container(struct keyspace *keyspace, const struct saved_key 
     item_set_timed(item, false); /* keyspace_attach finds that out again */
 }
 
-static void restore(struct keyspace *keyspace, const struct saved_key *saved,
-                    const struct spot *spot)
+static void restore(struct keyspace *keyspace, struct saved_key *saved, const struct spot *spot)
 {
-    struct item *item = saved->held;
+    struct item *item = take_held(saved);
     bool is_volatile = saved->expiry_ms != KEYSPACE_NEVER;
     ASSERT(item != NULL && spot->link == NULL);
     if (item->is_volatile != is_volatile || !slice_equals(item_key(item), spot->key)) {
-        item = item_remake(saved->held, spot->key, is_volatile);
-        item_free_shell(saved->held);
+        struct item *shell = item;
+        item = item_remake(shell, spot->key, is_volatile);
+        item_free_shell(shell);
     }
     if (item->type == VALUE_TYPE_STRING) {
         undo_in_string(item, buf_slice(&saved->log));

@@ -5,7 +5,13 @@
 #include "base/cell.h"
 #include "base/mem.h"
 
-enum { BUCKETS_MIN = 64 };
+enum { BUCKETS_MIN = 64, SPARE_NAME_BYTES = 96, SPARES_MAX = 32 };
+
+static size_t size_for(size_t name_bytes)
+{
+    return sizeof(struct saved_key) +
+           (name_bytes < SPARE_NAME_BYTES ? SPARE_NAME_BYTES : name_bytes);
+}
 
 static struct saved_key **bucket_of(const struct saved_keys *keys, uint64_t hash)
 {
@@ -50,8 +56,19 @@ struct saved_key *saved_keys_add(struct saved_keys *keys, const struct saved_nam
     if (keys->count++ == keys->buckets_count) {
         grow(keys);
     }
-    struct saved_key *saved = cell_alloc(sizeof(*saved) + name->key.size);
-    *saved = (struct saved_key){.name = *name};
+    struct saved_key *saved = keys->spares;
+    if (saved != NULL && name->key.size <= SPARE_NAME_BYTES) {
+        keys->spares = saved->next;
+        keys->spares_count--;
+    } else {
+        saved = cell_alloc(size_for(name->key.size));
+    }
+    saved->name = *name;
+    saved->origin = saved->heir = NULL;
+    saved->held = NULL;
+    saved->log = (struct buf){0};
+    saved->work = 0;
+    saved->was_absent = false;
     if (name->key.size > 0) {
         memcpy(saved->key, name->key.bytes, name->key.size);
     }
@@ -73,13 +90,23 @@ void saved_keys_remove(struct saved_keys *keys, struct saved_key *saved)
     if (saved->log.bytes != NULL) {
         buf_deinit(&saved->log);
     }
-    cell_free(saved, sizeof(*saved) + saved->name.key.size);
+    if (saved->name.key.size <= SPARE_NAME_BYTES && keys->spares_count < SPARES_MAX) {
+        saved->next = keys->spares;
+        keys->spares = saved;
+        keys->spares_count++;
+    } else {
+        cell_free(saved, size_for(saved->name.key.size));
+    }
 }
 
 void saved_keys_shrink(struct saved_keys *keys, uint64_t buckets_max)
 {
     ASSERT(keys->count == 0);
     if (keys->buckets_count > buckets_max) {
+        for (struct saved_key *spare; (spare = keys->spares) != NULL;) {
+            keys->spares = spare->next;
+            cell_free(spare, size_for(0));
+        }
         mem_free(keys->buckets);
         *keys = (struct saved_keys){.buckets = NULL};
     }

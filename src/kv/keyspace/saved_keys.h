@@ -34,6 +34,8 @@ struct saved_key {
     uint32_t access;
     enum value_encoding encoding; /* of a container */
     bool was_absent;
+    /* Most scripts overwrite a few small strings. held then points here, and needs no allocation. */
+    uint64_t small_item[16];
     uint8_t key[];
 };
 
@@ -42,19 +44,21 @@ struct saved_keys {
     struct saved_key **buckets;
     uint64_t buckets_count;
     uint64_t count;
+    struct saved_key *spares; /* those with short names are used again */
+    uint32_t spares_count;
 };
 
 /* NULL: it is not there. */
 struct saved_key *saved_keys_find(const struct saved_keys *keys, const struct saved_name *name);
 
-/* Adds a key that is not there, zeroed except for its name, and appends it to a section's list. */
+/* Adds a key that is not there, without a value or a log, and appends it to a section's list. */
 struct saved_key *saved_keys_add(struct saved_keys *keys, const struct saved_name *name,
                                  struct list *section);
 
 /* Frees a key and its log, but not the item that it holds. */
 void saved_keys_remove(struct saved_keys *keys, struct saved_key *saved);
 
-/* The table is empty. Frees its buckets if there are more than buckets_max. */
+/* The table is empty. Frees its memory if it has more than buckets_max buckets. */
 void saved_keys_shrink(struct saved_keys *keys, uint64_t buckets_max);
 
 #endif

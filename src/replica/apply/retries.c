@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/level.h"
 #include "command/admin/retry_store.h"
+#include "kv/keyspace/keyspace_slots.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/run.h"
 #include "replica/apply/work.h"
@@ -231,7 +232,12 @@ bool retries_repeat(struct keyspace *keyspace, const struct numbered_write *writ
     }
     const struct retry_id id = {.user = write->user, .id = number.id};
     struct retry_answer answer;
-    switch (retry_store_find(keyspace, &id, number.number, write->request, &answer)) {
+    const enum retry_state state =
+        retry_store_find(keyspace, &id, number.number, write->request, &answer);
+    /* Without calls, a shard that has all slots has seen every write of the session. */
+    const bool was_dropped =
+        state == RETRY_HAS_NO_RECORD && !command->is_call && keyspace_serves_all(keyspace);
+    switch (state) {
     case RETRY_IS_DONE:
         answer_again(command, write->request, &answer);
         return true;
@@ -246,7 +252,7 @@ bool retries_repeat(struct keyspace *keyspace, const struct numbered_write *writ
     case RETRY_HAS_NO_RECORD:
     case RETRY_IS_NEW:
         if (number.history == NUMBER_RESUMES &&
-            retry_store_may_lack(keyspace, &id, number.number)) {
+            (was_dropped || retry_store_may_lack(keyspace, &id, number.number))) {
             command->earlier_run = EARLIER_RUN_FORGOTTEN;
             reply_error_format(command->run.reply,
                                "FORGOTTEN write %llu was not run now, but may have been done "

@@ -12,6 +12,8 @@ enum {
     /* As much as Lua and the libraries may nest, many times; pages never touched take no memory. */
     STACK_BYTES = 16 * 1024 * 1024,
     SLICE_US = 3000,
+    /* A script reaches its first call within this many steps, or about two microseconds. */
+    EARLY_STEPS = 200,
 };
 
 static bool is_slice_over(struct replica *replica)
@@ -41,16 +43,17 @@ static enum script_verdict await_verdict(struct replica *replica)
     return verdict;
 }
 
-bool work_rest(void *context)
+static bool rest(struct replica *replica, bool is_early)
 {
-    struct replica *replica = context;
     struct work *work = replica->work;
     bool is_read = !replica->permit->is_counting;
     if (work->is_ending || await_verdict(replica) == SCRIPT_ENDS || work->is_ending) {
         return false;
     }
-    /* Not while another state is about to take the place of this one. */
-    if (is_slice_over(replica) && work->is_running && !snapshot_receive_holds_apply(replica)) {
+    if (is_early) {
+        work->looked_us = 0;
+    } else if (is_slice_over(replica) && work->is_running &&
+               !snapshot_receive_holds_apply(replica)) { /* else the state is about to be replaced */
         fiber_pause(work->fiber);
         work->looked_us = work->begun_us;
     }
@@ -59,10 +62,23 @@ bool work_rest(void *context)
     return !work->is_ending && !is_killed;
 }
 
+bool work_rest(void *context)
+{
+    return rest(context, false);
+}
+
+/* Reading the clock would be a large part of a short script. */
+bool work_rest_in_script(void *context)
+{
+    struct replica *replica = context;
+    return rest(replica, replica->work->looks_max == 0 &&
+                             script_engine_steps(replica->scripts) < EARLY_STEPS);
+}
+
 void work_init(struct replica *replica)
 {
     replica->work->fiber = fiber_create(STACK_BYTES);
-    script_engine_set_rest(replica->scripts, work_rest, replica);
+    script_engine_set_rest(replica->scripts, work_rest_in_script, replica);
 }
 
 static void run(void *context)

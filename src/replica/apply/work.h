@@ -43,6 +43,8 @@ bool work_do(struct replica *replica, bool (*job)(struct replica *replica));
 
 /* A script or long command calls this often; it may pause here. False: the command has to end. */
 bool work_rest(void *replica);
+/* The same for the script engine. */
+bool work_rest_in_script(void *replica);
 
 /* Brings a job that has paused to its end, as quickly as it can: the state is of no use behind it,
  * and the clients of what was not done are told that they do not know. */

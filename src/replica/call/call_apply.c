@@ -162,7 +162,8 @@ static void run_share(struct replica *replica, struct applied_call *applied)
         .name = call->kind == CALL_FINISH ? (struct call_name){call->subject, call->lock}
                                           : applied->name,
         .since_ms = replica->now_ms,
-        .flags = call->flags};
+        .flags = call->flags,
+        .is_spare = !applied->is_own};
     buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
     replica->calls->applied_client = applied->entry.call.client;
     raise_token(replica, applied);
@@ -204,7 +205,7 @@ static struct numbered_write write_of(const struct call *call)
 
 static bool is_repeated(struct replica *replica, struct applied_call *applied)
 {
-    struct applied_command command = {.run.reply = &applied->reply};
+    struct applied_command command = {.run.reply = &applied->reply, .is_call = true};
     const struct numbered_write write = write_of(&applied->entry.call);
     if (write.number.size == 0 || !retries_repeat(replica->keyspace, &write, &command)) {
         return false;

@@ -223,8 +223,10 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
                                  .index = replica->applied_index,
                                  .token = shards_token(replica, replica->applied_index)};
     bool must_wait = false;
-    replica->calls->running = (struct running_call){
-        {read->origin, read->call.number}, answer.is_read, replica->now_ms, read->call.flags};
+    replica->calls->running = (struct running_call){.name = {read->origin, read->call.number},
+                                                    .is_read = answer.is_read,
+                                                    .since_ms = replica->now_ms,
+                                                    .flags = read->call.flags};
     if (lock != NULL) {
         locks_enter(replica, lock);
         look(replica, &read->call, &answer);

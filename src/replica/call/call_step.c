@@ -98,8 +98,10 @@ uint64_t call_step_run(struct replica *replica, const struct call_origin *origin
         return 0;
     }
     const struct reply answers = {.out = out, .bytes_max = call_answers_bytes_max(replica, call)};
-    replica->calls->running =
-        (struct running_call){{*origin, call->number}, !is_logged, replica->now_ms, call->flags};
+    replica->calls->running = (struct running_call){.name = {*origin, call->number},
+                                                    .is_read = !is_logged,
+                                                    .since_ms = replica->now_ms,
+                                                    .flags = call->flags};
     locks_enter(replica, lock);
     const uint64_t steps = is_logged && call->token != 0
                                ? lend_apply(replica, call->effects)

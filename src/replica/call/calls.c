@@ -62,15 +62,24 @@ bool calls_are_needed(const struct replica *replica)
 
 struct call_origin calls_origin(const struct replica *replica)
 {
+    struct calls *calls = replica->calls;
     const struct shard_id id = shards_own_id(replica);
-    return (struct call_origin){hash_bytes(replica->self, slice_of(id.bytes, sizeof(id.bytes))),
-                                replica->calls->incarnation};
+    if (calls->own.self != replica->self || !shard_id_equals(&calls->own.shard, &id)) {
+        calls->own = (struct own_name){
+            replica->self, id, hash_bytes(replica->self, slice_of(id.bytes, sizeof(id.bytes)))};
+    }
+    return (struct call_origin){calls->own.node, calls->incarnation};
 }
 
 uint64_t calls_applied_node(const struct replica *replica)
 {
     const struct call_name *name = &replica->calls->running.name;
     return name->number == 0 ? 0 : name->origin.node;
+}
+
+bool calls_answer_is_spare(const struct replica *replica)
+{
+    return replica->calls->running.name.number != 0 && replica->calls->running.is_spare;
 }
 
 void calls_receive(struct replica *replica, const struct shard_message *message)

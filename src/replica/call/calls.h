@@ -101,6 +101,9 @@ uint64_t calls_applied_client(const struct replica *replica);
 /* The node that has sent the call whose commands are being applied; else 0. */
 uint64_t calls_applied_node(const struct replica *replica);
 
+/* Whether this node needs the answer to the running call only if another node fails. */
+bool calls_answer_is_spare(const struct replica *replica);
+
 /* Where the commands of the running call write their trace; NULL: none runs, or it wants none. */
 struct buf *calls_trace(struct replica *replica, bool *wants_arguments);
 /* The same if that call has CALL_TRACES_MISSES. */

@@ -28,10 +28,19 @@ struct running_call {
     bool is_read;
     uint64_t since_ms;
     uint32_t flags; /* of the call */
+    bool is_spare;  /* another node has proposed it, and sends the answer unless it fails */
+};
+
+/* call_origin.node, and what it was computed from. */
+struct own_name {
+    uint64_t self;
+    struct shard_id shard;
+    uint64_t node;
 };
 
 struct calls {
     /* As an origin. */
+    struct own_name own;
     uint64_t incarnation;
     struct call_link *links[LIMIT_SHARDS];
     uint32_t links_end;   /* above the highest shard with a link */

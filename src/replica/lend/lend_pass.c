@@ -107,7 +107,7 @@ static void run_script(struct lend_scratch *scratch, struct command_context *run
         run->is_rerun = true;
         command_run(run);
     }
-    script_engine_set_rest(replica->scripts, work_rest, replica);
+    script_engine_set_rest(replica->scripts, work_rest_in_script, replica);
     scratch->has_taken_time |= clock.applied_us != scratch->script_us;
     scratch->script_us = clock.applied_us;
     if (clock.read_us > replica->script_clock.read_us) {

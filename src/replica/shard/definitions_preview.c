@@ -60,7 +60,7 @@ static void run_on_copy(struct definitions_preview *preview, struct command_cont
     run.users = &preview->users;
     script_engine_set_rest(replica->scripts, NULL, NULL);
     run.command->handler(&run);
-    script_engine_set_rest(replica->scripts, work_rest, replica);
+    script_engine_set_rest(replica->scripts, work_rest_in_script, replica);
 }
 
 static void copy_function_row(const struct item *item, void *context)

@@ -67,16 +67,33 @@ uint64_t shard_identity_generation(const struct replica *replica, uint32_t shard
     return known == NULL ? 0 : known->generation.number;
 }
 
-bool shard_identity_all_at_level_5(const struct replica *replica)
+bool shard_identity_is_at_level_5(const struct replica *replica, uint32_t shard)
+{
+    return shard == replica->shards->state.number
+               ? keyspace_level(replica->keyspace) >= LEVEL_GENERATIONS
+               : identity_known(replica, shard) != NULL;
+}
+
+static bool are_at_level_5(const struct replica *replica, bool counts_unheard)
 {
     const struct shards *shards = replica->shards;
     for (uint32_t i = 0; shards->catalog != NULL && i < LIMIT_SHARDS; i++) {
-        if (shards->catalog->shards[i].exists && i != shards->state.number &&
-            identity_known(replica, i) == NULL) {
+        if (shards->catalog->shards[i].exists && !shard_identity_is_at_level_5(replica, i) &&
+            (counts_unheard || shards_status(replica, i) != NULL)) {
             return false;
         }
     }
     return keyspace_level(replica->keyspace) >= LEVEL_GENERATIONS;
+}
+
+bool shard_identity_all_at_level_5(const struct replica *replica)
+{
+    return are_at_level_5(replica, true);
+}
+
+bool shard_identity_heard_at_level_5(const struct replica *replica)
+{
+    return are_at_level_5(replica, false);
 }
 
 /* A new shard reports no generation at first, but has logged one before it takes part in a move. */

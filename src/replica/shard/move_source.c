@@ -123,10 +123,10 @@ static uint64_t count_lacking_bytes(const struct move_source *source, uint64_t b
     return bytes;
 }
 
-/* Only a shard at level 5 has a generation, and an earlier one would reject newer records. */
+/* An earlier one would reject newer records. */
 static bool is_target_at_level_5(const struct replica *replica)
 {
-    return identity_known(replica, replica->shards->state.move_partner) != NULL;
+    return shard_identity_is_at_level_5(replica, replica->shards->state.move_partner);
 }
 
 static void send_accept(struct replica *replica)

@@ -45,8 +45,11 @@ bool shard_identity_keeps_addresses(const struct replica *replica);
 /* The number of a shard's generation; 0: it is not known. */
 uint64_t shard_identity_generation(const struct replica *replica, uint32_t shard);
 
-/* Whether every shard is known to be at feature level 5, from which on a shard has a generation. */
+/* Whether a shard is known to be at feature level 5, from which on it has a generation. */
+bool shard_identity_is_at_level_5(const struct replica *replica, uint32_t shard);
 bool shard_identity_all_at_level_5(const struct replica *replica);
+/* The same for all shards from which this node has had a report. */
+bool shard_identity_heard_at_level_5(const struct replica *replica);
 
 /* Whether this or another shard is known to be below that level. For a moment after a shard has
  * joined, neither is known. */

@@ -48,6 +48,17 @@ UNIT_TEST(forward_escapes, a_transaction_is_undone_with_its_script_and_runs_once
     forward_lab_close();
 }
 
+UNIT_TEST(forward_escapes, a_new_shard_runs_scripts_while_a_shard_that_they_do_not_use_is_down)
+{
+    forward_lab_open(1);
+    forward_lab_expect(shard_lab_client(0), "RPUSH a b", ":1");
+    lab_crash(shard_lab_leader(1));
+    (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 1}, shard_lab_leader(0));
+    shard_lab_run(4000);
+    forward_lab_expect(shard_lab_client(3), FOLLOW ";LLEN b", ":1 :1");
+    shard_lab_close();
+}
+
 UNIT_TEST(forward_escapes, a_transaction_that_loads_a_script_is_never_undone)
 {
     forward_lab_open(1);

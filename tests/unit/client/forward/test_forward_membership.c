@@ -37,6 +37,15 @@ static void open_with_drained_shard(void)
     CU_ASSERT_EQUAL(shard_lab_move("10923-16383", 1), MOVE_DONE);
 }
 
+UNIT_TEST(forward_membership, a_session_resumes_on_a_shard_that_has_all_slots_but_not_its_record)
+{
+    open_with_drained_shard();
+    CU_ASSERT_EQUAL(shard_lab_move("0-5460", 1), MOVE_DONE);
+    forward_lab_expect(shard_lab_client(2), "CLIENT SESSION s;EVAL return(7) 0", ":1 :7");
+    forward_lab_expect(shard_lab_client(0), "CLIENT SESSION s 2;INCR a", ":2 :1");
+    forward_lab_close();
+}
+
 static void remove_shard(void)
 {
     shard_lab_expect(0, "QUORUM REMOVE-SHARD 2", "+OK");
