@@ -117,6 +117,8 @@ enum {
     /* A script that Quorum stops is undone, and a plain client's script may use any shard. */
     LEVEL_UNDO = 5,
 
+    /* Independent transactions take shared locks, and reads across shards take one round. */
+    LEVEL_SHARED_LOCKS = 5,
     /* The highest one that this program knows. */
     LEVEL_LATEST = 5,
 };

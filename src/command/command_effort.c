@@ -140,6 +140,70 @@ uint64_t command_find_effort(const struct command_context *context)
                : find_effort(context, extent);
 }
 
+/* The number after the word COUNT, or a bound on the default of every command. */
+static uint64_t find_count_option(const struct command_context *context)
+{
+    enum { DEFAULT_MAX = 100 };
+    uint64_t count = DEFAULT_MAX;
+    for (uint32_t i = 2; i + 1 < context->arguments_count; i++) {
+        uint64_t given = 0;
+        if (slice_is_word(context->arguments[i], "count") &&
+            number_parse_uint64(context->arguments[i + 1], &given)) {
+            count = given == 0 ? UINT64_MAX : max_u64(count, given);
+        }
+    }
+    return count;
+}
+
+/* A negative count allows elements to repeat. */
+static uint64_t weigh_random(const struct command_context *context)
+{
+    int64_t count = 1;
+    if (context->arguments_count > 2 && !number_parse_int64(context->arguments[2], &count)) {
+        return 0;
+    }
+    const struct measure measure = measure_key(context, 1);
+    return count >= 0 ? share(measure, (uint64_t)count)
+                      : share(measure, 1) * min_u64(0 - (uint64_t)count, UINT32_MAX);
+}
+
+/* For the commands whose extent does not show how large their replies are. */
+static uint64_t weigh_options(const struct command_context *context)
+{
+    uint64_t bytes = 0;
+    switch ((int)context->command->id) {
+    case COMMAND_RENAME: /* later commands find a value that was not there */
+    case COMMAND_RENAMENX:
+    case COMMAND_MOVE:
+    case COMMAND_XPENDING:
+    case COMMAND_XINFO:
+        return measure_all(context, false);
+    case COMMAND_HRANDFIELD:
+    case COMMAND_SRANDMEMBER:
+    case COMMAND_ZRANDMEMBER:
+        return weigh_random(context);
+    case COMMAND_HSCAN:
+    case COMMAND_SSCAN:
+    case COMMAND_ZSCAN:
+    case COMMAND_LPOS:
+    case COMMAND_LMPOP:
+    case COMMAND_ZMPOP:
+    case COMMAND_XAUTOCLAIM:
+        break;
+    default:
+        if (context->command->extent != EXTENT_ENTRIES) {
+            return 0;
+        }
+    }
+    const uint64_t count = context->command->extent == EXTENT_ENTRIES
+                               ? command_extent_entries(context)
+                               : find_count_option(context);
+    for (uint32_t i = 1; i < context->arguments_count; i++) {
+        bytes += share(measure_key(context, i), count);
+    }
+    return bytes;
+}
+
 uint64_t command_find_weight(const struct command_context *context)
 {
     const struct command *command = context->command;
@@ -151,31 +215,14 @@ uint64_t command_find_weight(const struct command_context *context)
         struct measure measure = measure_key(context, 1);
         bytes = measure.count == 0 ? 0 : share(measure, max_u64(context->arguments_count - 2, 1));
     }
+    if (command_accepts_count(command, context->arguments_count)) {
+        bytes = max_u64(bytes, weigh_options(context));
+    }
     return max_u64(bytes, command_find_effort(context));
 }
 
 bool command_can_be_weighed(const struct command *command)
 {
-    switch ((int)command->id) {
-    case COMMAND_SORT: /* it reads keys that it does not name */
-    case COMMAND_SORT_RO:
-    case COMMAND_RENAME: /* later commands find a value that was not there */
-    case COMMAND_RENAMENX:
-    case COMMAND_MOVE:
-    case COMMAND_HRANDFIELD: /* elements may repeat */
-    case COMMAND_SRANDMEMBER:
-    case COMMAND_ZRANDMEMBER:
-    case COMMAND_HSCAN: /* an option gives the number of elements */
-    case COMMAND_SSCAN:
-    case COMMAND_ZSCAN:
-    case COMMAND_LPOS:
-    case COMMAND_LMPOP:
-    case COMMAND_ZMPOP:
-    case COMMAND_XAUTOCLAIM:
-    case COMMAND_XPENDING:
-    case COMMAND_XINFO_STREAM:
-        return false;
-    default: /* the effort of reading a stream ignores the size of its entries */
-        return !command_runs_script(command) && command->extent != EXTENT_ENTRIES;
-    }
+    return !command_runs_script(command) && command->id != COMMAND_SORT &&
+           command->id != COMMAND_SORT_RO;
 }

@@ -125,7 +125,8 @@ static enum result read_call(const struct ctl_writers *writers, const struct pla
     struct bytes_reader reader = bytes_reader_of(call->commands);
     struct command_arguments command = {0};
     enum result result = RESULT_OK;
-    inside.what = ", forwarded";
+    inside.what =
+        call->kind == CALL_LOCK ? ", forwarded, if its transaction commits" : ", forwarded";
     read_effects(writers, &inside, call->effects, out);
     while (bytes_left(&reader) > 0 && result == RESULT_OK) {
         result = batch_get_command(&reader, &command);

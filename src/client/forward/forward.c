@@ -16,7 +16,7 @@ enum { QUEUE_BYTES_MAX = 16 * 1024 * 1024 };
 
 void forwarding_init(struct forwarding *forwarding)
 {
-    forwarding->run_limit = RUN_SPREAD_COMMANDS_MAX;
+    forwarding->run_limit = forwarding->lent_limit = RUN_COMMANDS_MAX;
     list_init(&forwarding->link);
     list_init(&forwarding->next_link);
 }
@@ -39,6 +39,29 @@ static bool reads_locally(const struct session *session, const struct command *c
     return !command_slots_find_unserved(&context, &slot);
 }
 
+/* A cluster client could wait in vain for a gap between shared locks, so its command joins them. */
+static bool meets_shared_lock(const struct session *session, const struct command *command,
+                              const struct slice *arguments, uint32_t arguments_count)
+{
+    struct replica *replica = session->executor->replica;
+    if (!calls_is_locked(replica, slice_of(NULL, 0)) || session->transaction->is_open ||
+        session->numbering->is_on || command->id == COMMAND_WATCH ||
+        (command->flags & COMMAND_FLAG_BLOCKING) != 0 || !calls_are_needed(replica)) {
+        return false;
+    }
+    struct command_slots walk;
+    uint32_t slot = HASH_SLOTS;
+    bool is_locked = false;
+    command_slots_begin(&walk, command, arguments, arguments_count);
+    for (struct slice key; command_slots_next(&walk, &key); slot = hash_slot(key)) {
+        if (slot != HASH_SLOTS && hash_slot(key) != slot) {
+            return false;
+        }
+        is_locked |= calls_is_locked_shared(replica, key);
+    }
+    return is_locked && shards_route(replica, slot) == SLOT_SERVED;
+}
+
 bool forward_takes(const struct session *session, const struct command *command,
                    const struct slice *arguments, uint32_t arguments_count)
 {
@@ -47,8 +70,14 @@ bool forward_takes(const struct session *session, const struct command *command,
                (forward_is_on(session) ||
                 (!session->numbering->is_on && definitions_are_shared(session->executor->replica)));
     }
-    if (command->class == COMMAND_CLASS_NODE || !forward_is_on(session) ||
-        script_debug_takes(session, command)) {
+    if (command->class == COMMAND_CLASS_NODE) {
+        return false;
+    }
+    if (!forward_is_on(session)) {
+        return meets_shared_lock(session, command, arguments, arguments_count) &&
+               !script_debug_takes(session, command);
+    }
+    if (script_debug_takes(session, command)) {
         return false;
     }
     if (command->first_key > 0 || (command->flags & COMMAND_FLAG_MOVABLEKEYS) != 0) {

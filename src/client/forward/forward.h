@@ -8,7 +8,10 @@
  *     forward.c          which commands are taken, and the queue
  *     forward_turn.c     starts runs, and decides what follows a refusal
  *     deliver.c          puts the replies into the output, and completes the commands
- *     run_plan.c         cuts a run from the queue, and divides it into a share for each shard
+ *     run_plan.c         divides a run into a share for each shard, and chooses its form
+ *     run_cut.c          how many commands of a pipeline make one run
+ *     run_pipeline.c     the plan of such a run
+ *     run_exec.c         the plan of a transaction
  *     run_split.c        commands that fall into pieces
  *     run_merge.c        makes one reply from the replies to such pieces
  *     run_compute.c      commands whose shares follow from a look at locked keys
@@ -18,6 +21,9 @@
  *     run_kill.c         SCRIPT KILL between two rounds
  *     run_define.c       changes that all shards must have before they are answered
  *     run_drive.c        the phases of a run
+ *     joint.c            those of runs with shared locks, which it merges into one transaction
+ *     joint_choice.c     which runs it merges, and which shard orders them
+ *     run_conflict.c     how the next try avoids a lock that a run has met
  *     run_calls.c        its calls
  *     run_fetch.c        large replies, which come in pieces
  */
@@ -47,7 +53,13 @@ struct forward_tries {
     uint64_t excused_ms; /* the time that busy links have cost them */
     uint32_t count;
     uint32_t conflicts;
-    bool must_queue;       /* for locks */
+    bool must_queue;  /* for locks */
+    bool must_share;  /* it takes shared locks even if it reads, or has one shard */
+    bool is_separate; /* from the runs of other clients */
+    bool has_home;
+    bool has_old_slot;
+    uint32_t home;         /* of a shared lock that it has met */
+    uint32_t old_slot;     /* has a lock that is not about to end */
     bool is_alone;         /* a shard has refused a run, perhaps for another command's sake */
     bool has_tried_first;  /* a pop from several keys has found the first one empty */
     uint32_t pop_position; /* of the key whose shard is the home of a blocking pop */
@@ -71,6 +83,7 @@ struct forwarding {
     uint32_t count;
     uint32_t done_count; /* of them, those whose replies wait for an earlier one */
     uint32_t run_limit;  /* commands in a run over several shards */
+    uint32_t lent_limit; /* the same if they run on lent values */
     struct buf items;    /* struct forward_item */
     struct buf replies;
     struct buf traces;    /* of those replies: scripting/trace.h */
@@ -123,6 +136,13 @@ struct forwarder {
     struct list ready;
     struct list delayed;
     struct list stepping_runs; /* those that have had a round, oldest first */
+    struct list unmerged_runs; /* that wait for a place in a joint */
+    struct list ended_runs;    /* of a joint, until forward_turn takes them */
+    struct list joints;
+    uint64_t decided_ms;               /* when a joint last committed */
+    uint64_t shunned_ms[LIMIT_SHARDS]; /* a shard is not chosen as a home until then */
+    bool has_rounds;                   /* as in struct run, at levels_ms */
+    uint64_t levels_ms;
     struct list spare_runs;
     uint32_t spare_runs_count;
     struct forward_figures figures;
@@ -131,6 +151,7 @@ struct forwarder {
     struct command_arguments parts;     /* of its transaction */
     struct buf words;                   /* struct slice, of a piece that is put together */
     struct buf scratch;
+    struct buf claims;    /* of the items that run_cut has looked at */
     struct buf read_keys; /* forward_gather_reads */
     bool lacks_read_keys;
     bool has_read_patterns;
@@ -156,10 +177,11 @@ bool forward_holds(struct session *session, bool is_forwarded);
 void forward_push(struct session *session, const struct admitted *given,
                   const struct waiter *waiter);
 
-/* Queues WATCH, EXEC or EVAL for a node command that stalls meanwhile, and that has checked permissions.
- * The reply goes to forwarding.own_reply, and the client sees nothing. That of WATCH is followed by
- * the watches, which do not become the connection's. EVAL changes nothing, and unless it is refused
- * its reply is "+" and the undeclared keys that it may use, as struct call_key. */
+/* Queues WATCH, EXEC or EVAL for a node command that stalls meanwhile, and that has checked
+ * permissions. The reply goes to forwarding.own_reply, and the client sees nothing. That of WATCH
+ * is followed by the watches, which do not become the connection's. EVAL changes nothing, and
+ * unless it is refused its reply is "+" and the undeclared keys that it may use, as struct
+ * call_key. */
 void forward_push_own(struct session *session, const struct slice *arguments,
                       uint32_t arguments_count);
 

@@ -4,13 +4,14 @@
 
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
+#include "client/forward/large_replies.h"
 #include "client/request/request.h"
 #include "client/stats/slow_log.h"
 #include "replica/call/calls.h"
 #include "replica/lend/lend.h"
 #include "replica/shard/shards.h"
 
-enum { RUN_SPREAD_COMMANDS_MAX = 32, FORWARD_KEEP_BYTES = 16 * 1024 };
+enum { RUN_COMMANDS_MAX = 1024, RUN_BYTES_MAX = 256 * 1024, FORWARD_KEEP_BYTES = 16 * 1024 };
 
 /* ---- The queue ---- */
 
@@ -74,16 +75,10 @@ static inline bool forward_output_is_full(const struct session *session)
 /* Has forward_turn look at the session's queue. */
 void forward_make_ready(struct session *session);
 
-/* ---- Runs ---- */
+/* Time that busy links have cost a run does not count against request-timeout. */
+void forward_excuse(struct run *run, uint64_t excused_ms);
 
-/* Replies that come in pieces. */
-struct large_replies {
-    const struct call_answer *answer; /* that has the first piece; NULL: there is none */
-    struct open_call *call;           /* for the next piece */
-    uint64_t hash;
-    bool is_whole;
-    struct buf bytes;
-};
+/* ---- Runs ---- */
 
 /* What one shard does for a run. */
 struct share {
@@ -100,11 +95,14 @@ struct share {
     struct buf looks; /* commands that only read, which run once the lock is granted */
     struct buf commands;
     struct buf effects;
+    struct buf names;        /* of its first few keys, for call.reply of an exclusive lock */
     struct open_call *first; /* its LOCK, or the first READ of a validated read */
     struct open_call *call;
     const struct call_answer *answer; /* that has the replies; NULL: there is none */
     struct slice replies;             /* those that were not taken yet */
     struct large_replies large;
+    struct call_answer part; /* of a joint's answer */
+    size_t wrap_at;          /* in commands: where those of the present transaction begin */
 };
 
 /* How the reply to an item, or to a command of its transaction, is made. */
@@ -115,13 +113,15 @@ struct step {
     /* In run.tape: the position of a share for each piece, or the reply of MERGE_LOCAL. */
     size_t tape_at;
     size_t tape_size;
-    uint64_t number; /* SCAN's cursor, or the number in CLIENT SESSION */
+    uint64_t number; /* SCAN's cursor, the number in CLIENT SESSION, or EXEC's count of replies */
+    bool opens_exec; /* in a pipeline: the tape has the shares whose replies are in an array */
 };
 
 enum run_form {
     RUN_DIRECT,    /* one call for each share, which takes effect by itself */
-    RUN_VALIDATED, /* reads, and then a check that nothing has changed */
+    RUN_VALIDATED, /* reads, and a check that nothing has changed */
     RUN_LOCKED,    /* two-phase commit */
+    RUN_SHARED,    /* the same with shared locks: joint.h */
 };
 
 enum run_phase {
@@ -135,14 +135,17 @@ enum run_phase {
     PHASE_RECORD, /* a numbered write that changes nothing gets its number all the same */
     PHASE_KEEP,
     PHASE_SPREAD, /* run_define.c */
+    PHASE_JOINT,
     PHASE_OVER,
 };
 
 struct run {
+    bool is_joint; /* false. A struct joint, which also owns calls, begins with true. */
     struct session *session;
     struct replica *replica;
     uint64_t deadline_ms;
     uint64_t map_changes;
+    uint64_t definitions; /* their version when it was planned */
 
     /* The plan. */
     enum run_form form;
@@ -151,8 +154,14 @@ struct run {
     bool is_read;                 /* the commands of its shares only read */
     bool is_exec;                 /* the steps are the commands of a transaction */
     bool is_lent;
-    bool has_rounds;             /* all shards that have reported take CALL_STEP */
-    bool expects_rounds;         /* they do, or this node has yet to learn that of a new shard */
+    bool may_stop;     /* its shares, because no other share has to run later commands */
+    bool may_share;    /* another try of its commands could take shared locks */
+    bool has_spanning; /* some of its items need lent values even when they run alone */
+    bool wraps;        /* the pieces that are being added will be inside an EXEC */
+    uint32_t items_count;
+    size_t planned_item;         /* to which new steps belong */
+    bool has_rounds;             /* all shards that have reported are at feature level 5 */
+    bool expects_rounds;         /* they are, or this node has yet to learn that of a new shard */
     bool has_scripts;            /* or SORT, which may use keys that they do not name */
     uint32_t lend_flags;         /* CALL_LENDS_KEYS and its relatives */
     uint32_t lent_command_flags; /* for the shards that a round adds */
@@ -181,7 +190,15 @@ struct run {
     uint64_t token;
     enum call_outcome refusal; /* CALL_DONE: there was none */
     uint32_t refusing_shard;
-    uint64_t first_index; /* of shard 0's last answer */
+    struct met_lock {
+        uint8_t bits; /* CALL_MET_* */
+        uint32_t slot;
+        uint32_t home;
+    } met;
+    struct joint *joint;
+    uint32_t home;         /* of RUN_SHARED */
+    struct share *lacking; /* the first whose reply run_merge has missed */
+    uint64_t first_index;  /* of shard 0's last answer */
     struct definition_request *change;
     struct lend_scratch *scratch;
     bool has_escaped;    /* as an answer has said */
@@ -218,25 +235,33 @@ struct share *run_claim(struct run *run, struct slice key);
 
 void run_refuse(struct run *run, enum call_outcome outcome, uint32_t shard);
 
+/* Notes a key for the operator, if the run takes exclusive locks. */
+void run_name_key(const struct run *run, struct share *share, struct slice key);
 /* A share has an answer. If it has written, WAIT now covers that entry. */
 void run_note_write(const struct run *run, const struct share *share);
+
+/* Whether its commands run in log entries. */
+static inline bool run_is_logged(const struct run *run)
+{
+    return !run->is_read || run->form == RUN_SHARED;
+}
+
+/* Whether it checks its reads in a second round, as shards below feature level 5 need. */
+static inline bool run_rechecks(const struct run *run)
+{
+    return run->form == RUN_VALIDATED && !run->has_rounds;
+}
 
 /* The last entry of a shard whose changes an answer reflects fully. */
 static inline uint64_t run_shown_index(const struct run *run, const struct call_answer *answer)
 {
-    return run->is_read || answer->index == 0 ? answer->index : answer->index - 1;
+    return !run_is_logged(run) || answer->index == 0 ? answer->index : answer->index - 1;
 }
 
 /* The reads of a computed command are not the client's. */
 static inline bool run_traces_misses(const struct run *run)
 {
     return (run->session->executor->notify_classes & NOTIFY_KEY_MISS) != 0 && !run->is_computed;
-}
-
-/* Whether a share may stop between two commands, because no other share has to run later ones. */
-static inline bool run_may_stop(const struct run *run)
-{
-    return run->is_pipeline && (run->is_read || run->form == RUN_DIRECT || run->shares_count == 1);
 }
 
 static inline uint32_t run_steps_count(const struct run *run)
@@ -249,7 +274,10 @@ static inline struct step *run_step_at(const struct run *run, uint32_t position)
     return (struct step *)(void *)run->steps.bytes + position;
 }
 
-struct step *run_add_step(struct run *run, size_t item, enum merge merge);
+/* The position after the steps of one item of a pipeline. */
+uint32_t run_item_end(const struct run *run, uint32_t position);
+
+struct step *run_add_step(struct run *run, enum merge merge);
 void run_add_local_step(struct run *run, struct slice reply);
 /* The newest step gets a reply from the command that was just added to a share. */
 void run_note_piece(struct run *run, struct share *share);
@@ -276,6 +304,47 @@ struct reply run_begin_reply(struct run *run);
 
 /* Plans a try of the oldest commands. It may refuse the run, or end the oldest item. */
 void run_plan(struct run *run);
+
+enum {
+    PLACE_ANY = SHARD_NONE - 2, /* it has no keys */
+    PLACE_SEVERAL = SHARD_NONE - 1,
+};
+
+static inline uint32_t run_join_places(uint32_t a, uint32_t b)
+{
+    return a == PLACE_ANY || a == b ? b : b == PLACE_ANY ? a : PLACE_SEVERAL;
+}
+
+/* The shard of a command's keys, or one of those two. */
+uint32_t run_place_of(const struct run *run, const struct command *command,
+                      const struct command_arguments *arguments);
+bool run_concerns_all_shards(const struct command *command,
+                             const struct command_arguments *arguments);
+/* Where an item without keys runs. */
+uint32_t run_default_shard(const struct run *run, const struct forward_item *item);
+/* For a command that runs whole on the shard of the share. */
+void run_claim_keys(struct run *run, struct share *share, const struct command *command,
+                    const struct command_arguments *arguments);
+/* Any form but RUN_SHARED. */
+void run_choose_form(struct run *run, bool is_spread);
+
+/* ---- run_exec.c ---- */
+
+/* Plans a transaction that is a run by itself. */
+void run_exec_plan(struct run *run, const struct forward_item *item,
+                   const struct command_arguments *arguments);
+/* Adds one without watches, scripts and definitions to a pipeline. */
+void run_exec_add(struct run *run, const struct command_arguments *arguments);
+
+/* ---- run_pipeline.c ---- */
+
+/* False: the oldest command has to be planned by itself, and nothing was done. */
+bool run_pipeline_plan(struct run *run);
+
+/* ---- run_conflict.c ---- */
+
+/* For a run that has met a lock or a change. Returns how long the next try waits. */
+uint64_t run_note_conflict(const struct run *run);
 
 /* ---- run_split.c ---- */
 
@@ -328,6 +397,9 @@ struct slice run_lend_note_keys(const struct run *run);
 /* A shard has failed. True: the command may not need it, and begins again with only those shards
  * that it certainly needs. */
 bool run_lend_drop_guesses(struct run *run);
+/* One command of a lent pipeline needs what the others must not depend on, so the next try has half
+ * as many. */
+void run_lend_separate(struct run *run);
 /* A round has failed, so the next try takes more care. */
 void run_lend_note_restart(struct run *run, enum call_outcome outcome);
 
@@ -398,10 +470,16 @@ struct open_call *run_send(struct run *run, uint32_t shard, const struct call *c
 bool run_take_replies(struct run *run, struct share *share, const struct call_answer *answer);
 
 void run_lock(struct run *run, struct share *share);
-void run_unlock(struct run *run, const struct share *share);
+/* Ends a lock of that origin if its call, which may be NULL, may have taken effect. */
+void run_unlock(struct replica *replica, const struct call_origin *origin,
+                const struct open_call *lock);
 void run_unlock_all(struct run *run);
-/* The answer of a share, as the reason why the run has not committed. */
-struct call_answer run_as_refusal(const struct run *run, const struct share *share);
+/* A shard's answer, as the reason why a transaction has not committed. */
+struct call_answer run_as_refusal(struct replica *replica, const struct call_answer *given,
+                                  uint32_t shard, bool has_queued);
+/* When a LOCK is given up. One of several commands stops queueing soon, because it may be waiting
+ * for a key that only later commands need. */
+uint64_t run_lock_deadline_ms(const struct run *run, uint64_t deadline_ms);
 
 /* ---- run_drive.c ---- */
 

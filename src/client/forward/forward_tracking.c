@@ -99,7 +99,7 @@ static bool note_read(struct session *session, const struct forward_item *item, 
     const struct run *run = session->forwarding->run;
     uint64_t index = find_index(session, item, shard);
     /* A read within an entry may also have seen a part of that entry. */
-    changes->read_index = max_u64(changes->read_index, index + (run == NULL || !run->is_read));
+    changes->read_index = max_u64(changes->read_index, index + (run == NULL || run_is_logged(run)));
     uint64_t changed_index = changes->floor;
     if (changes->cells != NULL) {
         const struct forward_cell *cell = &changes->cells[cell_of(executor, key)];

@@ -1,6 +1,7 @@
 /* forward_turn.c -- starts the runs of all sessions, and decides what follows a refusal. */
 #include "client/forward/forward_internal.h"
 
+#include "client/forward/joint.h"
 #include <stdio.h>
 
 #include "base/min_max.h"
@@ -12,16 +13,7 @@
 #include "client/scripting/trace.h"
 #include "replica/apply/run.h"
 
-enum {
-    /* Early queueing would make every other user of a hot key queue too. */
-    QUEUE_AFTER_MS = 100,
-    VALIDATED_TRIES = 2,
-    LOCKED_TRIES = 3,
-    /* Later ones wait a little, or their refusals would fill a fast log. */
-    PROMPT_TRIES = 8,
-    DELAY_MS_MAX = 32,
-    TURN_RUNS_MAX = 4096,
-};
+enum { DELAY_MS_MAX = 32, TURN_RUNS_MAX = 4096 };
 
 void forwarder_init(struct forwarder *forwarder)
 {
@@ -29,6 +21,9 @@ void forwarder_init(struct forwarder *forwarder)
     list_init(&forwarder->ready);
     list_init(&forwarder->delayed);
     list_init(&forwarder->stepping_runs);
+    list_init(&forwarder->unmerged_runs);
+    list_init(&forwarder->ended_runs);
+    list_init(&forwarder->joints);
     list_init(&forwarder->spare_runs);
 }
 
@@ -57,7 +52,11 @@ void forwarder_deinit(struct executor *executor)
         }
         end_queue(session);
     }
+    while (!list_is_empty(&forwarder->joints)) {
+        joint_destroy(LIST_MEMBER(forwarder->joints.next, struct joint, link));
+    }
     run_free_spares(forwarder);
+    buf_deinit(&forwarder->claims);
     command_arguments_deinit(&forwarder->arguments);
     command_arguments_deinit(&forwarder->parts);
     buf_deinit(&forwarder->words);
@@ -69,7 +68,8 @@ void forwarder_deinit(struct executor *executor)
 
 static bool is_conflict(enum call_outcome outcome)
 {
-    return outcome == CALL_LOCKED || outcome == CALL_CHANGED || outcome == CALL_ABORTED;
+    return outcome == CALL_LOCKED || outcome == CALL_CHANGED || outcome == CALL_ABORTED ||
+           outcome == CALL_STALE;
 }
 
 /* Time in the queue counts only while no earlier command succeeds, and time on busy links does not
@@ -111,21 +111,6 @@ static void time_out(const struct run *run)
     forward_item_fail(run->session->forwarding, 0, REQUEST_NOT_RUN, error);
 }
 
-static void note_conflict(const struct run *run, uint64_t now_ms)
-{
-    struct forwarding *forwarding = run->session->forwarding;
-    struct forward_tries *tries = &forwarding->tries;
-    if (run->is_pipeline && run->form != RUN_DIRECT && !run->queues) {
-        forwarding->run_limit = run_steps_count(run) / 2;
-    } else if (run->form == RUN_DIRECT) {
-        tries->must_queue |= now_ms - tries->since_ms >= QUEUE_AFTER_MS;
-    } else {
-        tries->conflicts++;
-        tries->must_queue |=
-            tries->conflicts >= (run->form == RUN_VALIDATED ? VALIDATED_TRIES : LOCKED_TRIES);
-    }
-}
-
 /* Returns how long the next try waits. */
 static uint64_t follow_refusal(const struct run *run)
 {
@@ -140,9 +125,7 @@ static uint64_t follow_refusal(const struct run *run)
         return 0;
     }
     if (is_conflict(run->refusal)) {
-        note_conflict(run, now_ms);
-        bool took_no_commit = run->is_read && run->form != RUN_LOCKED;
-        return !tries->must_queue && (took_no_commit || tries->count >= PROMPT_TRIES);
+        return run_note_conflict(run);
     }
     executor->forwarder->figures.redirections += run->refusal == CALL_MOVED;
     return min_u64(tries->count - (run->refusal == CALL_MOVED), DELAY_MS_MAX);
@@ -182,8 +165,8 @@ static void report_misses(const struct run *run, struct command_events *misses)
     struct bytes_reader tape = bytes_reader_of(buf_slice(&misses->tape));
     bool has_run = run->refusal == CALL_DONE || run->form == RUN_DIRECT;
     for (struct command_event event; has_run && command_events_next(&tape, &event);) {
-        if (run->is_read || calls_find_owner(run->replica, hash_slot(event.key)) !=
-                                shards_state(run->replica)->number) {
+        if (!run_is_logged(run) || calls_find_owner(run->replica, hash_slot(event.key)) !=
+                                       shards_state(run->replica)->number) {
             fanout_renew(executor->fanout);
             notify_publish(executor, &event);
         }
@@ -196,10 +179,10 @@ static void report_misses(const struct run *run, struct command_events *misses)
 static void note_budget(const struct run *run)
 {
     struct forwarding *forwarding = run->session->forwarding;
-    uint32_t limit = run_may_stop(run) ? forwarding->done_count : 1;
+    uint32_t limit = run->may_stop ? forwarding->done_count : 1;
     if (run->refusal == CALL_LATER) {
         forwarding->progress_ms = executor_now_ms(run->session->executor);
-        limit = run_steps_count(run) / 2;
+        limit = run->items_count / 2;
     }
     if (run->is_pipeline && limit < forwarding->run_limit) {
         forwarding->run_limit = limit;
@@ -239,7 +222,9 @@ static void end_run(struct run *run)
         delay_ms = follow_refusal(run);
     } else if (run->refusal == CALL_DONE && forwarding->tries.count == 1) {
         forwarding->run_limit =
-            (uint32_t)min_u64(max_u64(forwarding->run_limit, 1) * 2, RUN_SPREAD_COMMANDS_MAX);
+            (uint32_t)min_u64(max_u64(forwarding->run_limit, 1) * 2, RUN_COMMANDS_MAX);
+        forwarding->lent_limit = (uint32_t)min_u64(
+            forwarding->lent_limit + (run->is_lent ? run->items_count : 1), RUN_COMMANDS_MAX);
     }
     struct command_events misses = {.wanted = NOTIFY_KEY_MISS};
     keep_traces(run, &misses);
@@ -362,7 +347,7 @@ static void wake_delayed(struct executor *executor)
     }
 }
 
-static void excuse(struct run *run, uint64_t excused_ms)
+void forward_excuse(struct run *run, uint64_t excused_ms)
 {
     struct forward_tries *tries = &run->session->forwarding->tries;
     tries->excused_ms =
@@ -370,27 +355,50 @@ static void excuse(struct run *run, uint64_t excused_ms)
     run->deadline_ms = max_u64(run->deadline_ms, find_deadline_ms(run->session));
 }
 
+/* These runs borrow their replies from their joint. */
+static void end_joint_runs(struct forwarder *forwarder)
+{
+    for (struct list *link; (link = list_pop_front(&forwarder->ended_runs)) != NULL;) {
+        end_run(LIST_MEMBER(link, struct run, link));
+    }
+}
+
+static void take_answer(struct executor *executor, void *owner, uint64_t excused_ms)
+{
+    if (*(const bool *)owner) {
+        const bool is_over = joint_note_answer(owner, excused_ms);
+        end_joint_runs(executor->forwarder);
+        if (is_over) {
+            joint_destroy(owner);
+        }
+        return;
+    }
+    struct run *run = owner;
+    if (excused_ms > 0) {
+        forward_excuse(run, excused_ms);
+    }
+    run_note_answer(run);
+    if (run->phase == PHASE_OVER) {
+        end_run(run);
+    }
+}
+
 bool forward_turn(struct executor *executor)
 {
     struct forwarder *forwarder = executor->forwarder;
-    if (list_is_empty(&forwarder->sessions)) {
+    if (list_is_empty(&forwarder->sessions) && list_is_empty(&forwarder->joints)) {
         return false;
     }
     uint64_t excused_ms;
-    for (struct run *run; (run = calls_take_answered(executor->replica, &excused_ms)) != NULL;) {
-        if (excused_ms > 0) {
-            excuse(run, excused_ms);
-        }
-        run_note_answer(run);
-        if (run->phase == PHASE_OVER) {
-            end_run(run);
-        }
+    for (void *owner; (owner = calls_take_answered(executor->replica, &excused_ms)) != NULL;) {
+        take_answer(executor, owner, excused_ms);
     }
     wake_delayed(executor);
     for (uint32_t i = 0; i < TURN_RUNS_MAX && !list_is_empty(&forwarder->ready); i++) {
         start_run(
             LIST_MEMBER(list_pop_front(&forwarder->ready), struct forwarding, next_link)->session);
     }
+    joint_merge_runs(executor);
     return !list_is_empty(&forwarder->ready);
 }
 
@@ -419,6 +427,9 @@ uint64_t forward_due_ms(const struct executor *executor)
     uint64_t due_ms = list_is_empty(&executor->forwarder->ready) ? UINT64_MAX : 0;
     if (replica_is_paused(executor->replica)) {
         return UINT64_MAX;
+    }
+    if (!list_is_empty(&executor->forwarder->unmerged_runs)) {
+        due_ms = min_u64(due_ms, executor_now_ms(executor) + JOINT_SLOW_MS / 4);
     }
     for (struct list *link = delayed->next; link != delayed; link = link->next) {
         due_ms = min_u64(due_ms, LIST_MEMBER(link, struct forwarding, next_link)->wake_ms);

@@ -1,6 +1,7 @@
 /* run.c -- the life of a run, and the parts that plans are made of. */
 #include "client/forward/forward_internal.h"
 
+#include "client/forward/joint.h"
 #include "replica/shard/shard_identity.h"
 
 #include "base/mem.h"
@@ -23,13 +24,15 @@ struct run *run_create(struct session *session)
     run->replica = session->executor->replica;
     run->map_changes = calls_map_changes(run->replica);
     run->origin = calls_origin(run->replica);
+    run->definitions = shards_state(run->replica)->definitions;
+    run->items_count = 1;
     return run;
 }
 
 static void clear_share(struct share *share, size_t keep_bytes)
 {
-    struct buf *bufs[] = {&share->claims, &share->watches,  &share->keys,
-                          &share->looks,  &share->commands, &share->effects};
+    struct buf *bufs[] = {&share->claims,   &share->watches, &share->keys, &share->looks,
+                          &share->commands, &share->effects, &share->names};
     for (size_t i = 0; i < sizeof(bufs) / sizeof(bufs[0]); i++) {
         if (bufs[i]->bytes != NULL) {
             buf_clear_and_shrink(bufs[i], keep_bytes);
@@ -37,9 +40,8 @@ static void clear_share(struct share *share, size_t keep_bytes)
     }
     calls_close(share->first);
     calls_close(share->call);
-    calls_close(share->large.call);
-    buf_deinit(&share->large.bytes);
-    share->large = (struct large_replies){.answer = NULL};
+    large_replies_clear(&share->large);
+    share->wrap_at = 0;
     share->first = share->call = NULL;
     share->answer = NULL;
     share->has_left = share->is_stepping = false;
@@ -72,6 +74,7 @@ void run_destroy(struct run *run)
     definitions_end_request(run->change);
     lend_end(run->scratch);
     list_remove(&run->link);
+    joint_drop_run(run);
     if (forwarder->spare_runs_count == SPARE_RUNS_MAX) {
         free_run(run);
         return;
@@ -105,7 +108,8 @@ void run_refuse(struct run *run, enum call_outcome outcome, uint32_t shard)
 bool run_can_use(const struct run *run, uint32_t shard)
 {
     return calls_can_reach(run->replica, shard) &&
-           (!run->is_lent || !run->has_rounds || shard_identity_is_at_level_5(run->replica, shard));
+           (!run->has_rounds || (run->form == RUN_DIRECT && !run->is_lent) ||
+            shard_identity_is_at_level_5(run->replica, shard));
 }
 
 struct share *run_share(struct run *run, uint32_t shard)
@@ -130,7 +134,17 @@ struct share *run_claim(struct run *run, struct slice key)
     uint32_t claim = claim_of_key(key);
     struct share *share = run_share(run, calls_find_owner(run->replica, claim_slot(claim)));
     bytes_put_u32(&share->claims, claim);
+    run_name_key(run, share, key);
     return share;
+}
+
+void run_name_key(const struct run *run, struct share *share, struct slice key)
+{
+    enum { NAMES_BYTES_MAX = 256 };
+    if ((run->form == RUN_LOCKED || run->is_lent) &&
+        buf_size(&share->names) + key.size <= NAMES_BYTES_MAX) {
+        bytes_put_slice(&share->names, key);
+    }
 }
 
 void run_note_write(const struct run *run, const struct share *share)
@@ -149,17 +163,28 @@ void run_note_write(const struct run *run, const struct share *share)
 
 /* ---- Steps and pieces ---- */
 
-struct step *run_add_step(struct run *run, size_t item, enum merge merge)
+uint32_t run_item_end(const struct run *run, uint32_t position)
 {
-    const struct step step = {
-        .item = item, .merge = merge, .protocol = run->protocol, .tape_at = buf_size(&run->tape)};
+    const size_t item = run_step_at(run, position)->item;
+    while (position < run_steps_count(run) && run_step_at(run, position)->item == item) {
+        position++;
+    }
+    return position;
+}
+
+struct step *run_add_step(struct run *run, enum merge merge)
+{
+    const struct step step = {.item = run->planned_item,
+                              .merge = merge,
+                              .protocol = run->protocol,
+                              .tape_at = buf_size(&run->tape)};
     buf_append(&run->steps, &step, sizeof(step));
     return run_step_at(run, run_steps_count(run) - 1);
 }
 
 void run_add_local_step(struct run *run, struct slice reply)
 {
-    run_add_step(run, 0, MERGE_LOCAL)->tape_size = reply.size;
+    run_add_step(run, MERGE_LOCAL)->tape_size = reply.size;
     buf_append_slice(&run->tape, reply);
 }
 
@@ -174,7 +199,7 @@ void run_put_piece(const struct run *run, struct buf *out, const struct piece *p
 {
     const struct command_arguments *like = piece->like;
     struct command_tail tail = {.user = SLICE_LITERAL("")};
-    if (run->is_exec && !run->is_read) {
+    if (run->wraps) {
         tail.user = slice_of(NULL, 0); /* the EXEC around it names the user */
     } else if (run->needs_user) {
         tail.user = login_given(run->session);

@@ -28,7 +28,7 @@ struct call run_call(const struct run *run, const struct share *share, enum call
         flags |= CALL_TRACES_ARGUMENTS;
     }
     flags |= run_traces_misses(run) ? CALL_TRACES_MISSES : 0;
-    flags |= CALL_IS_BOUNDED | (run_may_stop(run) ? CALL_MAY_STOP : 0);
+    flags |= CALL_IS_BOUNDED | (run->may_stop ? CALL_MAY_STOP : 0);
     return (struct call){.kind = kind,
                          .flags = flags,
                          .reply_bytes_max = session->reply.bytes_max,
@@ -43,9 +43,9 @@ struct call run_first_call(const struct run *run, const struct share *share, enu
     /* The shard may know of a password that this node has yet to hear of
      * (replica/settings/access.h). */
     bool needs_current = run->checks_users || head_of(run)->is_unconfirmed;
-    call.definitions = needs_current ? shards_state(run->replica)->definitions + 1 : 0;
+    call.definitions = needs_current ? run->definitions + 1 : 0;
     call.command_flags = run->is_read ? 0 : share->command_flags & admitted;
-    bool is_weighed = run->is_pipeline && !run_may_stop(run);
+    bool is_weighed = run->items_count > 1 && !run->may_stop && !run->is_lent;
     call.flags |= is_weighed ? CALL_IS_WEIGHED : 0;
     call.claims = buf_slice(&share->claims);
     call.watches = buf_slice(&share->watches);
@@ -61,10 +61,21 @@ void run_allow_time(struct run *run, uint32_t divisor)
     run->deadline_ms = max_u64(run->deadline_ms, replica_now_ms(run->replica) + least_ms);
 }
 
+uint64_t run_lock_deadline_ms(const struct run *run, uint64_t deadline_ms)
+{
+    return run->queues && run->items_count > 1 && run->has_rounds
+               ? min_u64(deadline_ms, replica_now_ms(run->replica) + LOCK_MS)
+               : deadline_ms;
+}
+
 struct open_call *run_send(struct run *run, uint32_t shard, const struct call *call)
 {
     struct open_call *open = calls_open(run->replica, shard, call->kind == CALL_READ, run);
-    uint64_t deadline_ms = run->deadline_ms;
+    uint64_t deadline_ms =
+        call->kind == CALL_LOCK ? run_lock_deadline_ms(run, run->deadline_ms) : run->deadline_ms;
+    if (call->kind == CALL_LOCK || (run->phase == PHASE_READ && run->items_count > 1)) {
+        calls_give_up_when_down(open);
+    }
     if ((call->kind == CALL_LOCK && (call->flags & CALL_QUEUES) == 0) ||
         (run->phase == PHASE_READ && run->session->forwarding->tries.has_guessed_shard)) {
         deadline_ms = min_u64(deadline_ms, replica_now_ms(run->replica) + LOCK_MS);
@@ -99,7 +110,7 @@ bool run_take_replies(struct run *run, struct share *share, const struct call_an
     run->is_over_budget |= answer->is_over_budget;
     run->has_escaped |= answer->has_escaped;
     if (run->is_exec && !run->is_read && run->phase != PHASE_STEP &&
-        share->replies.size > 0) { /* wrap_shares */
+        share->replies.size > 0) { /* run_exec.c has wrapped its commands */
         bool has_run = reply_take(&share->replies).kind == REPLY_KIND_ARRAY;
         share->replies = has_run ? share->replies : slice_of(NULL, 0);
     }
@@ -112,24 +123,24 @@ bool run_take_replies(struct run *run, struct share *share, const struct call_an
 
 /* ---- Locks ---- */
 
-void run_unlock(struct run *run, const struct share *share)
+void run_unlock(struct replica *replica, const struct call_origin *origin,
+                const struct open_call *lock)
 {
-    const struct call_answer *answer = share->first == NULL ? NULL : calls_answer(share->first);
+    const struct call_answer *answer = lock == NULL ? NULL : calls_answer(lock);
     enum call_outcome outcome = answer == NULL ? CALL_UNSENT : answer->outcome;
     if (outcome == CALL_DONE || outcome == CALL_CHANGED || outcome == CALL_TOO_LARGE ||
         outcome == CALL_UNKNOWN) {
-        calls_send_unheard(run->replica, share->shard,
-                           &(struct call){.kind = CALL_UNLOCK,
-                                          .subject = run->origin,
-                                          .lock = calls_number(share->first)},
-                           false);
+        calls_send_unheard(
+            replica, calls_shard(lock),
+            &(struct call){.kind = CALL_UNLOCK, .subject = *origin, .lock = calls_number(lock)},
+            false);
     }
 }
 
 void run_unlock_all(struct run *run)
 {
     for (uint32_t i = 0; i < run->shares_count; i++) {
-        run_unlock(run, run->shares[i]);
+        run_unlock(run->replica, &run->origin, run->shares[i]->first);
     }
 }
 
@@ -137,19 +148,19 @@ void run_lock(struct run *run, struct share *share)
 {
     struct call call = run_first_call(run, share, CALL_LOCK);
     call.flags |= run->queues && run->phase == PHASE_LOCK ? CALL_QUEUES : 0;
+    call.flags |= run->is_read ? CALL_ONLY_READS : 0;
+    call.reply = buf_slice(&share->names);
     call.shard = run->shares[0]->shard;
     call.decision = calls_number(run->decision);
     share->first = run_send(run, share->shard, &call);
 }
 
-struct call_answer run_as_refusal(const struct run *run, const struct share *share)
+struct call_answer run_as_refusal(struct replica *replica, const struct call_answer *given,
+                                  uint32_t shard, bool has_queued)
 {
-    struct call_answer answer = *share->answer;
+    struct call_answer answer = *given;
     if (answer.outcome == CALL_UNKNOWN) {
-        answer.outcome =
-            calls_can_reach(run->replica, share->shard) && run->queues && run->phase == PHASE_LOCK
-                ? CALL_LOCKED
-                : CALL_UNSENT;
+        answer.outcome = has_queued && calls_can_reach(replica, shard) ? CALL_LOCKED : CALL_UNSENT;
     } else if (answer.outcome == CALL_LOST) {
         answer.outcome = CALL_ABORTED;
     }

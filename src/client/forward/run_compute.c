@@ -57,7 +57,7 @@ static void add_piece(void *context, uint32_t position, const struct slice *word
     const struct computing *computing = context;
     struct run *run = computing->run;
     if (run_steps_count(run) == 0) {
-        (void)run_add_step(run, 0, MERGE_STREAMS);
+        (void)run_add_step(run, MERGE_STREAMS);
     }
     run_add_piece(run, share_of(run, position),
                   &(struct piece){computing->arguments, words, count});
@@ -76,7 +76,7 @@ static void pop_from(const struct computing *computing, struct share *share,
     const struct across_layout keys = across_layout_of(given);
     struct slice *words = run_words(computing->run, given->arguments_count);
     const uint32_t count = across_cut(given, &keys, position, position + 1, words);
-    (void)run_add_step(computing->run, 0, MERGE_FIRST);
+    (void)run_add_step(computing->run, MERGE_FIRST);
     run_add_piece(computing->run, share, &(struct piece){computing->arguments, words, count});
 }
 

@@ -1,8 +1,9 @@
 /* run_drive.c -- the calls of a run, phase by phase.
  *
  *     RUN_DIRECT      DIRECT
- *     RUN_VALIDATED   READ, RECHECK
+ *     RUN_VALIDATED   READ, and below feature level 5 RECHECK
  *     RUN_LOCKED      LOCK, for a lent command any number of STEP, then DECIDE, FINISH
+ *     RUN_SHARED      JOINT
  *
  * This node holds nothing that recovery needs. It unlocks only when it knows that the decision has
  * not committed and never will. Otherwise it closes its calls, and the shards' leaders take over.
@@ -11,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/min_max.h"
+#include "client/forward/joint.h"
 
 /* ---- Endings ---- */
 
@@ -45,6 +47,9 @@ static void fail(struct run *run, const struct call_answer *answer, uint32_t sha
         struct reply reply = run_begin_reply(run);
         reply_null_array(&reply);
         conclude(run);
+    } else if (answer->outcome == CALL_TOO_LARGE && run->is_pipeline) {
+        run_lend_separate(run);
+        run->phase = PHASE_OVER;
     } else if (answer->outcome == CALL_TOO_LARGE) {
         if (run_waits_for_rounds(run)) {
             return;
@@ -139,7 +144,12 @@ static void start_unlocked(struct run *run)
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         struct call call = run_first_call(run, share, run->is_read ? CALL_READ : CALL_RUN);
-        call.flags |= run->form == RUN_VALIDATED ? CALL_WATCHES_KEYS : 0;
+        if (run_rechecks(run)) {
+            call.flags |= CALL_WATCHES_KEYS;
+        } else if (run->form == RUN_VALIDATED) { /* no answer can arrive within this loop */
+            call.flags |= CALL_CHECKS_INDEX;
+            call.token = calls_known_index(run->replica, share->shard);
+        }
         run_add_number(run, &call);
         share->first = run_send(run, share->shard, &call);
     }
@@ -159,6 +169,17 @@ static void recheck(struct run *run)
     }
 }
 
+/* The values that were read have all held at one instant. */
+static void use_reads(struct run *run)
+{
+    run->session->executor->forwarder->figures.validated_reads++;
+    if (!run->is_lent || run_lend(run) == LENT_IS_READY) {
+        complete(run);
+    } else {
+        run->phase = PHASE_OVER;
+    }
+}
+
 static void after_unlocked(struct run *run)
 {
     const struct share *failed = take_first_answers(run);
@@ -166,28 +187,26 @@ static void after_unlocked(struct run *run)
         run_end_pipeline(run);
     } else if (failed != NULL) {
         fail(run, failed->answer, failed->shard);
-    } else if (run->form == RUN_VALIDATED) {
+    } else if (run_rechecks(run)) {
         recheck(run);
+    } else if (run->form == RUN_VALIDATED) {
+        use_reads(run);
     } else if (!has_missed_slots(run)) {
         complete(run);
     }
 }
 
-static void after_recheck(struct run *run)
+/* Takes the answers to the shares' second calls. False: one has failed, and so has the run. */
+static bool are_confirmed(struct run *run)
 {
     for (uint32_t i = 0; i < run->shares_count; i++) {
-        const struct call_answer *answer = calls_answer(run->shares[i]->call);
-        if (answer->outcome != CALL_DONE) {
-            fail(run, answer, run->shares[i]->shard);
-            return;
+        const struct open_call *open = run->shares[i]->call;
+        if (open != NULL && calls_answer(open)->outcome != CALL_DONE) {
+            fail(run, calls_answer(open), run->shares[i]->shard);
+            return false;
         }
     }
-    run->session->executor->forwarder->figures.validated_reads++;
-    if (!run->is_lent || run_lend(run) == LENT_IS_READY) {
-        complete(run);
-    } else {
-        run->phase = PHASE_OVER;
-    }
+    return true;
 }
 
 /* ---- With locks ---- */
@@ -235,6 +254,19 @@ static struct call finish_call_of(const struct run *run, const struct share *sha
     return call;
 }
 
+/* Reads have nothing to commit. Each shard confirms that it has held its lock until now, and ends
+ * it, so that no lock depends on the home. */
+static void end_read_locks(struct run *run)
+{
+    for (uint32_t i = 1; i < run->shares_count; i++) {
+        struct share *share = run->shares[i];
+        share->call = run_send(run, share->shard,
+                               &(struct call){.kind = CALL_RUN,
+                                              .flags = CALL_HOLDS_LOCK,
+                                              .lock = calls_number(share->first)});
+    }
+}
+
 static void decide(struct run *run)
 {
     const struct share *home = run->shares[0];
@@ -265,8 +297,12 @@ static void decide(struct run *run)
     call.participants = buf_slice(&participants);
     call.token = run->is_read ? 0 : run->token + 1;
     run_add_number(run, &call);
+    calls_give_up_when_down(run->decision);
     calls_send(run->replica, run->decision, &call, run->deadline_ms);
     buf_deinit(&participants);
+    if (run->is_read) {
+        end_read_locks(run);
+    }
     run->awaited++;
     run->phase = PHASE_DECIDE;
 }
@@ -285,8 +321,10 @@ static bool keeps_locks(struct run *run, const struct share *failed)
     if (failed == NULL && may_decide(run)) {
         return true;
     }
-    const struct call_answer answer = failed == NULL ? (struct call_answer){.outcome = CALL_ABORTED}
-                                                     : run_as_refusal(run, failed);
+    const struct call_answer answer =
+        failed == NULL ? (struct call_answer){.outcome = CALL_ABORTED}
+                       : run_as_refusal(run->replica, failed->answer, failed->shard,
+                                        run->queues && run->phase == PHASE_LOCK);
     run_unlock_all(run);
     fail(run, &answer, failed == NULL ? run->shares[0]->shard : failed->shard);
     return false;
@@ -351,9 +389,7 @@ static void after_finish(struct run *run)
 {
     bool has_participants = false;
     bool are_finished = true;
-    if (!run->is_read) {
-        (void)run_take_replies(run, run->shares[0], calls_answer(run->decision));
-    }
+    (void)run_take_replies(run, run->shares[0], calls_answer(run->decision));
     for (uint32_t i = 1; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         if (share->call != NULL) {
@@ -370,9 +406,8 @@ static void after_finish(struct run *run)
                                           .decision = calls_number(run->decision)},
                            true);
     }
-    if (!run->is_read) { /* later commands on any of its keys have at least the decision's token */
-        run->token = calls_answer(run->decision)->token;
-    }
+    /* Later commands on any of its keys have at least the decision's token. */
+    run->token = calls_answer(run->decision)->token;
     complete(run);
 }
 
@@ -387,7 +422,14 @@ static void after_decision(struct run *run)
         fail(run, &copy, run->shares[0]->shard);
         return;
     }
+    if (run->is_read && !are_confirmed(run)) {
+        return;
+    }
     run->session->executor->forwarder->figures.transactions++;
+    if (run->is_read) {
+        complete(run);
+        return;
+    }
     run->phase = PHASE_FINISH;
     run_allow_time(run, 2);
     for (uint32_t i = 1; i < run->shares_count; i++) {
@@ -397,7 +439,7 @@ static void after_decision(struct run *run)
             call.token = answer->token;
             share->call = run_send(run, share->shard, &call);
         } else {
-            run_unlock(run, share);
+            run_unlock(run->replica, &run->origin, share->first);
         }
     }
     if (!run_fetch(run)) {
@@ -418,6 +460,8 @@ void run_start(struct run *run)
         conclude(run);
     } else if (run->form == RUN_LOCKED) {
         start_locked(run);
+    } else if (run->form == RUN_SHARED) {
+        joint_add_run(run);
     } else {
         start_unlocked(run);
     }
@@ -425,6 +469,10 @@ void run_start(struct run *run)
 
 void run_give_up(struct run *run)
 {
+    if (run->joint != NULL && !run->is_read && joint_is_in_doubt(run->joint)) {
+        run_end_by(run, &(struct call_answer){.outcome = CALL_UNKNOWN}, run->home);
+        return;
+    }
     for (uint32_t i = 0; i < run->shares_count && !run->is_read; i++) {
         const struct share *share = run->shares[i];
         const struct open_call *open = run->phase == PHASE_DIRECT   ? share->first
@@ -452,7 +500,9 @@ void run_note_answer(struct run *run)
         after_unlocked(run);
         return;
     case PHASE_RECHECK:
-        after_recheck(run);
+        if (are_confirmed(run)) {
+            use_reads(run);
+        }
         return;
     case PHASE_LOCK:
         after_locks(run);
@@ -478,6 +528,7 @@ void run_note_answer(struct run *run)
         run_end_item(run, REQUEST_RAN);
         return;
     case PHASE_SPREAD:
+    case PHASE_JOINT:
     case PHASE_OVER:
         return;
     }

@@ -79,25 +79,35 @@ static void refuse_item(const struct run *run, size_t at, struct slice error)
     forward_item_end(forwarding, at, REQUEST_REFUSED, reply_at);
 }
 
-/* A shard has refused the run, for example for lack of memory. That certainly holds for the oldest
- * commands if they ask as much of the shard as all its share does. */
+/* A shard has refused the run, for example for lack of memory. That certainly holds for each of its
+ * commands that asks as much of it as all its share does. */
 static void end_refused(struct run *run, const struct call_answer *answer, uint32_t shard)
 {
     const uint32_t admitted = COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
     const struct share *share = run_share(run, shard);
     struct forwarding *forwarding = forwarding_of(run);
-    if (!run->is_pipeline || run_steps_count(run) == 1) {
+    const uint32_t done_count = forwarding->done_count;
+    if (run->items_count == 1) {
         refuse_item(run, 0, answer->replies);
         return;
     }
-    for (uint32_t i = 0; i < run_steps_count(run) && run->shares_count == 1; i++) {
-        const struct forward_item *item = forward_item_at(forwarding, run_step_at(run, i)->item);
-        if ((item->waiter.flags & admitted) != (share->command_flags & admitted)) {
-            break;
+    for (uint32_t i = 0; i < run_steps_count(run); i = run_item_end(run, i)) {
+        const struct step *step = run_step_at(run, i);
+        const struct forward_item *item = forward_item_at(forwarding, step->item);
+        const bool is_here = !step->opens_exec && step->merge != MERGE_LOCAL &&
+                             step->tape_size == 1 &&
+                             run->shares[run->tape.bytes[step->tape_at]] == share;
+        if (is_here && item->state == REQUEST_PENDING &&
+            (item->waiter.flags & admitted) == (share->command_flags & admitted)) {
+            refuse_item(run, step->item, answer->replies);
+        } else if (is_here) {
+            break; /* it may free the memory that later ones need */
         }
-        refuse_item(run, run_step_at(run, i)->item, answer->replies);
     }
-    forwarding->tries.is_alone = true;
+    forwarding->tries.is_alone |= forwarding->done_count == done_count;
+    if (run->is_lent) {
+        forwarding->lent_limit = 0;
+    }
     run_refuse(run, CALL_REFUSED, shard);
 }
 
@@ -109,13 +119,14 @@ static bool is_in_doubt(const struct run *run, const struct call_answer *answer)
 static void refuse_run(struct run *run, const struct call_answer *answer, uint32_t shard)
 {
     run->is_over_budget = answer->is_over_budget;
+    run->met = (struct met_lock){answer->met, answer->slot, answer->owner};
     if (answer->outcome == CALL_REFUSED) {
         end_refused(run, answer, shard);
     } else if (answer->outcome != CALL_DONE) {
         run_refuse(run, answer->outcome, shard);
     } else if (!run->is_cut) { /* a piece of the replies is lost, and nothing has been written */
         run_refuse(run, CALL_LOST, shard);
-    } else if (run_steps_count(run) > 1 && run->is_pipeline) {
+    } else if (run->items_count > 1) {
         forwarding_of(run)->tries.is_alone = true; /* another command may have the large reply */
         run_refuse(run, CALL_REFUSED, shard);
     } else {
@@ -131,10 +142,12 @@ void run_end_by(struct run *run, const struct call_answer *answer, uint32_t shar
         buf_append_slice(run_begin_reply(run).out, answer->replies);
         run->token = answer->token;
         run_end_item(run, REQUEST_REPEATED);
-    } else if (is_in_doubt(run, answer)) {
-        for (uint32_t i = 0; i < (run->is_pipeline ? run_steps_count(run) : 1); i++) {
-            end_unknown(run, run->is_pipeline ? run_step_at(run, i)->item : 0, ERROR_UNKNOWN);
+    } else if (is_in_doubt(run, answer) && run->is_pipeline) {
+        for (uint32_t i = 0; i < run_steps_count(run); i = run_item_end(run, i)) {
+            end_unknown(run, run_step_at(run, i)->item, ERROR_UNKNOWN);
         }
+    } else if (is_in_doubt(run, answer)) {
+        end_unknown(run, 0, ERROR_UNKNOWN);
     } else if (answer->outcome == CALL_DONE && run->form == RUN_DIRECT && !run->is_read) {
         end_unknown(run, 0, ERROR_NO_REPLY);
     } else {
@@ -146,10 +159,11 @@ void run_end_by(struct run *run, const struct call_answer *answer, uint32_t shar
  * the beginning of each reply, because only the last one can be large. */
 static bool has_committed(const struct run *run, const struct share *share)
 {
-    if (run_may_stop(run) && share->answer->is_over_budget && share->replies.size == 0) {
+    if (run->may_stop && share->answer->is_over_budget && share->replies.size == 0) {
         return false;
     }
-    return !run->is_read && (run->form == RUN_LOCKED || share->answer->outcome == CALL_DONE);
+    return !run->is_read && (run->form == RUN_LOCKED || share->answer->outcome == CALL_DONE ||
+                             (run->form == RUN_SHARED && !run->may_stop));
 }
 
 /* Whether all replies of a share have come, and were taken. */
@@ -158,29 +172,51 @@ static bool is_used_up(const struct share *share)
     return share->replies.size == 0 && (share->answer->whole_size == 0 || share->large.is_whole);
 }
 
-void run_end_pipeline(struct run *run)
+/* Ends the item whose steps begin at that position. Returns the share that lacks one of its
+ * replies instead, or NULL. */
+static struct share *end_by_replies(struct run *run, uint32_t position, uint32_t end)
 {
     struct forwarding *forwarding = forwarding_of(run);
     struct reply reply = {.out = &forwarding->replies, .protocol = run->session->reply.protocol};
+    const struct step *first = run_step_at(run, position);
+    const size_t reply_at = buf_size(&forwarding->replies);
+    bool is_whole = true;
+    run->lacking = NULL;
+    for (; position < end; position++) {
+        is_whole &= run_merge(run, run_step_at(run, position), &reply);
+    }
+    if (!is_whole) {
+        buf_truncate(&forwarding->replies, reply_at);
+        return run->lacking;
+    }
+    const bool has_share = first->merge != MERGE_LOCAL && first->tape_size > 0;
+    end_item(run, first->item, REQUEST_RAN, reply_at,
+             run->shares[has_share ? run->tape.bytes[first->tape_at] : 0]);
+    return NULL;
+}
+
+void run_end_pipeline(struct run *run)
+{
     const struct share *refusing = NULL;
     bool is_noted[LIMIT_SHARDS] = {false};
     run->phase = PHASE_OVER;
-    for (uint32_t i = 0; i < run_steps_count(run); i++) {
-        const struct step *step = run_step_at(run, i);
-        struct share *share = run->shares[run->tape.bytes[step->tape_at]];
-        size_t reply_at = buf_size(&forwarding->replies);
-        if (run_merge(run, step, &reply)) {
-            end_item(run, step->item, REQUEST_RAN, reply_at, share);
-        } else if (share->answer->has_escaped && is_used_up(share)) {
-            if (!is_noted[run->tape.bytes[step->tape_at]]) { /* the later ones have not run */
-                is_noted[run->tape.bytes[step->tape_at]] = true;
-                run_note_escape(run, step->item);
+    for (uint32_t i = 0, end = 0; i < run_steps_count(run); i = end) {
+        const size_t item = run_step_at(run, i)->item;
+        end = run_item_end(run, i);
+        struct share *share = end_by_replies(run, i, end);
+        if (share == NULL) {
+            continue;
+        }
+        if (share->answer->has_escaped && is_used_up(share)) {
+            if (!is_noted[share->shard]) { /* the later ones have not run */
+                is_noted[share->shard] = true;
+                run_note_escape(run, item);
             }
         } else if (has_committed(run, share)) {
             share->replies = slice_of(NULL, 0);
-            end_unknown(run, step->item, ERROR_NO_REPLY);
+            end_unknown(run, item, ERROR_NO_REPLY);
         } else if (is_in_doubt(run, share->answer)) {
-            end_unknown(run, step->item, ERROR_UNKNOWN);
+            end_unknown(run, item, ERROR_UNKNOWN);
         } else { /* it stays queued, and is refused only if it is the oldest */
             refusing = i == 0 ? share : refusing;
             if (run->form != RUN_DIRECT) { /* the later reads must not overtake it */

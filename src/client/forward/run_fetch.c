@@ -23,35 +23,14 @@ static const struct open_call *find_source(const struct run *run, uint32_t posit
     return is_first ? share->first : NULL;
 }
 
-/* Returns whether a further piece can be fetched. */
 static bool take_piece(struct run *run, struct large_replies *large,
                        const struct call_answer *answer)
 {
-    const struct call_answer *piece = answer;
-    if (large->answer != answer) {
-        large->answer = answer;
-        large->hash = 0;
-    } else if (large->call != NULL && calls_is_taken(large->call)) {
-        piece = calls_answer(large->call);
-    } else {
-        return false;
-    }
-    bool is_valid = piece->outcome == CALL_DONE && piece->replies.size > 0;
-    if (piece->whole_hash != large->hash) { /* another node has answered, from the beginning */
-        large->hash = piece->whole_hash;
-        buf_clear(&large->bytes);
-    }
-    if (is_valid) {
-        size_t capacity = large->bytes.capacity;
-        (void)buf_reserve_sparingly(&large->bytes, piece->replies.size);
-        buf_append_slice(&large->bytes, piece->replies);
-        run->session->forwarding->fetched_bytes += large->bytes.capacity - capacity;
-        client_memory_note(run->session);
-    }
-    large->is_whole = is_valid && buf_size(&large->bytes) >= piece->whole_size;
-    calls_close(large->call);
-    large->call = NULL;
-    return is_valid && !large->is_whole;
+    const size_t capacity = large->bytes.capacity;
+    const bool has_more = large_replies_take(large, answer);
+    run->session->forwarding->fetched_bytes += large->bytes.capacity - capacity;
+    client_memory_note(run->session);
+    return has_more;
 }
 
 /* A write may depend on the replies to its LOCK, and an element that a blocking command has popped
@@ -88,22 +67,15 @@ bool run_fetch(struct run *run)
         if (find_whole_size(run, i) == 0 || !take_piece(run, large, calls_answer(source))) {
             continue;
         }
-        struct call fetch = {.kind = CALL_READ,
-                             .flags = CALL_FETCHES,
-                             .lock = calls_number(kind == CALL_FINISH ? share->first : source),
-                             .decision = kind,
-                             .token = buf_size(&large->bytes),
-                             .request = large->hash};
+        struct call fetch = large_replies_question(
+            large, calls_number(kind == CALL_FINISH ? share->first : source), kind);
         if (is_needless(run, bytes)) {
             run->is_cut = true;
             fetch.token = find_whole_size(run, i); /* the empty last piece ends the sending */
             calls_send_unheard(run->replica, share->shard, &fetch, false);
             continue;
         }
-        large->call = calls_open(run->replica, share->shard, true, run);
-        calls_send(run->replica, large->call, &fetch,
-                   replica_now_ms(run->replica) +
-                       replica_options(run->replica)->request_timeout_ms);
+        large_replies_ask(run->replica, large, share->shard, &fetch, run);
         run->awaited++;
     }
     return run->awaited > 0;
@@ -114,11 +86,8 @@ void run_release_replies(struct run *run)
     for (uint32_t i = 0; i < run->shares_count; i++) {
         struct share *share = run->shares[i];
         buf_deinit(&share->large.bytes);
-        /* Any logged call confirms the earlier answers, so that the shard's nodes free them. */
-        if (!run->is_read && share->answer != NULL &&
-            share->answer->replies.size >= CALL_STOP_BYTES) {
-            calls_send_unheard(run->replica, share->shard,
-                               &(struct call){.kind = CALL_UNLOCK, .subject = run->origin}, true);
+        if (!run->is_read) {
+            large_replies_confirm(run->replica, share->shard, share->answer);
         }
     }
     run->session->forwarding->fetched_bytes = 0;

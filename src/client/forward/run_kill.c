@@ -11,7 +11,7 @@ static struct lent_script describe(const struct run *run)
     const struct command *command = forward_item_at(forwarding, 0)->command;
     const uint64_t running_ms = replica_now_ms(run->replica) - forwarding->tries.since_ms;
     if (run->phase != PHASE_STEP || running_ms < KILLABLE_MS || forwarding->tries.is_killed ||
-        !(run->is_exec ? run->has_scripts : command_runs_script(command))) {
+        !(run->is_exec || run->is_pipeline ? run->has_scripts : command_runs_script(command))) {
         return (struct lent_script){.id = 0};
     }
     return (struct lent_script){

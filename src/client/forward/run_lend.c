@@ -77,6 +77,32 @@ static void run_parts(struct run *run, struct slice commands, struct reply *repl
     run_define_end(run);
 }
 
+static void run_items(struct run *run, struct reply *reply)
+{
+    struct executor *executor = run->session->executor;
+    const struct forwarding *forwarding = run->session->forwarding;
+    for (uint32_t i = 0; i < run_steps_count(run); i++) {
+        const size_t at = run_step_at(run, i)->item;
+        const struct command *command = forward_item_at(forwarding, at)->command;
+        const struct command_arguments *arguments =
+            forward_decode(executor, forward_item_command(forwarding, at));
+        lend_renew_budget(run->scratch);
+        if (command->id != COMMAND_EXEC) {
+            run_one(run, command, arguments, reply);
+            continue;
+        }
+        struct bytes_reader parts = bytes_reader_of(arguments->slices[2]);
+        uint32_t count = 0;
+        for (struct bytes_reader rest = parts; forward_next_part(executor, &rest) != NULL;) {
+            count++;
+        }
+        reply_array(reply, count);
+        while ((command = forward_next_part(executor, &parts)) != NULL) {
+            run_one(run, command, &executor->forwarder->parts, reply);
+        }
+    }
+}
+
 /* While a pass pauses, the forwarder does nothing else, so its arguments stay valid. As for a long
  * script on its shard, that time does not count against request-timeout. */
 static void run_pass(struct run *run)
@@ -88,7 +114,9 @@ static void run_pass(struct run *run)
     struct reply reply = run_begin_reply(run);
     buf_clear(&run->trace);
     lend_begin_pass(run->scratch);
-    if (run->is_exec) {
+    if (run->is_pipeline) {
+        run_items(run, &reply);
+    } else if (run->is_exec) {
         run_parts(run, arguments->slices[2], &reply);
     } else {
         run_one(run, forward_item_at(forwarding, 0)->command, arguments, &reply);
@@ -177,11 +205,20 @@ static void look_ahead(struct run *run)
     run->scratch = lend_begin(run->replica, &(struct lend_setup){.has_rounds = true});
     run_pass(run);
     (void)run_lend_note_keys(run);
-    if (lend_next(run->scratch) == LEND_WIDER) {
+    if (lend_next(run->scratch) == LEND_WIDER && !run->is_pipeline) {
         note_width(run);
     }
     lend_end(run->scratch);
     run->scratch = NULL;
+    discard_pass(run);
+}
+
+void run_lend_separate(struct run *run)
+{
+    run->session->forwarding->lent_limit = run->items_count / 2;
+    *tries_of(run) = (struct forward_tries){.since_ms = tries_of(run)->since_ms,
+                                            .excused_ms = tries_of(run)->excused_ms,
+                                            .count = tries_of(run)->count};
     discard_pass(run);
 }
 
@@ -222,7 +259,7 @@ void run_lend_plan(struct run *run, const struct command *command,
     lend_list_keys(&given, keys);
     struct bytes_reader reader = bytes_reader_of(buf_slice(keys));
     for (struct call_key key; call_key_next(&reader, &key);) {
-        key.is_overwritten &= !run->is_exec;
+        key.is_overwritten &= !run->is_exec && !run->is_pipeline;
         run_lend_key(run, &key)->command_flags |= flags;
     }
     buf_clear_and_shrink(keys, FORWARD_KEEP_BYTES);
@@ -259,8 +296,8 @@ void run_lend_widen(struct run *run)
     const struct forwarding *forwarding = run->session->forwarding;
     const struct forward_tries *tries = &forwarding->tries;
     const bool is_first = !tries->has_reach;
-    const bool needs_all =
-        !run->is_exec && !command_runs_script(forward_item_at(forwarding, 0)->command);
+    const bool needs_all = !run->is_exec && !run->is_pipeline &&
+                           !command_runs_script(forward_item_at(forwarding, 0)->command);
     begin_reach(run);
     if (is_first && run->has_rounds && run->has_scripts && !needs_all) {
         look_ahead(run);
@@ -314,11 +351,13 @@ static void refuse(struct run *run, const char *error)
     }
 }
 
-/* If shard 0 runs some commands of the transaction, run_make_reply has to make the reply. */
+/* For a pipeline, and for a transaction of which shard 0 runs some commands. */
 static void keep_replies_in_steps(struct run *run)
 {
     struct slice replies = buf_slice(&run->reply);
-    (void)reply_take(&replies);
+    if (run->is_exec) {
+        (void)reply_take(&replies);
+    }
     for (uint32_t i = 0; i < run_steps_count(run); i++) {
         struct step *step = run_step_at(run, i);
         const struct slice reply = reply_take_whole(&replies);
@@ -344,7 +383,7 @@ static void take_result(struct run *run)
     for (uint32_t i = 0; i < run->shares_count && !run->is_read; i++) {
         lend_effects(run->scratch, run->shares[i]->shard, &run->shares[i]->effects);
     }
-    if (run->is_exec && run->changes_definitions) {
+    if (run->is_pipeline || (run->is_exec && run->changes_definitions)) {
         keep_replies_in_steps(run);
     }
     if (run->shares_count == 1 && !run->claims_all) {
@@ -362,15 +401,29 @@ static void list_keys(struct run *run)
     buf_append_slice(out, buf_slice(&run->session->forwarding->reach));
 }
 
+static enum lent_progress fail(struct run *run, const char *error)
+{
+    if (run->is_pipeline) {
+        run_lend_separate(run);
+        return LENT_BEGINS_AGAIN;
+    }
+    refuse(run, error);
+    return LENT_IS_READY;
+}
+
 enum lent_progress run_lend(struct run *run)
 {
     if (run->scratch == NULL && !begin_scratch(run)) {
-        refuse(run, "ERR A shard has sent malformed values. Nothing was changed: report this bug");
-        return LENT_IS_READY;
+        return fail(run,
+                    "ERR A shard has sent malformed values. Nothing was changed: report this bug");
     }
     if (tries_of(run)->is_killed) {
-        refuse(run, "ERR Script killed by user with SCRIPT KILL... Nothing was changed");
-        return LENT_IS_READY;
+        return fail(run, "ERR Script killed by user with SCRIPT KILL... Nothing was changed");
+    }
+    if (run->is_pipeline && !run->is_read && lend_is_restricted(run->scratch)) {
+        run_lend_separate(run);
+        run->session->forwarding->lent_limit = 0;
+        return LENT_BEGINS_AGAIN;
     }
     if (lend_is_restricted(run->scratch) && run_lend_drop_guesses(run)) {
         return LENT_BEGINS_AGAIN;
@@ -388,6 +441,10 @@ enum lent_progress run_lend(struct run *run)
         discard_pass(run);
         return LENT_BEGINS_AGAIN;
     case LEND_WIDER: /* the command queues for its locks again, so request-timeout restarts */
+        if (run->is_pipeline) {
+            run_lend_separate(run);
+            return LENT_BEGINS_AGAIN;
+        }
         note_width(run);
         run->session->forwarding->progress_ms = replica_now_ms(run->replica);
         run_lend_note_restart(run, CALL_DONE);
@@ -397,8 +454,7 @@ enum lent_progress run_lend(struct run *run)
             discard_pass(run);
             return LENT_BEGINS_AGAIN;
         }
-        refuse(run, lend_refusal(run->scratch));
-        return LENT_IS_READY;
+        return fail(run, lend_refusal(run->scratch));
     case LEND_PASS:
     case LEND_DONE:
         break;

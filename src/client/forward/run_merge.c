@@ -34,12 +34,44 @@ static void merge_sessions(struct run *run, const struct across_pieces *pieces, 
     }
 }
 
+static struct slice take_piece(struct run *run, struct share *share)
+{
+    const struct slice piece = reply_take_whole(&share->replies);
+    run->lacking = piece.size == 0 && run->lacking == NULL ? share : run->lacking;
+    return piece;
+}
+
+static bool open_exec(struct run *run, const struct step *step, struct reply *reply)
+{
+    bool is_whole = true;
+    for (size_t i = 0; i < step->tape_size; i++) {
+        struct share *share = run->shares[run->tape.bytes[step->tape_at + i]];
+        if (share->replies.size == 0 || reply_take(&share->replies).kind != REPLY_KIND_ARRAY) {
+            share->replies = slice_of(NULL, 0);
+            (void)take_piece(run, share);
+            is_whole = false;
+        }
+    }
+    if (is_whole) {
+        reply_array(reply, step->number);
+    }
+    return is_whole;
+}
+
 bool run_merge(struct run *run, const struct step *step, struct reply *reply)
 {
     const uint8_t *tape = run->tape.bytes + step->tape_at;
     if (step->merge == MERGE_LOCAL) {
         buf_append(reply->out, tape, step->tape_size);
         return true;
+    }
+    if (step->opens_exec) {
+        return open_exec(run, step, reply);
+    }
+    if (step->merge == MERGE_FIRST && step->tape_size == 1 && !run->claims_all) {
+        const struct slice piece = take_piece(run, run->shares[tape[0]]);
+        buf_append_slice(reply->out, piece);
+        return piece.size > 0;
     }
     struct across_pieces pieces = {.merge = step->merge,
                                    .replies = run_words(run, step->tape_size),
@@ -49,7 +81,7 @@ bool run_merge(struct run *run, const struct step *step, struct reply *reply)
     bool is_whole = true;
     for (size_t i = 0; i < step->tape_size; i++) {
         if (!run->shares[tape[i]]->has_left) {
-            struct slice piece = reply_take_whole(&run->shares[tape[i]]->replies);
+            struct slice piece = take_piece(run, run->shares[tape[i]]);
             pieces.replies[pieces.count++] = piece;
             is_whole &= piece.size > 0;
         }

@@ -33,7 +33,7 @@ static void split_for_all(struct run *run, const struct command *command,
     const struct shard_catalog *catalog = shards_catalog(run->replica);
     const struct piece whole = {arguments, arguments->slices, arguments->count};
     uint32_t slot = run_split_find_slot(command, arguments);
-    run_add_step(run, 0, command->merge)->number = find_number(command, arguments);
+    run_add_step(run, command->merge)->number = find_number(command, arguments);
     if (slot != HASH_SLOTS) {
         struct share *share = run_share(run, calls_find_owner(run->replica, slot));
         bytes_put_u32(&share->claims, claim_of_slot(slot));
@@ -63,7 +63,7 @@ static void split_by_keys(struct run *run, const struct command_context *given,
                           const struct across_layout *layout)
 {
     const struct command *command = given->command;
-    (void)run_add_step(run, 0, command->merge);
+    (void)run_add_step(run, command->merge);
     struct slice *words = run_words(run, arguments->count);
     struct share *share = NULL;
     for (uint32_t from = 0, to = 0; to <= layout->count; to++) {
@@ -72,7 +72,7 @@ static void split_by_keys(struct run *run, const struct command_context *given,
             struct slice key = arguments->slices[layout->first + (size_t)to * layout->step];
             next = run_claim(run, key);
             next->command_flags |= command->flags;
-            if (run->form == RUN_VALIDATED) {
+            if (run_rechecks(run)) {
                 call_key_put(&next->keys,
                              &(struct call_key){.database = arguments->database, .name = key});
             }

@@ -87,8 +87,7 @@ const struct share *run_step_take(struct run *run)
             return share;
         }
         run->session->forwarding->fetched_bytes -= share->large.bytes.capacity;
-        buf_deinit(&share->large.bytes);
-        share->large = (struct large_replies){.answer = NULL};
+        large_replies_clear(&share->large);
         calls_close(share->call);
         share->call = NULL;
         share->answer = calls_answer(share->first);

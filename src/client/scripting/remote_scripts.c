@@ -96,7 +96,8 @@ void remote_scripts_turn(struct executor *executor)
     if (!calls_are_needed(replica)) {
         return;
     }
-    uint64_t run = has_long_command(executor) ? executor->resting->runs : forward_find_script(executor).id;
+    uint64_t run =
+        has_long_command(executor) ? executor->resting->runs : forward_find_script(executor).id;
     if (run == scripts->reported_run &&
         (run == 0 || executor_now_ms(executor) < scripts->reported_ms + REPORT_EVERY_MS)) {
         return;

@@ -84,7 +84,8 @@ enum asked_outcome script_sharing_take(struct executor *executor, struct asked *
 static void note_eval(struct session *session, const struct slice *arguments)
 {
     struct replica *replica = session->executor->replica;
-    bool may_be_lent = session->transaction->is_open ||
+    bool may_be_lent = session->transaction->is_open || session->requests_count > 0 ||
+                       session->input_buffered_bytes > 0 ||
                        !(slice_is_word(arguments[2], "0") || slice_is_word(arguments[2], "1"));
     if (!definitions_note_evaluated(replica, arguments[1], UINT64_MAX) || !may_be_lent) {
         return;

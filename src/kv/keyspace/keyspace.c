@@ -33,6 +33,7 @@ static void discard_all(struct keyspace *keyspace)
     journal_destroy(keyspace);
     large_containers_deinit(&keyspace->large);
     removals_deinit(&keyspace->removals);
+    mem_free(keyspace->removal_indexes.by_hash);
     for (uint32_t i = 0; i < KEYSPACE_DATABASES; i++) {
         dict_clear(&keyspace->databases[i].dict);
         expiry_heap_clear(&keyspace->databases[i].expiries);

@@ -130,6 +130,11 @@ static uint32_t remove_some(struct keyspace *keyspace, uint32_t number, uint32_t
     return remove_at(keyspace, &spot, count_max);
 }
 
+bool keyspace_has_due_fields(const struct keyspace *keyspace, const struct item *timed_hash)
+{
+    return hash_table_next_time(hash_of(timed_hash)) <= keyspace->expiry.due_ms;
+}
+
 void keyspace_remove_due_fields_at(struct keyspace *keyspace, const struct spot *spot)
 {
     if (hash_table_next_time(hash_of(*spot->link)) <= keyspace->expiry.due_ms) {

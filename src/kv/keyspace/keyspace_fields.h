@@ -29,6 +29,8 @@ bool keyspace_fields_are_over(const struct item *item);
  * many as take as long as removing keys_max keys, and returns how many. No key is due. */
 uint32_t keyspace_remove_due_fields(struct keyspace *keyspace, uint32_t keys_max);
 
+bool keyspace_has_due_fields(const struct keyspace *keyspace, const struct item *timed_hash);
+
 /* Removes all due fields of the timed hash at a spot. */
 void keyspace_remove_due_fields_at(struct keyspace *keyspace, const struct spot *spot);
 

@@ -2,7 +2,10 @@
 #include "kv/keyspace/keyspace_history.h"
 
 #include "base/level.h"
+#include "base/mem.h"
+#include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
+#include "kv/stream/stream.h"
 
 /* A database with more keys is recorded as a whole, so that FLUSHDB and SWAPDB take constant time.
  * Part of the replicated behaviour. */
@@ -39,6 +42,10 @@ void keyspace_note_leaving(struct keyspace *keyspace, const struct spot *spot,
         keyspace_uncount_retry(keyspace, item);
     } else if (spot->number < LIMIT_DATABASES && begin_change(keyspace)) {
         add_removal(keyspace, hash_in(spot->number, spot->hash), item->modified_index);
+        if (keyspace->removal_indexes.by_hash != NULL) {
+            keyspace->removal_indexes.by_hash[spot->hash % REMOVAL_INDEXES] =
+                keyspace->window.applied_index;
+        }
     }
 }
 
@@ -74,6 +81,7 @@ void keyspace_note_flushing(struct keyspace *keyspace, uint32_t database)
     if (keyspace->section != NULL) {
         journal_save_databases(keyspace);
     }
+    keyspace->removal_indexes.floor = keyspace->window.applied_index;
     if (keyspace->databases[database].dict.count > 0 && begin_change(keyspace)) {
         record_database(keyspace, database, 0);
     }
@@ -83,6 +91,7 @@ void keyspace_note_flushing(struct keyspace *keyspace, uint32_t database)
  * were here. They are recorded now instead. */
 void keyspace_note_swapped(struct keyspace *keyspace, uint32_t database)
 {
+    keyspace->removal_indexes.floor = keyspace->window.applied_index;
     if (begin_change(keyspace)) {
         keyspace->removals.swapped_index[database] = keyspace->window.applied_index;
         record_database(keyspace, database, keyspace->window.applied_index);
@@ -95,6 +104,7 @@ void keyspace_forget_history(struct keyspace *keyspace)
     if (keyspace->section != NULL) {
         journal_save_databases(keyspace);
     }
+    keyspace->removal_indexes.floor = keyspace->window.applied_index;
     for (uint32_t i = 0; i < LIMIT_DATABASES && begin_change(keyspace); i++) {
         keyspace->removals.cleared_index[i] = keyspace->window.applied_index;
     }
@@ -111,4 +121,26 @@ bool keyspace_may_have_existed(const struct keyspace *keyspace, uint32_t databas
 bool keyspace_was_swapped(const struct keyspace *keyspace, uint32_t database, uint64_t after_index)
 {
     return keyspace->removals.swapped_index[database] > after_index;
+}
+
+bool keyspace_may_differ_from(struct keyspace *keyspace, uint32_t database, struct slice key,
+                              uint64_t index)
+{
+    struct removal_indexes *removed = &keyspace->removal_indexes;
+    if (removed->by_hash == NULL) {
+        removed->by_hash = mem_alloc_zeroed(REMOVAL_INDEXES, sizeof(*removed->by_hash));
+        removed->floor = keyspace->window.applied_index;
+    }
+    if (removed->floor > index) {
+        return true;
+    }
+    const struct spot spot = keyspace_spot(keyspace, database, key);
+    if (spot.link == NULL) {
+        return removed->by_hash[spot.hash % REMOVAL_INDEXES] > index;
+    }
+    const struct item *item = *spot.link;
+    return item->modified_index > index || keyspace_is_due(keyspace, item) ||
+           (item_is_timed(item) && keyspace_has_due_fields(keyspace, item)) ||
+           (item->type == VALUE_TYPE_STREAM &&
+            stream_unwatched_index(stream_of(item_container(item))) > index);
 }

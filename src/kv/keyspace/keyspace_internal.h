@@ -59,6 +59,8 @@ struct slot_state {
     struct slot_set held;
     keyspace_guard *guard; /* NULL: none */
     const void *guard_context;
+    keyspace_keeper *keeper; /* during keyspace_remove_due_except; else NULL */
+    const void *keeper_context;
 };
 
 /* The memory of the items that are in a database. */
@@ -138,6 +140,7 @@ struct keyspace {
     struct snapshot snapshot;
     struct large_containers large;
     struct removals removals;
+    struct removal_indexes removal_indexes;
     struct retry_use retries;
     struct awaited_hash *awaited_hashes;
     uint32_t awaited_count;
@@ -188,8 +191,10 @@ static inline bool keyspace_is_hidden(const struct keyspace *keyspace, uint32_t 
 static inline bool keyspace_is_held(const struct keyspace *keyspace, uint32_t database,
                                     struct slice key)
 {
-    return keyspace->slots.has_held && keyspace->level >= LEVEL_HELD_EXPIRY &&
-           database < LIMIT_DATABASES && slot_set_has(&keyspace->slots.held, hash_slot(key));
+    const struct slot_state *slots = &keyspace->slots;
+    return keyspace->level >= LEVEL_HELD_EXPIRY && database < LIMIT_DATABASES &&
+           ((slots->has_held && slot_set_has(&slots->held, hash_slot(key))) ||
+            (slots->keeper != NULL && slots->keeper(slots->keeper_context, key)));
 }
 
 /* For keyspace_slots.h: an item enters (change 1) or leaves (-1) a database. An item whose

@@ -245,6 +245,16 @@ void keyspace_hold_expiry(struct keyspace *keyspace, const struct slot_set *slot
     }
 }
 
+uint32_t keyspace_remove_due_except(struct keyspace *keyspace, uint32_t count_max,
+                                    keyspace_keeper *keeper, const void *context)
+{
+    keyspace->slots.keeper = keeper;
+    keyspace->slots.keeper_context = context;
+    const uint32_t removed = keyspace_remove_due(keyspace, count_max);
+    keyspace->slots.keeper = NULL;
+    return removed;
+}
+
 void keyspace_serve_slots(struct keyspace *keyspace, const struct slot_set *slots)
 {
     keyspace->slots.has_unserved = slots != NULL && slot_set_count(slots) < HASH_SLOTS;

@@ -83,6 +83,12 @@ void keyspace_unpark_expiry(struct keyspace *keyspace);
 /* While expiry is suspended, no key or field is due. The clock must not change meanwhile. */
 void keyspace_suspend_expiry(struct keyspace *keyspace, bool is_suspended);
 
+/* As keyspace_remove_due, but parks the keys for which the keeper returns true. The caller calls
+ * keyspace_unpark_expiry when it would no longer keep one of them. */
+typedef bool keyspace_keeper(const void *context, struct slice key);
+uint32_t keyspace_remove_due_except(struct keyspace *keyspace, uint32_t count_max,
+                                    keyspace_keeper *keeper, const void *context);
+
 /* Sets the clock, even backwards. The caller sets it forward again with keyspace_set_clock. */
 void keyspace_rewind_clock(struct keyspace *keyspace, int64_t clock_ms);
 

@@ -33,6 +33,13 @@ struct removals {
     uint64_t changed_index; /* the last entry that changed this record; 0: none did */
 };
 
+/* When keys were removed, and not when they were last changed. Of one node alone. */
+enum { REMOVAL_INDEXES = 64 * 1024 };
+struct removal_indexes {
+    uint64_t *by_hash; /* the last entry that removed such a key; NULL: nobody has asked yet */
+    uint64_t floor;    /* the last entry that may have removed or replaced any key */
+};
+
 void removals_deinit(struct removals *removals);
 
 /* The only set that a key with this hash can change. */

@@ -34,7 +34,8 @@ struct saved_key {
     uint32_t access;
     enum value_encoding encoding; /* of a container */
     bool was_absent;
-    /* Most scripts overwrite a few small strings. held then points here, and needs no allocation. */
+    /* Most scripts overwrite a few small strings. held then points here, and needs no allocation.
+     */
     uint64_t small_item[16];
     uint8_t key[];
 };

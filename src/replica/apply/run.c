@@ -177,9 +177,7 @@ static void run_read_part(struct replica *replica, struct applied_command *part,
     }
 }
 
-/* In a forwarded transaction, other shards may run further pieces of such a command. A budget that
- * earlier commands have spent here must not stop this piece alone. */
-static bool may_be_piece(const struct command *command)
+bool run_may_be_piece(const struct command *command)
 {
     return command != NULL && (command->id == COMMAND_MSET || command->id == COMMAND_DEL ||
                                command->id == COMMAND_UNLINK || command_replaces_database(command));
@@ -208,7 +206,7 @@ bool run_part(struct replica *replica, const struct applied_command *whole,
         part.run.lacks_replicas |= whole->run.lacks_replicas;
         part.run.is_disk_low |= whole->run.is_disk_low;
         part.run.locks_all_shards = whole->run.locks_all_shards;
-        part.run.meter = may_be_piece(command) ? NULL : part.run.meter;
+        part.run.meter = run_may_be_piece(command) ? NULL : part.run.meter;
     }
     if (reply == &replica->nowhere) {
         run_discard_reply(replica, false);

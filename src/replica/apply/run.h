@@ -48,4 +48,8 @@ bool run_part(struct replica *replica, const struct applied_command *whole,
               const struct command_arguments *arguments, struct prng *prng,
               struct meter *read_meter);
 
+/* Whether other shards may run further pieces of such a command in a call. No budget may then stop
+ * this piece alone. */
+bool run_may_be_piece(const struct command *command);
+
 #endif

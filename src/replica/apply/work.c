@@ -53,7 +53,8 @@ static bool rest(struct replica *replica, bool is_early)
     if (is_early) {
         work->looked_us = 0;
     } else if (is_slice_over(replica) && work->is_running &&
-               !snapshot_receive_holds_apply(replica)) { /* else the state is about to be replaced */
+               !snapshot_receive_holds_apply(
+                   replica)) { /* else the state is about to be replaced */
         fiber_pause(work->fiber);
         work->looked_us = work->begun_us;
     }

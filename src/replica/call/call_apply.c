@@ -4,7 +4,8 @@
  *                            |  RESOLVE                    ^
  *     home                   '---------> RUN (the decision) '--> FORGET
  *
- * RESOLVE uses up the number of the decision. So whichever of the two comes first decides.
+ * RESOLVE uses up the number of the decision. So whichever of the two comes first decides. The
+ * commands come with the RUN and the FINISH, or are stored in a shared lock.
  *
  * The size of the replies decides where a pipeline stops, and how many calls of an entry run. So
  * every node builds them, with the same random numbers. As for the stored replies of numbered
@@ -13,6 +14,7 @@
  */
 #include "replica/call/calls_internal.h"
 
+#include "base/level.h"
 #include "base/min_max.h"
 #include "command/meter.h"
 #include "replica/apply/exec.h"
@@ -24,6 +26,7 @@
 #include "replica/call/decisions.h"
 #include "replica/lend/lend_shard.h"
 #include "replica/quarantine/quarantine.h"
+#include "replica/quarantine/skips.h"
 #include "replica/write/fair_share.h"
 
 /* Part of the replicated behaviour. */
@@ -56,7 +59,11 @@ static void run_command(struct replica *replica, struct applied_call *applied,
 {
     struct meter meter = {.steps = 0};
     bool is_read = command->class == COMMAND_CLASS_READ;
-    bool is_metered = (applied->entry.call.flags & CALL_IS_UNMETERED) == 0;
+    /* The origin has checked the permissions for a piece, which therefore names no user. */
+    bool is_piece = (applied->entry.call.flags & CALL_IS_SHARED) != 0 &&
+                    run_may_be_piece(command) && replica->arguments.names_user &&
+                    replica->arguments.user.size == 0;
+    bool is_metered = (applied->entry.call.flags & CALL_IS_UNMETERED) == 0 && !is_piece;
     struct applied_command run = {
         .run = run_context(command, &replica->arguments,
                            is_metered ? metering_begin(replica, &meter) : NULL, &applied->reply),
@@ -153,24 +160,11 @@ static void raise_token(struct replica *replica, const struct applied_call *appl
     }
 }
 
-static void run_share(struct replica *replica, struct applied_call *applied)
+static void run_commands(struct replica *replica, struct applied_call *applied)
 {
     struct bytes_reader reader = bytes_reader_of(applied->entry.call.commands);
-    uint64_t begin_us = applied->is_own ? replica_monotonic_us(replica) : 0;
-    const struct call *call = &applied->entry.call;
-    replica->calls->running = (struct running_call){
-        .name = call->kind == CALL_FINISH ? (struct call_name){call->subject, call->lock}
-                                          : applied->name,
-        .since_ms = replica->now_ms,
-        .flags = call->flags,
-        .is_spare = !applied->is_own};
-    buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
+    replica->calls->running.flags = applied->entry.call.flags;
     replica->calls->applied_client = applied->entry.call.client;
-    raise_token(replica, applied);
-    applied->answer.token = shards_token(replica, applied->answer.index);
-    if (applied->entry.call.effects.size > 0 && !replica->quarantine->is_skipping) {
-        applied->steps += lend_apply(replica, applied->entry.call.effects);
-    }
     while (bytes_left(&reader) > 0 && !replica->work->is_ending &&
            batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
         const struct command *command = resolve(&replica->arguments, &applied->reply);
@@ -184,6 +178,77 @@ static void run_share(struct replica *replica, struct applied_call *applied)
     }
     if (applied->is_bounded && !applied->may_differ) {
         replica->calls->entry_reply_bytes += applied->reply_bytes;
+    }
+}
+
+static struct reply reply_for(struct replica *replica, const struct call *call)
+{
+    struct buf *out = &replica->calls->replies;
+    return (struct reply){.out = out,
+                          .protocol = (call->flags & CALL_RESP3) != 0 ? REPLY_RESP3 : REPLY_RESP2,
+                          .bytes_max =
+                              buf_size(out) +
+                              max_u64(call_answers_bytes_max(replica, call), REPLY_BYTES_MIN)};
+}
+
+/* Each part has its own budgets, as if it were a call. Only the sum of the replies depends on this
+ * node's memory, so a part that exceeds it has run all the same. */
+static void run_parts(struct replica *replica, struct applied_call *applied,
+                      const struct call *lock)
+{
+    enum { SMALL_BYTES = 64 * 1024 };
+    struct calls *calls = replica->calls;
+    struct bytes_reader parts = bytes_reader_of(lock->keys);
+    struct bytes_reader commands = bytes_reader_of(lock->commands);
+    const uint64_t bytes_max = call_answers_bytes_max(replica, lock) + REPLY_BYTES_MIN;
+    const uint32_t conditions = applied->entry.conditions;
+    struct applied_call own = *applied;
+    for (struct call_part part; call_part_next(&parts, &part);) {
+        const size_t frame = call_frame_begin(&calls->replies);
+        const size_t trace_frame = call_frame_begin(&calls->trace);
+        own.entry.conditions = (part.flags & CALL_HAS_SCRIPT) != 0 ? conditions : 0;
+        own.entry.call.flags = part.flags | CALL_IS_SHARED;
+        own.entry.call.client = part.client;
+        own.entry.call.reply_bytes_max = part.reply_bytes_max;
+        own.entry.call.commands = bytes_get_bytes(&commands, part.commands_bytes);
+        own.reply = reply_for(replica, &own.entry.call);
+        own.steps = own.read_steps = own.reply_bytes = 0;
+        own.may_differ = false;
+        own.answer.is_cut = own.answer.is_over_budget = own.answer.has_escaped = false;
+        run_commands(replica, &own);
+        if (buf_size(&calls->replies) > max_u64(bytes_max, frame + SMALL_BYTES)) {
+            buf_truncate(&calls->replies, frame + CALL_FRAME_HEAD_BYTES);
+            own.answer.is_cut = true;
+            own.answer.is_over_budget = own.answer.has_escaped = false;
+        }
+        call_frame_end(&calls->replies, frame, &own.answer);
+        call_frame_end(&calls->trace, trace_frame, NULL);
+        applied->steps += own.steps;
+    }
+}
+
+static void run_share(struct replica *replica, struct applied_call *applied)
+{
+    const struct lock *holder = replica->calls->locks.holder;
+    uint64_t begin_us = applied->is_own ? replica_monotonic_us(replica) : 0;
+    const struct call *call = &applied->entry.call;
+    replica->calls->running = (struct running_call){
+        .name = call->kind == CALL_FINISH ? (struct call_name){call->subject, call->lock}
+                                          : applied->name,
+        .since_ms = replica->now_ms,
+        .flags = call->flags,
+        .is_spare = !applied->is_own};
+    buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
+    replica->calls->applied_client = call->client;
+    raise_token(replica, applied);
+    applied->answer.token = shards_token(replica, applied->answer.index);
+    if (applied->entry.call.effects.size > 0 && !replica->quarantine->is_skipping) {
+        applied->steps += lend_apply(replica, applied->entry.call.effects);
+    }
+    if (holder != NULL && lock_is_shared(holder)) {
+        run_parts(replica, applied, &holder->call);
+    } else {
+        run_commands(replica, applied);
     }
     replica->calls->applied_client = 0;
     replica->calls->running.name.number = 0;
@@ -229,17 +294,32 @@ static void commit(struct replica *replica, struct applied_call *applied)
         applied->answer.outcome = CALL_LATER;
         return;
     }
+    const bool is_shared = (call->flags & CALL_IS_SHARED) != 0;
+    if (is_shared && !call_gate_admits_decision(replica, &applied->answer)) {
+        return;
+    }
+    if (call->participants.size > 0 && replica->quarantine->is_skipping &&
+        keyspace_level(replica->keyspace) >= LEVEL_SHARED_LOCKS) { /* no shard may run its share */
+        applied->answer.outcome = CALL_REFUSED;
+        reply_error(&applied->reply, SKIPS_ERROR);
+        return;
+    }
     run_share(replica, applied);
     uint64_t token = shards_token(replica, applied->answer.index);
     if (call->participants.size > 0) {
         applied->answer.token = token;
         decisions_add(replica, &applied->name,
-                      &(struct decision){token, call->catalog, call->participants});
+                      &(struct decision){token, call->catalog, call->participants, is_shared});
     }
     if (call->retry.size > 0 && !applied->answer.has_escaped) {
         const struct numbered_write write = write_of(call);
         retries_keep(replica->keyspace, &write, token, call->reply);
     }
+}
+
+static void enter(struct replica *replica, const struct lock *lock)
+{
+    (lock_is_shared(lock) ? locks_enter_shared : locks_enter)(replica, lock);
 }
 
 static void apply_run(struct replica *replica, struct applied_call *applied)
@@ -256,7 +336,7 @@ static void apply_run(struct replica *replica, struct applied_call *applied)
         applied->answer.outcome = CALL_ABORTED;
         return;
     }
-    locks_enter(replica, lock);
+    enter(replica, lock);
     commit(replica, applied);
     locks_leave(replica);
     locks_release(replica, lock);
@@ -298,15 +378,24 @@ static void apply_finish(struct replica *replica, struct applied_call *applied)
 {
     const struct call_name name = {applied->entry.call.subject, applied->entry.call.lock};
     struct lock *lock = locks_find(replica, &name);
-    if (lock != NULL && lock->granted_ms != 0) {
-        locks_enter(replica, lock);
-        replica->calls->locks.is_confined = call_may_escape(replica, &applied->entry.call);
+    struct call_name previous;
+    if (lock != NULL && sequencer_find_previous(&applied->entry.call, &previous) &&
+        locks_find(replica, &previous) != NULL) {
+        applied->answer.outcome = CALL_LATER;
+    } else if (lock != NULL && lock->granted_ms != 0) {
+        enter(replica, lock);
+        replica->calls->locks.is_confined |= call_may_escape(replica, &applied->entry.call);
         run_share(replica, applied);
         locks_leave(replica);
         locks_release(replica, lock);
         keep_answer(replica, applied, &name);
     }
-    give_answer(replica, applied, &name);
+    if ((applied->entry.call.flags & CALL_IS_SHARED) != 0) { /* its origin asks for the replies */
+        applied->answer.trace = slice_of(NULL, 0);
+        give_answer(replica, applied, NULL);
+    } else {
+        give_answer(replica, applied, &name);
+    }
 }
 
 static void apply_unlock(struct replica *replica, const struct call *call)
@@ -343,7 +432,7 @@ static enum call_outcome resolve_transaction(struct replica *replica, const stru
  * transaction that holds its locks is not held up. */
 static bool is_deferred(const struct replica *replica, const struct applied_call *applied)
 {
-    return applied->is_bounded && (applied->entry.call.flags & CALL_HOLDS_LOCK) == 0 &&
+    return applied->is_bounded && !call_is_decision(&applied->entry.call) &&
            ((applied->entry.conditions & CALL_ENTRY_IS_DEFERRED) != 0 ||
             replica->calls->entry_reply_bytes >= ENTRY_REPLY_BYTES);
 }
@@ -421,11 +510,7 @@ uint64_t calls_apply(struct replica *replica, bool is_own, struct prng *prng)
     applied.answer = (struct call_answer){.number = applied.entry.call.number,
                                           .index = replica->applied_index + 1};
     buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);
-    applied.reply = (struct reply){
-        .out = &replica->calls->replies,
-        .protocol = (applied.entry.call.flags & CALL_RESP3) != 0 ? REPLY_RESP3 : REPLY_RESP2,
-        .bytes_max =
-            max_u64(call_answers_bytes_max(replica, &applied.entry.call), REPLY_BYTES_MIN)};
+    applied.reply = reply_for(replica, &applied.entry.call);
     applied.is_bounded = call_is_bounded(replica, &applied.entry.call);
     call_answers_confirm(replica, &header->origin, header->mark);
     dispatch(replica, &applied, call_origins_use(replica, &applied.name, header->mark));

@@ -36,15 +36,16 @@ bool call_gate_admits_slots(struct replica *replica, const struct call *call,
     return true;
 }
 
-static bool meets_lock(const struct replica *replica, const struct call *call)
+static bool meets_lock(const struct replica *replica, const struct call *call,
+                       struct call_answer *answer)
 {
-    if (call->kind == CALL_LOCK) { /* it may not overtake those that wait */
-        return (call->flags & CALL_QUEUES) == 0 && locks_conflict(replica, call, true);
+    if (call->kind == CALL_LOCK && (call->flags & CALL_QUEUES) != 0) {
+        return false;
     }
     if (call->kind == CALL_READ && (call->flags & CALL_CLAIMS_ALL) != 0) {
         return locks_cover_all(replica); /* DBSIZE and its relatives are not atomic */
     }
-    return locks_conflict(replica, call, false);
+    return locks_conflict(replica, call, answer);
 }
 
 bool call_gate_admits(struct replica *replica, const struct call *call, struct call_answer *answer)
@@ -59,7 +60,17 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
     if (call->definitions != 0 && replica->shards->state.definitions >= call->definitions) {
         return refuse(answer, CALL_LATER);
     }
-    return !meets_lock(replica, call) || refuse(answer, CALL_LOCKED);
+    return !meets_lock(replica, call, answer) || refuse(answer, CALL_LOCKED);
+}
+
+bool call_gate_admits_decision(const struct replica *replica, struct call_answer *answer)
+{
+    const struct shard_state *state = &replica->shards->state;
+    const bool is_leaving =
+        state->number != SHARD_FIRST && (slot_set_count(&state->owned) == 0 ||
+                                         (state->move.phase == MOVE_FROZEN &&
+                                          slot_set_contains(&state->move_slots, &state->owned)));
+    return !is_leaving || refuse(answer, CALL_FROZEN);
 }
 
 bool call_may_escape(const struct replica *replica, const struct call *call)

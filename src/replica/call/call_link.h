@@ -5,14 +5,15 @@
 #include "replica/call/calls_internal.h"
 
 struct open_call {
-    struct list link; /* among the held, the urgent or the answered */
+    struct list link; /* in a list of its link, or among the answered */
     struct call_link *to;
     void *owner;
     uint64_t number;
     uint32_t target; /* of the link, when the call was opened */
     bool is_read;
     bool is_unheard;
-    bool is_awaited; /* calls_send has had it, and there is no answer yet */
+    bool is_impatient; /* calls_give_up_when_down */
+    bool is_awaited;   /* calls_send has had it, and there is no answer yet */
     bool is_answered;
     bool is_lost;             /* a node has answered so, and the others were asked */
     uint64_t reported_number; /* by which a progress report names it */
@@ -74,6 +75,10 @@ struct call_link {
     struct called_node node;
     struct list held;   /* unsent calls that need room in the window */
     struct list urgent; /* unsent calls that do not */
+    /* Unsent decisions that wait for a sign of life. While one is unsent, its locks can be freed.
+     */
+    struct list doubted;
+    uint64_t heard_ms;
     bool must_send;
     bool has_loss; /* lost has grown since the last review */
     uint64_t sent; /* the number of the last message with calls */
@@ -91,7 +96,7 @@ static inline bool call_link_is_own(const struct replica *replica, const struct 
 /* ---- call_send.c ---- */
 
 /* Queues an encoded call for its first sending. */
-void call_send_queue(struct open_call *open, const struct call *call);
+void call_send_queue(struct replica *replica, struct open_call *open, const struct call *call);
 /* The call is answered or closed. It leaves its list and the window. */
 void call_send_end(struct open_call *open);
 

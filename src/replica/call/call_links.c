@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 
-enum { WANTED_MS = 1000, ASK_ALL_MS = 300, INCARNATION_SPREAD = 1 << 20 };
+enum { WANTED_MS = 1000, PATIENCE_MS = 1000, ASK_ALL_MS = 300, INCARNATION_SPREAD = 1 << 20 };
 
 static uint64_t window_size(const struct window *window)
 {
@@ -28,6 +28,7 @@ static struct call_link *link_of(struct replica *replica, uint32_t shard)
         link->windows[1].first = 1;
         list_init(&link->held);
         list_init(&link->urgent);
+        list_init(&link->doubted);
         calls->links[shard] = link;
         calls->links_end = shard < calls->links_end ? calls->links_end : shard + 1;
     }
@@ -100,7 +101,7 @@ static void queue_call(struct replica *replica, struct open_call *open, const st
     open->deadline_ms = deadline_ms;
     open->queued_ms = replica->now_ms;
     open->budget_ms = minus_u64(deadline_ms, replica->now_ms);
-    call_send_queue(open, call);
+    call_send_queue(replica, open, call);
 }
 
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
@@ -133,6 +134,11 @@ void calls_send_unheard(struct replica *replica, uint32_t shard, const struct ca
     queue_call(replica, open, call, replica->now_ms + replica->options.request_timeout_ms);
     open->to->must_send |= !is_lazy;
     replica->has_new_requests = true;
+}
+
+void calls_give_up_when_down(struct open_call *open)
+{
+    open->is_impatient = true;
 }
 
 const struct call_answer *calls_answer(const struct open_call *open)
@@ -218,7 +224,10 @@ static void review(struct replica *replica, struct open_call *open)
     if (lag_ms > 0 && now_ms < open->deadline_ms + lag_ms) {
         open->spared_ms = now_ms + min_u64(lag_ms, SHARD_LINK_SILENT_MS);
     }
-    if (now_ms >= max_u64(open->deadline_ms, open->spared_ms)) {
+    const bool is_hopeless = open->is_impatient && link->is_down &&
+                             now_ms - open->queued_ms >= PATIENCE_MS &&
+                             (open->is_lock || open->is_read || open->sendings == 0);
+    if (is_hopeless || now_ms >= max_u64(open->deadline_ms, open->spared_ms)) {
         give_up(replica, open);
     } else {
         call_send_review(replica, open);

@@ -37,6 +37,15 @@ uint32_t calls_find_owner(struct replica *replica, uint32_t slot)
     return slot_set_has(&state->owned, slot) ? state->number : find_owners(replica)[slot];
 }
 
+uint64_t calls_known_index(const struct replica *replica, uint32_t shard)
+{
+    if (shard == replica->shards->state.number) {
+        return replica->applied_index;
+    }
+    const struct generation_position *known = identity_known(replica, shard);
+    return known == NULL ? 0 : known->index;
+}
+
 uint64_t calls_map_changes(struct replica *replica)
 {
     const struct move_report *move = &replica->shards->state.move;

@@ -5,6 +5,9 @@
 
 #include "base/assert.h"
 #include "base/mem.h"
+#include "command/command_slots.h"
+#include "command/command_support.h"
+#include "kv/keyspace/keyspace_history.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "replica/apply/run.h"
 #include "replica/apply/watches.h"
@@ -56,6 +59,15 @@ bool call_read_add(struct replica *replica, const struct call_origin *origin,
     if (calls->reads_bytes > READS_BYTES_MAX) {
         return false;
     }
+    if ((call->flags & CALL_IS_SHARED) != 0) { /* it reads nothing */
+        struct buf *bare = call_scratch(replica);
+        call_encode(&(struct call){.kind = call->kind,
+                                   .flags = call->flags,
+                                   .number = call->number,
+                                   .lock = call->lock},
+                    bare);
+        bytes = buf_slice(bare);
+    }
     struct waiting_read *read = mem_alloc(sizeof(*read) + bytes.size);
     read->origin = *origin;
     read->since_ms = replica->now_ms;
@@ -65,7 +77,7 @@ bool call_read_add(struct replica *replica, const struct call_origin *origin,
     bool is_same = call_decode(slice_of(read + 1, bytes.size), &read->call);
     ASSERT(is_same);
     calls->reads_bytes += read->size;
-    announce_effort(replica, call->commands);
+    announce_effort(replica, read->call.commands);
     if (call->kind == CALL_READ) {
         read->round = replica_join_round(replica);
         list_push_back(&calls->reads, &read->link);
@@ -215,6 +227,57 @@ static void give_answer(struct replica *replica, const struct waiting_read *read
     buf_clear_and_shrink(&replica->calls->replies, CALL_KEEP_BYTES);
 }
 
+static bool names_changed_key(struct replica *replica, const struct command_arguments *arguments,
+                              uint64_t index)
+{
+    const struct command *command = command_lookup_words(arguments->slices, arguments->count);
+    struct command_slots walk;
+    if (command == NULL || !command_accepts_count(command, arguments->count)) {
+        return false;
+    }
+    command_slots_begin(&walk, command, arguments->slices, arguments->count);
+    for (struct slice key; command_slots_next(&walk, &key);) {
+        if (keyspace_may_differ_from(replica->keyspace, arguments->database, key, index)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the keys of a read may differ from what they were at the index that its origin knew. */
+static bool is_stale(struct replica *replica, const struct call *call)
+{
+    const uint64_t index = call->token;
+    if (index >= replica->applied_index &&
+        keyspace_next_expiry(replica->keyspace) > keyspace_clock(replica->keyspace)) {
+        return index > replica->applied_index;
+    }
+    struct bytes_reader reader = bytes_reader_of(call->keys);
+    for (struct call_key key; call_key_next(&reader, &key);) {
+        if (keyspace_may_differ_from(replica->keyspace, key.database, key.name, index)) {
+            return true;
+        }
+    }
+    reader = bytes_reader_of(call->commands);
+    while (bytes_left(&reader) > 0 &&
+           batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
+        if (names_changed_key(replica, &replica->arguments, index)) {
+            return true;
+        }
+    }
+    return index > replica->applied_index;
+}
+
+static bool admits_read(struct replica *replica, const struct call *call,
+                        struct call_answer *answer)
+{
+    if (call_gate_admits(replica, call, answer) && (call->flags & CALL_CHECKS_INDEX) != 0 &&
+        is_stale(replica, call)) {
+        answer->outcome = CALL_STALE;
+    }
+    return answer->outcome == CALL_DONE;
+}
+
 /* lock is NULL for a CALL_READ. False: that has to wait for a key to expire. */
 static bool answer_read(struct replica *replica, struct waiting_read *read, const struct lock *lock)
 {
@@ -228,12 +291,14 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
                                                     .since_ms = replica->now_ms,
                                                     .flags = read->call.flags};
     if (lock != NULL) {
-        locks_enter(replica, lock);
-        look(replica, &read->call, &answer);
-        locks_leave(replica);
+        if (!lock_is_shared(lock)) {
+            locks_enter(replica, lock);
+            look(replica, &read->call, &answer);
+            locks_leave(replica);
+        }
     } else if ((read->call.flags & CALL_HOLDS_LOCK) != 0) {
         (void)call_step_run(replica, &read->origin, &read->call, &answer);
-    } else if (call_gate_admits(replica, &read->call, &answer)) {
+    } else if (admits_read(replica, &read->call, &answer)) {
         due_reads_begin(replica, &read->due, read->since_ms, false);
         look(replica, &read->call, &answer);
         must_wait = due_reads_end(replica, &read->due);
@@ -267,6 +332,22 @@ static bool serve_lock(struct replica *replica, struct waiting_read *read)
     return true;
 }
 
+/* The same for a call with CALL_AWAITS. */
+static bool serve_finish(struct replica *replica, const struct waiting_read *read)
+{
+    const struct call_name name = {read->origin, read->call.lock};
+    if (locks_find(replica, &name) != NULL || !call_origins_is_used(replica, &name)) {
+        return replica->now_ms - read->since_ms > FORGET_MS;
+    }
+    struct call_answer answer;
+    if (!call_answers_find(replica, &name, CALL_FINISH, &answer)) {
+        answer = (struct call_answer){.outcome = CALL_LOST};
+    }
+    answer.number = read->call.number;
+    call_serve_answer(replica, &name.origin, &answer);
+    return true;
+}
+
 static void serve_locks(struct replica *replica)
 {
     struct calls *calls = replica->calls;
@@ -274,7 +355,8 @@ static void serve_locks(struct replica *replica)
     for (struct list *link = calls->lock_reads.next;
          link != &calls->lock_reads && !replica->work->is_ending;) {
         struct waiting_read *read = LIST_MEMBER(link, struct waiting_read, link);
-        bool is_done = serve_lock(replica, read);
+        bool is_done = (read->call.kind == CALL_LOCK ? serve_lock(replica, read)
+                                                     : serve_finish(replica, read));
         link = link->next;
         if (is_done) {
             free_read(calls, read);

@@ -70,8 +70,14 @@ static bool may_ask(const struct replica *replica, uint32_t shard, uint64_t cata
 
 static bool recover_lock(struct replica *replica, struct lock *lock)
 {
-    if (!is_due(replica, &lock->record) || call_serve_is_awaited(replica, &lock->record.name) ||
-        !may_ask(replica, lock->call.shard, lock->call.catalog)) {
+    if (!is_due(replica, &lock->record) || call_serve_is_awaited(replica, &lock->record.name)) {
+        return false;
+    }
+    if ((lock->call.flags & CALL_ONLY_READS) != 0) { /* its origin checks that it is still held */
+        (void)begin(replica, &lock->record, true);
+        return true;
+    }
+    if (!may_ask(replica, lock->call.shard, lock->call.catalog)) {
         return false;
     }
     ask(replica, begin(replica, &lock->record, true), lock->call.shard,
@@ -82,10 +88,27 @@ static bool recover_lock(struct replica *replica, struct lock *lock)
     return true;
 }
 
+void call_recovery_forget(struct replica *replica, struct call_record *record, bool is_lazy)
+{
+    record->recover_ms = replica->now_ms + ASK_MS;
+    calls_send_unheard(replica, replica->shards->state.number,
+                       &(struct call){.kind = CALL_FORGET,
+                                      .subject = record->name.origin,
+                                      .decision = record->name.number},
+                       is_lazy);
+}
+
 static bool recover_decision(struct replica *replica, struct call_record *record)
 {
     struct decision decision;
     if (!is_due(replica, record) || !decisions_find(replica, &record->name, &decision)) {
+        return false;
+    }
+    if (decision.is_shared) { /* sequencer.c finishes it, but its FORGET may be lost */
+        const struct decision_record *shared = (const struct decision_record *)record;
+        if (shared->is_sent && shared->unconfirmed_count == 0) {
+            call_recovery_forget(replica, record, false);
+        }
         return false;
     }
     struct recovery *recovery = begin(replica, record, false);

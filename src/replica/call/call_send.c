@@ -17,6 +17,7 @@
 enum {
     TICK_MS = 50,         /* for heartbeats and deadlines */
     DOWN_SILENT_MS = 150, /* for each node that is tried, on top of earlier tries */
+    DOUBT_MS = 2 * TICK_MS,
     RESEND_MS = 300,
     RESEND_DOUBLINGS_MAX = 3,
     ROUND_TRIP_MS_MAX = 2000,
@@ -28,7 +29,7 @@ enum {
 
 /* ---- One call ---- */
 
-void call_send_queue(struct open_call *open, const struct call *call)
+void call_send_queue(struct replica *replica, struct open_call *open, const struct call *call)
 {
     /* Decisions and the calls after them must pass a full window, so that locks always end. */
     bool is_decision =
@@ -36,7 +37,13 @@ void call_send_queue(struct open_call *open, const struct call *call)
     open->is_lock = call->kind == CALL_LOCK;
     bool is_held = open->is_read || open->is_lock || (call->kind == CALL_RUN && !is_decision) ||
                    call->kind == CALL_STEP;
-    list_push_back(is_held ? &open->to->held : &open->to->urgent, &open->link);
+    struct call_link *link = open->to;
+    bool is_doubted = call->participants.size > 0 && !call_link_is_own(replica, link) &&
+                      replica->now_ms - link->heard_ms > DOUBT_MS;
+    list_push_back(is_doubted ? &link->doubted
+                   : is_held  ? &link->held
+                              : &link->urgent,
+                   &open->link);
 }
 
 static void leave_window(struct open_call *open)
@@ -320,6 +327,11 @@ void call_send_note_answers(struct replica *replica, struct call_link *link,
     }
     link->asked_ms = 0;
     link->asked_bytes = 0;
+    link->heard_ms = replica->now_ms;
+    for (struct list *first; (first = list_pop_front(&link->doubted)) != NULL;) {
+        list_push_back(&link->urgent, first);
+        link->must_send = replica->has_new_requests = true;
+    }
     node->flow = message->sent_ms == 0 ? FLOW_ABSENT : FLOW_CONTROLLED;
     if (node->flow == FLOW_ABSENT) {
         return;

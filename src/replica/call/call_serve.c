@@ -12,6 +12,7 @@
 #include "replica/apply/work.h"
 #include "replica/call/number_set.h"
 #include "replica/members/replicas_up.h"
+#include "replica/quarantine/quarantine.h"
 #include "replica/resources/disk_full.h"
 #include "replica/resources/eviction.h"
 #include "replica/resources/memory_guard.h"
@@ -120,8 +121,8 @@ static bool are_locks_delayed(struct replica *replica)
 bool call_serve_is_ready(const struct replica *replica)
 {
     return replica->status.leader != RAFT_ID_NONE && !replica->is_state_missing &&
-           !replica->is_data_dropped && !shard_join_refuses_keys(replica) &&
-           shard_identity_is_confirmed(replica);
+           !replica->is_data_dropped && replica_quarantined(replica) == NULL &&
+           !shard_join_refuses_keys(replica) && shard_identity_is_confirmed(replica);
 }
 
 /* ---- Flow control ---- */
@@ -213,7 +214,7 @@ static void send_message(struct replica *replica, struct caller *caller)
     struct slice body = buf_slice(&caller->message);
     caller->flow.number += body.size > caller->header_bytes;
     caller->flow.is_paused = replica_is_paused(replica);
-    caller->flow.is_delayed = are_locks_delayed(replica);
+    caller->flow.is_delayed = locks_are_advancing(replica) || are_locks_delayed(replica);
     if (caller->address[0] == '\0') {
         call_links_receive(replica, &(struct shard_message){.sent_ms = replica->now_ms,
                                                             .flow = caller->flow,
@@ -285,7 +286,7 @@ static const char *find_refusal(struct replica *replica, const struct call *call
 {
     const struct command *any = command_by_id(COMMAND_SET);
     bool is_checked = call->kind == CALL_LOCK || call->kind == CALL_STEP ||
-                      (call->kind == CALL_RUN && (call->flags & CALL_HOLDS_LOCK) == 0);
+                      (call->kind == CALL_RUN && !call_is_decision(call));
     if (!is_checked) {
         return NULL;
     }
@@ -297,7 +298,7 @@ static const char *find_refusal(struct replica *replica, const struct call *call
     if (error == NULL && replica->calls->sender_lacks_password) {
         error = definitions_find_password_refusal(replica, call->commands);
     }
-    return error != NULL || call->kind == CALL_LOCK
+    return error != NULL || (call->kind == CALL_LOCK && (call->flags & CALL_IS_SHARED) == 0)
                ? error
                : memory_guard_find_size_refusal(replica, call->commands.size);
 }
@@ -311,7 +312,8 @@ static void propose(struct replica *replica, const struct call_header *header,
     bool is_behind =
         find_caller(replica->calls, &header->origin)->bytes[false] >= CALL_WINDOW_BYTES;
     uint32_t conditions =
-        ((call->flags & CALL_HAS_SCRIPT) != 0 ? replica_conditions(replica) : 0) |
+        ((call->flags & (CALL_HAS_SCRIPT | CALL_IS_SHARED)) != 0 ? replica_conditions(replica)
+                                                                 : 0) |
         (is_behind || call_gate_defers(replica, &header->origin, call) ? CALL_ENTRY_IS_DEFERRED
                                                                        : 0);
     struct buf *out = call_scratch(replica);
@@ -322,8 +324,8 @@ static void propose(struct replica *replica, const struct call_header *header,
     size_t header_size = buf_size(out);
     if (refusal != NULL) {
         call_encode(&(struct call){.kind = call->kind, .number = call->number}, out);
-    } else if (call->kind == CALL_LOCK) { /* the rest is for call_read.c */
-        struct call lock = *call;
+    } else if (call->kind == CALL_LOCK && (call->flags & CALL_IS_SHARED) == 0) {
+        struct call lock = *call; /* the rest is for call_read.c */
         lock.watches = lock.keys = lock.commands = slice_of(NULL, 0);
         call_encode(&lock, out);
     }
@@ -352,19 +354,22 @@ static void take_call(struct replica *replica, struct caller *caller,
 {
     struct call call;
     if (!call_decode(bytes, &call) ||
-        (call.kind == CALL_STEP && keyspace_level(replica->keyspace) < LEVEL_UNDO)) {
+        (call.kind == CALL_STEP && keyspace_level(replica->keyspace) < LEVEL_UNDO) ||
+        ((call.flags & (CALL_IS_SHARED | CALL_CHECKS_INDEX)) != 0 &&
+         keyspace_level(replica->keyspace) < LEVEL_SHARED_LOCKS)) {
         return;
     }
     bool is_read = call.kind == CALL_READ;
     if (number_set_has(&caller->answered[is_read], call.number)) {
         return;
     }
-    if ((is_read || call.kind == CALL_LOCK) &&
+    const bool is_logged = !is_read && (call.flags & CALL_AWAITS) == 0;
+    if ((!is_logged || call.kind == CALL_LOCK) &&
         !number_set_has(&caller->queued[is_read], call.number) &&
         call_read_add(replica, &caller->origin, &call, bytes)) {
         (void)number_set_add(&caller->queued[is_read], call.number);
     }
-    if (is_read) {
+    if (!is_logged) {
         return;
     }
     const struct call_name name = {caller->origin, call.number};

@@ -19,6 +19,7 @@ void calls_create(struct replica *replica, uint64_t incarnation, uint64_t now_ms
     list_init(&calls->recoveries);
     list_init(&calls->locks.table.records);
     list_init(&calls->decisions.records);
+    sequencer_init(&calls->sequencer);
     replica->calls = calls;
 }
 
@@ -26,6 +27,7 @@ void calls_destroy(struct replica *replica)
 {
     struct calls *calls = replica->calls;
     call_recovery_end(replica);
+    sequencer_reset(replica);
     call_links_destroy(replica);
     call_read_destroy(calls);
     call_serve_destroy(calls);
@@ -49,6 +51,7 @@ void calls_load(struct replica *replica)
     call_answers_clear(&replica->calls->answers);
     call_origins_load(replica);
     locks_load(replica);
+    sequencer_reset(replica);
     decisions_load(replica);
 }
 
@@ -106,6 +109,7 @@ bool calls_turn(struct replica *replica)
     calls->has_news = false;
     call_answers_expire(replica);
     call_recovery_turn(replica);
+    sequencer_turn(replica);
     call_links_turn(replica);
     /* A client that has a write's reply then finds its invalidations sent, as on one server. */
     (void)shard_event_source_turn(replica);

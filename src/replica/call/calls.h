@@ -13,6 +13,7 @@
  *     call_answers.h    their answers, until the origin has them
  *     locks.h           the locks of transactions
  *     decisions.h       the records of committed transactions
+ *     sequencer.h       a leader orders the transactions that have shared locks
  *     call_recovery.c   a leader ends the transactions whose origin is gone
  */
 #ifndef QUORUM_REPLICA_CALL_CALLS_H
@@ -39,6 +40,9 @@ uint64_t calls_map_changes(struct replica *replica);
 /* False while none of a shard's nodes responds. Asking makes this node try to reach one. */
 bool calls_can_reach(struct replica *replica, uint32_t shard);
 
+/* The index of an entry that a shard is known to have committed; 0: none is known. */
+uint64_t calls_known_index(const struct replica *replica, uint32_t shard);
+
 /* This node as the subject of a call. */
 struct call_origin calls_origin(const struct replica *replica);
 
@@ -58,6 +62,10 @@ bool calls_is_shard_gone(const struct replica *replica, const struct open_call *
  * link does not count, nor does time in which a lock waits for a transaction on a busy link. */
 void calls_send(struct replica *replica, struct open_call *open, const struct call *call,
                 uint64_t deadline_ms);
+
+/* Ends a READ, a LOCK or an unsent call before its deadline if its shard has been unreachable for a
+ * second, because healthy shards are waiting for it. */
+void calls_give_up_when_down(struct open_call *open);
 
 /* A deadline that is never reached, and to which times can still be added. */
 #define CALLS_NO_DEADLINE (UINT64_MAX / 4)
@@ -92,6 +100,9 @@ void *calls_take_answered(struct replica *replica, uint64_t *excused_ms);
 
 /* Whether a transaction has locked a key. An empty slice without bytes stands for any key. */
 bool calls_is_locked(const struct replica *replica, struct slice key);
+
+/* Whether that lock is shared, so that others may follow it without a gap. */
+bool calls_is_locked_shared(const struct replica *replica, struct slice key);
 
 /* Whether the last hidden value of some lock is a string, which may still be growing. */
 bool calls_are_hiding_string(const struct replica *replica);

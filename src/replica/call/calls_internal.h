@@ -8,6 +8,7 @@
 #include "replica/call/calls.h"
 #include "replica/call/calls_turn.h"
 #include "replica/call/locks.h"
+#include "replica/call/sequencer.h"
 #include "replica/shard/shards_internal.h"
 
 struct call_link;
@@ -61,6 +62,7 @@ struct calls {
     struct call_answers answers;
     struct list recoveries;
     uint64_t recover_at_ms;
+    struct sequencer sequencer;
 
     /* Replicated. */
     struct call_origins origins;
@@ -95,6 +97,13 @@ static inline struct buf *call_scratch(struct replica *replica)
 {
     buf_clear_and_shrink(&replica->calls->scratch, CALL_KEEP_BYTES);
     return &replica->calls->scratch;
+}
+
+/* Whether a call goes on with a transaction that has its locks, so that nothing may hold it up. */
+static inline bool call_is_decision(const struct call *call)
+{
+    return (call->flags & CALL_HOLDS_LOCK) != 0 ||
+           (call->kind == CALL_RUN && (call->flags & CALL_IS_SHARED) != 0);
 }
 
 /* ---- call_map.c ---- */
@@ -144,6 +153,8 @@ bool call_gate_admits(struct replica *replica, const struct call *call, struct c
 /* The same for the slots alone. */
 bool call_gate_admits_slots(struct replica *replica, const struct call *call,
                             struct call_answer *answer);
+/* Whether the shard may order another transaction. One that is about to be removed may not. */
+bool call_gate_admits_decision(const struct replica *replica, struct call_answer *answer);
 /* Whether a call has CALL_MAY_ESCAPE, and the shard's feature level honours that. */
 bool call_may_escape(const struct replica *replica, const struct call *call);
 /* Whether this node proposes a call with CALL_ENTRY_IS_DEFERRED. */
@@ -152,8 +163,9 @@ bool call_gate_defers(struct replica *replica, const struct call_origin *origin,
 
 /* ---- call_read.c ---- */
 
-/* Copies a CALL_READ or CALL_LOCK, to answer it when its round is done or its lock is granted.
- * False: it is answered already, or the queue is full and the origin has to send it again. */
+/* Copies a CALL_READ, a CALL_LOCK or a call with CALL_AWAITS, to answer it when its round is done,
+ * or its lock is granted or has run. False: it is answered already, or the queue is full and the
+ * origin has to send it again. */
 bool call_read_add(struct replica *replica, const struct call_origin *origin,
                    const struct call *call, struct slice bytes);
 void call_read_destroy(struct calls *calls);
@@ -171,5 +183,7 @@ uint64_t call_step_run(struct replica *replica, const struct call_origin *origin
 
 void call_recovery_turn(struct replica *replica);
 void call_recovery_end(struct replica *replica);
+/* Has the log drop the record of a decision that all participants have finished. */
+void call_recovery_forget(struct replica *replica, struct call_record *record, bool is_lazy);
 
 #endif

@@ -4,13 +4,42 @@
 #include "base/mem.h"
 #include "replica/call/calls_internal.h"
 
+#define IS_SHARED (UINT64_C(1) << 63)
+
+static bool decode(struct slice row, struct decision *out, uint64_t *place)
+{
+    struct bytes_reader reader = bytes_reader_of(row);
+    out->token = bytes_get_u64(&reader);
+    out->catalog = bytes_get_u64(&reader);
+    out->is_shared = (out->catalog & IS_SHARED) != 0;
+    out->catalog &= ~IS_SHARED;
+    *place = out->is_shared ? bytes_get_u64(&reader) : 0;
+    out->participants = bytes_get_bytes(&reader, bytes_left(&reader));
+    return !reader.bad;
+}
+
+static struct decision_record *record_at(struct list *link)
+{
+    return LIST_MEMBER(link, struct decision_record, record.link);
+}
+
+/* Rows are loaded in no order. Records without a place come first. */
 static void add_record(void *context, const struct call_name *name, struct slice value)
 {
-    (void)value;
     struct replica *replica = context;
-    struct call_record *record = mem_alloc(sizeof(*record));
-    *record = call_record_of(replica, name);
-    call_table_add(&replica->calls->decisions, record);
+    struct list *records = &replica->calls->decisions.records;
+    struct decision_record *added = mem_alloc_zeroed(1, sizeof(*added));
+    struct decision decision;
+    added->record = call_record_of(replica, name);
+    (void)decode(value, &decision, &added->place);
+    added->is_shared = decision.is_shared;
+    call_table_add(&replica->calls->decisions, &added->record);
+    list_remove(&added->record.link);
+    struct list *next = records;
+    while (next->previous != records && record_at(next->previous)->place > added->place) {
+        next = next->previous;
+    }
+    list_push_back(next, &added->record.link);
 }
 
 void decisions_deinit(struct call_table *decisions)
@@ -32,7 +61,11 @@ void decisions_add(struct replica *replica, const struct call_name *name,
 {
     struct buf *row = call_scratch(replica);
     bytes_put_u64(row, decision->token);
-    bytes_put_u64(row, decision->catalog);
+    bytes_put_u64(row, decision->catalog | (decision->is_shared ? IS_SHARED : 0));
+    if (decision->is_shared) {
+        const struct call_table *table = &replica->calls->decisions;
+        bytes_put_u64(row, table->count == 0 ? 1 : record_at(table->records.previous)->place + 1);
+    }
     buf_append_slice(row, decision->participants);
     call_row_store(replica->keyspace, CALL_ROW_DECISION, name, buf_slice(row));
     add_record(replica, name, buf_slice(row));
@@ -50,12 +83,7 @@ void decisions_forget(struct replica *replica, const struct call_name *name)
 
 bool decisions_find(struct replica *replica, const struct call_name *name, struct decision *out)
 {
-    struct bytes_reader reader =
-        bytes_reader_of(call_row_read(replica->keyspace, CALL_ROW_DECISION, name));
-    out->token = bytes_get_u64(&reader);
-    out->catalog = bytes_get_u64(&reader);
-    out->participants = bytes_get_bytes(&reader, bytes_left(&reader));
-    return !reader.bad;
+    return decode(call_row_read(replica->keyspace, CALL_ROW_DECISION, name), out, &(uint64_t){0});
 }
 
 bool decisions_next_participant(struct bytes_reader *participants, uint32_t *shard,

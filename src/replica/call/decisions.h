@@ -1,9 +1,10 @@
 /* decisions.h -- the records of transactions that have committed with this shard as their home.
  *
- * A record stays until every participant has applied its share. It has those shares, so any leader
- * of the home can complete the transaction.
+ * A record stays until every participant has applied its share. It has the FINISH of each, so any
+ * leader of the home can complete the transaction.
  *
- * Row CALL_ROW_DECISION: u64 fencing token, u64 catalog version, and call.participants.
+ * Row CALL_ROW_DECISION: u64 fencing token, u64 catalog version, and call.participants. For shared
+ * locks, the version has its highest bit set, and is followed by a u64 place in the order.
  */
 #ifndef QUORUM_REPLICA_CALL_DECISIONS_H
 #define QUORUM_REPLICA_CALL_DECISIONS_H
@@ -16,6 +17,17 @@ struct decision {
     uint64_t token;
     uint64_t catalog;
     struct slice participants; /* borrowed until the keyspace changes */
+    bool is_shared;
+};
+
+/* The table has them in the order of their commits, as far as they are shared. */
+struct decision_record {
+    struct call_record record;
+    uint64_t place;
+    bool is_shared;
+    /* For sequencer.c. */
+    bool is_sent;
+    uint32_t unconfirmed_count;
 };
 
 /* Forgets all records, and takes those of the keyspace. */

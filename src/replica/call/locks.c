@@ -4,18 +4,15 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "kv/keyspace/keyspace_peek.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "kv/value.h"
 #include "replica/call/calls_internal.h"
 
-struct lock_claim {
-    struct lock_claim *next; /* in the same slot */
-    struct lock_claim **previous;
-    const struct lock *lock;
-    uint32_t claim;
-};
+/* A lock that is held longer is probably waiting for a shard that is down. Replicated behaviour. */
+enum { OLD_MS = 1000 };
 
 static struct lock *next_lock(const struct locks *locks, const struct lock *lock)
 {
@@ -34,62 +31,111 @@ struct lock *locks_find(const struct replica *replica, const struct call_name *n
 
 /* ---- Conflicts ---- */
 
-/* A lock counts if it is granted, or if its place is before the given one. */
-static bool counts(const struct lock *lock, uint64_t place)
+/* Who asks for keys. */
+struct asker {
+    const struct call *lock; /* NULL: a command, which only granted locks hold up */
+    uint64_t place;          /* of that lock; it may not overtake earlier ones */
+};
+
+static bool holds_up(const struct lock *lock, const void *context)
 {
-    return lock->granted_ms != 0 || lock->place < place;
+    const struct asker *asker = context;
+    if (asker->lock == NULL) {
+        return lock->granted_ms != 0 && !lock->is_transparent;
+    }
+    const bool is_compatible = (asker->lock->flags & lock->call.flags & CALL_IS_SHARED) != 0 &&
+                               asker->lock->shard == lock->call.shard;
+    return !is_compatible && (lock->granted_ms != 0 || lock->place < asker->place);
 }
 
-static const struct lock *find_by_claim(const struct locks *locks, uint32_t claim, uint64_t place)
+static const struct asker any_command = {.lock = NULL};
+
+static bool is_same(const struct lock *lock, const void *other)
 {
-    for (const struct lock_claim *other = locks->slots[claim_slot(claim)]; other != NULL;
-         other = other->next) {
-        if (claims_overlap(claim, other->claim) && counts(other->lock, place)) {
-            return other->lock;
-        }
-    }
-    return NULL;
+    return lock == other;
 }
 
 /* Finds a lock on all keys, or with takes_any, any lock. */
-static const struct lock *find_wide(const struct locks *locks, bool takes_any, uint64_t place)
+static const struct lock *find_wide(const struct locks *locks, bool takes_any,
+                                    const struct asker *asker)
 {
     if (!takes_any && locks->claims_all_count == 0) {
         return NULL;
     }
     const struct lock *lock = next_lock(locks, NULL);
-    while (lock != NULL && !((takes_any || claims_all(&lock->call)) && counts(lock, place))) {
+    while (lock != NULL && !((takes_any || claims_all(&lock->call)) && holds_up(lock, asker))) {
         lock = next_lock(locks, lock);
     }
     return lock;
 }
 
-static bool has_conflict(const struct locks *locks, const struct call *call, uint64_t place)
+/* claim gets the one of the call that the result overlaps. */
+static const struct lock *find_conflict(const struct locks *locks, const struct call *call,
+                                        const struct asker *asker, uint32_t *claim)
 {
     if (locks->table.count == 0 || (call->claims.size == 0 && !claims_all(call))) {
-        return false;
+        return NULL;
     }
-    if (find_wide(locks, claims_all(call), place) != NULL) {
-        return true;
+    const struct lock *lock = find_wide(locks, claims_all(call), asker);
+    *claim = call->claims.size == 0 ? 0 : bytes_read_u32(call->claims.bytes);
+    /* Under load, all locks are usually shared ones of one home. */
+    if (asker->lock != NULL && (call->flags & CALL_IS_SHARED) != 0 &&
+        locks->shared_counts[call->shard] == locks->table.count) {
+        return NULL;
     }
-    for (size_t at = 0; at < call->claims.size; at += CLAIM_BYTES) {
-        if (find_by_claim(locks, bytes_read_u32(call->claims.bytes + at), place) != NULL) {
-            return true;
-        }
+    for (size_t at = 0; at < call->claims.size && lock == NULL; at += CLAIM_BYTES) {
+        *claim = bytes_read_u32(call->claims.bytes + at);
+        lock = claim_table_find(&locks->claims, *claim, holds_up, asker);
     }
-    return false;
+    return lock;
 }
 
-bool locks_conflict(const struct replica *replica, const struct call *call, bool counts_queued)
+static bool is_old(const struct replica *replica, const struct lock *lock)
 {
-    return has_conflict(&replica->calls->locks, call, counts_queued ? UINT64_MAX : 0);
+    return replica->now_ms >= lock->held_since_ms + OLD_MS;
+}
+
+static bool spans_shards(const struct lock *lock, const void *context)
+{
+    (void)context;
+    return lock_is_shared(lock) && (lock->call.flags & CALL_ONLY_JOINS) == 0;
+}
+
+bool locks_conflict(const struct replica *replica, const struct call *call,
+                    struct call_answer *answer)
+{
+    const struct locks *locks = &replica->calls->locks;
+    const struct asker asker = {call->kind == CALL_LOCK ? call : NULL, UINT64_MAX};
+    uint32_t claim = 0;
+    const struct lock *lock = find_conflict(locks, call, &asker, &claim);
+    if (lock == NULL) {
+        return false;
+    }
+    answer->slot = claim_slot(claim);
+    answer->met = is_old(replica, lock) ? CALL_MET_OLD : 0;
+    if (lock_is_shared(lock)) {
+        const bool is_joined = claim_table_find(&locks->claims, claim, spans_shards, NULL) == NULL;
+        answer->met |= CALL_MET_SHARED | (is_joined ? CALL_MET_JOINERS : 0);
+        answer->owner = lock->call.shard;
+    }
+    return true;
+}
+
+bool locks_are_advancing(const struct replica *replica)
+{
+    const struct locks *locks = &replica->calls->locks;
+    bool is_advancing = locks->granted_count < locks->table.count;
+    for (const struct lock *lock = NULL; is_advancing && (lock = next_lock(locks, lock)) != NULL;) {
+        is_advancing = lock->granted_ms == 0 || !is_old(replica, lock);
+    }
+    return is_advancing;
 }
 
 bool locks_touch(const struct replica *replica, const struct slot_set *slots)
 {
     const struct locks *locks = &replica->calls->locks;
     for (uint32_t slot = 0; slot < HASH_SLOTS && locks->table.count > 0; slot++) {
-        if (locks->slots[slot] != NULL && slot_set_has(slots, slot)) {
+        if (claim_table_has_slot(&locks->claims, slot) && slot_set_has(slots, slot)) {
             return true;
         }
     }
@@ -98,32 +144,28 @@ bool locks_touch(const struct replica *replica, const struct slot_set *slots)
 
 bool locks_cover_all(const struct replica *replica)
 {
-    return find_wide(&replica->calls->locks, false, 0) != NULL;
+    return find_wide(&replica->calls->locks, false, &any_command) != NULL;
 }
 
 bool locks_hold_moves(const struct replica *replica)
 {
-    const struct lock *lock = find_wide(&replica->calls->locks, false, 0);
+    const struct lock *lock = find_wide(&replica->calls->locks, false, &any_command);
     return lock != NULL && (lock->call.flags & CALL_SPARES_MOVES) == 0;
 }
 
 bool locks_include(const struct replica *replica, const struct lock *lock, uint32_t claim)
 {
-    for (const struct lock_claim *own = replica->calls->locks.slots[claim_slot(claim)];
-         own != NULL && !claims_all(&lock->call); own = own->next) {
-        if (own->lock == lock && claims_overlap(claim, own->claim)) {
-            return true;
-        }
-    }
-    return claims_all(&lock->call);
+    return claims_all(&lock->call) ||
+           claim_table_find(&replica->calls->locks.claims, claim, is_same, lock) != NULL;
 }
 
 /* No earlier lock on all keys can be there while this one is granted. */
 bool locks_may_extend(const struct replica *replica, const struct lock *lock, struct slice claims)
 {
+    const struct asker asker = {&lock->call, lock->place};
     for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {
-        if (find_by_claim(&replica->calls->locks, bytes_read_u32(claims.bytes + at), lock->place) !=
-            NULL) {
+        if (claim_table_find(&replica->calls->locks.claims, bytes_read_u32(claims.bytes + at),
+                             holds_up, &asker) != NULL) {
             return false;
         }
     }
@@ -133,11 +175,15 @@ bool locks_may_extend(const struct replica *replica, const struct lock *lock, st
 static bool guard_key(const void *context, struct slice key, bool is_served)
 {
     const struct locks *locks = context;
-    const struct lock *lock = find_by_claim(locks, claim_of_key(key), 0);
-    if (lock != NULL) {
-        return lock == locks->holder;
+    const uint32_t claim = claim_of_key(key);
+    if (locks->holder != NULL &&
+        claim_table_find(&locks->claims, claim, is_same, locks->holder) != NULL) {
+        return true;
     }
-    lock = find_wide(locks, false, 0);
+    if (claim_table_find(&locks->claims, claim, holds_up, &any_command) != NULL) {
+        return false;
+    }
+    const struct lock *lock = find_wide(locks, false, &any_command);
     return is_served && (lock == NULL ? !locks->is_confined : lock == locks->holder);
 }
 
@@ -145,6 +191,16 @@ bool calls_is_locked(const struct replica *replica, struct slice key)
 {
     const struct locks *locks = &replica->calls->locks;
     return locks->granted_count > 0 && (key.bytes == NULL || !guard_key(locks, key, true));
+}
+
+bool calls_is_locked_shared(const struct replica *replica, struct slice key)
+{
+    const struct locks *locks = &replica->calls->locks;
+    const struct lock *lock =
+        locks->granted_count == 0
+            ? NULL
+            : claim_table_find(&locks->claims, claim_of_key(key), holds_up, &any_command);
+    return lock != NULL && lock_is_shared(lock);
 }
 
 /* ---- Adding and releasing ---- */
@@ -165,24 +221,22 @@ static struct lock *create(const struct replica *replica, const struct call_name
     memcpy(lock + 1, call.bytes, call.size);
     bool is_call = call_decode(lock->bytes, &lock->call);
     ASSERT(is_call); /* it was decoded before it was stored */
+    lock->held_since_ms = lock->record.seen_ms;
+    lock->is_transparent =
+        lock_is_shared(lock) && lock->call.shard == replica->shards->state.number;
     return lock;
 }
 
 static void link_claims(struct locks *locks, struct lock *lock)
 {
-    size_t count = lock->call.claims.size / CLAIM_BYTES;
-    if (locks->slots == NULL) {
-        locks->slots = mem_alloc_zeroed(HASH_SLOTS, sizeof(struct lock_claim *));
-    }
-    lock->claims = mem_alloc(count * sizeof(*lock->claims));
-    for (size_t i = 0; i < count; i++) {
-        uint32_t claim = bytes_read_u32(lock->call.claims.bytes + i * CLAIM_BYTES);
-        struct lock_claim **first = &locks->slots[claim_slot(claim)];
-        lock->claims[i] = (struct lock_claim){*first, first, lock, claim};
-        if (*first != NULL) {
-            (*first)->previous = &lock->claims[i].next;
-        }
-        *first = &lock->claims[i];
+    const struct slice claims = lock->call.claims;
+    lock->claims = mem_alloc(claims.size / CLAIM_BYTES * sizeof(*lock->claims));
+    lock->claims_count = 0;
+    for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {
+        struct lock_claim *claim = &lock->claims[lock->claims_count];
+        claim->lock = lock;
+        claim->claim = bytes_read_u32(claims.bytes + at);
+        lock->claims_count += claim_table_add(&locks->claims, claim);
     }
     locks->hiding_count += lock->call.token != 0;
 }
@@ -190,12 +244,8 @@ static void link_claims(struct locks *locks, struct lock *lock)
 static void unlink_claims(struct locks *locks, struct lock *lock)
 {
     locks->hiding_count -= lock->call.token != 0;
-    for (size_t i = 0; i < lock->call.claims.size / CLAIM_BYTES; i++) {
-        const struct lock_claim *claim = &lock->claims[i];
-        *claim->previous = claim->next;
-        if (claim->next != NULL) {
-            claim->next->previous = claim->previous;
-        }
+    for (uint32_t i = 0; i < lock->claims_count; i++) {
+        claim_table_remove(&locks->claims, &lock->claims[i]);
     }
     mem_free(lock->claims);
 }
@@ -206,6 +256,7 @@ static void link_lock(struct locks *locks, struct lock *lock)
     call_table_add(&locks->table, &lock->record);
     locks->granted_count += lock->granted_ms != 0;
     locks->claims_all_count += claims_all(&lock->call);
+    locks->shared_counts[lock->call.shard] += lock_is_shared(lock);
 }
 
 static void free_lock(struct locks *locks, struct lock *lock)
@@ -214,6 +265,7 @@ static void free_lock(struct locks *locks, struct lock *lock)
     call_table_remove(&locks->table, &lock->record);
     locks->granted_count -= lock->granted_ms != 0;
     locks->claims_all_count -= claims_all(&lock->call);
+    locks->shared_counts[lock->call.shard] -= lock_is_shared(lock);
     buf_deinit(&lock->extended);
     mem_free(lock);
 }
@@ -230,11 +282,14 @@ static void store(struct replica *replica, const struct lock *lock)
 static bool grant_if_free(struct replica *replica, struct lock *lock)
 {
     struct locks *locks = &replica->calls->locks;
-    if (lock->granted_ms != 0 || has_conflict(locks, &lock->call, lock->place)) {
+    const struct asker asker = {&lock->call, lock->place};
+    if (lock->granted_ms != 0 ||
+        find_conflict(locks, &lock->call, &asker, &(uint32_t){0}) != NULL) {
         return false;
     }
     int64_t clock_ms = keyspace_clock(replica->keyspace);
     lock->granted_ms = clock_ms > 0 ? clock_ms : 1;
+    lock->held_since_ms = replica->now_ms;
     locks->granted_count++;
     return true;
 }
@@ -305,10 +360,23 @@ bool calls_are_hiding_string(const struct replica *replica)
     return false;
 }
 
+/* Whether the lock keeps just its own keys from expiring, and no longer all keys. */
+static bool keeps_own_keys(const struct lock *lock, const void *context)
+{
+    const struct replica *replica = context;
+    return holds_up(lock, &any_command) && !claims_all(&lock->call) &&
+           lock->granted_ms + OLD_MS <= replica->calls->locks.clock_ms &&
+           keyspace_level(replica->keyspace) >= LEVEL_SHARED_LOCKS;
+}
+
 void locks_release(struct replica *replica, struct lock *lock)
 {
     struct locks *locks = &replica->calls->locks;
     DEBUG_ASSERT(locks->holder != lock);
+    locks->clock_ms = keyspace_clock(replica->keyspace);
+    if (keeps_own_keys(lock, replica)) {
+        keyspace_unpark_expiry(replica->keyspace);
+    }
     for (uint32_t i = 0; i < lock->call.token; i++) {
         uint8_t name[CALL_HIDDEN_KEY_BYTES];
         (void)keyspace_delete(replica->keyspace, KEYSPACE_LIBRARY,
@@ -327,13 +395,38 @@ void locks_release(struct replica *replica, struct lock *lock)
 
 /* ---- Time ---- */
 
+static void rewind_clock(struct replica *replica, int64_t clock_ms)
+{
+    replica->calls->locks.clock_ms = keyspace_clock(replica->keyspace);
+    keyspace_rewind_clock(replica->keyspace, clock_ms);
+}
+
 void locks_enter(struct replica *replica, const struct lock *lock)
 {
     struct locks *locks = &replica->calls->locks;
     DEBUG_ASSERT(locks->holder == NULL && lock->granted_ms != 0);
     locks->holder = lock;
-    locks->clock_ms = keyspace_clock(replica->keyspace);
-    keyspace_rewind_clock(replica->keyspace, lock->granted_ms);
+    rewind_clock(replica, lock->granted_ms);
+}
+
+void locks_enter_shared(struct replica *replica, const struct lock *lock)
+{
+    const struct call_name name = {.number = lock->call.shard};
+    int64_t clock_ms = keyspace_clock(replica->keyspace);
+    if (!lock->is_transparent) {
+        struct bytes_reader row =
+            bytes_reader_of(call_row_read(replica->keyspace, CALL_ROW_TIME, &name));
+        clock_ms = (int64_t)bytes_get_u64(&row);
+    }
+    if (lock->granted_ms > clock_ms) {
+        uint8_t row[sizeof(uint64_t)];
+        clock_ms = lock->granted_ms;
+        bytes_set_u64(row, (uint64_t)clock_ms);
+        call_row_store(replica->keyspace, CALL_ROW_TIME, &name, slice_of(row, sizeof(row)));
+    }
+    replica->calls->locks.holder = lock;
+    replica->calls->locks.is_confined = true;
+    rewind_clock(replica, clock_ms);
 }
 
 void locks_leave(struct replica *replica)
@@ -344,21 +437,33 @@ void locks_leave(struct replica *replica)
     keyspace_set_clock(replica->keyspace, locks->clock_ms);
 }
 
+static bool is_kept(const void *context, struct slice key)
+{
+    const struct replica *replica = context;
+    return claim_table_find(&replica->calls->locks.claims, claim_of_key(key), keeps_own_keys,
+                            replica) != NULL;
+}
+
+/* Keeping single keys costs a pass over all expiry times afterwards. So a young lock delays all
+ * removals instead, which no command notices. */
 uint32_t locks_remove_due(struct replica *replica, uint32_t count_max)
 {
-    const struct locks *locks = &replica->calls->locks;
-    if (keyspace_next_expiry(replica->keyspace) > keyspace_clock(replica->keyspace)) {
+    struct locks *locks = &replica->calls->locks;
+    int64_t due_ms = locks->clock_ms = keyspace_clock(replica->keyspace);
+    bool has_old = false;
+    if (keyspace_next_expiry(replica->keyspace) > due_ms) {
         return 0;
     }
-    const struct lock *oldest = NULL;
     for (const struct lock *lock = NULL; (lock = next_lock(locks, lock)) != NULL;) {
-        if (lock->granted_ms != 0 && (oldest == NULL || lock->granted_ms < oldest->granted_ms)) {
-            oldest = lock;
+        if (keeps_own_keys(lock, replica)) {
+            has_old = true;
+        } else if (holds_up(lock, &any_command) && lock->granted_ms < due_ms) {
+            due_ms = lock->granted_ms;
         }
     }
-    ASSERT(oldest != NULL);
-    locks_enter(replica, oldest);
-    uint32_t removed = keyspace_remove_due(replica->keyspace, count_max);
+    rewind_clock(replica, due_ms);
+    const uint32_t removed =
+        keyspace_remove_due_except(replica->keyspace, count_max, has_old ? is_kept : NULL, replica);
     locks_leave(replica);
     return removed;
 }
@@ -399,8 +504,7 @@ void locks_deinit(struct locks *locks)
     for (struct lock *lock; (lock = next_lock(locks, NULL)) != NULL;) {
         free_lock(locks, lock);
     }
-    mem_free(locks->slots);
-    locks->slots = NULL;
+    claim_table_deinit(&locks->claims);
 }
 
 void locks_load(struct replica *replica)

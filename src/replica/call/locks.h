@@ -1,37 +1,46 @@
 /* locks.h -- the keys that transactions over several shards have locked here.
  *
  * Locks are replicated: only log entries add, grant and release them, and no timer does. A lock is
- * granted once no earlier lock overlaps it. No other command then uses its keys, and they are not
- * evicted. For the lock's own transaction, time stands still at the moment of the grant.
+ * granted once no earlier lock conflicts with it. No other command then uses its keys, and they are
+ * not evicted. For the lock's own transaction, time stands still at the moment of the grant.
+ *
+ * Two locks on one key do not conflict if both are shared and have the same home, because that home
+ * orders their transactions (sequencer.h). At its own home, a shared lock holds up only other
+ * locks: it has read nothing, and its commands run in the entry that decides it.
  *
  * Row CALL_ROW_LOCK: u64 place in the order, u64 log clock at the grant or 0, and the CALL_LOCK.
  * A CALL_STEP adds its claims to that call, and sets its token to the number of hidden values.
+ * Row CALL_ROW_TIME, whose number is a home: u64 log clock at which its last shared lock has run.
  */
 #ifndef QUORUM_REPLICA_CALL_LOCKS_H
 #define QUORUM_REPLICA_CALL_LOCKS_H
 
 #include "base/slot_set.h"
 #include "replica/call/call_rows.h"
+#include "replica/call/claim_table.h"
 
-struct lock_claim;
 struct replica;
 
 struct lock {
     struct call_record record;
     uint64_t place;
-    int64_t granted_ms; /* 0: it waits */
-    struct call call;   /* borrows from bytes */
+    int64_t granted_ms;     /* 0: it waits */
+    uint64_t held_since_ms; /* of this node alone: when it saw the grant, or else the lock */
+    bool is_transparent;    /* it is shared, and this shard is its home */
+    struct call call;       /* borrows from bytes */
     struct slice bytes;
     struct buf extended; /* has the bytes after a CALL_STEP */
     struct lock_claim *claims;
+    uint32_t claims_count; /* without repetitions */
 };
 
 struct locks {
     struct call_table table;
     uint64_t granted_count;
     uint64_t claims_all_count;
-    uint64_t hiding_count;     /* of the locks that own hidden values */
-    struct lock_claim **slots; /* the claims in each slot; NULL until the first lock */
+    uint64_t shared_counts[LIMIT_SHARDS]; /* by their home */
+    uint64_t hiding_count;                /* of the locks that own hidden values */
+    struct claim_table claims;
     const struct lock *holder; /* between locks_enter and locks_leave */
     bool is_confined;          /* the holder may use nothing but its claims */
     int64_t clock_ms;          /* the log's clock meanwhile */
@@ -43,8 +52,17 @@ void locks_deinit(struct locks *locks);
 
 struct lock *locks_find(const struct replica *replica, const struct call_name *name);
 
-/* Whether a lock overlaps the claims of a call: any lock, or one that is granted. */
-bool locks_conflict(const struct replica *replica, const struct call *call, bool counts_queued);
+static inline bool lock_is_shared(const struct lock *lock)
+{
+    return (lock->call.flags & CALL_IS_SHARED) != 0;
+}
+
+/* Whether a call meets a granted lock, or a CALL_LOCK meets any lock. If so, this describes that
+ * lock in the answer. */
+bool locks_conflict(const struct replica *replica, const struct call *call,
+                    struct call_answer *answer);
+/* Whether locks are queued, and none of the granted ones is old. */
+bool locks_are_advancing(const struct replica *replica);
 
 /* Whether a lock, granted or not, has a key in these slots. */
 bool locks_touch(const struct replica *replica, const struct slot_set *slots);
@@ -74,6 +92,8 @@ void locks_release(struct replica *replica, struct lock *lock);
 
 /* Between these two calls, commands may use the lock's keys, also in frozen slots. */
 void locks_enter(struct replica *replica, const struct lock *lock);
+/* The same for the commands of a shared lock. Time never goes back between those of one home. */
+void locks_enter_shared(struct replica *replica, const struct lock *lock);
 void locks_leave(struct replica *replica);
 
 /* As keyspace_remove_due, but keeps the keys that were alive when a lock was granted. */

@@ -84,6 +84,8 @@ void lend_begin_pass(struct lend_scratch *scratch);
  * denial, repeats_error and needs_renewal back. This may pause (replica/apply/work.h). */
 void lend_run(struct lend_scratch *scratch, struct command_context *context);
 
+/* The next commands are another request, with a budget of their own. */
+void lend_renew_budget(struct lend_scratch *scratch);
 void lend_end_pass(struct lend_scratch *scratch);
 
 /* Appends a struct call_key for each key that a command names, and for SPUBLISH's channel. */

@@ -265,6 +265,14 @@ void lend_begin_pass(struct lend_scratch *scratch)
     command_undo_begin(&scratch->section, scratch->keyspace, &scratch->events);
 }
 
+void lend_renew_budget(struct lend_scratch *scratch)
+{
+    const struct meter spent = scratch->meter;
+    meter_init(&scratch->meter, scratch->keyspace, spent.host, scratch);
+    scratch->meter.string_bytes_max = spent.string_bytes_max;
+    scratch->meter.data_bytes_begin = spent.data_bytes_begin;
+}
+
 void lend_end_pass(struct lend_scratch *scratch)
 {
     if (scratch->passes > FREE_PASSES) {

@@ -172,7 +172,8 @@ static bool waits_for_transactions(const struct replica *replica)
     struct call_figures figures;
     calls_get_figures(replica, &figures);
     return locks_touch(replica, &state->move_slots) ||
-           (figures.decisions > 0 && slot_set_contains(&state->move_slots, &state->owned));
+           (figures.decisions > 0 && state->number != SHARD_FIRST &&
+            slot_set_contains(&state->move_slots, &state->owned));
 }
 
 /* Returns whether there is more to do at once. */

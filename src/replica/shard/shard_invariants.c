@@ -52,6 +52,7 @@ static void check_catalog(const struct shard_catalog *catalog)
 
 struct granted_claims {
     uint32_t claims[CLAIMS_CHECKED];
+    uint32_t homes[CLAIMS_CHECKED]; /* of a shared lock; else SHARD_NONE */
     uint32_t count;
 };
 
@@ -59,14 +60,17 @@ struct granted_claims {
 static void check_claims(const struct shard_state *state, const struct lock *lock,
                          struct granted_claims *granted)
 {
+    const uint32_t home = lock_is_shared(lock) ? lock->call.shard : SHARD_NONE;
     uint32_t earlier = granted->count;
     for (size_t at = 0; at < lock->call.claims.size && granted->count < CLAIMS_CHECKED;
          at += CLAIM_BYTES) {
         uint32_t claim = bytes_read_u32(lock->call.claims.bytes + at);
         ASSERT(slot_set_has(&state->owned, claim_slot(claim)));
         for (uint32_t i = 0; i < earlier; i++) {
-            ASSERT(!claims_overlap(claim, granted->claims[i]));
+            ASSERT(!claims_overlap(claim, granted->claims[i]) ||
+                   (home != SHARD_NONE && home == granted->homes[i]));
         }
+        granted->homes[granted->count] = home;
         granted->claims[granted->count++] = claim;
     }
 }

@@ -5,7 +5,7 @@
 #include "wire/shard/shard_state.h"
 
 enum { ANSWER_IS_READ = 1, ANSWER_IS_CUT = 2, ANSWER_IS_OVER_BUDGET = 4, ANSWER_HAS_ESCAPED = 8 };
-enum { WHOLE_BYTES = 16 };
+enum { ANSWER_MET_SHIFT = 4, WHOLE_BYTES = 16 };
 
 uint32_t claim_of_key(struct slice key)
 {
@@ -146,11 +146,71 @@ bool call_decode(struct slice bytes, struct call *out)
     return is_whole(&reader) && out->claims.size % CLAIM_BYTES == 0;
 }
 
+void call_part_put(struct buf *parts, const struct call_part *part)
+{
+    bytes_put_varint(parts, part->flags);
+    bytes_put_varint(parts, part->commands_bytes);
+    bytes_put_varint(parts, part->reply_bytes_max);
+    bytes_put_varint(parts, part->client);
+}
+
+bool call_part_next(struct bytes_reader *parts, struct call_part *out)
+{
+    if (bytes_left(parts) == 0) {
+        return false;
+    }
+    out->flags = shard_number_decode(parts, UINT32_MAX);
+    out->commands_bytes = bytes_get_varint(parts);
+    out->reply_bytes_max = bytes_get_varint(parts);
+    out->client = bytes_get_varint(parts);
+    return !parts->bad;
+}
+
+static uint8_t bits_of(const struct call_answer *answer)
+{
+    return (uint8_t)((answer->is_read ? ANSWER_IS_READ : 0) | (answer->is_cut ? ANSWER_IS_CUT : 0) |
+                     (answer->is_over_budget ? ANSWER_IS_OVER_BUDGET : 0) |
+                     (answer->has_escaped ? ANSWER_HAS_ESCAPED : 0) |
+                     answer->met << ANSWER_MET_SHIFT);
+}
+
+static void take_bits(struct call_answer *answer, uint64_t bits)
+{
+    answer->is_read = (bits & ANSWER_IS_READ) != 0;
+    answer->is_cut = (bits & ANSWER_IS_CUT) != 0;
+    answer->is_over_budget = (bits & ANSWER_IS_OVER_BUDGET) != 0;
+    answer->has_escaped = (bits & ANSWER_HAS_ESCAPED) != 0;
+    answer->met = (uint8_t)(bits >> ANSWER_MET_SHIFT);
+}
+
+size_t call_frame_begin(struct buf *out)
+{
+    buf_append(out, (const uint8_t[CALL_FRAME_HEAD_BYTES]){0}, CALL_FRAME_HEAD_BYTES);
+    return buf_size(out) - CALL_FRAME_HEAD_BYTES;
+}
+
+void call_frame_end(struct buf *out, size_t begin, const struct call_answer *part)
+{
+    uint8_t *head = out->bytes + out->head + begin;
+    head[0] = part == NULL ? 0 : bits_of(part);
+    bytes_set_u32(head + 1, (uint32_t)(buf_size(out) - begin - CALL_FRAME_HEAD_BYTES));
+}
+
+struct slice call_frame_take(struct slice *frames, struct call_answer *part)
+{
+    struct bytes_reader reader = bytes_reader_of(*frames);
+    const uint8_t bits = bytes_get_u8(&reader);
+    const struct slice bytes = bytes_get_bytes(&reader, bytes_get_u32(&reader));
+    if (part != NULL) {
+        take_bits(part, reader.bad ? 0 : bits);
+    }
+    *frames = reader.bad ? slice_of(NULL, 0) : bytes_get_bytes(&reader, bytes_left(&reader));
+    return reader.bad ? slice_of(NULL, 0) : bytes;
+}
+
 void call_answer_encode(const struct call_answer *answer, struct buf *out)
 {
-    uint64_t bits = (answer->is_read ? ANSWER_IS_READ : 0) | (answer->is_cut ? ANSWER_IS_CUT : 0) |
-                    (answer->is_over_budget ? ANSWER_IS_OVER_BUDGET : 0) |
-                    (answer->has_escaped ? ANSWER_HAS_ESCAPED : 0);
+    const uint64_t bits = bits_of(answer);
     uint8_t whole[WHOLE_BYTES];
     bytes_set_u64(whole, answer->whole_size);
     bytes_set_u64(whole + 8, answer->whole_hash);
@@ -169,11 +229,7 @@ bool call_answer_decode(struct slice bytes, struct call_answer *out)
 {
     struct field_reader reader = read_fields(bytes);
     out->outcome = (enum call_outcome)get_below(&reader, CALL_OUTCOMES);
-    uint64_t bits = get_number(&reader);
-    out->is_read = (bits & ANSWER_IS_READ) != 0;
-    out->is_cut = (bits & ANSWER_IS_CUT) != 0;
-    out->is_over_budget = (bits & ANSWER_IS_OVER_BUDGET) != 0;
-    out->has_escaped = (bits & ANSWER_HAS_ESCAPED) != 0;
+    take_bits(out, get_number(&reader));
     out->number = get_number(&reader);
     out->index = get_number(&reader);
     out->token = get_number(&reader);

@@ -30,7 +30,7 @@ enum {
     "has been applied. Request less at a time"
 
 /* The first byte, and the size, of the keys of the library rows that calls leave behind. */
-enum { CALL_ROW_LOCK = 'L', CALL_ROW_DECISION = 'R', CALL_ROW_ORIGIN = 'O' };
+enum { CALL_ROW_LOCK = 'L', CALL_ROW_DECISION = 'R', CALL_ROW_ORIGIN = 'O', CALL_ROW_TIME = 'T' };
 enum { CALL_ROW_KEY_BYTES = 25 };
 /* A value that a lock owns has the key of that lock with this letter, and a u32 number after it. */
 enum { CALL_ROW_HIDDEN = 'H', CALL_HIDDEN_KEY_BYTES = CALL_ROW_KEY_BYTES + 4 };
@@ -142,6 +142,15 @@ enum {
     CALL_LENDS_STUBS = 1 << 17,  /* with CALL_LENDS_KEYS: LEND_WHAT_FITS */
     CALL_LENDS_SMALL = 1 << 18,  /* with both: LEND_SMALL */
     CALL_SPARES_MOVES = 1 << 19, /* with CALL_CLAIMS_ALL: it will not flush or swap databases */
+    /* A shared LOCK stores its commands, and keys divides them into parts. They run in the RUN or
+     * FINISH with this flag that names the lock. Such a FINISH is refused with CALL_LATER while the
+     * lock that its keys name is still there. */
+    CALL_IS_SHARED = 1 << 20,
+    CALL_ONLY_JOINS = 1 << 21, /* shared LOCK: each of its parts uses only this shard */
+    CALL_AWAITS = 1 << 22,     /* FINISH: is not logged, and gets the replies of a shared lock */
+    CALL_ONLY_READS = 1 << 23, /* LOCK: recovery need not ask its home before it unlocks */
+    /* READ: is refused with CALL_STALE if a key has changed after the index in token. */
+    CALL_CHECKS_INDEX = 1 << 24,
 };
 
 struct call {
@@ -174,12 +183,26 @@ struct call {
     /* RUN and KEEP of a numbered write whose commands do not have the number themselves. */
     struct slice retry; /* as command_number_put writes it */
     struct slice user;
-    struct slice reply; /* to be stored; without bytes: it is not known yet */
+    /* To be stored; without bytes: it is not known yet. LOCK: a slice for each of a few keys, so
+     * that operators can see what is locked. */
+    struct slice reply;
 };
 
 void call_encode(const struct call *call, struct buf *out);
 /* The slices of the result borrow from the bytes. */
 MUST_CHECK bool call_decode(struct slice bytes, struct call *out);
+
+/* The commands of one client in a shared lock. */
+struct call_part {
+    uint32_t flags;
+    uint64_t commands_bytes;
+    uint64_t reply_bytes_max;
+    uint64_t client;
+};
+
+void call_part_put(struct buf *parts, const struct call_part *part);
+/* False at the end of the list, and if it is malformed. */
+MUST_CHECK bool call_part_next(struct bytes_reader *parts, struct call_part *out);
 
 /* ---- Answers ---- */
 
@@ -198,10 +221,18 @@ enum call_outcome {
     CALL_TOO_LARGE, /* the values exceed LEND_BYTES_MAX */
     CALL_REFUSED,   /* replies has the error, such as OOM */
     CALL_LOST,      /* it may have taken effect, but its answer is not kept */
+    CALL_STALE,     /* CALL_CHECKS_INDEX */
     /* Set by the origin. */
     CALL_UNSENT,  /* no node of the shard has got it */
     CALL_UNKNOWN, /* it may still take effect */
     CALL_OUTCOMES,
+};
+
+/* What a call that is answered CALL_LOCKED has met. Older nodes say nothing of it. */
+enum {
+    CALL_MET_SHARED = 1 << 0,  /* owner is the home of that lock */
+    CALL_MET_JOINERS = 1 << 1, /* no transaction of several shards holds the key */
+    CALL_MET_OLD = 1 << 2,     /* the lock is over a second old, and has a key in slot */
 };
 
 struct call_answer {
@@ -212,6 +243,7 @@ struct call_answer {
     /* The commands were large or costly. With CALL_MAY_STOP, those without a reply have not run. */
     bool is_over_budget;
     bool has_escaped; /* the first command without a reply has: CALL_MAY_ESCAPE */
+    uint8_t met;      /* CALL_MET_* */
     uint64_t number;
     uint64_t index;   /* of the last entry of the shard's log that the answer reflects */
     uint64_t token;   /* the fencing token of the reply */
@@ -238,6 +270,15 @@ struct clock_offset {
 
 void call_answer_encode(const struct call_answer *answer, struct buf *out);
 MUST_CHECK bool call_answer_decode(struct slice bytes, struct call_answer *out);
+
+/* The replies of a shared lock have a frame for each part: a u8 with the booleans of an answer, a
+ * u32 size, and that many bytes. So has its trace, where the booleans are 0. */
+enum { CALL_FRAME_HEAD_BYTES = 5 };
+/* Returns where the frame begins. Its bytes follow, and then call_frame_end. */
+size_t call_frame_begin(struct buf *out);
+void call_frame_end(struct buf *out, size_t begin, const struct call_answer *part);
+/* Takes the next frame, and sets the booleans unless part is NULL. Without bytes: there is none. */
+struct slice call_frame_take(struct slice *frames, struct call_answer *part);
 
 /* ---- Messages ----
  *

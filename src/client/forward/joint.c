@@ -1,0 +1,379 @@
+/* joint.c -- the calls of a joint, phase by phase: see joint.h. */
+#include "client/forward/joint.h"
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "base/min_max.h"
+
+enum { SHUNNED_MS = 5000, SLOW_DECISION_MS = 500, SLOW_DECISION_FACTOR = 8 };
+
+static struct replica *replica_of(const struct joint *joint)
+{
+    return joint->executor->replica;
+}
+
+static bool has_shard(const struct joint_member *member, uint32_t shard)
+{
+    return (member->shards >> shard & 1) != 0;
+}
+
+static void allow_time(struct joint *joint, uint32_t divisor)
+{
+    const uint64_t least_ms = replica_options(replica_of(joint))->request_timeout_ms / divisor;
+    joint->deadline_ms = max_u64(joint->deadline_ms, replica_now_ms(replica_of(joint)) + least_ms);
+}
+
+static void send(struct joint *joint, struct open_call *open, const struct call *call,
+                 uint64_t deadline_ms)
+{
+    calls_give_up_when_down(open);
+    calls_send(replica_of(joint), open, call, deadline_ms);
+    joint->awaited++;
+}
+
+void joint_drop_run(struct run *run)
+{
+    for (uint32_t i = 0; run->joint != NULL && i < run->joint->members_count; i++) {
+        if (run->joint->members[i].run == run) {
+            run->joint->members[i].run = NULL;
+        }
+    }
+}
+
+static void end_member(struct joint *joint, struct joint_member *member)
+{
+    member->run->joint = NULL;
+    member->run->phase = PHASE_OVER;
+    list_push_back(&joint->executor->forwarder->ended_runs, &member->run->link);
+    member->run = NULL;
+}
+
+void joint_destroy(struct joint *joint)
+{
+    for (uint32_t i = 0; i < joint->shares_count; i++) {
+        calls_close(joint->shares[i].lock);
+        calls_close(joint->shares[i].finish);
+        large_replies_clear(&joint->shares[i].large);
+    }
+    calls_close(joint->decision);
+    list_remove(&joint->link);
+    mem_free(joint->members);
+    mem_free(joint);
+}
+
+/* ---- Refusals ---- */
+
+/* A refusal may be due to any member, so each then tries again by itself. */
+static void fail(struct joint *joint, const struct call_answer *answer, uint32_t shard)
+{
+    const bool is_in_doubt = answer->outcome == CALL_UNKNOWN || answer->outcome == CALL_LOST;
+    const bool concerns_all =
+        is_in_doubt || (answer->outcome == CALL_LATER && !answer->is_over_budget);
+    for (uint32_t i = 0; i < joint->shares_count && !is_in_doubt; i++) {
+        run_unlock(replica_of(joint), &joint->origin, joint->shares[i].lock);
+    }
+    for (uint32_t i = 0; i < joint->members_count; i++) {
+        struct run *run = joint->members[i].run;
+        if (run == NULL) {
+            continue;
+        }
+        if (joint->members_count > 1 && !concerns_all) {
+            run->session->forwarding->tries.is_separate = true;
+            run_refuse(run, CALL_REFUSED, shard);
+        } else {
+            run_end_by(run, answer, shard);
+        }
+        end_member(joint, &joint->members[i]);
+    }
+    joint->phase = PHASE_OVER;
+}
+
+/* ---- LOCK ---- */
+
+struct lock_fields {
+    struct buf claims;
+    struct buf parts;
+    struct buf commands;
+};
+
+static void add_part(struct call *lock, struct lock_fields *fields, struct run *run, uint32_t shard)
+{
+    const struct share *share = run_share(run, shard);
+    const struct call own = run_first_call(run, share, CALL_RUN);
+    call_part_put(&fields->parts, &(struct call_part){own.flags, own.commands.size,
+                                                      own.reply_bytes_max, own.client});
+    buf_append_slice(&fields->claims, own.claims);
+    buf_append_slice(&fields->commands, own.commands);
+    lock->flags |= own.flags & CALL_IS_WEIGHED;
+    lock->flags &= run->shares_count > 1 ? ~(uint32_t)CALL_ONLY_JOINS : UINT32_MAX;
+    lock->command_flags |= own.command_flags;
+    if (own.definitions != 0 && (lock->definitions == 0 || own.definitions < lock->definitions)) {
+        lock->definitions = own.definitions;
+    }
+}
+
+static void send_lock(struct joint *joint, struct joint_share *share, struct lock_fields *fields)
+{
+    const struct run *first = joint->members[0].run;
+    struct call lock = {.kind = CALL_LOCK,
+                        .flags = CALL_IS_SHARED | CALL_IS_BOUNDED | CALL_ONLY_JOINS |
+                                 (first->queues ? CALL_QUEUES : 0) |
+                                 (joint->members_count > 1 ? CALL_IS_WEIGHED : 0),
+                        .shard = joint->home,
+                        .decision = calls_number(joint->decision)};
+    buf_clear(&fields->claims);
+    buf_clear(&fields->parts);
+    buf_clear(&fields->commands);
+    for (uint32_t i = 0; i < joint->members_count; i++) {
+        if (has_shard(&joint->members[i], share->shard)) {
+            add_part(&lock, fields, joint->members[i].run, share->shard);
+        }
+    }
+    lock.claims = buf_slice(&fields->claims);
+    lock.keys = buf_slice(&fields->parts);
+    lock.commands = buf_slice(&fields->commands);
+    share->lock = calls_open(replica_of(joint), share->shard, false, joint);
+    send(joint, share->lock, &lock, run_lock_deadline_ms(first, joint->deadline_ms));
+}
+
+/* Locks that queue are taken in the order of the shards, so no two transactions wait for each
+ * other. */
+static void send_locks(struct joint *joint)
+{
+    struct lock_fields fields = {{0}, {0}, {0}};
+    const bool queues = joint->members[0].run->queues;
+    for (uint32_t i = 0; i < joint->shares_count && !(queues && joint->awaited > 0); i++) {
+        if (joint->shares[i].lock == NULL) {
+            send_lock(joint, &joint->shares[i], &fields);
+        }
+    }
+    buf_deinit(&fields.claims);
+    buf_deinit(&fields.parts);
+    buf_deinit(&fields.commands);
+}
+
+void joint_start(struct executor *executor, struct joint_member *members, uint32_t count)
+{
+    struct forwarder *forwarder = executor->forwarder;
+    uint64_t shards = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        shards |= members[i].shards;
+    }
+    struct joint *joint = mem_alloc_zeroed(
+        1, sizeof(*joint) + (size_t)__builtin_popcountll(shards) * sizeof(struct joint_share));
+    *joint = (struct joint){.is_joint = true,
+                            .executor = executor,
+                            .origin = calls_origin(executor->replica),
+                            .phase = PHASE_LOCK,
+                            .home = members[0].run->home,
+                            .begun_ms = executor_now_ms(executor),
+                            .members = members,
+                            .members_count = count};
+    for (; shards != 0; shards &= shards - 1) {
+        joint->shares[joint->shares_count++].shard = (uint32_t)__builtin_ctzll(shards);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        struct run *run = members[i].run;
+        run->joint = joint;
+        /* Waiting for its turn does not count against request-timeout while joints commit. */
+        if (run->session->forwarding->tries.count == 1) {
+            struct forwarding *forwarding = run->session->forwarding;
+            forward_excuse(run, minus_u64(forwarder->decided_ms, forwarding->tries.since_ms));
+        }
+        joint->deadline_ms = max_u64(joint->deadline_ms, run->deadline_ms);
+    }
+    allow_time(joint, 4);
+    list_push_back(&forwarder->joints, &joint->link);
+    joint->decision = calls_open(executor->replica, joint->home, false, joint);
+    send_locks(joint);
+}
+
+/* ---- DECIDE ---- */
+
+static void decide(struct joint *joint)
+{
+    struct buf *finish = &joint->executor->forwarder->scratch;
+    struct buf participants = {0};
+    struct call call = {.kind = CALL_RUN, .flags = CALL_IS_SHARED | CALL_IS_BOUNDED};
+    for (const struct joint_share *share = joint->shares;
+         share < joint->shares + joint->shares_count; share++) {
+        call.token = max_u64(call.token, calls_answer(share->lock)->token + 1);
+        if (share->shard == joint->home) {
+            call.flags |= CALL_HOLDS_LOCK;
+            call.lock = calls_number(share->lock);
+            continue;
+        }
+        buf_clear(finish);
+        call_encode(&(struct call){.kind = CALL_FINISH, .lock = calls_number(share->lock)}, finish);
+        bytes_put_varint(&participants, share->shard);
+        bytes_put_slice(&participants, buf_slice(finish));
+    }
+    call.participants = buf_slice(&participants);
+    joint->phase = PHASE_DECIDE;
+    joint->locked_ms = replica_now_ms(replica_of(joint));
+    allow_time(joint, 4);
+    send(joint, joint->decision, &call, joint->deadline_ms);
+    buf_deinit(&participants);
+}
+
+static void after_locks(struct joint *joint)
+{
+    struct replica *replica = replica_of(joint);
+    const struct call_origin origin = calls_origin(replica);
+    for (uint32_t i = 0; i < joint->shares_count && joint->shares[i].lock != NULL; i++) {
+        const struct call_answer *answer = calls_answer(joint->shares[i].lock);
+        if (answer->outcome != CALL_DONE) {
+            const struct call_answer refusal = run_as_refusal(
+                replica, answer, joint->shares[i].shard, joint->members[0].run->queues);
+            fail(joint, &refusal, joint->shares[i].shard);
+            return;
+        }
+    }
+    if (!call_origin_equals(&origin, &joint->origin) ||
+        calls_is_shard_gone(replica, joint->decision)) { /* the locks name others */
+        fail(joint, &(struct call_answer){.outcome = CALL_ABORTED}, joint->home);
+    } else if (joint->shares[joint->shares_count - 1].lock == NULL) {
+        send_locks(joint);
+    } else {
+        decide(joint);
+    }
+}
+
+/* A home that is ill, or is about to be removed, would hold up the keys of healthy shards. */
+static void judge_home(const struct joint *joint, enum call_outcome outcome)
+{
+    const uint64_t now_ms = replica_now_ms(replica_of(joint));
+    const uint64_t took_ms = now_ms - joint->locked_ms;
+    if (outcome == CALL_UNKNOWN || outcome == CALL_UNSENT || outcome == CALL_FROZEN ||
+        (took_ms >= SLOW_DECISION_MS &&
+         took_ms > SLOW_DECISION_FACTOR * (joint->locked_ms - joint->begun_ms))) {
+        joint->executor->forwarder->shunned_ms[joint->home] = now_ms + SHUNNED_MS;
+    }
+}
+
+static void after_decision(struct joint *joint)
+{
+    struct replica *replica = replica_of(joint);
+    const struct call_answer *answer = calls_answer(joint->decision);
+    judge_home(joint, answer->outcome);
+    if (answer->outcome != CALL_DONE) {
+        fail(joint, answer, joint->home);
+        return;
+    }
+    joint->executor->forwarder->decided_ms = replica_now_ms(replica);
+    joint->phase = PHASE_FINISH;
+    allow_time(joint, 2);
+    for (struct joint_share *share = joint->shares; share < joint->shares + joint->shares_count;
+         share++) {
+        if (share->shard != joint->home) {
+            share->finish = calls_open(replica, share->shard, false, joint);
+            calls_send(replica, share->finish,
+                       &(struct call){.kind = CALL_FINISH,
+                                      .flags = CALL_IS_SHARED | CALL_AWAITS,
+                                      .subject = joint->origin,
+                                      .lock = calls_number(share->lock)},
+                       joint->deadline_ms);
+            joint->awaited++;
+        }
+    }
+}
+
+/* ---- FINISH ---- */
+
+static void give_part(struct joint *joint, struct joint_member *member, uint32_t shard,
+                      const struct call_answer *part)
+{
+    struct run *run = member->run;
+    struct share *share = run_share(run, shard);
+    share->part = *part;
+    (void)run_take_replies(run, share, &share->part);
+    if (++run->awaited < run->shares_count) {
+        return;
+    }
+    joint->executor->forwarder->figures.transactions++;
+    if (!run->is_read) { /* later commands on any of its keys have at least the decision's token */
+        run->token = calls_answer(joint->decision)->token;
+    }
+    run_end_pipeline(run);
+    end_member(joint, member);
+}
+
+static void give_parts(struct joint *joint, const struct joint_share *share,
+                       const struct call_answer *answer)
+{
+    struct slice replies = answer->whole_size == 0 ? answer->replies
+                           : share->large.is_whole ? buf_slice(&share->large.bytes)
+                                                   : slice_of(NULL, 0);
+    struct slice trace = answer->trace;
+    for (struct joint_member *member = joint->members;
+         member < joint->members + joint->members_count; member++) {
+        if (!has_shard(member, share->shard)) {
+            continue;
+        }
+        const bool is_there = answer->outcome == CALL_DONE && replies.size > 0;
+        struct call_answer part = {.outcome = is_there ? CALL_DONE : CALL_LOST,
+                                   .index = answer->index,
+                                   .token = answer->token};
+        part.replies = call_frame_take(&replies, &part);
+        part.trace = call_frame_take(&trace, NULL);
+        if (member->run != NULL) {
+            give_part(joint, member, share->shard, &part);
+        }
+    }
+}
+
+static void take_replies(struct joint *joint, struct joint_share *share)
+{
+    const bool is_home = share->finish == NULL;
+    const struct open_call *source = is_home ? joint->decision : share->finish;
+    if (share->is_done || !calls_is_taken(source)) {
+        return;
+    }
+    const struct call_answer *answer = calls_answer(source);
+    if (answer->whole_size != 0 && large_replies_take(&share->large, answer)) {
+        const struct call question =
+            large_replies_question(&share->large, calls_number(is_home ? source : share->lock),
+                                   is_home ? CALL_RUN : CALL_FINISH);
+        large_replies_ask(replica_of(joint), &share->large, share->shard, &question, joint);
+        joint->awaited++;
+    }
+    if (share->large.call == NULL) {
+        share->is_done = true;
+        give_parts(joint, share, answer);
+        large_replies_confirm(replica_of(joint), share->shard, answer);
+    }
+}
+
+bool joint_is_in_doubt(const struct joint *joint)
+{
+    for (uint32_t i = 0; i <= joint->shares_count; i++) {
+        const struct open_call *open =
+            i == joint->shares_count ? joint->decision : joint->shares[i].finish;
+        if (open != NULL && calls_answer(open) != NULL &&
+            calls_answer(open)->outcome == CALL_UNKNOWN) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool joint_note_answer(struct joint *joint, uint64_t excused_ms)
+{
+    ASSERT(joint->awaited > 0);
+    joint->awaited--;
+    for (uint32_t i = 0; excused_ms > 0 && i < joint->members_count; i++) {
+        if (joint->members[i].run != NULL) {
+            forward_excuse(joint->members[i].run, excused_ms);
+            joint->deadline_ms = max_u64(joint->deadline_ms, joint->members[i].run->deadline_ms);
+        }
+    }
+    if (joint->phase == PHASE_LOCK && joint->awaited == 0) {
+        after_locks(joint);
+    } else if (joint->phase == PHASE_DECIDE) {
+        after_decision(joint);
+    }
+    for (uint32_t i = 0; joint->phase == PHASE_FINISH && i < joint->shares_count; i++) {
+        take_replies(joint, &joint->shares[i]);
+    }
+    return joint->awaited == 0;
+}

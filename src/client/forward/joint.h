@@ -1,0 +1,68 @@
+/* joint.h -- private: one transaction with shared locks, for the runs of several clients.
+ *
+ *     LOCK     every shard stores its part of each run
+ *     DECIDE   the home commits, runs its own parts, and has the others run theirs (sequencer.h)
+ *     FINISH   this node waits for their replies
+ *
+ * A run ends as soon as its own shards have answered. It is then in forwarder.ended_runs, and
+ * borrows from its joint.
+ */
+#ifndef QUORUM_CLIENT_FORWARD_JOINT_H
+#define QUORUM_CLIENT_FORWARD_JOINT_H
+
+#include "client/forward/forward_internal.h"
+
+/* A joint that is undecided for longer no longer keeps others from starting. */
+enum { JOINT_SLOW_MS = 250 };
+
+struct joint_member {
+    struct run *run; /* NULL: it has ended */
+    uint64_t shards; /* a bit for each */
+};
+
+struct joint_share {
+    uint32_t shard;
+    bool is_done;
+    struct open_call *lock;
+    struct open_call *finish;
+    struct large_replies large;
+};
+
+struct joint {
+    bool is_joint; /* true: see struct run */
+    struct list link;
+    struct executor *executor;
+    struct call_origin origin;
+    enum run_phase phase;
+    uint32_t home;
+    uint32_t awaited;
+    uint64_t begun_ms;
+    uint64_t locked_ms;
+    uint64_t deadline_ms;
+    struct open_call *decision;
+    struct joint_member *members;
+    uint32_t members_count;
+    uint32_t shares_count;
+    struct joint_share shares[]; /* in the order of their shards */
+};
+
+/* ---- joint_choice.c ---- */
+
+/* Starts a run of the form RUN_SHARED, or keeps it for joint_merge_runs. */
+void joint_add_run(struct run *run);
+/* Starts as many of the kept runs as the limit on undecided joints allows. */
+void joint_merge_runs(struct executor *executor);
+
+/* ---- joint.c ---- */
+
+/* Takes over the members, which have the same home. Only a single one may queue for its locks. */
+void joint_start(struct executor *executor, struct joint_member *members, uint32_t count);
+/* One of its calls has been answered. True: it is over. */
+bool joint_note_answer(struct joint *joint, uint64_t excused_ms);
+/* Whether a call has timed out after the decision was sent. */
+bool joint_is_in_doubt(const struct joint *joint);
+/* A run is about to be freed. It need not be in a joint. */
+void joint_drop_run(struct run *run);
+void joint_destroy(struct joint *joint);
+
+#endif

@@ -1,0 +1,87 @@
+/* run_conflict.c -- how the next try avoids the lock or the change that a run has met. */
+#include "client/forward/forward_internal.h"
+
+enum {
+    /* Early queueing would make every other user of a hot key queue too. */
+    QUEUE_AFTER_MS = 100,
+    VALIDATED_TRIES = 2,
+    LOCKED_TRIES = 3,
+    /* Later ones wait a little, or their refusals would fill a fast log. */
+    PROMPT_TRIES = 8,
+};
+
+static bool has_met_shared(const struct run *run)
+{
+    return (run->met.bits & CALL_MET_SHARED) != 0;
+}
+
+/* False: that lock's home cannot be used. */
+static bool adopt_home(const struct run *run, struct forward_tries *tries)
+{
+    tries->has_home = run->met.home < LIMIT_SHARDS && calls_can_reach(run->replica, run->met.home);
+    tries->home = run->met.home;
+    return tries->has_home;
+}
+
+/* Commands of one shard could keep a key locked for ever by joining each other. */
+static void follow_direct(const struct run *run, struct forward_tries *tries)
+{
+    if (has_met_shared(run) && !run->may_share) {
+        tries->must_queue = true;
+    } else if (has_met_shared(run) && (run->met.bits & CALL_MET_JOINERS) == 0 &&
+               adopt_home(run, tries)) {
+        tries->must_share = true;
+    } else {
+        tries->must_queue |= replica_now_ms(run->replica) - tries->since_ms >= QUEUE_AFTER_MS;
+    }
+}
+
+/* A higher home is not adopted, so that all origins come to agree on the lowest one. */
+static void follow_shared(const struct run *run, struct forward_tries *tries)
+{
+    tries->must_queue |=
+        ++tries->conflicts >= LOCKED_TRIES ||
+        (has_met_shared(run) && (run->met.home > run->home || !adopt_home(run, tries)));
+}
+
+static void follow_exclusive(const struct run *run, struct forward_tries *tries)
+{
+    struct forwarding *forwarding = run->session->forwarding;
+    const uint32_t tries_max = run->form == RUN_VALIDATED ? VALIDATED_TRIES : LOCKED_TRIES;
+    if (run->is_pipeline && !run->has_rounds && !run->queues) {
+        forwarding->run_limit = run->items_count / 2;
+    } else if (run->is_pipeline && run->is_lent && !run->has_spanning) { /* it needs no locks */
+        forwarding->lent_limit = run->items_count / 2;
+        tries->must_queue = false;
+    } else if (++tries->conflicts < tries_max && !has_met_shared(run)) {
+        return;
+    } else if (run->may_share && run->form == RUN_VALIDATED) {
+        tries->must_share = true;
+        tries->conflicts = 0;
+        (void)(has_met_shared(run) && adopt_home(run, tries));
+    } else {
+        tries->must_queue = true;
+    }
+}
+
+uint64_t run_note_conflict(const struct run *run)
+{
+    struct forward_tries *tries = &run->session->forwarding->tries;
+    tries->is_separate |= run->form == RUN_SHARED;
+    if (run->items_count > 1 && (run->met.bits & CALL_MET_OLD) != 0) {
+        tries->has_old_slot = true; /* the commands before that key need not wait for it */
+        tries->old_slot = run->met.slot;
+        tries->must_queue = false;
+    } else if (run->items_count > 1 && run->queues && run->has_rounds) {
+        tries->must_queue = false; /* a refusal will tell which key it has waited for */
+    } else if (run->form == RUN_DIRECT) {
+        follow_direct(run, tries);
+    } else if (run->form == RUN_SHARED) {
+        follow_shared(run, tries);
+    } else {
+        follow_exclusive(run, tries);
+    }
+    const bool would_spin = !run_is_logged(run) && run->form != RUN_LOCKED &&
+                            run->refusal != CALL_STALE && !tries->must_share;
+    return !tries->must_queue && (would_spin || tries->count >= PROMPT_TRIES);
+}

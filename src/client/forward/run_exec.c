@@ -1,0 +1,238 @@
+/* run_exec.c -- the plan of a transaction that does not run just as it is on one shard. */
+#include "client/forward/forward_internal.h"
+
+#include "client/auth/acl_log.h"
+#include "client/auth/login.h"
+#include "client/transaction.h"
+#include "command/acl/acl_user.h"
+#include "command/command_slots.h"
+#include "command/scripting/script_demands.h"
+#include "replica/apply/exec.h"
+#include "replica/shard/definitions.h"
+
+struct survey {
+    uint32_t place; /* of all keys */
+    uint32_t home;
+    bool needs_lending;
+    bool has_definitions;
+    bool uses_new_definitions; /* outside shard 0 */
+};
+
+/* Its permissions may have changed since it was queued, also within the transaction. */
+static bool is_allowed(const struct run *run, const struct command *part,
+                       const struct command_arguments *arguments, struct acl_denial *denial)
+{
+    return forward_item_at(run->session->forwarding, 0)->is_own ||
+           acl_allows(run_define_user(run), command_as_named(part, arguments->slices),
+                      arguments->slices, arguments->count, denial);
+}
+
+static uint32_t place_of_part(const struct run *run, const struct command *part,
+                              const struct command_arguments *arguments)
+{
+    uint32_t place =
+        run_define_needs_first(run, part) ? SHARD_FIRST : run_place_of(run, part, arguments);
+    return place == PLACE_ANY && run_define_affects(run, part, arguments) ? SHARD_FIRST : place;
+}
+
+static struct survey survey_parts(struct run *run, struct slice commands)
+{
+    struct executor *executor = run->session->executor;
+    const struct command_arguments *arguments = &executor->forwarder->parts;
+    struct survey survey = {.place = PLACE_ANY, .home = PLACE_ANY};
+    struct bytes_reader parts = bytes_reader_of(commands);
+    for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
+        if (part->class == COMMAND_CLASS_NODE) {
+            run->is_read &= part->id != COMMAND_HELLO; /* only a logged EXEC can follow it */
+            continue;
+        }
+        uint32_t place = place_of_part(run, part, arguments);
+        struct acl_denial denial;
+        struct command_slots walk;
+        struct slice key;
+        command_slots_begin(&walk, part, arguments->slices, arguments->count);
+        if (survey.home == PLACE_ANY && command_slots_next(&walk, &key)) {
+            survey.home = calls_find_owner(run->replica, hash_slot(key));
+        }
+        survey.place = run_join_places(survey.place, place);
+        survey.needs_lending |= place == PLACE_SEVERAL && part->across != ACROSS_SPLIT;
+        survey.has_definitions |= definitions_are_changed_by(part);
+        run->claims_all |= run_concerns_all_shards(part, arguments);
+        run->walks_keys |= part->across == ACROSS_ALL_SHARDS;
+        run->changes_definitions |= run_is_definition_part(run, part);
+        run->has_scripts |= run_uses_other_keys(part);
+        run->needs_user |= run_uses_other_keys(part) || run_is_definition_part(run, part);
+        run->is_read &= part->class == COMMAND_CLASS_READ && !run_uses_other_keys(part);
+        if (run->changes_definitions && is_allowed(run, part, arguments, &denial)) {
+            survey.uses_new_definitions |=
+                (place != SHARD_FIRST || part->across == ACROSS_ALL_SHARDS) &&
+                run_define_affects(run, part, arguments);
+            run_define_note(run, part, arguments);
+        }
+    }
+    run_define_end(run);
+    return survey;
+}
+
+/* False: a watched key has moved, or was known to have changed. If place is given, this only adds
+ * their shards to it. */
+static bool add_watches(struct run *run, struct slice watches, uint32_t *place)
+{
+    struct bytes_reader reader = bytes_reader_of(watches);
+    while (bytes_left(&reader) > 0) {
+        uint32_t shard = shard_number_decode(&reader, LIMIT_SHARDS);
+        struct slice claims = bytes_get_slice(&reader);
+        struct slice watch = bytes_get_slice(&reader);
+        for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {
+            uint32_t slot = claim_slot(bytes_read_u32(claims.bytes + at));
+            reader.bad |= calls_find_owner(run->replica, slot) != shard;
+        }
+        if (reader.bad) {
+            return false;
+        }
+        if (place != NULL) {
+            *place = run_join_places(*place, shard);
+        } else {
+            buf_append_slice(&run_share(run, shard)->claims, claims);
+            buf_append_slice(&run_share(run, shard)->watches, watch);
+        }
+    }
+    return true;
+}
+
+static bool is_denied(struct run *run, const struct command *part,
+                      const struct command_arguments *arguments)
+{
+    struct acl_denial denial;
+    if (is_allowed(run, part, arguments, &denial)) {
+        return false;
+    }
+    struct buf error = {0};
+    acl_refuse_part(&(struct reply){.out = &error}, &denial);
+    acl_log_denial(run->session, &denial, ACL_LOG_MULTI);
+    run_add_local_step(run, buf_slice(&error));
+    buf_deinit(&error);
+    return true;
+}
+
+static void add_part(struct run *run, const struct command *part,
+                     const struct command_arguments *arguments)
+{
+    if (part->class == COMMAND_CLASS_NODE) { /* it runs when the client is answered */
+        run->has_node_parts |= part->id != COMMAND_SELECT && part->id != COMMAND_UNWATCH;
+        run->protocol =
+            transaction_protocol_after(part, arguments->slices, arguments->count, run->protocol);
+        run_add_local_step(run, SLICE_LITERAL("+OK\r\n"));
+        return;
+    }
+    if (run->is_lent && !run_define_needs_first(run, part)) {
+        (void)run_add_step(run, MERGE_FIRST);
+        run_lend_plan(run, part, arguments);
+        return;
+    }
+    uint32_t place = place_of_part(run, part, arguments);
+    if (place == PLACE_SEVERAL || part->across == ACROSS_ALL_SHARDS) {
+        run_split(run, part, arguments);
+        return;
+    }
+    struct share *share = place == PLACE_ANY ? run->shares[0] : run_share(run, place);
+    run_claim_keys(run, share, part, arguments);
+    share->command_flags |=
+        script_demands_flags(run_define_library(run, part, arguments), part, arguments->slices);
+    (void)run_add_step(run, MERGE_FIRST);
+    run_add_piece(run, share, &(struct piece){arguments, arguments->slices, arguments->count});
+}
+
+static void add_parts(struct run *run, const struct command_arguments *whole)
+{
+    struct executor *executor = run->session->executor;
+    const struct command_arguments *given = &executor->forwarder->parts;
+    struct bytes_reader parts = bytes_reader_of(whole->slices[2]);
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        run->shares[i]->wrap_at = buf_size(&run->shares[i]->commands);
+    }
+    run->wraps = !run->is_read;
+    for (const struct command *part; (part = forward_next_part(executor, &parts)) != NULL;) {
+        if (!is_denied(run, part, given) && !run_define_refuses(run, part, given)) {
+            add_part(run, part, given);
+            run_define_note(run, part, given);
+        }
+    }
+    run_define_end(run);
+    run->wraps = false;
+}
+
+/* Makes the new commands of a share one EXEC, so that they share a budget. False: it has none. */
+static bool wrap_share(struct run *run, struct share *share, const struct command_arguments *whole)
+{
+    struct buf *scratch = &run->session->executor->forwarder->scratch;
+    const struct slice all = buf_slice(&share->commands);
+    if (run->is_read || all.size == share->wrap_at) {
+        return false;
+    }
+    const struct slice words[EXEC_ARGUMENTS] = {
+        SLICE_LITERAL("exec"), SLICE_LITERAL(""),
+        slice_of(all.bytes + share->wrap_at, all.size - share->wrap_at)};
+    const struct slice user = run->needs_user ? login_given(run->session) : SLICE_LITERAL("");
+    buf_clear(scratch);
+    batch_put_command_with(scratch, whole->database, words, EXEC_ARGUMENTS,
+                           &(struct command_tail){.user = user});
+    buf_truncate(&share->commands, share->wrap_at);
+    buf_append_slice(&share->commands, buf_slice(scratch));
+    buf_clear_and_shrink(scratch, FORWARD_KEEP_BYTES);
+    return true;
+}
+
+void run_exec_add(struct run *run, const struct command_arguments *arguments)
+{
+    const uint32_t position = run_steps_count(run);
+    (void)run_add_step(run, MERGE_FIRST);
+    add_parts(run, arguments);
+    struct step *opening = run_step_at(run, position);
+    opening->opens_exec = true;
+    opening->number = run_steps_count(run) - position - 1;
+    opening->tape_at = buf_size(&run->tape);
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        if (wrap_share(run, run->shares[i], arguments)) {
+            buf_append_byte(&run->tape, (uint8_t)i);
+            opening->tape_size++;
+        }
+    }
+}
+
+void run_exec_plan(struct run *run, const struct forward_item *item,
+                   const struct command_arguments *arguments)
+{
+    run->is_exec = true;
+    run->is_read = item->number == 0;
+    struct survey survey = survey_parts(run, arguments->slices[2]);
+    bool is_watchable = add_watches(run, arguments->slices[1], &survey.place);
+    /* A script can be undone only while no other shard has run the rest of its transaction. */
+    const bool may_leave = run->has_scripts && run->expects_rounds &&
+                           (item->has_escaped || run->claims_all || survey.has_definitions);
+    run->is_lent = survey.needs_lending || survey.uses_new_definitions || may_leave;
+    if (run->claims_all || survey.home == PLACE_ANY) {
+        bool has_one = survey.place < LIMIT_SHARDS && item->number == 0 && !run->claims_all;
+        survey.home = has_one                           ? survey.place
+                      : run->claims_all || run->is_lent ? SHARD_FIRST
+                                                        : run_default_shard(run, item);
+    }
+    (void)run_share(run, survey.home);
+    run->is_lent |= run->has_scripts && run->expects_rounds &&
+                    run_join_places(survey.place, survey.home) == PLACE_SEVERAL;
+    run->changes_definitions |= run->is_lent && survey.has_definitions;
+    run_choose_form(run, run_join_places(survey.place, survey.home) == PLACE_SEVERAL);
+    add_parts(run, arguments);
+    if (!is_watchable) {
+        struct reply reply = run_begin_reply(run);
+        reply_null_array(&reply);
+        return;
+    }
+    (void)add_watches(run, arguments->slices[1], NULL);
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        (void)wrap_share(run, run->shares[i], arguments);
+    }
+    if (run->is_lent) {
+        run_lend_widen(run);
+    }
+}

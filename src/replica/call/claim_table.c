@@ -1,0 +1,99 @@
+/* claim_table.c -- see claim_table.h. */
+#include "replica/call/claim_table.h"
+
+#include "base/mem.h"
+#include "wire/shard/shard_call.h"
+
+enum { BY_BUCKET, BY_SLOT };
+enum { BUCKET_BITS = 16 };
+
+static struct lock_claim **bucket_of(const struct claim_table *table, uint32_t claim)
+{
+    return &table->buckets[(claim * 0x9e3779b1u) >> (32 - BUCKET_BITS)];
+}
+
+static bool is_whole_slot(uint32_t claim)
+{
+    return claim == claim_of_slot(claim_slot(claim));
+}
+
+void claim_table_deinit(struct claim_table *table)
+{
+    mem_free(table->buckets);
+    mem_free(table->slots);
+    *table = (struct claim_table){.buckets = NULL};
+}
+
+static void link_claim(struct lock_claim **first, struct lock_claim *claim, uint32_t chain)
+{
+    claim->chains[chain] = (struct claim_chain){*first, first};
+    if (*first != NULL) {
+        (*first)->chains[chain].previous = &claim->chains[chain].next;
+    }
+    *first = claim;
+}
+
+bool claim_table_add(struct claim_table *table, struct lock_claim *claim)
+{
+    if (table->buckets == NULL) {
+        table->buckets = mem_alloc_zeroed(1u << BUCKET_BITS, sizeof(struct lock_claim *));
+        table->slots = mem_alloc_zeroed(HASH_SLOTS, sizeof(struct lock_claim *));
+    }
+    struct lock_claim **bucket = bucket_of(table, claim->claim);
+    for (const struct lock_claim *other = *bucket; other != NULL && other->lock == claim->lock;
+         other = other->chains[BY_BUCKET].next) {
+        if (other->claim == claim->claim) {
+            return false;
+        }
+    }
+    link_claim(bucket, claim, BY_BUCKET);
+    link_claim(&table->slots[claim_slot(claim->claim)], claim, BY_SLOT);
+    table->whole_slots_count += is_whole_slot(claim->claim);
+    return true;
+}
+
+void claim_table_remove(struct claim_table *table, const struct lock_claim *claim)
+{
+    for (uint32_t i = 0; i < 2; i++) {
+        const struct claim_chain *chain = &claim->chains[i];
+        *chain->previous = chain->next;
+        if (chain->next != NULL) {
+            chain->next->chains[i].previous = chain->previous;
+        }
+    }
+    table->whole_slots_count -= is_whole_slot(claim->claim);
+}
+
+bool claim_table_has_slot(const struct claim_table *table, uint32_t slot)
+{
+    return table->slots != NULL && table->slots[slot] != NULL;
+}
+
+static const struct lock *find_equal(const struct claim_table *table, uint32_t claim,
+                                     claim_test *test, const void *context)
+{
+    const struct lock_claim *other = *bucket_of(table, claim);
+    while (other != NULL && !(other->claim == claim && test(other->lock, context))) {
+        other = other->chains[BY_BUCKET].next;
+    }
+    return other == NULL ? NULL : other->lock;
+}
+
+const struct lock *claim_table_find(const struct claim_table *table, uint32_t claim,
+                                    claim_test *test, const void *context)
+{
+    if (table->buckets == NULL) {
+        return NULL;
+    }
+    if (!is_whole_slot(claim)) {
+        const struct lock *lock = find_equal(table, claim, test, context);
+        return lock != NULL || table->whole_slots_count == 0
+                   ? lock
+                   : find_equal(table, claim_of_slot(claim_slot(claim)), test, context);
+    }
+    const struct lock_claim *other = table->slots[claim_slot(claim)];
+    while (other != NULL && !test(other->lock, context)) {
+        other = other->chains[BY_SLOT].next;
+    }
+    return other == NULL ? NULL : other->lock;
+}
