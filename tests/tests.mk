@@ -281,10 +281,10 @@ $(BUILD)/bare-http: $(BUILD)/tests/bench/bare_http.o
 $(BUILD)/bare-majority: $(BUILD)/tests/bench/bare_majority.o
 	$(call link,)
 BENCHED := $(addprefix $(BUILD)/,quorum quorumctl bench bare-http bare-majority delay-proxy)
-bench: $(BENCHED)    ## benchmark against Redis and etcd (40 minutes)
+bench: $(BENCHED)    ## benchmark against Redis and etcd (an hour)
 	@deps/install.sh build test bench
 	@tests/bench/run.py $(BUILD) build/bench
-bench-quick: $(BENCHED)    ## run only the main benchmarks (under 3 minutes)
+bench-quick: $(BENCHED)    ## run only the main benchmarks (about 3 minutes)
 	@deps/install.sh build test bench
 	@tests/bench/run.py $(BUILD) build/bench --quick
 .PHONY: bench-forwarding
@@ -295,6 +295,10 @@ bench-forwarding: $(BUILD)/quorum $(BUILD)/bench    ## measure the plain port an
 bench-spanning: $(BUILD)/quorum $(BUILD)/delay-proxy    ## measure scripts and large values across shards (3 minutes)
 	@deps/install.sh build test
 	@cd build && ../tests/bench/spanning.py $(abspath $(BUILD))
+.PHONY: bench-scaling
+bench-scaling: $(addprefix $(BUILD)/,quorum delay-proxy)    ## measure round trips and capacity with more shards (4 minutes)
+	@deps/install.sh build test
+	@cd build && ../tests/bench/scaling.py $(abspath $(BUILD))
 .PHONY: bench-steps
 bench-steps: $(BUILD)/quorum    ## compare the prices of metered operations with CPU time, beside Redis
 	@deps/install.sh build test

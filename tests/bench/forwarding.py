@@ -14,13 +14,11 @@ from report import Results, Row, layout
 from shards import Sharded, fill
 
 SHARDS = 3
-RUN_MS = 1500
 
 
 class Load(NamedTuple):
     work: str
     routing: str
-    clients: int = 50
     pipeline: int = 1
     keys: int = loads.KEYS
     uses_followers: bool = False
@@ -31,7 +29,6 @@ class Comparison(NamedTuple):
     ours: Load
     other: Load
     bars: tuple[float, ...] = ()
-    is_latency: bool = False
 
 
 SET, GET = Load("set", "cluster"), Load("get", "cluster")
@@ -45,14 +42,13 @@ COMPARISONS = (
                PIPELINED, (0.15, 0.4)),
     Comparison("scattered SET c=50 P=32 without order, to a cluster client",
                PIPELINED._replace(routing="unordered"), PIPELINED, (0.6, 0.6)),
-    Comparison("MSET over two shards c=1, to a SET", Load("mset", "plain", 1), Load("set", "plain", 1),
-               (3.5, 3.5), is_latency=True),
 )
 TRANSFERS = [Load(work, "plain", keys=accounts) for accounts in (1000, 10) for work in ("multi", "script")]
 
 
 class Cluster(Sharded):
-    def __init__(self, build: str, directory: str) -> None:
+    def __init__(self, build: str, directory: str, run_seconds: float) -> None:
+        self.run_seconds = run_seconds
         self.bench = loads.OwnBench(f"{build}/bench", directory)
         super().__init__(build, directory, SHARDS)
 
@@ -62,9 +58,9 @@ class Cluster(Sharded):
             node = shard.follower() if load.uses_followers else shard.leader()
             ports[f"PORT_{number}"] = (shard.redis[node] if load.routing == "cluster"
                                        else self.cluster.shards[number][node].plain)
-        figures = self.bench.figures("routed", RUN_MS / 1000, WORK=load.work, ROUTING=load.routing,
-                                     SHARDS=SHARDS, CLIENTS=load.clients, PIPELINE=load.pipeline,
-                                     KEYS=load.keys, MILLISECONDS=RUN_MS, **ports)
+        figures = self.bench.figures("routed", self.run_seconds, WORK=load.work, ROUTING=load.routing,
+                                     SHARDS=SHARDS, PIPELINE=load.pipeline,
+                                     KEYS=load.keys, MILLISECONDS=int(self.run_seconds * 1000), **ports)
         if figures["errors"][0] > 0 and load not in TRANSFERS:
             raise loads.LoadError(f"{load} got {figures['errors'][0]:.0f} errors")
         return {name: value for name, (value, _) in figures.items()}
@@ -83,17 +79,16 @@ def transfer_table(runs: dict[Load, list[dict[str, float]]]) -> str:
          f"{sum(each['errors'] for each in figures):.0f}") for load, figures in runs.items())]))
 
 
-def run(build: str, directory: str, rounds: int) -> Results:
+def run(build: str, directory: str, rounds: int, run_seconds: float) -> Results:
     """The phase of 'make bench'."""
-    rows = {each: Row(each.name, "ms" if each.is_latency else "/s", "other", *each.bars,
-                      is_cost=each.is_latency) for each in COMPARISONS}
+    rows = {each: Row(each.name, "/s", "other", *each.bars) for each in COMPARISONS}
     transfers: dict[Load, list[dict[str, float]]] = {load: [] for load in TRANSFERS}
-    with contextlib.closing(Cluster(build, directory)) as cluster:
+    with contextlib.closing(Cluster(build, directory, run_seconds)) as cluster:
         fill(cluster.leaders(), loads.KEYS)
         for _ in range(rounds):
             for each in random.sample(COMPARISONS, len(COMPARISONS)):
                 for column, load in random.sample([("quorum", each.ours), ("other", each.other)], 2):
-                    rows[each].add(column, cluster.measure(load)["median" if each.is_latency else "rate"])
+                    rows[each].add(column, cluster.measure(load)["rate"])
             for load in random.sample(TRANSFERS, len(TRANSFERS)):
                 transfers[load].append(cluster.measure(load))
         if (total := cluster.total()) != 0:

@@ -64,7 +64,7 @@ def words_of(test, keys):
 class RedisBenchmark:
     """redis-benchmark for about so many seconds: the count follows from the last run's rate."""
 
-    FIRST_BYTES = 64000  # of values; and a request a connection at least
+    FIRST_BYTES = 64000  # of values; and at least ten requests on each connection
 
     def __init__(self, seconds, options=(), requests_min=1):
         self.seconds = seconds
@@ -76,7 +76,7 @@ class RedisBenchmark:
         """Requests a second; work is (test, connections, pipeline, value bytes, keys)."""
         test, connections, pipeline, value_bytes, keys = work
         if (target, work) not in self.rates:
-            first = max(self.FIRST_BYTES // value_bytes * pipeline, connections)
+            first = max(self.FIRST_BYTES // value_bytes * pipeline, 10 * connections)
             first = max(first if connections > 1 else 200, self.requests_min)
             self.rates[target, work] = self.run_once(port, work, first)
         requests = max(int(self.rates[target, work] * self.seconds), connections * pipeline,

@@ -4,10 +4,11 @@ import html
 import statistics
 from typing import NamedTuple
 
-COLUMNS = ("redis a", "redis b", "other", "bare", "quorum")
-HEADS = ("redis (a)", "redis (b)", "other", "bare", "quorum")
+COLUMNS = ("redis a", "redis b", "redis c", "other", "bare", "one node", "quorum")
+HEADS = ("redis (a)", "redis (b)", "redis (c)", "other", "bare", "one node", "quorum")
 NOTE = """\
-(a) redis-server without persistence; (b) appendonly yes, appendfsync always. Quorum: three nodes,
+(a) redis-server without persistence; (b) appendonly yes, appendfsync always; (c) like (b), with two
+such replicas, for which it does not wait. Quorum: three nodes, except in the column "one node";
 two disks have every write when it is answered, every read is confirmed by ReadIndex unless local.
 Values are medians over the rounds. A ratio is the median of the rounds' ratios, each of two runs
 that followed each other, so that a machine that is busier in one round than in the next does not
@@ -15,6 +16,16 @@ count; "low" and "high" are the least and the greatest. For bytes and seconds le
 "bare" is three processes that only pass the same bytes on and flush them (bare_majority.c), and
 "of bare" their ratio: what a majority costs on this machine, whoever makes it.
 """
+
+
+def verdict(value: float | None, target: float | None, aim: float | None, is_cost: bool = False) -> str:
+    """Returns "aim", "yes" or "NO", or an empty text if the value or the target is missing."""
+    if value is None or target is None:
+        return ""
+
+    def holds(bar: float) -> bool:
+        return value <= bar if is_cost else value >= bar
+    return "aim" if aim is not None and holds(aim) else "yes" if holds(target) else "NO"
 
 
 class Row:
@@ -33,24 +44,18 @@ class Row:
         values = self.values[column]
         return statistics.median(values) if values else None
 
-    def ratios(self, column="quorum"):
+    def ratios(self, column="quorum", against=None):
         if self.against is None:
             return self.values[column]
-        pairs = zip(self.values[column], self.values[self.against])
+        pairs = zip(self.values[column], self.values[against or self.against])
         return [ours / theirs for ours, theirs in pairs]
 
-    def ratio(self, column="quorum"):
-        ratios = self.ratios(column)
+    def ratio(self, column="quorum", against=None):
+        ratios = self.ratios(column, against)
         return statistics.median(ratios) if ratios else None
 
     def verdict(self):
-        ratio = self.ratio()
-        if ratio is None or self.at_least is None:
-            return ""
-
-        def holds(bar):
-            return ratio <= bar if self.is_cost else ratio >= bar
-        return "aim" if holds(self.aim) else "yes" if holds(self.at_least) else "NO"
+        return verdict(self.ratio(), self.at_least, self.aim, self.is_cost)
 
 
 class Results(NamedTuple):
@@ -76,11 +81,12 @@ def factor(value, row):
 
 
 def layout(cells):
-    """Aligns rows of texts: the first column to the left, all others to the right."""
-    widths = [max(len(row[i]) for row in cells) for i in range(len(cells[0]))]
-    return ["  ".join(text.ljust(width) if i == 0 else text.rjust(width)
-                      for i, (text, width) in enumerate(zip(row, widths))).rstrip()
-            for row in cells]
+    """Returns the lines of an aligned Markdown table. The first row has the headings."""
+    widths = [max(3, *map(len, column)) for column in zip(*cells)]
+    rule = ["-" * widths[0], *("-" * (width - 1) + ":" for width in widths[1:])]
+    return ["| " + " | ".join(text.ljust(width) if i == 0 else text.rjust(width)
+                              for i, (text, width) in enumerate(zip(row, widths))) + " |"
+            for row in (cells[0], rule, *cells[1:])]
 
 
 def table(rows):
@@ -99,7 +105,8 @@ def write_text(path, facts, rows, figures, texts):
     with open(path, "w") as out:
         lines = [*facts, "", *table(rows), "", NOTE]
         if figures:
-            lines += layout([(name, number(value, unit), unit) for name, value, unit in figures])
+            lines += layout([("measurement", "value", "unit"),
+                             *((name, number(value, unit), unit) for name, value, unit in figures)])
         for text in texts:
             lines += ["", text]
         out.write("\n".join(lines) + "\n")
@@ -122,7 +129,7 @@ def write_csv(path, rows, figures):
 
 # ---- Chart ----
 
-LABEL_WIDTH, CHART_WIDTH, LINE_HEIGHT, TOP = 330, 560, 26, 60
+LABEL_WIDTH, CHART_WIDTH, LINE_HEIGHT, TOP = 450, 560, 26, 60
 COLOURS = {"aim": "#2a7f3f", "yes": "#7fb77e", "NO": "#c8553d", "": "#7a8ca5"}
 
 

@@ -2,7 +2,7 @@
  * answered. The same code is a cluster client and a client of the plain port, so both cost alike.
  *
  * Environment:
- *     WORK       set, get, mset (keys of two shards), multi or script (a transfer between accounts)
+ *     WORK       set, get, multi or script (a transfer between accounts)
  *     SHARDS     how many shards have equal ranges of slots (3)
  *     PORT_0 ... a port for each shard
  *     ROUTING    cluster: a client sends each command to the port of its key's shard
@@ -23,7 +23,7 @@
 #include "lib/redis_client.h"
 
 enum { SHARDS_MAX = 8, CLIENTS_MAX = 128, READ_BYTES = 16384, KEY_BYTES = 32 };
-enum work { WORK_SET, WORK_GET, WORK_MSET, WORK_MULTI, WORK_SCRIPT, WORKS };
+enum work { WORK_SET, WORK_GET, WORK_MULTI, WORK_SCRIPT, WORKS };
 enum routing { ROUTING_CLUSTER, ROUTING_PLAIN, ROUTING_UNORDERED, ROUTINGS };
 
 #define KEY "$16\r\n%s\r\n"
@@ -81,17 +81,15 @@ static void put_request(struct load *load, struct client *client)
     char other[KEY_BYTES];
     uint32_t shard = draw_key(load, key);
     struct link *link = &client->links[load->routing == ROUTING_CLUSTER ? shard : 0];
-    for (bool is_apart = load->work < WORK_MSET; !is_apart;) {
-        uint32_t other_shard = draw_key(load, other);
-        is_apart = load->work == WORK_MSET ? other_shard != shard : strcmp(key, other) != 0;
+    for (bool is_apart = load->work < WORK_MULTI; !is_apart;) {
+        (void)draw_key(load, other);
+        is_apart = strcmp(key, other) != 0;
     }
     link->awaited_lines += load->work == WORK_MULTI ? 4 : 1;
     if (load->work == WORK_SET) {
         buf_append_format(&link->out, "*3\r\n$3\r\nSET\r\n" KEY VALUE, key);
     } else if (load->work == WORK_GET) {
         buf_append_format(&link->out, "*2\r\n$3\r\nGET\r\n" KEY, key);
-    } else if (load->work == WORK_MSET) {
-        buf_append_format(&link->out, "*5\r\n$4\r\nMSET\r\n" KEY VALUE KEY VALUE, key, other);
     } else if (load->work == WORK_MULTI) {
         buf_append_format(&link->out, "MULTI\r\nDECR %s\r\nINCR %s\r\nEXEC\r\n", key, other);
     } else {
@@ -210,7 +208,7 @@ static uint64_t run(struct load *load, struct pollfd *polled, uint64_t duration_
 
 void bench_routed(void)
 {
-    static const char *const works[WORKS] = {"set", "get", "mset", "multi", "script"};
+    static const char *const works[WORKS] = {"set", "get", "multi", "script"};
     static const char *const routings[ROUTINGS] = {"cluster", "plain", "unordered"};
     static struct pollfd polled[CLIENTS_MAX * SHARDS_MAX];
     static struct load load;
@@ -226,7 +224,6 @@ void bench_routed(void)
     connect_clients(&load, polled);
     uint64_t took_us = run(&load, polled, (uint64_t)bench_number("MILLISECONDS", 1000) * 1000);
     printf("rate,%.1f,/s\n", (double)(load.latency.count * load.pipeline) * 1e6 / (double)took_us);
-    printf("median,%.3f,ms\n", (double)histogram_permille_us(&load.latency, 500) / 1000);
     printf("longest,%.3f,ms\n", (double)load.latency.max_us / 1000);
     printf("errors,%llu,replies\n", (unsigned long long)load.errors);
 }

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """run.py -- Quorum beside redis-server and etcd, on this machine, in one run.
 
-    tests/bench/run.py BUILD OUT [--quick] [--only PHASE,...]
+    tests/bench/run.py BUILD OUT [--quick] [--only PHASE,...] [--rows REGEX] [--rounds N]
+                                 [--seconds S] [--kills N]
 
 BUILD is the directory with quorum, bench and bare-http; results go to OUT/bench.txt, bench.csv and
 bench.svg, anew after every phase. The same work is given to each server, round after round and in
@@ -9,24 +10,27 @@ shuffled order, so that what else the machine does meets all alike. Figures are 
 here fails for being slow. Data is kept under OUT while it runs, so on the disk of the checkout.
 """
 import argparse
+import math
 import os
 import platform
 import random
+import re
 import shutil
 import sys
 import tempfile
 import time
-from typing import NamedTuple
 
 import forwarding
 import loads
 import memory
 import network
 import pipelines
+import scaling
 import servers
 import shards
 import spanning
 import storage
+import throughput
 import writes
 from profiles import Profiles
 from report import Results, Row, write_csv, write_svg, write_text
@@ -35,44 +39,29 @@ MILLION = 1000000
 BARE_BODY = '{"ok":true,"value":"%s"}' % ("v" * loads.VALUE_BYTES)
 
 
-class Work(NamedTuple):
-    """A row of the table, beside the durable redis-server."""
-    test: str
-    connections: int = 50
-    pipeline: int = 1
-    bars: tuple = ()  # the least that is asked, and the aim
-    way: str = "leader"  # or "follower", or "lease": a leader that trusts its clock
-    value_bytes: int = loads.VALUE_BYTES
-    keys: int = loads.KEYS
-    has_bare: bool = False
-
-    def name(self):
-        return (f"{self.test.upper()} c={self.connections}" +
-                (f" P={self.pipeline}" if self.pipeline > 1 else "") +
-                (f", {self.value_bytes} bytes" if self.value_bytes != loads.VALUE_BYTES else "") +
-                {"leader": "", "follower": " through a follower",
-                 "lease": " with reads lease"}[self.way])
-
-
 class Plan:
-    """How long everything takes."""
+    """What is measured, and for how long."""
 
-    def __init__(self, is_quick):
-        self.rounds = 3 if is_quick else 5
-        self.run_seconds = 0.5 if is_quick else 2
+    def __init__(self, options: argparse.Namespace) -> None:
+        is_quick = options.quick
+        self.rows = options.rows
+        self.has_volatile_redis = not is_quick
+        self.rounds = options.rounds or (3 if is_quick else 5)
+        self.run_seconds = options.seconds or (0.5 if is_quick else 2)
         self.http_seconds = 1 if is_quick else 3
-        self.resp_limit_s = 60 if is_quick else 500
+        self.resp_limit_s = math.inf if options.rounds else 60 if is_quick else 500
         self.http_limit_s = 25 if is_quick else 150
         self.restarts = 1 if is_quick else 5
-        self.kills = 8 if is_quick else 100
+        self.kills = options.kills or (8 if is_quick else 100)
         self.latency_rates = (2000,) if is_quick else (1000, 5000, 20000)
         self.latency_seconds = 3 if is_quick else 10
         self.overload_seconds = 3 if is_quick else 10
         self.phases = ["resp", "tls", "scripts", "http", "latency", "keys", "failover"]
         if not is_quick:
-            self.phases += ["overload", "types", "growth", "nodes", "values", "storage", "start",
-                            "containers", "snapshots", "network", "pipelines", "writes", "memory",
-                            "shards", "forwarding", "spanning"]
+            self.phases += ["overload", "types", "growth", "nodes", "values", "dataset", "storage",
+                            "amplification", "start", "containers", "snapshots", "network",
+                            "pipelines", "writes", "memory", "shards", "forwarding", "spanning",
+                            "scaling"]
 
 
 class Bench:
@@ -81,6 +70,7 @@ class Bench:
         self.directory = tempfile.mkdtemp(prefix="data-", dir=out)
         self.own = loads.OwnBench(f"{build}/bench", self.directory)
         self.rows, self.figures, self.texts = [], [], []
+        self.compared: dict[throughput.Work, Row] = {}
         self.profiles = Profiles()
         self.running = []
         self.is_whole = True
@@ -122,7 +112,7 @@ class Bench:
                  f"{platform.system()} {platform.release()}, load average "
                  f"{os.getloadavg()[0]:.1f}, {time.monotonic() - self.began:.0f} s"]
         write_text(f"{self.out}/bench.txt", facts, self.rows, self.figures,
-                   self.profiles.texts() + self.texts)
+                   throughput.texts(self.compared) + self.profiles.texts() + self.texts)
         write_csv(f"{self.out}/bench.csv", self.rows, self.figures)
         write_svg(f"{self.out}/bench.svg", self.rows)
 
@@ -152,7 +142,7 @@ class Bench:
 
     def phase_resp(self):
         """Redis's protocol: lone servers, the leader, a follower."""
-        self.compare_with_redis(RESP_WORKS)
+        self.compare_with_redis(throughput.RESP_WORKS)
 
     def phase_tls(self):
         """The same protocol over TLS, which redis-server speaks, too."""
@@ -175,15 +165,19 @@ class Bench:
 
     def phase_scripts(self):
         """Scripts by their digests."""
-        self.compare_with_redis(SCRIPT_WORKS)
+        self.compare_with_redis(throughput.SCRIPT_WORKS)
 
     def phase_types(self):
         """Values with elements."""
-        self.compare_with_redis(TYPE_WORKS)
+        self.compare_with_redis(throughput.TYPE_WORKS)
 
     def phase_values(self):
         """Values of 16 bytes to 1 MB, a hundred keys."""
-        self.compare_with_redis(VALUE_WORKS)
+        self.compare_with_redis(throughput.VALUE_WORKS)
+
+    def phase_dataset(self) -> None:
+        """Large values on so many keys that the data keeps growing."""
+        self.compare_with_redis(throughput.DATASET_WORKS)
 
     def bare(self, work):
         """The bare majority that does the same."""
@@ -193,19 +187,31 @@ class Bench:
         return self.keep(servers.Bare(place, f"{self.build}/bare-majority", *arguments))
 
     def compare_with_redis(self, works):
-        a, b, quorum = self.redis(False), self.redis(True), self.quorum()
-        for port in (a.port, b.port, quorum.redis[quorum.leader()]):
+        works = [work for work in works if re.search(self.plan.rows, work.name())]
+        if not works:
+            return
+        a, b, quorum, single = self.redis(False), self.redis(True), self.quorum(), self.quorum(1)
+        c = self.keep(servers.ReplicatedRedis(self.place("replicated")))
+        for port in (a.port, b.port, c.port, quorum.redis[quorum.leader()], single.redis[0]):
             self.own.load(port, max(work.keys for work in works))
             for text, *_ in loads.SCRIPTS.values():
-                servers.redis_call(port, "SCRIPT", "LOAD", text)
+                servers.load_script(port, text, quorum.processes + single.processes)
+        c.wait_replicated()
         benchmark = loads.RedisBenchmark(self.plan.run_seconds)
 
         def sides(work):
             load = (work.test, work.connections, work.pipeline, work.value_bytes, work.keys)
-            row = self.row(work.name(), "/s", "redis b", *work.bars)
+            row = self.compared[work] = self.row(work.name(), "/s", "redis b", *work.bars)
+            if work.replicated_bars:
+                self.rows.append(throughput.replicated_row(work, row))
 
             def at(name, port):
                 return benchmark.measure(name, port, load)
+
+            def at_replicated() -> float:
+                rate = at("c", c.port)
+                c.wait_replicated()  # Otherwise the replicas would slow down the next server's run.
+                return rate
 
             def at_node(node):
                 if work.way == "lease":
@@ -217,8 +223,11 @@ class Bench:
 
             yield row, "redis b", lambda: at("b", b.port)
             yield row, "quorum", lambda: self.on(quorum, work.way != "follower", at_node)
-            if work.way == "leader" and work.value_bytes == loads.VALUE_BYTES:
-                yield row, "redis a", lambda: at("a", a.port)
+            if work.way == "leader":
+                yield row, "one node", lambda: at("single", single.redis[0])
+                yield row, "redis c", at_replicated
+                if self.plan.has_volatile_redis and work.value_bytes == loads.VALUE_BYTES:
+                    yield row, "redis a", lambda: at("a", a.port)
             if work.has_bare:
                 bare = self.bare(work)
                 yield row, "bare", lambda: at(f"bare {work.way}", bare.port)
@@ -347,13 +356,13 @@ class Bench:
                     for column, n in (("other", 3), ("quorum", count))])
         self.rounds(works, 120, 3)
 
-    def phase_storage(self):
-        """Bytes written, the room of the log, and a save: with many small values, then large ones."""
-        def note(name, unit, bars, value):
-            row = self.row(name, unit, None, *bars, is_cost=True)
-            row.add("quorum", value)
-            return row
+    def cost(self, name: str, unit: str, bars: tuple[float, float], value: float) -> Row:
+        row = self.row(name, unit, None, *bars, is_cost=True)
+        row.add("quorum", value)
+        return row
 
+    def phase_storage(self):
+        """Bytes written, the size of the log, and the cost of a snapshot, with many small values."""
         keys, size = 5 * MILLION, 64
         count = 3 * keys  # enough for the changes to be merged into a new base
         quorum = self.quorum()
@@ -363,21 +372,23 @@ class Bench:
         for _ in range(self.plan.rounds):  # 310,000 SETs find 300,000 different keys
             row.add("quorum", storage.save_seconds(quorum, 310000, size, keys))
         small = storage.written_by(quorum, lambda port: loads.sets(port, count, size, keys))
-        note("written for a byte of log, 5,000,000 keys", "bytes", (4, 3),
-             small.bytes / (count * (size + storage.SET_LOG_BYTES)))
-        note("files of the log, in snapshot intervals, 64 bytes", "times", (3, 2), small.log_share)
-        quorum.kill()
+        self.cost("written for a byte of log, 5,000,000 keys", "bytes", (4, 3),
+                  small.bytes / (count * (size + storage.SET_LOG_BYTES)))
+        self.cost("files of the log, in snapshot intervals, 64 bytes", "times", (3, 2),
+                  small.log_share)
 
+    def phase_amplification(self) -> None:
+        """Bytes that one node writes for large values, with its snapshots."""
         keys, size, count = 10000, 64000, 40000
-        quorum = self.quorum()
+        quorum = self.quorum(1)
         large = storage.written_by(quorum, lambda port: loads.sets(port, count, size, keys))
-        row = note("written for a byte of value, 10,000 keys of 64000 bytes", "bytes", (2.2, 2.1),
-                   large.bytes / (count * size))
+        row = self.cost("written for a byte of value, one node, 10,000 keys of 64000 bytes",
+                        "bytes", (2.2, 2.0), large.bytes / (count * size))
         self.figures += [(f"written for a byte of value: {what}", part / (count * size), "bytes")
                          for what, part in (("saves and merges", large.state_bytes),
                                             ("the log", large.bytes - large.state_bytes))]
-        note("files of the log, in snapshot intervals, 64000 bytes", "times", (3, 2),
-             large.log_share)
+        self.cost("files of the log, in snapshot intervals, 64000 bytes", "times", (3, 2),
+                  large.log_share)
         quorum.kill()
         place = self.place("bare")
         bare = self.keep(servers.Bare(place, f"{self.build}/bare-majority", place, "saves"))
@@ -443,10 +454,14 @@ class Bench:
         self.texts.append(shards.run(self.build, self.directory))
 
     def phase_forwarding(self) -> None:
-        self.add(forwarding.run(self.build, self.directory, self.plan.rounds))
+        self.add(forwarding.run(self.build, self.directory, self.plan.rounds,
+                                self.plan.run_seconds))
 
     def phase_spanning(self) -> None:
         self.texts.append(spanning.run(self.build, self.directory))
+
+    def phase_scaling(self) -> None:
+        self.texts.extend(scaling.run(self.build, self.directory))
 
     def run(self, phases):
         try:
@@ -473,27 +488,6 @@ CONTAINER_FILLS = (
     ("XADD", "stream", "*", "field", "value:__rand_int__"),
 )
 
-RESP_WORKS = (
-    Work("set", pipeline=32, bars=(1.0, 1.4), has_bare=True),
-    Work("set", bars=(0.95, 1.1), has_bare=True),
-    Work("set", bars=(0.75, 0.9), way="follower", has_bare=True),
-    Work("set", 1, bars=(0.55, 0.7), has_bare=True),
-    Work("get", pipeline=32, bars=(1.1, 1.5)),
-    Work("get", bars=(0.9, 1.0)),
-    Work("get", bars=(0.8, 1.0), way="follower"),
-    Work("get", bars=(0.9, 1.0), way="lease"),
-    Work("get", 1, bars=(0.5, 0.6), has_bare=True),
-    Work("get", 1, bars=(0.85, 1.0), way="lease"),
-)
-SCRIPT_WORKS = tuple(Work(test, bars=(0.8, 1.0), has_bare=True) for test in loads.SCRIPTS)
-TYPE_WORKS = tuple(Work(test, bars=(0.8, 1.0)) for test in (
-    "lpush", "sadd", "hset", "zadd", "spop", "lrange_100", "mset"))
-VALUE_WORKS = tuple(
-    work for size, connections, bars in ((16, 50, ()), (1000, 50, (0.8, 1.0)),
-                                         (16000, 50, (0.6, 0.8)), (64000, 50, (0.5, 0.7)),
-                                         (MILLION, 5, ()))
-    for work in (Work("set", connections, bars=bars, value_bytes=size, keys=100, has_bare=bool(bars)),
-                 Work("get", connections, value_bytes=size, keys=100)))
 LAST_KEY = f"key:{MILLION - 1:012d}"
 
 
@@ -519,10 +513,15 @@ def main():
     parser = argparse.ArgumentParser(description="Quorum beside redis-server and etcd")
     parser.add_argument("build")
     parser.add_argument("out")
-    parser.add_argument("--quick", action="store_true", help="the main table, in under 3 minutes")
+    parser.add_argument("--quick", action="store_true", help="the main phases, with fewer and shorter runs")
     parser.add_argument("--only", help="phases, with commas between")
+    parser.add_argument("--rows", default="",
+                        help="a regular expression for the rows of the throughput table")
+    parser.add_argument("--rounds", type=int, help="default: 5, or 3 with --quick")
+    parser.add_argument("--seconds", type=float, help="of each run; default: 2, or 0.5 with --quick")
+    parser.add_argument("--kills", type=int, help="of phase failover; default: 100, or 8 with --quick")
     options = parser.parse_args()
-    plan = Plan(options.quick)
+    plan = Plan(options)
     os.makedirs(options.out, exist_ok=True)
     bench = Bench(options.build, os.path.abspath(options.out), plan)
     bench.run(options.only.split(",") if options.only else plan.phases)

@@ -3,6 +3,7 @@
 All listen on loopback, at ports that were free, with their data under one directory. A server dies
 with the process that started it. Nothing is killed but what was started here.
 """
+import contextlib
 import json
 import os
 import pathlib
@@ -11,10 +12,11 @@ import socket
 import statistics
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import urllib.request
-from typing import NamedTuple, Optional, Sequence
+from typing import Iterator, NamedTuple, Optional, Sequence
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from lib.cluster import DIES_WITH_PARENT, Client, Cluster, Node, free_port  # noqa: E402
@@ -24,6 +26,9 @@ STOP_S = 10
 POLL_S = 0.002
 QUIET_S = 0.3
 NANOSECONDS = 1000000000
+ROUND_TRIP_MS = 20
+# Dozens of nodes share a few cores, and an election would be measured as a pause.
+CALM = ("--election-timeout-min=1000", "--election-timeout-max=2000")
 NOISE = {"stdin": subprocess.DEVNULL, "stderr": subprocess.STDOUT}
 
 
@@ -265,6 +270,34 @@ class Redis:
         self.process.kill()
 
 
+class ReplicatedRedis:
+    """A durable redis-server with two durable replicas. It answers a write without waiting for them."""
+
+    def __init__(self, directory: str) -> None:
+        # With the default limit, a replica that lags is disconnected and no longer does its work.
+        self.primary = Redis(f"{directory}/primary", True, (
+            "--repl-diskless-sync-delay", "0", "--client-output-buffer-limit", "replica 0 0 0"))
+        self.port = self.primary.port
+        self.replicas = [Redis(f"{directory}/replica-{i}", True, ("--replicaof", "127.0.0.1", str(self.port)))
+                         for i in range(2)]
+        self.wait_replicated()
+
+    def wait_replicated(self) -> None:
+        """Waits until both replicas have applied all writes so far."""
+        offset = int(redis_info(self.port)["master_repl_offset"])
+
+        def is_replicated() -> bool:
+            infos = [redis_info(replica.port) for replica in self.replicas]
+            return all(info["master_link_status"] == "up" and int(info["slave_repl_offset"]) >= offset
+                       for info in infos)
+        wait_until(is_replicated, "the replicas of redis-server have caught up",
+                   [server.process for server in (self.primary, *self.replicas)])
+
+    def kill(self) -> None:
+        for server in (*self.replicas, self.primary):
+            server.kill()
+
+
 class NodeProcess(Process):
     """A node of the harness, to be measured."""
 
@@ -341,6 +374,23 @@ class Quorum(Shard):
                 node.options += ["--tls-port", str(self.tls[i]), *certificates.of_server]
             node.options += options[i] if options else ()
         super().__init__(cluster.start(nodes))
+
+
+@contextlib.contextmanager
+def running(build: str, directory: str, shards: int = 3, is_delayed: bool = False) -> Iterator[Cluster]:
+    """Runs shards of three nodes for plain clients. Delayed links have a round trip of ROUND_TRIP_MS."""
+    with contextlib.ExitStack() as stack:
+        place = stack.enter_context(tempfile.TemporaryDirectory(dir=directory))
+        cluster = Cluster(build, shards, 3, CALM, directory=place)
+        if is_delayed:
+            delay = Delay(f"{build}/delay-proxy", ROUND_TRIP_MS)
+            proxy, ports = delay.start(place, [node.raft for node in cluster.nodes])
+            stack.callback(proxy.kill)
+            announced = dict(zip(cluster.nodes, ports))
+            for node, port in announced.items():
+                peers = ",".join(f"{peer.name}=127.0.0.1:{announced[peer]}" for peer in cluster.shards[node.shard])
+                node.options += [f"--peers={peers}", f"--announce-raft=127.0.0.1:{port}"]
+        yield stack.enter_context(cluster)
 
 
 class Etcd:

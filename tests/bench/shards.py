@@ -25,7 +25,7 @@ import servers
 from lib.cluster import SLOTS, Cluster, slot_of
 from loads import encode
 from report import layout
-from servers import ServerError, redis_call
+from servers import CALM, ServerError, redis_call
 
 VALUE = "v" * 32
 SHARE_KEYS = 1000000
@@ -33,8 +33,6 @@ PAUSE_MOVES = 100
 IDLE_SHARDS = 16
 LARGE_ELEMENTS = 10000000
 PROBE_GAP_S = 0.001
-# Dozens of nodes share a few cores, and an election would be measured as a pause.
-CALM = ("--election-timeout-min=1000", "--election-timeout-max=2000")
 
 Line = tuple[str, str, str]  # what was measured, the figure, and the target
 

@@ -8,24 +8,23 @@ Every shard has three nodes, and clients use the plain port of the first shard's
 one. Data is kept in the current directory while it runs.
 """
 import argparse
-import contextlib
 import hashlib
 import random
 import statistics
 import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, Callable, Hashable, Iterator, Mapping, Sequence, TypeVar
+from typing import Any, Callable, Iterator, Sequence
 
 import loads
 import servers
 from lib.cluster import Client, Cluster, Error, released_build
 from report import layout
-from servers import ServerError
-from shards import CALM, Line, probing, run_program
+from rounds import median_ratio, shuffled
+from servers import ROUND_TRIP_MS, ServerError, running
+from shards import Line, probing, run_program
 
 RELEASE = "01113e35"
-ROUND_TRIP_MS = 20
 BACKLOGS = (100, 1_000_000)
 FIELD_BYTES = 1000
 QUEUED_JOBS = 20_000
@@ -71,20 +70,6 @@ call('ZPOPMIN', marker)
 return taken
 """
 
-Name = TypeVar("Name", bound=Hashable)
-
-
-def shuffled(rounds: int, measures: Mapping[Name, Callable[[], float]]) -> dict[Name, list[float]]:
-    values: dict[Name, list[float]] = {name: [] for name in measures}
-    for _ in range(rounds):
-        for name in random.sample(list(measures), len(measures)):
-            values[name].append(measures[name]())
-    return values
-
-
-def median_ratio(ours: Sequence[float], others: Sequence[float]) -> float:
-    return statistics.median(a / b for a, b in zip(ours, others))
-
 
 def seconds_of(client: Client, *words: Any) -> float:
     began = time.perf_counter()
@@ -95,22 +80,6 @@ def seconds_of(client: Client, *words: Any) -> float:
 def load(client: Client, commands: Iterator[Sequence[Any]]) -> None:
     for words in commands:
         client.ask(*words)
-
-
-@contextlib.contextmanager
-def running(build: str, directory: str, shards: int = 3, is_delayed: bool = False) -> Iterator[Cluster]:
-    with contextlib.ExitStack() as stack:
-        place = stack.enter_context(tempfile.TemporaryDirectory(dir=directory))
-        cluster = Cluster(build, shards, 3, CALM, directory=place)
-        if is_delayed:
-            delay = servers.Delay(f"{build}/delay-proxy", ROUND_TRIP_MS)
-            proxy, ports = delay.start(place, [node.raft for node in cluster.nodes])
-            stack.callback(proxy.kill)
-            announced = dict(zip(cluster.nodes, ports))
-            for node, port in announced.items():
-                peers = ",".join(f"{peer.name}=127.0.0.1:{announced[peer]}" for peer in cluster.shards[node.shard])
-                node.options += [f"--peers={peers}", f"--announce-raft=127.0.0.1:{port}"]
-        yield stack.enter_context(cluster)
 
 
 class Queue:
