@@ -159,6 +159,7 @@ struct run {
     bool has_spanning; /* some of its items need lent values even when they run alone */
     bool wraps;        /* the pieces that are being added will be inside an EXEC */
     uint32_t items_count;
+    uint32_t passed_count; /* of them, those that the last pass on lent values has run */
     size_t planned_item;         /* to which new steps belong */
     bool has_rounds;             /* all shards that have reported are at feature level 5 */
     bool expects_rounds;         /* they are, or this node has yet to learn that of a new shard */

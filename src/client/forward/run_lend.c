@@ -77,12 +77,18 @@ static void run_parts(struct run *run, struct slice commands, struct reply *repl
     run_define_end(run);
 }
 
+/* Like a shard, it stops after a large or costly command. The later ones stay queued. */
 static void run_items(struct run *run, struct reply *reply)
 {
+    enum { STOP_MS = 50 };
+    const uint64_t stop_ms = replica_now_ms(run->replica) + STOP_MS;
     struct executor *executor = run->session->executor;
     const struct forwarding *forwarding = run->session->forwarding;
-    for (uint32_t i = 0; i < run_steps_count(run); i++) {
-        const size_t at = run_step_at(run, i)->item;
+    for (run->passed_count = 0;
+         run->passed_count < run->items_count && buf_size(reply->out) < CALL_STOP_BYTES &&
+         replica_now_ms(run->replica) < stop_ms;
+         run->passed_count++) {
+        const size_t at = run_step_at(run, run->passed_count)->item;
         const struct command *command = forward_item_at(forwarding, at)->command;
         const struct command_arguments *arguments =
             forward_decode(executor, forward_item_command(forwarding, at));
@@ -382,6 +388,10 @@ static void take_result(struct run *run)
     }
     for (uint32_t i = 0; i < run->shares_count && !run->is_read; i++) {
         lend_effects(run->scratch, run->shares[i]->shard, &run->shares[i]->effects);
+    }
+    if (run->is_pipeline && run->passed_count < run->items_count) {
+        buf_truncate(&run->steps, run->passed_count * sizeof(struct step));
+        run->session->forwarding->lent_limit = run->items_count = run->passed_count;
     }
     if (run->is_pipeline || (run->is_exec && run->changes_definitions)) {
         keep_replies_in_steps(run);

@@ -66,6 +66,7 @@ struct call_link {
     uint64_t offset_ms;         /* when the last of them came; 0: there was none */
     /* The choice of a node. */
     bool is_down;
+    uint64_t up_ms; /* of the last turn that it began without being down */
     uint32_t tries;                    /* of nodes, since it went down */
     char address[LIMIT_ADDRESS_BYTES]; /* for heartbeats; "": this node, or none yet */
     uint64_t chosen_ms;

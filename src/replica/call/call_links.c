@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 
-enum { WANTED_MS = 1000, PATIENCE_MS = 1000, ASK_ALL_MS = 300, INCARNATION_SPREAD = 1 << 20 };
+enum { WANTED_MS = 1000, PATIENCE_MS = 600, ASK_ALL_MS = 300, INCARNATION_SPREAD = 1 << 20 };
 
 static uint64_t window_size(const struct window *window)
 {
@@ -225,7 +225,7 @@ static void review(struct replica *replica, struct open_call *open)
         open->spared_ms = now_ms + min_u64(lag_ms, SHARD_LINK_SILENT_MS);
     }
     const bool is_hopeless = open->is_impatient && link->is_down &&
-                             now_ms - open->queued_ms >= PATIENCE_MS &&
+                             now_ms - max_u64(open->queued_ms, link->up_ms) >= PATIENCE_MS &&
                              (open->is_lock || open->is_read || open->sendings == 0);
     if (is_hopeless || now_ms >= max_u64(open->deadline_ms, open->spared_ms)) {
         give_up(replica, open);
@@ -264,6 +264,7 @@ static void take_turn(struct replica *replica, struct call_link *link)
         retarget(link, target);
         return;
     }
+    link->up_ms = link->is_down ? link->up_ms : replica->now_ms;
     call_send_choose_node(replica, link);
     if (replica->now_ms >= link->tick_ms || link->has_loss) {
         visit_awaited(replica, link, review);

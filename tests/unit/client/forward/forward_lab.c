@@ -114,6 +114,13 @@ void forward_lab_expect_idle(void)
     CU_ASSERT_EQUAL(figures.locks + figures.queued_locks + figures.decisions, 0);
 }
 
+struct lab_client *forward_lab_exclusive_client(uint32_t site)
+{
+    shard_lab_expect(site, "CLIENT SESSION exclusive", ":1");
+    forward_lab_heal();
+    return shard_lab_client(site);
+}
+
 uint32_t forward_lab_say(struct lab_client *client, const char *commands)
 {
     uint32_t count = 0;

@@ -29,6 +29,10 @@ void forward_lab_expect_idle(void);
 /* Heals, expects that, checks the replay of each leader's log, and closes the lab. */
 void forward_lab_close(void);
 
+/* A site's client with numbered writes, whose transactions take exclusive locks. Their home is the
+ * shard of the first key. */
+struct lab_client *forward_lab_exclusive_client(uint32_t site);
+
 /* Sends commands that are separated by semicolons, and returns all their replies. */
 const char *forward_lab_ask(struct lab_client *client, const char *commands);
 /* The test fails unless these are exactly the replies. Their line ends are written as spaces. */

@@ -181,8 +181,8 @@ UNIT_TEST(forward_commands, a_scattered_pipeline_is_one_transaction)
     forward_lab_expect(client, pipeline,
                        ":1 :1 :1 $1 1 -WRONGTYPE Operation against a key holding the wrong kind of "
                        "value :2 +PONG :2 :2");
-    CU_ASSERT_EQUAL(forward_lab_count(CALL_RUN), 1);
-    CU_ASSERT_EQUAL(forward_lab_count(CALL_LOCK), 1); /* the other one stays within the node */
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_RUN), 0); /* the calls to shard 0 stay within the node */
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_LOCK), 2);
     forward_lab_heal();
     forward_lab_expect(client, "CLIENT ROUTING UNORDERED;INCR a;INCR b;INCR c;INCR a",
                        "+OK :3 :3 :3 :4");

@@ -29,9 +29,12 @@ UNIT_TEST(forward_escapes, a_script_that_usually_escapes_is_lent_at_once)
     forward_lab_open(1);
     struct lab_client *client = shard_lab_client(0);
     forward_lab_expect(client, "RPUSH a c c c {a}x c", ":5");
-    forward_lab_expect(client, FOLLOW ";" FOLLOW ";" FOLLOW, ":1 :2 :3");
+    forward_lab_expect(client, FOLLOW, ":1");
+    forward_lab_expect(client, FOLLOW, ":2");
+    forward_lab_expect(client, FOLLOW, ":3");
     CU_ASSERT_EQUAL(figures_of(0)->escapes, 2);
-    forward_lab_expect(client, FOLLOW ";" FOLLOW ";LLEN a", ":1 :4 :0");
+    forward_lab_expect(client, FOLLOW, ":1");
+    forward_lab_expect(client, FOLLOW ";LLEN a", ":4 :0");
     CU_ASSERT_EQUAL(figures_of(0)->escapes, 3);
     CU_ASSERT_EQUAL(figures_of(0)->script_restarts + figures_of(0)->shard_locks, 0);
     forward_lab_close();

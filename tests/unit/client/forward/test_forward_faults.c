@@ -12,7 +12,7 @@
 /* Site 0 drives a transaction whose home is shard 2, and which stays undecided with c locked. */
 static struct lab_client *hold_lock(const char *commands)
 {
-    struct lab_client *client = shard_lab_client(0);
+    struct lab_client *client = forward_lab_exclusive_client(0);
     forward_lab_lose_calls(0, 1 << CALL_RUN);
     (void)forward_lab_say(client, commands);
     forward_lab_run_to_lock(1);
@@ -86,8 +86,9 @@ UNIT_TEST(forward_faults, an_undecided_transaction_ends_with_its_origin)
 UNIT_TEST(forward_faults, a_decided_transaction_is_completed_without_its_origin)
 {
     forward_lab_open(1);
+    struct lab_client *client = forward_lab_exclusive_client(0);
     forward_lab_lose_calls(0, 1 << CALL_FINISH);
-    lab_client_say(shard_lab_client(0), "MSET a 1 c 1");
+    lab_client_say(client, "MSET a 1 c 1");
     shard_lab_run(100);
     CU_ASSERT_EQUAL(forward_lab_figures().decisions, 1);
     lab_crash(shard_lab_leader(0));
@@ -100,7 +101,7 @@ UNIT_TEST(forward_faults, a_decided_transaction_is_completed_without_its_origin)
 UNIT_TEST(forward_faults, the_origin_gets_the_replies_of_a_share_that_the_home_has_finished)
 {
     forward_lab_open(1);
-    struct lab_client *client = shard_lab_client(0);
+    struct lab_client *client = forward_lab_exclusive_client(0);
     forward_lab_lose_calls(0, 1 << CALL_FINISH);
     (void)forward_lab_say(client, "MULTI;INCR a;INCRBY c 5;EXEC");
     (void)lab_client_hear(client, 1500);

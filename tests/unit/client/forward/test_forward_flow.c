@@ -1,4 +1,6 @@
 /* test_forward_flow.c -- narrow and long links between shards cause waiting, not resends. */
+#include <stdio.h>
+
 #include "base/mem.h"
 #include "lib/unit.h"
 #include "replica/replica_internal.h"
@@ -44,7 +46,11 @@ static void expect_reply(struct lab_client *client, const char *begin)
     for (uint32_t i = 0; i < 300 && buf_size(&client->replies) == 0; i++) {
         shard_lab_run(100);
     }
-    CU_ASSERT(unit_begins(lab_client_hear(client, 0), begin));
+    const char *reply = lab_client_hear(client, 0);
+    if (!unit_begins(reply, begin)) {
+        printf("got %.200s, expected %s\n", reply, begin);
+        CU_FAIL("the reply is wrong");
+    }
 }
 
 static void end_clients(const char *begin)
@@ -113,10 +119,10 @@ UNIT_TEST(forward_flow, a_transaction_finishes_although_the_window_is_full)
     lab_client_open(&clients[0], shard_lab_leader(0), NULL);
     set(&clients[0], "{c}x", LARGE_BYTES);
     shard_lab_run(200);
-    CU_ASSERT_EQUAL(forward_lab_count(CALL_FINISH), 1);
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_FINISH), 2 * 2); /* the home's and the origin's */
     expect_reply(shard_lab_client(0), "+OK");
     lab_client_deinit(&clients[0]);
-    CU_ASSERT(forward_lab_count(CALL_FINISH) <= 2); /* the home's recovery sends one */
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_FINISH), 2 * 2);
     forward_lab_close();
 }
 
@@ -132,7 +138,7 @@ UNIT_TEST(forward_flow, large_replies_are_kept_while_a_piece_takes_longer_than_t
     CU_ASSERT_EQUAL(forward_lab_count(CALL_READ), 2);
     lab_client_say(client, "MGET a b"); /* the fast shard must not wait for the slow one */
     expect_reply(client, "*2\r\n$2200000");
-    CU_ASSERT_EQUAL(forward_lab_count(CALL_READ), 2 + 3);
+    CU_ASSERT_EQUAL(forward_lab_count(CALL_READ), 2 + 2);
     forward_lab_expect(client, "MULTI;APPEND b x;GET b;GETDEL a", "+OK +QUEUED +QUEUED +QUEUED");
     lab_client_say(client, "EXEC");
     expect_reply(client, "*3\r\n:2200001\r\n$2200001");
@@ -167,7 +173,7 @@ UNIT_TEST(forward_flow, commands_wait_for_a_transaction_that_a_busy_link_delays)
 UNIT_TEST(forward_flow, a_busy_link_does_not_prolong_the_wait_for_the_locks_of_a_dead_shard)
 {
     open_narrow(1, 20);
-    lab_client_say(shard_lab_client(0), "MSET c 1 a 1");
+    lab_client_say(forward_lab_exclusive_client(0), "MSET c 1 a 1");
     forward_lab_run_to_lock(2);
     lab_shards_cut(shard_lab.labs[1], shard_lab.labs[0], true);
     lab_shards_cut(shard_lab.labs[1], shard_lab.labs[2], true);

@@ -62,17 +62,19 @@ UNIT_TEST(forward_long, a_client_waits_for_each_share_of_its_transaction)
     forward_lab_close();
 }
 
-UNIT_TEST(forward_long, a_client_waits_for_a_share_that_recovery_has_begun)
+UNIT_TEST(forward_long, a_client_waits_for_a_script_that_has_joined_a_shared_lock)
 {
     open_slow(1);
     struct lab_client *client = shard_lab_client(0);
     shard_lab_leader(0)->replica->options.request_timeout_ms = 1500;
-    forward_lab_lose_calls(0, 1 << CALL_FINISH);
-    (void)forward_lab_say(client, "INCR a;EVAL " WRITE " 1 c");
+    forward_lab_lose_calls(2, 1 << CALL_RUN);
+    lab_client_say(shard_lab_client(2), "MSET a 1 {c}other 1");
+    forward_lab_run_to_lock(1);
+    (void)forward_lab_say(client, "EVAL " WRITE " 1 c");
     (void)lab_client_hear(client, 1600);
     CU_ASSERT(replica_is_paused(shard_lab_leader(1)->replica));
     forward_lab_heal();
-    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 10000), ":1\r\n:1\r\n");
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(client, 10000), ":1\r\n");
     forward_lab_close();
 }
 
