@@ -159,7 +159,7 @@ struct run {
     bool has_spanning; /* some of its items need lent values even when they run alone */
     bool wraps;        /* the pieces that are being added will be inside an EXEC */
     uint32_t items_count;
-    uint32_t passed_count; /* of them, those that the last pass on lent values has run */
+    uint32_t passed_count;       /* of them, those that the last pass on lent values has run */
     size_t planned_item;         /* to which new steps belong */
     bool has_rounds;             /* all shards that have reported are at feature level 5 */
     bool expects_rounds;         /* they are, or this node has yet to learn that of a new shard */
@@ -478,9 +478,8 @@ void run_unlock_all(struct run *run);
 /* A shard's answer, as the reason why a transaction has not committed. */
 struct call_answer run_as_refusal(struct replica *replica, const struct call_answer *given,
                                   uint32_t shard, bool has_queued);
-/* When a LOCK is given up. One of several commands stops queueing soon, because it may be waiting
- * for a key that only later commands need. */
-uint64_t run_lock_deadline_ms(const struct run *run, uint64_t deadline_ms);
+/* When several commands stop queueing for a lock, because only later ones may need it. */
+uint64_t run_queue_deadline_ms(const struct replica *replica, uint64_t deadline_ms);
 
 /* ---- run_drive.c ---- */
 

@@ -63,12 +63,20 @@ void joint_destroy(struct joint *joint)
 
 /* ---- Refusals ---- */
 
-/* A refusal may be due to any member, so each then tries again by itself. */
+/* Whether a refusal may last, and be due to only some members. Those of passing trouble stay
+ * merged, or their number would add to the load that has caused it. */
+static bool is_particular(const struct joint *joint, const struct call_answer *answer)
+{
+    if (answer->outcome == CALL_LOCKED) {
+        return joint->queues || (answer->met & CALL_MET_OLD) != 0;
+    }
+    return answer->outcome == CALL_REFUSED || answer->outcome == CALL_MOVED ||
+           answer->outcome == CALL_FROZEN || answer->is_over_budget;
+}
+
 static void fail(struct joint *joint, const struct call_answer *answer, uint32_t shard)
 {
     const bool is_in_doubt = answer->outcome == CALL_UNKNOWN || answer->outcome == CALL_LOST;
-    const bool concerns_all =
-        is_in_doubt || (answer->outcome == CALL_LATER && !answer->is_over_budget);
     for (uint32_t i = 0; i < joint->shares_count && !is_in_doubt; i++) {
         run_unlock(replica_of(joint), &joint->origin, joint->shares[i].lock);
     }
@@ -77,8 +85,9 @@ static void fail(struct joint *joint, const struct call_answer *answer, uint32_t
         if (run == NULL) {
             continue;
         }
-        if (joint->members_count > 1 && !concerns_all) {
-            run->session->forwarding->tries.is_separate = true;
+        run->session->forwarding->tries.is_separate |= is_particular(joint, answer);
+        if (joint->members_count > 1 && is_particular(joint, answer)) {
+            run->session->forwarding->tries.must_queue = false;
             run_refuse(run, CALL_REFUSED, shard);
         } else {
             run_end_by(run, answer, shard);
@@ -114,10 +123,10 @@ static void add_part(struct call *lock, struct lock_fields *fields, struct run *
 
 static void send_lock(struct joint *joint, struct joint_share *share, struct lock_fields *fields)
 {
-    const struct run *first = joint->members[0].run;
     struct call lock = {.kind = CALL_LOCK,
                         .flags = CALL_IS_SHARED | CALL_IS_BOUNDED | CALL_ONLY_JOINS |
-                                 (first->queues ? CALL_QUEUES : 0) |
+                                 (joint->queues ? CALL_QUEUES : 0) |
+                                 (joint->members[0].run->is_read ? CALL_ONLY_READS : 0) |
                                  (joint->members_count > 1 ? CALL_IS_WEIGHED : 0),
                         .shard = joint->home,
                         .decision = calls_number(joint->decision)};
@@ -133,7 +142,10 @@ static void send_lock(struct joint *joint, struct joint_share *share, struct loc
     lock.keys = buf_slice(&fields->parts);
     lock.commands = buf_slice(&fields->commands);
     share->lock = calls_open(replica_of(joint), share->shard, false, joint);
-    send(joint, share->lock, &lock, run_lock_deadline_ms(first, joint->deadline_ms));
+    const bool has_several = joint->members_count > 1 || joint->members[0].run->items_count > 1;
+    send(joint, share->lock, &lock,
+         joint->queues && has_several ? run_queue_deadline_ms(replica_of(joint), joint->deadline_ms)
+                                      : joint->deadline_ms);
 }
 
 /* Locks that queue are taken in the order of the shards, so no two transactions wait for each
@@ -141,8 +153,7 @@ static void send_lock(struct joint *joint, struct joint_share *share, struct loc
 static void send_locks(struct joint *joint)
 {
     struct lock_fields fields = {{0}, {0}, {0}};
-    const bool queues = joint->members[0].run->queues;
-    for (uint32_t i = 0; i < joint->shares_count && !(queues && joint->awaited > 0); i++) {
+    for (uint32_t i = 0; i < joint->shares_count && !(joint->queues && joint->awaited > 0); i++) {
         if (joint->shares[i].lock == NULL) {
             send_lock(joint, &joint->shares[i], &fields);
         }
@@ -165,6 +176,7 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
                             .executor = executor,
                             .origin = calls_origin(executor->replica),
                             .phase = PHASE_LOCK,
+                            .queues = members[0].run->queues,
                             .home = members[0].run->home,
                             .begun_ms = executor_now_ms(executor),
                             .members = members,
@@ -211,7 +223,7 @@ static void decide(struct joint *joint)
     call.participants = buf_slice(&participants);
     joint->phase = PHASE_DECIDE;
     joint->locked_ms = replica_now_ms(replica_of(joint));
-    allow_time(joint, 4);
+    allow_time(joint, 2);
     send(joint, joint->decision, &call, joint->deadline_ms);
     buf_deinit(&participants);
 }
@@ -223,8 +235,8 @@ static void after_locks(struct joint *joint)
     for (uint32_t i = 0; i < joint->shares_count && joint->shares[i].lock != NULL; i++) {
         const struct call_answer *answer = calls_answer(joint->shares[i].lock);
         if (answer->outcome != CALL_DONE) {
-            const struct call_answer refusal = run_as_refusal(
-                replica, answer, joint->shares[i].shard, joint->members[0].run->queues);
+            const struct call_answer refusal =
+                run_as_refusal(replica, answer, joint->shares[i].shard, joint->queues);
             fail(joint, &refusal, joint->shares[i].shard);
             return;
         }

@@ -34,6 +34,7 @@ struct joint {
     struct executor *executor;
     struct call_origin origin;
     enum run_phase phase;
+    bool queues;
     uint32_t home;
     uint32_t awaited;
     uint64_t begun_ms;
@@ -55,7 +56,7 @@ void joint_merge_runs(struct executor *executor);
 
 /* ---- joint.c ---- */
 
-/* Takes over the members, which have the same home. Only a single one may queue for its locks. */
+/* Takes over the members, which agree in home, queues and is_read. */
 void joint_start(struct executor *executor, struct joint_member *members, uint32_t count);
 /* One of its calls has been answered. True: it is over. */
 bool joint_note_answer(struct joint *joint, uint64_t excused_ms);

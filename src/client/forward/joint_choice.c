@@ -16,7 +16,7 @@ static bool may_be_home(struct executor *executor, uint32_t shard)
     struct replica *replica = executor->replica;
     const struct catalog_shard *listed = &shards_catalog(replica)->shards[shard];
     if (!listed->exists || (shard != SHARD_FIRST && slot_set_count(&listed->slots) == 0) ||
-        !shard_identity_is_at_level_5(replica, shard) || !calls_can_reach(replica, shard) ||
+        !shard_identity_is_at_level_5(replica, shard) || calls_is_shard_down(replica, shard) ||
         executor_now_ms(executor) < executor->forwarder->shunned_ms[shard]) {
         return false;
     }
@@ -40,7 +40,7 @@ static uint32_t home_of(const struct run *run, uint32_t chosen)
 {
     const struct forward_tries *tries = &run->session->forwarding->tries;
     if (tries->has_home && shards_catalog(run->replica)->shards[tries->home].exists &&
-        calls_can_reach(run->replica, tries->home)) {
+        !calls_is_shard_down(run->replica, tries->home)) {
         return tries->home;
     }
     return chosen == SHARD_NONE ? run->shares[0]->shard : chosen;
@@ -70,7 +70,7 @@ void joint_add_run(struct run *run)
 {
     struct executor *executor = run->session->executor;
     run->phase = PHASE_JOINT;
-    if (!run->queues && !run->session->forwarding->tries.is_separate) {
+    if (!run->session->forwarding->tries.is_separate) {
         list_push_back(&executor->forwarder->unmerged_runs, &run->link);
         return;
     }
@@ -94,7 +94,9 @@ static void start_joint(struct executor *executor, uint32_t chosen, uint64_t slo
         link = link->next;
         member.run->home = home_of(member.run, chosen);
         if (count > 0 &&
-            (member.run->home != members[0].run->home ||
+            (member.run->is_read != members[0].run->is_read ||
+             member.run->home != members[0].run->home ||
+             member.run->queues != members[0].run->queues ||
              ((member.shards & slow_shards) == 0) != ((members[0].shards & slow_shards) == 0))) {
             continue;
         }
@@ -122,7 +124,7 @@ void joint_merge_runs(struct executor *executor)
          link = link->next) {
         const struct joint *joint = LIST_MEMBER(link, struct joint, link);
         const bool is_slow = executor_now_ms(executor) - joint->begun_ms >= JOINT_SLOW_MS;
-        undecided += !is_slow && joint->phase != PHASE_FINISH;
+        undecided += !is_slow && !joint->queues && joint->phase != PHASE_FINISH;
         for (uint32_t i = 0; is_slow && i < joint->shares_count; i++) {
             const struct open_call *lock = joint->shares[i].lock;
             slow_shards |= (uint64_t)(lock != NULL && calls_answer(lock) == NULL)

@@ -61,18 +61,18 @@ void run_allow_time(struct run *run, uint32_t divisor)
     run->deadline_ms = max_u64(run->deadline_ms, replica_now_ms(run->replica) + least_ms);
 }
 
-uint64_t run_lock_deadline_ms(const struct run *run, uint64_t deadline_ms)
+uint64_t run_queue_deadline_ms(const struct replica *replica, uint64_t deadline_ms)
 {
-    return run->queues && run->items_count > 1 && run->has_rounds
-               ? min_u64(deadline_ms, replica_now_ms(run->replica) + LOCK_MS)
-               : deadline_ms;
+    return min_u64(deadline_ms, replica_now_ms(replica) + LOCK_MS);
 }
 
 struct open_call *run_send(struct run *run, uint32_t shard, const struct call *call)
 {
     struct open_call *open = calls_open(run->replica, shard, call->kind == CALL_READ, run);
-    uint64_t deadline_ms =
-        call->kind == CALL_LOCK ? run_lock_deadline_ms(run, run->deadline_ms) : run->deadline_ms;
+    uint64_t deadline_ms = run->deadline_ms;
+    if (call->kind == CALL_LOCK && run->items_count > 1 && run->has_rounds) {
+        deadline_ms = run_queue_deadline_ms(run->replica, deadline_ms);
+    }
     if (call->kind == CALL_LOCK || (run->phase == PHASE_READ && run->items_count > 1)) {
         calls_give_up_when_down(open);
     }

@@ -18,7 +18,8 @@ static bool has_met_shared(const struct run *run)
 /* False: that lock's home cannot be used. */
 static bool adopt_home(const struct run *run, struct forward_tries *tries)
 {
-    tries->has_home = run->met.home < LIMIT_SHARDS && calls_can_reach(run->replica, run->met.home);
+    tries->has_home =
+        run->met.home < LIMIT_SHARDS && !calls_is_shard_down(run->replica, run->met.home);
     tries->home = run->met.home;
     return tries->has_home;
 }
@@ -67,7 +68,6 @@ static void follow_exclusive(const struct run *run, struct forward_tries *tries)
 uint64_t run_note_conflict(const struct run *run)
 {
     struct forward_tries *tries = &run->session->forwarding->tries;
-    tries->is_separate |= run->form == RUN_SHARED;
     if (run->items_count > 1 && (run->met.bits & CALL_MET_OLD) != 0) {
         tries->has_old_slot = true; /* the commands before that key need not wait for it */
         tries->old_slot = run->met.slot;

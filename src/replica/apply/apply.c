@@ -4,16 +4,14 @@
  */
 #include "replica/apply/apply.h"
 
-#include <ctype.h>
-
 #include "base/assert.h"
 #include "base/level.h"
 #include "base/logger.h"
 #include "command/meter.h"
 #include "command/stream/stream_wait.h"
-#include "kv/keyspace/keyspace_prefetch.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/metering.h"
+#include "replica/apply/prefetch.h"
 #include "replica/apply/retries.h"
 #include "replica/apply/run.h"
 #include "replica/apply/script_permit.h"
@@ -155,33 +153,6 @@ static struct batch *find_own(struct replica *replica, const struct batch_header
     return batch;
 }
 
-/* Which argument is likely the key of a write: the first, but of EVAL, EVALSHA and FCALL the third.
- * A look into the table of commands would take longer than a wrong guess. */
-static uint32_t guess_key(struct slice name)
-{
-    if (name.size < 4) {
-        return 1;
-    }
-    const char first = (char)tolower(name.bytes[0]);
-    const char second = (char)tolower(name.bytes[1]);
-    return (first == 'e' && second == 'v') || (first == 'f' && second == 'c') ? 3 : 1;
-}
-
-/* Fetches the memory that the next commands of a batch will read, by their arguments. */
-static void prefetch_commands(struct replica *replica, struct bytes_reader reader, uint32_t count)
-{
-    struct keyspace_prefetch prefetch = {.count = 0};
-    struct command_arguments *arguments = &replica->arguments;
-    for (uint32_t i = 0; i < count && batch_get_command(&reader, arguments) == RESULT_OK; i++) {
-        uint32_t key = arguments->count > 1 ? guess_key(arguments->slices[0]) : 1;
-        if (arguments->count > key) {
-            keyspace_prefetch_add_command(&prefetch, replica->keyspace, arguments->database,
-                                          arguments->slices + key, arguments->count - key);
-        }
-    }
-    keyspace_prefetch_items(&prefetch);
-}
-
 /* EXEC has arguments here that no client gives it. Without them it is no command: it would run what
  * an earlier command has left in this node's replica->arguments. */
 static const struct command *resolve(struct replica *replica)
@@ -203,11 +174,10 @@ static void apply_batch(struct replica *replica, const struct batch_header *head
 {
     struct batch *own = find_own(replica, header);
     struct bytes_reader reader = bytes_reader_of(commands);
+    struct bytes_reader ahead = reader;
     for (uint32_t i = 0; i < header->commands_count; i++) {
-        if (i % KEYSPACE_PREFETCH_MAX == 0 && i + 1 < header->commands_count) {
-            uint32_t left = header->commands_count - i;
-            prefetch_commands(replica, reader,
-                              left < KEYSPACE_PREFETCH_MAX ? left : KEYSPACE_PREFETCH_MAX);
+        if (i + 1 < header->commands_count) {
+            prefetch_if_due(replica, &reader, &ahead);
         }
         const uint8_t *start = reader.at;
         enum result result = batch_get_command(&reader, &replica->arguments);

@@ -19,6 +19,7 @@
 #include "command/meter.h"
 #include "replica/apply/exec.h"
 #include "replica/apply/metering.h"
+#include "replica/apply/prefetch.h"
 #include "replica/apply/retries.h"
 #include "replica/apply/run.h"
 #include "replica/apply/watches.h"
@@ -50,6 +51,7 @@ struct applied_call {
     uint64_t read_steps;
     uint64_t reply_bytes;
     bool may_differ;
+    struct bytes_reader ahead; /* prefetch.h */
 };
 
 /* ---- Commands ---- */
@@ -165,8 +167,11 @@ static void run_commands(struct replica *replica, struct applied_call *applied)
     struct bytes_reader reader = bytes_reader_of(applied->entry.call.commands);
     replica->calls->running.flags = applied->entry.call.flags;
     replica->calls->applied_client = applied->entry.call.client;
-    while (bytes_left(&reader) > 0 && !replica->work->is_ending &&
-           batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
+    while (bytes_left(&reader) > 0 && !replica->work->is_ending) {
+        prefetch_if_due(replica, &reader, &applied->ahead);
+        if (batch_get_command(&reader, &replica->arguments) != RESULT_OK) {
+            break;
+        }
         const struct command *command = resolve(&replica->arguments, &applied->reply);
         replica->arguments_applied += replica->arguments.count;
         if (command != NULL) {
@@ -203,6 +208,7 @@ static void run_parts(struct replica *replica, struct applied_call *applied,
     const uint64_t bytes_max = call_answers_bytes_max(replica, lock) + REPLY_BYTES_MIN;
     const uint32_t conditions = applied->entry.conditions;
     struct applied_call own = *applied;
+    own.ahead = commands;
     for (struct call_part part; call_part_next(&parts, &part);) {
         const size_t frame = call_frame_begin(&calls->replies);
         const size_t trace_frame = call_frame_begin(&calls->trace);
@@ -248,6 +254,7 @@ static void run_share(struct replica *replica, struct applied_call *applied)
     if (holder != NULL && lock_is_shared(holder)) {
         run_parts(replica, applied, &holder->call);
     } else {
+        applied->ahead = bytes_reader_of(call->commands);
         run_commands(replica, applied);
     }
     replica->calls->applied_client = 0;

@@ -299,6 +299,13 @@ bool calls_can_reach(struct replica *replica, uint32_t shard)
     return !link->is_down;
 }
 
+bool calls_is_shard_down(struct replica *replica, uint32_t shard)
+{
+    const struct call_link *link = link_of(replica, shard);
+    return !calls_can_reach(replica, shard) &&
+           (call_link_is_own(replica, link) || replica->now_ms - link->up_ms >= PATIENCE_MS);
+}
+
 bool call_links_probe(struct replica *replica, uint32_t shard)
 {
     if (call_map_target(replica, shard) == 0) {

@@ -9,6 +9,7 @@
 #include "command/command_support.h"
 #include "kv/keyspace/keyspace_history.h"
 #include "kv/keyspace/keyspace_peek.h"
+#include "replica/apply/prefetch.h"
 #include "replica/apply/run.h"
 #include "replica/apply/watches.h"
 #include "replica/apply/work.h"
@@ -145,10 +146,14 @@ static bool run_commands(struct replica *replica, const struct call *call, struc
     enum { CLOCK_COMMANDS = 32 };
     struct bytes_reader reader = bytes_reader_of(call->commands);
     bool may_stop = (call->flags & CALL_MAY_STOP) != 0;
-    for (uint32_t count = 1;
-         bytes_left(&reader) > 0 && !reply->is_cut && !answer->has_escaped &&
-         !replica->work->is_ending && batch_get_command(&reader, &replica->arguments) == RESULT_OK;
+    struct bytes_reader ahead = reader;
+    for (uint32_t count = 1; bytes_left(&reader) > 0 && !reply->is_cut && !answer->has_escaped &&
+                             !replica->work->is_ending;
          count++) {
+        prefetch_if_due(replica, &reader, &ahead);
+        if (batch_get_command(&reader, &replica->arguments) != RESULT_OK) {
+            break;
+        }
         bool is_fast = run_command(replica, call, reply, answer) && count % CLOCK_COMMANDS != 0;
         if (may_stop && (buf_size(reply->out) >= CALL_STOP_BYTES ||
                          (!is_fast && replica_monotonic_us(replica) - begin_us >= STOP_US))) {
@@ -259,6 +264,8 @@ static bool is_stale(struct replica *replica, const struct call *call)
         }
     }
     reader = bytes_reader_of(call->commands);
+    struct bytes_reader ahead = reader;
+    prefetch_commands(replica, &ahead);
     while (bytes_left(&reader) > 0 &&
            batch_get_command(&reader, &replica->arguments) == RESULT_OK) {
         if (names_changed_key(replica, &replica->arguments, index)) {
@@ -300,7 +307,9 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
         (void)call_step_run(replica, &read->origin, &read->call, &answer);
     } else if (admits_read(replica, &read->call, &answer)) {
         due_reads_begin(replica, &read->due, read->since_ms, false);
+        replica->calls->locks.is_reading = true;
         look(replica, &read->call, &answer);
+        replica->calls->locks.is_reading = false;
         must_wait = due_reads_end(replica, &read->due);
     }
     replica->calls->running.name.number = 0;

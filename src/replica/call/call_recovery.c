@@ -73,7 +73,8 @@ static bool recover_lock(struct replica *replica, struct lock *lock)
     if (!is_due(replica, &lock->record) || call_serve_is_awaited(replica, &lock->record.name)) {
         return false;
     }
-    if ((lock->call.flags & CALL_ONLY_READS) != 0) { /* its origin checks that it is still held */
+    /* Its origin checks that it is still held. */
+    if ((lock->call.flags & CALL_ONLY_READS) != 0 && !lock_is_shared(lock)) {
         (void)begin(replica, &lock->record, true);
         return true;
     }

@@ -40,6 +40,9 @@ uint64_t calls_map_changes(struct replica *replica);
 /* False while none of a shard's nodes responds. Asking makes this node try to reach one. */
 bool calls_can_reach(struct replica *replica, uint32_t shard);
 
+/* Whether it has been unreachable for a second. Shorter silences are common under overload. */
+bool calls_is_shard_down(struct replica *replica, uint32_t shard);
+
 /* The index of an entry that a shard is known to have committed; 0: none is known. */
 uint64_t calls_known_index(const struct replica *replica, uint32_t shard);
 

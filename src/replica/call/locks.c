@@ -35,13 +35,20 @@ struct lock *locks_find(const struct replica *replica, const struct call_name *n
 struct asker {
     const struct call *lock; /* NULL: a command, which only granted locks hold up */
     uint64_t place;          /* of that lock; it may not overtake earlier ones */
+    bool is_read;
 };
+
+static bool only_reads(const struct lock *lock)
+{
+    return lock_is_shared(lock) && (lock->call.flags & CALL_ONLY_READS) != 0;
+}
 
 static bool holds_up(const struct lock *lock, const void *context)
 {
     const struct asker *asker = context;
     if (asker->lock == NULL) {
-        return lock->granted_ms != 0 && !lock->is_transparent;
+        return lock->granted_ms != 0 && !lock->is_transparent &&
+               !(asker->is_read && only_reads(lock));
     }
     const bool is_compatible = (asker->lock->flags & lock->call.flags & CALL_IS_SHARED) != 0 &&
                                asker->lock->shard == lock->call.shard;
@@ -105,7 +112,8 @@ bool locks_conflict(const struct replica *replica, const struct call *call,
                     struct call_answer *answer)
 {
     const struct locks *locks = &replica->calls->locks;
-    const struct asker asker = {call->kind == CALL_LOCK ? call : NULL, UINT64_MAX};
+    const struct asker asker = {call->kind == CALL_LOCK ? call : NULL, UINT64_MAX,
+                                call->kind == CALL_READ};
     uint32_t claim = 0;
     const struct lock *lock = find_conflict(locks, call, &asker, &claim);
     if (lock == NULL) {
@@ -162,7 +170,7 @@ bool locks_include(const struct replica *replica, const struct lock *lock, uint3
 /* No earlier lock on all keys can be there while this one is granted. */
 bool locks_may_extend(const struct replica *replica, const struct lock *lock, struct slice claims)
 {
-    const struct asker asker = {&lock->call, lock->place};
+    const struct asker asker = {.lock = &lock->call, .place = lock->place};
     for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {
         if (claim_table_find(&replica->calls->locks.claims, bytes_read_u32(claims.bytes + at),
                              holds_up, &asker) != NULL) {
@@ -180,7 +188,8 @@ static bool guard_key(const void *context, struct slice key, bool is_served)
         claim_table_find(&locks->claims, claim, is_same, locks->holder) != NULL) {
         return true;
     }
-    if (claim_table_find(&locks->claims, claim, holds_up, &any_command) != NULL) {
+    if (claim_table_find(&locks->claims, claim, holds_up,
+                         &(struct asker){.is_read = locks->is_reading}) != NULL) {
         return false;
     }
     const struct lock *lock = find_wide(locks, false, &any_command);
@@ -282,7 +291,7 @@ static void store(struct replica *replica, const struct lock *lock)
 static bool grant_if_free(struct replica *replica, struct lock *lock)
 {
     struct locks *locks = &replica->calls->locks;
-    const struct asker asker = {&lock->call, lock->place};
+    const struct asker asker = {.lock = &lock->call, .place = lock->place};
     if (lock->granted_ms != 0 ||
         find_conflict(locks, &lock->call, &asker, &(uint32_t){0}) != NULL) {
         return false;
@@ -412,15 +421,15 @@ void locks_enter(struct replica *replica, const struct lock *lock)
 void locks_enter_shared(struct replica *replica, const struct lock *lock)
 {
     const struct call_name name = {.number = lock->call.shard};
-    int64_t clock_ms = keyspace_clock(replica->keyspace);
-    if (!lock->is_transparent) {
-        struct bytes_reader row =
-            bytes_reader_of(call_row_read(replica->keyspace, CALL_ROW_TIME, &name));
-        clock_ms = (int64_t)bytes_get_u64(&row);
-    }
-    if (lock->granted_ms > clock_ms) {
+    /* Others may have seen its keys expire since the grant. */
+    const bool is_passed = lock->is_transparent || only_reads(lock);
+    const int64_t own_ms = is_passed ? keyspace_clock(replica->keyspace) : lock->granted_ms;
+    struct bytes_reader last =
+        bytes_reader_of(call_row_read(replica->keyspace, CALL_ROW_TIME, &name));
+    int64_t clock_ms = (int64_t)bytes_get_u64(&last);
+    if (own_ms > clock_ms) {
         uint8_t row[sizeof(uint64_t)];
-        clock_ms = lock->granted_ms;
+        clock_ms = own_ms;
         bytes_set_u64(row, (uint64_t)clock_ms);
         call_row_store(replica->keyspace, CALL_ROW_TIME, &name, slice_of(row, sizeof(row)));
     }

@@ -6,7 +6,8 @@
  *
  * Two locks on one key do not conflict if both are shared and have the same home, because that home
  * orders their transactions (sequencer.h). At its own home, a shared lock holds up only other
- * locks: it has read nothing, and its commands run in the entry that decides it.
+ * locks: it has read nothing, and its commands run in the entry that decides it. One that only
+ * reads does not hold up a CALL_READ, or readers would keep driving each other into locks.
  *
  * Row CALL_ROW_LOCK: u64 place in the order, u64 log clock at the grant or 0, and the CALL_LOCK.
  * A CALL_STEP adds its claims to that call, and sets its token to the number of hidden values.
@@ -42,6 +43,7 @@ struct locks {
     uint64_t hiding_count;                /* of the locks that own hidden values */
     struct claim_table claims;
     const struct lock *holder; /* between locks_enter and locks_leave */
+    bool is_reading;           /* a CALL_READ is running */
     bool is_confined;          /* the holder may use nothing but its claims */
     int64_t clock_ms;          /* the log's clock meanwhile */
 };

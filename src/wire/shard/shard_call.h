@@ -148,7 +148,7 @@ enum {
     CALL_IS_SHARED = 1 << 20,
     CALL_ONLY_JOINS = 1 << 21, /* shared LOCK: each of its parts uses only this shard */
     CALL_AWAITS = 1 << 22,     /* FINISH: is not logged, and gets the replies of a shared lock */
-    CALL_ONLY_READS = 1 << 23, /* LOCK: recovery need not ask its home before it unlocks */
+    CALL_ONLY_READS = 1 << 23, /* LOCK: its transaction writes nothing in any shard */
     /* READ: is refused with CALL_STALE if a key has changed after the index in token. */
     CALL_CHECKS_INDEX = 1 << 24,
 };

@@ -293,6 +293,23 @@ UNIT_TEST(forward_shared, a_read_of_several_shards_takes_one_round)
     forward_lab_close();
 }
 
+UNIT_TEST(forward_shared, reads_pass_the_shared_lock_of_other_reads)
+{
+    forward_lab_open(1);
+    lab_client_open(&clients[0], shard_lab_leader(2), NULL);
+    (void)hold_shared_lock("MSET b 1 c 1");
+    lab_client_say(&clients[0], "MGET a c"); /* it joins, and stays undecided too */
+    shard_lab_run(20);
+    CU_ASSERT(calls_is_locked(shard_lab_leader(2)->replica, SLICE_LITERAL("a")));
+    const uint64_t conflicts = figures_of(0)->conflicts;
+    forward_lab_expect(shard_lab_client(0), "GET a", "$-1");
+    CU_ASSERT_EQUAL(figures_of(0)->conflicts, conflicts);
+    forward_lab_heal();
+    expect_heard(&clients[0], 1000, "*2\r\n$-1\r\n");
+    lab_client_deinit(&clients[0]);
+    forward_lab_close();
+}
+
 static bool lose_reads_of_shard_2(struct lab_node *from, struct lab_node *to, struct slice bytes)
 {
     struct shard_message message;
