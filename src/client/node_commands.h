@@ -158,7 +158,7 @@ node_command node_quorum_spanning_scripts;
 
 /* node_shards.c */
 node_command node_quorum_cancel_move, node_quorum_move_slots, node_quorum_rebalance_lock,
-    node_quorum_admit_shard, node_quorum_remove_shard, node_quorum_shards;
+    node_quorum_admit_shard, node_quorum_locks, node_quorum_remove_shard, node_quorum_shards;
 
 /* Replies that a container has no such subcommand, or not with so many arguments. */
 void node_refuse_subcommand(struct session *session, const char *container,

@@ -113,7 +113,8 @@ function judgeShards(info, add) {
   }
   if (Number(info.shard_oldest_lock_ms) >= OLD_LOCK_MS) {
     add(PROBLEM, `a transaction has kept keys of shard ${info.shard_number} locked for ${Math.floor(info.shard_oldest_lock_ms / 1000)} s`,
-      'the shard of its first key decides it. Check that every shard has a leader, and that the shards reach each other');
+      `shard ${info.shard_oldest_lock_waits_for} must decide it. Check that every shard has a leader, and that the shards reach each other. ` +
+      'To see the keys, run: quorumctl status');
   }
   if (info.shard_join_problem) {
     add(PROBLEM, 'this node cannot serve as a shard', info.shard_join_problem);

@@ -17,7 +17,7 @@ struct peer_skip_request {
 enum skip_outcome {
     SKIP_APPENDED,        /* detail: the index of the SKIP entry */
     SKIP_NOT_QUARANTINED, /* detail: an entry at which a member is quarantined, or 0 */
-    SKIP_APPLIED,         /* detail: a member that has applied the command */
+    SKIP_APPLIED,         /* detail: a member that has applied the command; 0: other shards */
     SKIP_OUTDATED,        /* detail: a member that is not known to have LEVEL_SKIP */
     SKIP_NO_SOURCE,       /* no voter that answers has a state without the command */
     SKIP_NO_LEADER,       /* the request was never sent */

@@ -155,6 +155,7 @@ EQUIVALENTS = {
     "QUORUM REMOVE-SHARD 1": ["-cluster|forget"],
     "QUORUM PROMOTE nobody": ["-cluster|meet"],
     "QUORUM REMOVE nobody": ["-cluster|forget"],
+    "QUORUM LOCKS": ["-slowlog", "-slowlog|get"],
     "QUORUM SPANNING-SCRIPTS": ["-slowlog", "-slowlog|get"],
     "QUORUM TRANSFER nobody": ["-failover", "-cluster|failover"],
 }

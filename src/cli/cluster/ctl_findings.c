@@ -57,6 +57,14 @@ void ctl_finding_write(const struct ctl_finding *finding, struct buf *out)
                       finding->remedy);
 }
 
+void ctl_findings_write(const struct ctl_findings *findings, struct buf *out)
+{
+    for (int i = 0; i < findings->count; i++) {
+        ctl_finding_write(&findings->items[i], out);
+        buf_append_byte(out, '\n');
+    }
+}
+
 json_t *ctl_findings_json(const struct ctl_findings *findings)
 {
     json_t *all = json_array();

@@ -42,7 +42,10 @@ enum ctl_grade ctl_findings_worst(const struct ctl_findings *findings);
 /* Appends "text; remedy" without a line's end. */
 void ctl_finding_write(const struct ctl_finding *finding, struct buf *out);
 
-/* The same for programs, an object each; the caller owns it. */
+/* Appends such a line for each finding. */
+void ctl_findings_write(const struct ctl_findings *findings, struct buf *out);
+
+/* The findings for programs, an object each; the caller owns it. */
 json_t *ctl_findings_json(const struct ctl_findings *findings);
 
 /* Frees all; it may be used again. */

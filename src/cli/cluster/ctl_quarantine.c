@@ -73,9 +73,6 @@ void ctl_quarantine_write(const struct ctl_survey *survey, struct buf *out)
     for (int i = 0; i < survey->nodes_count; i++) {
         (void)ctl_quarantine_judge(&survey->nodes[i], &findings);
     }
-    for (int i = 0; i < findings.count; i++) {
-        ctl_finding_write(&findings.items[i], out);
-        buf_append_byte(out, '\n');
-    }
+    ctl_findings_write(&findings, out);
     ctl_findings_clear(&findings);
 }

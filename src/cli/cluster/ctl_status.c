@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "cli/cluster/ctl_locks.h"
 #include "cli/cluster/ctl_quarantine.h"
 #include "cli/cluster/ctl_shard_list.h"
 #include "cli/cluster/ctl_survey.h"
@@ -216,20 +217,28 @@ static bool report_shard(const struct ctl_shards *shards, const struct ctl_shard
     struct ctl_survey *taken = mem_alloc_zeroed(1, sizeof(*taken));
     const struct ctl_survey *survey = shard->number == shards->own ? own : taken;
     bool is_answered = survey == own || ctl_survey_take_shard(shards, shard, taken, error);
+    struct ctl_findings locks = {0};
+    json_t *blocked = is_answered ? ctl_locks_examine(survey, &locks) : json_null();
     if (list != NULL) {
         json_t *object =
             is_answered ? json_survey(survey) : json_pack("{s:b, s:s}", "well", 0, "error", error);
         ctl_shard_list_json_name(shard, object);
+        (void)json_object_set(object, "blocked", blocked);
         (void)json_array_append_new(list, object);
     } else {
-        struct buf title = {0};
-        buf_append_format(&title, "%s", shard == shards->shards ? "" : "\n");
-        ctl_shard_list_name(shard, &title);
-        buf_append_byte(&title, '\n');
-        ctl_text_flush(&title);
-        buf_deinit(&title);
+        struct buf text = {0};
+        buf_append_format(&text, "%s", shard == shards->shards ? "" : "\n");
+        ctl_shard_list_name(shard, &text);
+        buf_append_byte(&text, '\n');
+        ctl_text_flush(&text);
         is_answered ? print_table(survey) : (void)puts(error);
+        buf_clear(&text);
+        ctl_findings_write(&locks, &text);
+        ctl_text_flush(&text);
+        buf_deinit(&text);
     }
+    json_decref(blocked);
+    ctl_findings_clear(&locks);
     bool is_well = is_answered && can_serve(survey);
     ctl_survey_release(taken);
     mem_free(taken);
@@ -312,7 +321,9 @@ const struct ctl_command ctl_command_status = {
             "runs a version that supports a higher one. See docs/monitoring.md.\n\n"
             "A sharded cluster has one table for each shard, and the exit status is that of\n"
             "the worst. In JSON, the array shards has an object for each. The other fields,\n"
-            "except well, describe the shard of the node that was asked.\n\n"
+            "except well, describe the shard of the node that was asked. Keys that a\n"
+            "transaction has kept locked for over a second are listed after their shard's\n"
+            "table (JSON: blocked), with the shard that they wait for.\n\n"
             "  --json  print the status as JSON\n",
     .exits = "0 there is a leader, and a majority of the voters responds and\n"
              "follows it; 1 there is no such leader, no voter has usable data, or no node\n"

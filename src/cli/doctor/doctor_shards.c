@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/mem.h"
+#include "cli/cluster/ctl_locks.h"
 #include "cli/cluster/ctl_shard_verdict.h"
 #include "cli/cluster/ctl_spanning.h"
 #include "cli/doctor/doctor_access.h"
@@ -61,6 +62,7 @@ static void examine_shard(uint32_t shard, const struct ctl_survey *survey, docto
 {
     struct ctl_findings findings = {0};
     examine(survey, &findings);
+    json_decref(ctl_locks_examine(survey, &findings));
     for (const struct ctl_node *node = survey->nodes; node < survey->nodes + survey->nodes_count;
          node++) {
         char version[TEXT_BYTES];

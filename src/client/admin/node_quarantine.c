@@ -76,6 +76,21 @@ static void reply_not_quarantined(struct reply *reply, uint64_t index, uint64_t 
     }
 }
 
+static void reply_applied(struct reply *reply, const struct replica *replica, uint64_t member)
+{
+    if (member == 0) {
+        reply_error(reply, "APPLIED The command is part of a transaction across shards, which may "
+                           "have committed. Nothing was done. QUORUM RETRY keeps it whole. FORCE "
+                           "drops only this shard's part, and leaves the transaction half applied");
+    } else {
+        reply_error_format(reply,
+                           "APPLIED %s has already applied the command, and clients may have seen "
+                           "its effects. Nothing was done. To keep the command, run QUORUM RETRY "
+                           "on the quarantined nodes. To undo it, repeat with FORCE",
+                           replica_node_name(replica, member));
+    }
+}
+
 static void reply_answer(struct session *session, uint64_t index,
                          const struct peer_skip_answer *answer)
 {
@@ -89,11 +104,7 @@ static void reply_answer(struct session *session, uint64_t index,
         reply_not_quarantined(reply, index, answer->detail);
         break;
     case SKIP_APPLIED:
-        reply_error_format(reply,
-                           "APPLIED %s has already applied the command, and clients may have seen "
-                           "its effects. Nothing was done. To keep the command, run QUORUM RETRY "
-                           "on the quarantined nodes. To undo it, repeat with FORCE",
-                           replica_node_name(replica, answer->detail));
+        reply_applied(reply, replica, answer->detail);
         break;
     case SKIP_OUTDATED:
         reply_error_format(reply,

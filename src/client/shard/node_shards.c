@@ -1,8 +1,9 @@
-/* node_shards.c -- QUORUM SHARDS, and the commands that change the catalog of a sharded cluster. */
+/* node_shards.c -- the commands that describe a sharded cluster, and those that change it. */
 #include "client/node_commands.h"
 
 #include "base/number.h"
 #include "client/executor_internal.h"
+#include "replica/call/lock_report.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
 
@@ -145,6 +146,42 @@ enum execute_result node_quorum_shards(struct session *session, const struct sli
     put_text(&session->reply, "lock-holder", catalog == NULL ? NULL : catalog->lock_holder);
     put_catalog(session, &own);
     shard_roster_deinit(&own.roster);
+    return EXECUTE_TAKEN;
+}
+
+/* ---- QUORUM LOCKS ---- */
+
+static void put_locks(struct reply *reply, uint32_t home, const struct lock_report *report)
+{
+    reply_map(reply, 8);
+    put_number(reply, "waits-for", home);
+    put_number(reply, "transactions", report->transactions);
+    put_number(reply, "oldest-ms", report->oldest_ms);
+    put_number(reply, "all-keys", report->has_all_keys);
+    put_slots(reply, &report->slots);
+    put_number(reply, "keys-count", report->keys);
+    reply_bulk_string(reply, "keys");
+    reply_array(reply, report->names_count);
+    for (uint32_t i = 0; i < report->names_count; i++) {
+        reply_bulk(reply, report->names[i]);
+    }
+}
+
+enum execute_result node_quorum_locks(struct session *session, const struct slice *arguments,
+                                      uint32_t arguments_count)
+{
+    (void)arguments;
+    (void)arguments_count;
+    size_t begin = reply_deferred_begin(&session->reply);
+    uint32_t count = 0;
+    for (uint32_t home = 0; home < LIMIT_SHARDS; home++) {
+        struct lock_report report;
+        if (lock_report_make(session->executor->replica, home, &report)) {
+            put_locks(&session->reply, home, &report);
+            count++;
+        }
+    }
+    reply_deferred_array(&session->reply, begin, count);
     return EXECUTE_TAKEN;
 }
 

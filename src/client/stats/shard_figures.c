@@ -5,6 +5,7 @@
 
 #include "client/executor_internal.h"
 #include "client/stats/lifetime.h"
+#include "replica/call/lock_report.h"
 #include "replica/shard/shards.h"
 
 typedef unsigned long long u64; /* what %llu takes */
@@ -117,7 +118,8 @@ static void write_moves(const struct replica *replica, const struct shard_figure
     }
 }
 
-static void write_transactions(const struct shard_figures *figures, struct buf *out)
+static void write_transactions(const struct replica *replica, const struct shard_figures *figures,
+                               struct buf *out)
 {
     buf_append_format(out, "shard_forwarded_commands:%llu\r\n", (u64)figures->forwarded.commands);
     buf_append_format(out, "shard_transactions:%llu\r\n", (u64)figures->forwarded.transactions);
@@ -127,6 +129,12 @@ static void write_transactions(const struct shard_figures *figures, struct buf *
     buf_append_format(out, "shard_locks:%llu\r\n", (u64)figures->calls.locks);
     buf_append_format(out, "shard_queued_locks:%llu\r\n", (u64)figures->calls.queued_locks);
     buf_append_format(out, "shard_oldest_lock_ms:%llu\r\n", (u64)figures->calls.oldest_lock_ms);
+    uint32_t home = lock_report_oldest_home(replica);
+    buf_append_format(out, "shard_oldest_lock_waits_for:");
+    if (home != SHARD_NONE) {
+        buf_append_format(out, "%u", home);
+    }
+    buf_append_format(out, "\r\n");
 }
 
 static void write_scripts(const struct forward_figures *figures, struct buf *out)
@@ -158,7 +166,7 @@ void shard_figures_write_info(const struct executor *executor, struct buf *out)
                       figures.slots_importing, figures.slots_purging);
     write_shards(&figures, out);
     write_moves(replica, &figures, out);
-    write_transactions(&figures, out);
+    write_transactions(replica, &figures, out);
     write_scripts(&figures.forwarded, out);
     buf_append_format(out, "shard_redirects:%llu\r\nshard_token_offset:%llu\r\n",
                       (u64)shard_figures_redirects(executor), (u64)shards_token(replica, 0));

@@ -29,7 +29,8 @@ static const struct equivalent {
     {COMMAND_QUORUM_MOVE_SLOTS, COMMAND_CLUSTER_SETSLOT, true},
     {COMMAND_QUORUM_REBALANCE_LOCK, COMMAND_CLUSTER_SETSLOT, true},
     {COMMAND_QUORUM_REMOVE_SHARD, COMMAND_CLUSTER_FORGET, true},
-    /* Both show other clients' keys and scripts. */
+    /* These show other clients' keys and scripts. */
+    {COMMAND_QUORUM_LOCKS, COMMAND_SLOWLOG_GET, true},
     {COMMAND_QUORUM_SPANNING_SCRIPTS, COMMAND_SLOWLOG_GET, true},
 };
 

@@ -56,7 +56,7 @@ static int compare(const void *wanted, const void *row)
 
 static uint32_t level_of(struct slice name)
 {
-    if (slice_is_word(name, "quorum|admit-shard") ||
+    if (slice_is_word(name, "quorum|admit-shard") || slice_is_word(name, "quorum|locks") ||
         slice_is_word(name, "quorum|spanning-scripts")) {
         return LEVEL_GENERATIONS;
     }

@@ -234,6 +234,11 @@ SUBCOMMAND(QUORUM_FORGET_SESSIONS, "quorum", "forget-sessions", WRITE,
 SUBCOMMAND(QUORUM_HELP, "quorum", "help", NODE, handle_help, 2, 0, 0, 0, ANYTIME,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",
         .summary = "Lists the subcommands of QUORUM.")
+SUBCOMMAND(QUORUM_LOCKS, "quorum", "locks", NODE, ON_NODE(node_quorum_locks), 2, 0, 0, 0,
+        ADMIN | NOSCRIPT | ANYTIME,
+        .since = "7.0.15", .group = "cluster", .complexity = "O(N log N), N being the locked keys.",
+        .tips = "nondeterministic_output",
+        .summary = "Lists the keys that stay locked in this shard, and the shards they wait for.")
 SUBCOMMAND(QUORUM_MEMBERS, "quorum", "members", NODE, ON_NODE(node_quorum_members), 2, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
         .since = "7.0.15", .group = "cluster", .complexity = "O(N), N being the members.",

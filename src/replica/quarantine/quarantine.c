@@ -3,9 +3,11 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/logger.h"
+#include "replica/call/locks.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
@@ -118,20 +120,44 @@ static const char *find_name(const struct command_arguments *arguments)
     return command == NULL ? NULL : command->name;
 }
 
+bool quarantine_read_command(const struct replica *replica, struct command_position position,
+                             struct command_arguments *out)
+{
+    if (position.index < replica->status.first_index ||
+        position.index > replica->status.last_index) {
+        return false;
+    }
+    struct slice payload = blob_slice(raft_entry_at(replica->raft, position.index)->payload);
+    struct bytes_reader reader = bytes_reader_of(payload);
+    (void)bytes_get_bytes(&reader, position.offset);
+    return !reader.bad && batch_get_command(&reader, out) == RESULT_OK;
+}
+
+/* A call that ends a shared lock runs the commands that the lock has stored. */
+static struct slice find_commands(const struct replica *replica, const struct call_entry *entry)
+{
+    const struct call *call = &entry->call;
+    bool is_finish = call->kind == CALL_FINISH;
+    bool ends_lock = is_finish || (call->kind == CALL_RUN && (call->flags & CALL_HOLDS_LOCK) != 0);
+    if (!ends_lock || call->commands.size > 0 || call->effects.size > 0) {
+        return call->commands;
+    }
+    const struct call_name name = {is_finish ? call->subject : entry->header.origin, call->lock};
+    const struct lock *lock = locks_find(replica, &name);
+    return lock == NULL ? call->commands : lock->call.commands;
+}
+
 /* Reads the names from the log. False when the page is damaged: there is no such command. */
 static bool read_names(const struct replica *replica, struct quarantined_command *out)
 {
-    struct slice payload = blob_slice(raft_entry_at(replica->raft, out->position.index)->payload);
-    struct bytes_reader reader = bytes_reader_of(payload);
     struct command_arguments arguments = {0};
-    (void)bytes_get_bytes(&reader, out->position.offset);
     const char *name = NULL;
     struct call_entry entry;
-    if (!reader.bad && batch_get_command(&reader, &arguments) == RESULT_OK) {
+    if (quarantine_read_command(replica, out->position, &arguments)) {
         if (call_entry_get(&arguments, &entry)) { /* it goes by the first of its commands */
-            reader = bytes_reader_of(entry.call.commands);
+            struct bytes_reader reader = bytes_reader_of(find_commands(replica, &entry));
             bool has_command = batch_get_command(&reader, &arguments) == RESULT_OK;
-            arguments.names_user &= has_command;
+            arguments.names_user &= has_command && arguments.user.size > 0;
             name = has_command ? find_name(&arguments) : call_kind_name(entry.call.kind);
         } else {
             name = find_name(&arguments);
@@ -168,6 +194,19 @@ static uint32_t find_number(const struct replica *replica, struct command_positi
     return number;
 }
 
+static void announce(const struct replica *replica)
+{
+    const struct quarantined_command *command = &replica->quarantine->command;
+    const uint64_t index = command->position.index;
+    logger_log(
+        LOGGER_ERROR,
+        "quarantined: this node crashed twice in the command '%s' of user '%s' in entry %" PRIu64
+        " (number %u of the entry), and serves no data. 'quorumctl skip %" PRIu64
+        "' makes the command fail on every node. If the command is harmless, 'QUORUM RETRY %" PRIu64
+        "' on this node runs it again",
+        command->name, command->user, index, find_number(replica, command->position), index, index);
+}
+
 static void begin(struct replica *replica, struct suspect *suspect)
 {
     struct quarantined_command command = {.position = {suspect->index, suspect->offset}};
@@ -181,14 +220,24 @@ static void begin(struct replica *replica, struct suspect *suspect)
         ". Nothing was done: an operator can run QUORUM SKIP %" PRIu64,
         suspect->index, suspect->index);
     replica->quarantine->command = command;
-    logger_log(
-        LOGGER_ERROR,
-        "quarantined: this node crashed twice in the command '%s' of user '%s' in entry %" PRIu64
-        " (number %u of the entry), and serves no data. 'quorumctl skip %" PRIu64
-        "' makes the command fail on every node. If the command is harmless, 'QUORUM RETRY %" PRIu64
-        "' on this node runs it again",
-        command.name, command.user, suspect->index, find_number(replica, command.position),
-        suspect->index, suspect->index);
+    replica->quarantine->is_name_final = false;
+    announce(replica);
+}
+
+/* A quarantine begins before the earlier entries are replayed, and one of those may add the lock
+ * that has the command. */
+static void review_name(struct replica *replica)
+{
+    struct quarantine *quarantine = replica->quarantine;
+    struct quarantined_command command = quarantine->command;
+    if (quarantine->is_name_final || replica->applied_index + 1 < command.position.index) {
+        return;
+    }
+    quarantine->is_name_final = true;
+    if (read_names(replica, &command) && strcmp(command.name, quarantine->command.name) != 0) {
+        quarantine->command = command;
+        announce(replica);
+    }
 }
 
 /* An entry can be applied before it is on this node's disk, so the log may lack it at a start. */
@@ -235,6 +284,7 @@ void quarantine_review(struct replica *replica)
     struct suspect *guilty = review_suspects(replica);
     struct command_position position = quarantine->command.position;
     if (guilty != NULL && is_at(guilty, position)) {
+        review_name(replica);
         return;
     }
     if (position.index != 0) {

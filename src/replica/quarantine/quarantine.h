@@ -16,6 +16,7 @@
 #include "replica/quarantine/applying_page.h"
 #include "wire/entry_skip.h"
 
+struct command_arguments;
 struct raft_entry;
 struct raft_start;
 struct replica;
@@ -39,6 +40,7 @@ struct quarantine {
     struct command_position running; /* offset 0: between commands */
     bool is_skipping;                /* the running command is to fail instead */
     struct quarantined_command command;
+    bool is_name_final; /* it was read with all earlier entries applied */
 };
 
 /* ---- For clients and operators ---- */
@@ -64,6 +66,10 @@ void quarantine_init(struct replica *replica, struct applying_page *page);
 
 /* Begins or ends the quarantine, according to the log and the state. Call it before applying. */
 void quarantine_review(struct replica *replica);
+
+/* Reads a command from this node's log. False: the log has none at that position. */
+bool quarantine_read_command(const struct replica *replica, struct command_position position,
+                             struct command_arguments *out);
 
 /* Around what is applied; start is the first byte of the command in the entry's payload. */
 void quarantine_begin_entry(struct replica *replica, const struct raft_entry *entry);

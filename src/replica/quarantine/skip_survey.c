@@ -12,6 +12,7 @@
 #include "replica/settings/settings.h"
 #include "replica/snapshot/snapshot.h"
 #include "replica/step.h"
+#include "wire/shard/call_entry.h"
 
 enum {
     SURVEY_MS_MAX = 2000,
@@ -198,6 +199,38 @@ static bool has_reached(const struct peer_skip_report *report, uint64_t index, u
                                               report->index == index && report->offset >= offset);
 }
 
+/* Whether every member has reported a state without the command. */
+static bool is_unapplied(const struct replica *replica, struct command_position command)
+{
+    const struct raft_configuration *configuration = replica_configuration(replica);
+    for (uint32_t i = 0; i < configuration->members_count; i++) {
+        const struct peer_skip_report *report =
+            find_report(replica->skip_survey, configuration->members[i].id);
+        if (report == NULL || report->state == APPLY_NO_STATE ||
+            has_reached(report, command.index, command.offset + 1)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether other shards may apply their parts of the command's transaction although it is skipped.
+ * From LEVEL_SHARED_LOCKS on, a skipped decision aborts its transaction. That is too late if a
+ * member has applied the decision, because it may have notified the participants. */
+static bool may_split_transaction(const struct replica *replica, struct command_position command)
+{
+    struct command_arguments arguments = {0};
+    struct call_entry entry;
+    bool is_call =
+        quarantine_read_command(replica, command, &arguments) && call_entry_get(&arguments, &entry);
+    command_arguments_deinit(&arguments);
+    if (is_call && entry.call.kind == CALL_RUN && entry.call.participants.size > 0) {
+        return keyspace_level(replica->keyspace) < LEVEL_SHARED_LOCKS ||
+               !is_unapplied(replica, command);
+    }
+    return is_call && entry.call.kind == CALL_FINISH;
+}
+
 /* A member that is in the middle of the command has answered no client, so it needs no FORCE. But
  * it has to fetch a snapshot, like a member that has applied the command. */
 static struct peer_skip_answer judge_reports(const struct replica *replica,
@@ -262,6 +295,9 @@ static bool decide(struct replica *replica, struct peer_skip_answer *out)
     } else if (find_outdated(replica) != RAFT_ID_NONE) {
         *out =
             (struct peer_skip_answer){.outcome = SKIP_OUTDATED, .detail = find_outdated(replica)};
+    } else if (!survey->request.force && may_split_transaction(replica, command)) {
+        /* Nodes of 0.3.0 would reject a new outcome. */
+        *out = (struct peer_skip_answer){.outcome = SKIP_APPLIED, .detail = 0};
     } else {
         *out = judge_reports(replica, command);
         if (out->outcome == SKIP_APPENDED) {
