@@ -15,6 +15,7 @@ extern struct fake_shards {
     const char *versions[FAKE_SHARDS];
     const char *modes[FAKE_SHARDS]; /* redis_mode */
     bool is_down[FAKE_SHARDS];      /* its node answers nothing but errors */
+    uint32_t lock_ms[FAKE_SHARDS];  /* shard_oldest_lock_ms */
     const char *standing;
     const char *problem;
     struct ctl_move moves[FAKE_MOVES];

@@ -83,6 +83,26 @@ UNIT_TEST(ctl_shards, status_fails_with_its_worst_shard)
     fake_close();
 }
 
+UNIT_TEST(ctl_shards, blocked_keys_are_escaped_and_an_older_node_shows_only_the_age)
+{
+    open_even();
+    fake.lock_ms[1] = fake.lock_ms[2] = 12000;
+    fake.nodes[1].replies[0] = (struct canned_reply){
+        "QUORUM LOCKS",
+        "*1\r\n*14\r\n+waits-for\r\n:2\r\n+transactions\r\n:2\r\n+oldest-ms\r\n:3000\r\n"
+        "+all-keys\r\n:0\r\n+slots\r\n$3\r\n7,9\r\n+keys-count\r\n:3\r\n"
+        "+keys\r\n*2\r\n$1\r\nk\r\n$2\r\n\xff\n\r\n"};
+    fake.nodes[2].replies[0] = (struct canned_reply){"QUORUM LOCKS", "-ERR unknown subcommand\r\n"};
+    fake_run("doctor", CTL_NO,
+             "...warning  shard 1: 2 transactions wait for shard 2 and keep 3 keys "
+             "(\"k\", \"\\xff\\n\" and more, in slots 7,9) locked, for 3 s so far; only shard 2..."
+             "problem  shard 2: a transaction waits for a shard and keeps keys locked, for 12 s...",
+             "");
+    fake_run("status --json", CTL_OK,
+             "...\"blocked\": []...\"waits_for\": 2...\"\\\\xff\\\\n\"...\"blocked\": null...", "");
+    fake_close();
+}
+
 UNIT_TEST(ctl_shards, top_and_the_membership_commands_name_the_shards)
 {
     open_even();
