@@ -42,9 +42,8 @@ def test_keys_that_wait_for_a_lost_shard(new_cluster: Callable[..., Cluster]) ->
     (blocked,) = json.loads(control("status", "--json"))["shards"][1]["blocked"]
     assert (blocked["waits_for"], blocked["slots"]) == (0, str(slot_of(tag)))
     escaped = f"{{{tag}}}\\xff\\n"
-    assert blocked["keys"] == ([escaped] if row["keys"] else [])
-    which = f'"{escaped}"' if row["keys"] else f"in slot {slot_of(tag)}"
-    line = f"1 transaction waits for shard 0 and keeps 1 key ({which}) locked"
+    assert blocked["keys"] == [escaped]
+    line = f'1 transaction waits for shard 0 and keeps 1 key ("{escaped}") locked'
     assert line in control("status")
     assert f"shard 1: {line}" in (report := control("doctor"))
     assert "check that shards 0 and 1 have leaders" in report

@@ -112,7 +112,7 @@ bool lock_report_make(const struct replica *replica, uint32_t home, struct lock_
     struct buf claims = {0};
     *out = (struct lock_report){0};
     for (const struct lock *lock = NULL; (lock = next_lock(replica, lock)) != NULL;) {
-        uint64_t age_ms = replica->now_ms - lock->record.seen_ms;
+        uint64_t age_ms = replica->now_ms - lock->held_since_ms;
         if (lock->call.shard != home || lock->granted_ms == 0 || age_ms < OLD_MS) {
             continue;
         }
