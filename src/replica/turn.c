@@ -9,6 +9,7 @@
 #include "replica/apply/script_permit.h"
 #include "replica/apply/work.h"
 #include "replica/call/calls_turn.h"
+#include "replica/call/lock_report.h"
 #include "replica/members/announce.h"
 #include "replica/members/copies.h"
 #include "replica/members/leader_priority.h"
@@ -288,6 +289,7 @@ bool turn_work_on_log(struct replica *replica, bool (*job)(struct replica *repli
     bool has_more = work_do(replica, job);
     quarantine_note_pause(replica->quarantine, true);
     quarantine_review(replica);
+    quarantine_review_name(replica, lock_report_find_commands);
     return has_more;
 }
 

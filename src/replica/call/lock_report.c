@@ -8,6 +8,7 @@
 #include "command/command_keys.h"
 #include "replica/apply/exec_entry.h"
 #include "replica/call/calls_internal.h"
+#include "wire/shard/call_entry.h"
 
 enum { OLD_MS = 1000 };
 
@@ -131,4 +132,18 @@ uint32_t lock_report_oldest_home(const struct replica *replica)
 {
     const struct lock *oldest = next_lock(replica, NULL);
     return oldest == NULL ? SHARD_NONE : oldest->call.shard;
+}
+
+struct slice lock_report_find_commands(const struct replica *replica,
+                                       const struct call_entry *entry)
+{
+    const struct call *call = &entry->call;
+    bool is_finish = call->kind == CALL_FINISH;
+    bool ends_lock = is_finish || (call->kind == CALL_RUN && (call->flags & CALL_HOLDS_LOCK) != 0);
+    if (!ends_lock || call->commands.size > 0 || call->effects.size > 0) {
+        return call->commands;
+    }
+    const struct call_name name = {is_finish ? call->subject : entry->header.origin, call->lock};
+    const struct lock *lock = locks_find(replica, &name);
+    return lock == NULL ? call->commands : lock->call.commands;
 }

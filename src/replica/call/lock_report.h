@@ -8,6 +8,7 @@
 #include "base/slice.h"
 #include "base/slot_set.h"
 
+struct call_entry;
 struct replica;
 
 enum { LOCK_REPORT_NAMES_MAX = 20 };
@@ -29,5 +30,9 @@ bool lock_report_make(const struct replica *replica, uint32_t home, struct lock_
 
 /* The home of the oldest lock, whatever its age; SHARD_NONE: there is no lock. */
 uint32_t lock_report_oldest_home(const struct replica *replica);
+
+/* The commands that a logged call runs: its own, or those of the shared lock that it ends. */
+struct slice lock_report_find_commands(const struct replica *replica,
+                                       const struct call_entry *entry);
 
 #endif

@@ -7,7 +7,6 @@
 
 #include "base/assert.h"
 #include "base/logger.h"
-#include "replica/call/locks.h"
 #include "replica/quarantine/skips.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
@@ -133,29 +132,18 @@ bool quarantine_read_command(const struct replica *replica, struct command_posit
     return !reader.bad && batch_get_command(&reader, out) == RESULT_OK;
 }
 
-/* A call that ends a shared lock runs the commands that the lock has stored. */
-static struct slice find_commands(const struct replica *replica, const struct call_entry *entry)
-{
-    const struct call *call = &entry->call;
-    bool is_finish = call->kind == CALL_FINISH;
-    bool ends_lock = is_finish || (call->kind == CALL_RUN && (call->flags & CALL_HOLDS_LOCK) != 0);
-    if (!ends_lock || call->commands.size > 0 || call->effects.size > 0) {
-        return call->commands;
-    }
-    const struct call_name name = {is_finish ? call->subject : entry->header.origin, call->lock};
-    const struct lock *lock = locks_find(replica, &name);
-    return lock == NULL ? call->commands : lock->call.commands;
-}
-
-/* Reads the names from the log. False when the page is damaged: there is no such command. */
-static bool read_names(const struct replica *replica, struct quarantined_command *out)
+/* Reads the names from the log; find may be NULL. False when the page is damaged: there is no such
+ * command. */
+static bool read_names(const struct replica *replica, quarantine_finder *find,
+                       struct quarantined_command *out)
 {
     struct command_arguments arguments = {0};
     const char *name = NULL;
     struct call_entry entry;
     if (quarantine_read_command(replica, out->position, &arguments)) {
         if (call_entry_get(&arguments, &entry)) { /* it goes by the first of its commands */
-            struct bytes_reader reader = bytes_reader_of(find_commands(replica, &entry));
+            struct bytes_reader reader =
+                bytes_reader_of(find == NULL ? entry.call.commands : find(replica, &entry));
             bool has_command = batch_get_command(&reader, &arguments) == RESULT_OK;
             arguments.names_user &= has_command && arguments.user.size > 0;
             name = has_command ? find_name(&arguments) : call_kind_name(entry.call.kind);
@@ -210,7 +198,7 @@ static void announce(const struct replica *replica)
 static void begin(struct replica *replica, struct suspect *suspect)
 {
     struct quarantined_command command = {.position = {suspect->index, suspect->offset}};
-    if (!read_names(replica, &command)) {
+    if (!read_names(replica, NULL, &command)) {
         *suspect = (struct suspect){0};
         return;
     }
@@ -224,17 +212,17 @@ static void begin(struct replica *replica, struct suspect *suspect)
     announce(replica);
 }
 
-/* A quarantine begins before the earlier entries are replayed, and one of those may add the lock
- * that has the command. */
-static void review_name(struct replica *replica)
+void quarantine_review_name(struct replica *replica, quarantine_finder *find)
 {
     struct quarantine *quarantine = replica->quarantine;
-    struct quarantined_command command = quarantine->command;
-    if (quarantine->is_name_final || replica->applied_index + 1 < command.position.index) {
+    const uint64_t index = quarantine->command.position.index;
+    if (index == 0 || quarantine->is_name_final || replica->applied_index + 1 < index) {
         return;
     }
+    struct quarantined_command command = quarantine->command;
     quarantine->is_name_final = true;
-    if (read_names(replica, &command) && strcmp(command.name, quarantine->command.name) != 0) {
+    if (read_names(replica, find, &command) &&
+        strcmp(command.name, quarantine->command.name) != 0) {
         quarantine->command = command;
         announce(replica);
     }
@@ -284,7 +272,6 @@ void quarantine_review(struct replica *replica)
     struct suspect *guilty = review_suspects(replica);
     struct command_position position = quarantine->command.position;
     if (guilty != NULL && is_at(guilty, position)) {
-        review_name(replica);
         return;
     }
     if (position.index != 0) {

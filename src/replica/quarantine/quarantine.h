@@ -16,6 +16,7 @@
 #include "replica/quarantine/applying_page.h"
 #include "wire/entry_skip.h"
 
+struct call_entry;
 struct command_arguments;
 struct raft_entry;
 struct raft_start;
@@ -66,6 +67,12 @@ void quarantine_init(struct replica *replica, struct applying_page *page);
 
 /* Begins or ends the quarantine, according to the log and the state. Call it before applying. */
 void quarantine_review(struct replica *replica);
+
+/* Corrects the name of a quarantined call once the earlier entries are replayed, because one of
+ * them may add the lock that has its commands. find returns the commands that a call runs. */
+typedef struct slice quarantine_finder(const struct replica *replica,
+                                       const struct call_entry *entry);
+void quarantine_review_name(struct replica *replica, quarantine_finder *find);
 
 /* Reads a command from this node's log. False: the log has none at that position. */
 bool quarantine_read_command(const struct replica *replica, struct command_position position,
