@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/assert.h"
 #include "base/logger.h"
@@ -118,20 +119,33 @@ static const char *find_name(const struct command_arguments *arguments)
     return command == NULL ? NULL : command->name;
 }
 
-/* Reads the names from the log. False when the page is damaged: there is no such command. */
-static bool read_names(const struct replica *replica, struct quarantined_command *out)
+bool quarantine_read_command(const struct replica *replica, struct command_position position,
+                             struct command_arguments *out)
 {
-    struct slice payload = blob_slice(raft_entry_at(replica->raft, out->position.index)->payload);
+    if (position.index < replica->status.first_index ||
+        position.index > replica->status.last_index) {
+        return false;
+    }
+    struct slice payload = blob_slice(raft_entry_at(replica->raft, position.index)->payload);
     struct bytes_reader reader = bytes_reader_of(payload);
+    (void)bytes_get_bytes(&reader, position.offset);
+    return !reader.bad && batch_get_command(&reader, out) == RESULT_OK;
+}
+
+/* Reads the names from the log; find may be NULL. False when the page is damaged: there is no such
+ * command. */
+static bool read_names(const struct replica *replica, quarantine_finder *find,
+                       struct quarantined_command *out)
+{
     struct command_arguments arguments = {0};
-    (void)bytes_get_bytes(&reader, out->position.offset);
     const char *name = NULL;
     struct call_entry entry;
-    if (!reader.bad && batch_get_command(&reader, &arguments) == RESULT_OK) {
+    if (quarantine_read_command(replica, out->position, &arguments)) {
         if (call_entry_get(&arguments, &entry)) { /* it goes by the first of its commands */
-            reader = bytes_reader_of(entry.call.commands);
+            struct bytes_reader reader =
+                bytes_reader_of(find == NULL ? entry.call.commands : find(replica, &entry));
             bool has_command = batch_get_command(&reader, &arguments) == RESULT_OK;
-            arguments.names_user &= has_command;
+            arguments.names_user &= has_command && arguments.user.size > 0;
             name = has_command ? find_name(&arguments) : call_kind_name(entry.call.kind);
         } else {
             name = find_name(&arguments);
@@ -168,10 +182,23 @@ static uint32_t find_number(const struct replica *replica, struct command_positi
     return number;
 }
 
+static void announce(const struct replica *replica)
+{
+    const struct quarantined_command *command = &replica->quarantine->command;
+    const uint64_t index = command->position.index;
+    logger_log(
+        LOGGER_ERROR,
+        "quarantined: this node crashed twice in the command '%s' of user '%s' in entry %" PRIu64
+        " (number %u of the entry), and serves no data. 'quorumctl skip %" PRIu64
+        "' makes the command fail on every node. If the command is harmless, 'QUORUM RETRY %" PRIu64
+        "' on this node runs it again",
+        command->name, command->user, index, find_number(replica, command->position), index, index);
+}
+
 static void begin(struct replica *replica, struct suspect *suspect)
 {
     struct quarantined_command command = {.position = {suspect->index, suspect->offset}};
-    if (!read_names(replica, &command)) {
+    if (!read_names(replica, NULL, &command)) {
         *suspect = (struct suspect){0};
         return;
     }
@@ -181,14 +208,24 @@ static void begin(struct replica *replica, struct suspect *suspect)
         ". Nothing was done: an operator can run QUORUM SKIP %" PRIu64,
         suspect->index, suspect->index);
     replica->quarantine->command = command;
-    logger_log(
-        LOGGER_ERROR,
-        "quarantined: this node crashed twice in the command '%s' of user '%s' in entry %" PRIu64
-        " (number %u of the entry), and serves no data. 'quorumctl skip %" PRIu64
-        "' makes the command fail on every node. If the command is harmless, 'QUORUM RETRY %" PRIu64
-        "' on this node runs it again",
-        command.name, command.user, suspect->index, find_number(replica, command.position),
-        suspect->index, suspect->index);
+    replica->quarantine->is_name_final = false;
+    announce(replica);
+}
+
+void quarantine_review_name(struct replica *replica, quarantine_finder *find)
+{
+    struct quarantine *quarantine = replica->quarantine;
+    const uint64_t index = quarantine->command.position.index;
+    if (index == 0 || quarantine->is_name_final || replica->applied_index + 1 < index) {
+        return;
+    }
+    struct quarantined_command command = quarantine->command;
+    quarantine->is_name_final = true;
+    if (read_names(replica, find, &command) &&
+        strcmp(command.name, quarantine->command.name) != 0) {
+        quarantine->command = command;
+        announce(replica);
+    }
 }
 
 /* An entry can be applied before it is on this node's disk, so the log may lack it at a start. */
