@@ -8,7 +8,8 @@
  *     forward.c          which commands are taken, and the queue
  *     forward_turn.c     starts runs, and decides what follows a refusal
  *     deliver.c          puts the replies into the output, and completes the commands
- *     run_plan.c         divides a run into a share for each shard, and chooses its form
+ *     run_plan.c         divides a run into a share for each shard
+ *     run_place.c        where a command runs, and in which form
  *     run_cut.c          how many commands of a pipeline make one run
  *     run_pipeline.c     the plan of such a run
  *     run_exec.c         the plan of a transaction
@@ -21,7 +22,7 @@
  *     run_kill.c         SCRIPT KILL between two rounds
  *     run_define.c       changes that all shards must have before they are answered
  *     run_drive.c        the phases of a run
- *     joint.c            those of runs with shared locks, which it merges into one transaction
+ *     forward_joint.c    those of runs with shared locks, which it merges into one transaction
  *     joint_choice.c     which runs it merges, and which shard orders them
  *     run_conflict.c     how the next try avoids a lock that a run has met
  *     run_calls.c        its calls
@@ -204,17 +205,6 @@ uint64_t forward_due_ms(const struct executor *executor);
 /* Where the session's next invalidation goes. As in Redis, it follows the reply of a command that
  * is under way, which may have caused it. */
 struct reply *forward_reply_for_push(struct session *session);
-
-/* A script or function of this node's client that has been in rounds for a while. */
-struct lent_script {
-    uint64_t id; /* 0: there is none. No run of struct resting has such a number. */
-    bool is_function;
-    uint64_t running_ms;
-};
-/* Returns the oldest one that is not killed yet. */
-struct lent_script forward_find_script(const struct executor *executor);
-/* Ends it after its round. False: it has ended already. */
-bool forward_kill_script(struct executor *executor, uint64_t id);
 
 /* ---- For a command that blocks ---- */
 

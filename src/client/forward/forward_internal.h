@@ -75,9 +75,6 @@ static inline bool forward_output_is_full(const struct session *session)
 /* Has forward_turn look at the session's queue. */
 void forward_make_ready(struct session *session);
 
-/* Time that busy links have cost a run does not count against request-timeout. */
-void forward_excuse(struct run *run, uint64_t excused_ms);
-
 /* ---- Runs ---- */
 
 /* What one shard does for a run. */
@@ -121,7 +118,7 @@ enum run_form {
     RUN_DIRECT,    /* one call for each share, which takes effect by itself */
     RUN_VALIDATED, /* reads, and a check that nothing has changed */
     RUN_LOCKED,    /* two-phase commit */
-    RUN_SHARED,    /* the same with shared locks: joint.h */
+    RUN_SHARED,    /* the same with shared locks: forward_joint.h */
 };
 
 enum run_phase {
@@ -226,6 +223,12 @@ struct run *run_create(struct session *session);
 void run_destroy(struct run *run);
 void run_free_spares(struct forwarder *forwarder);
 
+/* When the oldest command times out. Time in the queue counts only while no earlier command
+ * succeeds. */
+uint64_t run_deadline_ms(const struct run *run);
+/* This much time, such as that on a busy link, does not count against request-timeout. */
+void run_excuse(struct run *run, uint64_t excused_ms);
+
 /* Whether a shard can be reached, and is known to have the feature level that the run needs. */
 bool run_can_use(const struct run *run, uint32_t shard);
 /* Adds the share if it is new. */
@@ -305,6 +308,8 @@ struct reply run_begin_reply(struct run *run);
 
 /* Plans a try of the oldest commands. It may refuse the run, or end the oldest item. */
 void run_plan(struct run *run);
+
+/* ---- run_place.c ---- */
 
 enum {
     PLACE_ANY = SHARD_NONE - 2, /* it has no keys */
@@ -414,6 +419,11 @@ void run_lend_note_restart(struct run *run, enum call_outcome outcome);
 void run_step_send(struct run *run);
 /* Takes their answers. Returns the share of one that has not succeeded, or NULL. */
 const struct share *run_step_take(struct run *run);
+
+/* ---- run_kill.c ---- */
+
+/* Keeps resting.lent up to date, and passes on that it was killed. */
+void run_kill_turn(struct executor *executor);
 
 /* ---- run_escape.c ---- */
 

@@ -1,7 +1,7 @@
 /* forward_turn.c -- starts the runs of all sessions, and decides what follows a refusal. */
 #include "client/forward/forward_internal.h"
 
-#include "client/forward/joint.h"
+#include "client/forward/forward_joint.h"
 #include <stdio.h>
 
 #include "base/min_max.h"
@@ -72,16 +72,6 @@ static bool is_conflict(enum call_outcome outcome)
            outcome == CALL_STALE;
 }
 
-/* Time in the queue counts only while no earlier command succeeds, and time on busy links does not
- * count. */
-static uint64_t find_deadline_ms(const struct session *session)
-{
-    const struct forwarding *forwarding = session->forwarding;
-    return max_u64(forward_item_at(forwarding, 0)->taken_ms, forwarding->progress_ms) +
-           forwarding->tries.excused_ms +
-           replica_options(session->executor->replica)->request_timeout_ms;
-}
-
 static void time_out(const struct run *run)
 {
     char error[256];
@@ -120,7 +110,7 @@ static uint64_t follow_refusal(const struct run *run)
     if (run->refusal == CALL_REFUSED) { /* it is tried again by itself */
         return 0;
     }
-    if (now_ms >= find_deadline_ms(run->session)) {
+    if (now_ms >= run_deadline_ms(run)) {
         time_out(run);
         return 0;
     }
@@ -239,6 +229,7 @@ static void end_run(struct run *run)
     }
     buf_clear(&forwarding->pushes);
     forwarding->run = NULL;
+    joint_drop_run(run);
     run_destroy(run);
     trim_replies(forwarding);
     client_memory_note(session);
@@ -318,7 +309,7 @@ static void start_run(struct session *session)
     }
     struct run *run = run_create(session);
     uint64_t timeout_ms = replica_options(executor->replica)->request_timeout_ms;
-    run->deadline_ms = max_u64(find_deadline_ms(session), now_ms + timeout_ms / 4);
+    run->deadline_ms = max_u64(run_deadline_ms(run), now_ms + timeout_ms / 4);
     forwarding->run = run;
     run_plan(run);
     if (run->form != RUN_DIRECT && forwarding->tries.since_us == 0) {
@@ -347,14 +338,6 @@ static void wake_delayed(struct executor *executor)
     }
 }
 
-void forward_excuse(struct run *run, uint64_t excused_ms)
-{
-    struct forward_tries *tries = &run->session->forwarding->tries;
-    tries->excused_ms =
-        min_u64(tries->excused_ms + excused_ms, replica_now_ms(run->replica) - tries->since_ms);
-    run->deadline_ms = max_u64(run->deadline_ms, find_deadline_ms(run->session));
-}
-
 /* These runs borrow their replies from their joint. */
 static void end_joint_runs(struct forwarder *forwarder)
 {
@@ -375,7 +358,7 @@ static void take_answer(struct executor *executor, void *owner, uint64_t excused
     }
     struct run *run = owner;
     if (excused_ms > 0) {
-        forward_excuse(run, excused_ms);
+        run_excuse(run, excused_ms);
     }
     run_note_answer(run);
     if (run->phase == PHASE_OVER) {
@@ -390,6 +373,7 @@ bool forward_turn(struct executor *executor)
         return false;
     }
     uint64_t excused_ms;
+    run_kill_turn(executor);
     for (void *owner; (owner = calls_take_answered(executor->replica, &excused_ms)) != NULL;) {
         take_answer(executor, owner, excused_ms);
     }
@@ -399,6 +383,7 @@ bool forward_turn(struct executor *executor)
             LIST_MEMBER(list_pop_front(&forwarder->ready), struct forwarding, next_link)->session);
     }
     joint_merge_runs(executor);
+    run_kill_turn(executor);
     return !list_is_empty(&forwarder->ready);
 }
 

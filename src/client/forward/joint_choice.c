@@ -1,5 +1,5 @@
-/* joint_choice.c -- which runs share a joint, and which shard is its home: see joint.h. */
-#include "client/forward/joint.h"
+/* joint_choice.c -- which runs share a joint, and which shard is its home: see forward_joint.h. */
+#include "client/forward/forward_joint.h"
 
 #include "base/mem.h"
 #include "client/scripting/remote_scripts.h"

@@ -1,7 +1,7 @@
 /* run.c -- the life of a run, and the parts that plans are made of. */
 #include "client/forward/forward_internal.h"
 
-#include "client/forward/joint.h"
+#include "base/min_max.h"
 #include "replica/shard/shard_identity.h"
 
 #include "base/mem.h"
@@ -74,7 +74,6 @@ void run_destroy(struct run *run)
     definitions_end_request(run->change);
     lend_end(run->scratch);
     list_remove(&run->link);
-    joint_drop_run(run);
     if (forwarder->spare_runs_count == SPARE_RUNS_MAX) {
         free_run(run);
         return;
@@ -93,6 +92,23 @@ void run_free_spares(struct forwarder *forwarder)
         free_run(LIST_MEMBER(link, struct run, link));
     }
     forwarder->spare_runs_count = 0;
+}
+
+/* ---- Time ---- */
+
+uint64_t run_deadline_ms(const struct run *run)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    return max_u64(forward_item_at(forwarding, 0)->taken_ms, forwarding->progress_ms) +
+           forwarding->tries.excused_ms + replica_options(run->replica)->request_timeout_ms;
+}
+
+void run_excuse(struct run *run, uint64_t excused_ms)
+{
+    struct forward_tries *tries = &run->session->forwarding->tries;
+    tries->excused_ms =
+        min_u64(tries->excused_ms + excused_ms, replica_now_ms(run->replica) - tries->since_ms);
+    run->deadline_ms = max_u64(run->deadline_ms, run_deadline_ms(run));
 }
 
 /* ---- Shares ---- */

@@ -12,7 +12,7 @@
 
 #include "base/assert.h"
 #include "base/min_max.h"
-#include "client/forward/joint.h"
+#include "client/forward/forward_joint.h"
 
 /* ---- Endings ---- */
 

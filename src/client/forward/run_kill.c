@@ -2,6 +2,7 @@
 #include "client/forward/forward_internal.h"
 
 #include "base/hash.h"
+#include "client/scripting/resting.h"
 
 enum { KILLABLE_MS = 50 };
 
@@ -17,28 +18,21 @@ static struct lent_script describe(const struct run *run)
     return (struct lent_script){
         .id = hash_mix(run->session->id, forwarding->tries.since_ms) | UINT64_C(1) << 63,
         .is_function = command->id == COMMAND_FCALL || command->id == COMMAND_FCALL_RO,
-        .running_ms = running_ms};
+        .begun_ms = forwarding->tries.since_ms};
 }
 
-struct lent_script forward_find_script(const struct executor *executor)
+void run_kill_turn(struct executor *executor)
 {
     const struct list *runs = &executor->forwarder->stepping_runs;
-    struct lent_script script = {.id = 0};
-    for (struct list *link = runs->next; link != runs && script.id == 0; link = link->next) {
-        script = describe(LIST_MEMBER(link, struct run, link));
-    }
-    return script;
-}
-
-bool forward_kill_script(struct executor *executor, uint64_t id)
-{
-    const struct list *runs = &executor->forwarder->stepping_runs;
-    for (struct list *link = runs->next; link != runs && id != 0; link = link->next) {
+    struct resting *resting = executor->resting;
+    resting->lent.id = 0;
+    for (struct list *link = runs->next; link != runs; link = link->next) {
         const struct run *run = LIST_MEMBER(link, struct run, link);
-        if (describe(run).id == id) {
+        const struct lent_script script = describe(run);
+        if (script.id != 0 && script.id == resting->killed_lent) {
             run->session->forwarding->tries.is_killed = true;
-            return true;
+        } else if (resting->lent.id == 0) {
+            resting->lent = script;
         }
     }
-    return false;
 }

@@ -1,6 +1,5 @@
 /* node_script.c -- SCRIPT KILL and FUNCTION KILL: see replica/apply/script_permit.h. */
 #include "client/executor_internal.h"
-#include "client/forward/forward.h"
 #include "client/node_commands.h"
 #include "client/scripting/remote_scripts.h"
 
@@ -74,9 +73,9 @@ static bool choose_script(struct session *session, enum resting_kind kind)
 
 static bool kill_lent(struct session *session, enum resting_kind kind)
 {
-    const struct lent_script script = forward_find_script(session->executor);
-    return !session->is_in_exec && script.is_function == (kind == RESTING_FUNCTION) &&
-           forward_kill_script(session->executor, script.id);
+    struct resting *resting = session->executor->resting;
+    return !session->is_in_exec && resting->lent.is_function == (kind == RESTING_FUNCTION) &&
+           resting_kill_lent(resting, resting->lent.id);
 }
 
 /* Asks again and again until the script is over. */

@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "client/executor_internal.h"
-#include "client/forward/forward.h"
 #include "client/shard/questions.h"
 #include "client/stats/client_stats.h"
 #include "client/transaction.h"
@@ -59,12 +58,12 @@ static struct remote_script describe_own(const struct executor *executor)
             .has_written = kind >= RESTING_SCRIPT && resting->run->is_applied &&
                            script_engine_has_written(replica_scripts(executor->replica))};
     }
-    const struct lent_script lent = forward_find_script(executor);
+    const struct lent_script lent = resting->lent;
     return (struct remote_script){.run = lent.id,
                                   .kind = lent.id == 0       ? RESTING_NONE
                                           : lent.is_function ? RESTING_FUNCTION
                                                              : RESTING_SCRIPT,
-                                  .running_ms = lent.running_ms};
+                                  .running_ms = executor_now_ms(executor) - lent.begun_ms};
 }
 
 static void put_report(struct executor *executor, struct buf *out)
@@ -97,7 +96,7 @@ void remote_scripts_turn(struct executor *executor)
         return;
     }
     uint64_t run =
-        has_long_command(executor) ? executor->resting->runs : forward_find_script(executor).id;
+        has_long_command(executor) ? executor->resting->runs : executor->resting->lent.id;
     if (run == scripts->reported_run &&
         (run == 0 || executor_now_ms(executor) < scripts->reported_ms + REPORT_EVERY_MS)) {
         return;
@@ -123,8 +122,8 @@ void remote_scripts_take_kill(struct executor *executor, const struct shard_mail
     struct buf report = {0};
     if (run == executor->resting->runs) {
         (void)replica_kill_script(executor->replica);
-    } else if (forward_kill_script(executor, run)) {
-        executor->resting->killed_run = run;
+    } else {
+        (void)resting_kill_lent(executor->resting, run);
     }
     put_report(executor, &report);
     shard_mail_send(executor->replica,

@@ -90,6 +90,16 @@ void resting_pause(void *context, bool is_begin)
     session_touch(resting->session);
 }
 
+bool resting_kill_lent(struct resting *resting, uint64_t id)
+{
+    if (id == 0 || id != resting->lent.id) {
+        return false;
+    }
+    resting->killed_lent = resting->killed_run = id;
+    resting->lent.id = 0;
+    return true;
+}
+
 bool resting_is_busy(const struct executor *executor)
 {
     uint64_t threshold_ms = replica_options(executor->replica)->busy_reply_ms;

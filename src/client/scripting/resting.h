@@ -19,7 +19,17 @@ struct executor;
 struct session;
 struct waiter;
 
+/* The oldest script or function of this node's clients that has been in rounds between shards for a
+ * while (forward/run_kill.c). */
+struct lent_script {
+    uint64_t id; /* 0: there is none. No other run has such a number. */
+    uint64_t begun_ms;
+    bool is_function;
+};
+
 struct resting {
+    struct lent_script lent;
+    uint64_t killed_lent; /* the ID of one that is to end after its round */
     /* Who has sent the command that runs, referenced: it may be given up and gone before its script
      * ends. NULL: another node's client. */
     struct session *client;
@@ -52,6 +62,9 @@ struct session *resting_end(struct executor *executor, size_t *reply_start);
 
 /* The audience's pause. */
 void resting_pause(void *executor, bool is_begin);
+
+/* Ends resting.lent. False: it has another ID by now. */
+bool resting_kill_lent(struct resting *resting, uint64_t id);
 
 /* Whether a script is at rest, and has taken so long that clients are told. */
 bool resting_is_busy(const struct executor *executor);

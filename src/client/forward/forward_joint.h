@@ -1,4 +1,4 @@
-/* joint.h -- private: one transaction with shared locks, for the runs of several clients.
+/* forward_joint.h -- private: one transaction with shared locks, for the runs of several clients.
  *
  *     LOCK     every shard stores its part of each run
  *     DECIDE   the home commits, runs its own parts, and has the others run theirs (sequencer.h)
@@ -7,8 +7,8 @@
  * A run ends as soon as its own shards have answered. It is then in forwarder.ended_runs, and
  * borrows from its joint.
  */
-#ifndef QUORUM_CLIENT_FORWARD_JOINT_H
-#define QUORUM_CLIENT_FORWARD_JOINT_H
+#ifndef QUORUM_CLIENT_FORWARD_FORWARD_JOINT_H
+#define QUORUM_CLIENT_FORWARD_FORWARD_JOINT_H
 
 #include "client/forward/forward_internal.h"
 
@@ -54,7 +54,7 @@ void joint_add_run(struct run *run);
 /* Starts as many of the kept runs as the limit on undecided joints allows. */
 void joint_merge_runs(struct executor *executor);
 
-/* ---- joint.c ---- */
+/* ---- forward_joint.c ---- */
 
 /* Takes over the members, which agree in home, queues and is_read. */
 void joint_start(struct executor *executor, struct joint_member *members, uint32_t count);
@@ -62,7 +62,7 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
 bool joint_note_answer(struct joint *joint, uint64_t excused_ms);
 /* Whether a call has timed out after the decision was sent. */
 bool joint_is_in_doubt(const struct joint *joint);
-/* A run is about to be freed. It need not be in a joint. */
+/* A run has ended without waiting for its joint, if it has one. */
 void joint_drop_run(struct run *run);
 void joint_destroy(struct joint *joint);
 

@@ -1,5 +1,5 @@
-/* joint.c -- the calls of a joint, phase by phase: see joint.h. */
-#include "client/forward/joint.h"
+/* forward_joint.c -- the calls of a joint, phase by phase: see forward_joint.h. */
+#include "client/forward/forward_joint.h"
 
 #include "base/assert.h"
 #include "base/mem.h"
@@ -190,7 +190,7 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
         /* Waiting for its turn does not count against request-timeout while joints commit. */
         if (run->session->forwarding->tries.count == 1) {
             struct forwarding *forwarding = run->session->forwarding;
-            forward_excuse(run, minus_u64(forwarder->decided_ms, forwarding->tries.since_ms));
+            run_excuse(run, minus_u64(forwarder->decided_ms, forwarding->tries.since_ms));
         }
         joint->deadline_ms = max_u64(joint->deadline_ms, run->deadline_ms);
     }
@@ -375,7 +375,7 @@ bool joint_note_answer(struct joint *joint, uint64_t excused_ms)
     joint->awaited--;
     for (uint32_t i = 0; excused_ms > 0 && i < joint->members_count; i++) {
         if (joint->members[i].run != NULL) {
-            forward_excuse(joint->members[i].run, excused_ms);
+            run_excuse(joint->members[i].run, excused_ms);
             joint->deadline_ms = max_u64(joint->deadline_ms, joint->members[i].run->deadline_ms);
         }
     }
