@@ -323,6 +323,7 @@ static bool keep_up(struct log_store *store)
 {
     checkpoint_if_due(store);
     log_kept_tend(store);
+    raft_db_uncache_old_file(&store->db);
     bool goes_on = log_spares_tend(store);
     if (next_is_due(store)) {
         goes_on = prepare_next(store) == RESULT_OK || goes_on;

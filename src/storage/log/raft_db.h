@@ -66,6 +66,9 @@ enum { RAFT_DB_UNRECORDED_MAX = 64 };
 /* Spare WALs that are usually kept: as many files as a snapshot of the default interval frees. */
 enum { RAFT_DB_SPARE_WALS = 6 };
 
+/* The newest full files stay in the page cache for followers that lag: a default interval's. */
+enum { RAFT_DB_CACHED_FILES = 6 };
+
 /* Full files that are open at a time, besides raft.db. */
 enum { RAFT_DB_FULL_OPEN_MAX = 8 };
 
@@ -115,6 +118,7 @@ struct raft_db_full {
     uint64_t commit_index; /* as it was known when the file was full */
     uint64_t bytes;        /* on the disk */
     uint64_t used_at;      /* raft_db.full_uses when it was last used */
+    bool is_uncached;      /* by raft_db_uncache_old_file */
 };
 
 struct kept_log;
@@ -299,6 +303,10 @@ MUST_CHECK enum result raft_db_full_open(struct raft_db *db, struct raft_db_full
 
 /* A file that is already closed is allowed. */
 void raft_db_full_close(struct raft_db_full *full);
+
+/* Frees the cached WAL of the full file before the newest RAFT_DB_CACHED_FILES, once, so that a
+ * growing log reuses that memory. */
+void raft_db_uncache_old_file(struct raft_db *db);
 
 /* ---- raft_db_next.c ---- */
 

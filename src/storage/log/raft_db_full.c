@@ -4,6 +4,7 @@
  * used file is therefore closed, and opened again when it is read, for which SQLite reads its whole
  * WAL. raft.db stays open, because it is written once more when it is emptied.
  */
+#include "storage/file/page_cache.h"
 #include "storage/log/raft_db.h"
 #include "storage/sqlite/gather_vfs.h"
 #include "storage/sqlite/still_vfs.h"
@@ -100,4 +101,18 @@ enum result raft_db_full_open(struct raft_db *db, struct raft_db_full *full)
         raft_db_full_close(full);
     }
     return result;
+}
+
+void raft_db_uncache_old_file(struct raft_db *db)
+{
+    if (db->full_count <= RAFT_DB_CACHED_FILES) {
+        return;
+    }
+    struct raft_db_full *full = &db->full[db->full_count - RAFT_DB_CACHED_FILES - 1];
+    if (!full->is_uncached) {
+        char path[PATH_MAX];
+        raft_db_wal_path(db->directory, full->number, path);
+        page_cache_drop(path);
+        full->is_uncached = true;
+    }
 }

@@ -9,6 +9,10 @@
  * that failed: only after its flush does a transaction enter the wal-index; and a checkpoint counts
  * only after its own.
  *
+ * A write at the end of a reused WAL is padded with zeros to a whole block. Otherwise the kernel
+ * would first read that block from the disk, unless it is cached (page_cache.h). The zeros replace
+ * only frames from before the WAL's current header, and only after that header is durable.
+ *
  * For connections with synchronous=FULL: without flushes, what a process has written would end with
  * it. And for EXCLUSIVE ones, as vfs_wrapper.h says.
  * Source: https://www.sqlite.org/walformat.html
@@ -16,8 +20,8 @@
 #ifndef QUORUM_STORAGE_SQLITE_GATHER_VFS_H
 #define QUORUM_STORAGE_SQLITE_GATHER_VFS_H
 
-/* The most that is gathered. SQLite's VFS for Unix looks at 17 bits of a write's size alone: a
- * larger one it cuts short, and then says that the disk is full. */
+/* The largest write, with its padding. SQLite's VFS for Unix uses only 17 bits of a write's size:
+ * it cuts a larger write short, and then reports a full disk. */
 #define GATHER_VFS_BYTES_MAX 0x1ffff
 
 /* Registers it, if need be, and returns its name for sqlite3_open_v2. Any thread. */

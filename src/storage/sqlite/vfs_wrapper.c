@@ -136,6 +136,7 @@ static int vfs_open(sqlite3_vfs *vfs, sqlite3_filename name, sqlite3_file *file,
         sqlite3_free(ours->real);
         return code;
     }
+    ours->is_wal = (flags & SQLITE_OPEN_WAL) != 0;
     ours->file.pMethods = &((struct vfs_wrapper *)(void *)vfs)->methods;
     return SQLITE_OK;
 }

@@ -10,11 +10,13 @@
 #define QUORUM_STORAGE_SQLITE_VFS_WRAPPER_H
 
 #include <sqlite3.h>
+#include <stdbool.h>
 
 /* The head of a wrapper's files. */
 struct vfs_wrapper_file {
     sqlite3_file file;
     sqlite3_file *real;
+    bool is_wal;
 };
 
 struct vfs_wrapper {

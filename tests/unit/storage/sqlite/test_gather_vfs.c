@@ -219,7 +219,7 @@ UNIT_TEST(gather_vfs, a_commit_is_one_write)
     uint64_t writes = full_disk_writes();
     CU_ASSERT_EQUAL(insert(connection, 2, 25), SQLITE_OK);
     CU_ASSERT_EQUAL(full_disk_writes() - writes, 1);
-    /* 200 pages: a write for each 31 frames. */
+    /* 200 pages: a write for each 30 frames. */
     CU_ASSERT_EQUAL(insert(connection, 3, 200), SQLITE_OK);
     CU_ASSERT(full_disk_writes() - writes < 10);
     CU_ASSERT_EQUAL(sqlite3_close(connection), SQLITE_OK);
@@ -262,6 +262,97 @@ UNIT_TEST(gather_vfs, a_commit_that_does_not_fit_is_rolled_back_whole)
     fill_and_go_on("PRAGMA cache_size = 1000");
     fill_and_go_on("PRAGMA cache_size = 10");
 }
+
+/* ---- Padding ---- */
+
+enum { BLOCK_BYTES = 4096, OLD_WAL_BYTES = 3 * BLOCK_BYTES + 100, HEADER_BYTES = 32 };
+
+static void put(sqlite3_file *file, char byte, int from, int end)
+{
+    char bytes[OLD_WAL_BYTES];
+    memset(bytes, byte, sizeof(bytes));
+    CU_ASSERT_EQUAL(file->pMethods->xWrite(file, bytes, end - from, from), SQLITE_OK);
+}
+
+static void flush(sqlite3_file *file)
+{
+    CU_ASSERT_EQUAL(file->pMethods->xSync(file, SQLITE_SYNC_NORMAL), SQLITE_OK);
+}
+
+static bool holds(sqlite3_file *file, char byte, int from, int end)
+{
+    char wanted[OLD_WAL_BYTES];
+    char found[OLD_WAL_BYTES];
+    memset(wanted, byte, sizeof(wanted));
+    return file->pMethods->xRead(file, found, end - from, from) == SQLITE_OK &&
+           memcmp(found, wanted, (size_t)(end - from)) == 0;
+}
+
+/* Opens a WAL that an earlier connection has filled with 'o'. */
+static sqlite3_file *open_old_wal(const struct fixture *fixture)
+{
+    sqlite3_vfs *vfs = sqlite3_vfs_find(gather_vfs_name());
+    close_file(open_file(vfs, fixture_path(fixture, "file")));
+    const char *path = fixture_path(fixture, "file-wal");
+    sqlite3_file *file = open_file(vfs, path);
+    put(file, 'o', 0, OLD_WAL_BYTES);
+    close_file(file);
+    file = mem_alloc((size_t)vfs->szOsFile);
+    int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_WAL;
+    CU_ASSERT_EQUAL_FATAL(vfs->xOpen(vfs, path, file, flags, NULL), SQLITE_OK);
+    return file;
+}
+
+UNIT_TEST(gather_vfs, a_wal_is_padded_only_after_a_new_header_is_durable)
+{
+    struct fixture fixture;
+    fixture_init(&fixture);
+    sqlite3_file *file = open_old_wal(&fixture);
+    put(file, 'a', 100, 200);
+    flush(file);
+    CU_ASSERT(holds(file, 'o', 200, OLD_WAL_BYTES));
+    put(file, 'h', 0, HEADER_BYTES);
+    flush(file);
+    CU_ASSERT(holds(file, 'o', 200, OLD_WAL_BYTES));
+    put(file, 'b', HEADER_BYTES, 5000);
+    flush(file);
+    CU_ASSERT(holds(file, 'b', HEADER_BYTES, 5000));
+    CU_ASSERT(holds(file, 0, 5000, 2 * BLOCK_BYTES));
+    CU_ASSERT(holds(file, 'o', 2 * BLOCK_BYTES, OLD_WAL_BYTES));
+    put(file, 'i', 0, HEADER_BYTES);
+    flush(file);
+    CU_ASSERT(holds(file, 'b', HEADER_BYTES, 5000));
+    close_file(file);
+    fixture_deinit(&fixture);
+}
+
+/* SQLite rewrites earlier frames of a transaction that does not fit into its cache. */
+UNIT_TEST(gather_vfs, padding_neither_replaces_a_frame_nor_lengthens_the_wal)
+{
+    struct fixture fixture;
+    fixture_init(&fixture);
+    sqlite3_file *file = open_old_wal(&fixture);
+    put(file, 'h', 0, HEADER_BYTES);
+    flush(file);
+    put(file, 'a', HEADER_BYTES, 5000);
+    flush(file);
+    put(file, 'b', 100, 200);
+    flush(file);
+    CU_ASSERT(holds(file, 'a', 200, 5000));
+    put(file, 'c', 5000, OLD_WAL_BYTES - 50);
+    flush(file);
+    CU_ASSERT_EQUAL(fixture_file_size(&fixture, "file-wal"), OLD_WAL_BYTES);
+    put(file, 'i', 0, HEADER_BYTES);
+    flush(file);
+    CU_ASSERT_EQUAL(file->pMethods->xTruncate(file, 300), SQLITE_OK);
+    put(file, 'd', HEADER_BYTES, 200);
+    flush(file);
+    CU_ASSERT_EQUAL(fixture_file_size(&fixture, "file-wal"), 300);
+    close_file(file);
+    fixture_deinit(&fixture);
+}
+
+/* ---- Under the log ---- */
 
 UNIT_TEST(gather_vfs, a_group_of_the_log_is_one_write)
 {
