@@ -116,8 +116,9 @@ void connection_received(struct connection *connection, const struct socket_tran
         connection->protocol->on_broken(connection, (int)-got);
         return;
     }
+    /* The short end of a pipeline counts too, or the next pipeline would be cut in two again. */
+    connection->reads_much = got >= CONNECTION_SHARED_READ_BYTES || connection->is_streaming;
     connection->is_streaming = (size_t)got == transfer->size;
-    connection->reads_much = got >= CONNECTION_SHARED_READ_BYTES;
     if (got > 0) {
         connection->active_ms = connection->transport->loop->now_ms;
         connection->received_bytes += (uint64_t)got;

@@ -142,7 +142,10 @@ struct forwarder {
     struct list joints;
     uint64_t decided_ms;               /* when a joint last committed */
     uint64_t shunned_ms[LIMIT_SHARDS]; /* a shard is not chosen as a home until then */
-    bool has_rounds;                   /* as in struct run, at levels_ms */
+    uint64_t quickest_lock_ms;         /* of recent joints, on average */
+    uint64_t slow_shards;              /* a bit for each, until slow_until_ms */
+    uint64_t slow_until_ms;
+    bool has_rounds; /* as in struct run, at levels_ms */
     uint64_t levels_ms;
     struct list spare_runs;
     uint32_t spare_runs_count;

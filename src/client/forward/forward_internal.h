@@ -193,8 +193,11 @@ struct run {
         uint32_t slot;
         uint32_t home;
     } met;
+    /* Of RUN_SHARED. */
     struct joint *joint;
-    uint32_t home;         /* of RUN_SHARED */
+    uint32_t home;
+    uint64_t shards;       /* a bit for each share */
+    size_t bytes;          /* of their commands */
     struct share *lacking; /* the first whose reply run_merge has missed */
     uint64_t first_index;  /* of shard 0's last answer */
     struct definition_request *change;

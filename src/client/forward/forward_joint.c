@@ -379,6 +379,11 @@ bool joint_note_answer(struct joint *joint, uint64_t excused_ms)
             joint->deadline_ms = max_u64(joint->deadline_ms, joint->members[i].run->deadline_ms);
         }
     }
+    if (joint->phase == PHASE_LOCK && !joint->queues && joint->shares_count > 1 &&
+        joint->awaited + 1 == joint->shares_count) {
+        uint64_t *average_ms = &joint->executor->forwarder->quickest_lock_ms;
+        *average_ms = (3 * *average_ms + executor_now_ms(joint->executor) - joint->begun_ms) / 4;
+    }
     if (joint->phase == PHASE_LOCK && joint->awaited == 0) {
         after_locks(joint);
     } else if (joint->phase == PHASE_DECIDE) {

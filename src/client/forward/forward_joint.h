@@ -12,8 +12,8 @@
 
 #include "client/forward/forward_internal.h"
 
-/* A joint that is undecided for longer no longer keeps others from starting. */
-enum { JOINT_SLOW_MS = 250 };
+/* No shard counts as slow before its LOCK has taken this long. */
+enum { JOINT_SLOW_MS = 100 };
 
 struct joint_member {
     struct run *run; /* NULL: it has ended */

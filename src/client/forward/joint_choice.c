@@ -2,11 +2,18 @@
 #include "client/forward/forward_joint.h"
 
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "client/scripting/remote_scripts.h"
 #include "replica/shard/shard_identity.h"
 
-/* With more clients, the joints grow instead of their number. */
-enum { UNDECIDED_MAX = 4 };
+enum {
+    /* With more clients, the joints grow instead of their number, until they are full. */
+    UNDECIDED_MAX = 2,
+    FULL_UNDECIDED_MAX = 8,
+    /* A shard is slow if its LOCK takes this many times as long as the quickest one of a joint. */
+    SLOW_FACTOR = 16,
+    SLOW_MS_MAX = 2000,
+};
 
 /* ---- The home ---- */
 
@@ -48,40 +55,38 @@ static uint32_t home_of(const struct run *run, uint32_t chosen)
 
 /* ---- The members ---- */
 
-static struct joint_member member_of(struct run *run)
-{
-    struct joint_member member = {.run = run};
-    for (uint32_t i = 0; i < run->shares_count; i++) {
-        member.shards |= UINT64_C(1) << run->shares[i]->shard;
-    }
-    return member;
-}
-
-static size_t bytes_of(const struct run *run)
-{
-    size_t bytes = 0;
-    for (uint32_t i = 0; i < run->shares_count; i++) {
-        bytes += buf_size(&run->shares[i]->commands);
-    }
-    return bytes;
-}
-
 void joint_add_run(struct run *run)
 {
     struct executor *executor = run->session->executor;
     run->phase = PHASE_JOINT;
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        run->shards |= UINT64_C(1) << run->shares[i]->shard;
+        run->bytes += buf_size(&run->shares[i]->commands);
+    }
     if (!run->session->forwarding->tries.is_separate) {
         list_push_back(&executor->forwarder->unmerged_runs, &run->link);
         return;
     }
     struct joint_member *member = mem_alloc(sizeof(*member));
     run->home = home_of(run, choose_home(executor));
-    *member = member_of(run);
+    *member = (struct joint_member){run, run->shards};
     joint_start(executor, member, 1);
 }
 
-/* Runs that need a slow shard must not hold up the others. */
-static void start_joint(struct executor *executor, uint32_t chosen, uint64_t slow_shards)
+/* Runs that need a slow shard are merged and limited apart, so that they hold up no others. */
+struct merging {
+    uint64_t slow_shards;
+    uint32_t undecided[2]; /* by whether they need one */
+    uint32_t home;
+};
+
+static bool are_alike(const struct run *a, const struct run *b)
+{
+    return a->home == b->home && a->queues == b->queues && a->is_read == b->is_read;
+}
+
+/* False: there is no such run, or the joint would not be full although it has to be. */
+static bool start_joint(struct executor *executor, const struct merging *merging, bool is_slow)
 {
     struct list *runs = &executor->forwarder->unmerged_runs;
     struct joint_member *members = NULL;
@@ -89,50 +94,72 @@ static void start_joint(struct executor *executor, uint32_t chosen, uint64_t slo
     uint32_t capacity = 0;
     uint32_t items_count = 0;
     size_t bytes = 0;
-    for (struct list *link = runs->next; link != runs;) {
-        const struct joint_member member = member_of(LIST_MEMBER(link, struct run, link));
-        link = link->next;
-        member.run->home = home_of(member.run, chosen);
-        if (count > 0 &&
-            (member.run->is_read != members[0].run->is_read ||
-             member.run->home != members[0].run->home ||
-             member.run->queues != members[0].run->queues ||
-             ((member.shards & slow_shards) == 0) != ((members[0].shards & slow_shards) == 0))) {
+    bool is_full = false;
+    for (struct list *link = runs->next; link != runs && !is_full; link = link->next) {
+        struct run *run = LIST_MEMBER(link, struct run, link);
+        run->home = home_of(run, merging->home);
+        if (((run->shards & merging->slow_shards) != 0) != is_slow ||
+            (count > 0 && !are_alike(run, members[0].run))) {
             continue;
         }
-        items_count += member.run->items_count;
-        bytes += bytes_of(member.run);
-        if (count > 0 && (items_count > RUN_COMMANDS_MAX || bytes > RUN_BYTES_MAX)) {
-            break;
-        }
-        list_remove(&member.run->link);
+        items_count += run->items_count;
+        bytes += run->bytes;
+        is_full = items_count >= RUN_COMMANDS_MAX || bytes >= RUN_BYTES_MAX;
         members = mem_grow(members, count, &capacity, sizeof(*members));
-        members[count++] = member;
+        members[count++] = (struct joint_member){run, run->shards};
+    }
+    if (count == 0 || (!is_full && merging->undecided[is_slow] >= UNDECIDED_MAX)) {
+        mem_free(members);
+        return false;
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        list_remove(&members[i].run->link);
     }
     joint_start(executor, members, count);
+    return true;
+}
+
+/* A joint that has waited long keeps no other from starting. */
+static struct merging survey_joints(struct executor *executor)
+{
+    struct forwarder *forwarder = executor->forwarder;
+    const uint64_t now_ms = executor_now_ms(executor);
+    const uint64_t slow_ms =
+        min_u64(max_u64(SLOW_FACTOR * forwarder->quickest_lock_ms, JOINT_SLOW_MS), SLOW_MS_MAX);
+    struct merging merging = {.slow_shards =
+                                  now_ms < forwarder->slow_until_ms ? forwarder->slow_shards : 0};
+    for (struct list *link = forwarder->joints.next; link != &forwarder->joints;
+         link = link->next) {
+        const struct joint *joint = LIST_MEMBER(link, struct joint, link);
+        if (joint->queues || joint->phase == PHASE_FINISH) {
+            continue;
+        }
+        const bool is_old = now_ms - joint->begun_ms >= slow_ms;
+        bool is_slow = false;
+        for (uint32_t i = 0; i < joint->shares_count; i++) {
+            const uint64_t bit = UINT64_C(1) << joint->shares[i].shard;
+            if (is_old && calls_answer(joint->shares[i].lock) == NULL) {
+                forwarder->slow_shards = merging.slow_shards |= bit;
+                forwarder->slow_until_ms = now_ms + SLOW_MS_MAX;
+            }
+            is_slow |= (merging.slow_shards & bit) != 0;
+        }
+        merging.undecided[is_slow] += !is_old;
+    }
+    return merging;
 }
 
 void joint_merge_runs(struct executor *executor)
 {
-    struct forwarder *forwarder = executor->forwarder;
-    uint64_t slow_shards = 0;
-    uint32_t undecided = 0;
-    if (list_is_empty(&forwarder->unmerged_runs)) {
+    if (list_is_empty(&executor->forwarder->unmerged_runs)) {
         return;
     }
-    for (struct list *link = forwarder->joints.next; link != &forwarder->joints;
-         link = link->next) {
-        const struct joint *joint = LIST_MEMBER(link, struct joint, link);
-        const bool is_slow = executor_now_ms(executor) - joint->begun_ms >= JOINT_SLOW_MS;
-        undecided += !is_slow && !joint->queues && joint->phase != PHASE_FINISH;
-        for (uint32_t i = 0; is_slow && i < joint->shares_count; i++) {
-            const struct open_call *lock = joint->shares[i].lock;
-            slow_shards |= (uint64_t)(lock != NULL && calls_answer(lock) == NULL)
-                           << joint->shares[i].shard;
+    struct merging merging = survey_joints(executor);
+    merging.home = choose_home(executor);
+    for (uint32_t i = 0; i < (merging.slow_shards == 0 ? 1 : 2); i++) {
+        while (merging.undecided[i] < FULL_UNDECIDED_MAX &&
+               start_joint(executor, &merging, i == 1)) {
+            merging.undecided[i]++;
         }
-    }
-    const uint32_t chosen = undecided < UNDECIDED_MAX ? choose_home(executor) : SHARD_NONE;
-    for (; undecided < UNDECIDED_MAX && !list_is_empty(&forwarder->unmerged_runs); undecided++) {
-        start_joint(executor, chosen, slow_shards);
     }
 }

@@ -123,7 +123,8 @@ void run_refuse(struct run *run, enum call_outcome outcome, uint32_t shard)
 
 bool run_can_use(const struct run *run, uint32_t shard)
 {
-    return calls_can_reach(run->replica, shard) &&
+    return (run->items_count > 1 ? !calls_is_shard_down(run->replica, shard)
+                                 : calls_can_reach(run->replica, shard)) &&
            (!run->has_rounds || (run->form == RUN_DIRECT && !run->is_lent) ||
             shard_identity_is_at_level_5(run->replica, shard));
 }

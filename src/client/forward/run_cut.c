@@ -46,7 +46,7 @@ static uint32_t survey_keys(const struct run *run, struct item_survey *survey,
         bytes_put_u32(&run->session->executor->forwarder->claims, claim);
         survey->item.shard = survey->place == PLACE_ANY ? (uint8_t)shard : survey->item.shard;
         survey->place = run_join_places(survey->place, shard);
-        survey->is_unreachable |= shard >= LIMIT_SHARDS || !calls_can_reach(run->replica, shard);
+        survey->is_unreachable |= shard >= LIMIT_SHARDS || calls_is_shard_down(run->replica, shard);
         survey->has_old_slot |= tries->has_old_slot && tries->old_slot == claim_slot(claim);
         place = run_join_places(place, shard);
     }
@@ -137,7 +137,7 @@ static struct item_survey survey_item(const struct run *run, size_t at)
     }
     if (survey.place == PLACE_ANY) {
         survey.item.shard = (uint8_t)run_default_shard(run, item);
-        survey.is_unreachable = !calls_can_reach(run->replica, survey.item.shard);
+        survey.is_unreachable = calls_is_shard_down(run->replica, survey.item.shard);
     }
     survey.item.kind = (uint8_t)kind;
     survey.item.is_spread = survey.place == PLACE_SEVERAL;

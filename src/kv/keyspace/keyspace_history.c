@@ -123,14 +123,20 @@ bool keyspace_was_swapped(const struct keyspace *keyspace, uint32_t database, ui
     return keyspace->removals.swapped_index[database] > after_index;
 }
 
-bool keyspace_may_differ_from(struct keyspace *keyspace, uint32_t database, struct slice key,
-                              uint64_t index)
+void keyspace_record_removals(struct keyspace *keyspace)
 {
     struct removal_indexes *removed = &keyspace->removal_indexes;
     if (removed->by_hash == NULL) {
         removed->by_hash = mem_alloc_zeroed(REMOVAL_INDEXES, sizeof(*removed->by_hash));
         removed->floor = keyspace->window.applied_index;
     }
+}
+
+bool keyspace_may_differ_from(struct keyspace *keyspace, uint32_t database, struct slice key,
+                              uint64_t index)
+{
+    const struct removal_indexes *removed = &keyspace->removal_indexes;
+    keyspace_record_removals(keyspace);
     if (removed->floor > index) {
         return true;
     }

@@ -25,8 +25,11 @@ void keyspace_forget_history(struct keyspace *keyspace);
 /* Whether SWAPDB has exchanged the database after the entry with that index. */
 bool keyspace_was_swapped(const struct keyspace *keyspace, uint32_t database, uint64_t after_index);
 
+/* From now on, this node records when keys are removed. That is not replicated. */
+void keyspace_record_removals(struct keyspace *keyspace);
+
 /* Whether a read of a key may see anything else than it would have after the entry with that index.
- * False is certain. This is not replicated: a node begins to record removals at the first call. */
+ * False is certain. It begins that record if there is none. */
 bool keyspace_may_differ_from(struct keyspace *keyspace, uint32_t database, struct slice key,
                               uint64_t index);
 

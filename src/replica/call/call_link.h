@@ -56,6 +56,8 @@ struct call_link {
     uint32_t shard;
     uint32_t target;
     struct window windows[2]; /* by is_read */
+    struct list spares;       /* closed calls that keep their memory */
+    uint32_t spares_count;
     /* By is_read: the lowest number that was answered since the last review; 0: none. */
     uint64_t lowest_answered[2];
     uint64_t answered_bytes; /* of answers and their calls, since they last counted as progress */
@@ -66,7 +68,7 @@ struct call_link {
     uint64_t offset_ms;         /* when the last of them came; 0: there was none */
     /* The choice of a node. */
     bool is_down;
-    uint64_t up_ms; /* of the last turn that it began without being down */
+    uint64_t up_ms;                    /* of the last turn that it began without being down */
     uint32_t tries;                    /* of nodes, since it went down */
     char address[LIMIT_ADDRESS_BYTES]; /* for heartbeats; "": this node, or none yet */
     uint64_t chosen_ms;

@@ -6,6 +6,7 @@
 #include "base/min_max.h"
 
 enum { WANTED_MS = 1000, PATIENCE_MS = 600, ASK_ALL_MS = 300, INCARNATION_SPREAD = 1 << 20 };
+enum { SPARES_MAX = 128, SPARE_BYTES_MAX = 512 };
 
 static uint64_t window_size(const struct window *window)
 {
@@ -26,6 +27,7 @@ static struct call_link *link_of(struct replica *replica, uint32_t shard)
         link->target = call_map_target(replica, shard);
         link->windows[0].first = 1;
         link->windows[1].first = 1;
+        list_init(&link->spares);
         list_init(&link->held);
         list_init(&link->urgent);
         list_init(&link->doubted);
@@ -59,8 +61,12 @@ struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_re
         retarget(link, call_map_target(replica, shard));
     }
     struct window *window = &link->windows[is_read];
-    struct open_call *open = mem_alloc(sizeof(*open));
+    struct list *spare = list_pop_front(&link->spares);
+    struct open_call *open = spare == NULL ? mem_alloc_zeroed(1, sizeof(*open))
+                                           : LIST_MEMBER(spare, struct open_call, link);
+    link->spares_count -= spare != NULL;
     *open = (struct open_call){.to = link,
+                               .bytes = open->bytes,
                                .owner = owner,
                                .number = window->first + window_size(window),
                                .target = link->target,
@@ -156,6 +162,12 @@ bool calls_is_taken(const struct open_call *open)
     return open->is_answered && list_is_empty(&open->link);
 }
 
+static void free_call(struct open_call *open)
+{
+    buf_deinit(&open->bytes);
+    mem_free(open);
+}
+
 void calls_close(struct open_call *open)
 {
     if (open == NULL) {
@@ -169,8 +181,13 @@ void calls_close(struct open_call *open)
         window->first++;
     }
     call_send_end(open);
-    buf_deinit(&open->bytes);
-    mem_free(open);
+    if (open->to->spares_count == SPARES_MAX) {
+        free_call(open);
+        return;
+    }
+    buf_clear_and_shrink(&open->bytes, SPARE_BYTES_MAX);
+    open->to->spares_count++;
+    list_push_back(open->to->spares.next, &open->link); /* first, while it is in the caches */
 }
 
 void *calls_take_answered(struct replica *replica, uint64_t *excused_ms)
@@ -456,6 +473,9 @@ void call_links_destroy(struct replica *replica)
                 calls_close(*window_at(&link->windows[i], 0));
             }
             buf_deinit(&link->windows[i].calls);
+        }
+        for (struct list *spare; link != NULL && (spare = list_pop_front(&link->spares)) != NULL;) {
+            free_call(LIST_MEMBER(spare, struct open_call, link));
         }
         mem_free(link);
     }

@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "kv/keyspace/keyspace_history.h"
 #include "replica/call/decisions.h"
 
 void calls_create(struct replica *replica, uint64_t incarnation, uint64_t now_ms)
@@ -104,6 +105,9 @@ bool calls_turn(struct replica *replica)
     struct calls *calls = replica->calls;
     if (replica->shards->catalog == NULL) {
         return false;
+    }
+    if (replica->shards->shards_count > 1) {
+        keyspace_record_removals(replica->keyspace); /* for CALL_CHECKS_INDEX */
     }
     calls->due_ms = UINT64_MAX;
     calls->has_news = false;
