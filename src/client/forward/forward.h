@@ -78,9 +78,10 @@ struct forward_tries {
 /* Of a session. */
 struct forwarding {
     struct session *session;
-    bool has_local; /* a data command may be under way that was not forwarded */
-    bool is_parked; /* the oldest command waits for an element */
-    bool is_held;   /* the commands wait until the client has taken its replies */
+    bool has_local;  /* a data command may be under way that was not forwarded */
+    bool is_parked;  /* the oldest command waits for an element */
+    bool is_held;    /* the commands wait until the client has taken its replies */
+    bool reads_much; /* its last run had large replies */
     uint32_t count;
     uint32_t done_count; /* of them, those whose replies wait for an earlier one */
     uint32_t run_limit;  /* commands in a run over several shards */
@@ -138,7 +139,8 @@ struct forwarder {
     struct list delayed;
     struct list stepping_runs; /* those that have had a round, oldest first */
     struct list unmerged_runs; /* that wait for a place in a joint */
-    struct list ended_runs;    /* of a joint, until forward_turn takes them */
+    struct list unmerged_reads;
+    struct list ended_runs; /* of a joint, until forward_turn takes them */
     struct list joints;
     uint64_t decided_ms;               /* when a joint last committed */
     uint64_t shunned_ms[LIMIT_SHARDS]; /* a shard is not chosen as a home until then */

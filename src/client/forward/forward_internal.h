@@ -193,7 +193,7 @@ struct run {
         uint32_t slot;
         uint32_t home;
     } met;
-    /* Of RUN_SHARED. */
+    /* Of a run in a joint. */
     struct joint *joint;
     uint32_t home;
     uint64_t shards;       /* a bit for each share */

@@ -97,52 +97,69 @@ static void fail(struct joint *joint, const struct call_answer *answer, uint32_t
     joint->phase = PHASE_OVER;
 }
 
-/* ---- LOCK ---- */
+/* ---- LOCK and READ ---- */
 
-struct lock_fields {
+struct joined_fields {
     struct buf claims;
     struct buf parts;
     struct buf commands;
 };
 
-static void add_part(struct call *lock, struct lock_fields *fields, struct run *run, uint32_t shard)
+static void add_part(struct call *call, struct joined_fields *fields, struct run *run,
+                     uint32_t shard)
 {
-    const struct share *share = run_share(run, shard);
-    const struct call own = run_first_call(run, share, CALL_RUN);
-    call_part_put(&fields->parts, &(struct call_part){own.flags, own.commands.size,
+    const struct call own = run_first_call(run, run_share(run, shard), CALL_RUN);
+    call_part_put(&fields->parts, &(struct call_part){own.flags, own.claims.size, own.commands.size,
                                                       own.reply_bytes_max, own.client});
     buf_append_slice(&fields->claims, own.claims);
     buf_append_slice(&fields->commands, own.commands);
-    lock->flags |= own.flags & CALL_IS_WEIGHED;
-    lock->flags &= run->shares_count > 1 ? ~(uint32_t)CALL_ONLY_JOINS : UINT32_MAX;
-    lock->command_flags |= own.command_flags;
-    if (own.definitions != 0 && (lock->definitions == 0 || own.definitions < lock->definitions)) {
-        lock->definitions = own.definitions;
+    call->flags |= own.flags & CALL_IS_WEIGHED;
+    call->flags &= run->shares_count > 1 ? ~(uint32_t)CALL_ONLY_JOINS : UINT32_MAX;
+    call->command_flags |= own.command_flags;
+    if (own.definitions != 0 && (call->definitions == 0 || own.definitions < call->definitions)) {
+        call->definitions = own.definitions;
     }
 }
 
-static void send_lock(struct joint *joint, struct joint_share *share, struct lock_fields *fields)
+static void add_parts(const struct joint *joint, uint32_t shard, struct joined_fields *fields,
+                      struct call *call)
 {
-    struct call lock = {.kind = CALL_LOCK,
-                        .flags = CALL_IS_SHARED | CALL_IS_BOUNDED | CALL_ONLY_JOINS |
-                                 (joint->queues ? CALL_QUEUES : 0) |
-                                 (joint->members[0].run->is_read ? CALL_ONLY_READS : 0) |
-                                 (joint->members_count > 1 ? CALL_IS_WEIGHED : 0),
-                        .shard = joint->home,
-                        .decision = calls_number(joint->decision)};
     buf_clear(&fields->claims);
     buf_clear(&fields->parts);
     buf_clear(&fields->commands);
     for (uint32_t i = 0; i < joint->members_count; i++) {
-        if (has_shard(&joint->members[i], share->shard)) {
-            add_part(&lock, fields, joint->members[i].run, share->shard);
+        if (has_shard(&joint->members[i], shard)) {
+            add_part(call, fields, joint->members[i].run, shard);
         }
     }
-    lock.claims = buf_slice(&fields->claims);
-    lock.keys = buf_slice(&fields->parts);
-    lock.commands = buf_slice(&fields->commands);
+    call->claims = buf_slice(&fields->claims);
+    call->keys = buf_slice(&fields->parts);
+    call->commands = buf_slice(&fields->commands);
+}
+
+static void send_read(struct joint *joint, struct joint_share *share, struct joined_fields *fields)
+{
+    struct call read = {.kind = CALL_READ,
+                        .flags = CALL_HAS_PARTS | CALL_CHECKS_INDEX | CALL_IS_BOUNDED,
+                        .token = calls_known_index(replica_of(joint), share->shard)};
+    add_parts(joint, share->shard, fields, &read);
+    share->finish = calls_open(replica_of(joint), share->shard, true, joint);
+    send(joint, share->finish, &read, joint->deadline_ms);
+}
+
+static void send_lock(struct joint *joint, struct joint_share *share, struct joined_fields *fields)
+{
+    const struct run *first = joint->members[0].run;
+    struct call lock = {.kind = CALL_LOCK,
+                        .flags = CALL_IS_SHARED | CALL_IS_BOUNDED | CALL_ONLY_JOINS |
+                                 (joint->queues ? CALL_QUEUES : 0) |
+                                 (first->is_read ? CALL_ONLY_READS : 0) |
+                                 (joint->members_count > 1 ? CALL_IS_WEIGHED : 0),
+                        .shard = joint->home,
+                        .decision = calls_number(joint->decision)};
+    add_parts(joint, share->shard, fields, &lock);
     share->lock = calls_open(replica_of(joint), share->shard, false, joint);
-    const bool has_several = joint->members_count > 1 || joint->members[0].run->items_count > 1;
+    const bool has_several = joint->members_count > 1 || first->items_count > 1;
     send(joint, share->lock, &lock,
          joint->queues && has_several ? run_queue_deadline_ms(replica_of(joint), joint->deadline_ms)
                                       : joint->deadline_ms);
@@ -150,12 +167,12 @@ static void send_lock(struct joint *joint, struct joint_share *share, struct loc
 
 /* Locks that queue are taken in the order of the shards, so no two transactions wait for each
  * other. */
-static void send_locks(struct joint *joint)
+static void send_first_calls(struct joint *joint)
 {
-    struct lock_fields fields = {{0}, {0}, {0}};
+    struct joined_fields fields = {{0}, {0}, {0}};
     for (uint32_t i = 0; i < joint->shares_count && !(joint->queues && joint->awaited > 0); i++) {
         if (joint->shares[i].lock == NULL) {
-            send_lock(joint, &joint->shares[i], &fields);
+            (joint->phase == PHASE_READ ? send_read : send_lock)(joint, &joint->shares[i], &fields);
         }
     }
     buf_deinit(&fields.claims);
@@ -175,7 +192,7 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
     *joint = (struct joint){.is_joint = true,
                             .executor = executor,
                             .origin = calls_origin(executor->replica),
-                            .phase = PHASE_LOCK,
+                            .phase = members[0].run->form == RUN_SHARED ? PHASE_LOCK : PHASE_READ,
                             .queues = members[0].run->queues,
                             .home = members[0].run->home,
                             .begun_ms = executor_now_ms(executor),
@@ -196,8 +213,10 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
     }
     allow_time(joint, 4);
     list_push_back(&forwarder->joints, &joint->link);
-    joint->decision = calls_open(executor->replica, joint->home, false, joint);
-    send_locks(joint);
+    if (joint->phase == PHASE_LOCK) {
+        joint->decision = calls_open(executor->replica, joint->home, false, joint);
+    }
+    send_first_calls(joint);
 }
 
 /* ---- DECIDE ---- */
@@ -245,7 +264,7 @@ static void after_locks(struct joint *joint)
         calls_is_shard_gone(replica, joint->decision)) { /* the locks name others */
         fail(joint, &(struct call_answer){.outcome = CALL_ABORTED}, joint->home);
     } else if (joint->shares[joint->shares_count - 1].lock == NULL) {
-        send_locks(joint);
+        send_first_calls(joint);
     } else {
         decide(joint);
     }
@@ -290,7 +309,21 @@ static void after_decision(struct joint *joint)
     }
 }
 
-/* ---- FINISH ---- */
+/* ---- Replies ---- */
+
+static void end_read(struct run *run)
+{
+    for (uint32_t i = 0; i < run->shares_count; i++) {
+        const struct call_answer *part = &run->shares[i]->part;
+        if (part->outcome != CALL_DONE || part->is_cut) {
+            run->session->forwarding->tries.is_separate |= part->outcome == CALL_LATER;
+            run_end_by(run, part, run->shares[i]->shard);
+            return;
+        }
+    }
+    run->session->executor->forwarder->figures.validated_reads++;
+    run_end_pipeline(run);
+}
 
 static void give_part(struct joint *joint, struct joint_member *member, uint32_t shard,
                       const struct call_answer *part)
@@ -300,6 +333,11 @@ static void give_part(struct joint *joint, struct joint_member *member, uint32_t
     share->part = *part;
     (void)run_take_replies(run, share, &share->part);
     if (++run->awaited < run->shares_count) {
+        return;
+    }
+    if (joint->phase == PHASE_READ) {
+        end_read(run);
+        end_member(joint, member);
         return;
     }
     joint->executor->forwarder->figures.transactions++;
@@ -343,16 +381,16 @@ static void take_replies(struct joint *joint, struct joint_share *share)
     }
     const struct call_answer *answer = calls_answer(source);
     if (answer->whole_size != 0 && large_replies_take(&share->large, answer)) {
-        const struct call question =
-            large_replies_question(&share->large, calls_number(is_home ? source : share->lock),
-                                   is_home ? CALL_RUN : CALL_FINISH);
+        const enum call_kind kind = answer->is_read ? CALL_READ : is_home ? CALL_RUN : CALL_FINISH;
+        const struct call question = large_replies_question(
+            &share->large, calls_number(kind == CALL_FINISH ? share->lock : source), kind);
         large_replies_ask(replica_of(joint), &share->large, share->shard, &question, joint);
         joint->awaited++;
     }
     if (share->large.call == NULL) {
         share->is_done = true;
         give_parts(joint, share, answer);
-        large_replies_confirm(replica_of(joint), share->shard, answer);
+        large_replies_confirm(replica_of(joint), share->shard, answer->is_read ? NULL : answer);
     }
 }
 
@@ -389,7 +427,8 @@ bool joint_note_answer(struct joint *joint, uint64_t excused_ms)
     } else if (joint->phase == PHASE_DECIDE) {
         after_decision(joint);
     }
-    for (uint32_t i = 0; joint->phase == PHASE_FINISH && i < joint->shares_count; i++) {
+    const bool has_replies = joint->phase == PHASE_FINISH || joint->phase == PHASE_READ;
+    for (uint32_t i = 0; has_replies && i < joint->shares_count; i++) {
         take_replies(joint, &joint->shares[i]);
     }
     return joint->awaited == 0;

@@ -1,4 +1,7 @@
-/* forward_joint.h -- private: one transaction with shared locks, for the runs of several clients.
+/* forward_joint.h -- private: the runs of several clients, merged into one call for each shard.
+ *
+ * Validated reads have one phase, READ, and each succeeds or fails by itself. Runs with shared
+ * locks become one transaction:
  *
  *     LOCK     every shard stores its part of each run
  *     DECIDE   the home commits, runs its own parts, and has the others run theirs (sequencer.h)
@@ -24,7 +27,7 @@ struct joint_share {
     uint32_t shard;
     bool is_done;
     struct open_call *lock;
-    struct open_call *finish;
+    struct open_call *finish; /* or its READ */
     struct large_replies large;
 };
 
@@ -49,14 +52,16 @@ struct joint {
 
 /* ---- joint_choice.c ---- */
 
-/* Starts a run of the form RUN_SHARED, or keeps it for joint_merge_runs. */
+/* Whether a planned run is to be started by joint_add_run. */
+bool joint_takes(const struct run *run);
+/* Starts it, or keeps it for joint_merge_runs. */
 void joint_add_run(struct run *run);
 /* Starts as many of the kept runs as the limit on undecided joints allows. */
 void joint_merge_runs(struct executor *executor);
 
 /* ---- forward_joint.c ---- */
 
-/* Takes over the members, which agree in home, queues and is_read. */
+/* Takes over the members, which agree in form, home, queues and is_read. */
 void joint_start(struct executor *executor, struct joint_member *members, uint32_t count);
 /* One of its calls has been answered. True: it is over. */
 bool joint_note_answer(struct joint *joint, uint64_t excused_ms);

@@ -22,6 +22,7 @@ void forwarder_init(struct forwarder *forwarder)
     list_init(&forwarder->delayed);
     list_init(&forwarder->stepping_runs);
     list_init(&forwarder->unmerged_runs);
+    list_init(&forwarder->unmerged_reads);
     list_init(&forwarder->ended_runs);
     list_init(&forwarder->joints);
     list_init(&forwarder->spare_runs);
@@ -217,6 +218,7 @@ static void end_run(struct run *run)
             forwarding->lent_limit + (run->is_lent ? run->items_count : 1), RUN_COMMANDS_MAX);
     }
     struct command_events misses = {.wanted = NOTIFY_KEY_MISS};
+    forwarding->reads_much = buf_size(&forwarding->replies) > FORWARD_KEEP_BYTES;
     keep_traces(run, &misses);
     forward_deliver(session);
     report_misses(run, &misses);
@@ -317,7 +319,7 @@ static void start_run(struct session *session)
     }
     if (run->refusal == CALL_DONE && forward_item_at(forwarding, 0)->state == REQUEST_PENDING) {
         count_locks(run);
-        run_start(run);
+        (joint_takes(run) ? joint_add_run : run_start)(run);
     } else {
         run->phase = PHASE_OVER;
     }

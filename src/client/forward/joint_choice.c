@@ -55,6 +55,14 @@ static uint32_t home_of(const struct run *run, uint32_t chosen)
 
 /* ---- The members ---- */
 
+bool joint_takes(const struct run *run)
+{
+    const struct forwarding *forwarding = run->session->forwarding;
+    return run->form == RUN_SHARED ||
+           (run->form == RUN_VALIDATED && run->is_pipeline && run->has_rounds && !run->is_lent &&
+            !forwarding->reads_much && !forwarding->tries.is_separate);
+}
+
 void joint_add_run(struct run *run)
 {
     struct executor *executor = run->session->executor;
@@ -64,7 +72,9 @@ void joint_add_run(struct run *run)
         run->bytes += buf_size(&run->shares[i]->commands);
     }
     if (!run->session->forwarding->tries.is_separate) {
-        list_push_back(&executor->forwarder->unmerged_runs, &run->link);
+        list_push_back(run->form == RUN_SHARED ? &executor->forwarder->unmerged_runs
+                                               : &executor->forwarder->unmerged_reads,
+                       &run->link);
         return;
     }
     struct joint_member *member = mem_alloc(sizeof(*member));
@@ -131,7 +141,7 @@ static struct merging survey_joints(struct executor *executor)
     for (struct list *link = forwarder->joints.next; link != &forwarder->joints;
          link = link->next) {
         const struct joint *joint = LIST_MEMBER(link, struct joint, link);
-        if (joint->queues || joint->phase == PHASE_FINISH) {
+        if (joint->queues || (joint->phase != PHASE_LOCK && joint->phase != PHASE_DECIDE)) {
             continue;
         }
         const bool is_old = now_ms - joint->begun_ms >= slow_ms;
@@ -149,8 +159,32 @@ static struct merging survey_joints(struct executor *executor)
     return merging;
 }
 
+/* Reads take no locks, so any number may be under way. */
+static void merge_reads(struct executor *executor)
+{
+    struct list *reads = &executor->forwarder->unmerged_reads;
+    struct joint_member *members = NULL;
+    uint32_t count = 0;
+    uint32_t capacity = 0;
+    size_t bytes = 0;
+    for (struct list *link; bytes < RUN_BYTES_MAX / 4 && (link = list_pop_front(reads)) != NULL;) {
+        struct run *run = LIST_MEMBER(link, struct run, link);
+        if (count == 0 && list_is_empty(reads)) {
+            run_start(run);
+            return;
+        }
+        bytes += run->bytes;
+        members = mem_grow(members, count, &capacity, sizeof(*members));
+        members[count++] = (struct joint_member){run, run->shards};
+    }
+    joint_start(executor, members, count);
+}
+
 void joint_merge_runs(struct executor *executor)
 {
+    while (!list_is_empty(&executor->forwarder->unmerged_reads)) {
+        merge_reads(executor);
+    }
     if (list_is_empty(&executor->forwarder->unmerged_runs)) {
         return;
     }

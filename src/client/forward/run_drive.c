@@ -3,7 +3,7 @@
  *     RUN_DIRECT      DIRECT
  *     RUN_VALIDATED   READ, and below feature level 5 RECHECK
  *     RUN_LOCKED      LOCK, for a lent command any number of STEP, then DECIDE, FINISH
- *     RUN_SHARED      JOINT
+ *     RUN_SHARED      forward_joint.h
  *
  * This node holds nothing that recovery needs. It unlocks only when it knows that the decision has
  * not committed and never will. Otherwise it closes its calls, and the shards' leaders take over.
@@ -460,8 +460,6 @@ void run_start(struct run *run)
         conclude(run);
     } else if (run->form == RUN_LOCKED) {
         start_locked(run);
-    } else if (run->form == RUN_SHARED) {
-        joint_add_run(run);
     } else {
         start_unlocked(run);
     }

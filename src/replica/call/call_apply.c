@@ -51,7 +51,6 @@ struct applied_call {
     uint64_t read_steps;
     uint64_t reply_bytes;
     bool may_differ;
-    struct bytes_reader ahead; /* prefetch.h */
 };
 
 /* ---- Commands ---- */
@@ -168,7 +167,7 @@ static void run_commands(struct replica *replica, struct applied_call *applied)
     replica->calls->running.flags = applied->entry.call.flags;
     replica->calls->applied_client = applied->entry.call.client;
     while (bytes_left(&reader) > 0 && !replica->work->is_ending) {
-        prefetch_if_due(replica, &reader, &applied->ahead);
+        prefetch_if_due(replica, &reader, &replica->calls->ahead);
         if (batch_get_command(&reader, &replica->arguments) != RESULT_OK) {
             break;
         }
@@ -208,7 +207,7 @@ static void run_parts(struct replica *replica, struct applied_call *applied,
     const uint64_t bytes_max = call_answers_bytes_max(replica, lock) + REPLY_BYTES_MIN;
     const uint32_t conditions = applied->entry.conditions;
     struct applied_call own = *applied;
-    own.ahead = commands;
+    calls->ahead = commands;
     for (struct call_part part; call_part_next(&parts, &part);) {
         const size_t frame = call_frame_begin(&calls->replies);
         const size_t trace_frame = call_frame_begin(&calls->trace);
@@ -254,7 +253,7 @@ static void run_share(struct replica *replica, struct applied_call *applied)
     if (holder != NULL && lock_is_shared(holder)) {
         run_parts(replica, applied, &holder->call);
     } else {
-        applied->ahead = bytes_reader_of(call->commands);
+        replica->calls->ahead = bytes_reader_of(call->commands);
         run_commands(replica, applied);
     }
     replica->calls->applied_client = 0;

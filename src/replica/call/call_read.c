@@ -146,16 +146,16 @@ static bool run_commands(struct replica *replica, const struct call *call, struc
     enum { CLOCK_COMMANDS = 32 };
     struct bytes_reader reader = bytes_reader_of(call->commands);
     bool may_stop = (call->flags & CALL_MAY_STOP) != 0;
-    struct bytes_reader ahead = reader;
+    const size_t stop_bytes = buf_size(reply->out) + CALL_STOP_BYTES;
     for (uint32_t count = 1; bytes_left(&reader) > 0 && !reply->is_cut && !answer->has_escaped &&
                              !replica->work->is_ending;
          count++) {
-        prefetch_if_due(replica, &reader, &ahead);
+        prefetch_if_due(replica, &reader, &replica->calls->ahead);
         if (batch_get_command(&reader, &replica->arguments) != RESULT_OK) {
             break;
         }
         bool is_fast = run_command(replica, call, reply, answer) && count % CLOCK_COMMANDS != 0;
-        if (may_stop && (buf_size(reply->out) >= CALL_STOP_BYTES ||
+        if (may_stop && (buf_size(reply->out) >= stop_bytes ||
                          (!is_fast && replica_monotonic_us(replica) - begin_us >= STOP_US))) {
             return true;
         }
@@ -184,6 +184,7 @@ static void look(struct replica *replica, const struct call *call, struct call_a
                           .protocol = (call->flags & CALL_RESP3) != 0 ? REPLY_RESP3 : REPLY_RESP2,
                           .bytes_max = call_answers_bytes_max(replica, call)};
     uint64_t begin_us = replica_monotonic_us(replica);
+    replica->calls->ahead = bytes_reader_of(call->commands);
     buf_clear_and_shrink(out, CALL_KEEP_BYTES);
     buf_clear_and_shrink(&replica->calls->trace, CALL_KEEP_BYTES);
     answer->is_over_budget = (call->flags & CALL_IS_WEIGHED) == 0 &&
@@ -285,6 +286,57 @@ static bool admits_read(struct replica *replica, const struct call *call,
     return answer->outcome == CALL_DONE;
 }
 
+/* Returns whether the call has room for further parts. */
+static bool look_at_part(struct replica *replica, const struct call *part, uint64_t begin_us,
+                         struct call_answer *answer)
+{
+    struct buf *out = &replica->calls->replies;
+    const size_t begin = buf_size(out);
+    if (!admits_read(replica, part, answer)) {
+        return true;
+    }
+    struct reply reply = {.out = out,
+                          .protocol = (part->flags & CALL_RESP3) != 0 ? REPLY_RESP3 : REPLY_RESP2,
+                          .bytes_max = begin + call_answers_bytes_max(replica, part)};
+    replica->calls->running.flags = part->flags;
+    answer->is_over_budget = run_commands(replica, part, &reply, begin_us, answer);
+    answer->is_cut = reply.is_cut || buf_size(out) > reply.bytes_max;
+    if (answer->is_cut) {
+        buf_truncate(out, begin);
+    }
+    return !answer->is_over_budget && buf_size(out) < CALL_PIECE_BYTES / 2;
+}
+
+static void look_at_parts(struct replica *replica, const struct call *call,
+                          struct call_answer *answer)
+{
+    struct calls *calls = replica->calls;
+    struct bytes_reader parts = bytes_reader_of(call->keys);
+    struct bytes_reader claims = bytes_reader_of(call->claims);
+    struct bytes_reader commands = bytes_reader_of(call->commands);
+    struct call own = {.kind = CALL_READ, .definitions = call->definitions, .token = call->token};
+    const uint64_t begin_us = replica_monotonic_us(replica);
+    bool has_room = true;
+    calls->ahead = commands;
+    buf_clear_and_shrink(&calls->replies, CALL_KEEP_BYTES);
+    buf_clear_and_shrink(&calls->trace, CALL_KEEP_BYTES);
+    for (struct call_part part;
+         call_part_next(&parts, &part) && part.claims_bytes % CLAIM_BYTES == 0;) {
+        const size_t frame = call_frame_begin(&calls->replies);
+        const size_t trace_frame = call_frame_begin(&calls->trace);
+        struct call_answer result = {.outcome = has_room ? CALL_DONE : CALL_LATER};
+        own.flags = part.flags | CALL_CHECKS_INDEX;
+        own.reply_bytes_max = part.reply_bytes_max;
+        own.claims = bytes_get_bytes(&claims, part.claims_bytes);
+        own.commands = bytes_get_bytes(&commands, part.commands_bytes);
+        has_room = has_room && look_at_part(replica, &own, begin_us, &result);
+        call_frame_end(&calls->replies, frame, &result);
+        call_frame_end(&calls->trace, trace_frame, NULL);
+    }
+    answer->replies = buf_slice(&calls->replies);
+    answer->trace = buf_slice(&calls->trace);
+}
+
 /* lock is NULL for a CALL_READ. False: that has to wait for a key to expire. */
 static bool answer_read(struct replica *replica, struct waiting_read *read, const struct lock *lock)
 {
@@ -292,6 +344,7 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
                                  .number = read->call.number,
                                  .index = replica->applied_index,
                                  .token = shards_token(replica, replica->applied_index)};
+    const bool has_parts = (read->call.flags & CALL_HAS_PARTS) != 0;
     bool must_wait = false;
     replica->calls->running = (struct running_call){.name = {read->origin, read->call.number},
                                                     .is_read = answer.is_read,
@@ -305,10 +358,10 @@ static bool answer_read(struct replica *replica, struct waiting_read *read, cons
         }
     } else if ((read->call.flags & CALL_HOLDS_LOCK) != 0) {
         (void)call_step_run(replica, &read->origin, &read->call, &answer);
-    } else if (admits_read(replica, &read->call, &answer)) {
+    } else if (has_parts || admits_read(replica, &read->call, &answer)) {
         due_reads_begin(replica, &read->due, read->since_ms, false);
         replica->calls->locks.is_reading = true;
-        look(replica, &read->call, &answer);
+        (has_parts ? look_at_parts : look)(replica, &read->call, &answer);
         replica->calls->locks.is_reading = false;
         must_wait = due_reads_end(replica, &read->due);
     }

@@ -58,6 +58,7 @@ struct calls {
     uint64_t reads_bytes;      /* of both */
     uint64_t lock_reads_index; /* the applied index at the last look at them; 0: look again */
     struct running_call running;
+    struct bytes_reader ahead;  /* of its commands: replica/apply/prefetch.h */
     bool sender_lacks_password; /* of the message that is being received */
     struct call_answers answers;
     struct list recoveries;

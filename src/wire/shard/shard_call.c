@@ -5,7 +5,7 @@
 #include "wire/shard/shard_state.h"
 
 enum { ANSWER_IS_READ = 1, ANSWER_IS_CUT = 2, ANSWER_IS_OVER_BUDGET = 4, ANSWER_HAS_ESCAPED = 8 };
-enum { ANSWER_MET_SHIFT = 4, WHOLE_BYTES = 16 };
+enum { ANSWER_MET_SHIFT = 4, FRAME_IS_REFUSAL = 0x80, WHOLE_BYTES = 16 };
 
 uint32_t claim_of_key(struct slice key)
 {
@@ -149,6 +149,7 @@ bool call_decode(struct slice bytes, struct call *out)
 void call_part_put(struct buf *parts, const struct call_part *part)
 {
     bytes_put_varint(parts, part->flags);
+    bytes_put_varint(parts, part->claims_bytes);
     bytes_put_varint(parts, part->commands_bytes);
     bytes_put_varint(parts, part->reply_bytes_max);
     bytes_put_varint(parts, part->client);
@@ -160,6 +161,7 @@ bool call_part_next(struct bytes_reader *parts, struct call_part *out)
         return false;
     }
     out->flags = shard_number_decode(parts, UINT32_MAX);
+    out->claims_bytes = bytes_get_varint(parts);
     out->commands_bytes = bytes_get_varint(parts);
     out->reply_bytes_max = bytes_get_varint(parts);
     out->client = bytes_get_varint(parts);
@@ -191,8 +193,12 @@ size_t call_frame_begin(struct buf *out)
 
 void call_frame_end(struct buf *out, size_t begin, const struct call_answer *part)
 {
+    const bool is_refusal = part != NULL && part->outcome != CALL_DONE;
+    if (is_refusal) {
+        call_answer_encode(part, out);
+    }
     uint8_t *head = out->bytes + out->head + begin;
-    head[0] = part == NULL ? 0 : bits_of(part);
+    head[0] = is_refusal ? FRAME_IS_REFUSAL : part == NULL ? 0 : bits_of(part);
     bytes_set_u32(head + 1, (uint32_t)(buf_size(out) - begin - CALL_FRAME_HEAD_BYTES));
 }
 
@@ -201,11 +207,18 @@ struct slice call_frame_take(struct slice *frames, struct call_answer *part)
     struct bytes_reader reader = bytes_reader_of(*frames);
     const uint8_t bits = bytes_get_u8(&reader);
     const struct slice bytes = bytes_get_bytes(&reader, bytes_get_u32(&reader));
-    if (part != NULL) {
-        take_bits(part, reader.bad ? 0 : bits);
-    }
     *frames = reader.bad ? slice_of(NULL, 0) : bytes_get_bytes(&reader, bytes_left(&reader));
-    return reader.bad ? slice_of(NULL, 0) : bytes;
+    if (reader.bad || part == NULL) {
+        return reader.bad ? slice_of(NULL, 0) : bytes;
+    }
+    if (bits != FRAME_IS_REFUSAL) {
+        take_bits(part, bits);
+        return bytes;
+    }
+    if (!call_answer_decode(bytes, part)) {
+        *part = (struct call_answer){.outcome = CALL_LOST};
+    }
+    return slice_of(NULL, 0);
 }
 
 void call_answer_encode(const struct call_answer *answer, struct buf *out)

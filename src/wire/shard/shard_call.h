@@ -151,6 +151,7 @@ enum {
     CALL_ONLY_READS = 1 << 23, /* LOCK: its transaction writes nothing in any shard */
     /* READ: is refused with CALL_STALE if a key has changed after the index in token. */
     CALL_CHECKS_INDEX = 1 << 24,
+    CALL_HAS_PARTS = 1 << 25, /* READ: keys divides it into parts, which are refused separately */
 };
 
 struct call {
@@ -192,9 +193,10 @@ void call_encode(const struct call *call, struct buf *out);
 /* The slices of the result borrow from the bytes. */
 MUST_CHECK bool call_decode(struct slice bytes, struct call *out);
 
-/* The commands of one client in a shared lock. */
+/* The commands of one client in a shared lock, or in a READ with CALL_HAS_PARTS. */
 struct call_part {
     uint32_t flags;
+    uint64_t claims_bytes;
     uint64_t commands_bytes;
     uint64_t reply_bytes_max;
     uint64_t client;
@@ -271,13 +273,15 @@ struct clock_offset {
 void call_answer_encode(const struct call_answer *answer, struct buf *out);
 MUST_CHECK bool call_answer_decode(struct slice bytes, struct call_answer *out);
 
-/* The replies of a shared lock have a frame for each part: a u8 with the booleans of an answer, a
- * u32 size, and that many bytes. So has its trace, where the booleans are 0. */
+/* The replies to a call with parts have a frame for each: a u8 with the booleans of an answer, a
+ * u32 size, and that many bytes. So has its trace, where the booleans are 0. The frame of a refused
+ * part has only the highest bit set, and its bytes are that answer. */
 enum { CALL_FRAME_HEAD_BYTES = 5 };
 /* Returns where the frame begins. Its bytes follow, and then call_frame_end. */
 size_t call_frame_begin(struct buf *out);
 void call_frame_end(struct buf *out, size_t begin, const struct call_answer *part);
-/* Takes the next frame, and sets the booleans unless part is NULL. Without bytes: there is none. */
+/* Takes the next frame, and sets the booleans or the refusal unless part is NULL. Without bytes:
+ * there is none. */
 struct slice call_frame_take(struct slice *frames, struct call_answer *part);
 
 /* ---- Messages ----

@@ -293,6 +293,31 @@ UNIT_TEST(forward_shared, a_read_of_several_shards_takes_one_round)
     forward_lab_close();
 }
 
+UNIT_TEST(forward_shared, merged_reads_are_answered_and_refused_one_by_one)
+{
+    static const char *const cases[][2] = {{"MGET a {c}free", "*2\r\n$1\r\n1\r\n$-1\r\n"},
+                                           {"GET {a}large;GET b", "$1500000\r\n"},
+                                           {"GET b;GET a", "$-1\r\n$1\r\n1\r\n"},
+                                           {"MGET a c", "*2\r\n$1\r\n1\r\n$-1\r\n"}};
+    enum { COUNT = sizeof(cases) / sizeof(cases[0]) };
+    forward_lab_open(1);
+    forward_lab_expect(shard_lab_client(0), "SETRANGE {a}large 1499999 x;SET a 1", ":1500000 +OK");
+    for (uint32_t i = 0; i < COUNT; i++) {
+        lab_client_open(&clients[i], shard_lab_leader(0), NULL);
+    }
+    (void)hold_shared_lock("MSET {b}x 1 c 1");
+    for (uint32_t i = 0; i < COUNT; i++) {
+        (void)forward_lab_say(&clients[i], cases[i][0]);
+    }
+    for (uint32_t i = 0; i < COUNT; i++) {
+        expect_heard(&clients[i], 50, cases[i][1]);
+        lab_client_deinit(&clients[i]);
+    }
+    CU_ASSERT_EQUAL(figures_of(0)->validated_reads, COUNT - 1);
+    CU_ASSERT_EQUAL(figures_of(0)->transactions, 1);
+    forward_lab_close();
+}
+
 UNIT_TEST(forward_shared, reads_pass_the_shared_lock_of_other_reads)
 {
     forward_lab_open(1);
