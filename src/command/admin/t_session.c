@@ -8,12 +8,16 @@
 #include "kv/keyspace/keyspace_retries.h"
 #include "kv/keyspace/keyspace_slots.h"
 
-/* Below the level that records drops, a shard has only this node's count of them. */
-static bool may_be_forgotten(struct keyspace *keyspace, const struct retry_id *id)
+/* Without forwarding, a shard that has all slots has seen every write of the session. Below the
+ * level that records drops, a shard has only this node's count of them. */
+static bool may_be_forgotten(const struct command_context *context, const struct retry_id *id)
 {
-    return keyspace_level(keyspace) >= LEVEL_DROPPED_REPLIES
-               ? retry_store_may_lack(keyspace, id, 0)
-               : keyspace_serves_all(keyspace) || keyspace_retry_use(keyspace)->dropped > 0;
+    struct keyspace *keyspace = context->keyspace;
+    if (keyspace_level(keyspace) < LEVEL_DROPPED_REPLIES) {
+        return keyspace_serves_all(keyspace) || keyspace_retry_use(keyspace)->dropped > 0;
+    }
+    return (!context->is_forwarded && keyspace_serves_all(keyspace)) ||
+           retry_store_may_lack(keyspace, id, 0);
 }
 
 void handle_client_session(struct command_context *context)
@@ -42,7 +46,7 @@ void handle_client_session(struct command_context *context)
         return;
     }
     uint64_t last = retry_store_last(context->keyspace, &id);
-    if (number > 1 && last == 0 && may_be_forgotten(context->keyspace, &id)) {
+    if (number > 1 && last == 0 && may_be_forgotten(context, &id)) {
         reply_error(context->reply, RETRY_ERROR_UNKNOWN_SESSION);
         return;
     }
