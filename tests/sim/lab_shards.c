@@ -92,10 +92,10 @@ void lab_shards_send(struct lab_node *from, const char *address, struct slice me
         to->replica == NULL || lab_is_isolated(from)) {
         return;
     }
-    const struct peer_message frame = {
-        .type = PEER_MESSAGE_SHARD,
-        .shard =
-            shard_message_for_level(message, shards->has_old_links ? LEVEL_SHARDS : LEVEL_LATEST)};
+    const uint32_t level =
+        shards->has_old_links ? LEVEL_SHARDS : (uint32_t)min_u64(lab_level(from), lab_level(to));
+    const struct peer_message frame = {.type = PEER_MESSAGE_SHARD,
+                                       .shard = shard_message_for_level(message, level)};
     lab_network_send(&to->lab->inbound, link_of(from->lab), to->number, &frame,
                      max_u64(from->lab->now_ms, from->busy_until_ms), &to->lab->prng);
 }

@@ -13,6 +13,7 @@ enum {
     PIPELINE_ONE_IN = 4,
     DEEP_ONE_IN = 4,
     SHALLOW_MAX = 5,
+    DEEP_TRANSACTIONS_MAX = 10, /* more might not fit into SIM_LINE_COMMANDS_MAX */
     READS_ONE_IN = 5,
     RESEND_ONE_IN = 8,
     LONG_VALUES_MAX = 4,
@@ -84,6 +85,13 @@ static void draw_item(struct sim_appender *appender, enum sim_form form, uint32_
     draw_pointers(appender, item);
 }
 
+/* Below feature level 5, a script that meets a key of another shard keeps its earlier writes. */
+static bool may_chase(const struct sim_appender *appender, bool only_reads)
+{
+    const struct sim_line *line = &appender->asker.line;
+    return line->client.is_plain && (only_reads || !line->sim->has_old_shards);
+}
+
 static void draw_items(struct sim_appender *appender, uint32_t first)
 {
     bool is_numbered = appender->manner == SIM_NUMBERING;
@@ -92,12 +100,17 @@ static void draw_items(struct sim_appender *appender, uint32_t first)
     bool is_deep = is_pipeline && !is_numbered && below(appender, DEEP_ONE_IN) == 0;
     bool only_reads = !is_hot && !is_numbered && below(appender, READS_ONE_IN) == 0;
     uint64_t count = !is_pipeline ? 1 : 1 + below(appender, is_deep ? SIM_ITEMS_MAX : SHALLOW_MAX);
+    uint64_t transactions_left = is_deep ? below(appender, DEEP_TRANSACTIONS_MAX + 1) : count;
     appender->items_count = 0;
     for (uint64_t i = 0; i < count; i++) {
         static const enum sim_form forms[] = {SIM_SINGLE, SIM_MULTI, SIM_MULTI,      SIM_SCRIPT,
                                               SIM_CHASE,  SIM_CHASE, SIM_MULTI_CHASE};
-        uint64_t forms_count = appender->asker.line.client.is_plain ? 7 : 4;
-        bool is_single = is_deep || (is_pipeline && below(appender, 2) == 0);
+        /* EXEC would have the refusal of a script among its replies. */
+        uint64_t forms_count = may_chase(appender, false)        ? 7
+                               : may_chase(appender, only_reads) ? 6
+                                                                 : 4;
+        bool is_single = transactions_left == 0 || (is_pipeline && below(appender, 2) == 0);
+        transactions_left -= !is_single;
         draw_item(appender, is_single ? SIM_SINGLE : forms[below(appender, forms_count)], first,
                   only_reads);
     }
@@ -251,7 +264,7 @@ static void ask(struct sim_asker *asker)
     }
     if (buf_size(&appender->watched) > 0) {
         appender->items_count = 0;
-        bool chases = asker->line.client.is_plain && below(appender, 3) == 0;
+        bool chases = may_chase(appender, false) && below(appender, 3) == 0;
         draw_item(appender, chases ? SIM_MULTI_CHASE : SIM_MULTI, appender->items[0].steps[0].key,
                   false);
     } else if (!asker->is_hot && below(appender, WATCH_ONE_IN) == 0) {

@@ -81,10 +81,12 @@ struct sim {
     bool is_calm;              /* no new work */
     bool is_mending;           /* a disk was lost, and its node is no voter again yet */
     bool has_several_versions; /* nodes are upgraded and downgraded in this run */
+    bool has_old_shards;       /* not every node knows yet that all shards are upgraded */
     bool is_faultless;         /* with shards: no request may fail, except with MOVED */
     bool is_recovered;         /* the same, after the cluster has come to rest */
     uint64_t removal_ms;       /* when the removal of a shard was last asked for */
     uint64_t redirects;
+    uint64_t upgrade_refusals; /* of commands that need the latest feature level */
     uint64_t replies;
     uint64_t unknowns;
     uint64_t refusals;

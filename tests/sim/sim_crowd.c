@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/min_max.h"
 
-enum { UNLOCK_MS = 200, SWEEP_ONE_IN = 4, WIPE_ONE_IN = 3, WIPE_MS_MAX = 1500 };
+enum { UNLOCK_MS = 200, PAINT_ONE_IN = 2, SWEEP_ONE_IN = 4, WIPE_ONE_IN = 3, WIPE_MS_MAX = 1500 };
 
 static uint64_t below(struct sim_crowd *crowd, uint64_t bound)
 {
@@ -51,6 +51,13 @@ static void draw_askers(struct sim_crowd *crowd)
         for (uint32_t i = 0; i < SIM_HAULERS; i++) {
             sim_hauler_init(&crowd->haulers[i], sim, &crowd->cargo);
             crowd->askers[crowd->askers_count++] = &crowd->haulers[i].asker;
+        }
+    }
+    if (below(crowd, PAINT_ONE_IN) == 0) {
+        sim_canvas_init(&crowd->canvas, sim);
+        for (uint32_t i = 0; i < SIM_PAINTERS; i++) {
+            sim_painter_init(&crowd->painters[i], sim, &crowd->canvas, i);
+            crowd->askers[crowd->askers_count++] = &crowd->painters[i].asker;
         }
     }
     crowd->writers_count = crowd->askers_count;
@@ -215,6 +222,8 @@ static void count(const struct sim_crowd *crowd, uint64_t *counts)
     counts[SIM_APPENDS] = crowd->lists.committed;
     counts[SIM_CHASES] = crowd->lists.chased;
     counts[SIM_HAULS] = crowd->cargo.hauls;
+    counts[SIM_MIXED_PIPELINES] = crowd->canvas.mixed_pipelines;
+    counts[SIM_BLANK_READS] = crowd->canvas.blank_reads;
     counts[SIM_WATCHED] = crowd->lists.watched;
     counts[SIM_RESENT] = crowd->lists.resent;
     counts[SIM_TRANSFERS] = crowd->bank.transfers;

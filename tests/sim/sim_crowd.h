@@ -3,6 +3,7 @@
  *     sim_appender.c   transactions that append to lists
  *     sim_banker.c     transfers between accounts
  *     sim_hauler.c     scripts that rename a large value, and count all keys
+ *     sim_painter.c    rows of keys that are set and deleted as a whole
  *     sim_sweeper.c    flushes and swaps of databases
  *     sim_tenant.c     fencing tokens and blocking pops
  *
@@ -15,6 +16,7 @@
 #include "sim/sim_appender.h"
 #include "sim/sim_banker.h"
 #include "sim/sim_hauler.h"
+#include "sim/sim_painter.h"
 #include "sim/sim_retrier.h"
 #include "sim/sim_shards_internal.h"
 #include "sim/sim_sweeper.h"
@@ -46,10 +48,13 @@ struct sim_crowd {
     struct sim_banker bankers[SIM_BANKERS_MAX];
     struct sim_cargo cargo;
     struct sim_hauler haulers[SIM_HAULERS];
+    struct sim_canvas canvas;
+    struct sim_painter painters[SIM_PAINTERS];
     struct sim_sweep sweep;
     struct sim_sweeper sweepers[SIM_SWEEPERS_MAX];
     /* Of those that the run uses. The sweepers come last; all others are the writers. */
-    struct sim_asker *askers[SIM_APPENDERS_MAX + SIM_BANKERS_MAX + SIM_HAULERS + SIM_SWEEPERS_MAX];
+    struct sim_asker *
+        askers[SIM_APPENDERS_MAX + SIM_BANKERS_MAX + SIM_HAULERS + SIM_PAINTERS + SIM_SWEEPERS_MAX];
     uint32_t askers_count;
     uint32_t writers_count;
 };

@@ -54,6 +54,9 @@ static void ask(struct sim_asker *asker)
     static const char *const errands[] = {"mark", "haul", "haul", "look"};
     static const char *const counts[] = {"keys", "dbsize", "-", "-", "-"};
     struct sim_hauler *hauler = asker->context;
+    if (asker->line.sim->has_old_shards) { /* the script would stop halfway */
+        return;
+    }
     const char *errand = errands[asker->is_hot ? 0 : below(hauler, 4)];
     send(hauler, errand, counts[below(hauler, sizeof(counts) / sizeof(counts[0]))]);
 }

@@ -80,6 +80,7 @@ static void on_reply(struct lab_client *client, struct slice reply)
         line->commands[i].paused_ms = client->node->paused_ms;
     }
     line->sim->replies++;
+    line->had_old_shards = command.has_old_shards;
     line->hooks->on_reply(line, command.tag, reply);
 }
 
@@ -94,18 +95,21 @@ static void on_closed(struct lab_client *client)
     line->sim->lab.faults.counts[LAB_CLIENT_LOST]++;
 }
 
-bool sim_line_connect(struct sim_line *line)
+bool sim_line_connect_to(struct sim_line *line, struct lab_node *node)
 {
     static const struct lab_client_hooks hooks = {on_taken, on_reply, on_closed};
-    if (line->client.session == NULL) {
-        struct lab_node *node = sim_route_draw(line->sim, &line->moved_to);
-        if (!lab_is_live(node)) {
-            return false;
-        }
-        line->client.context = line;
-        lab_client_reopen(&line->client, node, &hooks);
+    if (!lab_is_live(node)) {
+        return false;
     }
+    line->client.context = line;
+    lab_client_reopen(&line->client, node, &hooks);
     return true;
+}
+
+bool sim_line_connect(struct sim_line *line)
+{
+    return line->client.session != NULL ||
+           sim_line_connect_to(line, sim_route_draw(line->sim, &line->moved_to));
 }
 
 bool sim_line_follow(struct sim_line *line)
@@ -119,8 +123,8 @@ void sim_line_send(struct sim_line *line, uint32_t tag, const struct slice *argu
     ASSERT(line->commands_count < SIM_LINE_COMMANDS_MAX);
     const struct command *command = command_lookup(arguments[0]);
     bool may_block = command != NULL && (command->flags & COMMAND_FLAG_BLOCKING) != 0;
-    line->commands[line->commands_count++] =
-        (struct sim_line_command){.tag = tag, .may_block = may_block};
+    line->commands[line->commands_count++] = (struct sim_line_command){
+        .tag = tag, .may_block = may_block, .has_old_shards = line->sim->has_old_shards};
     lab_client_send(&line->client, arguments, arguments_count);
 }
 
@@ -200,8 +204,19 @@ void sim_line_check_end(struct sim_line *line)
     }
 }
 
+static bool needs_upgrade(struct slice reply)
+{
+    static const char words[] = "once all nodes are upgraded";
+    return memmem(reply.bytes, reply.size, words, strlen(words)) != NULL ||
+           sim_line_begins(reply, "-ERR Script attempted to access a non local key");
+}
+
 bool sim_line_take_error(struct sim_line *line, struct slice reply)
 {
+    if (line->had_old_shards && needs_upgrade(reply)) {
+        line->sim->upgrade_refusals++;
+        return false;
+    }
     if (sim_route_is_refused(line->sim, &line->client, reply, &line->moved_to)) {
         return false;
     }

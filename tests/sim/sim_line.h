@@ -23,6 +23,7 @@ struct sim_line_command {
     uint64_t taken_ms;
     uint64_t paused_ms;   /* of its node, in all, when it was taken */
     uint64_t extended_ms; /* likewise: replica/write/fair_share.h */
+    bool has_old_shards;  /* as in struct sim, when it was sent */
     bool is_postponed;    /* after an expensive command of its client */
 };
 
@@ -36,10 +37,13 @@ struct sim_line {
     struct lab_node *moved_to;                               /* sim_route.h */
     struct sim_line_command commands[SIM_LINE_COMMANDS_MAX]; /* oldest first */
     uint32_t commands_count;
+    bool had_old_shards; /* when the command that was answered last was sent */
 };
 
 /* Whether there is a connection; one is made to a node drawn by chance, if that is up. */
 bool sim_line_connect(struct sim_line *line);
+/* The same for a given node, and a line without a connection. */
+bool sim_line_connect_to(struct sim_line *line, struct lab_node *node);
 
 /* With shards, before the client acts: as sim_route_follow. */
 bool sim_line_follow(struct sim_line *line);

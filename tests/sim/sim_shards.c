@@ -1,10 +1,9 @@
 /* sim_shards.c -- see sim_shards.h. */
 #include "sim/sim_shards_internal.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "base/hash.h"
+#include "client/executor_internal.h"
+#include "client/forward/forward.h"
 #include "replica/call/call_link.h"
 #include "replica/call/calls_internal.h"
 #include "sim/sim_crowd.h"
@@ -22,6 +21,12 @@ enum {
     FAULTLESS_ONE_IN = 8,
     REPLACED_ONE_IN = 2,
     LARGE_ONE_IN = 6,
+    UNSPREAD_ONE_IN = 3, /* its clients begin on a single shard */
+    SPREAD_MS_MAX = 5000,
+    SHUNNING_ONE_IN = 2,
+    SHUNNED_MS_MAX = 1500,
+    UPGRADES_IN_SEVEN = 2, /* of the runs with faults */
+    UPGRADE_DELAY_MS_MAX = 1500,
     /* Each part of a script waits for a log entry, and a large value takes many steps. */
     PART_STEPS = 1500,
     LARGE_PART_STEPS = 500000,
@@ -39,6 +44,7 @@ struct run {
     uint64_t fault_ms;
     uint64_t aimed_per_cent; /* of the steps of moves, so many are followed by a fault */
     uint64_t lock_per_mille; /* the same for the moments at which a shard has a lock */
+    bool shuns_homes;
     uint64_t quiet_since_ms;
 };
 
@@ -94,8 +100,16 @@ void sim_world_open_site(struct sim_world *world, const struct lab_node *joins)
     if (!sim->is_faultless) {
         draw_faults(site, &options);
     }
+    /* An old shard cannot join an upgraded cluster. */
+    if (world->has_upgrade && (joins == NULL || (!sim->lab.is_level_raised && below(4) > 0))) {
+        options.outdated = sim_upgrade_init_shard(&site->upgrade, &site->chaos,
+                                                  sim->lab.now_ms + below(UPGRADE_DELAY_MS_MAX),
+                                                  options.nodes_count);
+    }
+    site->upgrade.chaos = &site->chaos;
     shard_state_init(&site->seen);
     lab_shards_open(&world->labs, &site->sim.lab, &options, joins);
+    sim_upgrade_begin(&site->upgrade);
     int64_t offset_ms = below(2) == 0 ? 0 : (int64_t)below(4000) - 2000;
     for (uint32_t i = 0; i < options.nodes_count; i++) {
         site->sim.lab.nodes[i].wall_offset_ms = offset_ms;
@@ -121,12 +135,14 @@ static void draw(uint64_t seed)
     sim->is_faultless = below(FAULTLESS_ONE_IN) == 0;
     sim->request_timeout_ms = sim->is_faultless ? 2000 : 500 + below(1500);
     run.world.has_large_values = below(LARGE_ONE_IN) == 0;
+    run.world.has_upgrade = !sim->is_faultless && below(7) < UPGRADES_IN_SEVEN;
+    sim->has_old_shards = run.world.has_upgrade;
+    run.shuns_homes = below(SHUNNING_ONE_IN) == 0;
     run.pause_ms = 100 + below(1500);
     run.aimed_per_cent = below(2) * below(25);
     run.lock_per_mille = below(2) * below(30);
     sim_world_open_site(&run.world, NULL);
     sim_mover_init(&run.world);
-    sim_crowd_init(&run.crowd, &run.world);
 }
 
 /* ---- Faults between shards ---- */
@@ -194,12 +210,28 @@ static void strike_transaction(void)
     }
 }
 
+/* Real faults seldom last until a node chooses another home, and then few transactions commit. So
+ * the nodes of one shard are told that a home has been slow. */
+static void shun_home(void)
+{
+    const struct lab *lab = &draw_site()->sim.lab;
+    const uint32_t home = below(4) == 0 ? 1 : SHARD_FIRST;
+    const uint64_t ms = below(SHUNNED_MS_MAX);
+    for (uint32_t i = 0; i < lab->nodes_count; i++) {
+        struct replica *replica = lab->nodes[i].replica;
+        if (replica != NULL) {
+            executor_of(replica)->forwarder->shunned_ms[home] = replica_now_ms(replica) + ms;
+        }
+    }
+}
+
 static void strike(void)
 {
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         struct sim_site *site = &run.world.sites[i];
         if (!site->is_stopped) {
             sim_chaos_act(&site->chaos);
+            sim_upgrade_act(&site->upgrade);
         }
         if (!site->is_stopped && site->has_new_phase && below(100) < run.aimed_per_cent) {
             strike_after_step(site);
@@ -209,7 +241,12 @@ static void strike(void)
             strike_transaction();
         }
     }
-    sim_copy_act(&run.world);
+    if (!run.world.has_upgrade) { /* version 0.3.0 does not notice copies */
+        sim_copy_act(&run.world);
+    }
+    if (run.shuns_homes && below(100) == 0) {
+        shun_home();
+    }
     if (sim->lab.now_ms >= run.fault_ms) {
         run.fault_ms = sim->lab.now_ms + below(run.pause_ms);
         strike_links(draw_site());
@@ -229,7 +266,7 @@ static bool holds_commands(const struct replica *replica)
     return holds;
 }
 
-static void step(uint64_t ms)
+static void run_sites(uint64_t ms)
 {
     lab_run_for(&sim->lab, ms);
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
@@ -247,13 +284,37 @@ static void step(uint64_t ms)
             sim_damage_tend(&site->chaos);
         }
     }
+}
+
+static void step(uint64_t ms)
+{
+    run_sites(ms);
+    if (sim->has_old_shards) {
+        run.world.counts[SIM_UPGRADE_COMMITS] = run.world.counts[SIM_COMMITS];
+        sim->has_old_shards = !sim_world_is_upgraded(&run.world);
+    }
     sim_mover_act(&run.world);
     sim_crowd_act(&run.crowd);
+}
+
+/* Otherwise faults would keep most keys in shard 0 for much of the run. */
+static void spread_keys(void)
+{
+    const uint32_t first = (uint32_t)below(SIM_SITES_MAX);
+    uint64_t ms = 0;
+    for (; ms < SPREAD_MS_MAX && is_well() && !sim_mover_spread(&run.world, first);
+         ms += CALM_STEP_MS) {
+        run_sites(CALM_STEP_MS);
+    }
+    for (uint32_t i = 0; i < run.world.labs.count; i++) {
+        run.world.sites[i].upgrade.next_ms += ms;
+    }
 }
 
 static void run_busy(void)
 {
     uint64_t end_ms = sim->lab.now_ms + BUSY_MS_MIN + below(BUSY_MS_MAX - BUSY_MS_MIN);
+    end_ms += run.world.has_upgrade ? UPGRADE_DELAY_MS_MAX : 0;
     while (sim->lab.now_ms < end_ms && is_well()) {
         step(1 + below(STEP_MS));
         if (!sim->is_faultless) {
@@ -292,6 +353,7 @@ static void end_faults(void)
         struct sim_site *site = &run.world.sites[i];
         sim_chaos_calm_network(&site->sim.lab.inbound);
         if (!site->is_stopped) {
+            sim_upgrade_end(&site->upgrade);
             sim_chaos_end(&site->chaos);
         }
     }
@@ -307,6 +369,9 @@ static const char *find_unrest(void)
         }
     }
     const char *unrest = sim_world_unrest(&run.world);
+    if (unrest == NULL && sim->has_old_shards) {
+        return "a node does not learn that all shards are upgraded";
+    }
     bool is_waiting = run.world.mover.line.commands_count > 0 || sim_crowd_is_waiting(&run.crowd);
     return unrest == NULL && is_waiting ? "requests are not answered" : unrest;
 }
@@ -370,6 +435,8 @@ static void count(struct sim_totals *totals)
     uint64_t *counts = run.world.counts;
     counts[SIM_REDIRECTS] = sim->redirects;
     counts[SIM_CROSSING_RUNS] = counts[SIM_COMMITS] > 0;
+    counts[SIM_UPGRADE_RUNS] = run.world.has_upgrade;
+    counts[SIM_UPGRADE_REFUSALS] = sim->upgrade_refusals;
     counts[SIM_FAULTLESS_RUNS] = sim->is_faultless;
     for (int i = 0; i < SIM_SHARD_COUNTS; i++) {
         totals->shards[i] += counts[i];
@@ -383,6 +450,10 @@ static void count(struct sim_totals *totals)
 uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *history)
 {
     draw(seed);
+    if (below(UNSPREAD_ONE_IN) > 0) {
+        spread_keys();
+    }
+    sim_crowd_init(&run.crowd, &run.world);
     run_busy();
     end_faults();
     if (!sim->is_faultless && below(PARTED_ONE_IN) == 0) {
@@ -419,68 +490,4 @@ uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *hi
         lab_close(run.world.labs.labs[i]);
     }
     return sim_crowd_end_history(&run.crowd, trace, history);
-}
-
-/* ---- The summary ---- */
-
-uint32_t sim_shards_print(const struct sim_totals *totals)
-{
-    /* The floors are for FLOOR_RUNS runs, and far below the usual counts. */
-    enum { FLOOR_RUNS = 200, CHECKED_RUNS_MIN = 150 };
-    static const struct {
-        int index;
-        const char *words;
-        uint64_t floor;
-    } rows[] = {
-        {SIM_MOVES + MOVE_DONE, "moves completed", 200},
-        {SIM_MOVES + MOVE_CANCELLED, "moves rolled back: cancelled", 5},
-        {SIM_MOVES + MOVE_LEADER_CHANGED, "moves rolled back: the leader changed", 5},
-        {SIM_MOVES + MOVE_TIMED_OUT, "moves rolled back: timed out", 0},
-        {SIM_MOVES + MOVE_FLUSHED, "moves rolled back: flushed", 0},
-        {SIM_THAWED, "rollbacks of frozen slots", 2},
-        {SIM_JOINED, "shards joined", 100},
-        {SIM_REMOVED, "shards removed", 5},
-        {SIM_COPIES, "copies of a shard started beside it", 20},
-        {SIM_ROLLBACKS, "shards restarted on old disks", 2},
-        {SIM_WIPES, "shards wiped", 10},
-        {SIM_REDIRECTS, "MOVED replies", 1000},
-        {SIM_TOKENS, "fencing tokens compared", 1000},
-        {SIM_POPS, "jobs taken by blocking pops", 100},
-        {SIM_NUMBERED, "numbered writes", 500},
-        {SIM_APPENDS, "transactions on lists", 1000},
-        {SIM_WATCHED, "transactions on lists after WATCH", 50},
-        {SIM_RESENT, "numbered pipelines resent", 50},
-        {SIM_TRANSFERS, "transfers", 500},
-        {SIM_AUDITS, "audits of all accounts", 200},
-        {SIM_FLUSHES, "flushes and swaps", 50},
-        {SIM_COMMITS, "two-phase commits", 500},
-        {SIM_CONFLICTS, "conflicts with a lock", 200},
-        {SIM_QUEUED, "tries that queued for their locks", 50},
-        {SIM_CHASES, "scripts that followed pointers", 500},
-        {SIM_ESCAPES, "escapes from a shard", 100},
-        {SIM_ROUNDS, "rounds of further locks and trials", 200},
-        {SIM_RESTARTS, "restarts of scripts", 50},
-        {SIM_SHARD_LOCKS, "tries that locked a whole shard", 10},
-        {SIM_CLUSTER_LOCKS, "tries that locked all shards", 10},
-        {SIM_HAULS, "large values renamed", 20},
-        {SIM_HIDING_RUNS, "runs with hidden values", 3},
-        {SIM_RECOVERED, "transactions ended by recovery", 5},
-        {SIM_CROSSING_RUNS, "runs with two-phase commits", 100},
-        {SIM_FAULTLESS_RUNS, "runs without faults", 5},
-    };
-    uint32_t under = 0;
-    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        uint64_t number = totals->shards[rows[i].index];
-        bool is_under =
-            totals->runs >= CHECKED_RUNS_MIN && number < totals->runs * rows[i].floor / FLOOR_RUNS;
-        printf("  %12" PRIu64 " %s%s\n", number, rows[i].words, is_under ? " (too few)" : "");
-        under += is_under;
-    }
-    uint64_t faults = 0;
-    for (int i = 0; i < LAB_MIXED_EXEC; i++) {
-        faults += totals->faults.counts[i];
-    }
-    printf("  %12" PRIu64 " nodes crashed\n  %12" PRIu64 " faults in all\n",
-           totals->faults.counts[LAB_NODE_CRASHED], faults);
-    return under;
 }

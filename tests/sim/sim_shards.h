@@ -3,11 +3,14 @@
  * Each shard is a lab with the faults of sim_chaos.h, except for altered states. The network
  * between the shards has faults of its own, and some faults are aimed at the steps of a move or of
  * a transaction. One run in eight has no faults: its plain clients may then get no error. The same
- * holds in every run once it has come to rest, while the clients contend for one key.
+ * holds in every run once it has come to rest, while the clients contend for one key. About
+ * one run in four begins with nodes of version 0.3.0, which are replaced one by one
+ * (sim_upgrade.h).
  *
  *     sim_shards.c         the run, and the faults between shards
  *     sim_shards_mover.c   the operator, who adds, drains and removes shards, and moves slots
  *     sim_shards_oracle.c  who serves each slot, and what must hold in the end
+ *     sim_shards_summary.c the counts of a search, and their floors
  *     sim_crowd.c          all clients
  */
 #ifndef QUORUM_TESTS_SIM_SIM_SHARDS_H

@@ -6,6 +6,7 @@
 #include "sim/lab_shards.h"
 #include "sim/sim_route.h"
 #include "sim/sim_shards.h"
+#include "sim/sim_upgrade.h"
 
 /* So that each site has links of its own (lab_shards.h). */
 enum { SIM_SITES_MAX = LAB_NODES_MAX };
@@ -13,6 +14,7 @@ enum { SIM_SITES_MAX = LAB_NODES_MAX };
 struct sim_site {
     struct sim sim; /* that of site 0 also has the clients */
     struct sim_chaos chaos;
+    struct sim_upgrade upgrade;
     bool is_stopped; /* for good, after its removal */
     /* The newest state that any of its nodes has applied. */
     uint64_t seen_index;
@@ -40,6 +42,7 @@ struct sim_copy {
 struct sim_world {
     uint64_t seed;
     bool has_large_values; /* too large to be lent to another shard */
+    bool has_upgrade;      /* shard 0 and perhaps others begin with version 0.3.0 */
     struct lab_shards labs;
     struct sim_site sites[SIM_SITES_MAX];
     struct sim_mover mover;
@@ -61,6 +64,9 @@ void sim_world_open_site(struct sim_world *world, const struct lab_node *joins);
 
 void sim_mover_init(struct sim_world *world);
 void sim_mover_act(struct sim_world *world);
+/* Instead of that, before the clients begin: adds the shards, and deals the hash tags out to them,
+ * beginning with shard first. True: it is done. */
+bool sim_mover_spread(struct sim_world *world, uint32_t first);
 
 /* ---- sim_shards_copies.c ---- */
 
@@ -87,7 +93,9 @@ void sim_world_count(struct sim_world *world, const struct lab_node *node);
 bool sim_site_has_locks(struct sim_site *site);
 /* Whether each shard of the catalog has a leader. */
 bool sim_world_has_leaders(struct sim_world *world);
-/* Whether such a leader has a lock or a decision record. */
+/* Whether every node of those shards is running, and knows that all have the latest level. */
+bool sim_world_is_upgraded(struct sim_world *world);
+/* Whether one of their leaders has a lock or a decision record. */
 bool sim_world_has_transactions(struct sim_world *world);
 
 /* After the faults: why the cluster has not come to rest yet; NULL: it has. */

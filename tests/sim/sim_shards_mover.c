@@ -164,6 +164,31 @@ static void remove_leftover(struct sim_world *world, const struct shard_catalog 
     }
 }
 
+bool sim_mover_spread(struct sim_world *world, uint32_t first)
+{
+    struct sim_mover *mover = &world->mover;
+    const struct shard_catalog *catalog = sim_world_catalog(world);
+    while (world->labs.count < mover->shards_wanted) {
+        sim_world_open_site(world, &world->labs.labs[0]->nodes[0]);
+    }
+    bool is_done = catalog != NULL;
+    for (uint32_t tag = 0; catalog != NULL && tag < SIM_TAGS; tag++) {
+        const uint32_t slot = hash_slot(slice_of_string(sim_route_tag(mover->line.sim, tag)));
+        const uint32_t to = (first + tag) % mover->shards_wanted;
+        if (shard_catalog_owner(catalog, slot) == to) {
+            continue;
+        }
+        if (is_done && catalog->shards[to].exists && mover->line.commands_count == 0 &&
+            shard_catalog_move_of(catalog, SHARD_FIRST) == NULL && sim_line_connect(&mover->line)) {
+            struct slot_set slots = {{0}};
+            slot_set_add_range(&slots, (struct slot_range){slot - NEIGHBOURS_MAX, slot});
+            move(world, &slots, to);
+        }
+        is_done = false;
+    }
+    return is_done;
+}
+
 void sim_mover_act(struct sim_world *world)
 {
     struct sim_mover *mover = &world->mover;

@@ -13,6 +13,7 @@
 #include "replica/call/calls.h"
 #include "replica/replica_internal.h"
 #include "replica/resources/disk_full.h"
+#include "replica/shard/shard_identity.h"
 
 const struct shard_catalog *sim_world_catalog(struct sim_world *world)
 {
@@ -125,9 +126,12 @@ void sim_world_count(struct sim_world *world, const struct lab_node *node)
                                                ? (struct forward_figures){0}
                                                : executor_of(node->replica)->forwarder->figures;
     const uint64_t now[] = {
-        figures.transactions, figures.conflicts,     figures.queued,
-        figures.escapes,      figures.script_rounds, figures.script_restarts,
-        figures.shard_locks,  figures.cluster_locks, figures_of(node).recovered};
+        figures.transactions,      figures.conflicts,      figures.queued,
+        figures.escapes,           figures.script_rounds,  figures.script_restarts,
+        figures.shard_locks,       figures.cluster_locks,  figures.shared_commits,
+        figures.joined_commits,    figures.queued_commits, figures.rehomed_commits,
+        figures.merged_joints,     figures.lent_pipelines, figures.stale_reads,
+        figures_of(node).recovered};
     uint64_t *counted = world->sites[node->lab->options.site].counted[node->number];
     for (size_t i = 0; i < sizeof(now) / sizeof(now[0]); i++) {
         world->counts[SIM_COMMITS + i] += minus_u64(now[i], counted[i]);
@@ -152,6 +156,23 @@ bool sim_world_has_leaders(struct sim_world *world)
                   sim_site_number(&world->sites[i], catalog) == SHARD_NONE;
     }
     return has_all;
+}
+
+bool sim_world_is_upgraded(struct sim_world *world)
+{
+    const struct shard_catalog *catalog = sim_world_catalog(world);
+    bool is_upgraded = catalog != NULL;
+    for (uint32_t i = 0; is_upgraded && i < world->labs.count; i++) {
+        const struct lab *lab = world->labs.labs[i];
+        const bool is_listed = sim_site_number(&world->sites[i], catalog) != SHARD_NONE;
+        for (uint32_t n = 0; n < lab->nodes_count && !world->sites[i].is_stopped; n++) {
+            const struct replica *replica = lab->nodes[n].replica;
+            is_upgraded &=
+                lab_level(&lab->nodes[n]) == LEVEL_LATEST &&
+                (!is_listed || (replica != NULL && shard_identity_all_at_level_5(replica)));
+        }
+    }
+    return is_upgraded;
 }
 
 bool sim_world_has_transactions(struct sim_world *world)
@@ -310,6 +331,9 @@ void sim_world_check_end(struct sim_world *world)
         uint32_t number = sim_site_number(&world->sites[i], catalog);
         for (uint32_t n = 0; number != SHARD_NONE && n < lab->nodes_count; n++) {
             check_node(&lab->nodes[n], catalog, number);
+        }
+        if (number != SHARD_NONE) {
+            sim_upgrade_check_end(&world->sites[i].sim);
         }
     }
 }

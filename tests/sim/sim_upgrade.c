@@ -4,7 +4,13 @@
 #include "replica/replica_internal.h"
 #include "replica/settings/settings.h"
 
-enum { PAUSE_MS_MAX = 2000, RUNS_A_UPGRADE = 4, STEPS_A_WAY_BACK = 4 };
+enum { PAUSE_MS_MAX = 2000, SHARD_PAUSE_MS_MAX = 600, RUNS_A_UPGRADE = 4, STEPS_A_WAY_BACK = 4 };
+
+static uint32_t draw_outdated(struct sim_upgrade *upgrade, uint32_t nodes_count)
+{
+    uint32_t all = (UINT32_C(1) << nodes_count) - 1;
+    return prng_below(&upgrade->prng, 2) == 0 ? all : (uint32_t)prng_below(&upgrade->prng, all + 1);
+}
 
 uint32_t sim_upgrade_init(struct sim_upgrade *upgrade, struct sim_chaos *chaos, uint64_t seed,
                           uint32_t nodes_count)
@@ -17,8 +23,16 @@ uint32_t sim_upgrade_init(struct sim_upgrade *upgrade, struct sim_chaos *chaos, 
     upgrade->pause_ms = 1 + prng_below(&upgrade->prng, PAUSE_MS_MAX);
     static const uint32_t released[] = {LEVEL_FIRST, LEVEL_SCRIPTS, LEVEL_SHARDS};
     upgrade->old_level = released[prng_below(&upgrade->prng, sizeof(released) / sizeof(*released))];
-    uint32_t all = (UINT32_C(1) << nodes_count) - 1;
-    return prng_below(&upgrade->prng, 2) == 0 ? all : (uint32_t)prng_below(&upgrade->prng, all + 1);
+    return draw_outdated(upgrade, nodes_count);
+}
+
+uint32_t sim_upgrade_init_shard(struct sim_upgrade *upgrade, struct sim_chaos *chaos,
+                                uint64_t begin_ms, uint32_t nodes_count)
+{
+    *upgrade = (struct sim_upgrade){.chaos = chaos, .next_ms = begin_ms, .old_level = LEVEL_SHARDS};
+    prng_init(&upgrade->prng, prng_next(&chaos->sim->prng));
+    upgrade->pause_ms = 1 + prng_below(&upgrade->prng, SHARD_PAUSE_MS_MAX);
+    return draw_outdated(upgrade, nodes_count) | 1;
 }
 
 static bool is_outdated(const struct lab_node *node)

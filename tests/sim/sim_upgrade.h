@@ -20,6 +20,10 @@ struct sim_upgrade {
 uint32_t sim_upgrade_init(struct sim_upgrade *upgrade, struct sim_chaos *chaos, uint64_t seed,
                           uint32_t nodes_count);
 
+/* The same for a shard that is upgraded from version 0.3.0, but not before begin_ms. */
+uint32_t sim_upgrade_init_shard(struct sim_upgrade *upgrade, struct sim_chaos *chaos,
+                                uint64_t begin_ms, uint32_t nodes_count);
+
 /* After lab_open: gives the outdated nodes the level of the earlier version. */
 void sim_upgrade_begin(struct sim_upgrade *upgrade);
 

@@ -122,6 +122,14 @@ struct forward_figures {
     uint64_t script_rounds;   /* of further locks and trials */
     uint64_t shard_locks;     /* tries that locked at least one whole shard */
     uint64_t cluster_locks;   /* tries that locked every shard whole */
+    /* The simulator checks with these that its clients reach the rarer paths. */
+    uint64_t shared_commits;  /* runs that committed with shared locks */
+    uint64_t joined_commits;  /* of them, those within one shard */
+    uint64_t queued_commits;  /* those whose locks queued */
+    uint64_t rehomed_commits; /* those whose home was not shard 0 */
+    uint64_t merged_joints;   /* that began with several runs */
+    uint64_t lent_pipelines;
+    uint64_t stale_reads;
 };
 
 enum { FORWARD_ESCAPERS = 256 };

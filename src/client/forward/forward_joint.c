@@ -214,6 +214,7 @@ void joint_start(struct executor *executor, struct joint_member *members, uint32
     allow_time(joint, 4);
     list_push_back(&forwarder->joints, &joint->link);
     if (joint->phase == PHASE_LOCK) {
+        forwarder->figures.merged_joints += count > 1;
         joint->decision = calls_open(executor->replica, joint->home, false, joint);
     }
     send_first_calls(joint);
@@ -340,7 +341,12 @@ static void give_part(struct joint *joint, struct joint_member *member, uint32_t
         end_member(joint, member);
         return;
     }
-    joint->executor->forwarder->figures.transactions++;
+    struct forward_figures *figures = &joint->executor->forwarder->figures;
+    figures->transactions++;
+    figures->shared_commits++;
+    figures->joined_commits += run->shares_count == 1;
+    figures->queued_commits += joint->queues;
+    figures->rehomed_commits += joint->home != SHARD_FIRST;
     if (!run->is_read) { /* later commands on any of its keys have at least the decision's token */
         run->token = calls_answer(joint->decision)->token;
     }

@@ -195,6 +195,14 @@ static void trim_replies(struct forwarding *forwarding)
     buf_truncate(&forwarding->replies, end);
 }
 
+static void count_run(const struct run *run)
+{
+    struct forward_figures *figures = &run->session->executor->forwarder->figures;
+    figures->conflicts += is_conflict(run->refusal);
+    figures->stale_reads += run->refusal == CALL_STALE;
+    figures->lent_pipelines += run->refusal == CALL_DONE && run->is_pipeline && run->is_lent;
+}
+
 static void end_run(struct run *run)
 {
     struct session *session = run->session;
@@ -204,7 +212,7 @@ static void end_run(struct run *run)
         go_on(session, 1);
         return;
     }
-    session->executor->forwarder->figures.conflicts += is_conflict(run->refusal);
+    count_run(run);
     run_release_replies(run);
     if (run->is_over_budget) {
         note_budget(run);
