@@ -99,6 +99,7 @@ static void offer(struct lab_client *client)
             break;
         }
         buf_consume(&client->waiting, before - bytes_left(&reader));
+        client->has_forwarded = client->session->forwarding->count > 0;
         if (client->hooks.on_taken != NULL) {
             client->hooks.on_taken(client);
         }

@@ -264,7 +264,7 @@ static void on_reply(struct lab_client *lab_client, struct slice reply)
     if (operation.is_taken) {
         check_wait(client, &operation);
     }
-    for (uint32_t i = 0; lab_client->is_plain && i < client->operations_count; i++) {
+    for (uint32_t i = 0; sim_route_is_forwarded(lab_client) && i < client->operations_count; i++) {
         client->operations[i].taken_ms = client->sim->lab.now_ms;
         client->operations[i].paused_ms = lab_client->node->paused_ms;
     }

@@ -75,7 +75,8 @@ static void on_reply(struct lab_client *client, struct slice reply)
         check_wait(line, &command);
     }
     /* A command that follows a blocking command starts only when that command has ended. */
-    for (uint32_t i = 0; (command.may_block || client->is_plain) && i < line->commands_count; i++) {
+    for (uint32_t i = 0;
+         (command.may_block || sim_route_is_forwarded(client)) && i < line->commands_count; i++) {
         line->commands[i].taken_ms = line->sim->lab.now_ms;
         line->commands[i].paused_ms = client->node->paused_ms;
     }
@@ -190,7 +191,8 @@ void sim_line_check_waits(struct sim_line *line)
         if (line->commands[i].is_taken) {
             check_wait(line, &line->commands[i]);
         }
-        if (line->commands[i].may_block || line->client.is_plain || !line->commands[i].is_taken) {
+        if (line->commands[i].may_block || sim_route_is_forwarded(&line->client) ||
+            !line->commands[i].is_taken) {
             break;
         }
     }

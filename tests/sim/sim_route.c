@@ -80,16 +80,22 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
     return true;
 }
 
+bool sim_route_is_forwarded(const struct lab_client *client)
+{
+    return client->is_plain || client->has_forwarded;
+}
+
 uint64_t sim_route_patience_ms(const struct sim *sim, const struct lab_client *client)
 {
     enum { TICK_MS = 50 }; /* at which calls are given up */
-    return client->is_plain ? 2 * (sim->request_timeout_ms + TICK_MS) : sim->request_timeout_ms;
+    return sim_route_is_forwarded(client) ? 2 * (sim->request_timeout_ms + TICK_MS)
+                                          : sim->request_timeout_ms;
 }
 
 uint64_t sim_route_excused_ms(const struct lab_client *client, uint64_t taken_ms)
 {
     const struct lab_node *node = client->node;
-    return client->is_plain && node->working_ms > taken_ms
+    return sim_route_is_forwarded(client) && node->working_ms > taken_ms
                ? lab_by_clock_of(node, node->working_ms - taken_ms)
                : 0;
 }

@@ -24,6 +24,8 @@ bool sim_route_draw_plain(struct sim *sim);
 bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, struct slice reply,
                           struct lab_node **moved_to);
 
+/* A cluster client's command is forwarded too if it meets a shared lock. */
+bool sim_route_is_forwarded(const struct lab_client *client);
 /* How long a command may wait. A forwarded one counts from the reply before it, and its last try,
  * its decision and its FINISH may together take one more request-timeout. */
 uint64_t sim_route_patience_ms(const struct sim *sim, const struct lab_client *client);
