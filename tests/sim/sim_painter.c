@@ -6,7 +6,7 @@
 #include "base/number.h"
 #include "wire/reply_reader.h"
 
-enum { DEEP_ONE_IN = 5, DEEP_MIN = 8, BEAT_MS_MIN = 15, BEAT_MS_MAX = 120, VIEWER = 2 };
+enum { DEEP_ONE_IN = 5, DEEP_MIN = 8, BEAT_MS_MIN = 15, BEAT_MS_MAX = 80 };
 
 enum form { FORM_COMMAND, FORM_MULTI, FORM_SCRIPT, FORMS };
 
@@ -77,8 +77,8 @@ static uint32_t send_stroke(struct sim_painter *painter, const struct sim_stroke
 
 static struct sim_stroke draw_stroke(struct sim_painter *painter)
 {
-    if (!painter->asker.is_hot && (painter->row == VIEWER || below(painter, 3) == 0)) {
-        return (struct sim_stroke){.kind = SIM_VIEW, .row = below(painter, VIEWER)};
+    if (!painter->asker.is_hot && (painter->row == SIM_VIEWER || below(painter, 3) == 0)) {
+        return (struct sim_stroke){.kind = SIM_VIEW, .row = below(painter, SIM_VIEWER)};
     }
     if (painter->painted != 0 && below(painter, 3) > 0) {
         return (struct sim_stroke){.kind = SIM_ERASE, .row = painter->row};
@@ -173,7 +173,7 @@ static void judge(struct sim_asker *asker)
     }
     asker->next_ms = (line->sim->lab.now_ms / canvas->beat_ms + 1) * canvas->beat_ms;
     if (!line->sim->is_calm && line->moved_to == NULL && line->client.node != canvas->venue &&
-        painter->row != VIEWER && below(painter, 2) == 0) {
+        painter->row != SIM_VIEWER && below(painter, 2) == 0) {
         sim_line_hang_up(line);
         (void)sim_line_connect_to(line, canvas->venue);
     }

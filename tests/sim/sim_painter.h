@@ -10,7 +10,7 @@
 
 #include "sim/sim_asker.h"
 
-enum { SIM_PAINTERS = 3, SIM_STROKES_MAX = 16 };
+enum { SIM_PAINTERS = 3, SIM_VIEWER = 2 /* it only reads */, SIM_STROKES_MAX = 16 };
 
 /* What the painters share. */
 struct sim_canvas {

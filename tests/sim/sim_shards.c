@@ -2,8 +2,6 @@
 #include "sim/sim_shards_internal.h"
 
 #include "base/hash.h"
-#include "client/executor_internal.h"
-#include "client/forward/forward.h"
 #include "replica/call/call_link.h"
 #include "replica/call/calls_internal.h"
 #include "sim/sim_crowd.h"
@@ -21,10 +19,11 @@ enum {
     FAULTLESS_ONE_IN = 8,
     REPLACED_ONE_IN = 2,
     LARGE_ONE_IN = 6,
-    UNSPREAD_ONE_IN = 3, /* its clients begin on a single shard */
+    UNSPREAD_ONE_IN = 2, /* its clients begin on a single shard */
     SPREAD_MS_MAX = 5000,
     SHUNNING_ONE_IN = 2,
-    SHUNNED_MS_MAX = 1500,
+    DELAYS_ONE_IN = 6, /* for each of their two kinds */
+    DELAYS_MS = 1000,
     UPGRADES_IN_SEVEN = 2, /* of the runs with faults */
     UPGRADE_DELAY_MS_MAX = 1500,
     /* Each part of a script waits for a log entry, and a large value takes many steps. */
@@ -44,7 +43,6 @@ struct run {
     uint64_t fault_ms;
     uint64_t aimed_per_cent; /* of the steps of moves, so many are followed by a fault */
     uint64_t lock_per_mille; /* the same for the moments at which a shard has a lock */
-    bool shuns_homes;
     uint64_t quiet_since_ms;
 };
 
@@ -97,7 +95,9 @@ void sim_world_open_site(struct sim_world *world, const struct lab_node *joins)
     sim_chaos_leave_out(&site->chaos, SIM_ALTER);
     sim_chaos_leave_out(&site->chaos, SIM_FLIP);
     site->chaos.oper = (struct sim_operator){.sim = &site->sim, .is_idle = true};
-    if (!sim->is_faultless) {
+    if (world->delays.kind != SIM_NO_DELAYS) {
+        site->chaos.next_ms = UINT64_MAX;
+    } else if (!sim->is_faultless) {
         draw_faults(site, &options);
     }
     /* An old shard cannot join an upgraded cluster. */
@@ -118,12 +118,23 @@ void sim_world_open_site(struct sim_world *world, const struct lab_node *joins)
 
 static bool observe_sender(struct lab_node *from, struct lab_node *to, struct slice message)
 {
-    (void)to;
     (void)message;
     if (from->lab != run.world.labs.guest) {
         sim_world_observe(&run.world, from);
     }
-    return true;
+    return !sim_delays_drop(&run.world, from, to);
+}
+
+/* A run with delays has no other faults, except for an upgrade. */
+static void draw_delays(void)
+{
+    const uint64_t dice = below(DELAYS_ONE_IN);
+    if (dice <= 1) {
+        run.world.delays.kind = dice == 0 ? SIM_MUTES : SIM_STALLS;
+        run.fault_ms = UINT64_MAX;
+        run.aimed_per_cent = run.lock_per_mille = 0;
+        sim->request_timeout_ms = 2000;
+    }
 }
 
 static void draw(uint64_t seed)
@@ -137,10 +148,13 @@ static void draw(uint64_t seed)
     run.world.has_large_values = below(LARGE_ONE_IN) == 0;
     run.world.has_upgrade = !sim->is_faultless && below(7) < UPGRADES_IN_SEVEN;
     sim->has_old_shards = run.world.has_upgrade;
-    run.shuns_homes = below(SHUNNING_ONE_IN) == 0;
+    run.world.delays.shuns_homes = below(SHUNNING_ONE_IN) == 0;
     run.pause_ms = 100 + below(1500);
     run.aimed_per_cent = below(2) * below(25);
     run.lock_per_mille = below(2) * below(30);
+    if (!sim->is_faultless) {
+        draw_delays();
+    }
     sim_world_open_site(&run.world, NULL);
     sim_mover_init(&run.world);
 }
@@ -210,21 +224,6 @@ static void strike_transaction(void)
     }
 }
 
-/* Real faults seldom last until a node chooses another home, and then few transactions commit. So
- * the nodes of one shard are told that a home has been slow. */
-static void shun_home(void)
-{
-    const struct lab *lab = &draw_site()->sim.lab;
-    const uint32_t home = below(4) == 0 ? 1 : SHARD_FIRST;
-    const uint64_t ms = below(SHUNNED_MS_MAX);
-    for (uint32_t i = 0; i < lab->nodes_count; i++) {
-        struct replica *replica = lab->nodes[i].replica;
-        if (replica != NULL) {
-            executor_of(replica)->forwarder->shunned_ms[home] = replica_now_ms(replica) + ms;
-        }
-    }
-}
-
 static void strike(void)
 {
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
@@ -244,9 +243,7 @@ static void strike(void)
     if (!run.world.has_upgrade) { /* version 0.3.0 does not notice copies */
         sim_copy_act(&run.world);
     }
-    if (run.shuns_homes && below(100) == 0) {
-        shun_home();
-    }
+    sim_delays_act(&run.world, run.crowd.painters[SIM_VIEWER].asker.line.client.node);
     if (sim->lab.now_ms >= run.fault_ms) {
         run.fault_ms = sim->lab.now_ms + below(run.pause_ms);
         strike_links(draw_site());
@@ -315,6 +312,7 @@ static void run_busy(void)
 {
     uint64_t end_ms = sim->lab.now_ms + BUSY_MS_MIN + below(BUSY_MS_MAX - BUSY_MS_MIN);
     end_ms += run.world.has_upgrade ? UPGRADE_DELAY_MS_MAX : 0;
+    end_ms += run.world.delays.kind == SIM_STALLS ? DELAYS_MS : 0;
     while (sim->lab.now_ms < end_ms && is_well()) {
         step(1 + below(STEP_MS));
         if (!sim->is_faultless) {
@@ -450,7 +448,7 @@ static void count(struct sim_totals *totals)
 uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *history)
 {
     draw(seed);
-    if (below(UNSPREAD_ONE_IN) > 0) {
+    if (run.world.delays.kind != SIM_NO_DELAYS || below(UNSPREAD_ONE_IN) > 0) {
         spread_keys();
     }
     sim_crowd_init(&run.crowd, &run.world);

@@ -39,6 +39,14 @@ struct sim_copy {
     struct lab_client client;
 };
 
+struct sim_delays {
+    enum { SIM_NO_DELAYS, SIM_MUTES, SIM_STALLS } kind;
+    bool shuns_homes;
+    const struct lab_node *muted; /* its messages to the shard deaf are lost */
+    const struct lab *deaf;
+    uint64_t muted_until_ms;
+};
+
 struct sim_world {
     uint64_t seed;
     bool has_large_values; /* too large to be lent to another shard */
@@ -47,6 +55,7 @@ struct sim_world {
     struct sim_site sites[SIM_SITES_MAX];
     struct sim_mover mover;
     struct sim_copy copy;
+    struct sim_delays delays;
     uint64_t counts[SIM_SHARD_COUNTS];
 };
 
@@ -67,6 +76,14 @@ void sim_mover_act(struct sim_world *world);
 /* Instead of that, before the clients begin: adds the shards, and deals the hash tags out to them,
  * beginning with shard first. True: it is done. */
 bool sim_mover_spread(struct sim_world *world, uint32_t first);
+
+/* ---- sim_shards_delays.c ---- */
+
+/* reader: the node of a client that reads across shards, or NULL. */
+void sim_delays_act(struct sim_world *world, const struct lab_node *reader);
+/* Whether a message between shards is lost. */
+bool sim_delays_drop(const struct sim_world *world, const struct lab_node *from,
+                     const struct lab_node *to);
 
 /* ---- sim_shards_copies.c ---- */
 
