@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/min_max.h"
 
-enum { UNLOCK_MS = 200, PAINT_ONE_IN = 3, SWEEP_ONE_IN = 4, WIPE_ONE_IN = 3, WIPE_MS_MAX = 1500 };
+enum { UNLOCK_MS = 200, PAINT_ONE_IN = 4, SWEEP_ONE_IN = 4, WIPE_ONE_IN = 3, WIPE_MS_MAX = 1500 };
 
 static uint64_t below(struct sim_crowd *crowd, uint64_t bound)
 {
@@ -53,7 +53,7 @@ static void draw_askers(struct sim_crowd *crowd)
             crowd->askers[crowd->askers_count++] = &crowd->haulers[i].asker;
         }
     }
-    if (crowd->world->delays.kind == SIM_MUTES || below(crowd, PAINT_ONE_IN) == 0) {
+    if (crowd->world->delays.kind != SIM_NO_DELAYS || below(crowd, PAINT_ONE_IN) == 0) {
         sim_canvas_init(&crowd->canvas, sim);
         for (uint32_t i = 0; i < SIM_PAINTERS; i++) {
             sim_painter_init(&crowd->painters[i], sim, &crowd->canvas, i);

@@ -3,10 +3,11 @@
 
 #include <inttypes.h>
 
+#include "base/min_max.h"
 #include "base/number.h"
 #include "wire/reply_reader.h"
 
-enum { DEEP_ONE_IN = 5, DEEP_MIN = 8, BEAT_MS_MIN = 15, BEAT_MS_MAX = 80 };
+enum { DEEP_ONE_IN = 5, DEEP_MIN = 8, PROBES_A_SERIES = 12, BEAT_MS_MIN = 15, BEAT_MS_MAX = 80 };
 
 enum form { FORM_COMMAND, FORM_MULTI, FORM_SCRIPT, FORMS };
 
@@ -80,15 +81,28 @@ static struct sim_stroke draw_stroke(struct sim_painter *painter)
     if (!painter->asker.is_hot && (painter->row == SIM_VIEWER || below(painter, 3) == 0)) {
         return (struct sim_stroke){.kind = SIM_VIEW, .row = below(painter, SIM_VIEWER)};
     }
-    if (painter->painted != 0 && below(painter, 3) > 0) {
+    if (painter->canvas->rows[painter->row].painted != 0 && below(painter, 2) == 0) {
         return (struct sim_stroke){.kind = SIM_ERASE, .row = painter->row};
     }
     return (struct sim_stroke){.kind = SIM_PAINT, .row = painter->row, .value = ++painter->values};
 }
 
+static void probe(struct sim_painter *painter)
+{
+    const char *tag = sim_asker_tag(&painter->asker, below(painter, painter->canvas->width));
+    painter->strokes[0] = (struct sim_stroke){
+        .kind = SIM_PROBE, .answer = sim_asker_say(&painter->asker, "GETEX row0%s PERSIST", tag)};
+    painter->strokes_count = 1;
+}
+
 static void ask(struct sim_asker *asker)
 {
     struct sim_painter *painter = asker->context;
+    painter->is_probing ^= painter->row == SIM_VIEWER && below(painter, PROBES_A_SERIES) == 0;
+    if (painter->is_probing && !asker->is_hot) {
+        probe(painter);
+        return;
+    }
     const bool is_deep = !asker->is_hot && below(painter, DEEP_ONE_IN) == 0;
     const uint32_t forms_count = below(painter, 2) == 0 ? FORMS : FORM_SCRIPT;
     uint32_t forms = 0;
@@ -119,18 +133,28 @@ static uint64_t take_value(struct sim_painter *painter, struct slice *reply)
 
 static void judge_view(struct sim_painter *painter, uint32_t row, struct slice reply)
 {
+    const struct sim_row *known = &painter->canvas->rows[row];
     bool is_even = reply_take(&reply).count == painter->canvas->width;
     const uint64_t value = is_even ? take_value(painter, &reply) : 0;
     for (uint32_t i = 1; is_even && i < painter->canvas->width; i++) {
         is_even = take_value(painter, &reply) == value;
     }
-    const bool is_doubted = value == 0 ? painter->has_doubted_erase : value <= painter->doubted;
+    const bool is_doubted = value == 0 ? known->has_doubted_erase : value <= known->doubted;
     if (!is_even) {
         sim_asker_fail(&painter->asker, "a read sees a part of a write");
-    } else if (row == painter->row && value != painter->painted && !is_doubted) {
+    } else if (row == painter->row && value != known->painted && !is_doubted) {
         sim_asker_fail(&painter->asker, "a read does not see the write before it");
     }
-    painter->canvas->blank_reads += value == 0 && painter->canvas->was_erased[row];
+    painter->canvas->blank_reads += value == 0 && known->was_erased;
+}
+
+static void judge_probe(struct sim_painter *painter, struct sim_row *row, struct slice reply)
+{
+    const uint64_t value = take_value(painter, &reply);
+    if (value < row->probed && value > row->doubted && value <= row->settled) {
+        sim_asker_fail(&painter->asker, "a write finds an older value than an earlier one did");
+    }
+    row->probed = max_u64(row->probed, value);
 }
 
 static void judge_erase(struct sim_painter *painter, struct slice reply)
@@ -143,22 +167,26 @@ static void judge_erase(struct sim_painter *painter, struct slice reply)
     if (count != 0 && count != painter->canvas->width) {
         sim_asker_fail(&painter->asker, "DEL finds a part of a row");
     }
-    painter->canvas->was_erased[painter->row] |= count > 0;
+    painter->canvas->rows[painter->row].was_erased |= count > 0;
 }
 
 static void judge_stroke(struct sim_painter *painter, const struct sim_stroke *stroke)
 {
     const struct sim_answer *answer = &painter->asker.answers[stroke->answer];
+    struct sim_row *row = &painter->canvas->rows[stroke->row];
+    row->settled = max_u64(row->settled, stroke->value);
     if (answer->outcome == SIM_MAYBE) {
-        painter->doubted = stroke->kind == SIM_PAINT ? stroke->value : painter->doubted;
-        painter->has_doubted_erase |= stroke->kind == SIM_ERASE;
+        row->doubted = max_u64(row->doubted, stroke->value);
+        row->has_doubted_erase |= stroke->kind == SIM_ERASE;
+    } else if (answer->outcome == SIM_DONE && stroke->kind == SIM_PROBE) {
+        judge_probe(painter, row, buf_slice(&answer->reply));
     } else if (answer->outcome == SIM_DONE && stroke->kind == SIM_VIEW) {
         judge_view(painter, stroke->row, buf_slice(&answer->reply));
     } else if (answer->outcome == SIM_DONE) {
         if (stroke->kind == SIM_ERASE) {
             judge_erase(painter, buf_slice(&answer->reply));
         }
-        painter->painted = stroke->value;
+        row->painted = stroke->value;
         painter->asker.writes++;
     }
 }

@@ -22,8 +22,7 @@ enum {
     UNSPREAD_ONE_IN = 2, /* its clients begin on a single shard */
     SPREAD_MS_MAX = 5000,
     SHUNNING_ONE_IN = 2,
-    DELAYS_ONE_IN = 6, /* for each of their two kinds */
-    DELAYS_MS = 1000,
+    DELAYS_ONE_IN = 7,     /* for each of their two kinds */
     UPGRADES_IN_SEVEN = 2, /* of the runs with faults */
     UPGRADE_DELAY_MS_MAX = 1500,
     /* Each part of a script waits for a log entry, and a large value takes many steps. */
@@ -311,8 +310,6 @@ static void spread_keys(void)
 static void run_busy(void)
 {
     uint64_t end_ms = sim->lab.now_ms + BUSY_MS_MIN + below(BUSY_MS_MAX - BUSY_MS_MIN);
-    end_ms += run.world.has_upgrade ? UPGRADE_DELAY_MS_MAX : 0;
-    end_ms += run.world.delays.kind == SIM_STALLS ? DELAYS_MS : 0;
     while (sim->lab.now_ms < end_ms && is_well()) {
         step(1 + below(STEP_MS));
         if (!sim->is_faultless) {

@@ -5,15 +5,15 @@
  */
 #include "sim/sim_shards_internal.h"
 
-#include "client/forward/forward_internal.h"
+#include "client/forward/forward_joint.h"
 
 enum {
     MUTED_MS_MAX = 40,
     MUTES_PER_CENT = 15, /* of the steps */
     /* Recovery begins after a second. */
-    STALLED_MS_MIN = 1150,
-    STALLED_MS_MAX = 1500,
-    STALLS_PER_CENT = 3,
+    STALLED_MS_MIN = 1300,
+    STALLED_MS_MAX = 1700,
+    STALLS_PER_CENT = 2,
     SHUNNED_MS_MAX = 1500,
 };
 
@@ -45,7 +45,7 @@ static void mute(struct sim_world *world, const struct lab_node *reader)
     if (first->now_ms < delays->muted_until_ms || sim_world_below(world, 100) >= MUTES_PER_CENT) {
         return;
     }
-    delays->muted = sim_world_below(world, 3) > 0 ? reader : lab_leader(world->labs.labs[0]);
+    delays->muted = sim_world_below(world, 2) == 0 ? reader : lab_leader(world->labs.labs[0]);
     delays->deaf = &draw_site(world)->sim.lab;
     delays->muted_until_ms = first->now_ms + sim_world_below(world, MUTED_MS_MAX);
 }
