@@ -4,7 +4,13 @@
 #include "replica/replica_internal.h"
 #include "replica/settings/settings.h"
 
-enum { PAUSE_MS_MAX = 2000, SHARD_PAUSE_MS_MAX = 600, RUNS_A_UPGRADE = 4, STEPS_A_WAY_BACK = 4 };
+enum {
+    PAUSE_MS_MAX = 2000,
+    SHARD_PAUSE_MS_MAX = 800,
+    SHARD_DOWN_MS_MAX = 50,
+    RUNS_A_UPGRADE = 4,
+    STEPS_A_WAY_BACK = 4
+};
 
 static uint32_t draw_outdated(struct sim_upgrade *upgrade, uint32_t nodes_count)
 {
@@ -61,6 +67,10 @@ static void replace(struct sim_upgrade *upgrade, struct lab_node *node, uint32_t
 {
     struct lab *lab = node->lab;
     sim_chaos_crash(upgrade->chaos, node);
+    if (lab->options.shards != NULL) { /* a long outage of any shard stops most transactions */
+        upgrade->chaos->back_at_ms[node->number] =
+            lab->now_ms + prng_below(&upgrade->prng, SHARD_DOWN_MS_MAX);
+    }
     node->level = level;
     lab->faults.counts[level != 0 ? LAB_NODE_DOWNGRADED : LAB_NODE_UPGRADED]++;
     for (uint32_t i = 0; i < lab->nodes_count; i++) { /* its connections end with it */
