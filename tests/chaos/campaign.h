@@ -16,7 +16,7 @@ struct campaign {
     uint32_t clients_count;
     bool is_sharded;
     bool can_mount;       /* small disks, that can be full */
-    const char *released; /* program of every second node; NULL: the same */
+    const char *released; /* program of some nodes; NULL: the same */
 };
 
 /* shards/run.c: one run with three shards. It fails as check.h describes. */

@@ -7,9 +7,10 @@
  *
  * Environment: RUNS (1), SECONDS of faults a run (20; 12 with shards), SEED of the first run
  * (drawn; the next runs have the next numbers), CLIENTS (12), RELEASED (a program of an earlier
- * version, which every second node runs; none). The seed decides which faults come in which order;
- * when they hit is up to the machine, so a seed repeats a campaign only roughly. What a failed run
- * leaves (logs, data, history.txt) stays and is named. Ends in a line "N passed, N failed".
+ * version, which every second node runs, or with shards most nodes at first; none). The seed
+ * decides which faults come in which order; when they hit is up to the machine, so a seed repeats a
+ * campaign only roughly. What a failed run leaves (logs, data, history.txt) stays and is named.
+ * Ends in a line "N passed, N failed".
  */
 #include <signal.h>
 #include <stdio.h>

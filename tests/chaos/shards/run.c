@@ -5,10 +5,14 @@
  * both. In the end all moves must have ended, each slot must have one owner that serves it and has
  * all its keys, and the history must be linearizable. Transactions across shards run meanwhile
  * (transactors.h). They must be strictly serializable, and leave no lock behind.
+ *
+ * With a released program, most nodes begin with it, and are replaced in the first two thirds of
+ * the run.
  */
 #include <stdio.h>
 #include <string.h>
 
+#include "base/level.h"
 #include "chaos/campaign.h"
 #include "chaos/clients.h"
 #include "chaos/clients_route.h"
@@ -57,6 +61,8 @@ static void start_shards(struct world *world, const struct campaign *campaign)
         for (uint32_t j = 0; j < SHARD_NODES; j++) {
             struct cluster_node *node = &shard->nodes[j];
             (void)snprintf(node->name, sizeof(node->name), "node-%u%c", j + 1, 'a' + i);
+            node->binary =
+                j == 0 || check_random(&world->random, 3) > 0 ? campaign->released : NULL;
             names[i * SHARD_NODES + j] = node->name;
             ports[i * SHARD_NODES + j] = node->raft_port;
             uint16_t plain_port = cluster_free_port();
@@ -206,9 +212,8 @@ static void show(const struct world *world, const struct clients_counts *counts,
                (unsigned long long)moves->cancelled);
 }
 
-static void let_faults_happen(struct world *world, uint64_t seconds)
+static void let_faults_happen(struct world *world, uint64_t end_ms)
 {
-    uint64_t end_ms = check_now_ms() + seconds * 1000;
     while (check_now_ms() < end_ms) {
         struct faults *faults = &world->faults[check_random(&world->random, SHARDS)];
         uint32_t choice = check_random(&world->random, 3);
@@ -223,6 +228,32 @@ static void let_faults_happen(struct world *world, uint64_t seconds)
     for (uint32_t i = 0; i < SHARDS; i++) {
         (void)cluster_wait_leader(&world->shards[i]);
     }
+}
+
+/* One shard follows the other, so their feature levels rise at different times. */
+static void upgrade_among_faults(struct world *world, uint64_t ms)
+{
+    const uint64_t begin_ms = check_now_ms();
+    const uint32_t first = check_random(&world->random, SHARDS);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < NODES; i++) {
+        struct cluster *shard = &world->shards[(first + i / SHARD_NODES) % SHARDS];
+        const uint32_t node = i % SHARD_NODES;
+        if (shard->nodes[node].binary != NULL) {
+            let_faults_happen(world, begin_ms + ms * (i + 1) / NODES);
+            cluster_kill(shard, node);
+            shard->nodes[node].binary = NULL;
+            cluster_launch(shard, node);
+            count++;
+        }
+    }
+    for (uint32_t i = 0; i < NODES; i++) {
+        char level[16];
+        (void)snprintf(level, sizeof(level), "%d", LEVEL_LATEST);
+        cluster_wait_raft_field(&world->shards[i / SHARD_NODES], i % SHARD_NODES, "raft_level",
+                                level);
+    }
+    check_note("%u nodes of the released version were replaced", count);
 }
 
 /* A transaction with DBSIZE locks all keys of all shards, so it waits for every other lock. */
@@ -254,7 +285,13 @@ void campaign_run_sharded(const struct campaign *campaign)
     struct clients *clients =
         clients_start_sharded(world.shards, SHARDS, campaign->clients_count, campaign->seed);
     struct transactors *transactors = transactors_start(world.ports, NODES, campaign->seed);
-    let_faults_happen(&world, campaign->seconds);
+    uint64_t ms = campaign->seconds * 1000;
+    if (campaign->released != NULL) {
+        upgrade_among_faults(&world, ms - ms / 3);
+        ms /= 3;
+    }
+    transactors_allow_chases(transactors);
+    let_faults_happen(&world, check_now_ms() + ms);
     struct mover_counts moves = mover_finish(mover);
     clients_await(clients, ANSWERS_AFTER_HEALING);
     clients_finish(clients, &history, &counts);

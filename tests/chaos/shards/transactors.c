@@ -8,6 +8,7 @@
 #include "chaos/judge.h"
 #include "chaos/shards/transactor.h"
 #include "lib/check.h"
+#include "lib/cluster.h"
 #include "lib/redis_client.h"
 
 enum {
@@ -32,6 +33,7 @@ struct transactors {
     uint32_t nodes_count;
     uint64_t started_ms;
     atomic_bool is_over;
+    atomic_bool may_chase;
     atomic_ullong counts[WORKS][FORMS][VERDICTS];
     struct worker workers[CLIENTS];
 };
@@ -60,6 +62,9 @@ static void act(struct transactors *all, struct transactor *client)
                                       WORK_AUDIT};
     enum work work = works[check_random(&client->random, sizeof(works) / sizeof(*works))];
     enum form form = (enum form)check_random(&client->random, FORMS);
+    if (form == FORM_CHASE && !atomic_load(&all->may_chase)) {
+        form = FORM_SCRIPT;
+    }
     if (client->uses_cluster_port) {
         (void)lists_act(client, FORM_PIPELINE, current_window(all));
         return;
@@ -105,6 +110,33 @@ struct transactors *transactors_start(const struct transactors_node *nodes, uint
         CHECK(pthread_create(&worker->thread, NULL, run, worker) == 0);
     }
     return all;
+}
+
+static bool reads_any_key(const struct transactors_node *node)
+{
+    redisContext *client = redis_client_try(node->plain_port);
+    redisReply *reply = client == NULL
+                            ? NULL
+                            : redisCommand(client, "EVAL_RO %s 0",
+                                           "for i = 1, 50 do redis.call('GET', 'absent' .. i) end");
+    const bool has_read = reply != NULL && reply->type == REDIS_REPLY_NIL;
+    freeReplyObject(reply);
+    redisFree(client);
+    return has_read;
+}
+
+void transactors_allow_chases(struct transactors *all)
+{
+    const uint64_t end_ms = check_now_ms() + CLUSTER_PATIENCE_MS;
+    for (uint32_t i = 0; i < all->nodes_count; i++) {
+        while (!reads_any_key(&all->nodes[i])) {
+            if (check_now_ms() > end_ms) {
+                FAIL("scripts on port %u cannot use other shards", all->nodes[i].plain_port);
+            }
+            check_sleep_ms(PAUSE_MS_MAX);
+        }
+    }
+    atomic_store(&all->may_chase, true);
 }
 
 void transactors_stop(struct transactors *all)

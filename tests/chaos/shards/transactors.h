@@ -17,9 +17,13 @@ struct transactors_node {
     uint16_t cluster_port;
 };
 
-/* Starts the threads. The nodes are borrowed. */
+/* Starts the threads. The nodes are borrowed. Scripts declare all their keys at first. */
 struct transactors *transactors_start(const struct transactors_node *nodes, uint32_t nodes_count,
                                       uint64_t seed);
+
+/* Lets scripts use other keys too, as soon as every node does. All nodes must be running this
+ * version: below feature level 5, such a script can stop halfway. */
+void transactors_allow_chases(struct transactors *transactors);
 
 /* Waits until each kind of transaction has committed again, and stops the threads. */
 void transactors_stop(struct transactors *transactors);
