@@ -7,7 +7,14 @@
 #include "base/number.h"
 #include "wire/reply_reader.h"
 
-enum { DEEP_ONE_IN = 5, DEEP_MIN = 8, PROBES_A_SERIES = 12, BEAT_MS_MIN = 15, BEAT_MS_MAX = 80 };
+enum {
+    DEEP_ONE_IN = 5,
+    DEEP_MIN = 8,
+    PROBES_A_SERIES = 40,
+    VIEWS_A_SERIES = 12,
+    BEAT_MS_MIN = 15,
+    BEAT_MS_MAX = 80
+};
 
 enum form { FORM_COMMAND, FORM_MULTI, FORM_SCRIPT, FORMS };
 
@@ -98,7 +105,9 @@ static void probe(struct sim_painter *painter)
 static void ask(struct sim_asker *asker)
 {
     struct sim_painter *painter = asker->context;
-    painter->is_probing ^= painter->row == SIM_VIEWER && below(painter, PROBES_A_SERIES) == 0;
+    painter->is_probing ^=
+        painter->row == SIM_VIEWER &&
+        below(painter, painter->is_probing ? PROBES_A_SERIES : VIEWS_A_SERIES) == 0;
     if (painter->is_probing && !asker->is_hot) {
         probe(painter);
         return;
@@ -199,7 +208,8 @@ static void judge(struct sim_asker *asker)
     for (uint32_t i = 0; i < painter->strokes_count; i++) {
         judge_stroke(painter, &painter->strokes[i]);
     }
-    asker->next_ms = (line->sim->lab.now_ms / canvas->beat_ms + 1) * canvas->beat_ms;
+    const uint64_t beat_ms = painter->is_probing ? BEAT_MS_MIN : canvas->beat_ms;
+    asker->next_ms = (line->sim->lab.now_ms / beat_ms + 1) * beat_ms;
     if (!line->sim->is_calm && line->moved_to == NULL && line->client.node != canvas->venue &&
         painter->row != SIM_VIEWER && below(painter, 2) == 0) {
         sim_line_hang_up(line);

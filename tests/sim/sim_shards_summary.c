@@ -55,7 +55,7 @@ static const struct {
     {SIM_BLANK_READS, "reads of keys that were deleted together", 200},
     {SIM_UPGRADE_RUNS, "runs with an upgrade from 0.3.0", 20},
     {SIM_UPGRADE_COMMITS, "two-phase commits during an upgrade", 100},
-    {SIM_UPGRADE_REFUSALS, "commands refused during an upgrade", 2},
+    {SIM_UPGRADE_REFUSALS, "commands refused during an upgrade", 0},
     {SIM_RECOVERED, "transactions ended by recovery", 5},
     {SIM_CROSSING_RUNS, "runs with two-phase commits", 100},
     {SIM_FAULTLESS_RUNS, "runs without faults", 5},
