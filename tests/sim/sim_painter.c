@@ -16,6 +16,9 @@ enum {
     BEAT_MS_MAX = 80
 };
 
+/* One row stays blank until a lost read is sent again, or a later write would make that stale. */
+enum { SLOW_ROW = 1, BLANK_MS = 350 };
+
 enum form { FORM_COMMAND, FORM_MULTI, FORM_SCRIPT, FORMS };
 
 /* They declare their keys, so they also work below feature level 5. */
@@ -88,7 +91,8 @@ static struct sim_stroke draw_stroke(struct sim_painter *painter)
     if (!painter->asker.is_hot && (painter->row == SIM_VIEWER || below(painter, 3) == 0)) {
         return (struct sim_stroke){.kind = SIM_VIEW, .row = below(painter, SIM_VIEWER)};
     }
-    if (painter->canvas->rows[painter->row].painted != 0 && below(painter, 2) == 0) {
+    if (painter->canvas->rows[painter->row].painted != 0 &&
+        (painter->row == SLOW_ROW || below(painter, 2) == 0)) {
         return (struct sim_stroke){.kind = SIM_ERASE, .row = painter->row};
     }
     return (struct sim_stroke){.kind = SIM_PAINT, .row = painter->row, .value = ++painter->values};
@@ -210,6 +214,10 @@ static void judge(struct sim_asker *asker)
     }
     const uint64_t beat_ms = painter->is_probing ? BEAT_MS_MIN : canvas->beat_ms;
     asker->next_ms = (line->sim->lab.now_ms / beat_ms + 1) * beat_ms;
+    if (painter->row == SLOW_ROW &&
+        painter->strokes[painter->strokes_count - 1].kind == SIM_ERASE) {
+        asker->next_ms += BLANK_MS / beat_ms * beat_ms;
+    }
     if (!line->sim->is_calm && line->moved_to == NULL && line->client.node != canvas->venue &&
         painter->row != SIM_VIEWER && below(painter, 2) == 0) {
         sim_line_hang_up(line);
