@@ -305,6 +305,12 @@ def test_a_full_shard_lets_scripts_delete_and_refuses_growth_whole(new_cluster):
         assert "OOM" in client.text(*script(("INCR", small), ("APPEND", target, "x"), keys=declared))
     if len(cluster.shards) > 1:  # within a shard, RENAME needs no room
         assert client.text("RENAME", large, target).startswith("OOM")
+    for declared in ([], [target]):
+        parts = [("INCR", small), script(("APPEND", target, "x"), keys=declared)]
+        for first, second in (parts, parts[::-1]):
+            for words in (("MULTI",), first, second):
+                client(*words)
+            assert client.text("EXEC").startswith("EXECABORT")
     assert client("MGET", small, target) == [b"1", b"old"]
     assert client("LLEN", large) == 400
     assert client(*script(("DEL", small), ("DEL", spare), keys=[small])) == 1

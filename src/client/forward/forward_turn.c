@@ -102,13 +102,28 @@ static void time_out(const struct run *run)
     forward_item_fail(run->session->forwarding, 0, REQUEST_NOT_RUN, error);
 }
 
+/* Whether the oldest command has lost most of its time to a shard that only later commands or other
+ * clients may need. */
+static bool deserves_own_try(const struct run *run)
+{
+    const struct forward_tries *tries = &run->session->forwarding->tries;
+    const uint64_t margin_ms = replica_options(run->replica)->request_timeout_ms / 4;
+    return !is_conflict(run->refusal) && run->refusal != CALL_LATER &&
+           (run->items_count > 1 || run->shards != 0) && !(tries->is_alone && tries->is_separate) &&
+           replica_now_ms(run->replica) + margin_ms >= run_deadline_ms(run);
+}
+
 /* Returns how long the next try waits. */
 static uint64_t follow_refusal(const struct run *run)
 {
     struct executor *executor = run->session->executor;
-    const struct forward_tries *tries = &run->session->forwarding->tries;
+    struct forward_tries *tries = &run->session->forwarding->tries;
     uint64_t now_ms = executor_now_ms(executor);
     if (run->refusal == CALL_REFUSED) { /* it is tried again by itself */
+        return 0;
+    }
+    if (deserves_own_try(run)) {
+        tries->is_alone = tries->is_separate = true;
         return 0;
     }
     if (now_ms >= run_deadline_ms(run)) {

@@ -297,6 +297,16 @@ static void add_reach(struct run *run)
     }
 }
 
+/* A script fails halfway if any of its shards is full or refuses writes. As on one server, such a
+ * shard must therefore refuse the whole transaction for the sake of its other commands. */
+static void share_demands(struct run *run)
+{
+    const uint32_t writes = COMMAND_FLAG_WRITE | COMMAND_FLAG_MAY_REPLICATE;
+    for (uint32_t i = 0; i < run->shares_count && (run->lent_command_flags & writes) != 0; i++) {
+        run->lent_command_flags |= run->shares[i]->command_flags;
+    }
+}
+
 void run_lend_widen(struct run *run)
 {
     const struct forwarding *forwarding = run->session->forwarding;
@@ -304,6 +314,9 @@ void run_lend_widen(struct run *run)
     const bool is_first = !tries->has_reach;
     const bool needs_all = !run->is_exec && !run->is_pipeline &&
                            !command_runs_script(forward_item_at(forwarding, 0)->command);
+    if (run->is_exec) {
+        share_demands(run);
+    }
     begin_reach(run);
     if (is_first && run->has_rounds && run->has_scripts && !needs_all) {
         look_ahead(run);
