@@ -182,6 +182,52 @@ UNIT_TEST(forward_shared, a_share_does_not_overtake_one_that_was_decided_earlier
     forward_lab_close();
 }
 
+/* The first client's transaction has run in shard 0, and its share in shard 1 has not. */
+static void open_with_unfinished_share(void)
+{
+    forward_lab_open(1);
+    shard_lab.filter = hold_back_finishes;
+    for (uint32_t i = 0; i < 3; i++) {
+        lab_client_open(&clients[i], shard_lab_leader(2), NULL);
+    }
+    (void)forward_lab_say(&clients[0], "RPUSH b 1;RPUSH c 1");
+    shard_lab_run(20);
+}
+
+static void finish_and_expect(struct lab_client *client, const char *part)
+{
+    shard_lab.filter = NULL;
+    expect_heard(client, 2000, part);
+    for (uint32_t i = 0; i < 3; i++) {
+        lab_client_deinit(&clients[i]);
+    }
+    buf_deinit(&held_back);
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_shared, a_write_to_one_shard_does_not_overtake_a_decided_share)
+{
+    open_with_unfinished_share();
+    forward_lab_expect(shard_lab_client(1), "LLEN b", ":1");
+    (void)forward_lab_say(shard_lab_client(1), "RPUSH c 2");
+    shard_lab_run(20);
+    finish_and_expect(shard_lab_client(1), ":2\r\n");
+}
+
+/* The key g belongs to shard 1. A script that sees it must also see the push before it. */
+UNIT_TEST(forward_shared, a_script_that_has_joined_a_lock_uses_no_key_outside_it)
+{
+    open_with_unfinished_share();
+    (void)forward_lab_say(&clients[1],
+                          "EVAL return{redis.call('LLEN','c'),redis.call('INCR','g')} 1 c");
+    shard_lab_run(20);
+    (void)forward_lab_say(&clients[2], "RPUSH b 2;RPUSH c 2");
+    shard_lab_run(20);
+    forward_lab_expect(shard_lab_client(1), "LLEN b", ":2");
+    forward_lab_expect(shard_lab_client(1), "INCR g", ":1");
+    finish_and_expect(&clients[1], "*2\r\n:2\r\n:2\r\n");
+}
+
 UNIT_TEST(forward_shared, a_key_that_one_share_has_seen_expire_is_gone_for_the_next)
 {
     forward_lab_open(1);
@@ -262,6 +308,24 @@ UNIT_TEST(forward_shared, the_locks_of_a_read_end_although_its_origin_and_home_a
     forward_lab_expect(shard_lab_client(1), "INCR c", ":1");
     forward_lab_expect(shard_lab_client(1), "INCR a", ":1");
     shard_lab_close();
+}
+
+/* The script follows a to {a}p under a lock, and needs another round for the key named there. */
+UNIT_TEST(forward_shared, a_read_begins_again_if_recovery_has_released_one_of_its_locks)
+{
+    forward_lab_open(1);
+    forward_lab_expect(shard_lab_client(1), "MSET a {a}p {a}p c c old", "+OK");
+    forward_lab_expect_idle();
+    (void)forward_lab_say(
+        shard_lab_client(0),
+        "EVAL_RO return(redis.call('GET',redis.call('GET',redis.call('GET','a')))) 1 a");
+    forward_lab_run_to_lock(2);
+    lab_pause(&shard_lab.labs[0]->nodes[0]);
+    shard_lab_run(1500);
+    forward_lab_expect(shard_lab_client(2), "MSET {a}p g g new c unused", "+OK");
+    lab_resume(&shard_lab.labs[0]->nodes[0]);
+    expect_heard(shard_lab_client(0), 1000, "new");
+    forward_lab_close();
 }
 
 UNIT_TEST(forward_shared, a_home_that_gives_up_its_last_slots_stops_ordering)
