@@ -46,7 +46,8 @@ struct caller {
     uint64_t reported_pauses; /* work.pauses at the last progress report */
     struct number_set proposed;
     uint64_t proposed_term;
-    struct buf message; /* the answers that are not sent yet, after their header */
+    uint64_t dropped_batches; /* batches.dropped_count when that set was last emptied */
+    struct buf message;       /* the answers that are not sent yet, after their header */
     size_t header_bytes;
     /* Flow control. The sets are indexed by is_read, and further copies of their calls are dropped.
      */
@@ -404,8 +405,10 @@ void call_serve_receive(struct replica *replica, const struct shard_message *mes
     if (strcmp(caller->address, message->address) != 0) {
         (void)snprintf(caller->address, sizeof(caller->address), "%s", message->address);
     }
-    if (caller->proposed_term != replica->status.term) { /* a batch may have been dropped */
+    if (caller->proposed_term != replica->status.term ||
+        caller->dropped_batches != replica->batches.dropped_count) { /* a call may be lost */
         caller->proposed_term = replica->status.term;
+        caller->dropped_batches = replica->batches.dropped_count;
         number_set_deinit(&caller->proposed);
         caller->flow.lost = caller->flow.acknowledged;
     }

@@ -296,6 +296,7 @@ void batches_remove(struct batches *batches, struct batch *batch)
     if (batch->sequence != 0) {
         batches->sent_count--;
     }
+    batches->dropped_count += !batch->is_applied;
     batches->postponed_count -= batch->is_postponed;
     batch->is_postponed = false;
     ASSERT(batches->bytes >= buf_size(&batch->commands));

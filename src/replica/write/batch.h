@@ -54,6 +54,7 @@ struct batches {
     uint32_t sent_count;
     uint32_t window; /* how many may be in flight: fair_share.h */
     uint32_t postponed_count;
+    uint64_t dropped_count; /* of the batches that were removed without having been applied */
     struct list queued;
     struct batch *open;          /* NULL when nothing gathered */
     struct list spares;          /* emptied batches, kept because fresh memory costs page faults */

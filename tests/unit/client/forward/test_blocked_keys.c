@@ -128,8 +128,8 @@ UNIT_TEST(blocked_keys, names_come_from_the_list_and_from_commands_and_appear_on
 UNIT_TEST(blocked_keys, a_lock_of_all_keys_is_marked_and_names_are_limited)
 {
     struct buf names = {0};
-    for (uint8_t letter = 'A'; letter <= 'Z'; letter++) {
-        bytes_put_slice(&names, slice_of(&letter, 1));
+    for (const char *letter = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"; *letter != '\0'; letter++) {
+        bytes_put_slice(&names, slice_of(letter, 1));
     }
     open_blocked();
     (void)add_lock((struct call){.flags = CALL_CLAIMS_ALL, .reply = buf_slice(&names)},

@@ -269,6 +269,23 @@ UNIT_TEST(forward_shared, no_decision_goes_to_a_home_that_has_died_unnoticed)
     shard_lab_close();
 }
 
+/* The node drops the proposal of the FINISH, which has waited behind other writes for too long. */
+UNIT_TEST(forward_shared, a_share_runs_after_its_disk_has_stalled_beyond_request_timeout)
+{
+    forward_lab_open(1);
+    (void)hold_shared_lock("MSET b 1 c 1");
+    struct lab_node *slow = shard_lab_leader(1);
+    slow->disk.stalls_until_ms = slow->lab->now_ms + 8000;
+    for (uint32_t i = 0; i < 2 * slow->replica->batches.window; i++) {
+        (void)forward_lab_say(shard_lab_client(1), i == 0 ? "CLIENT ROUTING SHARD" : "INCR g");
+        shard_lab_run(2);
+    }
+    forward_lab_heal();
+    shard_lab_run(9000);
+    forward_lab_expect(shard_lab_client(0), "MGET b c", "*2 $1 1 $1 1");
+    forward_lab_close();
+}
+
 UNIT_TEST(forward_shared, a_pipeline_is_answered_up_to_the_key_of_a_dead_shard)
 {
     static const char *const cases[][2] = {{"GET b;GET c;GET a", "$-1\r\n$-1\r\n"},
