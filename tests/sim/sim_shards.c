@@ -100,7 +100,7 @@ void sim_world_open_site(struct sim_world *world, const struct lab_node *joins)
         draw_faults(site, &options);
     }
     /* An old shard cannot join an upgraded cluster. */
-    if (world->has_upgrade && (joins == NULL || (!sim->lab.is_level_raised && below(4) > 0))) {
+    if (sim->has_old_shards && (joins == NULL || (!sim->lab.is_level_raised && below(4) > 0))) {
         options.outdated = sim_upgrade_init_shard(&site->upgrade, &site->chaos,
                                                   sim->lab.now_ms + below(UPGRADE_DELAY_MS_MAX),
                                                   options.nodes_count);
@@ -251,13 +251,17 @@ static void strike(void)
 
 /* ---- The run ---- */
 
-/* A node runs a long command, or one of its links is busy, or that of a lock's holder. */
+/* A node runs a long command, or one of its links is busy, or that of a lock's holder. A link to
+ * version 0.3.0 counts as busy while earlier calls are being answered. */
 static bool holds_commands(const struct replica *replica)
 {
     bool holds = replica_is_paused(replica);
     for (uint32_t i = 0; i < replica->calls->links_end; i++) {
         const struct call_link *link = replica->calls->links[i];
-        holds |= link != NULL && (link->lag_ms > 0 || link->node.is_delayed) && !link->is_down;
+        holds |= link != NULL && !link->is_down &&
+                 (link->lag_ms > 0 || link->node.is_delayed ||
+                  (link->node.flow == FLOW_ABSENT &&
+                   link->lowest_answered[0] + link->lowest_answered[1] != 0));
     }
     return holds;
 }

@@ -167,10 +167,14 @@ bool locks_include(const struct replica *replica, const struct lock *lock, uint3
            claim_table_find(&replica->calls->locks.claims, claim, is_same, lock) != NULL;
 }
 
-/* No earlier lock on all keys can be there while this one is granted. */
 bool locks_may_extend(const struct replica *replica, const struct lock *lock, struct slice claims)
 {
     const struct asker asker = {.lock = &lock->call, .place = lock->place};
+    /* A lock without claims is granted even beside a lock on all keys. */
+    if (claims.size > 0 && !claims_all(&lock->call) &&
+        find_wide(&replica->calls->locks, false, &asker) != NULL) {
+        return false;
+    }
     for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {
         if (claim_table_find(&replica->calls->locks.claims, bytes_read_u32(claims.bytes + at),
                              holds_up, &asker) != NULL) {

@@ -256,6 +256,23 @@ UNIT_TEST(forward_shared, an_old_lock_keeps_only_its_own_keys_from_expiring)
     forward_lab_close();
 }
 
+/* A numbered script that declares no key first locks nothing in shard 0. */
+UNIT_TEST(forward_shared, a_lock_without_keys_gets_none_while_all_keys_are_locked)
+{
+    forward_lab_open(1);
+    forward_lab_expect(shard_lab_client(0), "MSET c b b 5", "+OK");
+    struct lab_client *client = forward_lab_exclusive_client(1);
+    forward_lab_expect_idle();
+    forward_lab_lose_calls(0, 1 << CALL_LOCK);
+    (void)forward_lab_say(shard_lab_client(0), "FLUSHALL");
+    forward_lab_run_to_lock(0);
+    (void)forward_lab_say(client, "EVAL return(redis.call('INCR',redis.call('GET','c')or'a')) 0");
+    shard_lab_run(100);
+    forward_lab_heal();
+    expect_heard(client, 2000, ":1\r\n");
+    forward_lab_close();
+}
+
 /* ---- Sick shards ---- */
 
 UNIT_TEST(forward_shared, no_decision_goes_to_a_home_that_has_died_unnoticed)
