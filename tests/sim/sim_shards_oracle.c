@@ -165,6 +165,10 @@ bool sim_world_is_upgraded(struct sim_world *world)
     for (uint32_t i = 0; is_upgraded && i < world->labs.count; i++) {
         const struct lab *lab = world->labs.labs[i];
         const bool is_listed = sim_site_number(&world->sites[i], catalog) != SHARD_NONE;
+        const struct lab_node *leader = lab_leader(world->labs.labs[i]);
+        /* A shard that has yet to join may still have the old level in its log. */
+        is_upgraded = world->sites[i].is_stopped ||
+                      (leader != NULL && keyspace_level(leader->replica->keyspace) == LEVEL_LATEST);
         for (uint32_t n = 0; n < lab->nodes_count && !world->sites[i].is_stopped; n++) {
             const struct replica *replica = lab->nodes[n].replica;
             is_upgraded &=
