@@ -135,6 +135,7 @@ void run_plan(struct run *run)
     for (uint32_t i = 0; i < run->shares_count; i++) {
         if (!run_can_use(run, run->shares[i]->shard)) {
             run_refuse(run, CALL_UNSENT, run->shares[i]->shard);
+            shards_urge_status(run->replica, run->shares[i]->shard);
         }
         meet_long_script(run, run->shares[i]->shard);
     }

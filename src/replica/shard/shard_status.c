@@ -287,6 +287,17 @@ static void ask_silent_shards(struct replica *replica)
     }
 }
 
+void shards_urge_status(struct replica *replica, uint32_t shard)
+{
+    struct shard_contact *contact = &replica->shards->contacts[shard];
+    if (shard != replica->shards->state.number && shards_status(replica, shard) == NULL &&
+        replica->now_ms >= contact->urged_ms + SHARD_RESEND_MS) {
+        contact->urged_ms = replica->now_ms;
+        shard_send_begin(replica, SHARD_MESSAGE_ASK, shard, slice_of(NULL, 0));
+        shard_send_to_leader(replica, shard, (uint32_t)(replica->now_ms / SHARD_RESEND_MS));
+    }
+}
+
 void shard_status_turn(struct replica *replica)
 {
     if (shards_is_leading(replica)) {

@@ -90,6 +90,8 @@ void shards_slots_of(const struct replica *replica, uint32_t shard, struct slot_
 const struct shard_status *shards_status(const struct replica *replica, uint32_t shard);
 /* Since it came; UINT64_MAX: none has. */
 uint64_t shards_silent_ms(const struct replica *replica, uint32_t shard);
+/* A command waits for the first report of this shard: asks for it again soon. */
+void shards_urge_status(struct replica *replica, uint32_t shard);
 /* Whether none has come because this node has only just begun to ask for one. */
 bool shards_is_awaited(const struct replica *replica, uint32_t shard);
 

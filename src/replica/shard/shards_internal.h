@@ -29,6 +29,7 @@ struct shard_contact {
     struct shard_id id; /* of the shard that has sent the status */
     struct shard_status status;
     uint32_t asks;
+    uint64_t urged_ms; /* of the last shards_urge_status */
     struct node_lag lags[LIMIT_MEMBERS];
     /* On the leader of shard 0. */
     bool is_unchecked; /* the status may have another roster than the catalog */
