@@ -103,7 +103,7 @@ void sim_asker_act(struct sim_asker *asker, bool may_begin)
 {
     struct sim_line *line = &asker->line;
     sim_line_check_waits(line);
-    if (line->commands_count > 0 && !line->sim->is_calm &&
+    if (line->commands_count > 0 && !line->sim->is_calm && !asker->is_patient &&
         sim_asker_below(asker, HANG_UP_ONE_IN) == 0) {
         sim_line_hang_up(line);
     }

@@ -30,6 +30,7 @@ struct sim_asker {
     uint64_t next_ms;
     bool is_fresh;   /* nothing has been sent on its connection yet */
     bool has_debt;   /* set by the client: it must resend something, even in a calm run */
+    bool is_patient; /* it never hangs up while it waits for replies */
     bool is_hot;     /* it is to write the first key in each round, without a pause */
     uint64_t writes; /* counted by the client: rounds in which a write has committed */
     uint64_t begin;  /* of the round. Time counts replies, so it orders all events. */

@@ -60,6 +60,10 @@ static void draw_askers(struct sim_crowd *crowd)
             crowd->askers[crowd->askers_count++] = &crowd->painters[i].asker;
         }
     }
+    for (uint32_t i = 0; crowd->world->delays.kind != SIM_NO_DELAYS && i < SIM_TALLIERS; i++) {
+        sim_tallier_init(&crowd->talliers[i], sim, i, crowd->world->delays.kind == SIM_STALLS);
+        crowd->askers[crowd->askers_count++] = &crowd->talliers[i].asker;
+    }
     crowd->writers_count = crowd->askers_count;
     crowd->sweep.record = &crowd->record;
     if (below(crowd, SWEEP_ONE_IN) == 0) {

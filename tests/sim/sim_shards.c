@@ -242,7 +242,10 @@ static void strike(void)
     if (!run.world.has_upgrade) { /* version 0.3.0 does not notice copies */
         sim_copy_act(&run.world);
     }
-    sim_delays_act(&run.world, run.crowd.painters[SIM_VIEWER].asker.line.client.node);
+    const struct sim_asker *reader = run.world.delays.kind == SIM_STALLS
+                                         ? &run.crowd.talliers[SIM_TALLY_WITNESS].asker
+                                         : &run.crowd.painters[SIM_VIEWER].asker;
+    sim_delays_act(&run.world, &reader->line.client);
     if (sim->lab.now_ms >= run.fault_ms) {
         run.fault_ms = sim->lab.now_ms + below(run.pause_ms);
         strike_links(draw_site());

@@ -50,16 +50,17 @@ static void mute(struct sim_world *world, const struct lab_node *reader)
     delays->muted_until_ms = first->now_ms + sim_world_below(world, MUTED_MS_MAX);
 }
 
-/* Reads under exclusive locks are rare, so each of them is taken. */
-static bool deserves_stall(struct sim_world *world, const struct lab_node *node)
+/* One stall holds up most clients, so every other run waits for the reader's exclusive locks. */
+static bool deserves_stall(struct sim_world *world, const struct lab_node *node,
+                           const struct lab_client *reader)
 {
     const struct list *sessions = &executor_of(node->replica)->forwarder->sessions;
     for (struct list *link = sessions->next; link != sessions; link = link->next) {
         const struct run *run = LIST_MEMBER(link, struct forwarding, link)->run;
         const bool is_locking =
             run != NULL && (run->joint == NULL ? run->phase : run->joint->phase) == PHASE_LOCK;
-        if (is_locking && ((run->is_read && run->form == RUN_LOCKED) ||
-                           sim_world_below(world, 100) < STALLS_PER_CENT)) {
+        if (is_locking && (world->seed % 2 == 0 ? sim_world_below(world, 100) < STALLS_PER_CENT
+                                                : run->session == reader->session)) {
             return true;
         }
     }
@@ -67,7 +68,7 @@ static bool deserves_stall(struct sim_world *world, const struct lab_node *node)
 }
 
 /* Pauses an origin until recovery has ended its locks. One follower of each shard can be spared. */
-static void stall(struct sim_world *world, struct sim_site *site)
+static void stall(struct sim_world *world, struct sim_site *site, const struct lab_client *reader)
 {
     struct lab *lab = &site->sim.lab;
     for (uint32_t i = 0; i < lab->nodes_count; i++) {
@@ -77,7 +78,7 @@ static void stall(struct sim_world *world, struct sim_site *site)
     }
     for (uint32_t i = 0; lab->nodes_count > 2 && i < lab->nodes_count; i++) {
         struct lab_node *node = &lab->nodes[i];
-        if (node != lab_leader(lab) && deserves_stall(world, node)) {
+        if (node != lab_leader(lab) && deserves_stall(world, node, reader)) {
             lab_pause(node);
             site->chaos.back_at_ms[i] = lab->now_ms + STALLED_MS_MIN +
                                         sim_world_below(world, STALLED_MS_MAX - STALLED_MS_MIN);
@@ -86,16 +87,16 @@ static void stall(struct sim_world *world, struct sim_site *site)
     }
 }
 
-void sim_delays_act(struct sim_world *world, const struct lab_node *reader)
+void sim_delays_act(struct sim_world *world, const struct lab_client *reader)
 {
     if (world->delays.shuns_homes && sim_world_below(world, 100) == 0) {
         shun_home(world);
     }
     if (world->delays.kind == SIM_MUTES) {
-        mute(world, reader);
+        mute(world, reader->node);
     }
     for (uint32_t i = 0; world->delays.kind == SIM_STALLS && i < world->labs.count; i++) {
-        stall(world, &world->sites[i]);
+        stall(world, &world->sites[i], reader);
     }
 }
 

@@ -79,8 +79,8 @@ bool sim_mover_spread(struct sim_world *world, uint32_t first);
 
 /* ---- sim_shards_delays.c ---- */
 
-/* reader: the node of a client that reads across shards, or NULL. */
-void sim_delays_act(struct sim_world *world, const struct lab_node *reader);
+/* reader: a client that reads across shards, which need not be connected. */
+void sim_delays_act(struct sim_world *world, const struct lab_client *reader);
 /* Whether a message between shards is lost. */
 bool sim_delays_drop(const struct sim_world *world, const struct lab_node *from,
                      const struct lab_node *to);
