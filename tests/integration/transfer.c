@@ -361,7 +361,8 @@ static void spoil_copy(struct cluster *cluster, uint32_t node)
         total += access(paths[i], F_OK) == 0 ? (off_t)files_size(paths[i]) : 0;
     }
     for (int part = PARTS * 3 / 4; part < PARTS; part++) {
-        off_t left = total / PARTS * part + 1000; /* not the start of a page */
+        /* Even if a part is whole pages, the bytes must not all lie in a page's unused start. */
+        off_t left = total / PARTS * part + (off_t)part * 2003;
         int at = 0;
         while (left >= (off_t)files_size(paths[at])) {
             left -= (off_t)files_size(paths[at++]);
