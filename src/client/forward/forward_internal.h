@@ -194,8 +194,8 @@ struct run {
         uint32_t home;
     } met;
     /* Of a run in a joint. */
-    struct joint *joint;
     uint32_t home;
+    struct joint *joint;
     uint64_t shards;       /* a bit for each share */
     size_t bytes;          /* of their commands */
     struct share *lacking; /* the first whose reply run_merge has missed */
@@ -205,9 +205,9 @@ struct run {
     bool has_escaped;    /* as an answer has said */
     bool is_cut;         /* a reply is too large for the client, or nobody needs it */
     bool is_over_budget; /* as an answer has said */
-    /* Of CLIENT SESSION: the highest number that is done, and whether a record may be missing. */
-    uint64_t session_last;
+    /* Of CLIENT SESSION: whether a record may be missing, and the highest number that is done. */
     bool may_lack_session;
+    uint64_t session_last;
 
     /* A spare run keeps the memory of these. */
     struct list link;
