@@ -78,8 +78,7 @@ struct call_link {
     struct called_node node;
     struct list held;   /* unsent calls that need room in the window */
     struct list urgent; /* unsent calls that do not */
-    /* Unsent decisions that wait for a sign of life. While one is unsent, its locks can be freed.
-     */
+    /* Decisions that stay unsent until the shard answers again, so their locks can still end. */
     struct list doubted;
     uint64_t heard_ms;
     bool must_send;

@@ -268,6 +268,12 @@ static void report_if_due(struct replica *replica)
     shards_wake_at(replica, shards->reports.sent_ms + every_ms);
 }
 
+static void ask_for_status(struct replica *replica, uint32_t shard)
+{
+    shard_send_begin(replica, SHARD_MESSAGE_ASK, shard, slice_of(NULL, 0));
+    shard_send_to_leader(replica, shard, replica->shards->contacts[shard].asks++);
+}
+
 /* A node that has just started, or that knows a new shard, does not wait for the next report. */
 static void ask_silent_shards(struct replica *replica)
 {
@@ -281,8 +287,7 @@ static void ask_silent_shards(struct replica *replica)
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         if (i != shards->state.number && shards->catalog->shards[i].exists &&
             shards_silent_ms(replica, i) > SHARD_SILENT_MS_MAX) {
-            shard_send_begin(replica, SHARD_MESSAGE_ASK, i, slice_of(NULL, 0));
-            shard_send_to_leader(replica, i, shards->contacts[i].asks++);
+            ask_for_status(replica, i);
         }
     }
 }
@@ -293,8 +298,7 @@ void shards_urge_status(struct replica *replica, uint32_t shard)
     if (shard != replica->shards->state.number && shards_status(replica, shard) == NULL &&
         replica->now_ms >= contact->urged_ms + SHARD_RESEND_MS) {
         contact->urged_ms = replica->now_ms;
-        shard_send_begin(replica, SHARD_MESSAGE_ASK, shard, slice_of(NULL, 0));
-        shard_send_to_leader(replica, shard, (uint32_t)(replica->now_ms / SHARD_RESEND_MS));
+        ask_for_status(replica, shard);
     }
 }
 
