@@ -107,6 +107,7 @@ struct session {
     struct session_login *login;
     uint32_t wrong_passwords; /* that it has sent */
     uint64_t awaited_import;  /* the last move for which it has waited in vain: shard/routing.c */
+    uint64_t slot_timeout_ms; /* when its last WAIT_SLOT has timed out */
     bool is_local_reader;     /* READONLY */
     bool has_tls;
     bool has_certificate;

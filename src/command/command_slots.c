@@ -67,6 +67,12 @@ bool command_slots_find_unserved(const struct command_context *context, uint32_t
     return false;
 }
 
+bool command_uses_other_keys(const struct command *command)
+{
+    return command_runs_script(command) || command->id == COMMAND_SORT ||
+           command->id == COMMAND_SORT_RO;
+}
+
 bool command_replaces_database(const struct command *command)
 {
     return command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB ||

@@ -16,6 +16,9 @@ void command_slots_begin(struct command_slots *walk, const struct command *comma
                          const struct slice *arguments, uint32_t count);
 MUST_CHECK bool command_slots_next(struct command_slots *walk, struct slice *key);
 
+/* Whether a command may use keys that it does not name. */
+bool command_uses_other_keys(const struct command *command);
+
 /* FLUSHALL, FLUSHDB and SWAPDB. */
 bool command_replaces_database(const struct command *command);
 /* Those, and the commands that list or count all keys. */

@@ -8,6 +8,7 @@
 #include "client/numbering.h"
 #include "client/request/request.h"
 #include "client/scripting/script_debug.h"
+#include "client/shard/met_locks.h"
 #include "client/transaction.h"
 #include "command/command_slots.h"
 #include "replica/shard/definitions.h"
@@ -39,29 +40,6 @@ static bool reads_locally(const struct session *session, const struct command *c
     return !command_slots_find_unserved(&context, &slot);
 }
 
-/* A cluster client could wait in vain for a gap between shared locks, so its command joins them. */
-static bool meets_shared_lock(const struct session *session, const struct command *command,
-                              const struct slice *arguments, uint32_t arguments_count)
-{
-    struct replica *replica = session->executor->replica;
-    if (!calls_is_locked(replica, slice_of(NULL, 0)) || session->transaction->is_open ||
-        session->numbering->is_on || command->id == COMMAND_WATCH ||
-        (command->flags & COMMAND_FLAG_BLOCKING) != 0 || !calls_are_needed(replica)) {
-        return false;
-    }
-    struct command_slots walk;
-    uint32_t slot = HASH_SLOTS;
-    bool is_locked = false;
-    command_slots_begin(&walk, command, arguments, arguments_count);
-    for (struct slice key; command_slots_next(&walk, &key); slot = hash_slot(key)) {
-        if (slot != HASH_SLOTS && hash_slot(key) != slot) {
-            return false;
-        }
-        is_locked |= calls_is_locked_shared(replica, key);
-    }
-    return is_locked && shards_route(replica, slot) == SLOT_SERVED;
-}
-
 bool forward_takes(const struct session *session, const struct command *command,
                    const struct slice *arguments, uint32_t arguments_count)
 {
@@ -74,7 +52,8 @@ bool forward_takes(const struct session *session, const struct command *command,
         return false;
     }
     if (!forward_is_on(session)) {
-        return meets_shared_lock(session, command, arguments, arguments_count) &&
+        /* A cluster client could wait in vain for a gap between shared locks. */
+        return met_locks_find(session, command, arguments, arguments_count).may_join &&
                !script_debug_takes(session, command);
     }
     if (script_debug_takes(session, command)) {

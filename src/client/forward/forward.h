@@ -51,7 +51,7 @@ struct waiter;
 struct forward_tries {
     uint64_t since_ms; /* of the first; 0: there was none */
     uint64_t since_us;
-    uint64_t excused_ms; /* the time that busy links have cost them */
+    uint64_t excused_ms; /* the time that busy links and long commands have cost them */
     uint32_t count;
     uint32_t conflicts;
     bool must_queue;  /* for locks */

@@ -2,6 +2,7 @@
 #ifndef QUORUM_CLIENT_FORWARD_FORWARD_INTERNAL_H
 #define QUORUM_CLIENT_FORWARD_FORWARD_INTERNAL_H
 
+#include "base/min_max.h"
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "client/forward/large_replies.h"
@@ -48,6 +49,12 @@ static inline struct forward_item *forward_item_at(const struct forwarding *forw
 static inline size_t forward_item_size(const struct forward_item *item)
 {
     return sizeof(*item) + ((size_t)item->bytes + 7) / 8 * 8;
+}
+
+/* Time in the queue counts only while no earlier command succeeds. */
+static inline uint64_t forward_waiting_since_ms(const struct forwarding *forwarding)
+{
+    return max_u64(forward_item_at(forwarding, 0)->taken_ms, forwarding->progress_ms);
 }
 
 /* The command that a try of an item sends. */
@@ -226,8 +233,7 @@ struct run *run_create(struct session *session);
 void run_destroy(struct run *run);
 void run_free_spares(struct forwarder *forwarder);
 
-/* When the oldest command times out. Time in the queue counts only while no earlier command
- * succeeds. */
+/* When the oldest command times out. */
 uint64_t run_deadline_ms(const struct run *run);
 /* This much time, such as that on a busy link, does not count against request-timeout. */
 void run_excuse(struct run *run, uint64_t excused_ms);
@@ -378,9 +384,6 @@ void run_compute_plan(struct run *run, const struct command *command,
 void run_compute(struct run *run);
 
 /* ---- run_lend.c ---- */
-
-/* Whether a command may use keys that it does not name. */
-bool run_uses_other_keys(const struct command *command);
 
 /* Has the shards lend the keys that a command names. */
 void run_lend_plan(struct run *run, const struct command *command,

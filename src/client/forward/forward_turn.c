@@ -10,6 +10,7 @@
 #include "client/client_memory.h"
 #include "client/pubsub/fanout.h"
 #include "client/pubsub/notify.h"
+#include "client/scripting/resting.h"
 #include "client/scripting/trace.h"
 #include "replica/apply/run.h"
 
@@ -391,9 +392,25 @@ static void take_answer(struct executor *executor, void *owner, uint64_t excused
     }
 }
 
+/* While this node runs a long command, it starts no try, and its transactions keep their locks. */
+static void excuse_pauses(struct executor *executor)
+{
+    const struct list *sessions = &executor->forwarder->sessions;
+    for (struct list *link = sessions->next; link != sessions; link = link->next) {
+        struct forwarding *forwarding = LIST_MEMBER(link, struct forwarding, link);
+        forwarding->tries.excused_ms =
+            min_u64(forwarding->tries.excused_ms + executor->resting->unexcused_ms,
+                    executor_now_ms(executor) - forward_waiting_since_ms(forwarding));
+    }
+    executor->resting->unexcused_ms = 0;
+}
+
 bool forward_turn(struct executor *executor)
 {
     struct forwarder *forwarder = executor->forwarder;
+    if (executor->resting->unexcused_ms > 0) {
+        excuse_pauses(executor);
+    }
     if (list_is_empty(&forwarder->sessions) && list_is_empty(&forwarder->joints)) {
         return false;
     }

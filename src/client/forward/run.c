@@ -99,8 +99,8 @@ void run_free_spares(struct forwarder *forwarder)
 uint64_t run_deadline_ms(const struct run *run)
 {
     const struct forwarding *forwarding = run->session->forwarding;
-    return max_u64(forward_item_at(forwarding, 0)->taken_ms, forwarding->progress_ms) +
-           forwarding->tries.excused_ms + replica_options(run->replica)->request_timeout_ms;
+    return forward_waiting_since_ms(forwarding) + forwarding->tries.excused_ms +
+           replica_options(run->replica)->request_timeout_ms;
 }
 
 void run_excuse(struct run *run, uint64_t excused_ms)

@@ -36,7 +36,7 @@ static uint32_t survey_keys(const struct run *run, struct item_survey *survey,
                             const struct command_arguments *arguments)
 {
     const struct forward_tries *tries = &run->session->forwarding->tries;
-    const bool is_wide = run_uses_other_keys(command);
+    const bool is_wide = command_uses_other_keys(command);
     struct command_slots walk;
     uint32_t place = PLACE_ANY;
     command_slots_begin(&walk, command, arguments->slices, arguments->count);
@@ -85,7 +85,7 @@ static enum item_kind survey_exec(const struct run *run, struct item_survey *sur
             continue;
         }
         (void)survey_keys(run, survey, part, &executor->forwarder->parts);
-        survey->item.is_read &= part->class == COMMAND_CLASS_READ && !run_uses_other_keys(part);
+        survey->item.is_read &= part->class == COMMAND_CLASS_READ && !command_uses_other_keys(part);
         survey->item.is_lendable &= is_allowed(run, part, &executor->forwarder->parts);
     }
     if (is_whole && survey->place != PLACE_SEVERAL) {
@@ -173,7 +173,7 @@ static bool grow(struct prefix *prefix, bool fits)
 static bool runs_alone(const struct forward_item *item)
 {
     return item->waiter.may_block || item->is_own || run_is_definition(item->command) ||
-           (item->command->class == COMMAND_CLASS_READ && run_uses_other_keys(item->command));
+           (item->command->class == COMMAND_CLASS_READ && command_uses_other_keys(item->command));
 }
 
 static struct prefixes begin_prefixes(const struct run *run)

@@ -60,9 +60,9 @@ static struct survey survey_parts(struct run *run, struct slice commands)
         run->claims_all |= run_concerns_all_shards(part, arguments);
         run->walks_keys |= part->across == ACROSS_ALL_SHARDS;
         run->changes_definitions |= run_is_definition_part(run, part);
-        run->has_scripts |= run_uses_other_keys(part);
-        run->needs_user |= run_uses_other_keys(part) || run_is_definition_part(run, part);
-        run->is_read &= part->class == COMMAND_CLASS_READ && !run_uses_other_keys(part);
+        run->has_scripts |= command_uses_other_keys(part);
+        run->needs_user |= command_uses_other_keys(part) || run_is_definition_part(run, part);
+        run->is_read &= part->class == COMMAND_CLASS_READ && !command_uses_other_keys(part);
         if (run->changes_definitions && is_allowed(run, part, arguments, &denial)) {
             survey.uses_new_definitions |=
                 (place != SHARD_FIRST || part->across == ACROSS_ALL_SHARDS) &&

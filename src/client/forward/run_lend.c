@@ -19,12 +19,6 @@ static struct forward_tries *tries_of(const struct run *run)
     return &run->session->forwarding->tries;
 }
 
-bool run_uses_other_keys(const struct command *command)
-{
-    return command_runs_script(command) || command->id == COMMAND_SORT ||
-           command->id == COMMAND_SORT_RO;
-}
-
 /* ---- A pass ---- */
 
 static void run_one(struct run *run, const struct command *command,
@@ -258,8 +252,8 @@ void run_lend_plan(struct run *run, const struct command *command,
         flags |= COMMAND_FLAG_WRITE | COMMAND_FLAG_DENYOOM;
     }
     run->is_lent = true;
-    run->has_scripts |= run_uses_other_keys(command);
-    run->lent_command_flags |= run_uses_other_keys(command) ? flags : 0;
+    run->has_scripts |= command_uses_other_keys(command);
+    run->lent_command_flags |= command_uses_other_keys(command) ? flags : 0;
     tries_of(run)->may_replace |= command_replaces_database(command);
     buf_clear(keys);
     lend_list_keys(&given, keys);

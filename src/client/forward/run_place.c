@@ -36,7 +36,7 @@ void run_claim_keys(struct run *run, struct share *share, const struct command *
                     const struct command_arguments *arguments)
 {
     struct command_slots walk;
-    bool is_wide = run_uses_other_keys(command);
+    bool is_wide = command_uses_other_keys(command);
     command_slots_begin(&walk, command, arguments->slices, arguments->count);
     for (struct slice key; command_slots_next(&walk, &key);) {
         bytes_put_u32(&share->claims, is_wide ? claim_of_slot(hash_slot(key)) : claim_of_key(key));

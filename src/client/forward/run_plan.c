@@ -137,6 +137,9 @@ void run_plan(struct run *run)
             run_refuse(run, CALL_UNSENT, run->shares[i]->shard);
             shards_urge_status(run->replica, run->shares[i]->shard);
         }
+    }
+    /* Only now, so that a long script does not extend the wait for a shard that is down. */
+    for (uint32_t i = 0; i < run->shares_count; i++) {
         meet_long_script(run, run->shares[i]->shard);
     }
 }

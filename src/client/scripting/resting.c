@@ -78,6 +78,11 @@ void resting_pause(void *context, bool is_begin)
     if (is_begin && resting->busy_since_ms == 0) {
         resting->busy_since_ms = resting->begun_ms;
     }
+    if (is_begin) {
+        resting->pause_ms = executor_now_ms(executor);
+    } else {
+        resting->unexcused_ms += executor_now_ms(executor) - resting->pause_ms;
+    }
     if (resting->session == NULL) {
         return;
     }

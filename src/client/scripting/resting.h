@@ -40,6 +40,8 @@ struct resting {
     size_t reply_start;     /* where in it */
     uint64_t begun_ms;      /* when it rested first; 0: it did not */
     uint64_t busy_since_ms; /* since then every turn has ended in a pause; 0: the last did not */
+    uint64_t pause_ms;      /* when the last pause began */
+    uint64_t unexcused_ms;  /* the time in pauses since forward_turn last took it */
     uint64_t runs;          /* commands that have begun so */
     uint64_t killed_run;    /* the last whose script was killed */
     const struct command_context *run; /* the command that runs, or the one in EXEC */

@@ -9,10 +9,9 @@
 #include "client/node_commands.h"
 #include "client/pubsub/held_news.h"
 #include "client/scripting/script_debug.h"
-#include "client/transaction.h"
+#include "client/shard/met_locks.h"
 #include "command/command_slots.h"
 #include "kv/keyspace/keyspace_slots.h"
-#include "replica/call/calls.h"
 #include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
 
@@ -100,11 +99,24 @@ bool routing_refuses_read(const struct executor *executor, struct command_contex
 /* ---- Commands that arrive ---- */
 
 /* Whether the command waits on. */
-static bool waits(struct session *session, uint64_t limit_ms)
+static bool waits_up_to(struct session *session, uint64_t limit_ms)
 {
     uint64_t now_ms = executor_now_ms(session->executor);
     (void)session_wait_begin(session, WAIT_SLOT, now_ms + limit_ms);
     return now_ms < session->wait.until_ms;
+}
+
+/* The same for request-timeout. When a command has waited in vain, so have those that are pipelined
+ * behind it, and they fail together. */
+static bool waits(struct session *session)
+{
+    const uint64_t now_ms = executor_now_ms(session->executor);
+    if (session->slot_timeout_ms != now_ms &&
+        waits_up_to(session, replica_options(session->executor->replica)->request_timeout_ms)) {
+        return true;
+    }
+    session->slot_timeout_ms = now_ms;
+    return false;
 }
 
 /* The source may have sent the client here just before the slot was accepted. It may also have an
@@ -114,7 +126,7 @@ static bool waits_for_import(struct session *session)
     enum { IMPORT_WAIT_MS = 250 };
     uint64_t move = shards_state(session->executor->replica)->move.number;
     if (session->awaited_import != move && speaks_cluster(session) &&
-        waits(session, IMPORT_WAIT_MS)) {
+        waits_up_to(session, IMPORT_WAIT_MS)) {
         return true;
     }
     session->awaited_import = move;
@@ -137,7 +149,7 @@ static enum routing_verdict judge(struct session *session, enum slot_route route
     const struct replica_options *options = replica_options(replica);
     route = route == SLOT_FROZEN && has_target_accepted(replica) ? SLOT_FOREIGN : route;
     if (route == SLOT_FROZEN || route == SLOT_UNREGISTERED) {
-        if (shards_join_problem(replica) == NULL && waits(session, options->request_timeout_ms)) {
+        if (shards_join_problem(replica) == NULL && waits(session)) {
             return ROUTING_HOLD;
         }
     } else if (route == SLOT_IMPORTING && waits_for_import(session)) {
@@ -229,7 +241,7 @@ static enum routing_verdict check_identity(struct session *session, const struct
         (session_waits(session) && !session_waits_for(session, WAIT_SLOT))) {
         return ROUTING_PASS;
     }
-    if (waits(session, replica_options(replica)->request_timeout_ms)) {
+    if (waits(session)) {
         return ROUTING_HOLD;
     }
     (void)snprintf(error, ROUTING_ERROR_BYTES,
@@ -261,15 +273,12 @@ enum routing_verdict routing_check(struct session *session, const struct command
         forward_is_on(session);
     if (shards_need_routing(replica) && !has_passed &&
         !forward_takes(session, command, arguments, arguments_count)) {
-        meets_lock = (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) &&
-                     calls_is_locked(replica, slice_of(NULL, 0));
+        meets_lock = met_locks_find(session, command, arguments, arguments_count).has_any;
         struct command_slots walk;
         struct slice key;
         command_slots_begin(&walk, command, arguments, arguments_count);
         while (command_slots_next(&walk, &key)) {
             uint32_t next = hash_slot(key);
-            meets_lock |= command->class != COMMAND_CLASS_NODE && key.bytes != NULL &&
-                          calls_is_locked(replica, key);
             if (slot != HASH_SLOTS && next != slot && speaks_cluster(session)) {
                 (void)snprintf(error, ROUTING_ERROR_BYTES,
                                "CROSSSLOT Keys in request don't hash to the same slot");
@@ -298,8 +307,7 @@ enum routing_verdict routing_check(struct session *session, const struct command
         return judge(session, shards_route(replica, 0), 0, error);
     }
     /* Once the wait is over, the command meets the lock where it runs, and gets TRYAGAIN. */
-    if (meets_lock && !session->transaction->is_open &&
-        waits(session, replica_options(replica)->request_timeout_ms)) {
+    if (meets_lock && waits(session)) {
         return ROUTING_HOLD;
     }
     if (session_waits_for(session, WAIT_SLOT)) {

@@ -1,7 +1,6 @@
 /* watches.c -- see watches.h. */
 #include "replica/apply/watches.h"
 
-#include "base/bytes.h"
 #include "base/level.h"
 #include "kv/keyspace/keyspace.h"
 #include "kv/keyspace/keyspace_history.h"
@@ -75,6 +74,17 @@ void watches_confirm_absent(struct buf *watches, const struct keyspace *keyspace
                           keyspace_applied_index(keyspace));
         }
     }
+}
+
+bool watches_next_key(struct bytes_reader *watches, const struct keyspace *keyspace,
+                      struct slice *key)
+{
+    struct watch watch;
+    if (bytes_left(watches) == 0 || !get_watch(watches, keyspace, &watch)) {
+        return false;
+    }
+    *key = watch.key;
+    return true;
 }
 
 static bool has_changed(const struct watch *watch, struct keyspace *keyspace, bool is_applied)

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
+#include "base/bytes.h"
 #include "base/slice.h"
 
 struct item;
@@ -27,6 +28,10 @@ void watches_put(struct buf *watches, const struct keyspace *keyspace, uint32_t 
 /* Notes that the absent keys have stayed absent until now. The history is inexact, so the less time
  * it has to cover, the fewer transactions fail without a reason. */
 void watches_confirm_absent(struct buf *watches, const struct keyspace *keyspace);
+
+/* Takes the key of the next watch. False: there is none, or it is damaged. */
+MUST_CHECK bool watches_next_key(struct bytes_reader *watches, const struct keyspace *keyspace,
+                                 struct slice *key);
 
 /* Whether no watched key has changed. The answer is the same on every node. Damaged watches count
  * as changed. */

@@ -121,6 +121,42 @@ UNIT_TEST(forward_long, only_the_client_of_the_script_waits_and_only_while_its_s
     shard_lab_close();
 }
 
+UNIT_TEST(forward_long, the_long_script_of_its_own_node_does_not_use_up_the_wait_for_a_lock)
+{
+    open_slow(1);
+    struct lab_client other = {0};
+    lab_client_open(&other, shard_lab_leader(0), NULL);
+    shard_lab_leader(2)->replica->options.request_timeout_ms = 10000;
+    struct lab_client *holder = forward_lab_exclusive_client(2);
+    forward_lab_lose_calls(2, 1 << CALL_FINISH);
+    lab_client_say(holder, "MSET a 1 c 1");
+    forward_lab_run_to_lock(1);
+    lab_client_say(&other, "INCR c");
+    shard_lab_run(20);
+    expect_late("EVAL " WRITE " 1 b", ":1");
+    forward_lab_heal();
+    CU_ASSERT_STRING_EQUAL(lab_client_hear(&other, 3000), ":2\r\n");
+    lab_client_deinit(&other);
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_long, a_long_script_does_not_extend_the_wait_for_a_shard_that_is_down)
+{
+    open_slow(1);
+    struct lab_client other = {0};
+    lab_client_open(&other, shard_lab_leader(0), NULL);
+    (void)begin_endless("EVAL " ENDLESS " 1 c");
+    lab_crash(shard_lab_leader(2));
+    shard_lab_leader(0)->replica->options.busy_reply_ms = 0;
+    shard_lab_leader(0)->replica->options.request_timeout_ms = 2000;
+    lab_client_say(&other, "GET a");
+    expect_error(&other, "-CLUSTERDOWN");
+    lab_client_say(&other, "MSET c 1 a 1");
+    expect_error(&other, "-CLUSTERDOWN");
+    lab_client_deinit(&other);
+    shard_lab_close();
+}
+
 UNIT_TEST(forward_long, any_node_kills_a_script_of_any_shard)
 {
     static const char *const scripts[] = {"EVAL " ENDLESS " 1 a", "EVAL_RO " ENDLESS " 1 a",

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/unit.h"
+#include "replica/service.h"
 #include "unit/client/forward/forward_lab.h"
 
 /* They would seem to succeed for all shards. */
@@ -62,6 +63,25 @@ UNIT_TEST(forward_membership, a_shard_that_has_yet_to_join_does_not_answer_for_t
     lab_crash(first);
     (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 1}, first);
     expect_refusals(3, "-CLUSTERDOWN this cluster has not become a shard");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_membership, a_pipeline_waits_only_once_for_its_shard_to_join)
+{
+    forward_lab_open(1);
+    struct lab_node *first = shard_lab_leader(0);
+    const uint64_t timeout_ms = replica_options(first->replica)->request_timeout_ms;
+    lab_crash(first);
+    (void)shard_lab_add(&(struct lab_options){.nodes_count = 1, .seed = 1}, first);
+    struct lab_client *client = shard_lab_client(3);
+    const uint32_t count = client->replies_count + forward_lab_say(client, "GET a;INCR b;GET c");
+    shard_lab_run(timeout_ms - 50);
+    CU_ASSERT_EQUAL(client->replies_count, count - 3);
+    shard_lab_run(100);
+    CU_ASSERT_EQUAL(client->replies_count, count);
+    (void)forward_lab_say(client, "GET a");
+    shard_lab_run(timeout_ms - 50);
+    CU_ASSERT_EQUAL(client->replies_count, count);
     forward_lab_close();
 }
 

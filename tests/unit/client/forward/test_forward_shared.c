@@ -121,6 +121,40 @@ UNIT_TEST(forward_shared, commands_pass_an_undecided_transaction_through_its_hom
     forward_lab_close();
 }
 
+UNIT_TEST(forward_shared, the_transaction_of_a_cluster_client_joins_a_shared_lock)
+{
+    forward_lab_open(1);
+    struct lab_client *first = hold_shared_lock("MULTI;RPUSH c first;INCR a;INCR b;EXEC");
+    forward_lab_expect(shard_lab_client(1), "CLIENT ROUTING SHARD", "+OK");
+    forward_lab_expect(shard_lab_client(1), "MULTI;INCR {c}jobs;RPUSH c second;EXEC;GET {c}jobs",
+                       "+OK +QUEUED +QUEUED *2 :1 :1 $1 1");
+    forward_lab_heal();
+    expect_heard(first, 1000, "*3\r\n:2\r\n");
+    forward_lab_close();
+}
+
+UNIT_TEST(forward_shared, a_transaction_of_a_cluster_client_that_cannot_join_waits)
+{
+    static const char *const cases[][3] = {
+        {"PING", "MULTI;DBSIZE;RPUSH c second;EXEC", "*2\r\n:1\r\n:2\r\n"},
+        {"PING", "MULTI;FLUSHDB;EXEC", "*1\r\n+OK\r\n"},
+        {"CLIENT SESSION me", "MULTI;RPUSH c second;EXEC", "*1\r\n:2\r\n"},
+        {"WATCH {c}other", "MULTI;RPUSH c second;EXEC", "*1\r\n:2\r\n"},
+        {"WATCH c", "MULTI;INCR {c}other;EXEC", "*-1\r\n"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        forward_lab_open(1);
+        struct lab_client *local = shard_lab_client(1);
+        forward_lab_expect(local, "CLIENT ROUTING SHARD", "+OK");
+        (void)forward_lab_ask(local, cases[i][0]);
+        (void)hold_shared_lock("MULTI;RPUSH c first;INCR a;INCR b;EXEC");
+        (void)forward_lab_say(local, cases[i][1]);
+        shard_lab_run(20);
+        forward_lab_heal();
+        expect_heard(local, 1000, cases[i][2]);
+        forward_lab_close();
+    }
+}
+
 UNIT_TEST(forward_shared, an_exclusive_lock_queues_at_once_and_is_not_passed)
 {
     forward_lab_open(1);

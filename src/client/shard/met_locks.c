@@ -1,0 +1,84 @@
+/* met_locks.c -- see met_locks.h. */
+#include "client/shard/met_locks.h"
+
+#include "base/assert.h"
+#include "client/executor_internal.h"
+#include "client/numbering.h"
+#include "client/transaction.h"
+#include "command/command_slots.h"
+#include "replica/apply/watches.h"
+#include "replica/call/calls.h"
+#include "replica/shard/shards.h"
+
+struct search {
+    const struct replica *replica;
+    bool has_any;
+    bool has_shared;
+    bool must_wait; /* a shared run could not do what the command does in this shard */
+    uint32_t slot;  /* of the previous key; HASH_SLOTS: there was none */
+};
+
+static void note_key(struct search *search, struct slice key)
+{
+    const uint32_t slot = hash_slot(key);
+    if (key.bytes != NULL) {
+        search->has_any |= calls_is_locked(search->replica, key);
+        search->has_shared |= calls_is_locked_shared(search->replica, key);
+    }
+    search->must_wait |= (search->slot != HASH_SLOTS && slot != search->slot) ||
+                         shards_route(search->replica, slot) != SLOT_SERVED;
+    search->slot = slot;
+}
+
+static void note_command(struct search *search, const struct command *command,
+                         const struct slice *arguments, uint32_t arguments_count)
+{
+    struct command_slots walk;
+    bool has_keys = false;
+    command_slots_begin(&walk, command, arguments, arguments_count);
+    for (struct slice key; command->class != COMMAND_CLASS_NODE && command_slots_next(&walk, &key);
+         has_keys = true) {
+        note_key(search, key);
+    }
+    search->has_any |= command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB;
+    search->must_wait |=
+        !has_keys || command->id == COMMAND_WATCH || (command->flags & COMMAND_FLAG_BLOCKING) != 0;
+}
+
+static void note_transaction(struct search *search, const struct transaction *transaction)
+{
+    struct command_arguments part = {0};
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&transaction->commands));
+    while (bytes_left(&reader) > 0) {
+        const enum result result = batch_get_command(&reader, &part);
+        ASSERT(result == RESULT_OK);
+        const struct command *command = command_lookup_words(part.slices, part.count);
+        note_command(search, command, part.slices, part.count);
+        search->must_wait |= command_uses_other_keys(command);
+    }
+    command_arguments_deinit(&part);
+    reader = bytes_reader_of(buf_slice(&transaction->watches));
+    for (struct slice key; watches_next_key(&reader, replica_keyspace(search->replica), &key);) {
+        note_key(search, key);
+    }
+    search->must_wait |= transaction->watches_count + transaction->queued_watches > 0;
+}
+
+struct met_locks met_locks_find(const struct session *session, const struct command *command,
+                                const struct slice *arguments, uint32_t arguments_count)
+{
+    const struct transaction *transaction = session->transaction;
+    struct search search = {.replica = session->executor->replica, .slot = HASH_SLOTS};
+    if (!calls_is_locked(search.replica, slice_of(NULL, 0))) {
+        return (struct met_locks){.has_any = false};
+    }
+    if (!transaction->is_open) {
+        note_command(&search, command, arguments, arguments_count);
+    } else if (command->id == COMMAND_EXEC && !transaction->is_aborted) {
+        note_transaction(&search, transaction);
+    }
+    return (struct met_locks){.has_any = search.has_any,
+                              .may_join = search.has_shared && !search.must_wait &&
+                                          !session->numbering->is_on &&
+                                          calls_are_needed(search.replica)};
+}

@@ -1,0 +1,25 @@
+/* met_locks.h -- private: the locks of transactions across shards that a command would meet if it
+ * ran in this node's shard now. For EXEC, these are the locks on the keys that its transaction uses
+ * or watches.
+ */
+#ifndef QUORUM_CLIENT_SHARD_MET_LOCKS_H
+#define QUORUM_CLIENT_SHARD_MET_LOCKS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "command/command.h"
+
+struct session;
+
+struct met_locks {
+    bool has_any;
+    /* One of them is shared, and the command can line up behind it: forward/forward_joint.h. */
+    bool may_join;
+};
+
+/* A command that an open transaction only queues meets none. */
+struct met_locks met_locks_find(const struct session *session, const struct command *command,
+                                const struct slice *arguments, uint32_t arguments_count);
+
+#endif
