@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "client/forward/forward.h"
+#include "client/session_internal.h"
 #include "replica/call/calls.h"
 #include "replica/shard/shards.h"
 #include "sim/lab_shards.h"
@@ -43,6 +45,14 @@ static bool is_given_up(const struct sim *sim, const struct lab_node *node, cons
     return has_cause && strstr(error, "-UNKNOWN The outcome of this write is not known") == error;
 }
 
+/* Whether the command went into its node's log before the cluster had a second shard. */
+static bool has_met_second_shard(const struct lab_client *client, const char *error)
+{
+    return strstr(error, "-TRYAGAIN this command was taken just before the cluster got") == error ||
+           (strstr(error, "-TRYAGAIN The script needs a key of another shard") == error &&
+            client->session != NULL && client->session->forwarding->has_local);
+}
+
 bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, struct slice reply,
                           struct lab_node **moved_to)
 {
@@ -52,7 +62,7 @@ bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, stru
         return false;
     }
     (void)snprintf(text, sizeof(text), "%.*s", (int)reply.size, (const char *)reply.bytes);
-    if (strstr(text, "-TRYAGAIN this command was taken just before the cluster got") == text) {
+    if (has_met_second_shard(client, text)) {
         return true;
     }
     if (client->is_plain && strstr(text, "-WRONGSHARD ") == text && is_removed(sim, client->node)) {
