@@ -37,10 +37,10 @@ void *cell_resize(void *memory, size_t size, size_t new_size)
     if (!cell_is_in_slab(size) && !cell_is_in_slab(new_size)) {
         if (new_size < size) {
             note_unused((uint8_t *)memory + new_size, size - new_size);
-        } else {
-            note_taken(new_size - size);
+            return mem_realloc(memory, new_size);
         }
-        return mem_realloc(memory, new_size);
+        note_taken(new_size - size);
+        return mem_extend(memory, size, new_size);
     }
     if (cell_size(size) == cell_size(new_size)) {
         return memory;

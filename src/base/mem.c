@@ -2,6 +2,7 @@
 #include "base/mem.h"
 
 #include <malloc.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,6 +16,8 @@ enum {
     PAGE_BYTES = 4096,
     /* Memory of so many bytes is asked for in huge pages. */
     HUGE_BYTES_MIN = 2 * 1024 * 1024,
+    MAPPED_BYTES_MIN = 4 * 1024 * 1024,
+    ALWAYS_MAPPED_BYTES = 128 * 1024 * 1024,
     GROW_ITEMS_MIN = 16,
 };
 
@@ -69,6 +72,19 @@ void *mem_realloc(void *memory, size_t size)
 {
     size = size == 0 ? 1 : size;
     return advise(check(realloc(memory, size), size), size);
+}
+
+/* glibc gives a very large block a mapping of its own, and keeps that through any realloc. */
+void *mem_extend(void *memory, size_t size, size_t new_size)
+{
+    const bool leaves_heap = size < MAPPED_BYTES_MIN && new_size >= MAPPED_BYTES_MIN;
+    void *mapped = leaves_heap ? malloc(ALWAYS_MAPPED_BYTES) : NULL;
+    if (mapped == NULL) {
+        return mem_realloc(memory, new_size);
+    }
+    mapped = memcpy(mem_realloc(mapped, new_size), memory, size);
+    free(memory);
+    return mapped;
 }
 
 void *mem_grow(void *memory, uint32_t count, uint32_t *capacity, size_t item_size)

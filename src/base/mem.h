@@ -18,6 +18,11 @@ void *mem_alloc_zeroed(size_t count, size_t size)
 /* Grows or shrinks; memory may be NULL. The old pointer is gone afterwards. */
 void *mem_realloc(void *memory, size_t size) __attribute__((returns_nonnull, alloc_size(2)));
 
+/* As mem_realloc, for a block of size bytes that may go on growing in small steps. Once it has a few
+ * megabytes it is no longer copied, which would pause the caller for longer each time. */
+void *mem_extend(void *memory, size_t size, size_t new_size)
+    __attribute__((returns_nonnull, alloc_size(3)));
+
 /* Makes room for one more item behind count of them in an array that doubles. Returns where it is
  * now; memory may be NULL, with capacity 0. */
 void *mem_grow(void *memory, uint32_t count, uint32_t *capacity, size_t item_size);

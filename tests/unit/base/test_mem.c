@@ -1,6 +1,9 @@
 /* test_mem.c -- large blocks can grow without being copied. */
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "base/mem.h"
 #include "lib/unit.h"
@@ -21,5 +24,21 @@ UNIT_TEST(mem_large, a_block_is_one_mapping)
     }
     CU_ASSERT(is_whole);
     (void)fclose(maps);
+    mem_free(block);
+}
+
+UNIT_TEST(mem_large, a_growing_block_keeps_its_bytes_and_leaves_the_heap)
+{
+    const size_t step = (size_t)1024 * 1024;
+    (void)mallopt(M_MMAP_THRESHOLD, 32 * (int)step); /* as a node does */
+    uint8_t *block = memset(mem_alloc(step), 0, step);
+    for (size_t i = 1; i < 8; i++) {
+        block = mem_extend(block, i * step, (i + 1) * step);
+        memset(block + i * step, (int)i, step);
+    }
+    for (size_t i = 0; i < 8; i++) {
+        CU_ASSERT(block[i * step] == i && block[(i + 1) * step - 1] == i);
+    }
+    CU_ASSERT((uintptr_t)block > (uintptr_t)sbrk(0));
     mem_free(block);
 }
