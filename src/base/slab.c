@@ -79,6 +79,7 @@ static uint64_t reclaimed_bytes;
 static uint64_t moved_count;
 static uint64_t unmoved_count;
 static bool is_compacting;
+static bool trims_silently;
 static bool revokes_access;
 static bool allows_huge_pages;
 
@@ -228,7 +229,12 @@ bool slab_trim(void)
         return false;
     }
     trim_pool(pool);
-    return keeps_too_many(&small_pool) || keeps_too_many(&large_pool);
+    return !trims_silently && (keeps_too_many(&small_pool) || keeps_too_many(&large_pool));
+}
+
+void slab_trim_silently(void)
+{
+    trims_silently = true;
 }
 
 void slab_trim_all(void)

@@ -65,6 +65,10 @@ void *slab_compact(void *memory, size_t size) __attribute__((returns_nonnull));
 /* Returns up to a megabyte to the system if many slabs are empty. Returns true if more is left. */
 bool slab_trim(void);
 
+/* For the simulator: slab_trim never reports that more is left. That depends on earlier runs of the
+ * process, and would give the nodes extra turns. */
+void slab_trim_silently(void);
+
 /* Returns all empty slabs, also the few that slab_trim keeps for reuse. */
 void slab_trim_all(void);
 

@@ -137,7 +137,7 @@ static const char *target_name(void)
 
 static uint64_t run_seed(uint64_t seed, struct sim_totals *totals, struct buf *history)
 {
-    slab_trim_all(); /* Otherwise the nodes would take extra turns for an earlier run's memory. */
+    slab_trim_silently();
     return has_shards ? sim_shards_run(seed, totals, history)
                       : sim_run(seed, SIM_CLOCKS_DRAWN, totals, history);
 }
