@@ -52,8 +52,8 @@ bool forward_takes(const struct session *session, const struct command *command,
         return false;
     }
     if (!forward_is_on(session)) {
-        /* A cluster client could wait in vain for a gap between shared locks. */
-        return met_locks_find(session, command, arguments, arguments_count).may_join &&
+        /* A cluster client could wait in vain for a gap between locks. */
+        return met_locks_find(session, command, arguments, arguments_count).needs_calls &&
                !script_debug_takes(session, command);
     }
     if (script_debug_takes(session, command)) {

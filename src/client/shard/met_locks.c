@@ -8,13 +8,14 @@
 #include "command/command_slots.h"
 #include "replica/apply/watches.h"
 #include "replica/call/calls.h"
+#include "replica/shard/shard_identity.h"
 #include "replica/shard/shards.h"
 
 struct search {
     const struct replica *replica;
     bool has_any;
     bool has_shared;
-    bool must_wait; /* a shared run could not do what the command does in this shard */
+    bool must_wait; /* a call could not do what the command does in this shard */
     uint32_t slot;  /* of the previous key; HASH_SLOTS: there was none */
 };
 
@@ -40,7 +41,8 @@ static void note_command(struct search *search, const struct command *command,
          has_keys = true) {
         note_key(search, key);
     }
-    search->has_any |= command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB;
+    search->has_any |= (command->id == COMMAND_FLUSHALL || command->id == COMMAND_FLUSHDB) &&
+                       calls_is_locked(search->replica, slice_of(NULL, 0));
     search->must_wait |=
         !has_keys || command->id == COMMAND_WATCH || (command->flags & COMMAND_FLAG_BLOCKING) != 0;
 }
@@ -64,12 +66,23 @@ static void note_transaction(struct search *search, const struct transaction *tr
     search->must_wait |= transaction->watches_count + transaction->queued_watches > 0;
 }
 
+/* A lock that reaches the log just before the command would have it refused. A script stays here
+ * all the same, because it would see the keys of other shards. */
+static bool is_contended(const struct session *session, const struct command *command,
+                         const struct search *search)
+{
+    return !session->is_local_reader && !command_uses_other_keys(command) &&
+           calls_was_locked(search->replica, search->slot) &&
+           shard_identity_heard_at_level_5(search->replica);
+}
+
 struct met_locks met_locks_find(const struct session *session, const struct command *command,
                                 const struct slice *arguments, uint32_t arguments_count)
 {
     const struct transaction *transaction = session->transaction;
     struct search search = {.replica = session->executor->replica, .slot = HASH_SLOTS};
-    if (!calls_is_locked(search.replica, slice_of(NULL, 0))) {
+    if (!calls_is_locked(search.replica, slice_of(NULL, 0)) &&
+        !calls_was_locked(search.replica, HASH_SLOTS)) {
         return (struct met_locks){.has_any = false};
     }
     if (!transaction->is_open) {
@@ -77,8 +90,9 @@ struct met_locks met_locks_find(const struct session *session, const struct comm
     } else if (command->id == COMMAND_EXEC && !transaction->is_aborted) {
         note_transaction(&search, transaction);
     }
-    return (struct met_locks){.has_any = search.has_any,
-                              .may_join = search.has_shared && !search.must_wait &&
-                                          !session->numbering->is_on &&
-                                          calls_are_needed(search.replica)};
+    const bool may_queue = search.slot != HASH_SLOTS && !search.must_wait &&
+                           !session->numbering->is_on && calls_are_needed(search.replica);
+    return (struct met_locks){
+        .has_any = search.has_any,
+        .needs_calls = may_queue && (search.has_shared || is_contended(session, command, &search))};
 }

@@ -14,8 +14,9 @@ struct session;
 
 struct met_locks {
     bool has_any;
-    /* One of them is shared, and the command can line up behind it: forward/forward_joint.h. */
-    bool may_join;
+    /* The command should be forwarded, so that it can join a shared lock, or queue behind another
+     * one. That also holds if its slot had locks lately. */
+    bool needs_calls;
 };
 
 /* A command that an open transaction only queues meets none. */

@@ -107,6 +107,9 @@ bool calls_is_locked(const struct replica *replica, struct slice key);
 /* Whether that lock is shared, so that others may follow it without a gap. */
 bool calls_is_locked_shared(const struct replica *replica, struct slice key);
 
+/* Whether a key of the slot was locked in the last few seconds. HASH_SLOTS stands for any slot. */
+bool calls_was_locked(const struct replica *replica, uint32_t slot);
+
 /* Whether the last hidden value of some lock is a string, which may still be growing. */
 bool calls_are_hiding_string(const struct replica *replica);
 

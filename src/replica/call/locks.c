@@ -206,6 +206,13 @@ bool calls_is_locked(const struct replica *replica, struct slice key)
     return locks->granted_count > 0 && (key.bytes == NULL || !guard_key(locks, key, true));
 }
 
+bool calls_was_locked(const struct replica *replica, uint32_t slot)
+{
+    const struct recent_slots *recent = &replica->calls->locks.recent;
+    return slot == HASH_SLOTS ? !recent_slots_are_empty(recent, replica->now_ms)
+                              : recent_slots_have(recent, slot, replica->now_ms);
+}
+
 bool calls_is_locked_shared(const struct replica *replica, struct slice key)
 {
     const struct locks *locks = &replica->calls->locks;
@@ -307,6 +314,18 @@ static bool grant_if_free(struct replica *replica, struct lock *lock)
     return true;
 }
 
+static void note_slots(struct replica *replica, const struct call *call)
+{
+    struct recent_slots *recent = &replica->calls->locks.recent;
+    if (claims_all(call)) {
+        recent_slots_add(recent, (struct slot_range){0, HASH_SLOTS - 1}, replica->now_ms);
+    }
+    for (size_t at = 0; at < call->claims.size; at += CLAIM_BYTES) {
+        const uint32_t slot = claim_slot(bytes_read_u32(call->claims.bytes + at));
+        recent_slots_add(recent, (struct slot_range){slot, slot}, replica->now_ms);
+    }
+}
+
 void locks_add(struct replica *replica, const struct call_name *name, struct slice call)
 {
     struct locks *locks = &replica->calls->locks;
@@ -316,6 +335,7 @@ void locks_add(struct replica *replica, const struct call_name *name, struct sli
         lock->place = LIST_MEMBER(last, struct lock, record.link)->place + 1;
     }
     link_lock(locks, lock);
+    note_slots(replica, &lock->call);
     (void)grant_if_free(replica, lock);
     store(replica, lock);
     put_in_force(replica);
@@ -342,6 +362,7 @@ void locks_extend(struct replica *replica, struct lock *lock, struct slice claim
     bool is_call = call_decode(lock->bytes, &lock->call);
     ASSERT(is_call);
     link_claims(&replica->calls->locks, lock);
+    note_slots(replica, &(struct call){.claims = claims});
     store(replica, lock);
 }
 

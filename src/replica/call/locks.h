@@ -19,6 +19,7 @@
 #include "base/slot_set.h"
 #include "replica/call/call_rows.h"
 #include "replica/call/claim_table.h"
+#include "replica/call/recent_slots.h"
 
 struct replica;
 
@@ -42,6 +43,7 @@ struct locks {
     uint64_t shared_counts[LIMIT_SHARDS]; /* by their home */
     uint64_t hiding_count;                /* of the locks that own hidden values */
     struct claim_table claims;
+    struct recent_slots recent;
     const struct lock *holder; /* between locks_enter and locks_leave */
     bool is_reading;           /* a CALL_READ is running */
     bool is_confined;          /* the holder may use nothing but its claims */

@@ -134,7 +134,7 @@ UNIT_TEST(forward_faults, other_commands_wait_for_a_lock)
     lab_client_say(shard_lab_client(2), "GET c");
     CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(2), 250), "");
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&local, 0), "");
-    CU_ASSERT_EQUAL(forward_lab_figures().queued_locks, 1);
+    CU_ASSERT_EQUAL(forward_lab_figures().queued_locks, 2);
     forward_lab_heal();
     CU_ASSERT_STRING_EQUAL(lab_client_hear(shard_lab_client(2), 500), "$1\r\n1\r\n");
     CU_ASSERT_STRING_EQUAL(lab_client_hear(&local, 0), "$1\r\n1\r\n");

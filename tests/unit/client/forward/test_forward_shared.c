@@ -5,6 +5,7 @@
 #include "client/executor_internal.h"
 #include "client/forward/forward.h"
 #include "lib/unit.h"
+#include "replica/call/recent_slots.h"
 #include "replica/replica_internal.h"
 #include "unit/client/forward/forward_lab.h"
 
@@ -151,6 +152,30 @@ UNIT_TEST(forward_shared, a_transaction_of_a_cluster_client_that_cannot_join_wai
         shard_lab_run(20);
         forward_lab_heal();
         expect_heard(local, 1000, cases[i][2]);
+        forward_lab_close();
+    }
+}
+
+UNIT_TEST(forward_shared, a_cluster_client_is_not_refused_on_a_key_that_is_locked_again_and_again)
+{
+    static const char *const loads[] = {"MSET a 1 c 1",
+                                        "EVAL return(redis.call('INCR','c')) 2 a c"};
+    for (size_t i = 0; i < sizeof(loads) / sizeof(loads[0]); i++) {
+        forward_lab_open(3);
+        struct lab_client *local = shard_lab_client(1);
+        forward_lab_expect(local, "CLIENT ROUTING SHARD", "+OK");
+        (void)forward_lab_ask(shard_lab_client(2), loads[i]);
+        for (uint32_t delay_ms = 0; delay_ms < 30; delay_ms++) {
+            (void)forward_lab_say(shard_lab_client(2), loads[i]);
+            shard_lab_run(delay_ms / 2);
+            const char *commands = delay_ms % 2 == 0 ? "INCR c;GET c" : "MULTI;INCR c;EXEC";
+            CU_ASSERT_PTR_NULL(strchr(forward_lab_ask(local, commands), '-'));
+            shard_lab_run(100);
+        }
+        shard_lab_run(2 * (uint64_t)RECENT_SLOTS_MS);
+        const uint64_t forwarded = figures_of(1)->commands;
+        forward_lab_expect(local, "SET c 1", "+OK");
+        CU_ASSERT_EQUAL(figures_of(1)->commands, forwarded);
         forward_lab_close();
     }
 }
