@@ -19,15 +19,17 @@ class Bank(Cluster):
         self.fatal: Node = self.shards[fatal_shard][-1]
         self.fatal.binary, self.fatal.wrapper = build / "quorum-fatal", ["prlimit", "--core=0"]
         self.accounts: list[str] = []
+        self.transfer: list[list[Any]] = []
 
-    def transfer_until_quarantine(self) -> str:
+    def transfer_until_quarantine(self, *prelude: list[Any]) -> str:
         """Returns the index of the quarantined entry."""
         self.accounts = source, target = [self.key_in(0), self.key_in(1)]
         client = self.client(1 - self.fatal.shard)
         self.cleanup.enter_context(client)
         client.ask("MSET", source, 100, target, 100)
-        client.pipeline([["MULTI"], ["DECRBY", source, 10], ["INCRBY", target, 10],
-                         ["APPEND", f"{{{self.accounts[self.fatal.shard]}}}:note", "abort"]])
+        self.transfer = [*prelude, ["MULTI"], ["DECRBY", source, 10], ["INCRBY", target, 10],
+                         ["APPEND", f"{{{self.accounts[self.fatal.shard]}}}:note", "abort"]]
+        client.pipeline(self.transfer)
         client.send("EXEC")
 
         def find_index() -> str | None:
@@ -71,6 +73,24 @@ def test_a_skipped_decision_fails_in_all_shards(build: Path) -> None:
     with Bank(build, [1, 1], fatal_shard=0) as bank:
         assert bank.skip(bank.transfer_until_quarantine()) == "OK"
         assert bank.balances() == [100, 100]
+
+
+def test_a_skipped_numbered_transaction_does_not_run_when_it_is_resent(build: Path) -> None:
+    with Bank(build, [1, 1], fatal_shard=0) as bank:
+        index = bank.transfer_until_quarantine(["ACL", "SETUSER", "app", "on", "nopass", "+@all", "~*"],
+                                               ["AUTH", "app", "any"], ["CLIENT", "SESSION", "s", 1])
+        assert bank.fatal.info("raft")["raft_quarantined_user"] == "app"
+        assert bank.skip(index) == "OK"
+        assert bank.balances() == [100, 100]
+        with bank.client(1) as client:
+            assert str(client.pipeline([*bank.transfer, ["EXEC"]])[-1]).startswith("SKIPPED")
+        assert bank.balances() == [100, 100]
+
+
+def test_the_default_user_is_not_blamed_for_a_transaction_whose_user_is_unknown(build: Path) -> None:
+    with Bank(build, [1, 1], fatal_shard=1) as bank:
+        bank.transfer_until_quarantine()
+        assert bank.fatal.info("raft")["raft_quarantined_user"] == "?"
 
 
 def test_a_decision_that_a_member_may_have_applied_needs_force(build: Path) -> None:

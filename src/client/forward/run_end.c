@@ -5,6 +5,7 @@
 
 #include "base/min_max.h"
 #include "client/transaction.h"
+#include "replica/quarantine/skips.h"
 #include "wire/reply_reader.h"
 
 #define ERROR_UNKNOWN                                                                              \
@@ -71,7 +72,8 @@ static void refuse_item(const struct run *run, size_t at, struct slice error)
 {
     struct forwarding *forwarding = forwarding_of(run);
     size_t reply_at = buf_size(&forwarding->replies);
-    if (forward_item_at(forwarding, at)->command->id == COMMAND_EXEC) {
+    if (forward_item_at(forwarding, at)->command->id == COMMAND_EXEC &&
+        !reply_is_error(error, SKIPS_ERROR)) {
         buf_append_slice(&forwarding->replies, SLICE_LITERAL(FORWARD_ABORT_PREFIX));
         error = slice_of(error.bytes + 1, error.size - 1);
     }

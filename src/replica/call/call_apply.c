@@ -286,6 +286,27 @@ static bool is_repeated(struct replica *replica, struct applied_call *applied)
     return true;
 }
 
+/* No other shard may run its share, and a reply that is known beforehand must not be given or
+ * stored. False: it is enough that each command fails. */
+static bool refuse_skipped(struct replica *replica, struct applied_call *applied)
+{
+    const struct call *call = &applied->entry.call;
+    if (call->participants.size + call->effects.size + call->retry.size == 0 ||
+        keyspace_level(replica->keyspace) < LEVEL_SHARED_LOCKS) {
+        return false;
+    }
+    applied->answer.outcome = CALL_REFUSED;
+    reply_error(&applied->reply, SKIPS_ERROR);
+    if (call->retry.size > 0) { /* a resend would crash the nodes again */
+        const struct numbered_write write = write_of(call);
+        applied->answer.outcome = CALL_REPEATED;
+        applied->answer.token = shards_token(replica, applied->answer.index);
+        retries_keep(replica->keyspace, &write, applied->answer.token,
+                     buf_slice(applied->reply.out));
+    }
+    return true;
+}
+
 static void commit(struct replica *replica, struct applied_call *applied)
 {
     const struct call *call = &applied->entry.call;
@@ -304,10 +325,7 @@ static void commit(struct replica *replica, struct applied_call *applied)
     if (is_shared && !call_gate_admits_decision(replica, &applied->answer)) {
         return;
     }
-    if (call->participants.size > 0 && replica->quarantine->is_skipping &&
-        keyspace_level(replica->keyspace) >= LEVEL_SHARED_LOCKS) { /* no shard may run its share */
-        applied->answer.outcome = CALL_REFUSED;
-        reply_error(&applied->reply, SKIPS_ERROR);
+    if (replica->quarantine->is_skipping && refuse_skipped(replica, applied)) {
         return;
     }
     run_share(replica, applied);

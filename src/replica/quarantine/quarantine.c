@@ -145,7 +145,10 @@ static bool read_names(const struct replica *replica, quarantine_finder *find,
             struct bytes_reader reader =
                 bytes_reader_of(find == NULL ? entry.call.commands : find(replica, &entry));
             bool has_command = batch_get_command(&reader, &arguments) == RESULT_OK;
-            arguments.names_user &= has_command && arguments.user.size > 0;
+            if (!has_command || (arguments.names_user && arguments.user.size == 0)) {
+                arguments.names_user = true; /* its origin has checked the permissions */
+                arguments.user = entry.call.user.size > 0 ? entry.call.user : SLICE_LITERAL("?");
+            }
             name = has_command ? find_name(&arguments) : call_kind_name(entry.call.kind);
         } else {
             name = find_name(&arguments);
