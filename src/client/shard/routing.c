@@ -10,6 +10,7 @@
 #include "client/pubsub/held_news.h"
 #include "client/scripting/script_debug.h"
 #include "client/shard/met_locks.h"
+#include "client/transaction.h"
 #include "command/command_slots.h"
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/shard/shard_identity.h"
@@ -229,7 +230,7 @@ static enum routing_verdict check_identity(struct session *session, const struct
                                            char error[ROUTING_ERROR_BYTES])
 {
     const struct replica *replica = session->executor->replica;
-    if (!uses_data(command)) {
+    if (!uses_data(command) || (command->id == COMMAND_EXEC && session->transaction->is_aborted)) {
         return ROUTING_PASS;
     }
     if (shard_identity_rejection(replica) != REJECTION_NONE) {
