@@ -18,8 +18,8 @@ void *mem_alloc_zeroed(size_t count, size_t size)
 /* Grows or shrinks; memory may be NULL. The old pointer is gone afterwards. */
 void *mem_realloc(void *memory, size_t size) __attribute__((returns_nonnull, alloc_size(2)));
 
-/* As mem_realloc, for a block of size bytes that may go on growing in small steps. Once it has a few
- * megabytes it is no longer copied, which would pause the caller for longer each time. */
+/* As mem_realloc, for a block of size bytes that may go on growing in small steps. Once it has a
+ * few megabytes it is no longer copied, which would pause the caller for longer each time. */
 void *mem_extend(void *memory, size_t size, size_t new_size)
     __attribute__((returns_nonnull, alloc_size(3)));
 
