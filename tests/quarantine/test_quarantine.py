@@ -111,7 +111,8 @@ def check_what_operators_see(cluster: Cluster, index: str) -> None:
     assert f"\nquorum_raft_quarantined_index {index}\n" in cluster.get(0, "/metrics")[1]
     assert f"quorumctl skip {index}" in cluster.nodes[0].log()
     for command in ("status", "doctor"):
-        assert f"quorumctl skip {index}" in cluster.control_at(0, command)[1]
+        status, text = cluster.control_at(0, command)
+        assert status == 1 and f"quorumctl skip {index}" in text, f"exit status {status}: {text}"
 
 
 def restore(cluster: Cluster, backup: str, index: str) -> tuple[Cluster, int, str]:

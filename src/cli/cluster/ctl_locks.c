@@ -6,6 +6,7 @@
 
 #include "base/quote.h"
 #include "cli/cluster/ctl_hash_tag.h"
+#include "cli/cluster/ctl_quarantine.h"
 #include "cli/ctl_reply.h"
 #include "cli/ctl_text.h"
 
@@ -72,10 +73,30 @@ static void describe_keys(const struct waiting *waiting, struct buf *out)
     buf_append_byte(out, ')');
 }
 
-static void judge(const struct waiting *waiting, uint64_t own, struct ctl_findings *out)
+/* A quarantined node cannot release its locks, whatever the deciding shard has done. */
+static void judge_quarantined(const struct ctl_node *node, struct slice keys, uint64_t oldest_ms,
+                              struct ctl_findings *out)
 {
+    ctl_findings_add(out, CTL_PROBLEM,
+                     "this shard is quarantined, so it keeps %.*s locked, for %" PRIu64 " s so far",
+                     (int)keys.size, (const char *)keys.bytes, oldest_ms / 1000);
+    ctl_findings_remedy(out,
+                        "end the quarantine. QUORUM RETRY %" PRIu64
+                        " on %s keeps a committed transaction whole",
+                        ctl_quarantine_index(node), node->member.id);
+}
+
+static void judge(const struct waiting *waiting, const struct ctl_node *node,
+                  struct ctl_findings *out)
+{
+    uint64_t own = ctl_info_number(node->info, "shard_number", 0);
     struct buf keys = {0};
     describe_keys(waiting, &keys);
+    if (ctl_quarantine_index(node) != 0) {
+        judge_quarantined(node, buf_slice(&keys), waiting->oldest_ms, out);
+        buf_deinit(&keys);
+        return;
+    }
     ctl_findings_add(
         out, grade_of(waiting->oldest_ms),
         "%" PRIu64 " %s for shard %" PRIu64 " and %s %.*s locked, for %" PRIu64 " s so far",
@@ -97,9 +118,14 @@ static void judge(const struct waiting *waiting, uint64_t own, struct ctl_findin
 }
 
 /* error: why QUORUM LOCKS has failed. */
-static void judge_unlisted(const char *info, const char *error, struct ctl_findings *out)
+static void judge_unlisted(const struct ctl_node *node, const char *info, const char *error,
+                           struct ctl_findings *out)
 {
     uint64_t oldest_ms = ctl_info_number(info, "shard_oldest_lock_ms", 0);
+    if (ctl_quarantine_index(node) != 0) {
+        judge_quarantined(node, SLICE_LITERAL("keys"), oldest_ms, out);
+        return;
+    }
     char home[16];
     (void)ctl_info_value(info, "shard_oldest_lock_waits_for", home, sizeof(home));
     ctl_findings_add(out, grade_of(oldest_ms),
@@ -150,7 +176,8 @@ static const struct ctl_node *find_newest(const struct ctl_survey *survey)
     return newest;
 }
 
-static json_t *list_locks(redisContext *context, const char *info, struct ctl_findings *out)
+static json_t *list_locks(redisContext *context, const struct ctl_node *node, const char *info,
+                          struct ctl_findings *out)
 {
     static const char *words[] = {"QUORUM", "LOCKS"};
     char error[CTL_ERROR_BYTES];
@@ -160,14 +187,14 @@ static json_t *list_locks(redisContext *context, const char *info, struct ctl_fi
     }
     redisReply *rows = ctl_call(context, ANSWER_SECONDS, 2, words, error);
     if (rows == NULL) {
-        judge_unlisted(info, error, out);
+        judge_unlisted(node, info, error, out);
         return json_null();
     }
     json_t *list = json_array();
     for (size_t i = 0; i < rows->elements; i++) {
         struct waiting waiting;
         if (read_row(rows->element[i], &waiting)) {
-            judge(&waiting, ctl_info_number(info, "shard_number", 0), out);
+            judge(&waiting, node, out);
             (void)json_array_append_new(list, json_waiting(&waiting));
         }
     }
@@ -186,7 +213,7 @@ json_t *ctl_locks_examine(const struct ctl_survey *survey, struct ctl_findings *
     }
     redisReply *info = ctl_call(context, ANSWER_SECONDS, 2, words, error);
     json_t *list = info != NULL && info->type == REDIS_REPLY_STRING
-                       ? list_locks(context, info->str, out)
+                       ? list_locks(context, node, info->str, out)
                        : json_null();
     freeReplyObject(info);
     redisFree(context);

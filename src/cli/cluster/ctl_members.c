@@ -261,7 +261,12 @@ static enum ctl_exit run_skip(const struct ctl_options *options)
     add_word(&request, "SKIP");
     add_word(&request, options->arguments[0]);
     add_flag(&request, options, CTL_OPTION_FORCE, "FORCE");
-    return change(options, &request, "skipped: the command fails on every node");
+    enum ctl_exit status = change(options, &request, "skipped: the command fails on every node");
+    if (status == CTL_OK && ctl_options_has(options, CTL_OPTION_FORCE)) {
+        (void)puts("if the command was part of a transaction across shards, the other shards keep "
+                   "their parts; check the transaction's keys, and repair them");
+    }
+    return status;
 }
 
 static const char exits[] =
@@ -377,7 +382,8 @@ const struct ctl_command ctl_command_skip = {
             "node. See docs/quarantine.md.\n\n"
             "  -f, --force  skip the command even if a member has applied it. That member\n"
             "               discards its state and fetches a snapshot, and the command's\n"
-            "               effects are lost\n",
+            "               effects are lost. If the command is part of a transaction across\n"
+            "               shards, the other shards keep their parts\n",
     .exits = "0 success; 1 refused, unreachable, or not confirmed (UNKNOWN), as\n"
              "the message explains; 2 invalid command line.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_FORCE),

@@ -20,7 +20,11 @@ bool ctl_quarantine_lacks_state(const struct ctl_node *node);
 /* Whether voters have answered, and none of them has a state that the others could fetch. */
 bool ctl_quarantine_is_state_lost(const struct ctl_survey *survey);
 
-/* Adds a problem if the state is lost. */
+/* Whether every voter that responds is quarantined or lacks its state. One healthy voter is enough
+ * to serve clients, because quarantined voters replicate the log and hand it the leadership. */
+bool ctl_quarantine_stops_service(const struct ctl_survey *survey);
+
+/* Adds a problem if ctl_quarantine_stops_service holds. */
 void ctl_quarantine_judge_state(const struct ctl_survey *survey, struct ctl_findings *out);
 
 #endif

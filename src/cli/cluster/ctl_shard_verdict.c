@@ -1,6 +1,7 @@
 /* ctl_shard_verdict.c -- see ctl_shard_verdict.h. */
 #include "cli/cluster/ctl_shard_verdict.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/mem.h"
@@ -9,6 +10,10 @@
 /* Smaller differences between shards are not worth a line. */
 enum { UNEVEN_SLOTS_PERCENT = 10, UNEVEN_MEMORY_BYTES = 64 * 1024 * 1024 };
 
+#define OFFLINE_REMEDY                                                                             \
+    "start its nodes; if they run, ask one of them with quorumctl doctor, and check that all "     \
+    "shards reach each other's Raft ports"
+
 static void judge_shard(const struct ctl_shards *shards, const struct ctl_shard *shard,
                         struct ctl_findings *out)
 {
@@ -16,9 +21,7 @@ static void judge_shard(const struct ctl_shards *shards, const struct ctl_shard 
     if (!shard->is_online) {
         ctl_findings_add(out, CTL_PROBLEM, "shard %u, which owns %u slots, is offline",
                          shard->number, slots);
-        ctl_findings_remedy(
-            out, "start its nodes; if they run, ask one of them with quorumctl doctor, and "
-                 "check that all shards reach each other's Raft ports");
+        ctl_findings_remedy(out, OFFLINE_REMEDY);
     }
     if (shard->has_conflict) {
         ctl_findings_add(out, CTL_PROBLEM, CTL_SHARD_CONFLICT, shard->number);
@@ -116,6 +119,44 @@ void ctl_shard_verdict(const struct ctl_shards *shards, struct ctl_findings *out
     if (!is_moving) {
         judge_balance(shards, out);
     }
+}
+
+/* An asked node that is no member comes last in the survey. */
+static const char *asked_info(const struct ctl_survey *survey)
+{
+    const struct ctl_node *node = survey->nodes;
+    while (!node->is_asked && node < survey->nodes + survey->nodes_count - 1) {
+        node++;
+    }
+    return node->info == NULL ? "" : node->info;
+}
+
+json_t *ctl_shard_verdict_unlisted(const struct ctl_shards *shards, const struct ctl_survey *survey,
+                                   struct ctl_findings *out)
+{
+    const char *info = asked_info(survey);
+    uint32_t count = (uint32_t)ctl_info_number(info, "shard_count", 1);
+    uint32_t own = (uint32_t)ctl_info_number(info, "shard_number", 0);
+    if (shards->standing != CTL_STANDING_UNKNOWN || count <= 1) {
+        return NULL;
+    }
+    char numbers[4 * LIMIT_SHARDS];
+    char *rest = NULL;
+    json_t *offline = json_array();
+    (void)ctl_info_value(info, "shard_unreachable", numbers, sizeof(numbers));
+    for (char *number = strtok_r(numbers, ",", &rest); number != NULL;
+         number = strtok_r(NULL, ",", &rest)) {
+        ctl_findings_add(out, CTL_PROBLEM, "shard %s is offline", number);
+        ctl_findings_remedy(out, OFFLINE_REMEDY);
+        (void)json_array_append_new(offline, json_integer(strtol(number, NULL, 10)));
+    }
+    ctl_findings_add(out, CTL_HINT,
+                     "this is shard %u, one of %u; the nodes of the other shards were not examined",
+                     own, count);
+    ctl_findings_remedy(out, strncmp(shards->problem, "NOPERM", 6) == 0
+                                 ? "for that, this user needs +quorum|shards"
+                                 : "this node did not answer QUORUM SHARDS, so ask another one");
+    return json_pack("{s:i, s:o}", "shard", (int)own, "offline_shards", offline);
 }
 
 void ctl_shard_verdict_moves(const struct ctl_shards *before, const struct ctl_shards *after,

@@ -9,6 +9,15 @@
  * it adds one for each shard that is offline or has no slots, and for uneven slots or memory. */
 void ctl_shard_verdict(const struct ctl_shards *shards, struct ctl_findings *out);
 
+/* For a node that has not listed its shards, as for a user without QUORUM SHARDS. If the INFO of
+ * the survey's asked node shows other shards, this adds a problem for each that is offline, and a
+ * hint that their nodes were not examined.
+ *
+ * Returns the same for programs: an object with shard and offline_shards, which the caller owns.
+ * NULL: the shards are listed, or there is no other shard. */
+json_t *ctl_shard_verdict_unlisted(const struct ctl_shards *shards, const struct ctl_survey *survey,
+                                   struct ctl_findings *out);
+
 /* Adds a line for each move that has not advanced between two lists. */
 void ctl_shard_verdict_moves(const struct ctl_shards *before, const struct ctl_shards *after,
                              struct ctl_findings *out);

@@ -7,6 +7,7 @@
 #include "cli/cluster/ctl_locks.h"
 #include "cli/cluster/ctl_quarantine.h"
 #include "cli/cluster/ctl_shard_list.h"
+#include "cli/cluster/ctl_shard_verdict.h"
 #include "cli/cluster/ctl_survey.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_table.h"
@@ -150,7 +151,7 @@ static void print_table(const struct ctl_survey *survey)
 
 static bool can_serve(const struct ctl_survey *survey)
 {
-    return ctl_survey_is_well(survey) && !ctl_quarantine_is_state_lost(survey);
+    return ctl_survey_is_well(survey) && !ctl_quarantine_stops_service(survey);
 }
 
 static json_t *json_number(uint64_t number)
@@ -245,6 +246,28 @@ static bool report_shard(const struct ctl_shards *shards, const struct ctl_shard
     return is_well;
 }
 
+/* Prints the table of the only shard that can be examined, or adds to all if that is not NULL.
+ * Returns false if the asked node reports another shard as offline. */
+static bool report_alone(const struct ctl_shards *shards, const struct ctl_survey *survey,
+                         json_t *all)
+{
+    struct ctl_findings findings = {0};
+    json_t *others = ctl_shard_verdict_unlisted(shards, survey, &findings);
+    if (all == NULL) {
+        struct buf text = {0};
+        print_table(survey);
+        ctl_findings_write(&findings, &text);
+        ctl_text_flush(&text);
+        buf_deinit(&text);
+    } else if (others != NULL) {
+        (void)json_object_update(all, others);
+    }
+    bool is_well = ctl_findings_worst(&findings) < CTL_PROBLEM;
+    json_decref(others);
+    ctl_findings_clear(&findings);
+    return is_well;
+}
+
 /* survey: of the shard of the node at asked. Returns whether all shards can serve. */
 static bool report(const struct ctl_target *asked, const struct ctl_survey *survey, bool as_json)
 {
@@ -258,13 +281,14 @@ static bool report(const struct ctl_target *asked, const struct ctl_survey *surv
             is_well = report_shard(&shards, &shards.shards[i], survey, list) && is_well;
         }
         if (as_json) {
-            (void)json_object_update_new(all, json_pack("{s:b, s:i, s:o}", "well", is_well, "shard",
-                                                        (int)shards.own, "shards", list));
+            (void)json_object_update_new(
+                all, json_pack("{s:i, s:o}", "shard", (int)shards.own, "shards", list));
         }
-    } else if (!as_json) {
-        print_table(survey);
+    } else {
+        is_well = report_alone(&shards, survey, all) && is_well;
     }
     if (as_json) {
+        (void)json_object_set_new(all, "well", json_boolean(is_well));
         (void)json_dumpf(all, stdout, JSON_INDENT(2));
         (void)putchar('\n');
     }
@@ -323,11 +347,14 @@ const struct ctl_command ctl_command_status = {
             "the worst. In JSON, the array shards has an object for each. The other fields,\n"
             "except well, describe the shard of the node that was asked. Keys that a\n"
             "transaction has kept locked for over a second are listed after their shard's\n"
-            "table (JSON: blocked), with the shard that they wait for.\n\n"
+            "table (JSON: blocked), with the shard that they wait for. A user who may not run\n"
+            "QUORUM SHARDS gets one table, and a line for each other shard that is offline\n"
+            "(JSON: offline_shards).\n\n"
             "  --json  print the status as JSON\n",
     .exits = "0 there is a leader, and a majority of the voters responds and\n"
-             "follows it; 1 there is no such leader, no voter has usable data, or no node\n"
-             "responds; 2 invalid command line.",
+             "follows it; 1 there is no such leader, every responding voter is quarantined or\n"
+             "has no usable data, a shard is offline, or no node responds;\n"
+             "2 invalid command line.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_JSON),
     .arguments_max = CTL_ARGUMENTS_MAX,
     .run = run,

@@ -9,7 +9,7 @@
 
 enum {
     ANSWER_SECONDS = 2,
-    ARGUMENTS_COUNT = 8, /* of the INFO that is asked for */
+    ARGUMENTS_COUNT = 9, /* of the INFO that is asked for */
     /* Longer than a follower names a leader that is gone. */
     FORGET_LEADER_US = 1000000,
 };
@@ -150,7 +150,8 @@ bool ctl_survey_is_cluster_enabled(const struct ctl_node *node)
 {
     char mode[16];
     (void)ctl_info_value(node->info, "redis_mode", mode, sizeof(mode));
-    return strcmp(mode, "cluster") == 0;
+    /* redis_mode depends on the port, but older versions report nothing else. */
+    return ctl_info_number(node->info, "cluster_mode_option", strcmp(mode, "cluster") == 0) != 0;
 }
 
 uint64_t ctl_survey_lag(const struct ctl_survey *survey, const struct ctl_node *node)
@@ -187,8 +188,8 @@ uint64_t ctl_survey_level(const struct ctl_survey *survey, const char **waits_fo
 /* Asks one node about itself; NULL when that fails, with the cause in error. */
 static redisReply *ask(const struct ctl_target *target, char *error)
 {
-    static const char *arguments[] = {"INFO",        "server", "clients",      "memory",
-                                      "persistence", "stats",  "commandstats", "raft"};
+    static const char *arguments[] = {"INFO",  "server",       "clients", "memory", "persistence",
+                                      "stats", "commandstats", "raft",    "cluster"};
     redisContext *context = ctl_connect(target, error, CTL_ERROR_BYTES);
     if (context == NULL) {
         return NULL;

@@ -116,7 +116,7 @@ static void judge_election_timeouts(const struct ctl_survey *survey, struct ctl_
 static void judge_leader(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     if (ctl_survey_is_well(survey)) {
-        if (!ctl_quarantine_is_state_lost(survey)) {
+        if (!ctl_quarantine_stops_service(survey)) {
             judge_tolerance(survey, out);
         }
         return;

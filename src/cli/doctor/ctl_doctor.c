@@ -65,6 +65,7 @@ static void examine_all(const struct ctl_target *asked, const struct ctl_survey 
         ctl_spanning_finish(&spanning, out);
     }
     ctl_shard_verdict(&shards, out);
+    json_decref(ctl_shard_verdict_unlisted(&shards, survey, out));
     ctl_shards_release(&shards);
 }
 

@@ -81,6 +81,7 @@ static void server(struct info *info)
          (u64)facts->uptime_ms / 86400000);
     LINE("hz:10\r\nexecutable:%s\r\nconfig_file:%s\r\n", facts->executable, facts->config_file);
     LINE("quorum_commit:%s\r\n", version_commit());
+    LINE("cluster_mode_option:%d\r\n", replica_options(info->replica)->is_cluster);
     LINE("availability_zone:%s\r\n", replica_placement(info->replica, info->figures.self)->zone);
 }
 
