@@ -59,6 +59,8 @@ if command -v systemd-analyze >/dev/null; then
     done
 fi
 
+counted 120 tests/package/restarts.sh
+
 # ---- The manual ----
 
 docdir=$prefix/share/doc/quorum
