@@ -105,6 +105,14 @@ static void judge_disk(const struct health_facts *facts, char *reason)
     }
 }
 
+/* For probes that exclude "disk" so that clients can delete keys. DEL needs a disk that writes. */
+static void judge_stall(const struct health_facts *facts, char *reason)
+{
+    if (facts->disk_waited_ms > HEALTH_DISK_SLOW_MS) {
+        FAIL(reason, "a write has been waiting for %llu s", (u64)facts->disk_waited_ms / 1000);
+    }
+}
+
 static void judge_clients(const struct health_facts *facts, char *reason)
 {
     if (facts->is_loading) {
@@ -123,6 +131,7 @@ void health_judge_ready(const struct health_facts *facts, struct health *out)
     judge_member(facts, add(out, "member"));
     judge_applied(facts, add(out, "applied"));
     judge_disk(facts, add(out, "disk"));
+    judge_stall(facts, add(out, "stall"));
     judge_clients(facts, add(out, "clients"));
 }
 

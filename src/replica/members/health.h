@@ -24,7 +24,7 @@ enum {
     HEALTH_DISK_DEAD_MS = 60000,
     /* A leader that has left a request unanswered for so long does not get them. */
     HEALTH_LEADER_SILENT_MS = 3000,
-    HEALTH_CHECKS_MAX = 5,
+    HEALTH_CHECKS_MAX = 6,
     HEALTH_REASON_BYTES = 160,
     HEALTH_TEXT_BYTES = HEALTH_CHECKS_MAX * (HEALTH_REASON_BYTES + 16), /* of all of them */
 };

@@ -8,7 +8,7 @@
 #include "replica/members/health.h"
 #include "unit/net/http/test_http_lab.h"
 
-#define ALL_OK "[+]leader ok\n[+]member ok\n[+]applied ok\n[+]disk ok\n[+]clients ok\nok"
+#define ALL_OK "[+]leader ok\n[+]member ok\n[+]applied ok\n[+]disk ok\n[+]stall ok\n[+]clients ok\nok"
 #define DISK_LOW "[-]disk failed: disk space is low: writes that need space are refused"
 
 static bool answers(struct http_lab *node, const char *head, int status, const char *body)
@@ -43,12 +43,14 @@ UNIT_TEST(http_health, what_fails_is_named_and_may_be_excluded)
     CU_ASSERT_TRUE(answers(&node, GET("/readyz"), 503, DISK_LOW));
     CU_ASSERT_TRUE(answers(&node, GET("/readyz?verbose"), 503,
                            "[+]leader ok\n[+]member ok\n[+]applied ok\n" DISK_LOW
-                           "\n[+]clients ok"));
+                           "\n[+]stall ok\n[+]clients ok"));
     CU_ASSERT_TRUE(answers(&node, GET("/readyz?exclude=disk"), 200, "ok"));
     CU_ASSERT_TRUE(answers(&node, GET("/readyz?exclude=leader&exclude=disk"), 200, "ok"));
     CU_ASSERT_TRUE(answers(&node, GET("/readyz?exclude=leader"), 503, DISK_LOW));
     CU_ASSERT_TRUE(answers(&node, GET("/livez"), 200, "ok"));
     replica_note_disk(node.loop.replica, HEALTH_DISK_DEAD_MS + 1, false);
+    CU_ASSERT_TRUE(answers(&node, GET("/readyz?exclude=disk"), 503,
+                           "[-]stall failed: a write has been waiting for 60 s"));
     CU_ASSERT_TRUE(
         answers(&node, GET("/livez"), 503, "[-]disk failed: the disk has not responded for 60 s"));
     http_lab_close(&node);

@@ -88,14 +88,14 @@ UNIT_TEST(health, a_disk_is_full_or_slow_before_it_is_dead)
     facts.disk_waited_ms = HEALTH_DISK_SLOW_MS;
     CU_ASSERT_TRUE(ready_fails(facts, ""));
     facts.disk_waited_ms++;
-    CU_ASSERT_TRUE(ready_fails(facts, "disk"));
+    CU_ASSERT_TRUE(ready_fails(facts, "disk stall"));
     facts.disk_waited_ms = HEALTH_DISK_DEAD_MS;
     CU_ASSERT_TRUE(alive_fails(facts, ""));
     facts.disk_waited_ms++;
     CU_ASSERT_TRUE(alive_fails(facts, "disk"));
     facts.is_disk_full = true; /* It waits for room, and goes on by itself. */
     CU_ASSERT_TRUE(alive_fails(facts, ""));
-    CU_ASSERT_TRUE(ready_fails(facts, "disk"));
+    CU_ASSERT_TRUE(ready_fails(facts, "disk stall"));
 }
 
 /* A restart would help none of them. */
