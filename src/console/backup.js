@@ -2,7 +2,7 @@
 
 import {download} from './node.js';
 import {button, complaint, el, say} from './parts.js';
-import {latest} from './pulse.js';
+import {latest, listeners} from './pulse.js';
 
 function line(text) {
   // Browsers let a page write to the clipboard over HTTPS, or on the same machine.
@@ -31,18 +31,40 @@ function downloader() {
   return [el('p', {}, take), outcome];
 }
 
-export function backup(view) {
-  const self = latest.members?.find((member) => member.id === latest.info.raft_node_id);
-  const port = latest.info?.tcp_port ?? '6379';
-  const host = self?.redisAddr.replace(/:\d+$/, '') || location.hostname;
-  const at = `-h ${host} -p ${port}`;
-  view.append(el('h1', {}, 'Backup'),
+/** The options with which quorumctl reaches this node. */
+function connection({members, info}) {
+  const self = members?.find((member) => member.id === info.raft_node_id);
+  const host = self?.redisAddr?.replace(/:\d+$/, '') || location.hostname;
+  return `-h ${host} -p ${info?.tcp_port ?? '6379'}`;
+}
+
+function instructions(at, isSharded) {
+  return [
     el('p', {}, 'A backup is a consistent snapshot of all data. The cluster keeps running while you take it.'),
-    ...downloader(),
-    el('p', {}, 'For a large data set, run this on the machine that will store the backup. It also verifies every row:'),
+    ...isSharded ? [] : downloader(),
+    el('p', {}, isSharded
+      ? 'This node has the data of only one shard. To back up all shards, run this on the machine that will store the backup:'
+      : 'For a large data set, run this on the machine that will store the backup. It also verifies every row:'),
     line(`quorumctl backup ${at} quorum-${new Date().toISOString().slice(0, 10)}.backup`),
-    el('p', {}, 'To take a backup every day and keep the last 30, storing unchanged data only once:'),
+    el('p', {}, `To take a backup every day and keep the last 30${isSharded ? '' : ', storing unchanged data only once'}:`),
     line(`quorumctl backup ${at} --to backups --every 1d --keep 30`),
     el('p', {}, 'To check that a backup is intact, and to restore a cluster from it:'),
-    line('quorumctl verify FILE'), line('quorumctl help restore'));
+    line('quorumctl verify FILE'), line('quorumctl help restore')];
+}
+
+export function backup(view) {
+  const heading = el('h1', {}, 'Backup');
+  let shown = '';
+  // The view can open before the node has answered, and a cluster can become sharded while it is open.
+  const draw = () => {
+    const facts = [connection(latest), Boolean(latest.info?.shard_number)];
+    if ((latest.info || latest.refusal) && shown !== String(facts)) {
+      shown = String(facts);
+      view.replaceChildren(heading, ...instructions(...facts));
+    }
+  };
+  view.append(heading);
+  listeners.add(draw);
+  draw();
+  return () => listeners.delete(draw);
 }

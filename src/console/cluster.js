@@ -76,8 +76,8 @@ function nodes(members, info) {
 }
 
 /** What is left to say behind the verdict above all views. */
-function advise(members, info) {
-  const {others} = sum(judge(members, info));
+function advise(members) {
+  const {others} = sum(judge(latest));
   return others.length === 0 ? [] : [
     el('h2', {}, 'Other findings'),
     el('ul', {class: 'findings'}, others.map(({level, text, remedy}) => el('li', {class: level},
@@ -104,11 +104,11 @@ export function cluster(view) {
     const {info, members: list, refusal} = latest;
     if (info && !refusal) {
       // Only what has changed is written anew: a link keeps the focus, a reader its place.
-      const now = JSON.stringify([judge(list, info), info.raft_leader_id, size(Number(info.disk_free_bytes)),
+      const now = JSON.stringify([judge(latest), info.raft_leader_id, size(Number(info.disk_free_bytes)),
         list.map((member) => [member.id, consoleOf(member), isHeard(member), member.role, member.version,
           placementOf(member), lagOf(member, info)])]);
       if (now !== told) {
-        advice.replaceChildren(...advise(list, info));
+        advice.replaceChildren(...advise(list));
         members.replaceChildren(nodes(list, info));
         told = now;
       }

@@ -22,7 +22,6 @@ let leave = null;
 const SCOPES = {
   cluster: 'This view shows the nodes of shard N.',
   command: 'Data commands reach all shards. Other commands run on this node of shard N.',
-  backup: 'The download contains only shard N.',
 };
 
 function viewName() {
@@ -84,8 +83,8 @@ function others() {
 let shown = '';
 
 function showVerdict() {
-  const {refusal, info, members} = latest;
-  const found = refusal ? null : sum(judge(members, info));
+  const {refusal, members} = latest;
+  const found = refusal ? null : sum(judge(latest));
   const [text, remedy] = refusal ? explain(refusal)
     : [sentence(found.text, members), sentence(found.remedy, members)];
   const level = refusal ? PROBLEM : found.level;

@@ -9,7 +9,8 @@ const ANSWER_MS = 3000;
 const KEPT_MS = 300000;
 const GAP_MS = 3000;
 
-/** Told after each answer: {info, members} or {refusal}. */
+/** Told after each answer: {info, members} or {refusal}. A sharded cluster adds {shards}, the reply
+ * of /cluster/shards, or {shardsRefusal}. */
 export const listeners = new Set();
 /** The last answer. */
 export let latest = {};
@@ -40,11 +41,24 @@ function readInfo(text) {
   return info;
 }
 
-async function look() {
+async function lookAtShards(isRepeat) {
+  if (isRepeat && latest.shardsRefusal?.status === 403) {
+    return {shardsRefusal: latest.shardsRefusal}; // each further request would add a line to the audit log
+  }
+  try {
+    return {shards: await get('cluster/shards', ANSWER_MS)};
+  } catch (shardsRefusal) {
+    return {shardsRefusal};
+  }
+}
+
+async function look(isRepeat) {
   try {
     const [text, list] = await Promise.all([
       call(['INFO'], {milliseconds: ANSWER_MS}), get('cluster/members', ANSWER_MS)]);
-    return {info: readInfo(text), members: list.details};
+    const info = readInfo(text);
+    const needsShards = info.shard_number || location.hash === '#shards';
+    return {info, members: list.details, ...needsShards && await lookAtShards(isRepeat)};
   } catch (refusal) {
     if (!(refusal instanceof Refusal)) {
       throw refusal;
@@ -83,14 +97,13 @@ function remember(point) {
 let timer = 0;
 let beats = 0;
 
-/** Asks now. That replaces a request in progress, which may have been sent before a login. */
-export async function beat() {
+async function ask(isRepeat) {
   clearTimeout(timer);
   if (document.hidden) {
     return; // the next call comes when the page is shown again
   }
   const own = ++beats;
-  const seen = await look();
+  const seen = await look(isRepeat);
   const at = Date.now();
   if (!seen.refusal && own === beats) {
     await catchUp(seen.info);
@@ -104,8 +117,13 @@ export async function beat() {
   // Who is not let in asks no more until he has logged in: each time would count as a try, and fill
   // the audit log.
   if (![401, 429].includes(latest.refusal?.status)) {
-    timer = setTimeout(beat, EVERY_MS);
+    timer = setTimeout(ask, EVERY_MS, true);
   }
+}
+
+/** Asks now. That replaces a request in progress, which may have been sent before a login. */
+export function beat() {
+  return ask(false);
 }
 
 document.addEventListener('visibilitychange', beat);

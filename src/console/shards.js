@@ -1,9 +1,9 @@
 // shards.js -- all shards of a sharded cluster: who owns which slots, their load, and the moves.
 
 import {size} from './bytes.js';
-import {get} from './node.js';
 import {complaint, el, table} from './parts.js';
 import {consoleOf, latest, listeners} from './pulse.js';
+import {isNearlyFull, percentUsed} from './verdict.js';
 
 const SLOTS = 16384;
 const ROW_SLOTS = 4096;
@@ -70,6 +70,11 @@ function linkTo(shard, {id, role, http}) {
     role === 'leader' && ' (leader)');
 }
 
+function describeMemory(row) {
+  const text = size(row.memory) + (row.memoryLimit > 0 ? ` of ${size(row.memoryLimit)}` : '');
+  return isNearlyFull(row, latest.info) ? el('strong', {class: 'problem'}, `${text} (${percentUsed(row)} %)`) : text;
+}
+
 function shardTable({shard: own, shards: list}) {
   return table('', ['Shard', 'State', 'Slots', 'Keys', 'Memory', 'Load', 'Consoles'], list.map((row) => [
     el('span', {}, el('span', {class: `${colourOf(row.shard)} chip`}, String(row.shard)), row.shard === own && ' this shard'),
@@ -77,7 +82,7 @@ function shardTable({shard: own, shards: list}) {
     describeSlots(row),
     ...!row.online && row.shard !== own ? ['–', '–', '–'] : [
       count(row.keys),
-      size(row.memory) + (row.memoryLimit > 0 ? ` of ${size(row.memoryLimit)}` : ''),
+      describeMemory(row),
       `${count(row.operations)} ops/s`],
     el('span', {}, row.nodes.map((node) => [linkTo(row.shard, {...node, role: row.online && node.role}), ' '])),
   ]));
@@ -136,20 +141,12 @@ function update(content, parts) {
 
 export function shards(view) {
   const content = el('div', {class: 'shards'});
-  let isAsking = false;
-  let isDenied = false; // each further request would add a line to the audit log
-  const look = async () => {
-    if (isAsking || isDenied || !latest.info || latest.refusal) {
-      return;
+  const look = () => {
+    if (latest.shards) {
+      update(content, draw(latest.shards));
+    } else if (latest.shardsRefusal) {
+      update(content, [complaint(latest.shardsRefusal.message)]);
     }
-    isAsking = true;
-    try {
-      update(content, draw(await get('cluster/shards')));
-    } catch (refusal) {
-      isDenied = refusal.status === 403;
-      update(content, [complaint(refusal.message)]);
-    }
-    isAsking = false;
   };
   view.append(el('h1', {}, 'Shards'), content);
   listeners.add(look);

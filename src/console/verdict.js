@@ -126,9 +126,29 @@ function judgeShards(info, add) {
   }
 }
 
-/** members: the details of /cluster/members; info: the lines of INFO. Returns what there is to say
- * as {level, text, remedy}, the worst first. */
-export function judge(members, info) {
+/** How much of its memory limit a shard of /cluster/shards uses. */
+export function percentUsed({memory, memoryLimit}) {
+  return Math.round(100 * memory / memoryLimit);
+}
+
+/** Whether a shard of /cluster/shards is near its memory limit. That is normal for a cache with maxmemory,
+ * and all shards have the same maxmemory and policy. */
+export function isNearlyFull({memory, memoryLimit}, info) {
+  const isCache = Number(info.maxmemory) > 0 && info.maxmemory_policy !== 'noeviction';
+  return !isCache && memoryLimit > 0 && memory > 0.9 * memoryLimit;
+}
+
+/** judgeNode covers this node's shard. */
+function judgeOtherShards({shard: own, shards}, info, add) {
+  for (const row of shards.filter((row) => row.shard !== own && row.online && isNearlyFull(row, info))) {
+    add(WARNING, `shard ${row.shard} uses ${percentUsed(row)} % of its memory limit`,
+      'delete keys, raise maxmemory or the memory of its nodes, or move slots to another shard');
+  }
+}
+
+/** members: the details of /cluster/members; info: the lines of INFO; shards: the reply of /cluster/shards,
+ * if any. Returns the findings as {level, text, remedy}, the worst first. */
+export function judge({members, info, shards}) {
   const findings = [];
   const add = (level, text, remedy = '', more = {}) => findings.push({level, text, remedy, ...more});
   const voters = members.filter((member) => member.role === 'voter');
@@ -153,6 +173,9 @@ export function judge(members, info) {
   judgeShards(info, add);
   silent.forEach((member) => judgeSilent(member, isWell, add));
   judgeNode(info, isWell, add);
+  if (shards) {
+    judgeOtherShards(shards, info, add);
+  }
   judgeVersions(members, info, add);
   return findings.sort((a, b) => ORDER.indexOf(a.level) - ORDER.indexOf(b.level));
 }

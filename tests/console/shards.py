@@ -6,6 +6,7 @@
 Ends in "N passed, N failed".
 """
 
+import subprocess
 import sys
 from pathlib import Path
 
@@ -66,6 +67,28 @@ class Visit:
         self.browser.click("node-1 of shard 0")
         self.browser.reads("the nodes of shard 0")
 
+    def the_backup_command_replaces_the_download(self) -> None:
+        self.browser.open("about:blank")  # the view must also be right when it is the first
+        self.browser.open(f"http://127.0.0.1:{self.cluster.running(0).http}/#backup")
+        self.browser.reads("To back up all shards")
+        assert "Download" not in self.browser.text(), self.browser.text()
+        _, *words, _ = self.browser.evaluate("document.querySelector('.line code').textContent").split()
+        file = self.cluster.directory / "all.backup"
+        subprocess.run([self.cluster.build / "quorumctl", *words, file], check=True, capture_output=True)
+        assert file.exists()
+
+    def another_shard_that_is_nearly_full_is_flagged(self) -> None:
+        first, second = self.cluster.running(0), self.cluster.running(1)
+        second.ask("SETRANGE", "{foo}large", 16 << 20, "x")
+        first.ask("CONFIG", "SET", "maxmemory", 16 << 20)
+        self.browser.click("Cluster")
+        self.browser.reads("Shard 1 uses ")
+        self.browser.click("Shards")
+        self.browser.comes_true("[...document.querySelectorAll('tbody strong.problem')].length === 1")
+        self.browser.reads(" %)")
+        first.ask("CONFIG", "SET", "maxmemory", 0)
+        self.browser.comes_true("!document.body.innerText.includes('of its memory limit')")
+
     def a_lost_shard_and_its_move_are_shown(self) -> None:
         self.cluster.running(1).kill()
         self.browser.click("Shards")
@@ -84,6 +107,8 @@ STEPS = [
     Visit.the_view_appears_with_the_second_shard,
     Visit.the_map_follows_a_move,
     Visit.a_foreign_key_is_forwarded,
+    Visit.the_backup_command_replaces_the_download,
+    Visit.another_shard_that_is_nearly_full_is_flagged,
     Visit.a_lost_shard_and_its_move_are_shown,
     Visit.the_page_has_no_faults,
 ]
