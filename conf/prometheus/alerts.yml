@@ -40,6 +40,16 @@ groups:
           description: >-
             Run quorumctl status to see which nodes can reach each other. If a majority is running,
             check for a network partition or a firewall that blocks the Raft port.
+      - alert: QuorumNodeQuarantined
+        expr: quorum_raft_quarantined_index > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Node {{ $labels.instance }} is quarantined: it crashed twice in one command.'
+          description: >-
+            The node applies no further writes. Run quorumctl status to see the command, and
+            quorumctl skip to make it fail on every node.
       - alert: QuorumNoFailureTolerated
         expr: quorum_raft_failure_tolerance < 1 and quorum_raft_voters > 2
         for: 5m
@@ -164,6 +174,30 @@ groups:
           description: >-
             Above maxmemory, writes are refused with OOM. Delete keys, give them a time to live, or
             raise the limit with CONFIG SET maxmemory on any node.
+      - alert: QuorumSafeMemoryLimitNear
+        expr: >-
+          quorum_memory_safe_limit_used_bytes / (quorum_memory_safe_limit_bytes > 0) > 0.9
+          and quorum_memory_evicts == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The data on {{ $labels.instance }} uses {{ $value | humanizePercentage }} of the safe
+            memory limit.
+          description: >-
+            At the limit, writes are refused with OOM. Delete keys, or give more memory to the node
+            that memory_safe_limit_member in INFO names.
+      - alert: QuorumSafeMemoryLimitReached
+        expr: quorum_memory_safe_limit_reached == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Node {{ $labels.instance }} refuses writes at the safe memory limit.'
+          description: >-
+            Reads and DEL still work. Delete keys, or give more memory to the node that
+            memory_safe_limit_member in INFO names.
       - alert: QuorumClientsNearLimit
         expr: quorum_connected_clients > 0.9 * quorum_clients_max
         for: 5m
@@ -197,6 +231,18 @@ groups:
           description: >-
             Commands for these slots fail until the source and the target of the move both have a
             leader and reach each other. quorumctl shards names them. The move then ends by itself.
+      - alert: QuorumLockOld
+        expr: max without (instance) (quorum_shard_oldest_lock_seconds) > 10
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            A transaction has kept keys of shard {{ $labels.shard }} locked for {{ $value |
+            humanizeDuration }}.
+          description: >-
+            Commands for these keys wait or fail. quorumctl status names the keys, and the shard
+            that must decide the transaction. Check that this shard has a leader and is reachable.
       - alert: QuorumMovesRollBack
         expr: >-
           max without (instance) (sum without (outcome) (
@@ -260,6 +306,25 @@ groups:
           description: >-
             A member runs an older version or has not connected since the upgrade.
             raft_level_waits_for in INFO names it. Upgrade, start or remove that member.
+      - alert: QuorumCertificateExpiring
+        expr: quorum_tls_certificate_end_time_seconds - time() < 30 * 86400
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A certificate of {{ $labels.instance }} expires within 30 days.'
+          description: >-
+            Renew the node's certificate, its chain or the CA. The node's log names the certificate.
+      - alert: QuorumCertificateExpiryImminent
+        expr: quorum_tls_certificate_end_time_seconds - time() < 3 * 86400
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A certificate of {{ $labels.instance }} expires within 3 days, or has expired.'
+          description: >-
+            New TLS connections fail once it has expired. Renew it now. The node's log names the
+            certificate.
       - alert: QuorumClockOff
         expr: abs(quorum_clock_error_seconds) > 2
         for: 5m
@@ -271,3 +336,41 @@ groups:
           description: >-
             Synchronize the clock (timedatectl, chrony). Key expiry uses the median of the nodes'
             clocks.
+
+      # ---- Targets that Prometheus no longer lists, for which up is absent instead of 0 ----
+      - alert: QuorumNoTargets
+        expr: absent(up{job="quorum"})
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Prometheus has no target in the job quorum.'
+          description: >-
+            No other alert can fire. Check that the nodes exist, and check the service discovery and
+            the name of the job.
+      - alert: QuorumVotersNotScraped
+        expr: >-
+          max without (instance) (quorum_raft_voters)
+          - count without (instance) (
+            up{job="quorum"} unless last_over_time(quorum_raft_is_learner[7d]) == 1) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Prometheus has no target for {{ $value }} of the voters.'
+          description: >-
+            Compare the targets with quorumctl members. Start the missing nodes or add their
+            targets. Remove a permanently lost member with quorumctl remove.
+      - alert: QuorumShardNotScraped
+        expr: >-
+          count by (job, cluster, shard) (
+            label_replace(quorum_shard_reachable, "shard", "$1", "peer_shard", "(.*)"))
+          unless on (job, cluster, shard) up
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Prometheus has no target for shard {{ $labels.shard }}.'
+          description: >-
+            Compare the targets with quorumctl shards. Start the missing nodes, or add their targets
+            with the label shard.

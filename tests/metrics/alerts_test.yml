@@ -146,3 +146,151 @@ tests:
       - {eval_time: 2m, alertname: QuorumShardCannotJoin}
       - {eval_time: 55m, alertname: QuorumMovesRollBack}
       - {eval_time: 65m, alertname: QuorumShardsUneven}
+
+  - name: one node is quarantined
+    interval: 1m
+    input_series:
+      - {series: 'quorum_raft_quarantined_index{instance="a"}', values: '0x10'}
+      - {series: 'quorum_raft_quarantined_index{instance="b"}', values: '0 77x10'}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: QuorumNodeQuarantined
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: b}
+            exp_annotations:
+              summary: 'Node b is quarantined: it crashed twice in one command.'
+              description: >-
+                The node applies no further writes. Run quorumctl status to see the command, and
+                quorumctl skip to make it fail on every node.
+
+  - name: the safe limit matters when it is known and near, and no keys are evicted
+    interval: 1m
+    input_series:
+      - {series: 'quorum_memory_safe_limit_used_bytes{instance="near"}', values: '95x20'}
+      - {series: 'quorum_memory_safe_limit_bytes{instance="near"}', values: '100x20'}
+      - {series: 'quorum_memory_evicts{instance="near"}', values: '0x20'}
+      - {series: 'quorum_memory_safe_limit_used_bytes{instance="below"}', values: '89x20'}
+      - {series: 'quorum_memory_safe_limit_bytes{instance="below"}', values: '100x20'}
+      - {series: 'quorum_memory_evicts{instance="below"}', values: '0x20'}
+      - {series: 'quorum_memory_safe_limit_used_bytes{instance="cache"}', values: '99x20'}
+      - {series: 'quorum_memory_safe_limit_bytes{instance="cache"}', values: '100x20'}
+      - {series: 'quorum_memory_evicts{instance="cache"}', values: '1x20'}
+      - {series: 'quorum_memory_safe_limit_used_bytes{instance="unknown"}', values: '5x20'}
+      - {series: 'quorum_memory_safe_limit_bytes{instance="unknown"}', values: '0x20'}
+      - {series: 'quorum_memory_evicts{instance="unknown"}', values: '0x20'}
+      - {series: 'quorum_memory_safe_limit_reached{instance="near"}', values: '0x10 1x10'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: QuorumSafeMemoryLimitNear
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: near}
+            exp_annotations:
+              summary: 'The data on near uses 95% of the safe memory limit.'
+              description: >-
+                At the limit, writes are refused with OOM. Delete keys, or give more memory to the
+                node that memory_safe_limit_member in INFO names.
+      - {eval_time: 10m, alertname: QuorumSafeMemoryLimitReached}
+      - eval_time: 15m
+        alertname: QuorumSafeMemoryLimitReached
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: near}
+            exp_annotations:
+              summary: 'Node near refuses writes at the safe memory limit.'
+              description: >-
+                Reads and DEL still work. Delete keys, or give more memory to the node that
+                memory_safe_limit_member in INFO names.
+
+  - name: an old lock raises one alert for its shard, and a series of short locks none
+    interval: 1m
+    input_series:
+      - {series: 'quorum_shard_oldest_lock_seconds{shard="0",instance="a"}', values: '2x10'}
+      - {series: 'quorum_shard_oldest_lock_seconds{shard="1",instance="b"}', values: '0+60x10'}
+      - {series: 'quorum_shard_oldest_lock_seconds{shard="1",instance="c"}', values: '0+60x10'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: QuorumLockOld
+        exp_alerts:
+          - exp_labels: {severity: critical, shard: '1'}
+            exp_annotations:
+              summary: 'A transaction has kept keys of shard 1 locked for 3m 0s.'
+              description: >-
+                Commands for these keys wait or fail. quorumctl status names the keys, and the shard
+                that must decide the transaction. Check that this shard has a leader and is
+                reachable.
+
+  - name: a certificate is reported 30 days before it expires, and urgently 3 days before
+    interval: 1m
+    input_series:
+      - {series: 'quorum_tls_certificate_end_time_seconds{instance="a"}', values: '2678400x130'}
+      - {series: 'quorum_tls_certificate_end_time_seconds{instance="b"}', values: '264600x130'}
+    alert_rule_test:
+      - eval_time: 70m
+        alertname: QuorumCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b}
+            exp_annotations:
+              summary: 'A certificate of b expires within 30 days.'
+              description: >-
+                Renew the node's certificate, its chain or the CA. The node's log names the
+                certificate.
+      - {eval_time: 70m, alertname: QuorumCertificateExpiryImminent}
+      - eval_time: 2h
+        alertname: QuorumCertificateExpiryImminent
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: b}
+            exp_annotations:
+              summary: 'A certificate of b expires within 3 days, or has expired.'
+              description: >-
+                New TLS connections fail once it has expired. Renew it now. The node's log names the
+                certificate.
+
+  - name: the target of a voter vanishes, for which a learner does not make up, and then all do
+    interval: 1m
+    input_series:
+      - {series: 'up{job="quorum",instance="a"}', values: '1x30 stale'}
+      - {series: 'up{job="quorum",instance="b"}', values: '0x30 stale'}
+      - {series: 'up{job="quorum",instance="c"}', values: '1x10 stale'}
+      - {series: 'up{job="quorum",instance="d"}', values: '1x30 stale'}
+      - {series: 'quorum_raft_is_learner{job="quorum",instance="d"}', values: '1x30 stale'}
+      - {series: 'quorum_raft_voters{job="quorum",instance="a"}', values: '3x30 stale'}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: QuorumVotersNotScraped}
+      - eval_time: 20m
+        alertname: QuorumVotersNotScraped
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorum}
+            exp_annotations:
+              summary: 'Prometheus has no target for 1 of the voters.'
+              description: >-
+                Compare the targets with quorumctl members. Start the missing nodes or add their
+                targets. Remove a permanently lost member with quorumctl remove.
+      - {eval_time: 20m, alertname: QuorumNoTargets}
+      - eval_time: 40m
+        alertname: QuorumNoTargets
+        exp_alerts:
+          - exp_labels: {severity: critical, job: quorum}
+            exp_annotations:
+              summary: 'Prometheus has no target in the job quorum.'
+              description: >-
+                No other alert can fire. Check that the nodes exist, and check the service discovery
+                and the name of the job.
+
+  - name: all targets of one shard vanish
+    interval: 1m
+    input_series:
+      - {series: 'up{job="quorum",cluster="main",shard="0",instance="a"}', values: '1x30'}
+      - {series: 'up{job="quorum",cluster="main",shard="1",instance="b"}', values: '1x10 stale'}
+      - {series: 'up{job="quorum",cluster="other",shard="1",instance="c"}', values: '1x30'}
+      - series: 'quorum_shard_reachable{job="quorum",cluster="main",shard="0",peer_shard="1",instance="a"}'
+        values: '1x30'
+    alert_rule_test:
+      - {eval_time: 10m, alertname: QuorumShardNotScraped}
+      - eval_time: 20m
+        alertname: QuorumShardNotScraped
+        exp_alerts:
+          - exp_labels: {severity: warning, job: quorum, cluster: main, shard: '1'}
+            exp_annotations:
+              summary: 'Prometheus has no target for shard 1.'
+              description: >-
+                Compare the targets with quorumctl shards. Start the missing nodes, or add their
+                targets with the label shard.

@@ -34,15 +34,20 @@ from clusters import (
     Watched,
     WrongClock,
 )
-from lib.cluster import PATIENCE_SECONDS, released_build
+from lib.cluster import PATIENCE_SECONDS, released_build, wait_until
 from prometheus import Prometheus
 
 HERE = Path(__file__).resolve().parent
 CONF = HERE.parents[1] / "conf"
 KINDS = (Healthy, Incomplete, HalfUpgraded, Cut, Restless, Distant, SlowDisk, WrongClock, FullDisk,
          Crowded, Sharded)
-# Slots are frozen for milliseconds, so no test can stop their target just then. alerts_test.yml covers it.
-ONLY_SIMULATED = {"QuorumSlotsFrozen"}
+# Only alerts_test.yml makes these fire. Slots are frozen for milliseconds, so no test can stop their target
+# just then. The others would each need another cluster or Prometheus.
+ONLY_SIMULATED = {
+    "QuorumSlotsFrozen", "QuorumLockOld", "QuorumNodeQuarantined", "QuorumSafeMemoryLimitNear",
+    "QuorumSafeMemoryLimitReached", "QuorumCertificateExpiring", "QuorumCertificateExpiryImminent",
+    "QuorumNoTargets", "QuorumVotersNotScraped", "QuorumShardNotScraped",
+}
 
 
 class Checks:
@@ -84,6 +89,9 @@ def check_files(checks: Checks, promtool: Path) -> None:
     checks.run("the alerts", promtool, "check", "rules", rules)
     tests = HERE / "alerts_test.yml"
     checks.run("when they fire, and what they say", promtool, "test", "rules", tests)
+    reference = (HERE.parents[1] / "docs/reference/metrics.md").read_text()
+    used = set(re.findall(r"\b(quorum_\w+?)(?:_bucket)?\b", rules.read_text()))
+    checks.note("the metrics that they use exist", ", ".join(m for m in used if f"`{m}`" not in reference))
 
 
 def ask(port: int, password: str) -> tuple[int, bytes]:
@@ -133,7 +141,11 @@ def main(build: Path, programs: Path) -> bool:
         check_metrics(checks, promtool, healthy)
         dashboard.check(checks.note, prometheus, CONF / "grafana/quorum.json")
         of_a_busy_machine = {"QuorumCommitsSlow", "QuorumFsyncSlow", "QuorumPeerSlow"}
-        false_alarms = prometheus.fired(healthy.name) - of_a_busy_machine
+        # Without its waiting time, this alert fires until each target has been scraped once.
+        at_the_start = "QuorumVotersNotScraped"
+        false_alarms = prometheus.fired(healthy.name) - of_a_busy_machine - {at_the_start}
+        wait_until("all voters of the healthy cluster are scraped", lambda: not prometheus.query(
+            f'ALERTS{{alertname="{at_the_start}",cluster="{healthy.name}"}}'))
         checks.note("no alert for the healthy cluster", ", ".join(false_alarms))
     caused = ONLY_SIMULATED.union(*(kind.alerts for kind in KINDS))
     uncaused = set(re.findall(r"(?m)^ +- alert: (\w+)$", rules)) ^ caused

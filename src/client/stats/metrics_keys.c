@@ -25,6 +25,9 @@ static void write_memory(struct metrics *metrics)
     metric_text_gauge(text, "quorum_memory_safe_limit_bytes",
                       "Memory that the data may use on the smallest member; 0 if unknown.",
                       guard->is_known ? (int64_t)guard->safe_bytes : 0, METRIC_WHOLE);
+    metric_text_gauge(text, "quorum_memory_safe_limit_used_bytes",
+                      "Memory that counts toward the safe limit; 0 if the limit is unknown.",
+                      guard->is_known ? (int64_t)guard->data_bytes : 0, METRIC_WHOLE);
     metric_text_gauge(
         text, "quorum_memory_safe_limit_reached",
         "1 while the data is at the safe limit and writes that need memory are refused.",
