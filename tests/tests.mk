@@ -216,7 +216,7 @@ test-links: $(BUILD)/quorum              ## turn on TLS and the cluster secret i
 	tests/tls/secret.sh $(BUILD)
 test-hardened: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the documented procedures with TLS only and no default user
 	tests/tls/hardened.sh $(BUILD)
-test-kubernetes: $(BUILD)/quorum         ## check the Kubernetes manifests, and run their pods as containers
+test-kubernetes: $(BUILD)/quorum $(BUILD)/quorumctl    ## check the Kubernetes manifests, and run their pods as containers
 	tests/kubernetes/run.sh $(BUILD)
 .PHONY: test-helm
 test-helm: $(BUILD)/quorum               ## check the Helm chart, and run its pods as containers; builds Helm unless HELM=path

@@ -38,7 +38,8 @@ tls:
   peerNames: []
 
 # How the nodes of each shard are spread. 'required' leaves a pod pending rather than place it badly.
-# Each is required, preferred or none.
+# Each is required, preferred or none. Required zones need three zones, and Kubernetes 1.28 to enforce
+# that number. Required machines need a machine for each node of a shard.
 spread:
   zones: preferred
   machines: preferred
@@ -53,7 +54,8 @@ storage:
   size: 10Gi
   className: "" # "" means the default class
 
-# Options of conf/quorum.conf for every node, for example 'maxmemory: 700mb'.
+# Options of conf/quorum.conf for every node, for example 'maxmemory: 700mb'. A Job applies changes
+# of cluster-wide options. Such an option keeps its value when you remove it here.
 options:
   # Port 6379 serves Redis Cluster clients.
   cluster-enabled: "yes"
@@ -68,7 +70,15 @@ rebalance:
 scaleDownCheck:
   enabled: true
 
-# Resources of the Job and the hook.
+# A hook that stops an upgrade unless every voter is ready.
+readyCheck:
+  enabled: true
+
+# RollingUpdate restarts the pods after a change, even if another node of the shard fails meanwhile.
+# With OnDelete, a pod changes only when you delete it.
+updateStrategy: RollingUpdate
+
+# Resources of the Jobs and the hooks.
 jobResources:
   requests: {cpu: 50m, memory: 64Mi}
 

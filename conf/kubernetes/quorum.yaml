@@ -71,6 +71,9 @@ spec:
   serviceName: quorum-nodes
   # A node becomes ready only when a majority runs, so the pods must start in parallel.
   podManagementPolicy: Parallel
+  # An update stops a pod even while a lower one is down, so run 'quorumctl status' first. With
+  # OnDelete, a pod changes only when you delete it.
+  updateStrategy: {type: RollingUpdate}
   selector:
     matchLabels: {app: quorum}
   template:
@@ -91,13 +94,18 @@ spec:
         fsGroup: 999
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      # Two nodes on one machine would fail together. DoNotSchedule enforces the spread.
+      # Two nodes on one machine would fail together. This is not a spread constraint, because the
+      # scheduler ignores all of those on a machine without a zone.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {app: quorum}
+      # To require three zones, use DoNotSchedule and add 'minDomains: 3'.
       topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: kubernetes.io/hostname
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {app: quorum}
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
@@ -129,8 +137,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # A node with a full disk stays in the service, so that clients can delete keys.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: "/readyz?exclude=disk", port: http}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2
@@ -146,6 +155,10 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        # The root file system is read-only, and quorumctl keeps a backup from a pipe in /tmp.
+        - {name: tmp, emptyDir: {}}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -6,6 +6,7 @@
 
 import functools
 import json
+import re
 import subprocess
 import sys
 import tempfile
@@ -16,6 +17,7 @@ from typing import Any
 import yaml
 from chart_pod import environment as pod_environment
 from manifests import ROOT, complaints, model_of
+from pod import scratch_mounts
 
 sys.path[:0] = [str(ROOT / "tests"), str(ROOT / "tests/contract")]
 from entrypoint import run_entrypoint  # noqa: E402
@@ -32,12 +34,13 @@ VALUES: dict[str, dict[str, Any]] = {
         "auth": {"passwordKey": "", "clusterSecretKey": ""},
         "spread": {"zones": "none", "machines": "none"},
         "networkPolicy": {"enabled": False}, "scaleDownCheck": {"enabled": False},
+        "readyCheck": {"enabled": False},
     },
     "largest": {"shards": 64, "replicas": 16, "founders": 5},
     "everything": {
         "replicas": 5, "tls": {"enabled": True, "authClients": True},
         "serviceMonitor": {"enabled": True, "labels": {"release": "monitoring"}},
-        "spread": {"zones": "required", "machines": "none"},
+        "spread": {"zones": "required", "machines": "required"}, "updateStrategy": "OnDelete",
         "storage": {"size": "1Ti", "className": "fast"},
         "image": {"repository": "registry.example/quorum", "tag": "1"},
         "imagePullSecrets": [{"name": "registry"}], "priorityClassName": "high",
@@ -86,6 +89,10 @@ def variables(objects: Objects, name: str) -> dict[str, str | None]:
     return {item["name"]: item.get("value") for item in container(objects, name)["env"]}
 
 
+def options_jobs(objects: Objects) -> dict[str, dict[str, Any]]:
+    return {name: spec for name, spec in of_kind(objects, "Job").items() if name.startswith("quorum-options-")}
+
+
 class Rendering(unittest.TestCase):
     def test_lint_finds_nothing(self) -> None:
         for name, values in VALUES.items():
@@ -107,7 +114,11 @@ class Rendering(unittest.TestCase):
         sets = of_kind(objects, "StatefulSet")
         self.assertEqual(set(sets), {"quorum-0", "quorum-1", "quorum-2"})
         for name, spec in sets.items():
-            spread = spec["template"]["spec"]["topologySpreadConstraints"]
+            pod = spec["template"]["spec"]
+            [apart] = pod["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"]
+            spread = [apart["podAffinityTerm"], *pod["topologySpreadConstraints"]]
+            self.assertEqual([item["topologyKey"] for item in spread],
+                             ["kubernetes.io/hostname", "topology.kubernetes.io/zone"])
             selectors = [spec["selector"], objects["PodDisruptionBudget", name]["spec"]["selector"],
                          *(item["labelSelector"] for item in spread)]
             self.assertEqual([selected(objects, each["matchLabels"]) for each in selectors], [{name}] * 4)
@@ -116,6 +127,33 @@ class Rendering(unittest.TestCase):
         pod = of_kind(rendered("everything"), "StatefulSet")["quorum-1"]["template"]["spec"]
         spread = {item["topologyKey"]: item["whenUnsatisfiable"] for item in pod["topologySpreadConstraints"]}
         self.assertEqual(spread, {"topology.kubernetes.io/zone": "DoNotSchedule"})
+        self.assertEqual(pod["topologySpreadConstraints"][0]["minDomains"], 3)
+        [apart] = pod["affinity"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+        self.assertEqual(apart["topologyKey"], "kubernetes.io/hostname")
+
+    def test_updates_can_be_left_to_the_operator(self) -> None:
+        for values, strategy in (("default", "RollingUpdate"), ("everything", "OnDelete")):
+            self.assertEqual(of_kind(rendered(values), "StatefulSet")["quorum-1"]["updateStrategy"], {"type": strategy})
+
+    def test_a_rollback_needs_no_ready_voters(self) -> None:
+        hook = rendered("default")["Job", "quorum-ready-check"]
+        self.assertEqual(hook["metadata"]["annotations"]["helm.sh/hook"], "pre-upgrade")
+
+    def test_a_full_disk_leaves_the_pod_ready(self) -> None:
+        probe = container(rendered("default"), "quorum-0")["readinessProbe"]
+        self.assertEqual(probe["httpGet"]["path"], "/readyz?exclude=disk")
+
+    def test_every_pod_can_write_to_tmp(self) -> None:
+        for values in ("default", "everything"):
+            for spec in of_kind(rendered(values), "StatefulSet", "Job").values():
+                self.assertEqual(list(scratch_mounts(spec["template"]["spec"])), ["--tmpfs=/tmp:mode=1777"])
+
+    def test_the_manual_selects_the_pods_of_jobs(self) -> None:
+        selectors = re.findall(r"kubectl logs .*-l ([\w./]+)=(\w+)", (ROOT / "docs/kubernetes.md").read_text())
+        self.assertTrue(selectors)
+        for label, value in selectors:
+            [job] = selected(rendered("everything"), {label: value})
+            self.assertIn(value, job)
 
     def test_services_and_the_policy_select_all_nodes_and_no_job(self) -> None:
         for objects in map(rendered, ("default", "everything")):
@@ -149,7 +187,8 @@ class Rendering(unittest.TestCase):
         before, after = rendered("default"), render({"shards": 4, "replicas": 5})
         for name, spec in of_kind(before, "StatefulSet").items():
             self.assertEqual(spec["template"], after["StatefulSet", name]["spec"]["template"])
-        self.assertEqual(of_kind(before, "Job").keys() & of_kind(after, "Job"), {"quorum-scale-down-check"})
+        self.assertEqual(of_kind(before, "Job").keys() & of_kind(after, "Job"),
+                         {"quorum-scale-down-check", "quorum-ready-check"})
 
     def test_the_longest_names_fit_into_labels(self) -> None:
         objects = render(VALUES["largest"], "x" * 33)
@@ -184,6 +223,24 @@ class Options(unittest.TestCase):
         given = variables(rendered("everything"), "quorum-0")
         self.assertEqual((given["QUORUM_MAXMEMORY"], given["QUORUM_CONSOLE"]), ("700000000", "no"))
 
+    def test_a_job_sets_exactly_the_cluster_wide_options(self) -> None:
+        scopes = {}
+        for section in (ROOT / "docs/reference/options.md").read_text().split("\n### ")[1:]:
+            names = [section.split()[0], *re.findall(r"Also called `([a-z-]+)`", section)]
+            scopes |= dict.fromkeys(names, "| cluster |" in section)
+        # Leaves out the options that the chart refuses.
+        managed = re.search(r'managed := splitList " " "(.*)"', (CHART / "templates/_helpers.tpl").read_text())
+        assert managed
+        options = {name: 1 for name in scopes if name not in managed[1].split()}
+        [job] = options_jobs(render({"options": options})).values()
+        self.assertEqual(job["template"]["spec"]["containers"][0]["command"][4::2],
+                         sorted(name for name, is_shared in scopes.items() if is_shared))
+
+    def test_a_new_value_makes_a_new_job(self) -> None:
+        names = {name for size in ("1gb", "2gb") for name in options_jobs(render({"options": {"maxmemory": size}}))}
+        self.assertEqual(len(names), 2)
+        self.assertEqual(options_jobs(rendered("default")), {})
+
     def test_no_option_can_be_set_twice(self) -> None:
         for name in variables(render({"tls": {"enabled": True}, "options": None}), "quorum-1"):
             if name.startswith("QUORUM_"):
@@ -199,6 +256,7 @@ class BadInput(unittest.TestCase):
             ({"replicas": 17}, "replicas"), ({"replicas": 2}, "less than founders"),
             ({"tls": {"enable": True}}, "enable"), ({"tls": {"authClients": True}}, "tls.enabled"),
             ({"auth": {"secretName": ""}}, "secretName"), ({"spread": {"zones": True}}, "zones"),
+            ({"updateStrategy": "Recreate"}, "updateStrategy"),
             ({"storage": {"size": "10GB"}}, "size"), ({"resources": {"limits": {"memory": "1GB"}}}, "memory"),
             ({"options": {"MAX_MEMORY": "1"}}, "MAX_MEMORY"), ({"options": {"bind": ["a"]}}, "bind"),
         ]

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Iterator
 
 import yaml
-from pod import privileges
+from pod import privileges, scratch_mounts
 
 
 def environment(container: dict[str, Any], secrets: Path, labels: dict[str, str]) -> dict[str, str]:
@@ -30,6 +30,7 @@ def arguments(workload: dict[str, Any], secrets: Path, image: str, name: str) ->
     pod = workload["spec"]["template"]["spec"]
     container = pod["containers"][0]
     yield from privileges(pod)
+    yield from scratch_mounts(pod)
     yield "--no-healthcheck"
     if workload["kind"] == "StatefulSet":
         yield f"--hostname={name}"
@@ -38,8 +39,9 @@ def arguments(workload: dict[str, Any], secrets: Path, image: str, name: str) ->
     labels = {"topology.kubernetes.io/zone": f"zone-{name[-1]}"}
     yield from (f"--env={key}={value}" for key, value in environment(container, secrets, labels).items())
     paths = {mount["name"]: mount["mountPath"] for mount in container.get("volumeMounts", [])}
-    for volume in pod.get("volumes", []):
-        yield f"--volume={secrets / volume['secret']['secretName']}:{paths[volume['name']]}:ro"
+    for volume in pod["volumes"]:
+        if "secret" in volume:
+            yield f"--volume={secrets / volume['secret']['secretName']}:{paths[volume['name']]}:ro"
     command = [word.replace("$$", "$") for word in container.get("command", [])]
     yield from (f"--entrypoint={program}" for program in command[:1])
     yield image

@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """check.py -- the manifests of conf/kubernetes, without a cluster: that an API server would take
-them, that their parts fit together, and that start line and probes work on a real node.
+them, that their parts fit together, and that start line and probes work on a real node. Also
+runs the scripts of the Helm chart's Jobs, which need no Helm.
 
     tests/kubernetes/check.py build/release
 """
 
+import os
 import subprocess
 import sys
 import unittest
@@ -15,7 +17,7 @@ from manifests import ROOT, complaints, model_of, read_all
 
 sys.path[:0] = [str(ROOT / "tests"), str(ROOT / "tests/contract")]
 from entrypoint import run_entrypoint  # noqa: E402
-from lib.cluster import Cluster, environment, wait_until  # noqa: E402
+from lib.cluster import Cluster, Node, environment, wait_until  # noqa: E402
 from offer_http import ask  # noqa: E402
 
 BUILD = Path(sys.argv[-1]).resolve()
@@ -54,6 +56,9 @@ class Manifests(unittest.TestCase):
             item["labelSelector"]["matchLabels"]
             for item in POD["spec"]["topologySpreadConstraints"]
         ]
+        [apart] = POD["spec"]["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"]
+        self.assertEqual(apart["podAffinityTerm"]["topologyKey"], "kubernetes.io/hostname")
+        chosen.append(apart["podAffinityTerm"]["labelSelector"]["matchLabels"])
         for (kind, _), document in OBJECTS.items():
             if kind == "Service":
                 chosen.append(document["spec"]["selector"])
@@ -83,7 +88,9 @@ class Manifests(unittest.TestCase):
         self.assertIn(f"--uid {user} ", dockerfile)
         claims = {claim["metadata"]["name"] for claim in SET["volumeClaimTemplates"]}
         mounts = {mount["name"]: mount["mountPath"] for mount in CONTAINER["volumeMounts"]}
-        self.assertEqual((claims, mounts["data"]), (set(mounts), "/data"))
+        empty = {volume["name"] for volume in POD["spec"]["volumes"] if "emptyDir" in volume}
+        self.assertEqual((claims, empty), ({"data"}, {"tmp"}))
+        self.assertEqual(mounts, {"data": "/data", "tmp": "/tmp"})
 
     def test_the_budget_leaves_a_majority(self) -> None:
         budget = OBJECTS["PodDisruptionBudget", "quorum"]["spec"]["maxUnavailable"]
@@ -159,7 +166,68 @@ class Probes(unittest.TestCase):
                 asked = CONTAINER[probe]["httpGet"]
                 self.assertEqual(asked["port"], "http")
                 wait_until(f"{asked['path']} says yes", lambda: status(asked["path"]) == 200)
-            self.assertEqual(status(CONTAINER["readinessProbe"]["httpGet"]["path"] + "x"), 401)
+            self.assertEqual(status("/readyzx"), 401)
+
+    def test_a_node_with_a_full_disk_stays_in_the_service(self) -> None:
+        with Cluster(BUILD, 1) as cluster:
+            node = cluster.nodes[0]
+            node.ask("SET", "key", "value")
+            node.ask("CONFIG", "SET", "disk-free-min", "1024gb")
+            wait_until("the disk is low", lambda: ask(node.http, "GET", "/readyz", "", {})[0].status == 503)
+            path = CONTAINER["readinessProbe"]["httpGet"]["path"]
+            self.assertEqual(ask(node.http, "GET", path, "", {})[0].status, 200)
+            self.assertEqual(node.ask("DEL", "key"), 1)
+
+
+class Pods(Cluster):
+    """Nodes with the names that the Helm chart gives them."""
+
+    def _new_node(self, shard: int) -> Node:
+        node = super()._new_node(shard)
+        node.name = f"quorum-{shard}-{len(self.shards[shard]) - 1}"
+        return node
+
+    def run_script(self, files: list[str], *arguments: str, **variables: str) -> tuple[int, str]:
+        """Runs the script of a Job. In place of DNS, a function maps each pod's name to its port."""
+        cases = "".join(f"{node.name}.test) port={node.port} ;; " for node in self.nodes)
+        script = f"""quorumctl() {{
+            case $4 in {cases} *) port=$QUORUM_REDIS ;; esac
+            command quorumctl "$1" "$2" -h 127.0.0.1 -p "$port"
+        }}
+        """ + "".join((ROOT / f"conf/helm/files/{file}.sh").read_text() for file in files)
+        given = {"PATH": f"{BUILD}:{os.environ['PATH']}", "NAME": "quorum", "DOMAIN": "test",
+                 "SHARDS": "2", "REPLICAS": "3"} | variables
+        done = subprocess.run(["sh", "-c", script, "job", *arguments], env=environment(**given),
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+        return done.returncode, done.stdout
+
+
+class ChartScripts(unittest.TestCase):
+    def test_the_hooks_refuse_what_would_stop_a_shard(self) -> None:
+        ready, scale = ["members", "ready-check"], ["members", "scale-down-check"]
+        with Pods(BUILD, 2, [1, 3], spread=False) as pods:
+            wait_until("the upgrade is allowed", lambda: pods.run_script(ready)[0] == 0)
+            wait_until("nothing is scaled down", lambda: pods.run_script(scale)[0] == 0)
+            self.assertIn("shards=1 would delete quorum-1-0", pods.run_script(scale, SHARDS="1")[1])
+            self.assertIn("replicas=2 would delete quorum-1-2", pods.run_script(scale, REPLICAS="2")[1])
+            lost = next(node for node in pods.shards[1] if node is not pods.leader(1))
+            lost.kill()
+            status, output = pods.run_script(ready)
+            self.assertEqual(status, 1)
+            self.assertRegex(output, f"These voters are not ready:.* {lost.name}")
+            pods.leader(1).ask("QUORUM", "DEMOTE", lost.name)
+            wait_until("a learner may be down", lambda: pods.run_script(ready)[0] == 0)
+
+    def test_the_job_sets_options_or_fails(self) -> None:
+        with Pods(BUILD, 1) as pods:
+            node = pods.nodes[0]
+            node.ask("CONFIG", "SET", "requirepass", "secret")
+            pods.login = ["secret"]
+            access = {"HOST": "127.0.0.1", "QUORUM_REDIS": str(node.port), "QUORUM_REQUIREPASS": "secret"}
+            status, output = pods.run_script(
+                ["set-options"], "list-max-listpack-size", "-1", "maxmemory", "100mb", **access)
+            self.assertEqual((status, node.info("memory")["maxmemory"]), (0, str(100 << 20)), output)
+            self.assertEqual(pods.run_script(["set-options"], "maxmemory", "much", **access)[0], 1)
 
 
 if __name__ == "__main__":

@@ -141,6 +141,12 @@ check 'a node knows the zone of its pod' has '^availability_zone:zone-0$' rcli -
 check 'the metrics can be read as the ServiceMonitor does' has '^quorum_raft_has_leader.* 1$' as_client \
     curl -sS --noproxy '*' "${certificate[@]}" -H "Authorization: Bearer $password" "https://$node:8443/metrics"
 
+echo '== a cluster-wide option changes'
+render options.maxmemory=100mb
+check 'the Job succeeds' run_pod quorum-options --rm --ip "$net.252"
+check 'another shard has the value' wait_until 60 has '^104857600$' rcli -h "$node" CONFIG GET maxmemory
+check 'the ready check allows the upgrade' run_pod quorum-ready-check --rm --ip "$net.252"
+
 echo '== fewer shards'
 check 'the hook allows more shards and nodes' run_hook shards=4,replicas=5
 check 'it refuses to delete a shard with slots' hook_refuses shards=2 'would delete quorum-2-0.*shard drain'

@@ -10,6 +10,8 @@ import yaml
 
 ROOT = Path(__file__).resolve().parents[2]
 PLAIN = {"str": str, "int": int, "bool": bool, "float": (int, float), "object": object}
+# Fields that are newer than Debian 12's client library.
+NEWER = {"V1TopologySpreadConstraint": {"minDomains": "int"}}
 
 
 def complaints(value: Any, kind: str, path: str) -> list[str]:
@@ -36,7 +38,10 @@ def object_complaints(value: Any, model: Any, path: str) -> list[str]:
     if not isinstance(value, dict):
         return [f"{path} is no {model.__name__}"]
     attributes = {name: attribute for attribute, name in model.attribute_map.items()}
-    found = [f"{path}.{name} is no field" for name in value if name not in attributes]
+    newer = NEWER.get(model.__name__, {})
+    found = [f"{path}.{name} is no field" for name in value if name not in attributes | newer]
+    for name in value.keys() & newer.keys():
+        found += complaints(value[name], newer[name], f"{path}.{name}")
     known = {attributes[name]: item for name, item in value.items() if name in attributes}
     for attribute, item in known.items():
         name = model.attribute_map[attribute]

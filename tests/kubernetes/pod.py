@@ -32,6 +32,14 @@ def privileges(pod: dict[str, Any]) -> Iterator[str]:
     yield from (f"--cap-drop={name}" for name in rights["capabilities"]["drop"])
 
 
+def scratch_mounts(pod: dict[str, Any]) -> Iterator[str]:
+    """Each emptyDir becomes a tmpfs that anyone may write to."""
+    empty = {volume["name"] for volume in pod["volumes"] if "emptyDir" in volume}
+    for mount in pod["containers"][0]["volumeMounts"]:
+        if mount["name"] in empty:
+            yield f"--tmpfs={mount['mountPath']}:mode=1777"
+
+
 def options(number: str, password: str) -> Iterator[str]:
     pods = read_all()["StatefulSet", "quorum"]
     pod = pods["spec"]["template"]["spec"]
@@ -40,6 +48,7 @@ def options(number: str, password: str) -> Iterator[str]:
     yield f"--domainname={pods['spec']['serviceName']}.default.svc.cluster.local"
     yield f"--stop-timeout={pod['terminationGracePeriodSeconds']}"
     yield from privileges(pod)
+    yield from scratch_mounts(pod)
     yield from (f"--env={setting}" for setting in environment(container, password))
 
 

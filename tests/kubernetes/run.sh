@@ -91,6 +91,8 @@ for pod in 0 1 2; do
     check "quorum-$pod takes a write" prints OK rcli $pod SET "key-$pod" "value-$pod"
 done
 check 'and the others have it' prints value-2 rcli 0 GET key-2
+check 'a backup from a pipe is verified, which needs /tmp' \
+    docker exec "$tag-0" sh -c 'quorumctl backup - | quorumctl verify -'
 
 echo '== scaled to four, while quorum-0 is away'
 check 'quorum-0 ends in order' prints 0 delete_pod 0

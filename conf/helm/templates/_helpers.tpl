@@ -50,8 +50,10 @@ securityContext:
 {{ $field }}: {{ toJson . }}
 {{- end }}
 {{- end }}
-{{- if .Values.tls.enabled }}
 volumes:
+  # The root file system is read-only, and quorumctl keeps a backup from a pipe in /tmp.
+  - {name: tmp, emptyDir: {}}
+{{- if .Values.tls.enabled }}
   - name: tls
     secret: {secretName: {{ .Values.tls.secretName | quote }}, defaultMode: 0440}
 {{- end }}
@@ -65,6 +67,33 @@ securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
+{{- end -}}
+
+{{/* The mounts of the volumes in quorum.pod. */}}
+{{- define "quorum.mounts" -}}
+- {name: tmp, mountPath: /tmp}
+{{- if .Values.tls.enabled }}
+- {name: tls, mountPath: /tls, readOnly: true}
+{{- end }}
+{{- end -}}
+
+{{/* An option's value as quoted text. YAML reads a bare yes as a boolean, and Helm prints large
+numbers with an exponent. */}}
+{{- define "quorum.optionValue" -}}
+{{- if kindIs "bool" . }}{{ ternary "yes" "no" . | quote }}
+{{- else if kindIs "float64" . }}{{ int64 . | quote }}
+{{- else }}{{ quote . }}
+{{- end -}}
+{{- end -}}
+
+{{/* The names and values of the cluster-wide options among 'options', as items of a list. */}}
+{{- define "quorum.clusterOptions" -}}
+{{- range $option, $value := .Values.options }}
+{{- if regexMatch "^(maxmemory(-policy)?|(command|retry|hash|zset|hll-sparse|stream-node)-max-.*|set-max-intset-entries|list-max-.*-size)$" $option }}
+- {{ $option }}
+- {{ include "quorum.optionValue" $value }}
+{{- end }}
+{{- end }}
 {{- end -}}
 
 {{/* The variables from which both quorum and quorumctl take the port, password and certificate. */}}
@@ -107,10 +136,7 @@ securityContext:
   valueFrom:
     fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
 {{- range $option, $value := .Values.options }}
-{{- /* YAML reads a bare yes as a boolean, and Helm prints large numbers with an exponent. */}}
-{{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end }}
-{{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ end }}
-- {name: QUORUM_{{ $option | upper | replace "-" "_" }}, value: {{ quote $value }}}
+- {name: QUORUM_{{ $option | upper | replace "-" "_" }}, value: {{ include "quorum.optionValue" $value }}}
 {{- end }}
 {{- end -}}
 

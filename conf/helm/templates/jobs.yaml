@@ -1,9 +1,14 @@
 {{- $name := include "quorum.name" . }}
 
-{{- /* The start of a Job's pod template. The caller adds variables and the command. */}}
+{{- /* The start of a Job's pod template. The caller adds variables and the command.
+The argument is a list of the root context and the Job's component. */}}
 {{- define "quorum.jobTemplate" -}}
+{{- $component := last . }}
+{{- with first . -}}
 metadata:
-  labels: {{- include "quorum.releaseLabels" . | nindent 4 }}
+  labels:
+    {{- include "quorum.releaseLabels" . | nindent 4 }}
+    app.kubernetes.io/component: {{ $component }}
 spec:
   {{- include "quorum.pod" . | nindent 2 }}
   restartPolicy: Never
@@ -11,16 +16,18 @@ spec:
     - name: quorumctl
       {{- include "quorum.container" . | nindent 6 }}
       resources: {{ .Values.jobResources | default dict | toJson }}
-      {{- if .Values.tls.enabled }}
       volumeMounts:
-        - {name: tls, mountPath: /tls, readOnly: true}
-      {{- end }}
+        {{- include "quorum.mounts" . | nindent 8 }}
       env:
         {{- include "quorum.accessEnv" . | nindent 8 }}
 {{- end }}
+{{- end }}
+
+{{- /* A script as a word of a command. Kubernetes reads $$ as $, and $(NAME) as a variable. */}}
+{{- define "quorum.script" }}{{ replace "$" "$$" . | quote }}{{ end }}
 
 {{- if and .Values.rebalance.enabled (gt (int .Values.shards) 1) }}
-{{- $template := include "quorum.jobTemplate" . }}
+{{- $template := include "quorum.jobTemplate" (list . "rebalance") }}
 ---
 # This is not a hook, because Helm would wait for it, and a rebalance can outlast Helm's timeout.
 # A Job cannot be changed, so a change of its template gives it a new name.
@@ -45,21 +52,52 @@ spec:
             - {{ int .Values.shards | quote }}
 {{- end }}
 
-{{- if .Values.scaleDownCheck.enabled }}
+{{- if include "quorum.clusterOptions" . }}
+{{- $template := include "quorum.jobTemplate" (list . "options") }}
+{{- $options := include "quorum.clusterOptions" . | trim }}
+{{- $script := .Files.Get "files/set-options.sh" }}
+---
+# Nodes read cluster-wide options from their environment only when they bootstrap the cluster.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-options-{{ print $template $script $options | sha256sum | trunc 8 }}
+  labels:
+    {{- include "quorum.labels" . | nindent 4 }}
+    app.kubernetes.io/component: options
+spec:
+  backoffLimit: 20
+  template:
+    {{- $template | nindent 4 }}
+            - {name: HOST, value: {{ $name }}-0-0.{{ include "quorum.domain" . }}}
+          command:
+            - sh
+            - -c
+            - {{ include "quorum.script" $script }}
+            - set-options
+            {{- $options | nindent 12 }}
+{{- end }}
+
+{{- /* A rollback skips the ready check, because it is the way out of an upgrade that has failed. */}}
+{{- $hooks := dict }}
+{{- if .Values.scaleDownCheck.enabled }}{{ $_ := set $hooks "scale-down-check" "pre-upgrade,pre-rollback" }}{{ end }}
+{{- if .Values.readyCheck.enabled }}{{ $_ := set $hooks "ready-check" "pre-upgrade" }}{{ end }}
+{{- range $hook, $events := $hooks }}
+{{- with $ }}
 ---
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: {{ $name }}-scale-down-check
+  name: {{ $name }}-{{ $hook }}
   labels: {{- include "quorum.labels" . | nindent 4 }}
   annotations:
-    helm.sh/hook: pre-upgrade,pre-rollback
+    helm.sh/hook: {{ $events }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 0
   template:
-    {{- include "quorum.jobTemplate" . | nindent 4 }}
+    {{- include "quorum.jobTemplate" (list . $hook) | nindent 4 }}
             - {name: NAME, value: {{ quote $name }}}
             - {name: DOMAIN, value: {{ include "quorum.domain" . }}}
             - {name: SHARDS, value: {{ int .Values.shards | quote }}}
@@ -67,6 +105,6 @@ spec:
           command:
             - sh
             - -c
-            # Kubernetes reads $$ as $, and $(NAME) as a variable.
-            - {{ .Files.Get "files/scale-down-check.sh" | replace "$" "$$" | quote }}
+            - {{ include "quorum.script" (print (.Files.Get "files/members.sh") (.Files.Get (printf "files/%s.sh" $hook))) }}
+{{- end }}
 {{- end }}

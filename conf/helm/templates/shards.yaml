@@ -27,6 +27,7 @@ spec:
   serviceName: {{ $name }}-nodes
   # A node becomes ready only when a majority runs, so the pods must start in parallel.
   podManagementPolicy: Parallel
+  updateStrategy: {type: {{ .Values.updateStrategy }}}
   selector:
     matchLabels: {{ $selector }}
   # The template depends on neither 'shards' nor 'replicas', so scaling restarts no node.
@@ -39,18 +40,33 @@ spec:
     spec:
       {{- include "quorum.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: 60
-      {{- $spread := dict "kubernetes.io/hostname" .Values.spread.machines "topology.kubernetes.io/zone" .Values.spread.zones }}
-      {{- if without (values $spread) "none" }}
+      {{- if ne .Values.spread.machines "none" }}
+      # Not a spread constraint, because the scheduler ignores all of those on a machine without a zone.
+      affinity:
+        podAntiAffinity:
+          {{- $term := printf `{"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": %s}}` $selector }}
+          {{- if eq .Values.spread.machines "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - {{ $term }}
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm: {{ $term }}
+          {{- end }}
+      {{- end }}
+      {{- if ne .Values.spread.zones "none" }}
       topologySpreadConstraints:
-        {{- range $key, $strength := $spread }}
-        {{- if ne $strength "none" }}
         - maxSkew: 1
-          topologyKey: {{ $key }}
-          whenUnsatisfiable: {{ eq $strength "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
+          topologyKey: topology.kubernetes.io/zone
+          {{- if eq .Values.spread.zones "required" }}
+          whenUnsatisfiable: DoNotSchedule
+          # Without this, a single zone counts as an even spread.
+          minDomains: {{ min 3 (int .Values.founders) }}
+          {{- else }}
+          whenUnsatisfiable: ScheduleAnyway
+          {{- end }}
           labelSelector:
             matchLabels: {{ $selector }}
-        {{- end }}
-        {{- end }}
       {{- end }}
       containers:
         - name: quorum
@@ -81,8 +97,9 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # A node with a full disk stays in the service, so that clients can delete keys.
           readinessProbe:
-            httpGet: {path: /readyz, port: 8001}
+            httpGet: {path: "/readyz?exclude=disk", port: 8001}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2
@@ -93,9 +110,7 @@ spec:
           resources: {{ .Values.resources | default dict | toJson }}
           volumeMounts:
             - {name: data, mountPath: /data}
-            {{- if .Values.tls.enabled }}
-            - {name: tls, mountPath: /tls, readOnly: true}
-            {{- end }}
+            {{- include "quorum.mounts" . | nindent 12 }}
   volumeClaimTemplates:
     - metadata:
         name: data
