@@ -8,7 +8,8 @@
 #include "replica/members/health.h"
 #include "unit/net/http/test_http_lab.h"
 
-#define ALL_OK "[+]leader ok\n[+]member ok\n[+]applied ok\n[+]disk ok\n[+]stall ok\n[+]clients ok\nok"
+#define ALL_OK                                                                                     \
+    "[+]leader ok\n[+]member ok\n[+]applied ok\n[+]disk ok\n[+]stall ok\n[+]clients ok\nok"
 #define DISK_LOW "[-]disk failed: disk space is low: writes that need space are refused"
 
 static bool answers(struct http_lab *node, const char *head, int status, const char *body)
