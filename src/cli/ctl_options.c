@@ -35,6 +35,7 @@ static const struct row {
     [CTL_OPTION_WAIT_FOR_SHARDS] = {"--wait-for-shards", 0, COUNT,
                                     offsetof(struct ctl_options, awaited_shards)},
     [CTL_OPTION_EXCLUDE] = {"--exclude", 0, SHARDS, offsetof(struct ctl_options, excluded_shards)},
+    [CTL_OPTION_BY] = {"--by", 0, TEXT, offsetof(struct ctl_options, by)},
     [CTL_OPTION_ID] = {"--id", 0, TEXT, offsetof(struct ctl_options, id)},
     [CTL_OPTION_RAFT] = {"--raft", 0, ADDRESS, offsetof(struct ctl_options, raft)},
     [CTL_OPTION_HTTP] = {"--http", 0, ADDRESS, offsetof(struct ctl_options, http)},

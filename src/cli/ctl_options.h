@@ -23,6 +23,7 @@ enum ctl_option {
     CTL_OPTION_DRY_RUN,
     CTL_OPTION_WAIT_FOR_SHARDS,
     CTL_OPTION_EXCLUDE,
+    CTL_OPTION_BY,
     CTL_OPTION_ID,
     CTL_OPTION_RAFT,
     CTL_OPTION_HTTP,
@@ -79,6 +80,7 @@ struct ctl_options {
     uint64_t count;
     uint64_t awaited_shards;
     uint64_t excluded_shards; /* a bit for each number */
+    const char *by;
     const char *directory;
     uint64_t every_seconds;
     uint64_t keep;

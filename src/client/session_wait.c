@@ -58,6 +58,7 @@ void session_wait_end(struct session *session)
     } else if (wait->kind == WAIT_SLOT_WALK) {
         executor->slot_walks_count -= wait->slot_walk.has_begun;
         buf_deinit(&wait->slot_walk.keys);
+        mem_free(wait->slot_walk.bytes);
     } else if (wait->release != NULL) {
         wait->release(wait);
     } else if (wait->kind == WAIT_MIGRATION) {

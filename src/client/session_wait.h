@@ -69,6 +69,9 @@ struct slot_walk {
     uint64_t count;
     uint64_t count_max;
     struct buf keys; /* encoded as replies */
+    /* SLOT-STATS ORDERBY MEMORY-BYTES: where the cursor is, and a sum for each slot, or NULL. */
+    uint32_t database;
+    uint64_t *bytes;
 };
 
 struct shard_request {

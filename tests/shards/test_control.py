@@ -1,4 +1,4 @@
-"""test_control.py -- quorumctl grows a cluster to three shards under load, and shrinks it again."""
+"""test_control.py -- quorumctl grows a cluster to three shards under load, shrinks it again, and balances it."""
 
 import json
 import signal
@@ -7,7 +7,7 @@ import threading
 
 import pytest
 
-from lib.cluster import DIES_WITH_PARENT, PATIENCE_SECONDS, Cluster, Follower, environment, eventually
+from lib.cluster import DIES_WITH_PARENT, PATIENCE_SECONDS, Cluster, Follower, environment, eventually, slot_of
 
 KEYS = 2000
 COUNTERS = 8
@@ -99,3 +99,76 @@ def test_the_cluster_grows_and_shrinks_under_load(new_cluster):
     assert load.failure is None and load.client.redirects > 0, load.failure
     cluster.settle()
     assert sum(cluster.running(i).ask("DBSIZE") for i in (0, 1)) == KEYS + COUNTERS
+
+
+def tags_of_first_shard(count: int) -> list[str]:
+    return [tag for tag in (f"tenant{i}" for i in range(100)) if slot_of(tag) < 5000][:count]
+
+
+def slot_stats(cluster: Cluster, shard: int, metric: str) -> dict[int, int]:
+    """The slots of the shard in which the metric is not 0."""
+    rows = cluster.running(shard).ask("CLUSTER", "SLOT-STATS", "ORDERBY", metric, "LIMIT", 100)
+    return {slot: fields[-1] for slot, fields in rows if fields[-1]}
+
+
+def tenant_counts(cluster: Cluster) -> list[int]:
+    cluster.settle()
+    return [len(slot_stats(cluster, shard, "KEY-COUNT")) for shard in range(len(cluster.shards))]
+
+
+@pytest.mark.one_topology(3, "slots move")
+def test_balancing_by_size_outlasts_a_rebalance_and_drained_shards_stay_empty(new_cluster):
+    cluster = new_cluster(1)
+    tags = tags_of_first_shard(6)
+    cluster.client().pipeline(("SETRANGE", f"{{{tag}}}{i}", 100_000, "x") for tag in tags for i in range(15))
+    sizes = slot_stats(cluster, 0, "MEMORY-BYTES")
+    assert set(sizes) == set(map(slot_of, tags)) and all(1_500_000 < size < 3_100_000 for size in sizes.values())
+    finish(start(cluster, "rebalance", "--by", "size", "--dry-run"), 0, "Plan: 4 slots")
+    assert tenant_counts(cluster) == [6, 0, 0]
+    finish(start(cluster, "rebalance", "--by", "size"), 0, "shard 2 has 100 %")
+    assert tenant_counts(cluster) == [2, 2, 2]
+    finish(start(cluster, "rebalance"), 0, "spread evenly")
+    assert tenant_counts(cluster) == [2, 2, 2] and sorted(slot_counts(cluster)) == [5461, 5461, 5462]
+    finish(start(cluster, "rebalance", "--by", "size"), 0, "The shards are balanced")
+    cluster.client().pipeline(("SETRANGE", f"{{{tags[0]}}}{i}", 1_000_000, "x") for i in range(15))
+    finish(start(cluster, "rebalance", "--by", "size", "--dry-run"), 0, f"Slot {slot_of(tags[0])} is too heavy")
+    cluster.client().pipeline(("DEL", f"{{{tags[0]}}}{i}") for i in range(15))
+    for shard in "21":
+        finish(start(cluster, "shard", "drain", shard), 0, "owns no slots")
+    assert slot_counts(cluster) == [16384, 0, 0]
+
+
+@pytest.mark.one_topology(3, "slots move")
+def test_balancing_by_load_separates_two_busy_slots(new_cluster):
+    cluster = new_cluster(2)
+    tags = tags_of_first_shard(3)
+    cluster.client().pipeline(("SET", tags[2], i) for i in range(2000))
+    assert 1500 < slot_stats(cluster, 0, "OPERATIONS")[slot_of(tags[2])] < 2500
+    finish(start(cluster, "rebalance", "--by", "load"), 0, "too little to balance")
+    is_over = threading.Event()
+
+    def read() -> None:
+        client = cluster.client()
+        while not is_over.wait(0.01):
+            client.pipeline(("EXISTS", *[tag] * 5000) for tag in tags[:2])
+
+    reader = threading.Thread(target=read, daemon=True)
+    reader.start()
+    words = ("rebalance", "--by", "load", "--exclude", "2")
+    eventually("a slot moves", lambda: "Plan: 1 slot " in finish(start(cluster, *words), 0, ""))
+    is_over.set()
+    reader.join()
+    cluster.client().pipeline(("SET", tag, 1) for tag in tags[:2])
+    assert tenant_counts(cluster) == [2, 1, 0] and slot_of(tags[2]) in slot_stats(cluster, 0, "KEY-COUNT")
+
+
+@pytest.mark.one_topology(3, "slots move")
+def test_a_full_cache_evicts_to_take_a_drained_shard(new_cluster):
+    cluster = new_cluster(1, ["--maxmemory=8mb", "--maxmemory-policy=allkeys-lru"])
+    client = cluster.client()
+    client.pipeline([("CLIENT", "ROUTING", "UNORDERED"), *(("SETRANGE", i, 20_000, "x") for i in range(1500))])
+    evicted = int(cluster.running(0).info()["evicted_keys"])
+    finish(start(cluster, "shard", "drain", "1", "--to", "0"), 1, "use --ignore-memory")
+    finish(start(cluster, "shard", "drain", "1", "--to", "0", "--ignore-memory"), 0, "owns no slots")
+    assert int(cluster.running(0).info()["evicted_keys"]) > evicted
+    assert sum(slot_stats(cluster, 0, "KEY-COUNT").values()) >= 100

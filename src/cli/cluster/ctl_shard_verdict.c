@@ -83,7 +83,11 @@ static void judge_balance(const struct ctl_shards *shards, struct ctl_findings *
     if (slots.least == NULL || memory.least == NULL) {
         return;
     }
-    if (100 * slots_of(slots.most) > (100 + UNEVEN_SLOTS_PERCENT) * slots_of(slots.least)) {
+    /* Uneven slots are the price of even data after quorumctl rebalance --by size. */
+    bool has_even_data = memory.least->memory_bytes > UNEVEN_MEMORY_BYTES &&
+                         4 * memory.most->memory_bytes <= 5 * memory.least->memory_bytes;
+    if (!has_even_data &&
+        100 * slots_of(slots.most) > (100 + UNEVEN_SLOTS_PERCENT) * slots_of(slots.least)) {
         ctl_findings_add(out, CTL_HINT, "the slots are uneven: shard %u has %u, shard %u has %u",
                          slots.most->number, slot_set_count(&slots.most->slots),
                          slots.least->number, slot_set_count(&slots.least->slots));
@@ -94,8 +98,8 @@ static void judge_balance(const struct ctl_shards *shards, struct ctl_findings *
         ctl_text_size(sizes[1], memory.least->memory_bytes);
         ctl_findings_add(out, CTL_HINT, "the data is uneven: shard %u holds %s, shard %u holds %s",
                          memory.most->number, sizes[0], memory.least->number, sizes[1]);
-        ctl_findings_remedy(out, "look for large keys or a common hash tag (CLUSTER SLOT-STATS), "
-                                 "and move slots with quorumctl shard move");
+        ctl_findings_remedy(out, "run quorumctl rebalance --by size; CLUSTER SLOT-STATS ORDERBY "
+                                 "MEMORY-BYTES LIMIT 10 lists a shard's largest slots");
     }
 }
 

@@ -2,11 +2,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/mem.h"
 #include "base/number.h"
 #include "cli/ctl_clock.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_interrupt.h"
 #include "cli/shard/shard_admit.h"
+#include "cli/shard/shard_measure.h"
 #include "cli/shard/shard_mover.h"
 #include "cli/shard/shard_review.h"
 
@@ -17,14 +19,21 @@ static const char *const goal_commands[] = {[GOAL_EVEN] = "rebalance",
                                             [GOAL_MOVE] = "shard move",
                                             [GOAL_REMOVE] = "shard remove"};
 
+/* What GOAL_EVEN evens out. */
+enum measure { BY_SLOTS, BY_SIZE, BY_LOAD, MEASURES };
+
+static const char *const measure_names[MEASURES] = {"slots", "size", "load"};
+
 struct job {
     const struct ctl_options *options;
     enum goal goal;
+    enum measure by;
     uint32_t shard;        /* to drain, to move to, or to remove */
     struct slot_set slots; /* to move */
     uint64_t named;        /* a bit for each shard that the command line names */
     uint64_t excluded;
     struct shard_link link;
+    struct shard_weights *weights;
     struct shard_plan plan;
 };
 
@@ -109,16 +118,41 @@ static enum ctl_exit reach_cluster(struct job *job)
 
 /* ---- Moving slots ---- */
 
-static void make_plan(struct job *job)
+static void plan_with_weights(struct job *job)
 {
+    const struct ctl_shards *view = &job->link.view;
     shard_plan_release(&job->plan);
     if (job->goal == GOAL_EVEN) {
-        shard_plan_even(&job->link.view, job->excluded, &job->plan);
+        shard_plan_even(view, job->weights, job->excluded, &job->plan);
     } else if (job->goal == GOAL_DRAIN) {
-        shard_plan_drain(&job->link.view, job->shard, job->excluded, &job->plan);
+        shard_plan_drain(view, job->weights, job->shard, job->excluded, &job->plan);
     } else {
-        shard_plan_move(&job->link.view, &job->slots, job->shard, &job->plan);
+        shard_plan_move(view, job->weights, &job->slots, job->shard, &job->plan);
     }
+}
+
+/* Measuring reads through all keys, so it waits until there is something to move. A shard that
+ * cannot tell, such as one of version 0.3.0, keeps its estimates. False: it was interrupted. */
+static bool make_plan(struct job *job)
+{
+    char error[CTL_ERROR_BYTES];
+    uint64_t wanted = 0;
+    shard_weights_estimate(&job->link.view, job->weights);
+    plan_with_weights(job);
+    for (const struct planned_move *move = job->plan.moves;
+         move != job->plan.moves + job->plan.count; move++) {
+        wanted |= UINT64_C(1) << move->from | UINT64_C(1) << move->to;
+    }
+    bool is_measured = wanted == 0 || shard_measure_data(&job->link, wanted, job->weights, error);
+    if (ctl_is_interrupted()) {
+        return false;
+    }
+    plan_with_weights(job);
+    if (!is_measured && shard_plan_totals(&job->plan).keys > 0) {
+        printf("Assuming that slots are equally large, because they cannot be measured (%s).\n",
+               error);
+    }
+    return true;
 }
 
 static void print_result(const struct job *job)
@@ -143,14 +177,15 @@ static void print_result(const struct job *job)
 static bool review(struct job *job)
 {
     const struct ctl_shards *view = &job->link.view;
-    shard_review_print(view, &job->plan);
-    if (!shard_review_online(view, &job->plan) ||
-        (!ctl_options_has(job->options, CTL_OPTION_IGNORE_MEMORY) &&
-         !shard_review_memory(view, &job->plan))) {
-        return false;
-    }
     /* The operator may take longer than the lease. After this, the link locks again. */
     shard_link_disconnect(&job->link);
+    shard_review_print(view, &job->plan);
+    if (!shard_review_online(view, &job->plan) || !shard_review_disks(view, &job->plan) ||
+        !shard_review_capacity(view, job->weights, &job->plan) ||
+        (!ctl_options_has(job->options, CTL_OPTION_IGNORE_MEMORY) &&
+         !shard_review_memory(view, job->weights, &job->plan))) {
+        return false;
+    }
     if (shard_review_warn_of_sentinel_clients(view, &job->plan) &&
         !ctl_options_has(job->options, CTL_OPTION_YES) &&
         !ctl_options_has(job->options, CTL_OPTION_DRY_RUN) &&
@@ -161,22 +196,35 @@ static bool review(struct job *job)
     return true;
 }
 
-static enum ctl_exit show_plan(struct job *job)
+/* Reviews the plan, and carries it out unless this is a dry run. */
+static bool execute(struct job *job)
 {
+    bool is_possible = review(job);
+    double begun_ms = ctl_clock_ms(CLOCK_MONOTONIC);
+    if (ctl_options_has(job->options, CTL_OPTION_DRY_RUN)) {
+        puts("This was a dry run: nothing was moved.");
+        return is_possible;
+    }
+    if (!is_possible || !shard_mover_run(&job->link, &job->plan)) {
+        return false;
+    }
+    printf("Finished the plan in %.1f s.\n", (ctl_clock_ms(CLOCK_MONOTONIC) - begun_ms) / 1000);
+    return true;
+}
+
+/* Waits for other moves, unless this is a dry run. */
+static bool prepare(struct job *job)
+{
+    if (!ctl_options_has(job->options, CTL_OPTION_DRY_RUN)) {
+        return shard_mover_await_others(&job->link) && check_shards(job) == CTL_OK;
+    }
     for (uint32_t i = 0; i < job->link.view.moves_count; i++) {
         if (ctl_move_is_running(&job->link.view.moves[i])) {
             puts("Moves are running. This plan does not count them.");
             break;
         }
     }
-    make_plan(job);
-    if (job->plan.count == 0) {
-        print_result(job);
-        return CTL_OK;
-    }
-    bool is_possible = review(job);
-    puts("This was a dry run: nothing was moved.");
-    return is_possible ? CTL_OK : CTL_NO;
+    return true;
 }
 
 /* A shard may register, or somebody may move slots, while a plan runs. So it plans again, until
@@ -184,27 +232,92 @@ static enum ctl_exit show_plan(struct job *job)
 static enum ctl_exit move_slots(struct job *job)
 {
     enum { PLANS_MAX = 5 };
-    bool is_unattended = ctl_options_has(job->options, CTL_OPTION_WAIT_FOR_SHARDS);
-    if (!shard_link_lock(&job->link, goal_commands[job->goal], is_unattended)) {
-        return CTL_NO;
-    }
     for (int plans = 0; plans < PLANS_MAX; plans++) {
-        if (!shard_mover_await_others(&job->link) || check_shards(job) != CTL_OK) {
+        if (!prepare(job) || !make_plan(job)) {
             return CTL_NO;
         }
-        make_plan(job);
         if (job->plan.count == 0) {
             print_result(job);
             return CTL_OK;
         }
-        double begun_ms = ctl_clock_ms(CLOCK_MONOTONIC);
-        if (!review(job) || !shard_mover_run(&job->link, &job->plan)) {
+        if (!execute(job)) {
             return CTL_NO;
         }
-        printf("Finished the plan in %.1f s.\n", (ctl_clock_ms(CLOCK_MONOTONIC) - begun_ms) / 1000);
+        if (ctl_options_has(job->options, CTL_OPTION_DRY_RUN)) {
+            return CTL_OK;
+        }
     }
     return shard_complain("the slot map keeps changing. Stop whatever else moves slots or adds "
                           "shards, and run this command again");
+}
+
+/* ---- Balancing by size or load ---- */
+
+static bool measure(struct job *job)
+{
+    char error[CTL_ERROR_BYTES];
+    shard_weights_estimate(&job->link.view, job->weights);
+    bool is_measured =
+        shard_measure_data(&job->link, ~job->excluded, job->weights, error) &&
+        (job->by == BY_SIZE || shard_measure_load(&job->link, ~job->excluded, job->weights, error));
+    if (!is_measured && !ctl_is_interrupted()) {
+        (void)shard_complain("cannot measure the slots (%s), so nothing was moved. --by %s needs "
+                             "online shards of version 0.4.0 or later, and a user who may run "
+                             "CLUSTER SLOT-STATS; --by slots does not",
+                             error, measure_names[job->by]);
+    }
+    return is_measured && !ctl_is_interrupted();
+}
+
+/* It plans only once, because weights keep changing. */
+static enum ctl_exit balance_slots(struct job *job)
+{
+    /* Nodes sample their operations, so with fewer than these a plan would follow chance. */
+    enum { OPERATIONS_A_SECOND_MIN = 5000 };
+    if (!prepare(job) || !measure(job)) {
+        return CTL_NO;
+    }
+    struct shard_balance_result result;
+    const struct shard_balance balance = {.shards = &job->link.view,
+                                          .weights = job->weights,
+                                          .values = job->by == BY_SIZE ? job->weights->bytes
+                                                                       : job->weights->operations,
+                                          .excluded = job->excluded};
+    shard_balance_plan(&balance, &job->plan, &result);
+    if (job->by == BY_LOAD && result.mean / SHARD_MEASURE_LOAD_SECONDS < OPERATIONS_A_SECOND_MIN) {
+        printf("The shards average under %d operations a second, which is too little to balance.\n",
+               OPERATIONS_A_SECOND_MIN);
+        return CTL_OK;
+    }
+    if (result.mean == 0) {
+        puts("The shards hold no data, so there is nothing to balance.");
+        return CTL_OK;
+    }
+    if (job->plan.count > 0 && !execute(job)) {
+        return CTL_NO;
+    }
+    shard_review_print_balance(&balance, &result);
+    if (job->plan.count == 0) {
+        puts(result.uneven == 0 ? "The shards are balanced." : "No move would improve this.");
+    }
+    return CTL_OK;
+}
+
+static enum ctl_exit reach_goal(struct job *job)
+{
+    bool is_unattended = ctl_options_has(job->options, CTL_OPTION_WAIT_FOR_SHARDS);
+    if (job->link.view.standing == CTL_STANDING_ALONE) {
+        print_result(job);
+        return CTL_OK;
+    }
+    if (!ctl_options_has(job->options, CTL_OPTION_DRY_RUN) &&
+        !shard_link_lock(&job->link, goal_commands[job->goal], is_unattended)) {
+        return CTL_NO;
+    }
+    job->weights = mem_alloc(sizeof(*job->weights));
+    enum ctl_exit status = job->by == BY_SLOTS ? move_slots(job) : balance_slots(job);
+    mem_free(job->weights);
+    return status;
 }
 
 /* ---- Removing a shard ---- */
@@ -239,9 +352,7 @@ static enum ctl_exit run_job(struct job *job)
     if (status == CTL_OK && job->goal == GOAL_REMOVE) {
         status = remove_shard(job);
     } else if (status == CTL_OK) {
-        bool only_shows = ctl_options_has(job->options, CTL_OPTION_DRY_RUN) ||
-                          job->link.view.standing == CTL_STANDING_ALONE;
-        status = only_shows ? show_plan(job) : move_slots(job);
+        status = reach_goal(job);
         if (ctl_options_has(job->options, CTL_OPTION_DRY_RUN)) {
             shard_review_print_scripts(&job->link.view);
         }
@@ -260,7 +371,13 @@ static enum ctl_exit run_rebalance(const struct ctl_options *options)
     if (options->awaited_shards > LIMIT_SHARDS) {
         return ctl_usage("rebalance", "a cluster has at most 64 shards (--wait-for-shards)");
     }
-    return run_job(&(struct job){.options = options, .goal = GOAL_EVEN});
+    struct job job = {.options = options, .goal = GOAL_EVEN};
+    while (options->by != NULL && strcmp(options->by, measure_names[job.by]) != 0) {
+        if (++job.by == MEASURES) {
+            return ctl_usage("rebalance", "--by must be slots, size or load");
+        }
+    }
+    return run_job(&job);
 }
 
 #define OPTIONS_OF_MOVES                                                                           \
@@ -337,29 +454,35 @@ static const char exits[] = "0 success, or nothing to do; 1 refused, failed or i
 #define HELP_OF_MOVES                                                                              \
     "  --dry-run            print and check the plan, but move nothing. Also name\n"               \
     "                       the scripts whose keys span slots\n"                                   \
-    "  --ignore-memory      start even if a target seems to lack memory. The\n"                    \
-    "                       estimate assumes that all slots of a shard hold equally\n"             \
-    "                       much. A target still refuses keys that do not fit\n"                   \
+    "  --ignore-memory      start even if a target lacks memory. A cache then\n"                   \
+    "                       evicts keys to make room. Any other target still\n"                    \
+    "                       refuses keys that do not fit\n"                                        \
     "  -y, --yes            do not ask before the first slots leave a cluster whose\n"             \
     "                       nodes have a Sentinel port\n"
 
 const struct ctl_command ctl_command_rebalance = {
     .name = "rebalance",
-    .summary = "spread the slots evenly over the shards",
-    .usage = "[--dry-run] [--exclude N] [--wait-for-shards N]\n"
+    .summary = "spread the slots, data or load evenly over the shards",
+    .usage = "[--by slots|size|load] [--dry-run]\n"
+             "       [--exclude N] [--wait-for-shards N]\n"
              "       [--ignore-memory] [--yes] [-h HOST] [-p PORT] [-a PASSWORD]",
-    .help = "Gives every shard the same number of slots, and moves as few as possible. The\n"
+    .help = "Moves slots until the shards are even in what --by names. Meanwhile the\n"
             "cluster keeps serving. A move that is rolled back for a passing cause, such as\n"
             "an election, is repeated. Only one rebalance or drain runs at a time.\n\n"
             "Ctrl-C cancels the running moves. Run the command again to continue, also if it\n"
             "was killed. See docs/sharding.md.\n\n"
+            "  --by slots           give every shard the same number of slots, and choose\n"
+            "                       those that keep the data even. This is the default\n"
+            "  --by size            bring every shard's data within 10 % of the mean, as far\n"
+            "                       as memory allows, and name slots that are too heavy\n"
+            "  --by load            the same for operations, which it watches for 3 seconds\n"
             "  --exclude N          leave shard N as it is, for example a drained shard 0.\n"
             "                       N may be a list, such as 0,4-5\n"
             "  --wait-for-shards N  first wait, without a time limit, until a node responds\n"
             "                       and N shards are online\n" HELP_OF_MOVES,
     .exits = exits,
     .options = CTL_OPTIONS_NODE | OPTIONS_OF_MOVES | CTL_BIT(CTL_OPTION_EXCLUDE) |
-               CTL_BIT(CTL_OPTION_WAIT_FOR_SHARDS),
+               CTL_BIT(CTL_OPTION_WAIT_FOR_SHARDS) | CTL_BIT(CTL_OPTION_BY),
     .run = run_rebalance,
 };
 
@@ -369,7 +492,8 @@ const struct ctl_command ctl_command_shard = {
     .usage = "drain N | move SLOTS N | remove N | admit [--force]\n"
              "       [--to N] [--exclude N] [--dry-run] [--ignore-memory] [--yes]\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
-    .help = "  drain N       move all slots of shard N to the shards that have the fewest\n"
+    .help = "  drain N       move all slots of shard N to the shards that have the fewest.\n"
+            "                Shards without slots get none, unless only they are left\n"
             "  move SLOTS N  move slots, such as 0-99,105, to shard N\n"
             "  remove N      remove shard N, which must own no slots. Then stop its nodes and\n"
             "                delete their data. Shard 0 can be drained, but not removed\n"

@@ -30,13 +30,36 @@ struct slot_set shard_plan_common(const struct slot_set *slots, const struct slo
 
 /* ---- Moves ---- */
 
+/* Appends the move, in pieces of at most half the target's memory. A cache cannot evict the keys of
+ * a move before it has accepted them all. */
+static void add_pieces(struct planned_move move, const struct ctl_shard *target,
+                       const struct shard_weights *weights, struct shard_plan *out)
+{
+    const uint64_t bytes_max = shard_weights_capacity(target) / 2;
+    struct planned_move *piece = NULL;
+    for (uint32_t slot = 0; slot < HASH_SLOTS; slot++) {
+        if (!slot_set_has(&move.slots, slot)) {
+            continue;
+        }
+        uint64_t bytes = weights->bytes[slot];
+        if (piece == NULL || (bytes > 0 && piece->bytes > 0 && piece->bytes + bytes > bytes_max)) {
+            out->moves = mem_grow(out->moves, out->count, &out->capacity, sizeof(*out->moves));
+            piece = &out->moves[out->count++];
+            *piece = (struct planned_move){.from = move.from, .to = move.to};
+        }
+        slot_set_add_range(&piece->slots, (struct slot_range){slot, slot});
+        piece->keys += weights->keys[slot];
+        piece->bytes += bytes;
+    }
+}
+
 /* Splits the slots into the fewest moves of equal size. The part next to the target's own slots
  * goes first, so that an interrupted plan leaves no gap. */
-static void add_moves(const struct ctl_shard *source, const struct ctl_shard *target,
-                      struct slot_set slots, struct shard_plan *out)
+void shard_plan_add(const struct ctl_shard *source, const struct ctl_shard *target,
+                    const struct shard_weights *weights, struct slot_set slots,
+                    struct shard_plan *out)
 {
     uint32_t count = slot_set_count(&slots);
-    uint32_t owned = slot_set_count(&source->slots);
     struct slot_range first = {0, 0};
     bool is_upward = slot_set_next_range(&slots, 0, &first) &&
                      (first.first == 0 || slot_set_has(&target->slots, first.first - 1));
@@ -49,13 +72,9 @@ static void add_moves(const struct ctl_shard *source, const struct ctl_shard *ta
             part = slots;
             slot_set_remove(&part, &lower);
         }
-        out->moves = mem_grow(out->moves, out->count, &out->capacity, sizeof(*out->moves));
-        out->moves[out->count++] =
-            (struct planned_move){.from = source->number,
-                                  .to = target->number,
-                                  .slots = part,
-                                  .keys = source->keys * size / owned,
-                                  .bytes = source->memory_bytes * size / owned};
+        add_pieces(
+            (struct planned_move){.from = source->number, .to = target->number, .slots = part},
+            target, weights, out);
         slot_set_remove(&slots, &part);
         count -= size;
     }
@@ -69,6 +88,16 @@ struct account {
     struct slot_set slots;
     uint32_t count;
     uint32_t share; /* the count that it should reach */
+    uint64_t bytes;
+    uint64_t room;
+};
+
+/* The shards that take part in a plan. */
+struct ledger {
+    const struct shard_weights *weights;
+    struct account *accounts;
+    uint32_t count;
+    uint64_t mean_bytes; /* of the shards that are to have slots */
 };
 
 /* Slots at one end of a giver's range. A higher score leaves fewer ranges. */
@@ -107,9 +136,73 @@ static struct offer find_offer(const struct account *giver, const struct account
     return best;
 }
 
-static void hand_over(struct account *giver, struct account *taker, struct shard_plan *out)
+/* The bytes that count slots should have, so that both shards end near the mean. */
+static uint64_t find_wanted_bytes(const struct ledger *ledger, const struct account *giver,
+                                  const struct account *taker, uint32_t count)
+{
+    double mean = (double)ledger->mean_bytes;
+    double lacking = (mean - (double)taker->bytes) / (taker->share - taker->count);
+    double spare = ((double)giver->bytes - mean) / (giver->count - giver->share);
+    double wanted = count * (giver->share == 0 ? lacking : (lacking + spare) / 2);
+    return min_u64(wanted > 0 ? (uint64_t)wanted : 0, taker->room);
+}
+
+static uint64_t distance(uint64_t a, uint64_t b)
+{
+    return max_u64(a, b) - min_u64(a, b);
+}
+
+/* The highest of the slots whose bytes are nearest to these. The set is not empty. */
+static uint32_t find_nearest(const uint64_t *bytes, const struct slot_set *slots, uint64_t wanted)
+{
+    uint32_t best = HASH_SLOTS;
+    for (uint32_t slot = 0; slot < HASH_SLOTS; slot++) {
+        if (slot_set_has(slots, slot) &&
+            (best == HASH_SLOTS ||
+             distance(bytes[slot], wanted) <= distance(bytes[best], wanted))) {
+            best = slot;
+        }
+    }
+    return best;
+}
+
+static void pass_slot(uint32_t slot, struct slot_set *from, struct slot_set *to)
+{
+    struct slot_set one = {{0}};
+    slot_set_add_range(&one, (struct slot_range){slot, slot});
+    slot_set_remove(from, &one);
+    slot_set_add(to, &one);
+}
+
+/* Exchanges chosen slots for kept ones until the chosen have about the wanted bytes. Each exchange
+ * splits a range, so it must be worth that. */
+static void exchange_slots(const struct ledger *ledger, uint64_t wanted, struct slot_set *chosen,
+                           struct slot_set *kept)
+{
+    enum { TOLERATED_PART = 20, TOLERATED_BYTES = 1024 * 1024, WORTHWHILE_PART = 1000 };
+    const uint64_t *bytes = ledger->weights->bytes;
+    const uint64_t tolerated = max_u64(ledger->mean_bytes / TOLERATED_PART, TOLERATED_BYTES);
+    while (slot_set_count(kept) > 0) {
+        uint64_t sum = shard_weights_sum(bytes, chosen);
+        uint64_t error = distance(sum, wanted);
+        struct slot_set *heavier = sum > wanted ? chosen : kept;
+        struct slot_set *lighter = sum > wanted ? kept : chosen;
+        uint32_t light = find_nearest(bytes, lighter, 0);
+        uint32_t heavy = find_nearest(bytes, heavier, bytes[light] + error);
+        uint64_t new_error = distance(bytes[heavy], bytes[light] + error);
+        if (error <= tolerated || new_error + ledger->mean_bytes / WORTHWHILE_PART >= error) {
+            return;
+        }
+        pass_slot(heavy, heavier, lighter);
+        pass_slot(light, lighter, heavier);
+    }
+}
+
+static void hand_over(const struct ledger *ledger, struct account *giver, struct account *taker,
+                      struct shard_plan *out)
 {
     uint32_t count = (uint32_t)min_u64(giver->count - giver->share, taker->share - taker->count);
+    uint64_t wanted_bytes = find_wanted_bytes(ledger, giver, taker, count);
     struct slot_set slots = {{0}};
     giver->count -= count;
     taker->count += count;
@@ -120,13 +213,29 @@ static void hand_over(struct account *giver, struct account *taker, struct shard
         slot_set_remove(&giver->slots, &slots);
         count -= range.last - range.first + 1;
     }
-    add_moves(giver->shard, taker->shard, slots, out);
+    slot_set_remove(&taker->slots, &slots);
+    exchange_slots(ledger, wanted_bytes, &slots, &giver->slots);
+    slot_set_add(&taker->slots, &slots);
+    uint64_t bytes = shard_weights_sum(ledger->weights->bytes, &slots);
+    giver->bytes -= bytes;
+    taker->bytes += bytes;
+    taker->room = minus_u64(taker->room, bytes);
+    shard_plan_add(giver->shard, taker->shard, ledger->weights, slots, out);
 }
 
 /* Neighbours are paired first. Among equal pairs the highest numbers win, and they get the highest
  * slots, so that a new cluster's ranges are in the order of its shards. */
-static void settle(struct account *accounts, uint32_t count, struct shard_plan *out)
+static void settle(struct ledger *ledger, struct shard_plan *out)
 {
+    struct account *accounts = ledger->accounts;
+    const uint32_t count = ledger->count;
+    uint64_t bytes = 0;
+    uint32_t owners = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        bytes += accounts[i].bytes;
+        owners += accounts[i].share > 0;
+    }
+    ledger->mean_bytes = bytes / max_u64(owners, 1);
     for (;;) {
         struct account *giver = NULL;
         struct account *taker = NULL;
@@ -146,31 +255,40 @@ static void settle(struct account *accounts, uint32_t count, struct shard_plan *
         if (giver == NULL) {
             return;
         }
-        hand_over(giver, taker, out);
+        hand_over(ledger, giver, taker, out);
     }
 }
 
-/* The caller frees the result. Each share is what the shard has now. */
-static struct account *open_accounts(const struct ctl_shards *shards, uint64_t excluded,
-                                     uint32_t *count)
+/* The caller frees the accounts. Each share is what the shard has now. */
+static struct ledger open_ledger(const struct ctl_shards *shards,
+                                 const struct shard_weights *weights, uint64_t excluded)
 {
-    struct account *accounts = mem_alloc_zeroed(shards->count + 1, sizeof(*accounts));
-    *count = 0;
+    struct ledger ledger = {.weights = weights,
+                            .accounts =
+                                mem_alloc_zeroed(shards->count + 1, sizeof(struct account))};
     for (uint32_t i = 0; i < shards->count; i++) {
         const struct ctl_shard *shard = &shards->shards[i];
         uint32_t slots = slot_set_count(&shard->slots);
         if ((excluded >> shard->number & 1) == 0) {
-            accounts[(*count)++] = (struct account){shard, shard->slots, slots, slots};
+            ledger.accounts[ledger.count++] =
+                (struct account){.shard = shard,
+                                 .slots = shard->slots,
+                                 .count = slots,
+                                 .share = slots,
+                                 .bytes = shard_weights_sum(weights->bytes, &shard->slots),
+                                 .room = shard_weights_room(weights, shard)};
         }
     }
-    return accounts;
+    return ledger;
 }
 
-void shard_plan_even(const struct ctl_shards *shards, uint64_t excluded, struct shard_plan *out)
+void shard_plan_even(const struct ctl_shards *shards, const struct shard_weights *weights,
+                     uint64_t excluded, struct shard_plan *out)
 {
-    uint32_t count;
+    struct ledger ledger = open_ledger(shards, weights, excluded);
+    struct account *accounts = ledger.accounts;
+    const uint32_t count = ledger.count;
     uint32_t total = 0;
-    struct account *accounts = open_accounts(shards, excluded, &count);
     for (uint32_t i = 0; i < count; i++) {
         total += accounts[i].count;
     }
@@ -183,44 +301,54 @@ void shard_plan_even(const struct ctl_shards *shards, uint64_t excluded, struct 
         }
         accounts[i].share = total / count + (rank < total % count);
     }
-    settle(accounts, count, out);
+    settle(&ledger, out);
     mem_free(accounts);
 }
 
-void shard_plan_drain(const struct ctl_shards *shards, uint32_t number, uint64_t excluded,
-                      struct shard_plan *out)
+/* Who should take the next slot of a drained shard: the highest merit wins. */
+static uint32_t find_merit(const struct account *taker, const struct account *drained)
 {
-    uint32_t count;
-    struct account *accounts = open_accounts(shards, excluded & ~(UINT64_C(1) << number), &count);
+    /* An eighth more, because slots differ. */
+    uint64_t bytes = drained->bytes * (taker->share - taker->count + 1) / drained->count;
+    bool has_room = bytes + bytes / 8 <= taker->room;
+    return (2U * (taker->count > 0) + has_room) * 2 * HASH_SLOTS + HASH_SLOTS - taker->share;
+}
+
+void shard_plan_drain(const struct ctl_shards *shards, const struct shard_weights *weights,
+                      uint32_t number, uint64_t excluded, struct shard_plan *out)
+{
+    struct ledger ledger = open_ledger(shards, weights, excluded & ~(UINT64_C(1) << number));
+    struct account *accounts = ledger.accounts;
     struct account *drained = NULL;
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < ledger.count; i++) {
         drained = accounts[i].shard->number == number ? &accounts[i] : drained;
     }
     while (drained != NULL && drained->share > 0) {
-        struct account *least = NULL;
-        for (struct account *other = accounts; other < accounts + count; other++) {
-            if (other != drained && (least == NULL || other->share < least->share)) {
-                least = other;
+        struct account *best = NULL;
+        for (struct account *other = accounts; other < accounts + ledger.count; other++) {
+            if (other != drained &&
+                (best == NULL || find_merit(other, drained) > find_merit(best, drained))) {
+                best = other;
             }
         }
-        if (least == NULL) {
+        if (best == NULL) {
             break;
         }
-        least->share++;
+        best->share++;
         drained->share--;
     }
-    settle(accounts, count, out);
+    settle(&ledger, out);
     mem_free(accounts);
 }
 
-void shard_plan_move(const struct ctl_shards *shards, const struct slot_set *slots, uint32_t to,
-                     struct shard_plan *out)
+void shard_plan_move(const struct ctl_shards *shards, const struct shard_weights *weights,
+                     const struct slot_set *slots, uint32_t to, struct shard_plan *out)
 {
     const struct ctl_shard *target = ctl_shards_find(shards, to);
     for (uint32_t i = 0; i < shards->count && target != NULL; i++) {
         const struct ctl_shard *source = &shards->shards[i];
         if (source != target) {
-            add_moves(source, target, shard_plan_common(slots, &source->slots), out);
+            shard_plan_add(source, target, weights, shard_plan_common(slots, &source->slots), out);
         }
     }
 }

@@ -1,8 +1,8 @@
-/* shard_plan.h -- which slots move where. Plans depend only on the shards that they are given. */
+/* shard_plan.h -- which slots move where. Plans depend only on their arguments. */
 #ifndef QUORUM_CLI_SHARD_SHARD_PLAN_H
 #define QUORUM_CLI_SHARD_SHARD_PLAN_H
 
-#include "cli/ctl_shards.h"
+#include "cli/shard/shard_weights.h"
 
 /* Each move walks the source's whole table, so moves should be few. But a move that is rolled back
  * loses all its work, and the source keeps the moved keys until the move has ended. */
@@ -12,7 +12,6 @@ struct planned_move {
     uint32_t from;
     uint32_t to;
     struct slot_set slots;
-    /* Estimates, which assume that the source's data is spread evenly over its slots. */
     uint64_t keys;
     uint64_t bytes;
 };
@@ -27,17 +26,25 @@ struct shard_plan {
 /* The next three fill an empty plan. A set of shards has a bit for each number. */
 
 /* Gives the shards that are not excluded the same number of slots, give or take one, and moves as
- * few slots as possible. Excluded shards keep what they have. */
-void shard_plan_even(const struct ctl_shards *shards, uint64_t excluded, struct shard_plan *out);
+ * few slots as possible. Excluded shards keep what they have. It prefers whole ranges, but chooses
+ * other slots where ranges would leave the bytes uneven. */
+void shard_plan_even(const struct ctl_shards *shards, const struct shard_weights *weights,
+                     uint64_t excluded, struct shard_plan *out);
 
-/* Moves all slots of a shard to those of the others that are not excluded and have the fewest. The
- * plan stays empty if there is no such shard. */
-void shard_plan_drain(const struct ctl_shards *shards, uint32_t number, uint64_t excluded,
-                      struct shard_plan *out);
+/* Moves all slots of a shard to those of the others that are not excluded and have the fewest, and
+ * prefers those with room. A shard without slots may have been drained before, so it gets some only
+ * if all shards with slots are excluded. The plan stays empty if all others are excluded. */
+void shard_plan_drain(const struct ctl_shards *shards, const struct shard_weights *weights,
+                      uint32_t number, uint64_t excluded, struct shard_plan *out);
 
 /* Moves those of the slots that a shard does not own yet to it. */
-void shard_plan_move(const struct ctl_shards *shards, const struct slot_set *slots, uint32_t to,
-                     struct shard_plan *out);
+void shard_plan_move(const struct ctl_shards *shards, const struct shard_weights *weights,
+                     const struct slot_set *slots, uint32_t to, struct shard_plan *out);
+
+/* Appends moves for some slots of the source, which may be none. */
+void shard_plan_add(const struct ctl_shard *source, const struct ctl_shard *target,
+                    const struct shard_weights *weights, struct slot_set slots,
+                    struct shard_plan *out);
 
 /* The sums over all moves. */
 struct shard_plan_totals {

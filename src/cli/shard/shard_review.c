@@ -61,6 +61,41 @@ void shard_review_print(const struct ctl_shards *shards, const struct shard_plan
     ctl_table_destroy(table);
 }
 
+static double percent_of_mean(uint64_t value, const struct shard_balance_result *result)
+{
+    return 100 * (double)value / (double)max_u64(result->mean, 1);
+}
+
+void shard_review_print_balance(const struct shard_balance *balance,
+                                const struct shard_balance_result *result)
+{
+    const char *subject = balance->values == balance->weights->bytes ? "data" : "load";
+    const char *separator = "";
+    printf("Resulting %s, against the mean:", subject);
+    for (uint32_t number = 0; number < LIMIT_SHARDS; number++) {
+        if (ctl_shards_find(balance->shards, number) != NULL &&
+            (balance->excluded >> number & 1) == 0) {
+            printf("%s shard %u has %.0f %%", separator, number,
+                   percent_of_mean(result->totals[number], result));
+            separator = ",";
+        }
+    }
+    puts(".");
+    for (uint32_t slot = 0; slot < HASH_SLOTS; slot++) {
+        if (slot_set_has(&result->heavy, slot)) {
+            printf("Slot %u is too heavy to balance: it has %.0f %% of a shard's mean %s. Spread "
+                   "its keys over more hash tags.\n",
+                   slot, percent_of_mean(balance->values[slot], result), subject);
+        }
+    }
+    for (uint32_t number = 0; result->uneven != 0 && number < LIMIT_SHARDS; number++) {
+        if ((result->full >> number & 1) != 0) {
+            printf("Shard %u has no room for more slots. Give its nodes more memory (maxmemory).\n",
+                   number);
+        }
+    }
+}
+
 void shard_review_print_scripts(const struct ctl_shards *shards)
 {
     struct ctl_spanning spanning = {0};
@@ -100,28 +135,84 @@ bool shard_review_online(const struct ctl_shards *shards, const struct shard_pla
     return true;
 }
 
-/* A purging shard's figures include keys that it is about to delete, so they prove nothing. */
-bool shard_review_memory(const struct ctl_shards *shards, const struct shard_plan *plan)
+static bool is_target(const struct shard_plan *plan, uint32_t number)
+{
+    for (uint32_t i = 0; i < plan->count; i++) {
+        if (plan->moves[i].to == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool shard_review_disks(const struct ctl_shards *shards, const struct shard_plan *plan)
+{
+    struct ctl_survey *survey = mem_alloc(sizeof(*survey));
+    bool is_low = false;
+    for (uint32_t i = 0; i < shards->count && !is_low; i++) {
+        const struct ctl_shard *target = &shards->shards[i];
+        char error[CTL_ERROR_BYTES];
+        if (!is_target(plan, target->number)) {
+            continue;
+        }
+        is_low = ctl_survey_take_shard(shards, target, survey, error) && survey->leader >= 0 &&
+                 survey->nodes[survey->leader].is_disk_low;
+        ctl_survey_release(survey);
+        if (is_low) {
+            (void)shard_complain("the disk of shard %u's leader is nearly full, so nothing was "
+                                 "moved. Free some space, or leave the shard out with --exclude",
+                                 target->number);
+        }
+    }
+    mem_free(survey);
+    return !is_low;
+}
+
+/* The estimates for a purging source include keys that it is about to delete. */
+bool shard_review_memory(const struct ctl_shards *shards, const struct shard_weights *weights,
+                         const struct shard_plan *plan)
 {
     for (uint32_t i = 0; i < shards->count; i++) {
         const struct ctl_shard *target = &shards->shards[i];
-        uint64_t room = minus_u64(target->memory_limit_bytes, target->memory_bytes);
+        uint64_t room = shard_weights_room(weights, target);
         uint64_t needed = 0;
         for (const struct planned_move *move = plan->moves; move < plan->moves + plan->count;
              move++) {
-            bool counts =
-                move->to == target->number && !ctl_shards_find(shards, move->from)->is_purging;
-            needed += counts ? move->bytes : 0;
+            bool is_known = shard_weights_are_measured(weights, move->from) ||
+                            !ctl_shards_find(shards, move->from)->is_purging;
+            needed += move->to == target->number && is_known ? move->bytes : 0;
         }
-        if (target->memory_limit_bytes != 0 && !target->is_purging && needed > room) {
+        if (needed > room) {
             char texts[2][CTL_SIZE_BYTES];
             ctl_text_size(texts[0], needed);
             ctl_text_size(texts[1], room);
             (void)shard_complain(
                 "shard %u would receive about %s, but has room for %s, so nothing was moved. Give "
-                "its nodes more memory (maxmemory), or add a shard. If these slots hold less than "
-                "the average, use --ignore-memory",
+                "its nodes more memory (maxmemory), or add a shard. If it is a cache that may "
+                "evict keys to make room, use --ignore-memory",
                 target->number, texts[0], texts[1]);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A move of more than half the target's memory has only one slot with data. */
+bool shard_review_capacity(const struct ctl_shards *shards, const struct shard_weights *weights,
+                           const struct shard_plan *plan)
+{
+    for (const struct planned_move *move = plan->moves; move < plan->moves + plan->count; move++) {
+        if (shard_weights_are_measured(weights, move->from) &&
+            move->bytes > shard_weights_capacity(ctl_shards_find(shards, move->to))) {
+            char size[CTL_SIZE_BYTES];
+            uint32_t slot = 0;
+            while (!slot_set_has(&move->slots, slot) || weights->bytes[slot] == 0) {
+                slot++;
+            }
+            ctl_text_size(size, move->bytes);
+            (void)shard_complain("slot %u holds %s, which is more than shard %u can hold, so "
+                                 "nothing was moved. Give its nodes more memory (maxmemory)",
+                                 slot, size, move->to);
             return false;
         }
     }

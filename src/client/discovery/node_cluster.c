@@ -17,6 +17,7 @@
 #include "client/request/refusal.h"
 #include "command/command_keys.h"
 #include "replica/read/currency.h"
+#include "replica/shard/shards.h"
 
 struct view {
     struct session *session;
@@ -334,8 +335,9 @@ static void reply_cluster_help(struct session *session)
         "    Do nothing: the cluster's configuration is always on disk.",
         "SHARDS",
         "    Describe the shards and their nodes.",
-        "SLOT-STATS SLOTSRANGE <start> <end> | ORDERBY KEY-COUNT [LIMIT <n>] [ASC|DESC]",
+        "SLOT-STATS SLOTSRANGE <start> <end> | ORDERBY <metric> [LIMIT <n>] [ASC|DESC]",
         "    Return the number of keys in each hash slot of this shard.",
+        "    The metric is KEY-COUNT, MEMORY-BYTES or OPERATIONS.",
         "SLOTS",
         "    Return the ranges of hash slots and the nodes that serve them.",
     };
@@ -402,6 +404,10 @@ enum execute_result node_cluster(struct session *session, const struct slice *ar
 {
     const struct command *command = command_lookup_words(arguments, arguments_count);
     bool is_of_stats = command->id == COMMAND_CLUSTER_SLOT_STATS;
+    /* Shards have slots to balance, whichever kind of client they serve. */
+    if (is_of_stats && shards_state(session->executor->replica)->standing == SHARD_MEMBER) {
+        return node_slot_stats(session, arguments, arguments_count);
+    }
     bool is_of_keys = is_of_stats || command->id == COMMAND_CLUSTER_COUNTKEYSINSLOT ||
                       command->id == COMMAND_CLUSTER_GETKEYSINSLOT;
     if (is_of_keys &&

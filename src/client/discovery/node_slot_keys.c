@@ -8,6 +8,7 @@
  * Those counts save the walk where they can.
  */
 #include "base/hash_slot.h"
+#include "base/mem.h"
 #include "base/number.h"
 #include "client/discovery/slot_stats.h"
 #include "client/node_commands.h"
@@ -83,6 +84,11 @@ static bool is_in_transaction(const struct session *session)
     return session->requests_count > 0;
 }
 
+static uint32_t buckets_a_turn(const struct session *session)
+{
+    return 1 + BUCKETS_A_TURN / session->executor->slot_walks_count;
+}
+
 /* Begins or continues the wait until the node has every write that preceded the command. Returns
  * the error that ends it, or NULL; the walk has then begun or not. */
 static const char *await_writes(struct session *session)
@@ -137,12 +143,38 @@ enum execute_result node_slot_keys(struct session *session, const struct slice *
     }
     walk->count_max = (uint64_t)count;
     walk->lists = arguments_count > 3;
-    uint64_t buckets_max = is_in_transaction(session)
-                               ? UINT64_MAX
-                               : 1 + BUCKETS_A_TURN / session->executor->slot_walks_count;
+    uint64_t buckets_max = is_in_transaction(session) ? UINT64_MAX : buckets_a_turn(session);
     return look_up(session, (uint32_t)slot) || go_on(session, (uint32_t)slot, buckets_max)
                ? finish(session, NULL)
                : EXECUTE_STALLED;
+}
+
+static void weigh_key(const struct item *item, void *context)
+{
+    struct session *session = context;
+    struct slot_walk *walk = &session->wait.slot_walk;
+    walk->bytes[hash_slot(keyspace_item_key(item))] +=
+        keyspace_key_memory(replica_keyspace(session->executor->replica), walk->database, item);
+}
+
+/* Adds up the memory of some more keys. Returns whether all databases are done. */
+static bool weigh_keys(struct session *session)
+{
+    struct slot_walk *walk = &session->wait.slot_walk;
+    struct keyspace *keyspace = replica_keyspace(session->executor->replica);
+    const struct slots_scan scan = {NULL, buckets_a_turn(session), weigh_key, session};
+    if (walk->bytes == NULL) {
+        walk->bytes = mem_alloc_zeroed(HASH_SLOTS, sizeof(*walk->bytes));
+    }
+    while (walk->database < LIMIT_DATABASES) {
+        walk->cursor = keyspace_scan_slots(keyspace, walk->database, walk->cursor, &scan);
+        if (walk->cursor == 0) {
+            walk->database++;
+        } else if (!is_in_transaction(session)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 enum execute_result node_slot_stats(struct session *session, const struct slice *arguments,
@@ -162,7 +194,10 @@ enum execute_result node_slot_stats(struct session *session, const struct slice 
         (!keyspace_has_slot_counts(keyspace) && !is_in_transaction(session))) {
         return EXECUTE_STALLED; /* housekeeping counts some keys in each turn */
     }
-    slot_stats_reply(session, &query);
+    if (query.metric == SLOT_STATS_BYTES && !weigh_keys(session)) {
+        return EXECUTE_STALLED;
+    }
+    slot_stats_reply(session, &query, session->wait.slot_walk.bytes);
     session_wait_end(session);
     return EXECUTE_TAKEN;
 }

@@ -9,6 +9,10 @@
 #include "kv/keyspace/keyspace_slots.h"
 #include "replica/shard/shards.h"
 
+static const char *const metric_names[] = {[SLOT_STATS_KEYS] = "key-count",
+                                           [SLOT_STATS_BYTES] = "memory-bytes",
+                                           [SLOT_STATS_OPERATIONS] = "operations"};
+
 /* ---- Arguments ---- */
 
 static bool refuse(struct session *session, const char *error)
@@ -45,8 +49,11 @@ static bool parse_order(struct session *session, const struct slice *arguments,
                         uint32_t arguments_count, struct slot_stats_query *out)
 {
     uint32_t limits = 0, orders = 0;
-    if (!slice_is_word(arguments[3], "key-count")) {
-        return refuse(session, "ERR Unrecognized sort metric for ORDERBY.");
+    while (!slice_is_word(arguments[3], metric_names[out->metric])) {
+        if (out->metric == SLOT_STATS_OPERATIONS) {
+            return refuse(session, "ERR Unrecognized sort metric for ORDERBY.");
+        }
+        out->metric++;
     }
     out->order = SLOT_STATS_DESCENDING;
     for (uint32_t i = 4; i < arguments_count; i++) {
@@ -73,7 +80,8 @@ static bool parse_order(struct session *session, const struct slice *arguments,
 bool slot_stats_parse(struct session *session, const struct slice *arguments,
                       uint32_t arguments_count, struct slot_stats_query *out)
 {
-    *out = (struct slot_stats_query){{0, HASH_SLOTS - 1}, SLOT_STATS_BY_SLOT, HASH_SLOTS};
+    *out = (struct slot_stats_query){
+        {0, HASH_SLOTS - 1}, SLOT_STATS_BY_SLOT, HASH_SLOTS, SLOT_STATS_KEYS};
     if (arguments_count == 5 && slice_is_word(arguments[2], "slotsrange")) {
         return parse_range(session, arguments, &out->range);
     }
@@ -89,6 +97,7 @@ bool slot_stats_parse(struct session *session, const struct slice *arguments,
 struct row {
     uint32_t slot;
     uint64_t keys;
+    uint64_t value; /* of the query's metric */
 };
 
 static int compare(uint64_t a, uint64_t b)
@@ -100,13 +109,13 @@ static int compare(uint64_t a, uint64_t b)
 static int compare_ascending(const void *first, const void *second)
 {
     const struct row *a = first, *b = second;
-    return a->keys != b->keys ? compare(a->keys, b->keys) : compare(a->slot, b->slot);
+    return a->value != b->value ? compare(a->value, b->value) : compare(a->slot, b->slot);
 }
 
 static int compare_descending(const void *first, const void *second)
 {
     const struct row *a = first, *b = second;
-    return a->keys != b->keys ? compare(b->keys, a->keys) : compare(a->slot, b->slot);
+    return a->value != b->value ? compare(b->value, a->value) : compare(a->slot, b->slot);
 }
 
 static void count_keys(struct keyspace *keyspace, struct row *rows, uint32_t count)
@@ -121,7 +130,8 @@ static void count_keys(struct keyspace *keyspace, struct row *rows, uint32_t cou
     }
 }
 
-void slot_stats_reply(struct session *session, const struct slot_stats_query *query)
+void slot_stats_reply(struct session *session, const struct slot_stats_query *query,
+                      const uint64_t *bytes)
 {
     struct replica *replica = session->executor->replica;
     const struct slot_set *owned = &shards_state(replica)->owned;
@@ -134,6 +144,13 @@ void slot_stats_reply(struct session *session, const struct slot_stats_query *qu
         }
     }
     count_keys(replica_keyspace(replica), rows, count);
+    for (struct row *row = rows; row < rows + count; row++) {
+        if (query->metric == SLOT_STATS_OPERATIONS) {
+            row->value = keyspace_operations_in_slot(replica_keyspace(replica), row->slot);
+        } else {
+            row->value = query->metric == SLOT_STATS_BYTES ? bytes[row->slot] : row->keys;
+        }
+    }
     if (query->order != SLOT_STATS_BY_SLOT) {
         qsort(rows, count, sizeof(*rows),
               query->order == SLOT_STATS_ASCENDING ? compare_ascending : compare_descending);
@@ -143,9 +160,13 @@ void slot_stats_reply(struct session *session, const struct slot_stats_query *qu
     for (uint32_t i = 0; i < count; i++) {
         reply_array(&session->reply, 2);
         reply_integer(&session->reply, rows[i].slot);
-        reply_map(&session->reply, 1);
-        reply_bulk_string(&session->reply, "key-count");
+        reply_map(&session->reply, query->metric == SLOT_STATS_KEYS ? 1 : 2);
+        reply_bulk_string(&session->reply, metric_names[SLOT_STATS_KEYS]);
         reply_integer(&session->reply, (int64_t)rows[i].keys);
+        if (query->metric != SLOT_STATS_KEYS) {
+            reply_bulk_string(&session->reply, metric_names[query->metric]);
+            reply_integer(&session->reply, (int64_t)rows[i].value);
+        }
     }
     mem_free(rows);
 }

@@ -1,6 +1,7 @@
 /* slot_stats.h -- private: the arguments and the reply of CLUSTER SLOT-STATS.
  *
- * The only metric is key-count, as in Redis 8 and Valkey with cluster-slot-stats-enabled no.
+ * Every reply has key-count, as in Redis 8 and Valkey with cluster-slot-stats-enabled no. It has
+ * memory-bytes or operations only if it is ordered by that metric.
  */
 #ifndef QUORUM_CLIENT_DISCOVERY_SLOT_STATS_H
 #define QUORUM_CLIENT_DISCOVERY_SLOT_STATS_H
@@ -14,10 +15,13 @@ struct session;
 
 enum slot_stats_order { SLOT_STATS_BY_SLOT, SLOT_STATS_ASCENDING, SLOT_STATS_DESCENDING };
 
+enum slot_stats_metric { SLOT_STATS_KEYS, SLOT_STATS_BYTES, SLOT_STATS_OPERATIONS };
+
 struct slot_stats_query {
     struct slot_range range;
     enum slot_stats_order order;
     uint32_t limit;
+    enum slot_stats_metric metric;
 };
 
 /* False: the arguments are invalid, and the session has got the error. */
@@ -25,7 +29,9 @@ bool slot_stats_parse(struct session *session, const struct slice *arguments,
                       uint32_t arguments_count, struct slot_stats_query *out);
 
 /* Replies for the slots that this shard owns, with their keys in all databases. If the keyspace has
- * no counts yet (keyspace_has_slot_counts), this walks all keys at once. */
-void slot_stats_reply(struct session *session, const struct slot_stats_query *query);
+ * no counts yet (keyspace_has_slot_counts), this walks all keys at once. bytes has a number for
+ * each slot, and is read only for SLOT_STATS_BYTES. */
+void slot_stats_reply(struct session *session, const struct slot_stats_query *query,
+                      const uint64_t *bytes);
 
 #endif

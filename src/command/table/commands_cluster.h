@@ -161,11 +161,11 @@ SUBCOMMAND(CLUSTER_SLAVES, "cluster", "slaves", NODE, ON_NODE_OR(node_cluster, h
 SUBCOMMAND(CLUSTER_SLOT_STATS, "cluster", "slot-stats", NODE, ON_NODE_OR(node_cluster,
         handle_cluster), -4, 0, 0, 0, STALE,
         .level = LEVEL_SHARDS, .since = "8.2.0", .group = "cluster",
-        .complexity = "O(N), N being the slots.",
+        .complexity = "O(N), N being the slots, or the keys for MEMORY-BYTES.",
         .tips = "nondeterministic_output request_policy:all_shards",
         .syntax = "(filter=SLOTSRANGE (slotsrange=start-slot:integer end-slot:integer)|ORDERBY "
                   "(orderby=metric [LIMIT limit:integer] [order=ASC|DESC]))",
-        .summary = "Lists the number of keys in each hash slot of this shard.")
+        .summary = "Lists the keys, memory or operations of each hash slot of this shard.")
 SUBCOMMAND(CLUSTER_SLOTS, "cluster", "slots", NODE, ON_NODE_OR(node_cluster, handle_cluster), 2, 0,
         0, 0, STALE,
         .pipeline = PIPELINE_IN_TURN,

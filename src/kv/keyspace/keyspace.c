@@ -47,6 +47,7 @@ void keyspace_destroy(struct keyspace *keyspace)
 {
     discard_all(keyspace);
     garbage_deinit(&keyspace->garbage);
+    mem_free(keyspace->slots.operations);
     mem_free(keyspace);
 }
 
@@ -55,6 +56,7 @@ void keyspace_destroy_gradually(struct keyspace *keyspace, struct keyspace *old)
     discard_all(old);
     garbage_take(&keyspace->garbage, &old->garbage);
     keyspace->item_bytes += old->item_bytes;
+    mem_free(old->slots.operations);
     mem_free(old);
 }
 
@@ -468,6 +470,7 @@ static bool touch(struct keyspace *keyspace, struct item *item, int64_t access_m
 const struct item *keyspace_lookup_read(struct keyspace *keyspace, uint32_t database,
                                         struct slice key, int64_t access_ms)
 {
+    keyspace_count_lookup(&keyspace->slots, database, key);
     struct spot spot = keyspace_spot(keyspace, database, key);
     if (spot.link == NULL || keyspace_is_due(keyspace, *spot.link)) {
         keyspace->stats.misses++;
@@ -486,6 +489,7 @@ const struct item *keyspace_lookup_read(struct keyspace *keyspace, uint32_t data
 const struct item *keyspace_lookup_write(struct keyspace *keyspace, uint32_t database,
                                          struct slice key)
 {
+    keyspace_count_lookup(&keyspace->slots, database, key);
     struct spot spot = keyspace_spot(keyspace, database, key);
     if (spot.link == NULL) {
         return NULL;

@@ -61,7 +61,20 @@ struct slot_state {
     const void *guard_context;
     keyspace_keeper *keeper; /* during keyspace_remove_due_except; else NULL */
     const void *keeper_context;
+    uint64_t *operations;  /* an estimate for each hash slot; NULL: all are 0 */
+    uint32_t lookups_left; /* until the next sample */
+    uint32_t samples;
 };
+
+/* Counts a lookup towards keyspace_operations_in_slot. Inline code skips most of them. */
+void keyspace_sample_lookup(struct slot_state *slots, uint32_t database, struct slice key);
+static inline void keyspace_count_lookup(struct slot_state *slots, uint32_t database,
+                                         struct slice key)
+{
+    if (slots->is_counting && slots->lookups_left-- == 0) {
+        keyspace_sample_lookup(slots, database, key);
+    }
+}
 
 /* The memory of the items that are in a database. */
 struct database_memory {

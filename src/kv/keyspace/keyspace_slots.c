@@ -2,6 +2,7 @@
 #include "kv/keyspace/keyspace_slots.h"
 
 #include "base/assert.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "kv/keyspace/keyspace_fields.h"
 #include "kv/keyspace/keyspace_internal.h"
@@ -206,6 +207,28 @@ uint64_t keyspace_keys_in_slot(struct keyspace *keyspace, uint32_t database, uin
     finish_counting(keyspace);
     const struct slot_count *counts = keyspace->databases[database].tally.counts;
     return counts == NULL ? 0 : counts[slot].all;
+}
+
+/* The gaps vary, because a fixed one would always hit the same key of a regular workload. */
+void keyspace_sample_lookup(struct slot_state *slots, uint32_t database, struct slice key)
+{
+    enum { MEAN_GAP = 16 };
+    slots->samples++;
+    uint64_t chance = hash_bytes(0, slice_of(&slots->samples, sizeof(slots->samples)));
+    slots->lookups_left = (uint32_t)(chance % (2 * MEAN_GAP - 1));
+    if (database >= LIMIT_DATABASES) {
+        return;
+    }
+    if (slots->operations == NULL) {
+        slots->operations = mem_alloc_zeroed(HASH_SLOTS, sizeof(*slots->operations));
+    }
+    slots->operations[hash_slot(key)] += MEAN_GAP;
+}
+
+uint64_t keyspace_operations_in_slot(const struct keyspace *keyspace, uint32_t slot)
+{
+    ASSERT(slot < HASH_SLOTS);
+    return keyspace->slots.operations == NULL ? 0 : keyspace->slots.operations[slot];
 }
 
 /* ---- Hiding and serving ---- */

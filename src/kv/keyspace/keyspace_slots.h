@@ -46,6 +46,10 @@ struct slot_keys {
 struct slot_keys keyspace_slot_keys(struct keyspace *keyspace, const struct slot_set *slots);
 uint64_t keyspace_keys_in_slot(struct keyspace *keyspace, uint32_t database, uint32_t slot);
 
+/* About how often keys of the slot were looked up, for reading or writing, since this keyspace
+ * began to count. It is estimated from a sample, and is no replicated state. */
+uint64_t keyspace_operations_in_slot(const struct keyspace *keyspace, uint32_t slot);
+
 /* Hides the keys of exactly these slots; the set is copied. This is no mutation: the caller keeps
  * the set in replicated state, and calls this function again after a restore. */
 void keyspace_hide_slots(struct keyspace *keyspace, const struct slot_set *slots);

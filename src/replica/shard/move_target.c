@@ -1,4 +1,5 @@
 /* move_target.c -- the leader of a move's target puts the source's steps into its log. */
+#include "replica/resources/eviction.h"
 #include "replica/resources/log_debt.h"
 #include "replica/settings/settings.h"
 #include "replica/shard/shards_internal.h"
@@ -59,21 +60,41 @@ void move_target_receive(struct replica *replica, const struct shard_message *me
     }
 }
 
-/* An import stops short of the limit, so that this shard's own keys keep their room. */
-static bool rejects_for_memory(struct replica *replica, uint64_t more_bytes)
+enum room { ROOM_ENOUGH, ROOM_AFTER_EVICTION, ROOM_LACKING };
+
+/* A cache makes room as it does for writes, and the import waits if eviction falls behind. Any
+ * other import stops short of the limit, so that this shard's own keys keep their room. */
+static enum room find_room(const struct replica *replica, uint64_t more_bytes)
 {
     enum { RESERVED_PART = 20, GROWTH = 4 };
-    const struct move_report *move = &replica->shards->state.move;
+    const struct memory_guard *guard = memory_guard_of(replica);
     uint64_t limit = shard_status_memory_limit(replica);
-    if (limit == 0 || (more_bytes == 0 && move->chunks == 0) ||
-        keyspace_lasting_bytes(replica->keyspace) + GROWTH * more_bytes <=
-            limit - limit / RESERVED_PART) {
-        return false;
+    uint64_t bytes = keyspace_lasting_bytes(replica->keyspace);
+    uint64_t grown_bytes = bytes + GROWTH * more_bytes;
+    if (limit == 0 || (more_bytes == 0 && replica->shards->state.move.chunks == 0) ||
+        grown_bytes <= limit - limit / RESERVED_PART) {
+        return ROOM_ENOUGH;
     }
-    shards_decide(
-        replica,
-        &(struct shard_step){.type = STEP_REJECT, .move = move->number, .outcome = MOVE_NO_MEMORY});
-    return true;
+    if (!eviction_has_victims(replica->keyspace, replica->self_info.eviction)) {
+        return ROOM_LACKING;
+    }
+    uint64_t due_bytes = eviction_limit_due_bytes(&replica->eviction->limit, bytes);
+    if (guard->is_known && grown_bytes > guard->full_bytes) {
+        return due_bytes > 0 ? ROOM_AFTER_EVICTION : ROOM_LACKING;
+    }
+    return due_bytes > limit / RESERVED_PART ? ROOM_AFTER_EVICTION : ROOM_ENOUGH;
+}
+
+/* As find_room, and rejects the move if the room is lacking. */
+static enum room require_room(struct replica *replica, uint64_t more_bytes)
+{
+    enum room room = find_room(replica, more_bytes);
+    if (room == ROOM_LACKING) {
+        shards_decide(replica, &(struct shard_step){.type = STEP_REJECT,
+                                                    .move = replica->shards->state.move.number,
+                                                    .outcome = MOVE_NO_MEMORY});
+    }
+    return room;
 }
 
 /* Whether ACCEPT would pass the checks that only need time. */
@@ -96,7 +117,7 @@ static bool propose_first(struct replica *replica)
     if (shard_step_decode(&reader, &step) != RESULT_OK) {
         return false;
     }
-    if (rejects_for_memory(replica, step.bytes.size)) {
+    if (require_room(replica, step.bytes.size) != ROOM_ENOUGH) {
         return false;
     }
     if ((step.type == STEP_ACCEPT && !may_accept(replica, &step)) ||
@@ -115,7 +136,7 @@ void move_target_turn(struct replica *replica)
     enum { LAST_BYTES = 32 * 1024, LOOK_MS = 2 };
     struct shards *shards = replica->shards;
     struct move_target *target = &shards->target;
-    if (shards->state.move.phase == MOVE_IMPORTING && rejects_for_memory(replica, 0)) {
+    if (shards->state.move.phase == MOVE_IMPORTING && require_room(replica, 0) == ROOM_LACKING) {
         return;
     }
     if (shards->state.move.phase != MOVE_IMPORTING || target->move != shards->state.move.number ||

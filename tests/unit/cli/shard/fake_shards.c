@@ -145,12 +145,12 @@ static void begin_move(const char *arguments, struct buf *out)
 static void put_info(uint32_t own, struct buf *out)
 {
     char info[512];
-    int size =
-        snprintf(info, sizeof(info),
-                 "redis_mode:%s\r\nquorum_version:%s\r\nraft_node_id:n\r\nraft_term:1\r\n"
-                 "raft_role:leader\r\nraft_leader_id:n\r\nshard_oldest_lock_ms:%u\r\n"
-                 "node0:id=n,role=voter,redis=127.0.0.1:%d\r\n",
-                 fake.modes[own], fake.versions[own], fake.lock_ms[own], fake.nodes[own].port);
+    int size = snprintf(info, sizeof(info),
+                        "redis_mode:%s\r\nquorum_version:%s\r\nraft_node_id:n\r\nraft_term:1\r\n"
+                        "raft_role:leader\r\nraft_leader_id:n\r\nshard_oldest_lock_ms:%u\r\n"
+                        "raft_disk_state:%s\r\nnode0:id=n,role=voter,redis=127.0.0.1:%d\r\n",
+                        fake.modes[own], fake.versions[own], fake.lock_ms[own],
+                        fake.is_disk_low[own] ? "low" : "ok", fake.nodes[own].port);
     buf_append_format(out, "$%d\r\n%s\r\n", size, info);
 }
 

@@ -16,6 +16,7 @@ extern struct fake_shards {
     const char *modes[FAKE_SHARDS]; /* redis_mode */
     bool is_down[FAKE_SHARDS];      /* its node answers nothing but errors */
     uint32_t lock_ms[FAKE_SHARDS];  /* shard_oldest_lock_ms */
+    bool is_disk_low[FAKE_SHARDS];
     const char *standing;
     const char *problem;
     struct ctl_move moves[FAKE_MOVES];

@@ -21,6 +21,8 @@ UNIT_TEST(ctl_rebalance, a_dry_run_prints_the_plan_and_changes_nothing)
     fake.shards[0].memory_bytes = 16 * MIB;
     fake.nodes[0].replies[0] = (struct canned_reply){"QUORUM REBALANCE-LOCK", "-ERR no\r\n"};
     fake_run("rebalance --dry-run --exclude 2", CTL_OK,
+             "Assuming that slots are equally large, because they cannot be measured (shard 0: "
+             "ERR no canned reply).\n"
              "Plan: 8192 slots in 2 moves, with about 8192 keys (8.0 MiB).\n"
              "FROM  TO  SLOTS  KEYS   MEMORY  RANGES\n"
              "   0   1   4096  4096  4.0 MiB  12288-16383\n"
@@ -133,12 +135,28 @@ UNIT_TEST(ctl_rebalance, refuses_an_offline_shard_and_a_target_without_memory)
     fake.shards[2].is_online = false;
     fake.shards[0].memory_bytes = UINT64_C(5562) * MIB;
     fake.shards[1].memory_bytes = 10 * MIB;
-    fake.shards[1].memory_limit_bytes = 109 * MIB;
-    fake_run("rebalance", CTL_NO, "Plan...", "...shard 1 ...100.0 MiB, but has room for 99.0...");
+    fake.shards[1].memory_limit_bytes = 115 * MIB;
+    fake_run("rebalance", CTL_NO, "Plan...", "...shard 1 ...100.0 MiB, but has room for 99.2...");
     CU_ASSERT(fake.moves_count == 0 && !fake.is_locked);
     fake_run("rebalance --dry-run --ignore-memory", CTL_OK, "Plan...", "");
     fake.shards[1].memory_limit_bytes += MIB;
     fake_run("rebalance --dry-run", CTL_OK, "Plan...", "");
+    fake_close();
+}
+
+UNIT_TEST(ctl_rebalance, refuses_a_full_disk_and_a_slot_that_can_never_fit)
+{
+    open_nearly_even();
+    fake.is_disk_low[1] = true;
+    fake_run("rebalance", CTL_NO, "Plan...", "...disk of shard 1's leader is nearly full...");
+    fake.is_disk_low[1] = false;
+    fake.shards[1].memory_limit_bytes = MIB;
+    fake.nodes[0].replies[0] = (struct canned_reply){
+        "CLUSTER SLOT-STATS",
+        "*1\r\n*2\r\n:7\r\n*4\r\n+key-count\r\n:1\r\n+memory-bytes\r\n:2097152\r\n"};
+    fake_run("shard move 0-9 1 --ignore-memory", CTL_NO, "...Plan...",
+             "...slot 7 holds 2.0 MiB, ...");
+    CU_ASSERT(fake.moves_count == 0 && !fake.is_locked);
     fake_close();
 }
 
@@ -180,6 +198,8 @@ UNIT_TEST(ctl_rebalance, bad_input_changes_nothing)
         {"shard move 16384 1", CTL_USAGE, "", "...0 to 16383..."},
         {"shard move 1 1 --to 2", CTL_USAGE, "", "...only drain..."},
         {"shard remove 1 --dry-run", CTL_USAGE, "", "...remove takes only..."},
+        {"rebalance --by keys", CTL_USAGE, "", "...slots, size or load..."},
+        {"rebalance --by size", CTL_NO, "", "...cannot measure the slots (shard 2: ERR...0.4.0..."},
         {"rebalance --exclude 64", CTL_USAGE, "", "...invalid option value..."},
         {"rebalance --wait-for-shards 65", CTL_USAGE, "", "...at most 64..."},
         {"rebalance --exclude 3", CTL_NO, "", "...there is no shard 3..."},

@@ -175,7 +175,16 @@ UNIT_TEST(ctl_shards, the_verdict_finds_uneven_data_and_moves_that_stand_still)
                                 .moves = fake.moves};
     ctl_shard_verdict(&shards, &findings);
     EXPECT_TEXT(take_texts(&findings), "");
-    fake.shards[2].memory_bytes = UINT64_C(1) << 30;
+    const struct slot_set slots = fake.shards[1].slots;
+    const uint64_t bytes = fake.shards[1].memory_bytes;
+    fake.shards[1].slots = (struct slot_set){{1}};
+    for (int i = 0; i < FAKE_SHARDS; i++) {
+        fake.shards[i].memory_bytes = UINT64_C(1) << 30;
+    }
+    ctl_shard_verdict(&shards, &findings);
+    EXPECT_TEXT(take_texts(&findings), ""); /* uneven slots are fine if the data is even */
+    fake.shards[1].slots = slots;
+    fake.shards[1].memory_bytes = bytes;
     fake.shards[0].is_online = false;
     ctl_shard_verdict(&shards, &findings);
     EXPECT_TEXT(take_texts(&findings),

@@ -1,17 +1,21 @@
 /* test_shard_plan.c -- which slots a rebalance, a drain and a move choose. */
 #include "base/min_max.h"
 #include "base/prng.h"
-#include "cli/shard/shard_plan.h"
+#include "cli/shard/shard_balance.h"
 #include "lib/unit_text.h"
+
+enum { MIB = 1024 * 1024 };
 
 static struct ctl_shard list[LIMIT_SHARDS];
 static struct ctl_shards shards = {.shards = list};
 static struct shard_plan plan;
+static struct shard_weights weights;
 
 /* The slots of each shard, separated by "|". "-" is a number that no shard has. */
 static void lay_out(const char *text)
 {
     shards.count = 0;
+    memset(&weights, 0, sizeof(weights));
     for (uint32_t number = 0;; number++) {
         struct slice slots = slice_of(text, strcspn(text, "|"));
         if (text[0] != '-') {
@@ -57,14 +61,14 @@ static const char *carry_out(void)
 static const char *even(const char *layout, uint64_t excluded)
 {
     lay_out(layout);
-    shard_plan_even(&shards, excluded, &plan);
+    shard_plan_even(&shards, &weights, excluded, &plan);
     return carry_out();
 }
 
 static const char *drain(const char *layout, uint32_t number, uint64_t excluded)
 {
     lay_out(layout);
-    shard_plan_drain(&shards, number, excluded, &plan);
+    shard_plan_drain(&shards, &weights, number, excluded, &plan);
     return carry_out();
 }
 
@@ -126,11 +130,102 @@ UNIT_TEST(shard_plan, a_move_is_split_by_owner_and_estimates_its_data)
     lay_out("0-99|100-299|300-16383");
     list[0].keys = 1000;
     list[1].memory_bytes = 4000;
+    shard_weights_estimate(&shards, &weights);
     CU_ASSERT(slot_set_parse(slice_of_string("90-149,400"), &slots));
-    shard_plan_move(&shards, &slots, 2, &plan);
+    shard_plan_move(&shards, &weights, &slots, 2, &plan);
     struct shard_plan_totals totals = shard_plan_totals(&plan);
     CU_ASSERT(totals.slots == 60 && totals.keys == 100 && totals.bytes == 1000);
     EXPECT_TEXT(carry_out(), "0>2 90-99; 1>2 100-149; ");
+}
+
+UNIT_TEST(shard_plan, a_drain_passes_over_empty_shards_unless_only_they_are_left)
+{
+    EXPECT_TEXT(drain("0-16283|16284-16383|", 1, 0), "1>0 16284-16383; ");
+    EXPECT_TEXT(drain("0-16283|16284-16383|", 1, 1), "1>2 16284-16383; ");
+}
+
+static void weigh(uint64_t *values, uint32_t first, uint32_t last, uint64_t value)
+{
+    for (uint32_t slot = first; slot <= last; slot++) {
+        values[slot] = value;
+    }
+}
+
+UNIT_TEST(shard_plan, a_drain_passes_over_a_full_shard)
+{
+    lay_out("0-99|100-199|200-16383");
+    weigh(weights.bytes, 0, 199, MIB);
+    list[0].memory_limit_bytes = 100 * MIB;
+    shard_plan_drain(&shards, &weights, 1, 0, &plan);
+    EXPECT_TEXT(carry_out(), "1>2 100-199; ");
+}
+
+UNIT_TEST(shard_plan, no_move_takes_more_than_half_of_its_target)
+{
+    lay_out("0-99|100-16383");
+    weigh(weights.bytes, 0, 99, MIB);
+    list[1].memory_limit_bytes = 100 * MIB;
+    shard_plan_drain(&shards, &weights, 0, 0, &plan);
+    EXPECT_TEXT(carry_out(), "0>1 0-46; 0>1 47-93; 0>1 94-99; ");
+}
+
+UNIT_TEST(shard_plan, even_slots_keep_the_bytes_even)
+{
+    lay_out("0-9,12-8191|10-11,8192-16383");
+    weigh(weights.bytes, 8, 11, 2 * MIB);
+    shard_plan_even(&shards, &weights, 0, &plan);
+    EXPECT_TEXT(carry_out(), "1>0 16382-16383; ");
+    lay_out("0-16383|");
+    weigh(weights.bytes, 8, 11, 2 * MIB);
+    shard_plan_even(&shards, &weights, 0, &plan);
+    EXPECT_TEXT(carry_out(), "0>1 12286-16381; 0>1 10-11,8192-12285; ");
+    lay_out("0-16383|");
+    weigh(weights.bytes, 0, HASH_SLOTS - 1, MIB);
+    shard_plan_even(&shards, &weights, 0, &plan);
+    EXPECT_TEXT(carry_out(), "0>1 12288-16383; 0>1 8192-12287; ");
+}
+
+static struct shard_balance_result result;
+
+static const char *balance(const uint64_t *values, uint64_t excluded)
+{
+    shard_balance_plan(&(struct shard_balance){&shards, &weights, values, excluded}, &plan,
+                       &result);
+    return carry_out();
+}
+
+UNIT_TEST(shard_plan, balancing_moves_large_slots_singly_and_small_ones_as_a_range)
+{
+    lay_out(THIRDS);
+    weigh(weights.bytes, 10, 15, MIB);
+    EXPECT_TEXT(balance(weights.bytes, 4), "0>1 10-12; ");
+    EXPECT_TEXT(balance(weights.bytes, 0), "0>2 13; 1>2 10; ");
+    EXPECT_TEXT(balance(weights.bytes, 0), "");
+    lay_out(THIRDS);
+    weigh(weights.operations, 0, 2999, 100);
+    EXPECT_TEXT(balance(weights.operations, 0), "0>1 2000-5461; 0>2 1000-1999; ");
+    CU_ASSERT(result.uneven == 0);
+}
+
+UNIT_TEST(shard_plan, balancing_names_a_heavy_slot_and_leaves_it)
+{
+    lay_out("0-8191|8192-16383");
+    weights.bytes[7] = 80 * MIB;
+    weights.bytes[9] = 20 * MIB;
+    EXPECT_TEXT(balance(weights.bytes, 0), "0>1 9; ");
+    CU_ASSERT(result.uneven == 3 && slot_set_count(&result.heavy) == 1);
+    CU_ASSERT(slot_set_has(&result.heavy, 7));
+    EXPECT_TEXT(balance(weights.bytes, 0), "");
+}
+
+UNIT_TEST(shard_plan, balancing_stops_at_the_memory_limit)
+{
+    lay_out("0-8191|8192-16383");
+    weigh(weights.bytes, 0, 9, MIB);
+    weigh(weights.operations, 0, 9, 1000);
+    list[1].memory_limit_bytes = 3 * MIB;
+    EXPECT_TEXT(balance(weights.operations, 0), "0>1 0; 0>1 1; ");
+    CU_ASSERT(result.uneven == 3 && result.full == 2 && slot_set_count(&result.heavy) == 0);
 }
 
 static void lay_out_randomly(struct prng *prng)
@@ -138,6 +233,10 @@ static void lay_out_randomly(struct prng *prng)
     shards.count = 2 + (uint32_t)(prng_next(prng) % (prng_next(prng) % 8 == 0 ? 63 : 6));
     for (uint32_t i = 0; i < shards.count; i++) {
         list[i] = (struct ctl_shard){.number = i};
+    }
+    memset(&weights, 0, sizeof(weights));
+    for (uint32_t i = 0; i < 200; i++) {
+        weights.bytes[prng_next(prng) % HASH_SLOTS] = prng_next(prng) % (8 * MIB);
     }
     uint64_t size_max = UINT64_C(1) << (7 + prng_next(prng) % 8);
     for (uint32_t first = 0; first < HASH_SLOTS;) {
@@ -168,17 +267,35 @@ UNIT_TEST(shard_plan, any_layout_becomes_even_with_the_fewest_slots_and_can_be_d
     prng_init(&prng, 45);
     for (int round = 0; round < 100; round++) {
         lay_out_randomly(&prng);
-        shard_plan_even(&shards, 0, &plan);
+        shard_plan_even(&shards, &weights, 0, &plan);
         CU_ASSERT(shard_plan_totals(&plan).slots == count_unavoidable());
         (void)carry_out();
         for (uint32_t i = 0; i < shards.count; i++) {
             CU_ASSERT(slot_set_count(&list[i].slots) - HASH_SLOTS / shards.count <= 1);
         }
         uint32_t drained = (uint32_t)(prng_next(&prng) % shards.count);
-        shard_plan_drain(&shards, drained, 0, &plan);
+        shard_plan_drain(&shards, &weights, drained, 0, &plan);
         CU_ASSERT(shard_plan_totals(&plan).slots == slot_set_count(&list[drained].slots));
         (void)carry_out();
-        shard_plan_even(&shards, UINT64_C(1) << drained, &plan);
+        shard_plan_even(&shards, &weights, UINT64_C(1) << drained, &plan);
         EXPECT_TEXT(carry_out(), "");
+    }
+}
+
+UNIT_TEST(shard_plan, any_layout_of_modest_slots_is_balanced_by_one_plan)
+{
+    struct prng prng;
+    prng_init(&prng, 46);
+    for (int round = 0; round < 20; round++) {
+        lay_out_randomly(&prng);
+        for (uint32_t slot = 0; slot < HASH_SLOTS; slot++) {
+            weights.bytes[slot] += prng_next(&prng) % MIB;
+        }
+        (void)balance(weights.bytes, 0);
+        for (uint32_t i = 0; i < shards.count; i++) {
+            uint64_t bytes = shard_weights_sum(weights.bytes, &list[i].slots);
+            CU_ASSERT(10 * bytes >= 9 * result.mean && 10 * bytes <= 11 * result.mean);
+        }
+        EXPECT_TEXT(balance(weights.bytes, 0), "");
     }
 }

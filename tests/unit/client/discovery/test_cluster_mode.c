@@ -193,8 +193,12 @@ UNIT_TEST(client_cluster_mode, slot_stats_count_the_keys_of_all_databases)
         EXPECT(i, "CLUSTER SLOT-STATS SLOTSRANGE 12181 12182",
                "*2\r\n" ROW(12181, 0) ROW(12182, 4));
     }
+    EXPECT(0, "SETRANGE {foo}big 4000000 x", ":4000001\r\n");
+    EXPECT(0, "MOVE {foo}big 7", ":1\r\n");
+    EXPECT_TEXT(four_ask(1, "CLUSTER SLOT-STATS ORDERBY MEMORY-BYTES LIMIT 2"),
+                "*2\r\n*2\r\n:12182\r\n...:5\r\n$12\r\nmemory-bytes\r\n:4...:3300\r\n...");
     EXPECT(0, "DEL foo", ":1\r\n");
-    EXPECT(1, "CLUSTER SLOT-STATS SLOTSRANGE 12182 12182", "*1\r\n" ROW(12182, 3));
+    EXPECT(1, "CLUSTER SLOT-STATS SLOTSRANGE 12182 12182", "*1\r\n" ROW(12182, 4));
     EXPECT(1, "CLUSTER COUNTKEYSINSLOT 12182", ":2\r\n");
     EXPECT(1, "CLUSTER GETKEYSINSLOT 0 10", "*0\r\n");
     EXPECT_TEXT(four_ask(1, "CLUSTER GETKEYSINSLOT 12182 10"), "*2\r\n...x{foo}...");

@@ -369,17 +369,22 @@ UNIT_TEST(shard_moves, paused_expiry_on_either_side_rolls_back)
 
 /* ---- Memory ---- */
 
-UNIT_TEST(shard_moves, a_target_without_memory_rejects_and_evicts_nothing)
+UNIT_TEST(shard_moves, a_target_without_memory_rejects_unless_it_can_evict)
 {
     open_with_key(1);
     CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_B, 1), MOVE_DONE);
     shard_lab_expect(1, "SETRANGE b 900000 x", ":900001\r\n");
     shard_lab_expect(0, "SETRANGE {a}text 900000 x", ":900001\r\n");
-    shard_lab_expect(0, "QUORUM SET maxmemory 1700000 maxmemory-policy allkeys-random", "+OK\r\n");
+    shard_lab_expect(0, "QUORUM SET maxmemory 1700000 maxmemory-policy volatile-random", "+OK\r\n");
     CU_ASSERT_EQUAL(shard_lab_move(SLOT, 1), MOVE_NO_MEMORY);
     shard_lab_expect(0, "STRLEN {a}text", ":900001\r\n");
     shard_lab_expect(1, "EXISTS b", ":1\r\n");
     CU_ASSERT_EQUAL(shard_lab_leader(1)->replica->eviction->evicted_keys, 0);
+    shard_lab_expect(0, "QUORUM SET maxmemory-policy allkeys-random", "+OK\r\n");
+    shard_lab_run(1000);
+    CU_ASSERT_EQUAL(shard_lab_move(SLOT, 1), MOVE_DONE);
+    shard_lab_run(300);
+    CU_ASSERT(shard_lab_leader(1)->replica->eviction->evicted_keys > 0);
     shard_lab_close();
 }
 
@@ -388,7 +393,7 @@ UNIT_TEST(shard_moves, a_target_rejects_a_stalled_import_when_its_own_keys_need_
     open_with_key(1);
     CU_ASSERT_EQUAL(shard_lab_move(SHARD_LAB_SLOT_B, 1), MOVE_DONE);
     shard_lab_expect(0, "SETRANGE {a}text 400000 x", ":400001\r\n");
-    shard_lab_expect(0, "QUORUM SET maxmemory 3000000 maxmemory-policy allkeys-random", "+OK\r\n");
+    shard_lab_expect(0, "QUORUM SET maxmemory 3000000 maxmemory-policy noeviction", "+OK\r\n");
     (void)freeze();
     uint64_t limit = shard_status_memory_limit(shard_lab_leader(1)->replica);
     for (uint32_t i = 0; i < (limit - 300000) / 10000; i++) {
