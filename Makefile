@@ -18,7 +18,7 @@ LAYERS_storage := storage raft base
 LAYERS_tls     := tls base
 LAYERS_net     := net tls $(LAYERS_client)
 LAYERS_server  := server net tls storage $(LAYERS_client)
-LAYERS_cli     := cli tls storage $(LAYERS_wire)
+LAYERS_cli     := cli tls storage $(LAYERS_command)
 
 # gcc optimises the server as a whole when it links it, which saves a tenth of its own work. The
 # objects have ordinary code as well, with which everything else is linked in no time.

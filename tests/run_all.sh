@@ -290,6 +290,7 @@ make_beside "docs of commands and options" release "$root/release/make-manual" t
 make_beside quorumctl release "$root/release/quorumctl" test-quorumctl
 beside "redis suite (sample)" redis-tests/suite/quick.sh "$root/release" "$root/redis-suite"
 beside "export and import" tests/export/run.sh "$root/release"
+beside "quorumctl export" "${pytest[@]}" tests/export/test_export.py
 beside "docs examples" tests/docs/examples.py "$root/release"
 beside "docs runner" "${pytest[@]}" tests/docs/test_examples.py
 beside "docs links" tests/docs/links.py

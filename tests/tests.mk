@@ -201,8 +201,9 @@ test-shards-control: $(BUILD)/quorum $(BUILD)/quorumctl    ## test quorumctl reb
 .PHONY: test-proxies
 test-proxies: $(BUILD)/quorum $(BUILD)/quorumctl    ## test the HTTP API and the console behind nginx
 	tests/console/proxies.py $(BUILD) build/nginx
-test-moving: $(BUILD)/quorum $(BUILD)/quorumctl    ## test Redis replicas, and a migration from Redis and back: KEYS=12000
+test-moving: $(BUILD)/quorum $(BUILD)/quorumctl    ## test exports, Redis replicas, and a migration from Redis and back: KEYS=12000
 	tests/export/run.sh $(BUILD)
+	pytest-3 --build=$(BUILD) tests/export/test_export.py
 .PHONY: test-estimates
 test-estimates: $(BUILD)/quorum $(BUILD)/quorumctl    ## compare MEMORY USAGE and the import's estimate with used_memory: SIZES="1 20 5000"
 	pytest-3 --build=$(BUILD) -s tests/estimates

@@ -19,6 +19,7 @@ const struct ctl_command *const ctl_commands[] = {
     &ctl_command_shard,
     &ctl_command_backup,
     &ctl_command_import,
+    &ctl_command_export,
     /* Of files. */
     &ctl_command_restore,
     &ctl_command_recover,

@@ -27,6 +27,7 @@ extern const struct ctl_command ctl_command_rebalance;
 extern const struct ctl_command ctl_command_shard; /* ctl_rebalance.c */
 extern const struct ctl_command ctl_command_backup;
 extern const struct ctl_command ctl_command_import;
+extern const struct ctl_command ctl_command_export;
 
 /* Of files. */
 extern const struct ctl_command ctl_command_restore;

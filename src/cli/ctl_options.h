@@ -37,6 +37,8 @@ enum ctl_option {
     CTL_OPTION_UNTIL,
     CTL_OPTION_LOG,
     CTL_OPTION_NEW_SHARD,
+    CTL_OPTION_FROM_BACKUP, /* --from, too */
+    CTL_OPTION_RDB_VERSION,
     CTL_OPTION_OF_KEY, /* --key, too */
     CTL_OPTION_CUT_OVER,
     CTL_OPTION_VERIFY,
@@ -87,6 +89,8 @@ struct ctl_options {
     const char *until;
     const char *log;
     const char *new_shard;
+    const char *backup;
+    uint64_t rdb_version;
     const char *key;
     const char *verify;
     const char *data;

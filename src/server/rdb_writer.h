@@ -5,7 +5,7 @@
  * in files that never change: so a process of its own reads them, and the loop only passes on what
  * comes through a pipe, as fast as the client takes it. It is the same program again
  * (posix_spawn), not a fork(2) of the node's memory: it begins in a millisecond whatever the node
- * holds, and needs memory for a few rows, or for the largest string or stream.
+ * holds. command/rdb/rdb_convert.h converts the rows.
  */
 #ifndef QUORUM_SERVER_RDB_WRITER_H
 #define QUORUM_SERVER_RDB_WRITER_H

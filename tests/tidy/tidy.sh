@@ -38,7 +38,7 @@ allowed() {
     net) echo base raft wire replica client tls net ;;
     server) echo base raft kv wire command replica client storage tls net server ;;
     console) echo console ;; # pages for browsers, which net puts into the program
-    cli) echo base raft wire storage tls cli ;; # storage: for data directories whose node is down
+    cli) echo base raft kv wire command storage tls cli ;; # storage, kv, command: for files of data
     manual) echo base command server cli manual ;; # its own tables, and those of the programs it describes
     esac
 }

@@ -5,7 +5,6 @@
  */
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/ctl_commands.h"
@@ -13,17 +12,6 @@
 #include "cli/data/ctl_series.h"
 
 enum { PATH_BYTES = 4096 };
-
-static bool is_taken(const char *path, bool may_replace)
-{
-    struct stat status;
-    if (stat(path, &status) != 0 || (may_replace && S_ISREG(status.st_mode))) {
-        return false;
-    }
-    (void)fprintf(stderr, "quorumctl: %s exists%s\n", path,
-                  S_ISREG(status.st_mode) ? "; --force replaces it" : " and is not a regular file");
-    return true;
-}
 
 static enum ctl_exit save(const struct ctl_options *options, const char *path)
 {
@@ -33,7 +21,7 @@ static enum ctl_exit save(const struct ctl_options *options, const char *path)
     if (size < 0 || (size_t)size >= sizeof(part)) {
         return ctl_usage("backup", "the path is too long");
     }
-    if (is_taken(path, ctl_options_has(options, CTL_OPTION_FORCE))) {
+    if (ctl_copy_is_taken(path, ctl_options_has(options, CTL_OPTION_FORCE))) {
         return CTL_FAILED;
     }
     enum ctl_exit answer = ctl_copy_save(&copy, &options->target, part);

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -364,6 +365,17 @@ enum ctl_exit ctl_copy_save(struct ctl_copy *copy, const struct ctl_target *targ
         (void)unlink(path);
     }
     return answer;
+}
+
+bool ctl_copy_is_taken(const char *path, bool may_replace)
+{
+    struct stat status;
+    if (stat(path, &status) != 0 || (may_replace && S_ISREG(status.st_mode))) {
+        return false;
+    }
+    (void)fprintf(stderr, "quorumctl: %s exists%s\n", path,
+                  S_ISREG(status.st_mode) ? "; --force replaces it" : " and is not a regular file");
+    return true;
 }
 
 enum ctl_exit ctl_copy_put_in_place(const char *from, const char *to)

@@ -42,6 +42,9 @@ void ctl_copy_end(struct ctl_copy *copy);
 enum ctl_exit ctl_copy_save(struct ctl_copy *copy, const struct ctl_target *target,
                             const char *path);
 
+/* Whether something at path must not be replaced. may_replace (--force) allows a regular file. */
+bool ctl_copy_is_taken(const char *path, bool may_replace);
+
 /* Gives such a file its final name, for good. */
 enum ctl_exit ctl_copy_put_in_place(const char *from, const char *to);
 

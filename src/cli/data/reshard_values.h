@@ -1,6 +1,6 @@
 /* reshard_values.h -- what a restore into other shards has to compute or rewrite. It uses no I/O.
  *
- * quorumctl does not link the layers that write these bytes; each function names their format.
+ * Each function names the file that defines the format of its bytes.
  */
 #ifndef QUORUM_CLI_DATA_RESHARD_VALUES_H
 #define QUORUM_CLI_DATA_RESHARD_VALUES_H
@@ -24,7 +24,16 @@ MUST_CHECK bool reshard_place_parse(const char *text, struct reshard_place *out)
 /* Its even share of the slots. */
 struct slot_range reshard_place_slots(struct reshard_place place);
 
-/* What the log clock of a snapshot shows at Unix time 0 (replica/snapshot/replicated_state.h). */
+/* The part of replica/snapshot/replicated_state.h that is needed to read a snapshot's rows. */
+struct reshard_settings {
+    uint64_t hash_seed;
+    uint32_t level;
+    int64_t epoch_ms; /* what the log clock shows at Unix time 0 */
+};
+
+/* False: the bytes are malformed, or have a later format. */
+MUST_CHECK bool reshard_read_settings(struct slice replica_state, struct reshard_settings *out);
+/* Reads only epoch_ms. */
 MUST_CHECK bool reshard_read_epoch(struct slice replica_state, int64_t *epoch_ms);
 
 /* Moves an expiry time to another log clock. STATE_ROW_NEVER stays. */

@@ -136,7 +136,7 @@ static const char *find_obstacle(const struct session *session)
     }
     if (!shards_hold_everything(replica)) {
         return "ERR this cluster is sharded, and an export would have only the keys of this node's "
-               "shard. Use quorumctl backup, or drain the other shards first";
+               "shard. Run quorumctl export FILE.rdb to write all shards to one RDB file";
     }
     return NULL;
 }

@@ -36,6 +36,8 @@ bool dump_get_timed_hash(struct dump_reader *reader, const struct keyspace *keys
                          bool is_packed);
 /* The same, with the type. */
 void dump_put_timed_hash(struct buf *out, const struct container *container, int64_t epoch_ms);
+/* Appends only the unexpired fields. Their times are relative to first_ms, on the log's clock. */
+void dump_put_timed_fields(struct buf *out, const struct container *container, int64_t first_ms);
 
 /* A string: borrowed from the payload or from scratch, which is overwritten. */
 static inline struct slice dump_get_text(struct dump_reader *reader, struct buf *scratch)

@@ -95,13 +95,9 @@ bool dump_get_timed_hash(struct dump_reader *reader, const struct keyspace *keys
     return count > 0 && container_count(reader->container) == 0;
 }
 
-void dump_put_timed_hash(struct buf *out, const struct container *container, int64_t epoch_ms)
+void dump_put_timed_fields(struct buf *out, const struct container *container, int64_t first_ms)
 {
     const struct hash_table *hash = hash_table_of_const(container);
-    int64_t first_ms = field_expiry_next_ahead(hash_table_expiry(hash));
-    bytes_put_u8(out, RDB_HASH_TIMED);
-    bytes_put_u64(out, (uint64_t)(first_ms - epoch_ms));
-    rdb_put_length(out, hash_table_living_count(hash));
     struct element_walk walk;
     element_walk_begin(&walk, container, 0);
     for (const struct element *element; (element = element_walk_next(&walk)) != NULL;) {
@@ -113,4 +109,14 @@ void dump_put_timed_hash(struct buf *out, const struct container *container, int
         rdb_put_text(out, element->member);
         rdb_put_text(out, element->value);
     }
+}
+
+void dump_put_timed_hash(struct buf *out, const struct container *container, int64_t epoch_ms)
+{
+    const struct hash_table *hash = hash_table_of_const(container);
+    int64_t first_ms = field_expiry_next_ahead(hash_table_expiry(hash));
+    bytes_put_u8(out, RDB_HASH_TIMED);
+    bytes_put_u64(out, (uint64_t)(first_ms - epoch_ms));
+    rdb_put_length(out, hash_table_living_count(hash));
+    dump_put_timed_fields(out, container, first_ms);
 }

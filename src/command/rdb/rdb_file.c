@@ -1,12 +1,14 @@
-/* rdb_file.c -- see rdb_file.h. Source of the format: files of redis-server 7.0.15. */
+/* rdb_file.c -- see rdb_file.h. Source of the format: files of redis-server 7.0.15, and
+ * dump_times.c for type 24. */
 #include "command/rdb/rdb_file.h"
 
 #include "base/bytes.h"
 #include "base/crc64.h"
 #include "base/rdb.h"
 #include "base/redis_version.h"
-#include "command/rdb/dump.h"
+#include "command/rdb/dump_internal.h"
 #include "command/scripting/function_store.h"
+#include "kv/types/hash_table.h"
 
 /* Bytes that stand where the type of a value does, and say what follows. */
 enum rdb_mark {
@@ -26,15 +28,43 @@ static void put_note(struct rdb_file *file, const char *name, const char *text)
     rdb_put_text(&file->out, slice_of_string(text));
 }
 
-void rdb_file_begin(struct rdb_file *file, int64_t unix_s)
+void rdb_file_begin(struct rdb_file *file, enum rdb_file_version version, int64_t unix_s)
 {
     char text[NUMBER_INT64_BYTES];
-    *file = (struct rdb_file){.database = NO_DATABASE};
-    buf_append_slice(&file->out, SLICE_LITERAL("REDIS0010"));
-    put_note(file, "redis-ver", version_format_redis(REDIS_VERSION_7_0).text);
+    *file = (struct rdb_file){.version = version, .database = NO_DATABASE};
+    buf_append_format(&file->out, "REDIS%04d", (int)version);
+    put_note(file, "redis-ver",
+             version_format_redis(version == RDB_FILE_TIMED ? REDIS_VERSION_7_4 : REDIS_VERSION_7_0)
+                 .text);
     put_note(file, "redis-bits", "64");
     text[number_format_int64(unix_s, text)] = '\0';
     put_note(file, "ctime", text);
+}
+
+static void count_fields(const struct item *item, void *context)
+{
+    struct rdb_count *count = context;
+    struct value value = keyspace_item_value(item);
+    if (value.type != VALUE_TYPE_HASH) {
+        return;
+    }
+    const struct hash_table *hash = hash_table_of_const(value.container);
+    const struct field_expiry *expiry = hash_table_expiry(hash);
+    int64_t first_ms = expiry == NULL ? FIELD_NEVER : field_expiry_next_ahead(expiry);
+    count->elements += hash_table_living_count(hash);
+    if (first_ms != FIELD_NEVER) {
+        if (count->timed == 0 || first_ms < count->first_ms) {
+            count->first_ms = first_ms;
+        }
+        count->timed += field_expiry_count(expiry) - field_expiry_count_due(expiry);
+    }
+}
+
+void rdb_file_count_fields(struct keyspace *keyspace, struct rdb_count *count)
+{
+    for (uint32_t i = 0; i < LIMIT_DATABASES; i++) {
+        keyspace_for_each(keyspace, i, count_fields, count);
+    }
 }
 
 struct writing {
@@ -43,15 +73,14 @@ struct writing {
     uint32_t database;
     /* Of a piece: */
     bool is_first;
-    uint64_t total;
+    const struct rdb_count *total;
     uint64_t written;
 };
 
 /* Everything of a key before its value. */
-static void put_name(const struct writing *writing, const struct item *item)
+static void put_name(const struct writing *writing, const struct item *item, enum rdb_type type)
 {
     struct rdb_file *file = writing->file;
-    struct value value = keyspace_item_value(item);
     int64_t expiry_ms = keyspace_item_expiry(item);
     if (file->database != writing->database) {
         bytes_put_u8(&file->out, RDB_MARK_DATABASE);
@@ -62,15 +91,43 @@ static void put_name(const struct writing *writing, const struct item *item)
         bytes_put_u8(&file->out, RDB_MARK_EXPIRY);
         bytes_put_u64(&file->out, (uint64_t)(expiry_ms - keyspace_epoch(writing->keyspace)));
     }
-    bytes_put_u8(&file->out, (uint8_t)dump_plain_type(&value));
+    bytes_put_u8(&file->out, (uint8_t)type);
     rdb_put_text(&file->out, keyspace_item_key(item));
+    file->keys_count++;
+}
+
+static bool needs_times(const struct rdb_file *file, const struct rdb_count *count)
+{
+    return file->version == RDB_FILE_TIMED && count->timed > 0;
+}
+
+/* Appends a hash with expiring fields, or a piece of one. Returns the number of fields. */
+static uint64_t put_timed(const struct writing *writing, const struct item *item, bool is_first,
+                          const struct rdb_count *total)
+{
+    struct buf *out = &writing->file->out;
+    const struct container *container = keyspace_item_value(item).container;
+    uint64_t count = hash_table_living_count(hash_table_of_const(container));
+    if (is_first && count > 0) {
+        put_name(writing, item, RDB_HASH_TIMED);
+        bytes_put_u64(out, (uint64_t)(total->first_ms - keyspace_epoch(writing->keyspace)));
+        rdb_put_length(out, total->elements);
+    }
+    dump_put_timed_fields(out, container, total->first_ms);
+    return count;
 }
 
 static void put_key(const struct item *item, void *context)
 {
     const struct writing *writing = context;
     struct value value = keyspace_item_value(item);
-    put_name(writing, item);
+    struct rdb_count count = {0};
+    count_fields(item, &count);
+    if (needs_times(writing->file, &count)) {
+        (void)put_timed(writing, item, true, &count);
+        return;
+    }
+    put_name(writing, item, dump_plain_type(&value));
     dump_put_plain(&value, &writing->file->out);
 }
 
@@ -86,21 +143,25 @@ void rdb_file_put_keys(struct rdb_file *file, struct keyspace *keyspace)
 static void put_piece(const struct item *item, void *context)
 {
     struct writing *writing = context;
+    if (needs_times(writing->file, writing->total)) {
+        writing->written = put_timed(writing, item, writing->is_first, writing->total);
+        return;
+    }
     struct value value = keyspace_item_value(item);
     struct buf plain = {0};
     dump_put_plain(&value, &plain);
     struct bytes_reader reader = bytes_reader_of(buf_slice(&plain));
     writing->written = rdb_get_length(&reader);
     if (writing->is_first && writing->written > 0) {
-        put_name(writing, item);
-        rdb_put_length(&writing->file->out, writing->total);
+        put_name(writing, item, dump_plain_type(&value));
+        rdb_put_length(&writing->file->out, writing->total->elements);
     }
     buf_append(&writing->file->out, reader.at, bytes_left(&reader));
     buf_deinit(&plain);
 }
 
 uint64_t rdb_file_put_piece(struct rdb_file *file, struct keyspace *keyspace, bool is_first,
-                            uint64_t total)
+                            const struct rdb_count *total)
 {
     struct writing writing = {
         .file = file, .keyspace = keyspace, .is_first = is_first, .total = total};
@@ -118,6 +179,7 @@ static void put_library(const struct item *item, void *context)
     if (function_store_read_row(keyspace_item_key(item), value.string, true, &library)) {
         bytes_put_u8(&file->out, RDB_MARK_FUNCTION);
         rdb_put_text(&file->out, library.code);
+        file->libraries_count++;
     }
 }
 

@@ -1,0 +1,96 @@
+/* export_rdb.c -- see export_rdb.h. */
+#include "cli/data/export_rdb.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/level.h"
+#include "cli/data/ctl_input.h"
+#include "cli/data/reshard_values.h"
+#include "command/rdb/rdb_convert.h"
+#include "kv/keyspace/keyspace_limits.h"
+
+struct pass {
+    rdb_on_row *on_row;
+    void *context;
+};
+
+/* Leaves out the options. One of them pauses expiry, and would make the passes disagree. */
+static enum result pass_row(const struct state_row *row, void *context)
+{
+    const struct pass *pass = context;
+    bool is_option = row->slot == STATE_ROW_LIBRARY_SLOT && row->key.size > 0 &&
+                     row->key.bytes[0] == KEYSPACE_OPTION;
+    return is_option ? RESULT_OK : pass->on_row(row, pass->context);
+}
+
+static enum result read_rows(void *db, rdb_on_row *on_row, void *row_context)
+{
+    struct pass pass = {on_row, row_context};
+    return state_db_load(db, pass_row, &pass);
+}
+
+static enum result write_bytes(void *context, struct slice bytes)
+{
+    struct export_rdb *rdb = context;
+    if (ctl_write_all(rdb->descriptor, (const char *)bytes.bytes, bytes.size)) {
+        rdb->bytes += bytes.size;
+        return RESULT_OK;
+    }
+    (void)fprintf(stderr, "quorumctl: cannot write %s: %s; %s\n", rdb->name, strerror(errno),
+                  errno == EPIPE ? "check the program that reads the pipe"
+                                 : "free disk space, or export to another disk");
+    return RESULT_IO;
+}
+
+/* Every shard has a copy of the functions. Those of shard 0 are the newest. */
+static enum result describe(struct ctl_parts *parts, uint32_t at, struct rdb_source *out)
+{
+    const struct state_meta *meta = &parts->dbs[at].meta;
+    struct reshard_settings settings;
+    if (!reshard_read_settings(meta->replica_state, &settings) || settings.level > LEVEL_LATEST) {
+        (void)fprintf(stderr, "quorumctl: the backup has an unknown format; use the quorumctl of "
+                              "the version that wrote it\n");
+        return RESULT_VERSION;
+    }
+    *out = (struct rdb_source){.read = read_rows,
+                               .context = &parts->dbs[at],
+                               .meta = {.clock_ms = meta->clock_ms, .next_slot = meta->next_slot},
+                               .hash_seed = settings.hash_seed,
+                               .level = settings.level,
+                               .epoch_ms = settings.epoch_ms,
+                               .slots = &parts->states[at].owned,
+                               .has_keys = true,
+                               .has_functions = at == 0,
+                               .free_bytes = UINT64_MAX};
+    memcpy(out->meta.slots, meta->slots, sizeof(out->meta.slots));
+    return RESULT_OK;
+}
+
+enum result export_rdb_write(struct ctl_parts *parts, struct export_rdb *rdb)
+{
+    struct rdb_source sources[LIMIT_SHARDS];
+    enum result result = RESULT_OK;
+    /* The version comes first in the file, and a pipe cannot be rewound. */
+    for (uint32_t i = 0; i < parts->count && result == RESULT_OK; i++) {
+        result = describe(parts, i, &sources[i]);
+        if (result == RESULT_OK) {
+            result = rdb_convert_count_timed(&sources[i], &rdb->timed_count);
+        }
+    }
+    if (rdb->version == 0) {
+        rdb->version = rdb->timed_count > 0 ? RDB_FILE_TIMED : RDB_FILE_PLAIN;
+    }
+    struct rdb_output output = {.write = write_bytes, .context = rdb};
+    rdb_file_begin(&output.file, (enum rdb_file_version)rdb->version, (int64_t)time(NULL));
+    for (uint32_t i = 0; i < parts->count && result == RESULT_OK; i++) {
+        result = rdb_convert_rows(&sources[i], &output);
+    }
+    result = result == RESULT_OK ? rdb_convert_end(&output) : result;
+    rdb->keys_count = output.file.keys_count;
+    rdb->libraries_count = output.file.libraries_count;
+    buf_deinit(&output.file.out);
+    return result;
+}
