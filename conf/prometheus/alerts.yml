@@ -278,7 +278,7 @@ groups:
             Shard {{ $labels.shard }} is over half full, and has more than twice the data of the
             smallest shard.
           description: >-
-            Run quorumctl rebalance. If that does not help, look for a very large key or hash tag,
+            Run quorumctl rebalance --by size. If that does not help, look for a very large key or hash tag,
             because a slot cannot be split.
       - alert: QuorumShardLabelWrong
         expr: >-
