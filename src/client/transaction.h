@@ -39,7 +39,9 @@ struct transaction {
     uint32_t flags;        /* of the gathered commands, together */
     uint64_t reply_weight; /* of the gathered commands: reply_weight.h */
     uint32_t commands_count;
-    struct buf commands; /* as batch_put_command writes them */
+    struct buf commands;   /* as batch_put_command writes them */
+    bool has_unnoted_eval; /* among them, after noted_bytes: shard/script_sharing.h */
+    size_t noted_bytes;
     uint32_t watches_count;
     struct buf watches;       /* as watches_put writes them */
     struct buf shard_watches; /* if forwarded: for each WATCH and shard, a varint shard, and slices

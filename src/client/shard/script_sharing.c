@@ -81,6 +81,11 @@ enum asked_outcome script_sharing_take(struct executor *executor, struct asked *
     return ASKED_DROPPED;
 }
 
+static bool is_eval(const struct command *command)
+{
+    return command->id == COMMAND_EVAL || command->id == COMMAND_EVAL_RO;
+}
+
 static void note_eval(struct session *session, const struct slice *arguments)
 {
     struct replica *replica = session->executor->replica;
@@ -102,6 +107,23 @@ static void note_eval(struct session *session, const struct slice *arguments)
     }
     question_end(session->executor, &question);
     buf_deinit(&body);
+}
+
+/* A transaction that is discarded must not leave its scripts in the cache. */
+static void note_queued_evals(struct session *session)
+{
+    struct transaction *transaction = session->transaction;
+    struct command_arguments part = {0};
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&transaction->commands));
+    (void)bytes_get_bytes(&reader, transaction->noted_bytes);
+    while (bytes_left(&reader) > 0 && batch_get_command(&reader, &part) == RESULT_OK) {
+        if (is_eval(command_lookup_words(part.slices, part.count))) {
+            note_eval(session, part.slices);
+        }
+    }
+    command_arguments_deinit(&part);
+    transaction->noted_bytes = buf_size(&transaction->commands);
+    transaction->has_unnoted_eval = false;
 }
 
 /* ---- Loading ---- */
@@ -181,13 +203,25 @@ bool script_sharing_holds(struct session *session, const struct command *command
         return true; /* what this node knows of the scripts is about to change */
     }
     session->is_flushing_scripts |= id == COMMAND_SCRIPT_FLUSH && forward_is_on(session);
-    if (id == COMMAND_EVALSHA || id == COMMAND_EVALSHA_RO) {
+    struct transaction *transaction = session->transaction;
+    const bool is_by_digest = id == COMMAND_EVALSHA || id == COMMAND_EVALSHA_RO;
+    if (transaction->has_unnoted_eval && !transaction->is_aborted &&
+        (is_by_digest || id == COMMAND_SCRIPT_EXISTS ||
+         (id == COMMAND_EXEC && !transaction->has_changed))) {
+        note_queued_evals(session);
+    }
+    if (is_by_digest) {
         return load_scripts(session, command, arguments, 1, 2);
     }
     if (id == COMMAND_SCRIPT_EXISTS || id == COMMAND_SCRIPT_LOAD) {
         return load_scripts(session, command, arguments, 2, arguments_count);
     }
-    if ((id == COMMAND_EVAL || id == COMMAND_EVAL_RO) && forward_is_on(session)) {
+    if (!is_eval(command) || !forward_is_on(session)) {
+        return false;
+    }
+    if (transaction->is_open) {
+        transaction->has_unnoted_eval = true;
+    } else {
         note_eval(session, arguments);
     }
     return false;

@@ -190,3 +190,15 @@ UNIT_TEST(forward_escapes, hidden_pieces_go_with_the_lock_of_a_dead_origin)
     forward_lab_expect(shard_lab_client(1), "STRLEN a;EXISTS c", ":3000000 :0");
     forward_lab_close();
 }
+
+UNIT_TEST(forward_escapes, only_a_transaction_that_runs_leaves_its_script_in_the_cache)
+{
+    static const char by_digest[] = "EVALSHA 6a935716be7afd629d740d55c8ec5faf2298e9d5 1 a";
+    forward_lab_open(1);
+    struct lab_client *client = shard_lab_client(0);
+    (void)forward_lab_ask(client, "MULTI;EVAL return(redis.call('INCR',KEYS[1])) 1 c;DISCARD");
+    CU_ASSERT(unit_begins(forward_lab_ask(client, by_digest), "-NOSCRIPT"));
+    (void)forward_lab_ask(client, "MULTI;EVAL return(redis.call('INCR',KEYS[1])) 1 c;EXEC");
+    forward_lab_expect(client, by_digest, ":1");
+    forward_lab_close();
+}
