@@ -31,11 +31,17 @@ struct cgroup_kind {
     const char *controller; /* in /proc/self/cgroup and the mount options; "" in version 2 */
     const char *limit_files[2];
     const char *used_field; /* of memory.stat: memory that the kernel cannot reclaim */
+    /* Of memory.stat: the lowest limit of the group and all its parents, also hidden ones. */
+    const char *inherited_field;
 };
 
 static const struct cgroup_kind cgroup_kinds[] = {
-    {"cgroup2", "", {"memory.max", "memory.high"}, "anon "},
-    {"cgroup", "memory", {"memory.limit_in_bytes", NULL}, "total_rss "},
+    {"cgroup2", "", {"memory.max", "memory.high"}, "anon ", NULL},
+    {"cgroup",
+     "memory",
+     {"memory.limit_in_bytes", NULL},
+     "total_rss ",
+     "hierarchical_memory_limit "},
 };
 
 /* ---- Files ---- */
@@ -164,17 +170,27 @@ static bool find_group(struct search *search, const struct cgroup_kind *kind, ch
     return is_found;
 }
 
+static void add_group_limit(struct search *search, const struct cgroup_kind *kind,
+                            const char *directory, uint64_t limit)
+{
+    if (limit != 0 && limit < search->ram_bytes) {
+        uint64_t used = read_number(search, directory, "memory.stat", kind->used_field);
+        add_limit(search, PEER_MEMORY_CGROUP, limit, 0, used == UINT64_MAX ? 0 : used);
+    }
+}
+
 /* A group and each of its parents up to the mount point, which is the first mount_size bytes. */
 static void add_groups(struct search *search, const struct cgroup_kind *kind, char *directory,
                        size_t mount_size)
 {
     for (;;) {
         for (size_t i = 0; i < 2 && kind->limit_files[i] != NULL; i++) {
-            uint64_t limit = read_number(search, directory, kind->limit_files[i], "");
-            if (limit != 0 && limit < search->ram_bytes) {
-                uint64_t used = read_number(search, directory, "memory.stat", kind->used_field);
-                add_limit(search, PEER_MEMORY_CGROUP, limit, 0, used == UINT64_MAX ? 0 : used);
-            }
+            add_group_limit(search, kind, directory,
+                            read_number(search, directory, kind->limit_files[i], ""));
+        }
+        if (kind->inherited_field != NULL) {
+            add_group_limit(search, kind, directory,
+                            read_number(search, directory, "memory.stat", kind->inherited_field));
         }
         char *slash = strrchr(directory + mount_size, '/');
         if (slash == NULL) {

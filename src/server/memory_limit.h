@@ -1,7 +1,8 @@
 /* memory_limit.h -- finds how much memory this process may use, and how much of it is free.
  *
  * The limits are the machine's RAM, the process's cgroup (version 1 or 2) with all its visible
- * parents, RLIMIT_DATA and RLIMIT_AS. Swap does not count. Page cache counts as free.
+ * parents, RLIMIT_DATA and RLIMIT_AS. Version 1 also reports the limit of hidden parents, but not
+ * what their other children use. Swap does not count. Page cache counts as free.
  */
 #ifndef QUORUM_SERVER_MEMORY_LIMIT_H
 #define QUORUM_SERVER_MEMORY_LIMIT_H

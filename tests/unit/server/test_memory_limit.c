@@ -85,6 +85,19 @@ UNIT_TEST(memory_limit, ignores_other_controllers_other_roots_and_malformed_line
     close_machine();
 }
 
+UNIT_TEST(memory_limit, finds_the_limit_of_a_hidden_parent_in_version_1)
+{
+    open_machine();
+    put("proc/self/cgroup", "3:memory:/pod/box\n");
+    put("proc/self/mountinfo", "4 0 0:4 /pod/box /cg rw - cgroup cgroup rw,memory\n");
+    put("cg/memory.limit_in_bytes", "9223372036854771712\n");
+    put("cg/memory.stat", "hierarchical_memory_limit 9223372036854771712\ntotal_rss 104857600\n");
+    check(PEER_MEMORY_RAM, 8192, 6144);
+    put("cg/memory.stat", "hierarchical_memory_limit 536870912\ntotal_rss 104857600\n");
+    check(PEER_MEMORY_CGROUP, 512, 412);
+    close_machine();
+}
+
 UNIT_TEST(memory_limit, counts_all_memory_as_free_if_the_kernel_reports_nonsense)
 {
     open_machine();
