@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <sys/mman.h>
 #include <ucontext.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/mem.h"
@@ -44,8 +45,6 @@ struct fiber {
     const void *caller_stack; /* address sanitizer's view of it */
     size_t caller_bytes;
 };
-
-enum { GUARD_BYTES = 4096 };
 
 #if IS_WATCHED
 
@@ -134,13 +133,15 @@ static void run(uint32_t high, uint32_t low)
 
 struct fiber *fiber_create(size_t bytes)
 {
+    const size_t guard_bytes = (size_t)getpagesize();
+    ASSERT(bytes > guard_bytes);
     struct fiber *fiber = mem_alloc_zeroed(1, sizeof(*fiber));
     fiber->memory = mem_reserve(bytes);
     fiber->bytes = bytes;
-    int result = mprotect(fiber->memory, GUARD_BYTES, PROT_NONE);
+    int result = mprotect(fiber->memory, guard_bytes, PROT_NONE);
     ASSERT(result == 0);
-    fiber->stack = fiber->memory + GUARD_BYTES;
-    fiber->stack_bytes = bytes - GUARD_BYTES;
+    fiber->stack = fiber->memory + guard_bytes;
+    fiber->stack_bytes = bytes - guard_bytes;
     result = getcontext(&fiber->begin);
     ASSERT(result == 0);
     fiber->begin.uc_stack.ss_sp = fiber->stack;

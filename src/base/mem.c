@@ -13,7 +13,6 @@
 #include "base/logger.h"
 
 enum {
-    PAGE_BYTES = 4096,
     /* Memory of so many bytes is asked for in huge pages. */
     HUGE_BYTES_MIN = 2 * 1024 * 1024,
     MAPPED_BYTES_MIN = 4 * 1024 * 1024,
@@ -36,8 +35,9 @@ static void *check(void *memory, size_t size)
 /* Gives advice about the whole pages within a range. The kernel may refuse it. */
 static void advise_pages(void *memory, size_t size, int advice)
 {
-    uintptr_t begin = ((uintptr_t)memory + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
-    uintptr_t end = ((uintptr_t)memory + size) / PAGE_BYTES * PAGE_BYTES;
+    const uintptr_t page_bytes = (uintptr_t)getpagesize();
+    uintptr_t begin = ((uintptr_t)memory + page_bytes - 1) / page_bytes * page_bytes;
+    uintptr_t end = ((uintptr_t)memory + size) / page_bytes * page_bytes;
     if (begin < end) {
         (void)madvise((void *)begin, end - begin, advice);
     }
@@ -49,9 +49,10 @@ static void advise_pages(void *memory, size_t size, int advice)
 static void *advise(void *memory, size_t size)
 {
     if (size >= HUGE_BYTES_MIN) {
-        const size_t before = (uintptr_t)memory % PAGE_BYTES;
+        const size_t page_bytes = (size_t)getpagesize();
+        const size_t before = (uintptr_t)memory % page_bytes;
         advise_pages((uint8_t *)memory - before,
-                     before + malloc_usable_size(memory) + PAGE_BYTES - 1, MADV_HUGEPAGE);
+                     before + malloc_usable_size(memory) + page_bytes - 1, MADV_HUGEPAGE);
     }
     return memory;
 }
@@ -155,10 +156,7 @@ void mem_populate(void *memory, size_t size)
 
 void mem_discard(void *memory, size_t size)
 {
-    /* With larger pages, the kernel would round the end of the range up, into other memory. */
-    if (getpagesize() == PAGE_BYTES) {
-        advise_pages(memory, size, MADV_DONTNEED);
-    }
+    advise_pages(memory, size, MADV_DONTNEED);
 }
 
 void mem_avoid_huge_pages(void *memory, size_t size)

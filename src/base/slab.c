@@ -7,14 +7,14 @@
 
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/assert.h"
 #include "base/list.h"
 #include "base/mem.h"
 
 enum {
-    PAGE_BYTES = 4096,
-    SMALL_SLAB_BITS = 16,
+    SMALL_SLAB_BITS = 16, /* whole pages, also where a page has 64 KB */
     LARGE_SLAB_BITS = 18,
     SMALL_PIECE_BYTES_MAX = 2048,
     /* A class up to this size keeps its current slab when that is empty. Every change of a packed
@@ -125,7 +125,8 @@ static uint8_t *pieces_of(const struct pool *pool, const struct slab *slab)
 
 static size_t round_to_pages(size_t size)
 {
-    return (size + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES;
+    const size_t page_bytes = (size_t)getpagesize();
+    return (size + page_bytes - 1) / page_bytes * page_bytes;
 }
 
 /* ---- Empty slabs ---- */
