@@ -305,6 +305,7 @@ beside openapi "${pytest[@]}" tests/openapi
 beside "cluster clients" redis-tests/shards/clients.py "$root/release"
 beside users "${pytest[@]}" tests/users
 beside "live import" "${pytest[@]}" tests/import_live
+beside "rotation and rollback" "${pytest[@]}" tests/routine
 beside "copied disks" "${pytest[@]}" tests/shards/test_copies.py
 make_beside clients release "$root/release/wall_clock_preload.so" test-clients
 beside "import into shards" "${pytest[@]}" tests/shards/test_shard_import.py

@@ -107,6 +107,9 @@ OPTION(replica, joins_as_learner, BOOLEAN, "learner", "no", cluster, "yes|no",
 OPTION(server, shard_of, STRING, "shard-of", "", cluster, "HOST:PORT",
        "the Raft address of any node of the cluster that this cluster becomes a shard of",
        .check = config_check_shard_of)
+OPTION(server, level_max, INTEGER, "max-feature-level", "0", cluster, "N",
+       "keep the feature level from rising above N, so that a downgrade stays possible; 0: no cap",
+       RANGE(0, UINT8_MAX), .flags = CONFIG_MUTABLE)
 OPTION(server, leader_priority, INTEGER, "leader-priority", "100", cluster, "N",
        "the healthy voter with the highest priority leads; 0: lead only if no other node can",
        RANGE(0, PLACEMENT_PRIORITY_MAX), .flags = CONFIG_MUTABLE)

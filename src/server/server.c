@@ -90,6 +90,7 @@ static bool open_peers(struct server *server)
     }
     server_tls_begin_peers(server, config);
     server_apply_secret(server);
+    peer_net_set_level_max(server->peers, config->level_max);
     return true;
 }
 
@@ -150,6 +151,7 @@ static bool create_replica(struct server *server, struct server_data *data)
     }
     data->restore = NULL; /* taken over */
     server->loop.replica = executor_replica(executor);
+    server_apply_level_max(server);
     struct buf users = {0};
     result = server_read_users(config, &users);
     replica_propose_users(server->loop.replica, buf_slice(&users));

@@ -3,6 +3,7 @@
 
 #include "base/logger.h"
 #include "replica/members/leader_priority.h"
+#include "replica/members/member_version.h"
 #include "replica/replica.h"
 #include "server/config/config_cluster.h"
 #include "server/config/config_reload.h"
@@ -28,6 +29,23 @@ void server_apply_secret(struct server *server)
     const struct peer_net_secret secret = {.texts = is_used ? config->cluster_secret : "",
                                            .is_demanded = config->cluster_auth == CONFIG_LINKS_ALL};
     peer_net_set_secret(server->peers, &secret);
+}
+
+void server_apply_level_max(struct server *server)
+{
+    struct replica *replica = server->loop.replica;
+    uint32_t level_max = server->config->level_max;
+    struct replica_status status;
+    replica_get_status(replica, &status);
+    if (level_max != 0 && level_max < status.level &&
+        level_max != member_version_level_max(replica)) {
+        logger_log(LOGGER_WARNING,
+                   "max-feature-level %u cannot lower the feature level, which is already %u; to "
+                   "downgrade, restore a backup from before the upgrade",
+                   level_max, status.level);
+    }
+    member_version_set_level_max(replica, level_max);
+    peer_net_set_level_max(server->peers, level_max);
 }
 
 void server_apply_options(struct server *server)
@@ -59,6 +77,7 @@ void server_apply_options(struct server *server)
     /* After the new greeting, which lacks what only the replica knows. */
     replica_set_placement(server->loop.replica, &server->self_info.placement);
     server_apply_secret(server);
+    server_apply_level_max(server);
     disk_reserve_set_free_bytes_min(server->reserve, config->disk_free_bytes_min);
     (void)oom_score_follow(&server->oom_score, config);
     logger_set_level((enum logger_level)config->loglevel);

@@ -8,6 +8,9 @@ struct server;
 /* Has links with other nodes begin with a proof of the cluster's secret, as the options say. */
 void server_apply_secret(struct server *server);
 
+/* Passes max-feature-level to the replica and the links. Warns if the level is already higher. */
+void server_apply_level_max(struct server *server);
+
 /* Hands the options in force to the parts that use them. */
 void server_apply_options(struct server *server);
 

@@ -54,8 +54,10 @@ enum peer_capability {
     PEER_CAPABILITY_SECRET = 4,
     /* The caller opens a shard link; in an answer: the acceptor knows such links. */
     PEER_CAPABILITY_SHARD = 8,
-    /* The second byte is the highest level (base/level.h) that the sender knows, less the first. */
+    /* The second byte is the highest level (base/level.h) that the sender agrees to, less the
+     * first. The third is how many more it supports, which max-feature-level holds back. */
     PEER_CAPABILITY_LEVEL_SHIFT = 8,
+    PEER_CAPABILITY_HELD_SHIFT = 16,
     PEER_CAPABILITY_LEVEL_MASK = 0xff,
 };
 
@@ -84,6 +86,12 @@ bool peer_hello_may_begin(const uint8_t *at, size_t bytes);
 /* The level among a hello's capabilities: what its sender knows, and a frame to it may contain. */
 uint32_t peer_hello_level(const struct peer_hello *hello);
 uint32_t peer_hello_level_bits(uint32_t level);
+
+/* The level to which the sender lets its cluster rise; at most peer_hello_level. Versions up to
+ * 0.3.0 take it for the level that the sender supports. */
+uint32_t peer_hello_agreed_level(const struct peer_hello *hello);
+/* The capabilities of a sender that supports LEVEL_LATEST, and agrees to a level up to that. */
+uint32_t peer_hello_agreed_level_bits(uint32_t level);
 
 /* Reads PEER_HELLO_BYTES. RESULT_CORRUPT: not our magic or a bad checksum; RESULT_VERSION: another
  * protocol version (hello->version is set). */

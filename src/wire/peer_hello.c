@@ -48,10 +48,22 @@ bool peer_hello_may_begin(const uint8_t *at, size_t bytes)
     return memcmp(at, magic, bytes < sizeof(magic) ? bytes : sizeof(magic)) == 0;
 }
 
-uint32_t peer_hello_level(const struct peer_hello *hello)
+uint32_t peer_hello_agreed_level(const struct peer_hello *hello)
 {
     uint32_t bits = hello->capabilities >> PEER_CAPABILITY_LEVEL_SHIFT;
     return LEVEL_FIRST + (bits & PEER_CAPABILITY_LEVEL_MASK);
+}
+
+uint32_t peer_hello_level(const struct peer_hello *hello)
+{
+    uint32_t held = hello->capabilities >> PEER_CAPABILITY_HELD_SHIFT;
+    return peer_hello_agreed_level(hello) + (held & PEER_CAPABILITY_LEVEL_MASK);
+}
+
+uint32_t peer_hello_agreed_level_bits(uint32_t level)
+{
+    ASSERT(level <= LEVEL_LATEST);
+    return peer_hello_level_bits(level) | (LEVEL_LATEST - level) << PEER_CAPABILITY_HELD_SHIFT;
 }
 
 uint32_t peer_hello_level_bits(uint32_t level)

@@ -96,6 +96,28 @@ static void write_differences(const struct ctl_survey *survey, struct buf *out)
     }
 }
 
+/* The node's max-feature-level; 0 if it has no cap or does not respond. */
+static uint64_t level_max_of(const struct ctl_node *node)
+{
+    return node->is_reachable ? ctl_info_number(node->info, "raft_level_max", 0) : 0;
+}
+
+static void write_level_caps(const struct ctl_survey *survey, uint64_t level, struct buf *out)
+{
+    const char *separator = "; max-feature-level is";
+    bool is_exceeded = false;
+    for (int i = 0; i < survey->nodes_count; i++) {
+        uint64_t cap = level_max_of(&survey->nodes[i]);
+        if (cap != 0) {
+            buf_append_format(out, "%s %llu on %s", separator, (unsigned long long)cap,
+                              survey->nodes[i].member.id);
+            separator = ",";
+            is_exceeded |= cap < level;
+        }
+    }
+    buf_append_format(out, "%s", is_exceeded ? ", but it cannot lower the level" : "");
+}
+
 /* What all nodes know, and who keeps them from using more. */
 static void write_level(const struct ctl_survey *survey, struct buf *out)
 {
@@ -107,7 +129,8 @@ static void write_level(const struct ctl_survey *survey, struct buf *out)
     buf_append_format(out, "level %llu", (unsigned long long)level);
     for (int i = 0; i < survey->nodes_count && waits_for[0] != '\0'; i++) {
         const struct ctl_node *node = &survey->nodes[i];
-        if (strcmp(node->member.id, waits_for) != 0) {
+        bool is_capped = level_max_of(node) != 0 && level_max_of(node) <= level;
+        if (strcmp(node->member.id, waits_for) != 0 || is_capped) {
             continue;
         }
         char version[VERSION_BYTES];
@@ -115,6 +138,7 @@ static void write_level(const struct ctl_survey *survey, struct buf *out)
                           node->is_reachable ? "runs" : "does not respond and last ran",
                           version_of(node, version));
     }
+    write_level_caps(survey, level, out);
     buf_append_format(out, "\n");
 }
 
@@ -182,6 +206,7 @@ static json_t *json_node(const struct ctl_survey *survey, const struct ctl_node 
         (void)json_array_append_new(differences, json_string(node->differences[i]));
     }
     (void)json_object_set_new(out, "differences", differences);
+    (void)json_object_set_new(out, "max_feature_level", json_number(level_max_of(node)));
     (void)json_object_set_new(out, "disk", json_string(node->is_disk_low ? "low" : "ok"));
     (void)json_object_set_new(out, "quarantined_index", json_number(ctl_quarantine_index(node)));
     (void)json_object_set_new(out, "term", json_number(node->term));
@@ -342,7 +367,8 @@ const struct ctl_command ctl_command_status = {
             "            for a snapshot from another node\n\n"
             "After the table, status lists options that should be the same on all nodes but\n"
             "differ. It also shows the cluster's feature level, which rises once every member\n"
-            "runs a version that supports a higher one. See docs/monitoring.md.\n\n"
+            "runs a version that supports a higher one, and the nodes whose max-feature-level\n"
+            "caps it. See docs/monitoring.md.\n\n"
             "A sharded cluster has one table for each shard, and the exit status is that of\n"
             "the worst. In JSON, the array shards has an object for each. The other fields,\n"
             "except well, describe the shard of the node that was asked. Keys that a\n"

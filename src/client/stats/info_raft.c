@@ -121,6 +121,7 @@ void info_raft(struct buf *out, struct replica *replica, const struct replica_fi
          placement_priority(replica_placement(replica, status.raft.id)));
     LINE("raft_level:%u\r\nraft_level_waits_for:%s\r\n", keyspace_level(replica_keyspace(replica)),
          member_version_awaited(replica));
+    LINE("raft_level_max:%u\r\n", member_version_level_max(replica));
     LINE("raft_clock_epoch_ms:%lld\r\nraft_clock_error_ms:%lld\r\n",
          (long long)keyspace_epoch(replica_keyspace(replica)),
          (long long)wall_clocks_error_ms(replica));

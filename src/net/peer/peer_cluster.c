@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/level.h"
 #include "base/logger.h"
 #include "net/peer/peer_internal.h"
 
@@ -75,9 +76,39 @@ void peer_cluster_adopt(struct peer_net *net, const struct peer_hello *caller)
     peer_net_pay_cluster_found(net); /* or later, by the report event */
 }
 
+uint32_t peer_cluster_agreed_level(const struct peer_net *net)
+{
+    uint32_t cap = net->level_max == 0 ? LEVEL_LATEST : net->level_max;
+    uint32_t level = cap > net->level ? cap : net->level;
+    return level < LEVEL_LATEST ? level : LEVEL_LATEST;
+}
+
+/* A member learns this node's level from the answer to its hello, so it has to dial again. */
+static void set_levels(struct peer_net *net, uint32_t level, uint32_t level_max)
+{
+    uint32_t former = peer_cluster_agreed_level(net);
+    net->level = level;
+    net->level_max = level_max;
+    if (peer_cluster_agreed_level(net) == former) {
+        return;
+    }
+    for (struct list *at = net->conns.next, *next; at != &net->conns; at = next) {
+        next = at->next;
+        struct peer_conn *conn = LIST_MEMBER(at, struct peer_conn, in_net);
+        if (conn->is_identified) {
+            peer_conn_close(conn);
+        }
+    }
+}
+
 void peer_net_set_level(struct peer_net *net, uint32_t level)
 {
-    net->level = level;
+    set_levels(net, level, net->level_max);
+}
+
+void peer_net_set_level_max(struct peer_net *net, uint32_t level_max)
+{
+    set_levels(net, net->level, level_max);
 }
 
 void peer_net_set_has_log(struct peer_net *net, bool has_log)

@@ -422,6 +422,7 @@ static void greet(struct peer_link *link)
     if (verdict == PEER_ACCEPTED || is_found) {
         link->answered_id = hello.from;
         link->answered_level = peer_hello_level(&hello);
+        link->agreed_level = peer_hello_agreed_level(&hello);
         peer_hello_plain_name(&hello, link->answered_name);
     }
     struct buf names = {0};

@@ -16,8 +16,11 @@
 
 static void make(const struct peer_net *net, uint64_t to, uint32_t capabilities, uint8_t *at)
 {
+    /* Other shards have no part in this shard's level. They need to know only what it can read. */
+    bool is_shard = (capabilities & PEER_CAPABILITY_SHARD) != 0;
+    uint32_t level = is_shard ? LEVEL_LATEST : peer_cluster_agreed_level(net);
     struct peer_hello hello = {.version = PEER_PROTOCOL_VERSION,
-                               .capabilities = capabilities | peer_hello_level_bits(LEVEL_LATEST),
+                               .capabilities = capabilities | peer_hello_agreed_level_bits(level),
                                .from = net->self_id,
                                .to = to,
                                .incarnation = net->incarnation};

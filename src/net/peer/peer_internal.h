@@ -117,13 +117,14 @@ struct peer_net {
     struct list links; /* struct peer_link: dialled, we send */
     struct list conns; /* struct peer_conn: accepted, we receive; oldest first */
     uint32_t unidentified_count, identified_count; /* of conns */
-    bool peers_known; /* set_peers was called and every peer had an id: strangers are refused */
-    bool is_listed;   /* set_peers listed ourselves */
-    bool is_joining;  /* and have not been listed yet */
-    bool has_log;     /* of a cluster whose name may not be known */
-    uint32_t level;   /* the cluster's; 0: not known */
-    uint64_t leader;  /* RAFT_ID_NONE: none is known */
-    uint64_t led_ms;  /* when one of the list, or we, led last, if none does; or began */
+    bool peers_known;   /* set_peers was called and every peer had an id: strangers are refused */
+    bool is_listed;     /* set_peers listed ourselves */
+    bool is_joining;    /* and have not been listed yet */
+    bool has_log;       /* of a cluster whose name may not be known */
+    uint32_t level;     /* the cluster's; 0: not known */
+    uint32_t level_max; /* max-feature-level; 0: no cap */
+    uint64_t leader;    /* RAFT_ID_NONE: none is known */
+    uint64_t led_ms;    /* when one of the list, or we, led last, if none does; or began */
     bool owes_cluster_found; /* to the replica */
     bool owes_review;        /* one of the list leads: see peer_net_review */
     const struct peer_receiver *receiver;
@@ -215,6 +216,7 @@ struct peer_link {
     /* Who answered last: RAFT_ID_NONE until somebody did; and the level that it knows. */
     uint64_t answered_id;
     uint32_t answered_level;
+    uint32_t agreed_level; /* see peer_hello_agreed_level */
     char answered_name[LIMIT_NODE_NAME_BYTES];
 
     /* Owed to the replica. */
@@ -442,6 +444,9 @@ enum { PEER_CLUSTER_TEXT_BYTES = 2 * RAFT_CLUSTER_ID_BYTES + 1 };
 
 /* Our name: the committed id, else the tentative one, else all zero. */
 const uint8_t *peer_cluster_own(const struct peer_net *net);
+
+/* The level to which this node lets its cluster rise. */
+uint32_t peer_cluster_agreed_level(const struct peer_net *net);
 
 /* Whether the id is one, not all zero. */
 bool peer_cluster_is_named(const uint8_t *cluster_id);

@@ -90,7 +90,7 @@ static void on_report(evutil_socket_t descriptor, short what, void *context)
             net->receiver->on_unreachable(net, link->id);
         }
         if (owes_connected) {
-            net->receiver->on_connected(net, link->id, link->answered_level);
+            net->receiver->on_connected(net, link->id, link->agreed_level);
         }
     }
     for (struct list *at = net->conns.next; at != &net->conns; at = at->next) {

@@ -121,6 +121,9 @@ void peer_net_set_cluster_id(struct peer_net *net, const uint8_t *cluster_id);
  * program could not apply the entries that it would get. */
 void peer_net_set_level(struct peer_net *net, uint32_t level);
 
+/* Sets max-feature-level; 0: no cap. Members reconnect if that changes this node's hello. */
+void peer_net_set_level_max(struct peer_net *net, uint32_t level_max);
+
 /* The log has an entry: it is some cluster's, whether its name is known to be committed or not. So
  * only members that it lists may tell the name. */
 void peer_net_set_has_log(struct peer_net *net, bool has_log);

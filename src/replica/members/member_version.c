@@ -21,3 +21,13 @@ const char *member_version_awaited(const struct replica *replica)
     uint64_t behind = settings_find_behind(replica, &level);
     return behind == RAFT_ID_NONE ? "" : replica_node_name(replica, behind);
 }
+
+void member_version_set_level_max(struct replica *replica, uint32_t level_max)
+{
+    replica->settings->level_max = level_max;
+}
+
+uint32_t member_version_level_max(const struct replica *replica)
+{
+    return replica->settings->level_max;
+}

@@ -10,10 +10,14 @@ struct replica;
 /* What it said last, e.g. "0.2.0+346bc68"; "": it never did. */
 const char *member_version_text(const struct replica *replica, uint64_t member);
 
-/* The highest level that it knows; 0: it is not connected. */
+/* The highest level that it supports and its max-feature-level allows; 0: it is not connected. */
 uint32_t member_version_level(const struct replica *replica, uint64_t member);
 
 /* The name of the first member that the next level waits for; "": nobody. */
 const char *member_version_awaited(const struct replica *replica);
+
+/* This node's max-feature-level; 0: no cap. It never lowers the cluster's level. */
+void member_version_set_level_max(struct replica *replica, uint32_t level_max);
+uint32_t member_version_level_max(const struct replica *replica);
 
 #endif

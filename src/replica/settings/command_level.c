@@ -76,7 +76,8 @@ bool command_level_refuses(const struct replica *replica, const struct command *
     } else {
         (void)snprintf(refusal, COMMAND_LEVEL_REFUSAL_BYTES,
                        "ERR '%s' is not supported by all nodes yet: %s runs an earlier version of "
-                       "Quorum or is not connected. Upgrade or start that node",
+                       "Quorum or is not connected. Upgrade or start that node, or raise its "
+                       "max-feature-level",
                        command->name, awaited);
     }
     return true;
@@ -96,7 +97,8 @@ bool command_level_refuses_option(const struct replica *replica, struct slice na
         (void)snprintf(
             refusal, COMMAND_LEVEL_REFUSAL_BYTES,
             "ERR CONFIG SET failed (possibly related to argument '%.*s') - it needs "
-            "feature level %u: finish the upgrade. %s has an earlier version or is not connected",
+            "feature level %u: finish the upgrade. %s has an earlier version or is not connected, "
+            "or its max-feature-level is lower",
             (int)name.size, (const char *)name.bytes, level, awaited);
     }
     return true;

@@ -31,6 +31,7 @@ struct settings {
     uint64_t proposed_index; /* the entry that this leader appended last */
     uint64_t proposed_term;
     bool has_history; /* commands were applied, or a snapshot was loaded: the cluster is not new */
+    uint32_t level_max;     /* max-feature-level; 0: no cap */
     uint32_t levels_behind; /* a test's node of an earlier version knows so many levels less */
 };
 
@@ -39,7 +40,8 @@ struct entry_settings settings_in_force(const struct replica *replica);
 /* A link came up to a node that knows so high a level; 0: it broke. */
 void settings_note_peer(struct replica *replica, uint64_t peer, uint32_t level);
 
-/* The highest level that a member knows; 0: it is not connected. */
+/* The highest level that a member supports and its max-feature-level allows; 0: it is not
+ * connected. */
 uint32_t settings_level_of(const struct replica *replica, uint64_t member);
 
 /* Whom the latest level waits for: the first member that does not know it, or is not connected, and
