@@ -1,9 +1,11 @@
 /* server_tls.c -- see server_tls.h. */
 #include "server/server_tls.h"
 
+#include <sys/stat.h>
 #include <time.h>
 
 #include "base/address.h"
+#include "base/hash.h"
 #include "base/logger.h"
 #include "server/server_internal.h"
 
@@ -11,6 +13,7 @@ enum {
     DAY_S = 24 * 60 * 60,
     WARNED_DAYS = 30, /* before the end: once a day from then on */
     DATE_BYTES = 64,
+    RETRY_MS = 60 * 1000, /* for refused files: the cause may have been a lack of descriptors */
 };
 
 static struct tls_options options_of(const struct config *config)
@@ -77,9 +80,30 @@ static bool read_targets(const struct config *next, struct server_tls *out, stru
     return out->targets != NULL;
 }
 
+/* A hash that changes when a file is written, replaced or removed. It follows symbolic links, which
+ * Kubernetes swaps to update a volume. */
+static uint64_t stamp_files(const struct config *config)
+{
+    const char *const paths[] = {config->tls_cert_file,        config->tls_key_file,
+                                 config->tls_client_cert_file, config->tls_client_key_file,
+                                 config->tls_ca_cert_file,     config->tls_ca_cert_dir,
+                                 config->tls_dh_params_file};
+    uint64_t stamp = 1;
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        struct stat file;
+        if (paths[i][0] != '\0' && stat(paths[i], &file) == 0) {
+            const uint64_t facts[] = {file.st_ino, (uint64_t)file.st_size,
+                                      (uint64_t)file.st_ctim.tv_sec,
+                                      (uint64_t)file.st_ctim.tv_nsec};
+            stamp = hash_bytes(stamp, slice_of(facts, sizeof(facts)));
+        }
+    }
+    return stamp;
+}
+
 bool server_tls_read(const struct config *next, struct server_tls *out, struct buf *reason)
 {
-    *out = (struct server_tls){.clients = NULL};
+    *out = (struct server_tls){.read_stamp = stamp_files(next)};
     bool has_clients = next->tls_port != 0 || next->https != 0;
     bool has_peers = next->tls_replication != CONFIG_LINKS_NONE;
     if ((has_clients && !read_clients(next, out, reason)) ||
@@ -270,7 +294,7 @@ static void warn_of_expiry(const struct tls_expiry *expiry, int64_t now_s, enum 
 {
     char date[DATE_BYTES];
     format_end(expiry->at_s, date, sizeof(date));
-    logger_log(level, "%s %s on %s: replace it and send SIGHUP", expiry->what,
+    logger_log(level, "%s %s on %s: replace it", expiry->what,
                expiry->at_s > now_s ? "expires" : "expired", date);
 }
 
@@ -286,8 +310,39 @@ void server_tls_warn_of_expiry(const struct server_tls *tls, int64_t now_s)
     }
 }
 
+/* ---- Changed files ---- */
+
+static void follow_files(struct server *server)
+{
+    struct server_tls *tls = &server->tls;
+    if (tls->clients == NULL && tls->peers == NULL && tls->targets == NULL) {
+        return;
+    }
+    uint64_t stamp = stamp_files(server->config);
+    bool is_settled = stamp == tls->seen_stamp;
+    bool was_refused = stamp == tls->refused_stamp;
+    tls->seen_stamp = stamp;
+    if (stamp == tls->read_stamp || !is_settled || server->stop_begun_ms != 0 ||
+        (was_refused && server->loop.now_ms - tls->refused_ms < RETRY_MS)) {
+        return;
+    }
+    struct buf reason = {0};
+    if (server_listen(server, server->config, SERVER_LISTEN_READS_TLS, &reason) == NULL) {
+        logger_log(LOGGER_NOTICE, "the TLS files have changed, and new connections use them");
+    } else {
+        tls->refused_stamp = stamp;
+        tls->refused_ms = server->loop.now_ms;
+        logger_log(was_refused ? LOGGER_VERBOSE : LOGGER_WARNING,
+                   "the TLS files have changed, but the previous certificates stay in use until "
+                   "the files are corrected: %.*s",
+                   (int)buf_size(&reason), (const char *)buf_slice(&reason).bytes);
+    }
+    buf_deinit(&reason);
+}
+
 void server_tls_tick(struct server *server)
 {
+    follow_files(server);
     uint64_t *warned_ms = &server->tls.warned_ms;
     uint64_t now_ms = server->loop.now_ms;
     bool is_due = *warned_ms == 0 || now_ms - *warned_ms >= DAY_S * UINT64_C(1000);

@@ -1,5 +1,6 @@
 /* server_tls.h -- certificates and keys from the options to the parts that use them: at the start,
- * when CONFIG SET or a reload names them, and, once a day, a warning before they end. */
+ * when CONFIG SET or a reload names them, and when their files change. It also warns once a day
+ * before they expire. */
 #ifndef QUORUM_SERVER_SERVER_TLS_H
 #define QUORUM_SERVER_SERVER_TLS_H
 
@@ -18,6 +19,9 @@ struct server_tls {
     struct tls_context *dialled; /* peers that this node dials */
     struct tls_context *targets; /* of MIGRATE */
     uint64_t warned_ms;          /* that one ends soon; 0: never */
+    /* Stamps of the files: before they were read, at the last tick, and when last refused. */
+    uint64_t read_stamp, seen_stamp, refused_stamp;
+    uint64_t refused_ms;
 };
 
 /* Reads the files that next names. False with a reason, and nothing is to be freed. */
@@ -47,7 +51,9 @@ void server_tls_begin_targets(struct server *server);
 void server_tls_take(struct server *server, const struct config *next,
                      const struct server_tls *fresh);
 
-/* Once a second. */
+/* Runs once a second. Reloads changed files once they are the same at two ticks, so that a key may
+ * be written after its certificate. Files that cannot be used change nothing, and are logged once.
+ */
 void server_tls_tick(struct server *server);
 
 /* When the first of the certificates ends, in Unix seconds; 0: there is none. */

@@ -197,7 +197,7 @@ static void judge_certificates(const struct ctl_survey *survey, struct ctl_findi
                                       : "the certificate of %s expires in %lld days",
                              node->member.id, days < 0 ? -days : days);
             ctl_findings_remedy(out, "the node's log shows whether this is its own certificate or "
-                                     "a CA's; replace it, then reload the node with kill -HUP");
+                                     "a CA's; replace its file, which the node then reloads");
         }
     }
     if (has_any && least >= CERTIFICATE_DAYS) {
