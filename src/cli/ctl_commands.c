@@ -14,6 +14,7 @@ const struct ctl_command *const ctl_commands[] = {
     &ctl_command_transfer,
     &ctl_command_remove,
     &ctl_command_skip,
+    &ctl_command_rotate,
     &ctl_command_shards,
     &ctl_command_rebalance,
     &ctl_command_shard,

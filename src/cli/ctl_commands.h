@@ -15,6 +15,7 @@ extern const struct ctl_command ctl_command_ping;
 extern const struct ctl_command ctl_command_status;
 extern const struct ctl_command ctl_command_top;
 extern const struct ctl_command ctl_command_doctor;
+extern const struct ctl_command ctl_command_rotate;
 extern const struct ctl_command ctl_command_members;  /* ctl_members.c */
 extern const struct ctl_command ctl_command_add;      /* ctl_members.c */
 extern const struct ctl_command ctl_command_remove;   /* ctl_members.c */

@@ -80,6 +80,8 @@ static void server(struct info *info)
     LINE("uptime_in_seconds:%llu\r\nuptime_in_days:%llu\r\n", (u64)facts->uptime_ms / 1000,
          (u64)facts->uptime_ms / 86400000);
     LINE("hz:10\r\nexecutable:%s\r\nconfig_file:%s\r\n", facts->executable, facts->config_file);
+    LINE("cluster_secret_override:%s\r\n",
+         facts->secret_override == NULL ? "" : facts->secret_override);
     LINE("quorum_commit:%s\r\n", version_commit());
     LINE("cluster_mode_option:%d\r\n", replica_options(info->replica)->is_cluster);
     LINE("availability_zone:%s\r\n", replica_placement(info->replica, info->figures.self)->zone);

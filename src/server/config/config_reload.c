@@ -248,3 +248,16 @@ bool config_reload_run(struct config_reload *reload, struct config *config, bool
     config_deinit(&fresh);
     return is_changed;
 }
+
+const char *config_reload_secret_override(const struct config_reload *reload,
+                                          const struct config *config)
+{
+    const struct config_directive *secret = config_table_find(SLICE_LITERAL("cluster-secret"));
+    if (reload == NULL || config_value_is_same(secret, config, &reload->read)) {
+        return "";
+    }
+    enum config_source source = reload->read.origins[config_table_index(secret)].source;
+    return source == CONFIG_FROM_FLAG          ? "command line"
+           : source == CONFIG_FROM_ENVIRONMENT ? "environment"
+                                               : "";
+}
