@@ -34,7 +34,7 @@
 
 enum {
     SERVER_RUN_ID_BYTES = 41,
-    SERVER_STATUS_BYTES = 1024,
+    SERVER_STATUS_BYTES = 1280,
     SERVER_EXIT_CONTRADICTION = 70, /* EX_SOFTWARE: the log contradicts what is committed */
     /* EX_TEMPFAIL: this node's state differed from the others'; start it again, and it fetches
      * theirs. */
