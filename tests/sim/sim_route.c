@@ -48,9 +48,12 @@ static bool is_given_up(const struct sim *sim, const struct lab_node *node, cons
 /* Whether the command went into its node's log before the cluster had a second shard. */
 static bool has_met_second_shard(const struct lab_client *client, const char *error)
 {
+    const bool is_of_script =
+        strstr(error, "-TRYAGAIN The script needs a key of another shard") == error ||
+        strstr(error, "-TRYAGAIN A transaction across shards holds a key that the script") == error;
     return strstr(error, "-TRYAGAIN this command was taken just before the cluster got") == error ||
-           (strstr(error, "-TRYAGAIN The script needs a key of another shard") == error &&
-            client->session != NULL && client->session->forwarding->has_local);
+           (is_of_script && client->is_plain && client->session != NULL &&
+            client->session->forwarding->has_local);
 }
 
 bool sim_route_is_refused(struct sim *sim, const struct lab_client *client, struct slice reply,
