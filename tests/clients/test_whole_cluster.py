@@ -134,7 +134,7 @@ def test_exports_and_sentinel_refuse_with_an_alternative(cluster):
         for words in (("SYNC",), ("PSYNC", "?", "-1")):
             for client in (node.client(), Client(node.port)):
                 error = client.text(*words)
-                assert "is sharded" in error and "quorumctl backup" in error, error
+                assert "is sharded" in error and "quorumctl export" in error, error
         node.ask("CONFIG", "SET", "sentinel-port", port := free_port())
         sentinel = Client(port)
         for words in (("GET-MASTER-ADDR-BY-NAME", "mymaster"), ("MASTERS",), ("REPLICAS", "mymaster")):
