@@ -45,9 +45,12 @@ uint32_t settings_level_of(const struct replica *replica, uint64_t member)
     const struct settings *settings = replica->settings;
     if (member == replica->self) {
         uint32_t supported = LEVEL_LATEST - settings->levels_behind;
+        if (settings->level_max == 0) {
+            return supported;
+        }
         uint32_t reached = keyspace_level(replica->keyspace);
         uint32_t cap = settings->level_max > reached ? settings->level_max : reached;
-        return settings->level_max != 0 && cap < supported ? cap : supported;
+        return cap < supported ? cap : supported;
     }
     for (uint32_t i = 0; i < settings->told_count; i++) {
         if (settings->told[i].peer == member) {
