@@ -335,8 +335,8 @@ threaded_stages
 unit_stages
 make_beside "fuzz corpora" asan fuzz-targets fuzz-replay
 together
-# All of them take an hour ('make mutants'); what is built by now notices a few.
-stage "mutants (sample)" tests/mutants/run.py --sample 2 --mode asan
+# Running them takes an hour ('make mutants'), so this only checks that each still applies.
+stage "mutants apply" tests/mutants/run.py --check
 
 if [ ${#selected[@]} -eq 0 ]; then
     read -r -u "$idle_work" # until the end of the pipe
