@@ -119,6 +119,8 @@ enum {
 
     /* Independent transactions take shared locks, and reads across shards take one round. */
     LEVEL_SHARED_LOCKS = 5,
+    /* The log has marks and the reports of archivers. */
+    LEVEL_ARCHIVE = 5,
     /* The highest one that this program knows. */
     LEVEL_LATEST = 5,
 };

@@ -118,10 +118,16 @@ node_command node_bgsave, node_debug_reload, node_lastsave, node_quorum_backup, 
 /* Goes on with DEBUG RELOAD. progress is 0 at first. True: it is over, and has replied. */
 bool node_reload_step(struct replica *replica, uint64_t *progress, struct reply *reply);
 
-/* node_debug_data.c */
-node_command node_debug_data;
 /* Ends the session's backup, if it has one. */
 void node_backup_leave(struct session *session);
+
+/* node_archive.c: steps of QUORUM BACKUP. arguments are the five after ARCHIVED. */
+enum execute_result node_archive_report(struct session *session, const struct slice *arguments);
+enum execute_result node_archive_mark(struct session *session);
+enum execute_result node_archive_forget(struct session *session);
+
+/* node_debug_data.c */
+node_command node_debug_data;
 
 /* info.c: the text of INFO for the sections named (none: the default ones). */
 void info_write(struct session *session, const struct slice *sections, uint32_t sections_count,

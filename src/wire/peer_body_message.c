@@ -6,14 +6,19 @@
 void peer_body_put_forward(struct buf *out, const struct peer_forward *forward)
 {
     ASSERT(forward->header.commands_bytes == forward->commands.size);
-    (void)buf_reserve(out, BATCH_HEADER_BYTES + forward->commands.size);
+    (void)buf_reserve(out, BATCH_HEADER_BYTES + forward->commands.size + sizeof(forward->mark));
     batch_put_header(out, &forward->header);
     buf_append_slice(out, forward->commands);
+    if (forward->mark != 0) {
+        bytes_put_u64(out, forward->mark);
+    }
 }
 
 bool peer_body_get_forward(struct bytes_reader *reader, struct peer_forward *out)
 {
-    return batch_get_header(reader, &out->header, &out->commands) == RESULT_OK;
+    bool is_batch = batch_get_header(reader, &out->header, &out->commands) == RESULT_OK;
+    out->mark = is_batch && bytes_left(reader) > 0 ? bytes_get_u64(reader) : 0;
+    return is_batch && !reader->bad;
 }
 
 void peer_body_put_forward_refused(struct buf *out, const struct peer_forward_refused *refused)

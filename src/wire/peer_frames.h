@@ -113,9 +113,10 @@ RAFT_FRAME(READ_REPLY, 10, 40, 0, URGENT, LEVEL_FIRST, read_reply)
 TERM_FRAME(TIMEOUT_NOW, 11, 8, 0, URGENT, LEVEL_FIRST)
 
 /* A follower's batch for the leader to append.
- *   One batch as in entry_payload.h, header and commands. */
+ *   One batch as in entry_payload.h, header and commands. From LEVEL_ARCHIVE on, a u64 follows
+ *   unless it is 0: mark. */
 MESSAGE_FRAME(FORWARD, 12, BATCH_HEADER_BYTES, LIMIT_ENTRY_BYTES, BULK, LEVEL_FIRST,
-              struct peer_forward, forward, it->commands.size)
+              struct peer_forward, forward, it->commands.size + sizeof(it->mark))
 /* Not the leader, or busy: nothing of the batch was appended.
  *        0    8  incarnation
  *        8    8  sequence

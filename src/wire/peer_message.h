@@ -41,6 +41,7 @@ struct peer_keys_used {
 struct peer_forward {
     struct batch_header header;
     struct slice commands; /* borrowed */
+    uint64_t mark;         /* the sender's highest one: replica/shard/shard_marks.h */
 };
 
 struct peer_forward_refused {

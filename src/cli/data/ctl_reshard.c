@@ -16,6 +16,7 @@
 #include "wire/shard/shard_call.h"
 #include "wire/shard/shard_catalog.h"
 #include "wire/shard/shard_generation.h"
+#include "wire/shard/shard_mark.h"
 
 /* A value that is restored, and whose parts have a slot of their own. */
 struct large_value {
@@ -80,12 +81,14 @@ static bool is_of_call(struct slice key)
 }
 
 /* These rows describe the old shard: its slots, the catalog, an unfinished import, the keys that
- * were removed lately (for WATCH), and its exchange of definitions and calls with other shards. */
+ * were removed lately (for WATCH), its archives, and its exchange of definitions and calls with
+ * other shards. */
 static bool is_of_old_shard(struct slice key)
 {
     return slice_equals(key, SHARD_STATE_ROW) || slice_equals(key, SHARD_CATALOG_ROW) ||
            slice_equals(key, SHARD_GENERATIONS_ROW) || slice_equals(key, SLICE_LITERAL("I")) ||
            slice_equals(key, SLICE_LITERAL("w")) || (key.size > 1 && key.bytes[0] == 'D') ||
+           slice_equals(key, SHARD_MARK_ROW) || slice_equals(key, SHARD_ARCHIVES_ROW) ||
            is_of_call(key);
 }
 

@@ -14,6 +14,7 @@
 #include "wire/entry_decision.h"
 #include "wire/entry_payload.h"
 #include "wire/entry_skip.h"
+#include "wire/shard/shard_mark.h"
 
 typedef unsigned long long u64;
 
@@ -178,7 +179,8 @@ static enum result on_entry(const struct offline_past_entry *past, void *context
     if (finding->is_over) {
         return RESULT_CLOSED;
     }
-    if (entry->type == RAFT_ENTRY_COMMAND && header.kind == ENTRY_SHARD) {
+    if (entry->type == RAFT_ENTRY_COMMAND && header.kind == ENTRY_SHARD &&
+        !shard_mark_is_for_archive(entry)) {
         (void)fprintf(stderr,
                       "quorumctl: only points before entry %llu can be restored from this log\n",
                       (u64)entry->index);

@@ -415,5 +415,14 @@ enum execute_result node_quorum_backup(struct session *session, const struct sli
     if (arguments_count == 3 && slice_is_word(arguments[2], "end")) {
         return backup_end(session);
     }
+    if (arguments_count == 8 && slice_is_word(arguments[2], "archived")) {
+        return node_archive_report(session, arguments + 3);
+    }
+    if (arguments_count == 3 && slice_is_word(arguments[2], "mark")) {
+        return node_archive_mark(session);
+    }
+    if (arguments_count == 3 && slice_is_word(arguments[2], "forget")) {
+        return node_archive_forget(session);
+    }
     return fail(session, "ERR syntax error");
 }

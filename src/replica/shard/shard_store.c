@@ -43,7 +43,13 @@ static void note_claims(struct shards *shards)
     }
 }
 
-static void store_row(struct replica *replica, struct slice key, struct buf *bytes)
+struct slice shard_store_read(const struct replica *replica, struct slice key)
+{
+    const struct item *item = keyspace_peek(replica->keyspace, KEYSPACE_LIBRARY, key);
+    return item == NULL ? slice_of("", 0) : keyspace_item_value(item).string;
+}
+
+void shard_store_row(struct replica *replica, struct slice key, struct buf *bytes)
 {
     struct value value = value_of_bytes(buf_slice(bytes));
     keyspace_set(replica->keyspace, KEYSPACE_LIBRARY, key, &value, KEYSPACE_NEVER);
@@ -54,7 +60,7 @@ void shard_store_token(struct replica *replica)
 {
     struct buf bytes = {0};
     shard_state_encode(&replica->shards->state, &bytes);
-    store_row(replica, SHARD_STATE_ROW, &bytes);
+    shard_store_row(replica, SHARD_STATE_ROW, &bytes);
 }
 
 void shard_store_state(struct replica *replica)
@@ -67,7 +73,7 @@ void shard_store_catalog(struct replica *replica)
 {
     struct buf bytes = {0};
     shard_catalog_encode(replica->shards->catalog, &bytes);
-    store_row(replica, SHARD_CATALOG_ROW, &bytes);
+    shard_store_row(replica, SHARD_CATALOG_ROW, &bytes);
     note_claims(replica->shards);
 }
 
@@ -75,7 +81,7 @@ void shard_store_generations(struct replica *replica)
 {
     struct buf bytes = {0};
     shard_generations_encode(&replica->shards->identity.logged, &bytes);
-    store_row(replica, SHARD_GENERATIONS_ROW, &bytes);
+    shard_store_row(replica, SHARD_GENERATIONS_ROW, &bytes);
     put_in_force(replica);
 }
 
@@ -112,5 +118,7 @@ void shards_load(struct replica *replica)
     }
     note_claims(shards);
     identity_load(replica);
+    shard_marks_load(replica);
+    shard_archives_load(replica);
     put_in_force(replica);
 }

@@ -82,9 +82,10 @@ bool shards_propose(struct replica *replica, const struct shard_step *step)
     enum { UNAPPLIED_MAX = 4096 };
     if (!shards_leads_group(replica) || shard_cut_holds_log(replica) ||
         replica->status.last_index - replica->applied_index > UNAPPLIED_MAX ||
-        !propose_shard_step(replica, step)) {
+        !shard_marks_admit(replica) || !propose_shard_step(replica, step)) {
         return false;
     }
+    shard_marks_note_step(replica, step);
     if (step->type != STEP_DATA && step->type != STEP_PURGE) { /* clients of any node may wait */
         const struct raft_configuration *configuration = replica_configuration(replica);
         for (uint32_t i = 0; i < configuration->members_count; i++) {
@@ -125,6 +126,10 @@ void shards_apply(struct replica *replica, uint64_t term, struct bytes_reader *r
         shard_store_state(replica);
     } else if (step.type >= STEP_GENERATION && step.type <= STEP_RECORDS) {
         identity_apply(replica, &step);
+    } else if (step.type == STEP_MARK) {
+        shard_marks_apply(replica, &step);
+    } else if (step.type == STEP_ARCHIVED) {
+        shard_archives_apply(replica, &step);
     } else {
         move_apply(replica, term, &step);
     }
@@ -156,7 +161,8 @@ static void receive_as_leader(struct replica *replica, const struct shard_messag
         shard_status_send_to(replica, message->address);
     } else if (message->type == SHARD_MESSAGE_DEFINE) {
         definitions_receive_call(replica, message);
-    } else if (shard_step_decode(&reader, &step) != RESULT_OK) {
+    } else if (message->type == SHARD_MESSAGE_MARK ||
+               shard_step_decode(&reader, &step) != RESULT_OK) {
         return;
     } else if (step.type >= STEP_IMPORT && step.type <= STEP_REJECT) {
         move_target_receive(replica, message, &step);
@@ -180,6 +186,7 @@ static void receive_for_leader(struct replica *replica, const struct shard_messa
 static void receive_from_cluster(struct replica *replica, const struct shard_message *message)
 {
     const struct shards *shards = replica->shards;
+    shard_marks_receive(replica, message->mark);
     shard_lag_note_arrival(replica, message, true);
     if (message->type == SHARD_MESSAGE_LAG) {
         return;
@@ -258,8 +265,10 @@ void replica_on_shard_message(struct replica *replica, struct slice bytes)
     } else if (is_of_cluster(shards, &message)) {
         receive_from_cluster(replica, &message);
     } else if (shards->state.standing == SHARD_ALONE && message.type == SHARD_MESSAGE_STEP) {
+        shard_marks_receive(replica, message.mark);
         receive_for_leader(replica, &message); /* its first catalog */
     } else if (shards->state.standing == SHARD_REMOVED && message.type == SHARD_MESSAGE_ANSWERS) {
+        shard_marks_receive(replica, message.mark);
         calls_receive(replica, &message);
     }
 }
@@ -323,6 +332,7 @@ bool shards_turn(struct replica *replica)
         return false;
     }
     identity_turn(replica);
+    shard_marks_turn(replica);
     if (wants_to_join) {
         shard_join_turn(replica);
     }

@@ -14,6 +14,7 @@
  *     shard_invariants.c  checks the replicated state after each entry, in test builds
  *     definitions.h     users, functions, scripts and options for all shards
  *     shard_cut.c       holds the log for a backup of all shards
+ *     shard_marks.h     consistent points for the archives of shard_archives.h
  *     shard_status.c    reports between shards; shard_relay.c carries published messages
  *
  * docs/architecture.md explains why a move is atomic.

@@ -4,9 +4,11 @@
 
 #include "replica/replica_internal.h"
 #include "replica/shard/identity_internal.h"
+#include "replica/shard/shard_archives.h"
 #include "replica/shard/shard_cut.h"
 #include "replica/shard/shard_events_internal.h"
 #include "replica/shard/shard_lag.h"
+#include "replica/shard/shard_marks.h"
 #include "replica/shard/shards.h"
 #include "replica/shard/shards_turn.h"
 
@@ -129,6 +131,8 @@ struct shards {
     struct shard_checked checked;
     struct definitions *definitions;
     struct shard_cut cut;
+    struct shard_marks marks;
+    struct shard_archives archives;
     struct event_source events;
     struct event_follower follower;
     struct buf mail;      /* that has come: shard_mail.h */
@@ -167,6 +171,11 @@ void shards_wake_at(struct replica *replica, uint64_t time_ms);
 bool shards_may_walk(struct replica *replica);
 
 /* ---- shard_store.c ---- */
+
+/* Borrowed until the keyspace changes. It is empty if the library has no such row. */
+struct slice shard_store_read(const struct replica *replica, struct slice key);
+/* Frees the bytes. */
+void shard_store_row(struct replica *replica, struct slice key, struct buf *bytes);
 
 /* These store the changes of an applied step in the keyspace, and activate them. */
 void shard_store_state(struct replica *replica);

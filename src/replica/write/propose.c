@@ -18,6 +18,7 @@
 #include "replica/settings/settings.h"
 #include "replica/shard/shard_cut.h"
 #include "replica/shard/shard_identity.h"
+#include "replica/shard/shard_marks.h"
 #include "replica/step.h"
 #include "replica/time/expiry_pace.h"
 #include "replica/write/forward.h"
@@ -332,6 +333,9 @@ static bool propose_gathered(struct replica *replica, int64_t stamp_ms)
     if (!propose_batches(replica, assembly.batches_count, stamp_ms)) {
         return false; /* everything stays where it was, for a later turn */
     }
+    if (assembly.batches_count > 0) {
+        shard_marks_note_commands(replica);
+    }
     settle(replica, &assembly, replica->status.last_index);
     return assembly.is_full;
 }
@@ -357,7 +361,8 @@ void propose_entries(struct replica *replica)
         return; /* likewise */
     }
     if (settings_hold_commands(replica) || pace_holds(replica) || throttle_holds(replica) ||
-        replica->debt->holds_writes || shard_identity_holds_commands(replica)) {
+        replica->debt->holds_writes || shard_identity_holds_commands(replica) ||
+        !shard_marks_admit(replica)) {
         return;
     }
     uint64_t last_index = replica->status.last_index;

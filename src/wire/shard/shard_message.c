@@ -22,6 +22,7 @@ static void put_extension(const struct shard_message *message, struct buf *out)
     bytes_put_varint(out, message->flow.echo_ms);
     bytes_put_varint(out, (message->flow.is_paused ? FLOW_IS_PAUSED : 0) |
                               (message->flow.is_delayed ? FLOW_IS_DELAYED : 0));
+    bytes_put_varint(out, message->mark);
     ASSERT(buf_size(out) - start < ONE_BYTE_VARINT_END);
     out->bytes[out->head + start - 1] = (uint8_t)(buf_size(out) - start);
 }
@@ -93,6 +94,7 @@ bool shard_message_decode(struct slice bytes, struct shard_message *out)
         out->flow.is_paused = (flags & FLOW_IS_PAUSED) != 0;
         out->flow.is_delayed = (flags & FLOW_IS_DELAYED) != 0;
     }
+    out->mark = bytes_left(&extended) > 0 ? bytes_get_varint(&extended) : 0;
     return is_known && !reader.bad && !extended.bad;
 }
 

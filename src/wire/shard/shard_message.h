@@ -3,9 +3,9 @@
  * Bytes: u8 format 1, the fields of struct shard_message in their order, and the body up to the
  * end. Numbers are varints, and the address is a slice. A node ignores types that it does not know.
  *
- * The position, sent_ms and the flow are not among them. They come first, in an extension: u8
- * format 2 and a slice, to which later versions may append. A link leaves the extension out for a
- * node of version 0.3.0.
+ * The position, sent_ms, the flow and the mark are not among them. They come first, in an
+ * extension: u8 format 2 and a slice, to which later versions may append. A link leaves the
+ * extension out for a node of version 0.3.0.
  */
 #ifndef QUORUM_WIRE_SHARD_SHARD_MESSAGE_H
 #define QUORUM_WIRE_SHARD_SHARD_MESSAGE_H
@@ -43,6 +43,7 @@ enum shard_message_type {
     SHARD_MESSAGE_RECORD,
     SHARD_MESSAGE_ADMIT, /* for the sender's own leader: a u64, the generation to exceed */
     SHARD_MESSAGE_LAG,   /* replica/shard/shard_lag.h; for any node: a varint, in milliseconds */
+    SHARD_MESSAGE_MARK,  /* for the leader; no body */
     SHARD_MESSAGE_TYPES,
 };
 
@@ -78,6 +79,7 @@ struct shard_message {
     struct generation_position position;
     uint64_t sent_ms; /* on the sender's monotonic clock; 0: the sender has no flow control */
     struct shard_flow flow;
+    uint64_t mark; /* the sender's highest one: replica/shard/shard_marks.h */
     enum shard_message_type type;
     uint32_t hops;           /* how often it was passed on */
     struct shard_id cluster; /* of the whole; zero: the sender is no shard */

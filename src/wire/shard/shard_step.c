@@ -67,6 +67,8 @@ const char *shard_step_name(enum shard_step_type type)
                                                   [STEP_ALLOW_COMMITS] = "ALLOW-COMMITS",
                                                   [STEP_GENERATION] = "GENERATION",
                                                   [STEP_REJECTION] = "REJECTION",
-                                                  [STEP_RECORDS] = "RECORDS"};
+                                                  [STEP_RECORDS] = "RECORDS",
+                                                  [STEP_MARK] = "MARK",
+                                                  [STEP_ARCHIVED] = "ARCHIVED"};
     return names[type];
 }

@@ -53,6 +53,11 @@ enum shard_step_type {
     STEP_GENERATION, /* bytes: this shard's generation, and a directory as a u64 */
     STEP_REJECTION,  /* bytes: a varint enum shard_rejection, and the ID of a cluster */
     STEP_RECORDS,    /* bytes: records of other shards, each after the shard's number */
+    /* In any log, also in that of an unsharded cluster, from LEVEL_ARCHIVE on. */
+    STEP_MARK, /* shard_mark.h */
+    /* request: an archive, or 0 to forget all; index; token: its newest point; chunk: the time of
+     * that point; time_ms: the time of the report; bytes: the ID of this Raft group */
+    STEP_ARCHIVED,
     STEP_TYPES,
 };
 
@@ -82,6 +87,11 @@ const char *shard_step_name(enum shard_step_type type);
 static inline bool shard_step_is_request(enum shard_step_type type)
 {
     return type >= STEP_PLAN && type <= STEP_LOCK;
+}
+
+static inline bool shard_step_is_for_archive(enum shard_step_type type)
+{
+    return type == STEP_MARK || type == STEP_ARCHIVED;
 }
 
 #endif

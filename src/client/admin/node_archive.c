@@ -1,0 +1,76 @@
+/* node_archive.c -- the steps of QUORUM BACKUP by which an archiver talks to a shard's leader. */
+#include "base/level.h"
+#include "base/number.h"
+#include "client/executor_internal.h"
+#include "client/node_commands.h"
+#include "replica/shard/shard_archives.h"
+#include "replica/shard/shard_marks.h"
+
+#define ERROR_NOT_LEADING "TRYAGAIN this node does not lead its shard now. Ask the leader"
+
+/* Replies with an error unless this node can take the step. */
+static bool may_take_step(struct session *session)
+{
+    struct replica *replica = session->executor->replica;
+    if (!shard_archives_are_led(replica)) {
+        reply_error(&session->reply, ERROR_NOT_LEADING);
+        return false;
+    }
+    if (keyspace_level(replica_keyspace(replica)) < LEVEL_ARCHIVE) {
+        reply_error(&session->reply,
+                    "ERR a continuous archive needs feature level 5. Upgrade all nodes, and remove "
+                    "max-feature-level");
+        return false;
+    }
+    return true;
+}
+
+static bool parse_report(const struct slice *arguments, struct archive_report *out)
+{
+    return number_parse_uint64(arguments[0], &out->archive) && out->archive != 0 &&
+           number_parse_uint64(arguments[1], &out->archiver) && out->archiver != 0 &&
+           number_parse_uint64(arguments[2], &out->index) && out->index <= INT64_MAX &&
+           number_parse_uint64(arguments[3], &out->point) &&
+           number_parse_int64(arguments[4], &out->point_ms) && out->point_ms >= 0;
+}
+
+enum execute_result node_archive_report(struct session *session, const struct slice *arguments)
+{
+    struct archive_report report;
+    if (!parse_report(arguments, &report)) {
+        reply_error(&session->reply, "ERR the arguments of ARCHIVED must be numbers, and the two "
+                                     "IDs must not be 0");
+    } else if (may_take_step(session)) {
+        enum archive_verdict verdict = shard_archives_report(session->executor->replica, &report);
+        if (verdict == ARCHIVE_TOO_MANY) {
+            reply_error_format(&session->reply,
+                               "ERR this cluster already has %d running archives. Stop one of them",
+                               SHARD_ARCHIVES_MAX);
+        } else {
+            reply_integer(&session->reply, verdict == ARCHIVE_ACCEPTED);
+        }
+    }
+    return EXECUTE_TAKEN;
+}
+
+enum execute_result node_archive_mark(struct session *session)
+{
+    if (may_take_step(session)) {
+        shard_marks_request(session->executor->replica);
+        reply_ok(&session->reply);
+    }
+    return EXECUTE_TAKEN;
+}
+
+enum execute_result node_archive_forget(struct session *session)
+{
+    if (!may_take_step(session)) {
+        return EXECUTE_TAKEN;
+    }
+    if (shard_archives_forget(session->executor->replica)) {
+        reply_ok(&session->reply);
+    } else {
+        reply_error(&session->reply, ERROR_NOT_LEADING);
+    }
+    return EXECUTE_TAKEN;
+}

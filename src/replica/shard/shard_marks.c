@@ -1,0 +1,182 @@
+/* shard_marks.c -- see shard_marks.h. */
+#include "replica/shard/shards_internal.h"
+
+#include "base/level.h"
+#include "base/min_max.h"
+#include "replica/write/propose.h"
+#include "wire/shard/shard_mark.h"
+
+enum { MARK_EVERY_MS = 500 };
+
+uint64_t shard_marks_highest(const struct replica *replica)
+{
+    return replica->shards->marks.highest;
+}
+
+void shard_marks_receive(struct replica *replica, uint64_t number)
+{
+    struct shard_marks *marks = &replica->shards->marks;
+    /* No leader counts that far, and the next mark must not overflow. */
+    if (number <= INT64_MAX / 2) {
+        marks->highest = max_u64(marks->highest, number);
+    }
+}
+
+/* ---- The replicated part ---- */
+
+void shard_marks_load(struct replica *replica)
+{
+    struct bytes_reader reader = bytes_reader_of(shard_store_read(replica, SHARD_MARK_ROW));
+    replica->shards->marks.applied = bytes_get_u64(&reader);
+    shard_marks_receive(replica, replica->shards->marks.applied);
+}
+
+void shard_marks_apply(struct replica *replica, const struct shard_step *step)
+{
+    struct shard_marks *marks = &replica->shards->marks;
+    struct buf bytes = {0};
+    if (step->token > marks->applied) {
+        marks->applied = step->token;
+        shard_marks_receive(replica, step->token);
+        bytes_put_u64(&bytes, marks->applied);
+        shard_store_row(replica, SHARD_MARK_ROW, &bytes);
+        shard_archives_note_mark(replica, step->time_ms);
+    }
+}
+
+/* ---- The leader ---- */
+
+/* A new leader does not know whether the last changes of its predecessor are in a point. */
+static struct shard_marks *marks_of_leader(struct replica *replica)
+{
+    struct shard_marks *marks = &replica->shards->marks;
+    if (marks->term != replica->status.term) {
+        *marks = (struct shard_marks){.applied = marks->applied,
+                                      .highest = marks->highest,
+                                      .term = replica->status.term,
+                                      .has_changes = true};
+    }
+    return marks;
+}
+
+static uint64_t last_in_log(const struct shard_marks *marks)
+{
+    return max_u64(marks->applied, marks->appended);
+}
+
+/* Whether the leader knows the earlier marks in its log, and what this group is at its end. */
+static bool knows_log(const struct replica *replica)
+{
+    const struct shards *shards = replica->shards;
+    return replica->applied_term == replica->status.term && !replica->is_state_missing &&
+           replica->applied_index >= shards->marks.register_index &&
+           shards->state.standing != SHARD_REMOVED && !shards->is_restoring &&
+           !shard_join_is_pending(replica);
+}
+
+static void describe_shards(const struct shards *shards, struct shard_mark *mark)
+{
+    if (shards->state.standing == SHARD_ALONE) {
+        mark->members = UINT64_C(1) << SHARD_FIRST;
+        return;
+    }
+    mark->shard = shards->state.number;
+    mark->tag = shards_tag(shards->catalog, mark->shard);
+    for (uint32_t i = 0; mark->shard == SHARD_FIRST && i < LIMIT_SHARDS; i++) {
+        if (shards->catalog->shards[i].exists) {
+            mark->members |= UINT64_C(1) << i;
+            mark->tags[i] = shards_tag(shards->catalog, i);
+        }
+    }
+}
+
+static bool append(struct replica *replica, uint64_t number)
+{
+    struct shard_marks *marks = &replica->shards->marks;
+    /* The first mark of a log has no previous one. That fits, because a leader ignores the numbers
+     * that it receives below LEVEL_ARCHIVE. */
+    struct shard_mark mark = {.number = number,
+                              .previous = knows_log(replica) ? last_in_log(marks) : 0,
+                              .time_ms = replica->wall_ms,
+                              .applied_index = replica->applied_index};
+    if (mark.previous != 0) {
+        describe_shards(replica->shards, &mark);
+    }
+    struct buf bytes = {0};
+    const struct shard_step step = shard_mark_encode(&mark, &bytes);
+    bool is_appended = propose_shard_step(replica, &step);
+    buf_deinit(&bytes);
+    if (is_appended) {
+        marks->highest = marks->appended = number;
+        marks->appended_ms = replica->now_ms;
+        marks->has_changes = mark.previous == 0;
+    }
+    return is_appended;
+}
+
+bool shard_marks_admit(struct replica *replica)
+{
+    const struct shard_marks *marks = marks_of_leader(replica);
+    if (marks->highest <= last_in_log(marks)) {
+        return true;
+    }
+    if (keyspace_level(replica->keyspace) < LEVEL_ARCHIVE) {
+        /* The entries of earlier terms may raise the level, and contain marks. */
+        return replica->applied_term == replica->status.term;
+    }
+    return append(replica, marks->highest);
+}
+
+void shard_marks_note_commands(struct replica *replica)
+{
+    replica->shards->marks.has_changes = true;
+}
+
+void shard_marks_note_step(struct replica *replica, const struct shard_step *step)
+{
+    struct shard_marks *marks = &replica->shards->marks;
+    marks->has_changes |= !shard_step_is_for_archive(step->type);
+    if (step->type == STEP_REGISTER) {
+        marks->register_index = replica->status.last_index;
+    }
+}
+
+void shard_marks_request(struct replica *replica)
+{
+    marks_of_leader(replica)->has_changes = true;
+}
+
+/* Any later message repairs a loss. */
+static void tell_other_shards(struct replica *replica)
+{
+    const struct shards *shards = replica->shards;
+    for (uint32_t i = 0; shards->state.standing == SHARD_MEMBER && i < LIMIT_SHARDS; i++) {
+        if (i != shards->state.number && shards->catalog->shards[i].exists) {
+            shard_send_begin(replica, SHARD_MESSAGE_MARK, i, slice_of(NULL, 0));
+            shard_send_to_leader(replica, i, 0);
+        }
+    }
+}
+
+void shard_marks_turn(struct replica *replica)
+{
+    if (replica->shards->marks.highest + replica->shards->archives.count == 0 ||
+        !shards_is_leading(replica) || shard_cut_holds_log(replica) ||
+        keyspace_level(replica->keyspace) < LEVEL_ARCHIVE || !shard_marks_admit(replica)) {
+        return;
+    }
+    const struct shard_marks *marks = &replica->shards->marks;
+    if (!marks->has_changes || !knows_log(replica) || !shard_archives_are_active(replica)) {
+        return;
+    }
+    /* A leader that cannot commit must not fill its log. */
+    uint64_t due_ms = marks->appended_ms + MARK_EVERY_MS;
+    if (replica->now_ms >= due_ms && marks->applied >= marks->appended &&
+        append(replica, marks->highest + 1)) {
+        tell_other_shards(replica);
+        due_ms = replica->now_ms + MARK_EVERY_MS;
+    }
+    if (due_ms > replica->now_ms) {
+        shards_wake_at(replica, due_ms);
+    }
+}

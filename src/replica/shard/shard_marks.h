@@ -1,0 +1,54 @@
+/* shard_marks.h -- consistent points across the logs of all shards, without a pause.
+ *
+ * This is Lai and Yang's snapshot algorithm. While an archive exists (shard_archives.h), a leader
+ * whose data has changed begins a new mark twice a second. Each node remembers the highest mark
+ * that it has applied or received. Every message between shards carries that number, and so does
+ * every batch that is forwarded to a leader. A leader whose log lacks its highest mark appends it
+ * before any further command or step, and waits for nobody.
+ *
+ * Only committed facts travel between shards. A fact from after point n carries at least n, so its
+ * consequences also fall after the point. A point is thus what a simultaneous crash of all shards
+ * could leave. Marks do not travel through clients.
+ *
+ * Row SHARD_MARK_ROW of the keyspace's library: a u64, the highest mark in the log.
+ */
+#ifndef QUORUM_REPLICA_SHARD_SHARD_MARKS_H
+#define QUORUM_REPLICA_SHARD_SHARD_MARKS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct replica;
+struct shard_step;
+
+struct shard_marks {
+    uint64_t applied;
+    uint64_t highest; /* that this node has applied or received */
+    /* Of a leader, in term. */
+    uint64_t term;
+    uint64_t appended;
+    uint64_t appended_ms;
+    uint64_t register_index; /* of the last STEP_REGISTER */
+    bool has_changes;        /* that no point contains yet */
+};
+
+uint64_t shard_marks_highest(const struct replica *replica);
+void shard_marks_receive(struct replica *replica, uint64_t number);
+
+/* A leader calls this before it appends commands, or a step. It appends the mark that the log
+ * lacks. False: that has failed, and nothing else may be appended now. */
+bool shard_marks_admit(struct replica *replica);
+/* The leader has appended commands, or a step. */
+void shard_marks_note_commands(struct replica *replica);
+void shard_marks_note_step(struct replica *replica, const struct shard_step *step);
+
+/* Has a leader begin a mark although nothing has changed, so that a new snapshot gets a point. */
+void shard_marks_request(struct replica *replica);
+
+/* ---- For the other files of this directory ---- */
+
+void shard_marks_load(struct replica *replica);
+void shard_marks_apply(struct replica *replica, const struct shard_step *step);
+void shard_marks_turn(struct replica *replica);
+
+#endif

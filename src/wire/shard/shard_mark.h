@@ -1,0 +1,53 @@
+/* shard_mark.h -- the log entries that divide the logs of all shards into restorable points.
+ *
+ * Point n consists of each shard's log before its first mark of at least n. Shard 0's mark lists
+ * the shards that belong to it. replica/shard/shard_marks.h explains why a point is consistent.
+ *
+ * A mark is a STEP_MARK (shard_step.h), from LEVEL_ARCHIVE on. Its token is the number, chunk is
+ * previous, and index is applied_index. Its bytes are varints: the shard's own tag, and then the
+ * number and the tag of each member.
+ */
+#ifndef QUORUM_WIRE_SHARD_SHARD_MARK_H
+#define QUORUM_WIRE_SHARD_SHARD_MARK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "wire/shard/shard_step.h"
+
+/* Rows of the keyspace's library: replica/shard/shard_marks.h, replica/shard/shard_archives.h. */
+#define SHARD_MARK_ROW SLICE_LITERAL("M")
+#define SHARD_ARCHIVES_ROW SLICE_LITERAL("B")
+
+struct shard_mark {
+    uint64_t number;
+    /* The highest earlier mark in this log. The entries before this mark are the shard's part of
+     * the points above previous and up to number. 0: those points cannot be restored. */
+    uint64_t previous;
+    int64_t time_ms; /* Unix time */
+    /* The leader had applied this entry. Every entry that decides the outcome of that one or of an
+     * earlier one (wire/entry_decision.h) therefore precedes this mark. */
+    uint64_t applied_index;
+    uint32_t shard; /* 0 in an unsharded cluster */
+    uint32_t tag;   /* tells the shard from earlier shards with its number */
+    /* Only in shard 0, and only if previous is not 0. */
+    uint64_t members; /* a bit for each shard of these points */
+    uint32_t tags[LIMIT_SHARDS];
+};
+
+static inline bool shard_mark_cuts(const struct shard_mark *mark, uint64_t point)
+{
+    return mark->previous != 0 && mark->previous < point && point <= mark->number;
+}
+
+/* The step borrows from bytes, to which this function appends. */
+struct shard_step shard_mark_encode(const struct shard_mark *mark, struct buf *bytes);
+
+/* False: the entry is no mark. */
+MUST_CHECK bool shard_mark_read(const struct raft_entry *entry, struct shard_mark *out);
+
+/* Whether the entry is a mark or an archiver's report. Neither changes anything that is restored.
+ */
+bool shard_mark_is_for_archive(const struct raft_entry *entry);
+
+#endif
