@@ -18,7 +18,7 @@ LAYERS_storage := storage raft base
 LAYERS_tls     := tls base
 LAYERS_net     := net tls $(LAYERS_client)
 LAYERS_server  := server net tls storage $(LAYERS_client)
-LAYERS_cli     := cli tls storage $(LAYERS_command)
+LAYERS_cli     := cli tls storage $(LAYERS_replica)
 
 # gcc optimises the server as a whole when it links it, which saves a tenth of its own work. The
 # objects have ordinary code as well, with which everything else is linked in no time.
@@ -53,7 +53,7 @@ CPPFLAGS += -D_GNU_SOURCE -Isrc -Itests
 CFLAGS   += -std=c11 -g -fno-omit-frame-pointer -ffp-contract=off $(WARN) $(FLAGS_$(MODE))
 # libxxhash is used from its header alone and needs no linking.
 LDLIBS     := -levent_extra -levent_core -luring -lsqlite3 -ljansson -lssl -lcrypto -lpthread -lm
-LDLIBS_cli := -lhiredis
+LDLIBS_cli := -lhiredis -lcurl
 
 # The C files of a directory and of all its subdirectories.
 sources   = $(sort $(if $(wildcard $(1)),$(shell find $(1) -name '*.c')))

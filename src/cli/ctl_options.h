@@ -34,6 +34,12 @@ enum ctl_option {
     CTL_OPTION_TO_DIRECTORY, /* --to, too */
     CTL_OPTION_EVERY,
     CTL_OPTION_KEEP,
+    CTL_OPTION_FOLLOW,
+    CTL_OPTION_FORGET,
+    CTL_OPTION_ENCRYPTION_KEY,
+    CTL_OPTION_CLUSTER,
+    CTL_OPTION_WITH,
+    CTL_OPTION_EMPTY,
     CTL_OPTION_UNTIL,
     CTL_OPTION_LOG,
     CTL_OPTION_NEW_SHARD,
@@ -86,6 +92,9 @@ struct ctl_options {
     const char *directory;
     uint64_t every_seconds;
     uint64_t keep;
+    const char *encryption_key;
+    const char *cluster;
+    const char *with;
     const char *until;
     const char *log;
     const char *new_shard;

@@ -38,7 +38,7 @@ allowed() {
     net) echo base raft wire replica client tls net ;;
     server) echo base raft kv wire command replica client storage tls net server ;;
     console) echo console ;; # pages for browsers, which net puts into the program
-    cli) echo base raft kv wire command storage tls cli ;; # storage, kv, command: for files of data
+    cli) echo base raft kv wire command replica storage tls cli ;; # for files of data, and to replay logs
     manual) echo base command server cli manual ;; # its own tables, and those of the programs it describes
     esac
 }
@@ -52,7 +52,7 @@ order() {
     storage) echo 'file sqlite log state transfer offline' ;;
     net) echo '. resp|http|peer' ;;
     server) echo 'config .' ;;
-    cli) echo '. cluster shard data import doctor top' ;;
+    cli) echo '. cluster shard store replay archive data replace import doctor top' ;;
     esac
 }
 
@@ -126,6 +126,7 @@ rule_libraries_stay_in_their_layers() {
         else if (/<liburing/ && layer != "net") bad = "liburing"
         else if (/<openssl\/(ssl|x509|pem|bio)/ && layer != "tls") bad = "TLS of OpenSSL"
         else if (/<hiredis/ && layer != "cli") bad = "hiredis"
+        else if (/<curl\// && layer != "cli") bad = "libcurl"
         else if (/<jansson/ && layer != "cli") bad = "jansson"
         else if (/<lua/ && layer != "script") bad = "Lua"
         else if (/<xxhash/ && layer != "base") bad = "libxxhash"

@@ -1,0 +1,52 @@
+/* shard_replay.h -- turns snapshots and logs into states, with the server's own state machine.
+ *
+ * Only one shard's data is in memory at a time, and the log is streamed. The results depend only on
+ * the input, so machines that restore the same point get the same data. Failures are reported on
+ * standard error, and the caller removes what was written.
+ */
+#ifndef QUORUM_CLI_REPLAY_SHARD_REPLAY_H
+#define QUORUM_CLI_REPLAY_SHARD_REPLAY_H
+
+#include <stdint.h>
+
+#include "base/result.h"
+#include "raft/raft.h"
+
+/* The committed entries that follow a snapshot, in order. */
+struct replay_log {
+    void *context;
+    /* The caller of next releases the payload. RESULT_CLOSED: there are no more. Another failure
+     * has been reported, and ends the replay. */
+    enum result (*next)(void *context, struct raft_entry *out);
+};
+
+struct shard_replay {
+    const char *snapshot_path; /* one whole state file; it is not changed */
+    /* The last entry that counts; not below the snapshot's index. The log may go on, and is then
+     * searched for entries that decide the outcome of those that count (wire/entry_decision.h). */
+    uint64_t last_index;
+    struct replay_log log;
+    /* Called often, with the bytes of the snapshot and of the log that were loaded, applied or
+     * written since the last call. It may be NULL. */
+    void (*on_progress)(void *context, uint64_t bytes);
+    void *context;
+};
+
+/* Writes the shard's state after last_index as one whole state file, with its locks and records. */
+MUST_CHECK enum result shard_replay_write(const struct shard_replay *replay, const char *path);
+
+struct replayed_point {
+    /* The results of shard_replay_write for all shards of one point, by ascending shard. They are
+     * used up: the function may change, rename or remove them, and put other files beside them. */
+    const char *const *paths;
+    uint32_t count;
+    uint64_t
+        identity; /* not 0; differs between points, and determines the IDs of restored shards */
+};
+
+/* Writes an ordinary backup without any half-done transaction: it applies the shares of those that
+ * have committed, and drops all other locks. */
+MUST_CHECK enum result shard_replay_write_backup(const struct replayed_point *point,
+                                                 const char *path);
+
+#endif
