@@ -41,6 +41,7 @@ struct ctl_shard {
     uint64_t operations;         /* a second */
     bool is_purging;             /* it is deleting keys of slots that it does not own */
     bool has_conflict;           /* it owns other slots than the catalog lists for it */
+    bool is_new;                 /* it has no slots, and is known not to have been drained */
     struct ctl_shard_node *nodes;
     uint32_t nodes_count;
 };

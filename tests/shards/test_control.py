@@ -136,6 +136,9 @@ def test_balancing_by_size_outlasts_a_rebalance_and_drained_shards_stay_empty(ne
     for shard in "21":
         finish(start(cluster, "shard", "drain", shard), 0, "owns no slots")
     assert slot_counts(cluster) == [16384, 0, 0]
+    cluster.add_shard()
+    finish(start(cluster, "shard", "drain", "0"), 0, "owns no slots")
+    assert slot_counts(cluster) == [0, 0, 0, 16384]
 
 
 @pytest.mark.one_topology(3, "slots move")

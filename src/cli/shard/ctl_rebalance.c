@@ -493,7 +493,7 @@ const struct ctl_command ctl_command_shard = {
              "       [--to N] [--exclude N] [--dry-run] [--ignore-memory] [--yes]\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "  drain N       move all slots of shard N to the shards that have the fewest.\n"
-            "                Shards without slots get none, unless only they are left\n"
+            "                Drained shards get none, unless only they are left\n"
             "  move SLOTS N  move slots, such as 0-99,105, to shard N\n"
             "  remove N      remove shard N, which must own no slots. Then stop its nodes and\n"
             "                delete their data. Shard 0 can be drained, but not removed\n"

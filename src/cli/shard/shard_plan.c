@@ -311,7 +311,8 @@ static uint32_t find_merit(const struct account *taker, const struct account *dr
     /* An eighth more, because slots differ. */
     uint64_t bytes = drained->bytes * (taker->share - taker->count + 1) / drained->count;
     bool has_room = bytes + bytes / 8 <= taker->room;
-    return (2U * (taker->count > 0) + has_room) * 2 * HASH_SLOTS + HASH_SLOTS - taker->share;
+    bool is_in_use = taker->count > 0 || taker->shard->is_new;
+    return (2U * is_in_use + has_room) * 2 * HASH_SLOTS + HASH_SLOTS - taker->share;
 }
 
 void shard_plan_drain(const struct ctl_shards *shards, const struct shard_weights *weights,

@@ -71,7 +71,7 @@ static void put_shard(struct session *session, uint32_t number, const struct sha
         status = &unheard;
     }
     shards_slots_of(replica, number, &slots);
-    reply_map(reply, 14);
+    reply_map(reply, 15);
     put_number(reply, "shard", number);
     put_number(reply, "online",
                own != NULL ? own->leader != RAFT_ID_NONE
@@ -87,6 +87,9 @@ static void put_shard(struct session *session, uint32_t number, const struct sha
     put_number(reply, "catalog-version", status->catalog_version);
     put_nodes(reply, status);
     put_number(reply, "generation", shard_identity_generation(replica, number));
+    put_number(reply, "new",
+               status != &unheard && slot_set_count(&slots) == 0 &&
+                   status->move.phase != MOVE_RELEASED);
 }
 
 /* source: its last status, or NULL. */

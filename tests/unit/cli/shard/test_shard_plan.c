@@ -138,7 +138,15 @@ UNIT_TEST(shard_plan, a_move_is_split_by_owner_and_estimates_its_data)
     EXPECT_TEXT(carry_out(), "0>2 90-99; 1>2 100-149; ");
 }
 
-UNIT_TEST(shard_plan, a_drain_passes_over_empty_shards_unless_only_they_are_left)
+UNIT_TEST(shard_plan, a_drain_fills_a_new_shard)
+{
+    lay_out("0-16283|16284-16383|");
+    list[2].is_new = true;
+    shard_plan_drain(&shards, &weights, 1, 0, &plan);
+    EXPECT_TEXT(carry_out(), "1>2 16284-16383; ");
+}
+
+UNIT_TEST(shard_plan, a_drain_passes_over_drained_shards_unless_only_they_are_left)
 {
     EXPECT_TEXT(drain("0-16283|16284-16383|", 1, 0), "1>0 16284-16383; ");
     EXPECT_TEXT(drain("0-16283|16284-16383|", 1, 1), "1>2 16284-16383; ");
