@@ -406,6 +406,10 @@ enum execute_result node_quorum_backup(struct session *session, const struct sli
     if (arguments_count == 3 && slice_is_word(arguments[2], "hold")) {
         return cut_step(session, shard_cut_hold);
     }
+    if (arguments_count == 4 && slice_is_word(arguments[2], "hold") &&
+        slice_is_word(arguments[3], "unsettled")) {
+        return cut_step(session, shard_cut_hold_unsettled);
+    }
     if (arguments_count == 3 && slice_is_word(arguments[2], "resume")) {
         return cut_step(session, shard_cut_resume);
     }

@@ -98,7 +98,7 @@ static bool has_snapshot_of(const struct snapshot_save *save, uint64_t index)
     return (save->phase == SAVE_IDLE ? save->index : save->meta.index) == index;
 }
 
-enum cut_answer shard_cut_hold(struct replica *replica)
+enum cut_answer shard_cut_hold_unsettled(struct replica *replica)
 {
     struct shard_cut *cut = &replica->shards->cut;
     if (cut->phase != CUT_DRAINING) {
@@ -118,11 +118,14 @@ enum cut_answer shard_cut_hold(struct replica *replica)
     if (replica->applied_index != cut->index || !has_snapshot_of(replica->save, cut->index)) {
         return CUT_ANSWER_WAIT;
     }
-    if (has_decisions(replica)) {
-        return give_up(replica);
-    }
     enter(replica, CUT_HELD);
     return CUT_ANSWER_DONE;
+}
+
+enum cut_answer shard_cut_hold(struct replica *replica)
+{
+    enum cut_answer answer = shard_cut_hold_unsettled(replica);
+    return answer == CUT_ANSWER_DONE && has_decisions(replica) ? give_up(replica) : answer;
 }
 
 /* The end of the log shows whether the hold was unbroken, whatever may have appended to it. The

@@ -47,7 +47,7 @@ struct shard_cut {
 
 enum cut_answer { CUT_ANSWER_WAIT, CUT_ANSWER_DONE, CUT_ANSWER_BROKEN };
 
-/* Call each of these four after every turn, for as long as it answers CUT_ANSWER_WAIT. */
+/* Call each of these after every turn, for as long as it answers CUT_ANSWER_WAIT. */
 
 /* Gets a running snapshot out of the way, so that the hold is short. */
 enum cut_answer shard_cut_prepare(struct replica *replica);
@@ -55,6 +55,9 @@ enum cut_answer shard_cut_prepare(struct replica *replica);
 enum cut_answer shard_cut_settle(struct replica *replica);
 /* Prepares if need be. Once it is done, the applied state is that of the cut. */
 enum cut_answer shard_cut_hold(struct replica *replica);
+/* The same with records of decisions, which stay for as long as a participant is lost. The client
+ * has to complete these transactions in its copies. */
+enum cut_answer shard_cut_hold_unsettled(struct replica *replica);
 /* Once it is done, the backup gets a copy of the cut, unless the phase becomes CUT_BROKEN. */
 enum cut_answer shard_cut_resume(struct replica *replica);
 
