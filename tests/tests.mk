@@ -241,6 +241,12 @@ test-shard-events: $(BUILD)/quorum       ## check blocking commands, notificatio
 test-backlog: $(BUILD)/quorum            ## have gocraft/work drain a queue on three shards while leaders are killed; needs Go: BACKLOG=100000
 	cd redis-tests/gocraft && test -z "$$(gofmt -l .)" && go vet . && go build -o $(abspath $(BUILD))/gocraft .
 	redis-tests/gocraft/backlog.py $(BUILD) $(BUILD)/gocraft $(BACKLOG)
+.PHONY: store-programs test-store
+$(BUILD)/store-driver: $(BUILD)/tests/store/driver.o $(call archives,$(LAYERS_cli))
+	$(call link,$(LDLIBS) $(LDLIBS_cli))
+store-programs: $(BUILD)/store-driver
+test-store: store-programs               ## test the object store in a directory and on a local S3 server; needs Go
+	pytest-3 --build=$(BUILD) tests/store
 .PHONY: test-backup-shards
 test-backup-shards: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test backups, restores and recovery of shards
 	pytest-3 --build=$(BUILD) tests/shards/test_backup.py

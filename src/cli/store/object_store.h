@@ -5,8 +5,9 @@
  * accepts only what that key has encrypted under the same name.
  *
  * A handle belongs to one thread; a process may have several. Each needs a bounded amount of
- * memory, whatever the size of the objects. Every call retries a temporary failure for a few
- * seconds. Nothing is printed, and no error contains a secret.
+ * memory: 8 MiB during an upload to S3, or a 10,000th of the object if that is more. A request to
+ * S3 is retried for a few seconds after a temporary failure. Nothing is printed, and no error
+ * contains a secret. A source or a sink must not use the handle that calls it.
  */
 #ifndef QUORUM_CLI_STORE_OBJECT_STORE_H
 #define QUORUM_CLI_STORE_OBJECT_STORE_H
@@ -64,7 +65,7 @@ typedef bool object_sink(void *context, struct slice bytes);
 
 MUST_CHECK enum store_outcome object_store_get(struct object_store *store, const char *name,
                                                object_sink *sink, void *context);
-/* Appends the object. One that exceeds bytes_max is STORE_DAMAGED. */
+/* Appends the object, or nothing after a failure. One that exceeds bytes_max is STORE_DAMAGED. */
 MUST_CHECK enum store_outcome object_store_get_bytes(struct object_store *store, const char *name,
                                                      uint64_t bytes_max, struct buf *out);
 
@@ -72,7 +73,7 @@ struct object_listing {
     const char *folder; /* "", or a name with "/" at its end; a missing one is empty */
     const char *after;  /* only children that sort after this one; NULL: all */
     /* Gets each direct child in the order of strcmp; a folder has "/" at its end. It may use the
-     * store. */
+     * store. Invalid names are skipped. A folder may hold nothing but an unfinished put. */
     bool (*visit)(void *context, const char *child);
     void *context;
 };

@@ -1,0 +1,152 @@
+/* driver.c -- calls src/cli/store/object_store.h for the tests in this directory.
+ *
+ *     store-driver LOCATION [KEY-FILE]
+ *
+ * It reads one command a line, with tabs between the words:
+ *
+ *     put NAME FILE [LIMIT]     the source fails after LIMIT bytes
+ *     get NAME FILE [LIMIT]     the sink fails after LIMIT bytes
+ *     get-bytes NAME MAX
+ *     list FOLDER [AFTER]       prints "- CHILD" for each child
+ *     purge FOLDER              deletes each child while it lists them
+ *     delete NAME...
+ *     abort FOLDER SECONDS
+ *
+ * It prints the outcome and the error of opening the store, and then of each command. After
+ * SIGUSR1, is_stopping is true.
+ */
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/assert.h"
+#include "base/mem.h"
+#include "cli/store/object_store.h"
+#include "storage/file/file_copy.h"
+
+static struct object_store *store;
+static volatile sig_atomic_t is_signalled;
+
+static void on_signal(int number)
+{
+    is_signalled = number;
+}
+
+static bool is_stopping(void)
+{
+    return is_signalled != 0;
+}
+
+struct transfer {
+    FILE *file;
+    uint64_t bytes_left;
+};
+
+static bool is_within_limit(struct transfer *transfer, size_t size)
+{
+    bool is_within = size <= transfer->bytes_left;
+    transfer->bytes_left -= size;
+    return is_within;
+}
+
+static bool read_file(void *context, uint8_t *out, size_t size)
+{
+    struct transfer *transfer = context;
+    return is_within_limit(transfer, size) && fread(out, 1, size, transfer->file) == size;
+}
+
+static bool write_file(void *context, struct slice bytes)
+{
+    struct transfer *transfer = context;
+    return is_within_limit(transfer, bytes.size) &&
+           fwrite(bytes.bytes, 1, bytes.size, transfer->file) == bytes.size;
+}
+
+static bool print_child(void *context, const char *child)
+{
+    (void)context;
+    return printf("- %s\n", child) > 0;
+}
+
+static bool delete_child(void *context, const char *child)
+{
+    const struct object_listing *listing = context;
+    char name[PATH_MAX];
+    const char *names[] = {name};
+    (void)snprintf(name, sizeof(name), "%s%s", listing->folder, child);
+    return object_store_delete(store, names, 1) == STORE_OK;
+}
+
+static enum store_outcome transfer_file(const char *const *words, uint32_t count)
+{
+    bool is_put = strcmp(words[0], "put") == 0;
+    struct transfer transfer = {fopen(words[2], is_put ? "re" : "we"),
+                                count > 3 ? strtoull(words[3], NULL, 10) : UINT64_MAX};
+    ASSERT(transfer.file != NULL);
+    enum store_outcome outcome =
+        is_put ? object_store_put(store, words[1], file_bytes(words[2]), read_file, &transfer)
+               : object_store_get(store, words[1], write_file, &transfer);
+    (void)fclose(transfer.file);
+    return outcome;
+}
+
+static enum store_outcome run(const char *const *words, uint32_t count)
+{
+    if (strcmp(words[0], "delete") == 0) {
+        return object_store_delete(store, words + 1, count - 1);
+    }
+    ASSERT(count >= 2);
+    if (strcmp(words[0], "list") == 0 || strcmp(words[0], "purge") == 0) {
+        struct object_listing listing = {words[1], count > 2 ? words[2] : NULL,
+                                         words[0][0] == 'l' ? print_child : delete_child, &listing};
+        return object_store_list(store, &listing);
+    }
+    ASSERT(count >= 3);
+    if (strcmp(words[0], "abort") == 0) {
+        return object_store_abort_uploads(store, words[1], strtoull(words[2], NULL, 10));
+    }
+    if (strcmp(words[0], "get-bytes") == 0) {
+        struct buf bytes = {0};
+        enum store_outcome outcome =
+            object_store_get_bytes(store, words[1], strtoull(words[2], NULL, 10), &bytes);
+        (void)printf("- %zu\n", buf_size(&bytes));
+        buf_deinit(&bytes);
+        return outcome;
+    }
+    return transfer_file(words, count);
+}
+
+static bool report(enum store_outcome outcome)
+{
+    static const char *const NAMES[] = {"OK",          "MISSING", "DIFFERENT", "DAMAGED",
+                                        "UNAVAILABLE", "REFUSED", "STOPPED"};
+    (void)printf("%s %s\n", NAMES[outcome], outcome == STORE_OK ? "" : object_store_error(store));
+    (void)fflush(stdout);
+    return outcome == STORE_OK;
+}
+
+int main(int argc, char **argv)
+{
+    ASSERT(argc >= 2);
+    (void)signal(SIGUSR1, on_signal);
+    struct object_store_options options = {argv[1], argv[2], is_stopping};
+    bool is_open = report(object_store_open(&options, &store));
+    char *line = NULL;
+    size_t line_capacity = 0;
+    while (is_open && getline(&line, &line_capacity, stdin) > 0) {
+        const char **words = NULL;
+        uint32_t count = 0;
+        uint32_t capacity = 0;
+        line[strcspn(line, "\n")] = '\0';
+        for (char *rest = line; rest != NULL;) {
+            words = mem_grow(words, count, &capacity, sizeof(*words));
+            words[count++] = strsep(&rest, "\t");
+        }
+        (void)report(run(words, count));
+        mem_free(words);
+    }
+    free(line);
+    object_store_close(store);
+    return 0;
+}
