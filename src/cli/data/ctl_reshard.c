@@ -7,8 +7,10 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "cli/data/restore_memory.h"
@@ -46,13 +48,29 @@ struct resharding {
     struct source sources[LIMIT_SHARDS];
 };
 
+/* Two restores of one point of an archive may begin with the snapshots of different nodes, which
+ * store their databases in different slots. Backups of earlier levels keep the IDs that they had.
+ */
+static uint64_t stamp_of(const struct state_db *db)
+{
+    struct reshard_settings settings;
+    if (!reshard_read_settings(db->meta.replica_state, &settings) ||
+        settings.level < LEVEL_ARCHIVE) {
+        return db->stamp;
+    }
+    struct state_meta meta = db->meta;
+    memset(meta.slots, 0, sizeof(meta.slots));
+    meta.next_slot = 0;
+    return state_meta_stamp(&meta);
+}
+
 struct shard_id ctl_reshard_cluster(const struct ctl_parts *parts, uint32_t count)
 {
     struct shard_id id;
     for (size_t half = 0; half < sizeof(id.bytes) / sizeof(uint64_t); half++) {
         uint64_t hash = hash_mix(half, count);
         for (uint32_t i = 0; i < parts->count; i++) {
-            hash = hash_mix(hash, parts->dbs[i].stamp);
+            hash = hash_mix(hash, stamp_of(&parts->dbs[i]));
         }
         bytes_set_u64(id.bytes + half * sizeof(hash), hash);
     }

@@ -18,6 +18,9 @@ struct replay_log {
     /* The caller of next releases the payload. RESULT_CLOSED: there are no more. Another failure
      * has been reported, and ends the replay. */
     enum result (*next)(void *context, struct raft_entry *out);
+    /* Makes next begin again with the first entry. That is needed only if QUORUM SKIP undid a
+     * command long after it had run. NULL: the replay fails in that case. */
+    enum result (*rewind)(void *context);
 };
 
 struct shard_replay {
@@ -32,7 +35,12 @@ struct shard_replay {
     void *context;
 };
 
-/* Writes the shard's state after last_index as one whole state file, with its locks and records. */
+/* Writes the shard's state after last_index as one whole state file, with its locks and records.
+ * It puts temporary files beside it. If the entries change no data, the file is a copy of the
+ * snapshot with a new index and clock. Its state hash is then not the cluster's, so no further
+ * replay can begin with it.
+ *
+ * RESULT_CONFLICT: the snapshot contains a command that QUORUM SKIP undid. An older one may not. */
 MUST_CHECK enum result shard_replay_write(const struct shard_replay *replay, const char *path);
 
 struct replayed_point {
@@ -40,12 +48,13 @@ struct replayed_point {
      * used up: the function may change, rename or remove them, and put other files beside them. */
     const char *const *paths;
     uint32_t count;
-    uint64_t
-        identity; /* not 0; differs between points, and determines the IDs of restored shards */
+    /* Not 0. It differs between points, and determines the ID of a restored sharded cluster. */
+    uint64_t identity;
 };
 
 /* Writes an ordinary backup without any half-done transaction: it applies the shares of those that
- * have committed, and drops all other locks. */
+ * have committed. A shard without such shares keeps its locks and records, which no restore reads.
+ * The backup's state hashes are the identity. */
 MUST_CHECK enum result shard_replay_write_backup(const struct replayed_point *point,
                                                  const char *path);
 

@@ -348,7 +348,7 @@ static void apply_configuration(struct replica *replica, const struct raft_entry
     membership_configuration_applied(replica, &before, entry->index);
 }
 
-static void apply_entry(struct replica *replica, const struct raft_entry *borrowed)
+void apply_entry(struct replica *replica, const struct raft_entry *borrowed)
 {
     /* While a script pauses the log may grow and move its entries. Their payloads stay. */
     const struct raft_entry copy = *borrowed;

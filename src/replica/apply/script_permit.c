@@ -86,6 +86,12 @@ enum script_verdict script_permit_judge(struct replica *replica)
     return SCRIPT_GOES_ON;
 }
 
+void script_permit_decide(struct replica *replica, bool ends)
+{
+    replica->permit->is_decided = true;
+    replica->permit->ends = ends;
+}
+
 bool script_permit_is_due(struct replica *replica, struct entry_script *out)
 {
     struct script_permit *permit = replica->permit;

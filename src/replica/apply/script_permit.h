@@ -46,6 +46,9 @@ enum script_verdict { SCRIPT_GOES_ON, SCRIPT_WAITS, SCRIPT_ENDS };
 /* What becomes of the script that runs, at the steps it has reached. */
 enum script_verdict script_permit_judge(struct replica *replica);
 
+/* Takes the place of the entry that a script waits for, where no log will have it (replay.h). */
+void script_permit_decide(struct replica *replica, bool ends);
+
 /* Whether a leader has to append a permit now, and which. */
 bool script_permit_is_due(struct replica *replica, struct entry_script *out);
 void script_permit_proposed(struct replica *replica, const struct entry_script *script);

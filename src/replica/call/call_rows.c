@@ -20,6 +20,15 @@ static struct call_name name_of(struct slice key)
                               bytes_read_u64(key.bytes + 17)};
 }
 
+bool call_row_is(struct slice key, uint8_t letter, struct call_name *name)
+{
+    if (key.size != CALL_ROW_KEY_BYTES || key.bytes[0] != letter) {
+        return false;
+    }
+    *name = name_of(key);
+    return true;
+}
+
 void call_row_store(struct keyspace *keyspace, uint8_t letter, const struct call_name *name,
                     struct slice value)
 {
@@ -68,9 +77,8 @@ struct row_walk {
 static void visit_item(const struct item *item, void *context)
 {
     const struct row_walk *walk = context;
-    struct slice key = keyspace_item_key(item);
-    if (key.size == CALL_ROW_KEY_BYTES && key.bytes[0] == walk->letter) {
-        const struct call_name name = name_of(key);
+    struct call_name name;
+    if (call_row_is(keyspace_item_key(item), walk->letter, &name)) {
         walk->visit(walk->context, &name, keyspace_item_value(item).string);
     }
 }

@@ -20,6 +20,9 @@ void call_row_store(struct keyspace *keyspace, uint8_t letter, const struct call
                     struct slice value);
 void call_row_delete(struct keyspace *keyspace, uint8_t letter, const struct call_name *name);
 
+/* Whether a key of the library is that of a row with this letter. If so, this sets its name. */
+bool call_row_is(struct slice key, uint8_t letter, struct call_name *name);
+
 /* Writes the key of a value that a lock owns. */
 struct slice call_row_name_hidden(const struct call_name *lock, uint32_t number,
                                   uint8_t key[CALL_HIDDEN_KEY_BYTES]);

@@ -6,7 +6,7 @@
 
 #define IS_SHARED (UINT64_C(1) << 63)
 
-static bool decode(struct slice row, struct decision *out, uint64_t *place)
+bool decisions_decode(struct slice row, struct decision *out, uint64_t *place)
 {
     struct bytes_reader reader = bytes_reader_of(row);
     out->token = bytes_get_u64(&reader);
@@ -31,7 +31,7 @@ static void add_record(void *context, const struct call_name *name, struct slice
     struct decision_record *added = mem_alloc_zeroed(1, sizeof(*added));
     struct decision decision;
     added->record = call_record_of(replica, name);
-    (void)decode(value, &decision, &added->place);
+    (void)decisions_decode(value, &decision, &added->place);
     added->is_shared = decision.is_shared;
     call_table_add(&replica->calls->decisions, &added->record);
     list_remove(&added->record.link);
@@ -83,7 +83,8 @@ void decisions_forget(struct replica *replica, const struct call_name *name)
 
 bool decisions_find(struct replica *replica, const struct call_name *name, struct decision *out)
 {
-    return decode(call_row_read(replica->keyspace, CALL_ROW_DECISION, name), out, &(uint64_t){0});
+    return decisions_decode(call_row_read(replica->keyspace, CALL_ROW_DECISION, name), out,
+                            &(uint64_t){0});
 }
 
 bool decisions_next_participant(struct bytes_reader *participants, uint32_t *shard,

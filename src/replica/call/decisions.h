@@ -42,6 +42,9 @@ void decisions_forget(struct replica *replica, const struct call_name *name);
 MUST_CHECK bool decisions_find(struct replica *replica, const struct call_name *name,
                                struct decision *out);
 
+/* Reads the value of a record's row. place is 0 unless the locks are shared. */
+bool decisions_decode(struct slice row, struct decision *out, uint64_t *place);
+
 /* Reads the next of the participants. False at their end. */
 MUST_CHECK bool decisions_next_participant(struct bytes_reader *participants, uint32_t *shard,
                                            struct slice *finish);

@@ -105,6 +105,9 @@ void snapshot_save_count_log(struct replica *replica);
 /* Reports what the node can spare for a longer snapshot interval; call it about once a second. */
 void snapshot_save_set_resources(struct replica *replica, struct schedule_resources resources);
 
+/* Sets save.meta for the snapshot that the keyspace has just begun. */
+void snapshot_save_describe(struct replica *replica, const struct keyspace_meta *keyspace);
+
 /* An entry was applied. */
 void snapshot_save_note_applied(struct replica *replica, const struct raft_entry *entry);
 

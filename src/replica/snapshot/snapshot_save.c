@@ -280,12 +280,9 @@ static bool is_ahead_of_pace(const struct replica *replica)
            save->steps * save->pace_ms > elapsed_ms * save->steps_expected;
 }
 
-static void begin(struct replica *replica)
+void snapshot_save_describe(struct replica *replica, const struct keyspace_meta *keyspace)
 {
     struct snapshot_save *save = replica->save;
-    struct keyspace_meta keyspace;
-    save->leaving_bytes = keyspace_snapshot_memory(replica->keyspace);
-    keyspace_snapshot_begin(replica->keyspace, &keyspace);
     struct replicated_state state = {.hash_seed = replica->hash_seed,
                                      .sequences = replica->sequences,
                                      .settings = settings_in_force(replica),
@@ -295,11 +292,20 @@ static void begin(struct replica *replica)
     save->meta = (struct replica_state_meta){.index = replica->applied_index,
                                              .term = replica->applied_term,
                                              .configuration = replica->applied_configuration,
-                                             .clock_ms = keyspace.clock_ms,
-                                             .state_hash = keyspace.state_hash,
-                                             .next_slot = keyspace.next_slot,
+                                             .clock_ms = keyspace->clock_ms,
+                                             .state_hash = keyspace->state_hash,
+                                             .next_slot = keyspace->next_slot,
                                              .replica_state = buf_slice(&save->replica_state)};
-    memcpy(save->meta.slots, keyspace.slots, sizeof(save->meta.slots));
+    memcpy(save->meta.slots, keyspace->slots, sizeof(save->meta.slots));
+}
+
+static void begin(struct replica *replica)
+{
+    struct snapshot_save *save = replica->save;
+    struct keyspace_meta keyspace;
+    save->leaving_bytes = keyspace_snapshot_memory(replica->keyspace);
+    keyspace_snapshot_begin(replica->keyspace, &keyspace);
+    snapshot_save_describe(replica, &keyspace);
     struct keyspace_stats stats;
     keyspace_get_stats(replica->keyspace, &stats);
     save->begun_mutations = stats.mutations;

@@ -194,6 +194,10 @@ typedef enum result state_db_on_row(const struct state_row *row, void *context);
 /* Reads and verifies every row of a base. */
 MUST_CHECK enum result state_db_load(struct state_db *db, state_db_on_row *on_row, void *context);
 
+/* Reads and verifies only the library's rows whose keys begin with that letter. */
+MUST_CHECK enum result state_db_load_library(struct state_db *db, uint8_t letter,
+                                             state_db_on_row *on_row, void *context);
+
 /* ---- state_file.c ---- */
 
 /* Size and XXH3 of a whole file, as state_store_copy reports them. RESULT_IO, logged. */

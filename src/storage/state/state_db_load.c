@@ -258,3 +258,24 @@ enum result state_db_load(struct state_db *db, state_db_on_row *on_row, void *co
     state_cursor_end(&cursor);
     return result;
 }
+
+enum result state_db_load_library(struct state_db *db, uint8_t letter, state_db_on_row *on_row,
+                                  void *context)
+{
+    const uint8_t end = (uint8_t)(letter + 1);
+    struct state_cursor cursor;
+    enum result result =
+        prepare(&cursor, db, SELECT_ROWS "WHERE slot = ?1 AND key >= ?2 AND key < ?3");
+    if (result == RESULT_OK) {
+        sqlite_file_bind_number(cursor.rows, 1, STATE_ROW_LIBRARY_SLOT);
+        sqlite_file_bind_bytes(cursor.rows, 2, slice_of(&letter, 1));
+        sqlite_file_bind_bytes(cursor.rows, 3, slice_of(&end, 1));
+    }
+    for (int code; result == RESULT_OK && (code = sqlite3_step(cursor.rows)) != SQLITE_DONE;) {
+        result =
+            code == SQLITE_ROW ? take_row(&cursor) : sqlite_file_failed(&db->file, "read a row of");
+        result = result == RESULT_OK ? on_row(&cursor.row, context) : result;
+    }
+    state_cursor_end(&cursor);
+    return result;
+}

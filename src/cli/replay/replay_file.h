@@ -1,0 +1,35 @@
+/* replay_file.h -- the state files that a replay begins with and ends in (private to cli/replay).
+ *
+ * Failures are logged, and the caller removes the file that it has asked for.
+ */
+#ifndef QUORUM_CLI_REPLAY_REPLAY_FILE_H
+#define QUORUM_CLI_REPLAY_REPLAY_FILE_H
+
+#include "cli/replay/shard_replay.h"
+#include "replica/replay/replay.h"
+#include "storage/state/state_db.h"
+
+/* Opens a whole state file for reading. The caller closes db, also after a failure. */
+MUST_CHECK enum result replay_file_open(struct state_db *db, const char *path);
+
+/* Loads the snapshot. The caller destroys *out, also after a failure. */
+MUST_CHECK enum result replay_file_load(const struct shard_replay *source,
+                                        struct replica_restore **out);
+
+/* Writes the state of a replay that began with that snapshot. It destroys the replay. */
+MUST_CHECK enum result replay_file_save(const struct shard_replay *source, struct replay *replay,
+                                        const char *path);
+
+/* Lets a function change the meta of a file that nobody reads yet. */
+MUST_CHECK enum result replay_file_change_meta(const char *path,
+                                               void (*change)(struct state_meta *, const void *),
+                                               const void *context);
+
+static inline void replay_file_note_progress(const struct shard_replay *source, uint64_t bytes)
+{
+    if (source->on_progress != NULL) {
+        source->on_progress(source->context, bytes);
+    }
+}
+
+#endif

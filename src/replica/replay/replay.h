@@ -1,0 +1,54 @@
+/* replay.h -- applies committed entries to a snapshot, outside of any cluster.
+ *
+ * The entries go through the ordinary state machine, on a replica that is no member and whose clock
+ * stands still. The result is the state that the cluster had after the last of them.
+ *
+ * Later entries can decide the outcome of an earlier one (wire/entry_decision.h). So an entry waits
+ * in memory until a mark shows that a leader has applied it (wire/shard/shard_mark.h), or until the
+ * waiting entries fill a window. A SKIP entry that comes even later makes the replay begin again.
+ *
+ * Failures are logged with cause and remedy. The replica's own log lines are suppressed.
+ */
+#ifndef QUORUM_REPLICA_REPLAY_REPLAY_H
+#define QUORUM_REPLICA_REPLAY_REPLAY_H
+
+#include <stdint.h>
+
+#include "replica/replica.h"
+
+struct replay;
+
+struct replay_input {
+    void *context;
+    /* Loads the snapshot, and positions the log at the entry after it. It may be called again. The
+     * replay takes over *out, also after a failure. */
+    enum result (*begin)(void *context, struct replica_restore **out);
+    /* The caller of next releases the payload. RESULT_CLOSED: there are no more entries. */
+    enum result (*next)(void *context, struct raft_entry *out);
+    /* The last entry that counts. If the log ends before it has decided about a long script, the
+     * script is stopped unless it has written (replica/apply/script_permit.h). */
+    uint64_t last_index;
+    uint64_t window_bytes;      /* 0: 64 MiB */
+    uint64_t script_part_steps; /* as in the cluster's struct replica_options */
+};
+
+/* Returns a failure of begin or next, or:
+ *   RESULT_CORRUPT   the log is malformed or too short, or its state hashes are of another state
+ *   RESULT_VERSION   an entry needs a later version
+ *   RESULT_CONFLICT  the snapshot contains a command that an entry skips; an older one may not */
+MUST_CHECK enum result replay_run(const struct replay_input *input, struct replay **out);
+/* NULL is allowed. */
+void replay_destroy(struct replay *replay);
+
+/* Borrowed, for looking at the result. */
+struct keyspace *replay_keyspace(const struct replay *replay);
+
+/* Takes encoded rows (base/state_row.h), which are borrowed for the call. */
+typedef enum result replay_on_rows(void *context, struct slice rows);
+
+/* Hands out the rows that have changed since the snapshot or the last call, as an incremental
+ * snapshot has them. *meta describes the state, and is borrowed until the next call. */
+MUST_CHECK enum result replay_save(struct replay *replay, replay_on_rows *on_rows, void *context,
+                                   const struct replica_state_meta **meta);
+
+#endif

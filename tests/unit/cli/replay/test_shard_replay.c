@@ -1,0 +1,252 @@
+/* test_shard_replay.c -- state files and backups from snapshots and logs. */
+#include <dirent.h>
+#include <stdio.h>
+
+#include "base/state_meta_convert.h"
+#include "cli/data/ctl_reshard.h"
+#include "cli/replay/shard_replay.h"
+#include "lib/unit.h"
+#include "storage/offline/backup_file.h"
+#include "unit/replica/replay/made_log.h"
+#include "unit/storage/fixture.h"
+
+static struct fixture fixture;
+static struct made_log logs[2];
+static char paths[4][2 * FIXTURE_PATH_BYTES];
+static uint64_t progress;
+
+enum { FIRST, SECOND, SNAPSHOT, BACKUP };
+
+static void begin(uint32_t shards_count)
+{
+    fixture_init(&fixture);
+    for (uint32_t i = 0; i < 4; i++) {
+        (void)snprintf(paths[i], sizeof(paths[i]), "%s/file %u", fixture.directory, i);
+    }
+    made_log_init(&logs[0], 0, shards_count);
+    made_log_init(&logs[1], 1, 2);
+}
+
+static void end(void)
+{
+    made_log_deinit(&logs[0]);
+    made_log_deinit(&logs[1]);
+    fixture_deinit(&fixture);
+}
+
+static void write_snapshot(const struct made_log *log)
+{
+    struct state_db db;
+    struct state_meta meta;
+    struct state_row row;
+    STATE_META_CONVERT(&meta, &log->meta);
+    CU_ASSERT_EQUAL_FATAL(
+        state_db_create(&db, paths[SNAPSHOT], &(struct state_store_options){.node_name = "n"}, 0),
+        RESULT_OK);
+    for (struct bytes_reader rows = bytes_reader_of(buf_slice(&log->rows));
+         bytes_left(&rows) > 0 && state_row_decode(&rows, &row) == RESULT_OK;) {
+        CU_ASSERT_EQUAL(state_db_add_row(&db, &row), RESULT_OK);
+    }
+    CU_ASSERT_EQUAL(state_db_finish(&db, &meta, NULL), RESULT_OK);
+}
+
+static enum result rewind_log(void *log)
+{
+    ((struct made_log *)log)->read_count = 0;
+    return RESULT_OK;
+}
+
+static void note_progress(void *context, uint64_t bytes)
+{
+    (void)context;
+    progress += bytes;
+}
+
+/* The log goes on from where the last replay has left it. */
+static enum result replay_into(uint32_t shard, uint64_t last_index, bool can_rewind)
+{
+    const struct shard_replay replay = {
+        .snapshot_path = paths[SNAPSHOT],
+        .last_index = last_index,
+        .log = {&logs[shard], made_log_next, can_rewind ? rewind_log : NULL},
+        .on_progress = note_progress};
+    return shard_replay_write(&replay, paths[shard]);
+}
+
+static void replay_all(uint32_t shard)
+{
+    write_snapshot(&logs[shard]);
+    logs[shard].read_count = 0;
+    CU_ASSERT_EQUAL_FATAL(replay_into(shard, made_log_last(&logs[shard]), false), RESULT_OK);
+}
+
+/* "-": there is no such key in database 0. */
+static bool has(struct state_db *db, const char *key, const char *expected)
+{
+    struct buf value = {0};
+    const struct state_row wanted = {.slot = db->meta.slots[0], .key = slice_of_string(key)};
+    if (state_db_find_row(db, &wanted, &value) == RESULT_NOT_FOUND) {
+        buf_append_byte(&value, '-');
+    }
+    const bool is_equal = slice_equals(buf_slice(&value), slice_of_string(expected));
+    buf_deinit(&value);
+    return is_equal;
+}
+
+static struct ctl_parts *open_parts(uint32_t file)
+{
+    struct ctl_parts *parts = NULL;
+    CU_ASSERT_EQUAL_FATAL(ctl_parts_open(paths[file], &parts), RESULT_OK);
+    return parts;
+}
+
+static enum result stop_at_part(const struct state_row *row, void *context)
+{
+    (void)context;
+    return row->type == STATE_ROW_PART ? RESULT_CLOSED : RESULT_OK;
+}
+
+static bool has_large_value(uint32_t file)
+{
+    struct ctl_parts *parts = open_parts(file);
+    const enum result result = state_db_load(parts->dbs, stop_at_part, NULL);
+    ctl_parts_close(parts);
+    return result != RESULT_OK;
+}
+
+static struct ctl_parts *back_up(uint32_t count, uint64_t identity)
+{
+    const char *const states[] = {paths[FIRST], paths[SECOND]};
+    for (uint32_t i = 0; i < count; i++) {
+        replay_all(i);
+    }
+    CU_ASSERT_EQUAL_FATAL(
+        shard_replay_write_backup(&(struct replayed_point){states, count, identity}, paths[BACKUP]),
+        RESULT_OK);
+    return open_parts(BACKUP);
+}
+
+static uint32_t count_files(void)
+{
+    uint32_t count = 0;
+    DIR *directory = opendir(fixture.directory);
+    CU_ASSERT_PTR_NOT_NULL_FATAL(directory);
+    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
+        count += entry->d_name[0] != '.';
+    }
+    (void)closedir(directory);
+    return count;
+}
+
+UNIT_TEST(shard_replay, merges_the_changes_with_the_snapshot)
+{
+    begin(0);
+    (void)made_log_command(&logs[0], "MSET kept x changed x removed x");
+    (void)made_log_command(&logs[0],
+                           "EVAL for\ti=1,9000\tdo\tredis.call('sadd','set',i..'x')end 0");
+    replay_all(0);
+    CU_ASSERT(has_large_value(FIRST));
+    CU_ASSERT_EQUAL(rename(paths[FIRST], paths[SNAPSHOT]), 0);
+    (void)made_log_mark(&logs[0], 0);
+    (void)made_log_command(&logs[0], "MSET changed y added y");
+    const uint64_t last_index = made_log_command(&logs[0], "DEL removed set");
+    (void)made_log_command(&logs[0], "DEL kept");
+    progress = 0;
+    CU_ASSERT_EQUAL(replay_into(0, last_index, false), RESULT_OK);
+    struct ctl_parts *parts = open_parts(FIRST);
+    CU_ASSERT(has(parts->dbs, "kept", "x") && has(parts->dbs, "changed", "y"));
+    CU_ASSERT(has(parts->dbs, "removed", "-") && has(parts->dbs, "added", "y"));
+    CU_ASSERT_EQUAL(parts->dbs[0].meta.index, last_index);
+    CU_ASSERT_FALSE(has_large_value(FIRST));
+    CU_ASSERT(progress > 40000);
+    CU_ASSERT_EQUAL(count_files(), 2);
+    ctl_parts_close(parts);
+    end();
+}
+
+UNIT_TEST(shard_replay, copies_the_snapshot_if_no_data_changes)
+{
+    uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
+    struct state_meta meta;
+    begin(0);
+    (void)made_log_mark(&logs[0], 0);
+    (void)made_log_check(&logs[0], 0, 0);
+    replay_all(0);
+    CU_ASSERT_EQUAL(backup_file_verify(paths[FIRST], &meta, replica_state), RESULT_OK);
+    CU_ASSERT_EQUAL(meta.index, made_log_last(&logs[0]));
+    CU_ASSERT_EQUAL(meta.clock_ms, logs[0].clock_ms);
+    CU_ASSERT_EQUAL(meta.state_hash, logs[0].meta.state_hash); /* the mark was not applied */
+
+    logs[0].read_count = 0;
+    CU_ASSERT_EQUAL(replay_into(0, made_log_last(&logs[0]) + 1, false), RESULT_CORRUPT);
+    end();
+}
+
+UNIT_TEST(shard_replay, reads_the_log_again_after_a_late_skip)
+{
+    begin(0);
+    const uint64_t index = made_log_command(&logs[0], "SET undone x");
+    for (uint32_t i = 0; i < 300; i++) {
+        (void)made_log_mark(&logs[0], index);
+    }
+    const uint64_t last_index = made_log_skip(&logs[0], index);
+    write_snapshot(&logs[0]);
+    CU_ASSERT_EQUAL(replay_into(0, last_index, false), RESULT_CONFLICT);
+    logs[0].read_count = 0;
+    CU_ASSERT_EQUAL(replay_into(0, last_index, true), RESULT_OK);
+    struct ctl_parts *parts = open_parts(FIRST);
+    CU_ASSERT(has(parts->dbs, "undone", "-"));
+    ctl_parts_close(parts);
+    end();
+}
+
+UNIT_TEST(shard_replay, backs_up_whole_transactions)
+{
+    begin(2);
+    const uint64_t lock = made_log_lock(&logs[1], "a", NULL);
+    (void)made_log_lock(&logs[1], "{a}open", "SET {a}open x");
+    (void)made_log_commit(&logs[0], &(struct made_commit){"SET b x", lock, "SET a y", 0});
+    struct ctl_parts *parts = back_up(2, 1);
+    CU_ASSERT_EQUAL(parts->set.count, 2);
+    CU_ASSERT(has(&parts->dbs[0], "b", "x") && has(&parts->dbs[1], "a", "y"));
+    CU_ASSERT(has(&parts->dbs[1], "{a}open", "-"));
+    CU_ASSERT_EQUAL(parts->dbs[0].meta.index, made_log_last(&logs[0])); /* it was not loaded */
+    CU_ASSERT_EQUAL(count_files(), 2);
+    ctl_parts_close(parts);
+    end();
+}
+
+UNIT_TEST(shard_replay, backs_up_one_shard_as_a_set_and_an_unsharded_cluster_as_a_file)
+{
+    for (uint32_t shards_count = 0; shards_count <= 1; shards_count++) {
+        begin(shards_count);
+        (void)made_log_command(&logs[0], "SET a x");
+        struct ctl_parts *parts = back_up(1, 1);
+        CU_ASSERT_EQUAL(parts->set.count, shards_count);
+        CU_ASSERT(has(parts->dbs, "a", "x"));
+        ctl_parts_close(parts);
+        end();
+    }
+}
+
+static struct shard_id find_restored_id(uint64_t identity)
+{
+    struct ctl_parts *parts = back_up(2, identity);
+    const struct shard_id id = ctl_reshard_cluster(parts, 3);
+    ctl_parts_close(parts);
+    return id;
+}
+
+UNIT_TEST(shard_replay, gives_one_cluster_id_to_all_restores_of_a_point)
+{
+    begin(2);
+    (void)made_log_command(&logs[1], "SET a x");
+    const struct shard_id first = find_restored_id(1);
+    const struct shard_id of_other_point = find_restored_id(2);
+    /* The snapshot of another node. */
+    logs[1].meta.slots[0] = logs[1].meta.next_slot++;
+    const struct shard_id again = find_restored_id(1);
+    CU_ASSERT(shard_id_equals(&first, &again));
+    CU_ASSERT_FALSE(shard_id_equals(&first, &of_other_point));
+    end();
+}
