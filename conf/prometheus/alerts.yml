@@ -293,6 +293,33 @@ groups:
             Give each target the label shard, as in the example prometheus.yml. Without it,
             QuorumInsufficientMembers can miss a shard that has lost its majority.
 
+      # ---- Backups ----
+      - alert: QuorumArchiveLags
+        # A node that is cut off misses the archiver's reports, so the least lag counts.
+        expr: min without (instance) (quorum_archive_lag_seconds and quorum_archives > 0) > 60
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A continuous archive lacks the last {{ $value | humanizeDuration }} of changes.'
+          description: >-
+            Check the archiver's output, and restart it. If it is gone for good, run quorumctl
+            backup --forget, so that the nodes stop retaining their Raft log for it.
+      - alert: QuorumBackupOld
+        # Any node may serve a backup, and reports 0 again after a restart. A backup has all shards.
+        expr: >-
+          time() - (max without (instance, shard) (
+            max_over_time(quorum_backup_last_time_seconds[14d])) > 0) > 26 * 3600
+          unless max without (instance, shard) (quorum_archives) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The last backup was taken {{ $value | humanizeDuration }} ago.'
+          description: >-
+            Check the job that runs quorumctl backup. If it runs less often than daily, raise the
+            limit of this rule.
+
       # ---- Maintenance ----
       - alert: QuorumLevelHeldBack
         expr: quorum_raft_level < quorum_raft_level_known

@@ -118,13 +118,24 @@ node_command node_bgsave, node_debug_reload, node_lastsave, node_quorum_backup, 
 /* Goes on with DEBUG RELOAD. progress is 0 at first. True: it is over, and has replied. */
 bool node_reload_step(struct replica *replica, uint64_t *progress, struct reply *reply);
 
-/* Ends the session's backup, if it has one. */
+#define ERROR_SAVE_FAILED "ERR the snapshot could not be written; see the node's log"
+#define ERROR_BACKUP_LOST                                                                          \
+    "ERR the snapshot for this backup is no longer available. Start the backup again"
+
+/* Ends the session's backup, if it has one, and frees what it was reading for an archive. */
 void node_backup_leave(struct session *session);
 
-/* node_archive.c: steps of QUORUM BACKUP. arguments are the five after ARCHIVED. */
-enum execute_result node_archive_report(struct session *session, const struct slice *arguments);
-enum execute_result node_archive_mark(struct session *session);
-enum execute_result node_archive_forget(struct session *session);
+/* node_archive.c: the other steps of QUORUM BACKUP. arguments begin with the step's name. */
+node_command node_archive_step;
+
+/* node_archive_read.c: LOG and FILES. arguments are the one or two after LOG. */
+enum execute_result node_archive_log(struct session *session, const struct slice *arguments,
+                                     uint32_t arguments_count);
+enum execute_result node_archive_files(struct session *session);
+/* READ. False: the session holds no files, and nothing was replied. */
+bool node_archive_read(struct session *session, uint64_t offset, uint32_t bytes,
+                       enum execute_result *out);
+void node_archive_leave(struct session *session);
 
 /* node_debug_data.c */
 node_command node_debug_data;

@@ -55,6 +55,7 @@ struct host_facts {
     uint64_t storage_fsync_us_total, storage_fsync_us_max;
     struct histogram storage_fsync_us;
     uint64_t storage_wal_bytes, storage_database_bytes, storage_checkpoints;
+    uint64_t storage_kept_bytes; /* in kept-log */
     uint64_t storage_waiting_us; /* how long the oldest of what is not on disk yet has waited */
     /* The file system of the data directory. */
     uint64_t disk_free_bytes; /* UINT64_MAX: not known */
@@ -82,6 +83,7 @@ struct host_peer {
     uint64_t frames_dropped; /* for want of a connection, or of room in its queue */
 };
 
+struct archive_source;
 struct cluster_options_change;
 struct dialogue;
 struct replica_restore;
@@ -146,6 +148,8 @@ struct replica_host {
     enum rdb_stream_state (*rdb_take)(void *context, struct rdb_stream *stream, size_t bytes_max,
                                       struct buf *out);
     void (*rdb_end)(void *context, struct rdb_stream *stream);
+    /* QUORUM BACKUP LOG and FILES: snapshot/archive_source.h. NULL: there are no files. */
+    const struct archive_source *archive;
     /* MEMORY PURGE: begins to return unused memory to the operating system, and returns a ticket.
      * The loop has a turn when is_purged becomes true for that ticket. */
     uint64_t (*purge_memory)(void *context);

@@ -85,6 +85,7 @@ static struct log_store_options log_options(struct server *server, bool is_new)
         .incarnation_min = (uint64_t)server->started_wall_ms,
         .promise_ms = server->config->election_timeout_ms_min,
         .keep_days = server->config->keep_log_days,
+        .awaits_archives = true,
         .reserve = server->reserve,
         .on_entry_read = server_starting_turn,
         .context = server,

@@ -27,6 +27,7 @@ void server_disk_watch_room(struct server *server)
     bool was_low = server->disk_space.is_low;
     disk_reserve_check(server->reserve, &server->disk_space);
     server_memory_fit_interval(server);
+    server_archive_retain(server);
     if (log_store_keep(server->store, server->config->keep_log_days, server->disk_space.is_low)) {
         server->disk_space.is_low = was_low;
     }

@@ -117,6 +117,7 @@ static void fill_storage(struct server *server, struct host_facts *facts)
     facts->storage_fsync_us = stats.fsync_us;
     facts->storage_wal_bytes = stats.wal_bytes;
     facts->storage_database_bytes = stats.database_bytes;
+    facts->storage_kept_bytes = stats.kept_bytes;
     facts->storage_checkpoints = stats.checkpoints;
     facts->storage_waiting_us = stats.oldest_unit_us;
     facts->disk_free_bytes = server->disk_space.free_bytes;
@@ -282,6 +283,7 @@ void server_host_init(struct server *server)
                                          .rdb_begin = host_rdb_begin,
                                          .rdb_take = host_rdb_take,
                                          .rdb_end = host_rdb_end,
+                                         .archive = &server_archive_source,
                                          .purge_memory = server_release_purge,
                                          .is_purged = server_release_is_purged,
                                          .sleep = host_sleep,

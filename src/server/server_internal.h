@@ -19,6 +19,7 @@
 #include "server/oom_score.h"
 #include "server/release_schedule.h"
 #include "server/server.h"
+#include "server/server_archive.h"
 #include "server/server_copy.h"
 #include "server/server_tls.h"
 #include "server/service_notify.h"
@@ -112,6 +113,7 @@ struct server {
     struct resp_server *sentinel; /* clients of the Sentinel port */
     struct server_tls tls;
     struct server_copy copy;
+    struct server_archive archive;
     struct http_server *http;
     struct http_server *health; /* NULL: there is no health-port */
     struct audit_file *audit;

@@ -325,6 +325,7 @@ static void on_second(evutil_socket_t descriptor, short what, void *context)
     queue_memory_trim();
     server_moved_tick(server);
     server_tls_tick(server);
+    server_archive_tick(server);
     debug_children_reap(&server->debugged);
     server_disk_watch_room(server);
 }

@@ -8,6 +8,7 @@
 #include "base/logger.h"
 #include "server/server_internal.h"
 #include "server/state_facts.h"
+#include "storage/transfer/lent_files.h"
 
 /* ---- Orders ---- */
 
@@ -50,6 +51,7 @@ static void carry_out(struct server *server, const struct replica_order *order)
         commit(server, order->meta);
         break;
     case REPLICA_ORDER_LOG_COMPACT:
+        server_archive_retain(server);
         log_store_compact(server->store, order->index);
         break;
     case REPLICA_ORDER_LOG_READ:
@@ -213,6 +215,7 @@ struct replica_transfers server_state_transfers(const struct server *server)
 bool server_state_open(struct server *server)
 {
     struct event_base *base = server->loop.base;
+    lent_files_clean(server->config->data);
     if (snapshot_files_open(server->config->data, &server->snapshots) != RESULT_OK) {
         return false;
     }
@@ -243,6 +246,7 @@ void server_state_close(struct server *server)
         state_store_close(server->state);
         server->state = NULL;
     }
+    server_archive_close(server);
     if (server->snapshots != NULL) {
         snapshot_files_close(server->snapshots);
         server->snapshots = NULL;

@@ -294,3 +294,48 @@ tests:
               description: >-
                 Compare the targets with quorumctl shards. Start the missing nodes, or add their
                 targets with the label shard.
+
+  - name: an archive lags only if no node has a newer report
+    interval: 1m
+    input_series:
+      - {series: 'quorum_archives{cluster="late",instance="a"}', values: '1x20'}
+      - {series: 'quorum_archive_lag_seconds{cluster="late",instance="a"}', values: '0+60x20'}
+      - {series: 'quorum_archives{cluster="late",instance="empty"}', values: '0x20'}
+      - {series: 'quorum_archive_lag_seconds{cluster="late",instance="empty"}', values: '0x20'}
+      - {series: 'quorum_archives{cluster="well",instance="b"}', values: '1x20'}
+      - {series: 'quorum_archive_lag_seconds{cluster="well",instance="b"}', values: '2x20'}
+      - {series: 'quorum_archives{cluster="well",instance="cut-off"}', values: '1x20'}
+      - {series: 'quorum_archive_lag_seconds{cluster="well",instance="cut-off"}', values: '0+60x20'}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: QuorumArchiveLags}
+      - eval_time: 10m
+        alertname: QuorumArchiveLags
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: late}
+            exp_annotations:
+              summary: 'A continuous archive lacks the last 10m 0s of changes.'
+              description: >-
+                Check the archiver's output, and restart it. If it is gone for good, run quorumctl
+                backup --forget, so that the nodes stop retaining their Raft log for it.
+
+  - name: a backup is old also after a restart, but not without backups or with an archive
+    interval: 5m
+    input_series:
+      - {series: 'quorum_backup_last_time_seconds{cluster="old",instance="a"}', values: '3600x20 0x330'}
+      - {series: 'quorum_backup_last_time_seconds{cluster="never",instance="b"}', values: '0x350'}
+      - {series: 'quorum_backup_last_time_seconds{cluster="archived",instance="c"}', values: '60x350'}
+      - {series: 'quorum_archives{cluster="archived",instance="c"}', values: '1x350'}
+      - {series: 'quorum_backup_last_time_seconds{cluster="well",instance="d"}', values: '60x350'}
+      - series: 'quorum_backup_last_time_seconds{cluster="well",instance="e"}'
+        values: '0x290 86400x10 0x50'
+    alert_rule_test:
+      - {eval_time: 27h, alertname: QuorumBackupOld}
+      - eval_time: 28h
+        alertname: QuorumBackupOld
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: old}
+            exp_annotations:
+              summary: 'The last backup was taken 1d 3h 0m 0s ago.'
+              description: >-
+                Check the job that runs quorumctl backup. If it runs less often than daily, raise
+                the limit of this rule.

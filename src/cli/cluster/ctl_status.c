@@ -9,6 +9,7 @@
 #include "cli/cluster/ctl_shard_list.h"
 #include "cli/cluster/ctl_shard_verdict.h"
 #include "cli/cluster/ctl_survey.h"
+#include "cli/cluster/ctl_verdict.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_table.h"
 #include "cli/ctl_text.h"
@@ -142,6 +143,14 @@ static void write_level(const struct ctl_survey *survey, struct buf *out)
     buf_append_format(out, "\n");
 }
 
+static void write_archives(const struct ctl_survey *survey, struct buf *out)
+{
+    struct ctl_findings findings = {0};
+    ctl_verdict_archives(survey, &findings);
+    ctl_findings_write(&findings, out);
+    ctl_findings_clear(&findings);
+}
+
 static void print_table(const struct ctl_survey *survey)
 {
     struct buf out;
@@ -169,6 +178,7 @@ static void print_table(const struct ctl_survey *survey)
     ctl_quarantine_write(survey, &out);
     write_differences(survey, &out);
     write_level(survey, &out);
+    write_archives(survey, &out);
     ctl_text_flush(&out);
     buf_deinit(&out);
 }
@@ -228,10 +238,11 @@ static json_t *json_survey(const struct ctl_survey *survey)
     const char *leader = survey->leader < 0 ? NULL : survey->nodes[survey->leader].member.id;
     const char *waits_for;
     uint64_t level = ctl_survey_level(survey, &waits_for);
-    return json_pack("{s:b, s:s, s:s?, s:i, s:i, s:o, s:o, s:s}", "well", can_serve(survey),
+    return json_pack("{s:b, s:s, s:s?, s:i, s:i, s:o, s:o, s:s, s:o}", "well", can_serve(survey),
                      "cluster_id", survey->cluster_id, "leader", leader, "voters", survey->voters,
                      "voters_following", survey->followers_of_it, "nodes", nodes, "level",
-                     json_number(level), "level_waits_for", waits_for);
+                     json_number(level), "level_waits_for", waits_for, "archive_lag_ms",
+                     json_number(ctl_verdict_archive_lag_ms(survey)));
 }
 
 /* Prints a shard's table, or appends its object to list if that is not NULL. own: the survey of the

@@ -3,9 +3,10 @@
 
 #include <string.h>
 
+#include "base/min_max.h"
 #include "cli/cluster/ctl_quarantine.h"
 
-enum { REASON_BYTES = 512 };
+enum { REASON_BYTES = 512, ARCHIVE_LAG_MS_MAX = 60 * 1000 };
 
 /* The name of a learner that responds, or NULL. */
 static const char *find_learner(const struct ctl_survey *survey)
@@ -245,6 +246,30 @@ static void judge_node(const struct ctl_node *node, struct ctl_findings *out)
     }
 }
 
+uint64_t ctl_verdict_archive_lag_ms(const struct ctl_survey *survey)
+{
+    uint64_t least_ms = CTL_UNKNOWN;
+    for (int i = 0; i < survey->nodes_count; i++) {
+        const char *info = survey->nodes[i].info;
+        if (info != NULL && ctl_info_number(info, "archives", 0) > 0) {
+            least_ms = min_u64(least_ms, ctl_info_number(info, "archive_lag_ms", CTL_UNKNOWN));
+        }
+    }
+    return least_ms;
+}
+
+void ctl_verdict_archives(const struct ctl_survey *survey, struct ctl_findings *out)
+{
+    uint64_t lag_ms = ctl_verdict_archive_lag_ms(survey);
+    if (lag_ms != CTL_UNKNOWN && lag_ms >= ARCHIVE_LAG_MS_MAX) {
+        ctl_findings_add(out, CTL_WARNING,
+                         "a continuous archive lacks the changes of the last %llu s",
+                         (unsigned long long)(lag_ms / 1000));
+        ctl_findings_remedy(out, "check the archiver's output and restart it, or run quorumctl "
+                                 "backup --forget if it is gone for good");
+    }
+}
+
 void ctl_verdict(const struct ctl_survey *survey, struct ctl_findings *out)
 {
     bool is_well = ctl_survey_is_well(survey);
@@ -252,6 +277,7 @@ void ctl_verdict(const struct ctl_survey *survey, struct ctl_findings *out)
     ctl_quarantine_judge_state(survey, out);
     judge_election_timeouts(survey, out);
     judge_leader(survey, out);
+    ctl_verdict_archives(survey, out);
     for (int i = 0; i < survey->nodes_count; i++) {
         const struct ctl_node *node = &survey->nodes[i];
         if (!node->is_reachable) {

@@ -9,4 +9,11 @@
  * for each thing that is wrong with a node. */
 void ctl_verdict(const struct ctl_survey *survey, struct ctl_findings *out);
 
+/* The lag of the shard's slowest archive, as the node with the newest report sees it. CTL_UNKNOWN:
+ * there is no archive. */
+uint64_t ctl_verdict_archive_lag_ms(const struct ctl_survey *survey);
+
+/* The part of ctl_verdict that warns of an archive that lags. */
+void ctl_verdict_archives(const struct ctl_survey *survey, struct ctl_findings *out);
+
 #endif

@@ -219,6 +219,9 @@ static enum result read_shard_step(struct bytes_reader *bytes, struct buf *out)
     enum result result = shard_step_decode(bytes, &step);
     if (result == RESULT_OK && out != NULL) {
         buf_append_format(out, ", shard step %s", shard_step_name(step.type));
+        if (step.type == STEP_MARK) {
+            buf_append_format(out, " %llu", (u64)step.token);
+        }
         if (step.move != 0) {
             buf_append_format(out, " of move %llu", (u64)step.move);
         }

@@ -1,4 +1,5 @@
-/* node_archive.c -- the steps of QUORUM BACKUP by which an archiver talks to a shard's leader. */
+/* node_archive.c -- the steps of QUORUM BACKUP for a continuous archive. Those for a shard's leader
+ * are here, and those that read any node are in node_archive_read.c. */
 #include "base/level.h"
 #include "base/number.h"
 #include "client/executor_internal.h"
@@ -34,7 +35,7 @@ static bool parse_report(const struct slice *arguments, struct archive_report *o
            number_parse_int64(arguments[4], &out->point_ms) && out->point_ms >= 0;
 }
 
-enum execute_result node_archive_report(struct session *session, const struct slice *arguments)
+static enum execute_result take_report(struct session *session, const struct slice *arguments)
 {
     struct archive_report report;
     if (!parse_report(arguments, &report)) {
@@ -53,7 +54,7 @@ enum execute_result node_archive_report(struct session *session, const struct sl
     return EXECUTE_TAKEN;
 }
 
-enum execute_result node_archive_mark(struct session *session)
+static enum execute_result request_mark(struct session *session)
 {
     if (may_take_step(session)) {
         shard_marks_request(session->executor->replica);
@@ -62,7 +63,7 @@ enum execute_result node_archive_mark(struct session *session)
     return EXECUTE_TAKEN;
 }
 
-enum execute_result node_archive_forget(struct session *session)
+static enum execute_result forget(struct session *session)
 {
     if (!may_take_step(session)) {
         return EXECUTE_TAKEN;
@@ -72,5 +73,31 @@ enum execute_result node_archive_forget(struct session *session)
     } else {
         reply_error(&session->reply, ERROR_NOT_LEADING);
     }
+    return EXECUTE_TAKEN;
+}
+
+enum execute_result node_archive_step(struct session *session, const struct slice *arguments,
+                                      uint32_t arguments_count)
+{
+    if (session->requests_count > 0) { /* An EXEC is being applied, and cannot wait or propose. */
+        reply_error(&session->reply, "ERR Command not allowed inside a transaction");
+        return EXECUTE_TAKEN;
+    }
+    if ((arguments_count == 2 || arguments_count == 3) && slice_is_word(arguments[0], "log")) {
+        return node_archive_log(session, arguments + 1, arguments_count - 1);
+    }
+    if (arguments_count == 1 && slice_is_word(arguments[0], "files")) {
+        return node_archive_files(session);
+    }
+    if (arguments_count == 6 && slice_is_word(arguments[0], "archived")) {
+        return take_report(session, arguments + 1);
+    }
+    if (arguments_count == 1 && slice_is_word(arguments[0], "mark")) {
+        return request_mark(session);
+    }
+    if (arguments_count == 1 && slice_is_word(arguments[0], "forget")) {
+        return forget(session);
+    }
+    reply_error(&session->reply, "ERR syntax error");
     return EXECUTE_TAKEN;
 }

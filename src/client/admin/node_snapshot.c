@@ -22,7 +22,6 @@ enum {
     RELOAD_WAIT_MS = 10000,
 };
 
-#define ERROR_SAVE_FAILED "ERR the snapshot could not be written; see the node's log"
 #define ERROR_BACKUP_BUSY "ERR another client is taking a backup of this node"
 
 static enum execute_result fail(struct session *session, const char *error)
@@ -178,6 +177,7 @@ static void end_backup(struct replica *replica)
 
 void node_backup_leave(struct session *session)
 {
+    node_archive_leave(session);
     if (snapshot_send_backup(session->executor->replica)->client == session->id) {
         end_backup(session->executor->replica);
     }
@@ -234,6 +234,7 @@ static enum execute_result cut_step(struct session *session,
         return fail(session, ERROR_BACKUP_BUSY);
     }
     if (!has_cut(session)) {
+        node_archive_leave(session);
         end_backup(replica);
         backup->client = session->id;
     }
@@ -308,6 +309,7 @@ static enum execute_result backup_begin(struct session *session)
             return fail_backup(session, "TRYAGAIN a transaction across shards has not finished on "
                                         "this node. Start the backup again");
         }
+        node_archive_leave(session);
         end_backup(replica);
         backup->client = session->id;
         backup->index = replica_applied_index(replica);
@@ -357,13 +359,15 @@ static enum execute_result backup_read(struct session *session, const struct sli
     if (!parse_piece(arguments, &offset, &count)) {
         return fail(session, "ERR offset and count must be numbers, and count at most 1048576");
     }
+    enum execute_result result;
+    if (node_archive_read(session, offset, (uint32_t)count, &result)) {
+        return result;
+    }
     if (backup->client != session->id || !backup->is_begun) {
         return fail(session, "ERR this client has begun no backup, or it was idle for too long");
     }
     if (backup->read == BACKUP_READ_FAILED) {
-        return fail_backup(
-            session,
-            "ERR the snapshot for this backup is no longer available. Start the backup again");
+        return fail_backup(session, ERROR_BACKUP_LOST);
     }
     backup->used_ms = replica_now_ms(replica);
     uint64_t left = offset < backup->snapshot.bytes ? backup->snapshot.bytes - offset : 0;
@@ -374,6 +378,7 @@ static enum execute_result backup_read(struct session *session, const struct sli
     if (backup->read == BACKUP_READ_DONE) {
         backup->read = BACKUP_READ_NONE;
         if (backup->read_offset == offset && backup->read_bytes == bytes) {
+            snapshot_send_note_served(replica);
             return reply_piece(session, buf_slice(&backup->bytes));
         }
     }
@@ -419,14 +424,5 @@ enum execute_result node_quorum_backup(struct session *session, const struct sli
     if (arguments_count == 3 && slice_is_word(arguments[2], "end")) {
         return backup_end(session);
     }
-    if (arguments_count == 8 && slice_is_word(arguments[2], "archived")) {
-        return node_archive_report(session, arguments + 3);
-    }
-    if (arguments_count == 3 && slice_is_word(arguments[2], "mark")) {
-        return node_archive_mark(session);
-    }
-    if (arguments_count == 3 && slice_is_word(arguments[2], "forget")) {
-        return node_archive_forget(session);
-    }
-    return fail(session, "ERR syntax error");
+    return node_archive_step(session, arguments + 2, arguments_count - 2);
 }

@@ -30,6 +30,7 @@
 #include "replica/members/roster.h"
 #include "replica/read/currency.h"
 #include "replica/resources/memory_guard.h"
+#include "replica/shard/shard_archives.h"
 #include "replica/snapshot/snapshot.h"
 
 struct info {
@@ -206,6 +207,11 @@ static void persistence(struct info *info)
          replica_is_loading(info->replica),
          (u64)(stats.mutations - info->figures.snapshot_save->saved_mutations));
     snapshots(info);
+    LINE("backup_last_time:%lld\r\nkept_log_bytes:%llu\r\n",
+         (long long)(snapshot_send_last_backup_ms(info->replica) / 1000),
+         (u64)facts->storage_kept_bytes);
+    LINE("archives:%u\r\narchive_lag_ms:%lld\r\n", shard_archives_count(info->replica),
+         (long long)shard_archives_lag_ms(info->replica));
     /* Raft's log is the append-only file: it has every write before that is acknowledged. */
     LINE("aof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n");
     LINE("aof_last_rewrite_time_sec:-1\r\naof_current_rewrite_time_sec:-1\r\n");

@@ -1,5 +1,6 @@
-/* metrics_disk.c -- metrics of the disk, the files of the log, and snapshots. */
+/* metrics_disk.c -- metrics of the disk, the files of the log, snapshots and backups. */
 #include "client/stats/metrics_internal.h"
+#include "replica/shard/shard_archives.h"
 
 static void write_space(struct metrics *metrics)
 {
@@ -32,6 +33,9 @@ static void write_log(struct metrics *metrics)
     metric_text_gauge(text, "quorum_log_file_bytes", "Size of the Raft log files.",
                       (int64_t)(facts->storage_database_bytes + facts->storage_wal_bytes),
                       METRIC_WHOLE);
+    metric_text_gauge(text, "quorum_log_kept_bytes",
+                      "Size of the old Raft log files that keep-log or an archive needs.",
+                      (int64_t)facts->storage_kept_bytes, METRIC_WHOLE);
     metric_text_gauge(
         text, "quorum_log_entries", "Entries in the Raft log.",
         (int64_t)(metrics->figures.raft.last_index + 1 - metrics->figures.raft.first_index),
@@ -62,9 +66,26 @@ static void write_snapshots(struct metrics *metrics)
                         metrics->figures.snapshots_installed, METRIC_WHOLE);
 }
 
+static void write_backups(struct metrics *metrics)
+{
+    struct metric_text *text = &metrics->text;
+    metric_text_gauge(text, "quorum_backup_last_time_seconds",
+                      "Unix time at which a client last read a whole backup from this node; 0 if "
+                      "none has since the node started.",
+                      snapshot_send_last_backup_ms(metrics->replica), METRIC_MILLI);
+    metric_text_gauge(
+        text, "quorum_archives",
+        "Continuous archives that have reported to this shard, and were not forgotten.",
+        shard_archives_count(metrics->replica), METRIC_WHOLE);
+    metric_text_gauge(text, "quorum_archive_lag_seconds",
+                      "Age of this shard's oldest change that an archive cannot restore.",
+                      shard_archives_lag_ms(metrics->replica), METRIC_MILLI);
+}
+
 void metrics_write_disk(struct metrics *metrics)
 {
     write_space(metrics);
     write_log(metrics);
     write_snapshots(metrics);
+    write_backups(metrics);
 }

@@ -199,12 +199,14 @@ SUBCOMMAND(QUORUM_ADMIT_SHARD, "quorum", "admit-shard", NODE, ON_NODE(node_quoru
 SUBCOMMAND(QUORUM_BACKUP, "quorum", "backup", NODE, ON_NODE(node_quorum_backup), -3, 0, 0, 0,
         ADMIN | NOSCRIPT | NO_ASYNC,
         .since = "7.0.15", .group = "cluster",
-        .complexity = "BEGIN: O(N), N being the data changed since the last snapshot. READ: O(N), "
-                      "N being the bytes read.",
+        .complexity = "BEGIN: O(N), N being the data changed since the last snapshot. FILES: O(N), "
+                      "N being the data. READ and LOG: O(N), N being the bytes read.",
         .tips = "nondeterministic_output",
         .syntax = "(step=BEGIN|(read=READ offset:integer count:integer)|END|PREPARE|SETTLE|HOLD|"
-                  "RESUME)",
-        .summary = "Reads a snapshot of this node in chunks, for a backup.")
+                  "RESUME|FILES|(log=LOG index:integer [offset:integer])|(archived=ARCHIVED "
+                  "archive:integer archiver:integer index:integer point:integer "
+                  "point-ms:integer)|MARK|FORGET)",
+        .summary = "Reads a snapshot or the Raft log of this node, for a backup or an archive.")
 SUBCOMMAND(QUORUM_CANCEL_MOVE, "quorum", "cancel-move", NODE, ON_NODE(node_quorum_cancel_move), 3,
         0, 0, 0, ADMIN | NOSCRIPT | STALE,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",

@@ -21,12 +21,17 @@ uint32_t shard_archives_count(const struct replica *replica)
     return is_own ? archives->count : 0;
 }
 
+static bool is_active(const struct replica *replica, const struct archive_record *record)
+{
+    return replica->wall_ms - record->reported_ms < ACTIVE_MS;
+}
+
 uint64_t shard_archives_needed_after(const struct replica *replica)
 {
     uint64_t index = UINT64_MAX;
     for (uint32_t i = 0; i < shard_archives_count(replica); i++) {
         const struct archive_record *record = &replica->shards->archives.records[i];
-        if (replica->wall_ms - record->reported_ms < ACTIVE_MS) {
+        if (is_active(replica, record)) {
             index = min_u64(index, record->index);
         }
     }
@@ -42,7 +47,11 @@ int64_t shard_archives_lag_ms(const struct replica *replica)
 {
     int64_t lag_ms = 0;
     for (uint32_t i = 0; i < shard_archives_count(replica); i++) {
-        int64_t since_ms = replica->shards->archives.records[i].behind_since_ms;
+        const struct archive_record *record = &replica->shards->archives.records[i];
+        int64_t since_ms = record->behind_since_ms;
+        if (since_ms == 0 && !is_active(replica, record)) {
+            since_ms = record->reported_ms; /* No mark shows the changes since then. */
+        }
         if (since_ms != 0 && replica->wall_ms - since_ms > lag_ms) {
             lag_ms = replica->wall_ms - since_ms;
         }
@@ -160,12 +169,14 @@ bool shard_archives_are_led(const struct replica *replica)
 
 static bool propose_report(struct replica *replica, const struct archive_report *report)
 {
+    /* A point from the future would hide the lag until that time. */
+    uint64_t point_ms = min_u64((uint64_t)report->point_ms, (uint64_t)replica->wall_ms);
     return shards_propose(
         replica, &(struct shard_step){.type = STEP_ARCHIVED,
                                       .request = report->archive,
                                       .index = report->index,
                                       .token = report->point,
-                                      .chunk = (uint64_t)report->point_ms,
+                                      .chunk = point_ms,
                                       .time_ms = replica->wall_ms,
                                       .bytes = slice_of(replica->applied_configuration.cluster_id,
                                                         RAFT_CLUSTER_ID_BYTES)});

@@ -73,8 +73,8 @@ bool shard_archives_are_active(const struct replica *replica);
 /* The entries after this index are still to be archived. UINT64_MAX: none are. */
 uint64_t shard_archives_needed_after(const struct replica *replica);
 
-/* The age of the oldest change that some archive, active or not, cannot restore; 0: there is none.
- */
+/* The age of the oldest change that some archive cannot restore; 0: there is none. An inactive
+ * archive is assumed to lack everything since its last report. */
 int64_t shard_archives_lag_ms(const struct replica *replica);
 
 /* ---- For the other files of this directory ---- */

@@ -195,7 +195,8 @@ struct backup {
     uint64_t read_number;
     uint64_t read_offset;
     uint32_t read_bytes;
-    struct buf bytes; /* what was read */
+    struct buf bytes;      /* what was read */
+    uint64_t served_bytes; /* from the start of the copy, without a gap */
 };
 
 struct snapshot_send {
@@ -216,7 +217,8 @@ struct snapshot_send {
     uint64_t reads_numbered;
     uint64_t bytes_sent; /* to members, since the start */
     struct backup backup;
-    uint64_t export_index; /* snapshot_send_export's */
+    int64_t backup_wall_ms; /* when a backup was last read completely; 0: not since the start */
+    uint64_t export_index;  /* snapshot_send_export's */
     bool has_failed_export;
     bool has_held_copy; /* COPY_RELEASE is still to be ordered */
 };
@@ -263,6 +265,12 @@ void snapshot_send_export_failed(struct replica *replica);
 
 /* Asks for bytes of the copy, for the backup. */
 void snapshot_send_read_for_backup(struct replica *replica, uint64_t offset, uint32_t bytes);
+
+/* The backup's client was sent the bytes that were read for it. */
+void snapshot_send_note_served(struct replica *replica);
+
+/* When a client last read a whole backup, in Unix milliseconds; 0: not since the node started. */
+int64_t snapshot_send_last_backup_ms(const struct replica *replica);
 
 /* ---- Receiving: snapshot_receive.c ---- */
 

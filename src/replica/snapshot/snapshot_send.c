@@ -377,6 +377,23 @@ void snapshot_send_read_for_backup(struct replica *replica, uint64_t offset, uin
     replica->has_new_requests = true;
 }
 
+void snapshot_send_note_served(struct replica *replica)
+{
+    struct backup *backup = &replica->send->backup;
+    uint64_t end = backup->read_offset + backup->read_bytes;
+    if (backup->read_offset <= backup->served_bytes && end > backup->served_bytes) {
+        backup->served_bytes = end;
+        if (end == backup->snapshot.bytes) {
+            replica->send->backup_wall_ms = replica->wall_ms;
+        }
+    }
+}
+
+int64_t snapshot_send_last_backup_ms(const struct replica *replica)
+{
+    return replica->send->backup_wall_ms;
+}
+
 static void backup_was_read(struct backup *backup, struct slice bytes)
 {
     buf_clear(&backup->bytes);

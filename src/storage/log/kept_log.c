@@ -2,6 +2,7 @@
 #include "storage/log/kept_log.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -11,21 +12,100 @@
 
 #include "base/logger.h"
 #include "base/mem.h"
+#include "base/number.h"
 #include "storage/file/data_dir.h"
 
-enum { DIRECTORY_MODE = 0700, SECONDS_IN_DAY = 86400 };
+enum { DIRECTORY_MODE = 0700, FILE_MODE = 0600, SECONDS_IN_DAY = 86400 };
 
 void kept_log_path(const char *data_directory, char out[PATH_MAX])
 {
     (void)snprintf(out, PATH_MAX, "%s/kept-log", data_directory);
 }
 
+/* ---- Files that an archive needs ---- */
+
+enum { NOTE_PATH_BYTES = PATH_MAX + 8 };
+
+static void note_path(const struct kept_log *kept, uint32_t number, char out[NOTE_PATH_BYTES])
+{
+    char path[PATH_MAX];
+    raft_db_path(kept->directory, number, path);
+    (void)snprintf(out, NOTE_PATH_BYTES, "%s-needed", path);
+}
+
+static void add_need(struct kept_log *kept, struct kept_need need)
+{
+    if (kept->needs_count == 0 || kept->needs[kept->needs_count - 1].number != need.number) {
+        kept->needs = mem_grow(kept->needs, kept->needs_count, &kept->needs_capacity, sizeof(need));
+        kept->needs[kept->needs_count++] = need;
+    }
+}
+
+static void read_note(struct kept_log *kept, uint32_t number)
+{
+    char path[NOTE_PATH_BYTES];
+    char text[NUMBER_INT64_BYTES];
+    note_path(kept, number, path);
+    if (access(path, F_OK) != 0) {
+        return;
+    }
+    struct kept_need need = {number, UINT64_MAX};
+    int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    if (descriptor >= 0) {
+        ssize_t size = read(descriptor, text, sizeof(text));
+        if (size > 0 && text[size - 1] == '\n') {
+            (void)number_parse_uint64(slice_of(text, (size_t)size - 1), &need.last_index);
+        }
+        (void)close(descriptor);
+    }
+    add_need(kept, need);
+}
+
+/* Also a note that a crash has left without its file. */
+static void remove_note(const struct kept_log *kept, uint32_t number)
+{
+    char path[NOTE_PATH_BYTES];
+    note_path(kept, number, path);
+    if (access(path, F_OK) == 0) {
+        (void)unlink(path);
+    }
+}
+
+static bool is_first_need(const struct kept_log *kept, uint32_t number)
+{
+    return kept->needs_count > 0 && kept->needs[0].number == number;
+}
+
+static void drop_first_need(struct kept_log *kept)
+{
+    remove_note(kept, kept->needs[0].number);
+    memmove(kept->needs, kept->needs + 1, --kept->needs_count * sizeof(kept->needs[0]));
+}
+
+/* Logs each gap once. */
+static void note_loss(struct kept_log *kept, uint64_t last_index)
+{
+    if (last_index <= kept->needed_after) {
+        return;
+    }
+    if (kept->lost_index <= kept->needed_after) {
+        logger_log(LOGGER_WARNING,
+                   "this node is dropping Raft log entries after index %llu that are not archived "
+                   "yet: the archive will have a gap unless another node still has them. Restart "
+                   "the archiver, or run 'quorumctl backup --forget' if it is gone for good",
+                   (unsigned long long)kept->needed_after);
+    }
+    kept->lost_index = last_index;
+}
+
+/* ---- Opening ---- */
+
 void kept_log_open(struct kept_log *kept, const char *data_directory)
 {
     char path[PATH_MAX];
     struct stat status;
     kept_log_path(data_directory, path);
-    *kept = (struct kept_log){.directory = mem_copy_string(path)};
+    *kept = (struct kept_log){.directory = mem_copy_string(path), .needed_after = UINT64_MAX};
     struct raft_db_numbers wals = {.count = 0}; /* Not whole: removed when one is in the way. */
     if (stat(path, &status) == 0 && raft_db_find_files(path, &kept->files, &wals) != RESULT_OK) {
         kept->files.count = 0;
@@ -34,12 +114,14 @@ void kept_log_open(struct kept_log *kept, const char *data_directory)
     for (uint32_t i = 0; i < kept->files.count; i++) {
         kept->newest = kept->files.numbers[i];
         kept->bytes += raft_db_bytes(kept->directory, kept->newest);
+        read_note(kept, kept->newest);
     }
 }
 
 void kept_log_close(struct kept_log *kept)
 {
     raft_db_numbers_deinit(&kept->files);
+    mem_free(kept->needs);
     mem_free(kept->directory);
     *kept = (struct kept_log){.directory = NULL};
 }
@@ -68,6 +150,20 @@ static bool make_directory(const struct kept_log *kept, const char *data_directo
         return errno == EEXIST || failed("create directory", kept->directory);
     }
     return data_dir_sync(data_directory) == RESULT_OK;
+}
+
+/* link_both makes its name durable before that of the file. */
+static bool write_note(const struct kept_log *kept, struct kept_need need)
+{
+    char path[NOTE_PATH_BYTES];
+    note_path(kept, need.number, path);
+    int descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, FILE_MODE);
+    if (descriptor < 0) {
+        return failed("create", path);
+    }
+    (void)dprintf(descriptor, "%llu\n", (unsigned long long)need.last_index);
+    (void)close(descriptor);
+    return true;
 }
 
 /* The WAL first: a file with a WAL that is missing would pass for an emptier one. */
@@ -107,21 +203,41 @@ static bool remove_for_good(const struct kept_log *kept, const char *path)
     return data_dir_sync(kept->directory) == RESULT_OK;
 }
 
-bool kept_log_remove_oldest(struct kept_log *kept)
+static void remove_file(struct kept_log *kept, uint32_t number)
 {
     char path[PATH_MAX];
-    struct raft_db_numbers *files = &kept->files;
-    if (files->count == 0) {
-        return false;
-    }
-    uint32_t number = files->numbers[0];
     kept->bytes -= raft_db_bytes(kept->directory, number);
-    (void)raft_db_numbers_remove(files, number);
+    (void)raft_db_numbers_remove(&kept->files, number);
     raft_db_path(kept->directory, number, path);
     if (remove_for_good(kept, path)) {
         raft_db_wal_path(kept->directory, number, path);
         (void)remove_for_good(kept, path);
     }
+}
+
+bool kept_log_remove_oldest(struct kept_log *kept)
+{
+    if (kept->files.count == 0) {
+        return false;
+    }
+    uint32_t number = kept->files.numbers[0];
+    remove_file(kept, number);
+    if (is_first_need(kept, number)) {
+        note_loss(kept, kept->needs[0].last_index);
+        drop_first_need(kept);
+    }
+    return true;
+}
+
+bool kept_log_release_archived(struct kept_log *kept)
+{
+    if (kept->needs_count == 0 || kept->needs[0].last_index > kept->needed_after) {
+        return false;
+    }
+    if (!kept->is_on) {
+        remove_file(kept, kept->needs[0].number);
+    }
+    drop_first_need(kept);
     return true;
 }
 
@@ -143,7 +259,7 @@ void kept_log_remove_older(struct kept_log *kept, uint32_t days)
 {
     struct timespec now;
     (void)clock_gettime(CLOCK_REALTIME, &now);
-    while (kept->files.count > 0 &&
+    while (kept->files.count > 0 && !is_first_need(kept, kept->files.numbers[0]) &&
            now.tv_sec - written_at(kept, kept->files.numbers[0]) > (time_t)days * SECONDS_IN_DAY) {
         (void)kept_log_remove_oldest(kept);
     }
@@ -181,17 +297,47 @@ static uint32_t find_number(const struct kept_log *kept, const char *path)
     }
 }
 
-void kept_log_take(struct kept_log *kept, const char *data_directory, uint32_t number)
+static uint32_t give_number(struct kept_log *kept, const char *data_directory, uint32_t number)
 {
     char path[PATH_MAX];
+    raft_db_path(data_directory, number, path);
+    return kept->newest = find_number(kept, path);
+}
+
+static void count_file(struct kept_log *kept, uint32_t number)
+{
+    if (!raft_db_numbers_has(&kept->files, number)) {
+        raft_db_numbers_add(&kept->files, number);
+        kept->bytes += raft_db_bytes(kept->directory, number);
+        leave_room(kept);
+    }
+}
+
+void kept_log_take(struct kept_log *kept, const char *data_directory, uint32_t number)
+{
     if (!kept->is_on || !make_directory(kept, data_directory)) {
         return;
     }
-    raft_db_path(data_directory, number, path);
-    uint32_t as = kept->newest = find_number(kept, path);
-    if (link_both(kept, data_directory, number, as) && !raft_db_numbers_has(&kept->files, as)) {
-        raft_db_numbers_add(&kept->files, as);
-        kept->bytes += raft_db_bytes(kept->directory, as);
-        leave_room(kept);
+    uint32_t as = give_number(kept, data_directory, number);
+    remove_note(kept, as);
+    if (link_both(kept, data_directory, number, as)) {
+        count_file(kept, as);
+    }
+}
+
+void kept_log_take_needed(struct kept_log *kept, const char *data_directory, uint32_t number,
+                          uint64_t last_index)
+{
+    if (!make_directory(kept, data_directory)) {
+        note_loss(kept, last_index);
+        return;
+    }
+    struct kept_need need = {give_number(kept, data_directory, number), last_index};
+    if (write_note(kept, need) && link_both(kept, data_directory, number, need.number)) {
+        add_need(kept, need);
+        count_file(kept, need.number);
+    } else {
+        remove_note(kept, need.number);
+        note_loss(kept, last_index);
     }
 }

@@ -8,6 +8,10 @@
  *
  * They take no more than half of the room that is free besides, or the oldest go: the log and the
  * saved state need it, for a while even several times what they have in the end.
+ *
+ * A file is also kept while a continuous archive needs its entries. raft.db.N-needed then lies
+ * beside it, with the file's last index in decimal and a newline. That note is not flushed, because
+ * an unreadable one only keeps the file for longer. Earlier versions ignore it.
  */
 #ifndef QUORUM_STORAGE_LOG_KEPT_LOG_H
 #define QUORUM_STORAGE_LOG_KEPT_LOG_H
@@ -17,13 +21,23 @@
 
 #include "storage/log/raft_db_names.h"
 
+struct kept_need {
+    uint32_t number;
+    uint64_t last_index; /* UINT64_MAX: not known */
+};
+
 struct kept_log {
     char *directory; /* DIR/kept-log */
     struct raft_db_numbers files;
-    uint64_t bytes;  /* of them, on the disk */
-    uint32_t newest; /* the highest number that was given, though its file may be gone */
-    bool is_on;      /* kept_log_take keeps */
-    bool is_bounded; /* files went for want of room, which was logged */
+    uint64_t bytes;          /* of them, on the disk */
+    uint32_t newest;         /* the highest number that was given, though its file may be gone */
+    bool is_on;              /* kept_log_take keeps */
+    bool is_bounded;         /* files went for want of room, which was logged */
+    struct kept_need *needs; /* the files that were kept for an archive, the oldest first */
+    uint32_t needs_count;
+    uint32_t needs_capacity;
+    uint64_t needed_after; /* archives need the entries after this index; UINT64_MAX: none */
+    uint64_t lost_index;   /* the last needed entry that was removed; 0: none */
 };
 
 /* The directory of kept files of a data directory. */
@@ -37,10 +51,18 @@ void kept_log_close(struct kept_log *kept);
  * removed. */
 void kept_log_take(struct kept_log *kept, const char *data_directory, uint32_t number);
 
+/* As kept_log_take, for a file that an archive needs, whether or not is_on. */
+void kept_log_take_needed(struct kept_log *kept, const char *data_directory, uint32_t number,
+                          uint64_t last_index);
+
+/* Releases one file that was kept for an archive and is not needed any more: it is removed, unless
+ * is_on. False: there is none. */
+bool kept_log_release_archived(struct kept_log *kept);
+
 /* Removes the oldest file; false: there is none. */
 bool kept_log_remove_oldest(struct kept_log *kept);
 
-/* Removes the files that nothing was written to for so many days. */
+/* Removes the files that nothing was written to for this many days, unless they are needed. */
 void kept_log_remove_older(struct kept_log *kept, uint32_t days);
 
 /* Whether two paths name the same file. */

@@ -68,6 +68,9 @@ static void take_back(struct log_store *store, struct worker_job *job)
             ASSERT(unit == store->oldest);
             store->oldest = unit->newer;
         }
+        if (unit->kind == UNIT_FETCH) {
+            log_fetch_take_back(unit->fetch);
+        }
         if (unit->kind == UNIT_READ) {
             ASSERT(store->read == NULL);
             store->read = unit;
@@ -185,7 +188,7 @@ enum result log_store_open(const struct log_store_options *options, struct log_r
     store->stats.database_bytes = store->file_bytes;
     store->stats.base_index = store->db.state.base_index;
     raft_db_make_failures_fatal(&store->db);
-    log_kept_open(store, filled.keep_days);
+    log_kept_open(store, &filled);
     log_spares_open(store);
     result = start_worker(store);
     if (result != RESULT_OK) {
@@ -364,6 +367,7 @@ static bool record_end(struct log_store *store)
 void log_store_close(struct log_store *store)
 {
     worker_stop(store->worker);
+    log_fetch_close(store);
     take_back(store, worker_collect(store->worker));
     unit_destroy(store->read);
     worker_destroy(store->worker);

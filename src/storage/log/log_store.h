@@ -49,6 +49,7 @@ struct log_store_options {
     /* How long a silence this node may promise while it runs (raft.h, raft_start.promised_ms). */
     uint32_t promise_ms;
     uint32_t keep_days;           /* log_store_keep, until that is called */
+    bool awaits_archives;         /* old files stay until log_store_keep_for_archives is called */
     struct disk_reserve *reserve; /* given up when there is no room; NULL: none */
     /* The log stays in raft.db, as version 0.1.0 reads it, until log_store_use_files. */
     bool is_in_one_file;
@@ -137,6 +138,11 @@ void log_store_reset(struct log_store *store, uint64_t index, uint64_t term);
  */
 bool log_store_keep(struct log_store *store, uint32_t days, bool is_room_short);
 
+/* Archives still need the entries after this index; UINT64_MAX: none. A file with such entries
+ * stays in the log for a few more seconds, so that an archiver that keeps up costs nothing. It is
+ * then kept, within the same limits as other kept files, until they are not needed any more. */
+void log_store_keep_for_archives(struct log_store *store, uint64_t needed_after);
+
 /* Reads some entries from index on, behind what was submitted before; log_store_get_read has them
  * after a later log_store_completed. One at a time. */
 void log_store_read(struct log_store *store, uint64_t index);
@@ -168,6 +174,7 @@ struct log_store_stats {
     uint64_t base_index;     /* the log begins behind it */
     uint64_t wal_bytes;      /* now */
     uint64_t database_bytes; /* now */
+    uint64_t kept_bytes;     /* in kept-log, now */
     /* How long the oldest unit submitted and not durable has waited, beyond what even a good disk
      * needs for a large one. */
     uint64_t oldest_unit_us;

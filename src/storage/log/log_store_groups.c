@@ -244,6 +244,9 @@ static bool make_room(struct log_store *store)
     if (log_spares_give_up(store) || log_kept_give_up(store)) {
         return true;
     }
+    if (raft_db_has_old_file(&store->db) && raft_db_remove_old_file(&store->db) == RESULT_OK) {
+        return true; /* It was waiting for an archive. */
+    }
     if (store->reserve != NULL && disk_reserve_release(store->reserve)) {
         return true;
     }
@@ -314,7 +317,7 @@ static void checkpoint_if_due(struct log_store *store)
 
 static bool upkeep_is_due(struct log_store *store)
 {
-    return checkpoint_is_due(store) || next_is_due(store) || raft_db_has_old_file(&store->db);
+    return checkpoint_is_due(store) || next_is_due(store) || log_kept_releases_file(store);
 }
 
 /* One step of each kind. Returns whether there may be more. What finds no room is tried again
@@ -322,13 +325,13 @@ static bool upkeep_is_due(struct log_store *store)
 static bool keep_up(struct log_store *store)
 {
     checkpoint_if_due(store);
-    log_kept_tend(store);
+    bool goes_on = log_kept_tend(store);
     raft_db_uncache_old_file(&store->db);
-    bool goes_on = log_spares_tend(store);
+    goes_on = log_spares_tend(store) || goes_on;
     if (next_is_due(store)) {
         goes_on = prepare_next(store) == RESULT_OK || goes_on;
     }
-    if (raft_db_has_old_file(&store->db)) {
+    if (log_kept_releases_file(store)) {
         enum result result = raft_db_remove_old_file(&store->db);
         ASSERT(result == RESULT_OK || result == RESULT_FULL);
         goes_on = goes_on || result == RESULT_OK;
@@ -394,6 +397,8 @@ void log_groups_write(struct worker_job *first, void *context)
             struct worker_job *next = first->next;
             if (unit_of(first)->kind == UNIT_READ) {
                 read_entries(store, first);
+            } else if (unit_of(first)->kind == UNIT_FETCH) {
+                log_fetch_run(store, first);
             } else {
                 take_word(store, first);
             }

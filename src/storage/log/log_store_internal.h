@@ -5,10 +5,11 @@
 
 #include "storage/file/worker.h"
 #include "storage/log/kept_log.h"
+#include "storage/log/log_fetch.h"
 #include "storage/log/log_store.h"
 #include "storage/log/raft_db.h"
 
-enum unit_kind { UNIT_PERSIST, UNIT_RESET, UNIT_COMPACT, UNIT_READ, UNIT_USE_FILES };
+enum unit_kind { UNIT_PERSIST, UNIT_RESET, UNIT_COMPACT, UNIT_READ, UNIT_USE_FILES, UNIT_FETCH };
 
 /* What one UNIT_READ brings: commits wait for it. */
 enum { READ_ENTRIES_MAX = 256, READ_BYTES_MAX = 256 * 1024 };
@@ -21,8 +22,9 @@ struct unit {
     struct raft_persist persist; /* its entries are the array below; payloads retained. READ: its
                                   * entries_count is that of those that were read */
     uint64_t bytes;
-    uint64_t wait_from_us; /* when a disk that is not slow has written it and those before it */
-    struct unit *newer;    /* persist units in the order of their ids; the loop thread's */
+    uint64_t wait_from_us;   /* when a disk that is not slow has written it and those before it */
+    struct unit *newer;      /* persist units in the order of their ids; the loop thread's */
+    struct log_fetch *fetch; /* FETCH */
     struct raft_entry entries[];
 };
 
@@ -37,6 +39,25 @@ struct log_spares {
     uint32_t numbers[SPARES_WINDOW]; /* a ring of earlier values of number */
     uint32_t oldest;                 /* position in that ring */
     uint32_t none_until;             /* none is kept until the file of this number begins */
+};
+
+/* A file that an archive needs stays in the log for this many calls of log_store_keep. */
+enum { HOLD_WINDOW = 8 };
+
+/* Under the worker's mutex. */
+struct log_archives {
+    uint64_t needed_after;              /* log_store_keep_for_archives */
+    bool is_unknown;                    /* that was not called yet */
+    bool is_room_short;                 /* log_store_keep */
+    uint64_t base_indexes[HOLD_WINDOW]; /* a ring of earlier bases of the log */
+    uint32_t oldest;                    /* position in that ring */
+};
+
+/* The thread that reads old files (log_past.h). The first fetch that needs it starts it. */
+struct log_reader {
+    struct log_past *past;
+    struct worker *worker; /* under the mutex of the store's worker, as is the next */
+    bool is_tick_due;
 };
 
 struct log_store {
@@ -67,6 +88,8 @@ struct log_store {
         uint64_t looked_at_us;  /* for those that are too old */
         bool is_due, is_urgent; /* the thread is to look; to remove some whatever their age */
     } keeping;                  /* under the worker's mutex, too */
+    struct log_archives archives;
+    struct log_reader reader;
     struct log_spares spares;
     struct log_store_stats stats;
 };
@@ -81,13 +104,28 @@ uint64_t log_store_now_us(void);
 
 /* ---- Files that are kept: log_store_kept.c ---- */
 
-void log_kept_open(struct log_store *store, uint32_t days);
+void log_kept_open(struct log_store *store, const struct log_store_options *options);
 void log_kept_close(struct log_store *store);
 
-/* In the store's thread: does what log_store_keep asked for; gives up the oldest ones, if there are
- * any, for the room they take. */
-void log_kept_tend(struct log_store *store);
+/* In the store's thread: does some of what log_store_keep asked for; true if there may be more. */
+bool log_kept_tend(struct log_store *store);
+
+/* In the store's thread: removes the oldest kept files to free space; false if there are none. */
 bool log_kept_give_up(struct log_store *store);
+
+/* Whether the oldest full file is obsolete, and need not wait for an archive either. */
+bool log_kept_releases_file(struct log_store *store);
+
+/* ---- Fetches: log_fetch.c ---- */
+
+/* In the store's thread: answers a UNIT_FETCH, or passes it to the reader's thread. */
+void log_fetch_run(struct log_store *store, struct worker_job *job);
+
+/* In the loop thread: a fetch's unit came back; a second has passed; the store's thread has ended.
+ */
+void log_fetch_take_back(struct log_fetch *fetch);
+void log_fetch_tick(struct log_store *store);
+void log_fetch_close(struct log_store *store);
 
 /* ---- Spare WALs: log_store_spares.c ---- */
 

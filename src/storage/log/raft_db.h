@@ -241,6 +241,9 @@ MUST_CHECK enum result raft_db_find_end(struct raft_db *db);
 /* The last index for which a full file counts: later ones go on behind it. */
 uint64_t raft_db_full_end(const struct raft_db *db, uint32_t at);
 
+/* The full file that counts for an index; NULL: it is the one being written. */
+struct raft_db_full *raft_db_find_full(const struct raft_db *db, uint64_t index);
+
 /* Takes a row: idx, term, type, checksum, chain, payload. Anything but RESULT_OK ends the reading
  * with that result. */
 typedef enum result raft_db_on_row(sqlite3_stmt *row, void *context);

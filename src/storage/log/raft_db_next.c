@@ -383,9 +383,13 @@ bool raft_db_remove_extra_spare(struct raft_db *db)
     return true;
 }
 
+/* Of the oldest full file. */
 static void keep_file(struct raft_db *db, uint32_t number)
 {
-    if (db->kept != NULL) {
+    uint64_t last_index = raft_db_full_end(db, 0);
+    if (db->kept != NULL && last_index > db->kept->needed_after) {
+        kept_log_take_needed(db->kept, db->directory, number, last_index);
+    } else if (db->kept != NULL) {
         kept_log_take(db->kept, db->directory, number);
     }
 }

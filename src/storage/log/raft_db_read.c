@@ -12,8 +12,7 @@ uint64_t raft_db_full_end(const struct raft_db *db, uint32_t at)
     return end;
 }
 
-/* The full file that counts for an index; NULL: it is the one being written. */
-static struct raft_db_full *find_full(const struct raft_db *db, uint64_t index)
+struct raft_db_full *raft_db_find_full(const struct raft_db *db, uint64_t index)
 {
     uint32_t at = db->full_count;
     while (at > 0 && index <= db->state.after_index) {
@@ -54,7 +53,7 @@ enum result raft_db_each_row(struct sqlite_file *file, uint64_t from_index, uint
 
 enum result raft_db_read_place(struct raft_db *db, uint64_t index, uint64_t *term, uint64_t *chain)
 {
-    struct raft_db_full *full = find_full(db, index);
+    struct raft_db_full *full = raft_db_find_full(db, index);
     enum result result = full == NULL ? RESULT_OK : raft_db_full_open(db, full);
     if (result != RESULT_OK) {
         return result;
@@ -78,7 +77,7 @@ enum result raft_db_read_place(struct raft_db *db, uint64_t index, uint64_t *ter
 
 enum result raft_db_read_entry(struct raft_db *db, uint64_t index, struct raft_entry *out)
 {
-    struct raft_db_full *full = find_full(db, index);
+    struct raft_db_full *full = raft_db_find_full(db, index);
     enum result result = full == NULL ? RESULT_OK : raft_db_full_open(db, full);
     if (result != RESULT_OK) {
         return result;

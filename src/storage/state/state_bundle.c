@@ -34,7 +34,7 @@ struct state_bundle {
     uint32_t capacity;
 };
 
-static const char *path_of(const char *first, uint32_t number, char out[PATH_MAX])
+const char *state_bundle_path(const char *first, uint32_t number, char out[PATH_MAX])
 {
     if (number == 0) {
         return first;
@@ -57,7 +57,7 @@ struct state_bundle *state_bundle_open(const char *path)
     char other[PATH_MAX];
     int descriptor;
     bundle->path = mem_copy_string(path);
-    while ((descriptor = open(path_of(path, bundle->count, other),
+    while ((descriptor = open(state_bundle_path(path, bundle->count, other),
                               O_RDONLY | O_CLOEXEC | O_NOFOLLOW)) >= 0) {
         struct stat status = {.st_size = 0}; /* If that fails, reads do. */
         (void)fstat(descriptor, &status);
@@ -88,7 +88,7 @@ static bool read_file(const struct state_bundle *bundle, uint32_t number, struct
     }
     char path[PATH_MAX];
     struct stat status;
-    int descriptor = file_ownership_open(path_of(bundle->path, number, path));
+    int descriptor = file_ownership_open(state_bundle_path(bundle->path, number, path));
     if (descriptor < 0) {
         return false;
     }
@@ -142,7 +142,7 @@ uint64_t state_bundle_bytes(const char *path)
     char other[PATH_MAX];
     uint64_t sum = 0;
     uint64_t bytes;
-    for (uint32_t i = 0; (bytes = file_bytes(path_of(path, i, other))) > 0; i++) {
+    for (uint32_t i = 0; (bytes = file_bytes(state_bundle_path(path, i, other))) > 0; i++) {
         sum += bytes;
     }
     return sum;
@@ -169,13 +169,19 @@ void state_bundle_unlink_changes(const char *path)
     (void)closedir(stream);
 }
 
+static void unlink_all(const char *path)
+{
+    state_bundle_unlink_changes(path);
+    (void)unlink(path);
+}
+
 void state_bundle_move(const char *from, const char *to)
 {
     char old_name[PATH_MAX];
     char new_name[PATH_MAX];
     for (uint32_t i = 0;; i++) {
-        const char *old_path = path_of(from, i, old_name);
-        if (rename(old_path, path_of(to, i, new_name)) != 0) {
+        const char *old_path = state_bundle_path(from, i, old_name);
+        if (rename(old_path, state_bundle_path(to, i, new_name)) != 0) {
             if (errno != ENOENT) {
                 (void)failed("rename", old_path);
             }
@@ -183,15 +189,14 @@ void state_bundle_move(const char *from, const char *to)
         }
         (void)unlink(old_path); /* rename does nothing if both names mean the same file. */
     }
-    state_bundle_unlink_changes(from);
-    (void)unlink(from);
+    unlink_all(from);
 }
 
 void state_bundle_remove(const char *path)
 {
     char other[PATH_MAX];
-    for (uint32_t i = 0; access(path_of(path, i, other), F_OK) == 0; i++) {
-        (void)state_file_remove(path_of(path, i, other));
+    for (uint32_t i = 0; access(state_bundle_path(path, i, other), F_OK) == 0; i++) {
+        (void)state_file_remove(state_bundle_path(path, i, other));
     }
     state_bundle_unlink_changes(path);
 }
@@ -216,8 +221,7 @@ static enum result hash_all(const char *path, uint64_t bytes, uint64_t *hash)
     return result;
 }
 
-enum result state_bundle_link(const struct state_files *files, const char *path, uint64_t *bytes,
-                              uint64_t *hash)
+enum result state_bundle_link_only(const struct state_files *files, const char *path)
 {
     enum result result = RESULT_OK;
     uint32_t linked = 0;
@@ -226,14 +230,22 @@ enum result state_bundle_link(const struct state_files *files, const char *path,
         char place[PATH_MAX];
         char other[PATH_MAX];
         state_files_path(files, &files->parts[linked], place);
-        result = state_file_link(place, path_of(path, linked, other));
+        result = state_file_link(place, state_bundle_path(path, linked, other));
         linked += result == RESULT_OK;
     }
-    *bytes = state_bundle_bytes(path);
-    result = result == RESULT_OK ? hash_all(path, *bytes, hash) : result;
     if (result != RESULT_OK && linked > 0) {
-        state_bundle_unlink_changes(path);
-        (void)unlink(path);
+        unlink_all(path);
+    }
+    return result;
+}
+
+enum result state_bundle_link(const struct state_files *files, const char *path, uint64_t *bytes,
+                              uint64_t *hash)
+{
+    enum result result = state_bundle_link_only(files, path);
+    *bytes = state_bundle_bytes(path);
+    if (result == RESULT_OK && (result = hash_all(path, *bytes, hash)) != RESULT_OK) {
+        unlink_all(path);
     }
     return result;
 }

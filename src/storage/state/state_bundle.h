@@ -21,6 +21,12 @@
 MUST_CHECK enum result state_bundle_link(const struct state_files *files, const char *path,
                                          uint64_t *bytes, uint64_t *hash);
 
+/* As state_bundle_link, without reading the files. */
+MUST_CHECK enum result state_bundle_link_only(const struct state_files *files, const char *path);
+
+/* The second name of the file at that position: first itself, or out. */
+const char *state_bundle_path(const char *first, uint32_t number, char out[PATH_MAX]);
+
 /* Of all of its files; 0: there is none. */
 uint64_t state_bundle_bytes(const char *path);
 

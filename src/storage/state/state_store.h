@@ -98,6 +98,12 @@ void state_store_copy(struct state_store *store, const char *path);
  * only snapshot_files.h reads and takes. */
 void state_store_bundle(struct state_store *store, const char *path);
 
+/* Calls visit once, in the store's thread and between snapshots, with the files of the last commit.
+ * Closing the store does not skip it. */
+struct state_files;
+typedef void state_store_visitor(const struct state_files *files, void *context);
+void state_store_visit(struct state_store *store, state_store_visitor *visit, void *context);
+
 /* Puts a verified state file in the place of state.db, in the thread, and goes on with it: gives up
  * what was begun, closes, state_file_install, opens. The outcome comes with state_store_completed;
  * a failure before the rename leaves the old file in use. */

@@ -16,16 +16,19 @@ enum state_job_kind {
     JOB_PUT,
     JOB_COMMIT,
     JOB_COPY,
+    JOB_VISIT,
     JOB_INSTALL
 };
 
 struct state_job {
     struct worker_job job;
     enum state_job_kind kind;
-    struct blob *rows;       /* PUT */
-    struct state_meta *meta; /* COMMIT; its replica_state lie behind it in the same memory */
-    char *path;              /* COPY, INSTALL */
-    bool is_bundle;          /* COPY */
+    struct blob *rows;          /* PUT */
+    struct state_meta *meta;    /* COMMIT; its replica_state lie behind it in the same memory */
+    char *path;                 /* COPY, INSTALL */
+    bool is_bundle;             /* COPY */
+    state_store_visitor *visit; /* VISIT */
+    void *visit_context;
 };
 
 /* Rows on their way to whoever loads them. */
@@ -47,6 +50,7 @@ struct state_store {
     struct worker_job *gathered; /* in whose blobs the rows of the save lie */
     bool passes_over; /* what was begun was given up; what belongs to it is passed over */
     struct state_job *waiting_copy;
+    struct worker_job *waiting_visits;
     struct worker *worker;
     struct worker_job *spent; /* worked off, to be freed; loop thread only, as is the next */
     bool is_copying;

@@ -259,6 +259,12 @@ static void copy(struct state_store *store, const struct state_job *job)
 
 static void copy_if_waiting(struct state_store *store)
 {
+    while (store->waiting_visits != NULL && !store->save.is_begun) {
+        struct state_job *visit = state_job_of(store->waiting_visits);
+        store->waiting_visits = visit->job.next;
+        visit->visit(&store->files, visit->visit_context);
+        hand_back(store, visit);
+    }
     struct state_job *job = store->waiting_copy;
     if (job != NULL && !store->save.is_begun) {
         store->waiting_copy = NULL;
@@ -338,6 +344,11 @@ static void run_job(struct state_store *store, struct state_job *job)
         break;
     case JOB_COPY:
         store->waiting_copy = job;
+        copy_if_waiting(store);
+        return;
+    case JOB_VISIT:
+        job->job.next = store->waiting_visits;
+        store->waiting_visits = &job->job;
         copy_if_waiting(store);
         return;
     case JOB_INSTALL:
