@@ -53,7 +53,7 @@ CPPFLAGS += -D_GNU_SOURCE -Isrc -Itests
 CFLAGS   += -std=c11 -g -fno-omit-frame-pointer -ffp-contract=off $(WARN) $(FLAGS_$(MODE))
 # libxxhash is used from its header alone and needs no linking.
 LDLIBS     := -levent_extra -levent_core -luring -lsqlite3 -ljansson -lssl -lcrypto -lpthread -lm
-LDLIBS_cli := -lhiredis -lcurl
+LDLIBS_cli := -lhiredis -lcurl -lexpat
 
 # The C files of a directory and of all its subdirectories.
 sources   = $(sort $(if $(wildcard $(1)),$(shell find $(1) -name '*.c')))

@@ -127,6 +127,7 @@ rule_libraries_stay_in_their_layers() {
         else if (/<openssl\/(ssl|x509|pem|bio)/ && layer != "tls") bad = "TLS of OpenSSL"
         else if (/<hiredis/ && layer != "cli") bad = "hiredis"
         else if (/<curl\// && layer != "cli") bad = "libcurl"
+        else if (/<expat/ && layer != "cli") bad = "expat"
         else if (/<jansson/ && layer != "cli") bad = "jansson"
         else if (/<lua/ && layer != "script") bad = "Lua"
         else if (/<xxhash/ && layer != "base") bad = "libxxhash"

@@ -7,10 +7,10 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/min_max.h"
+#include "cli/store/store_bucket.h"
 #include "cli/store/store_cipher.h"
 #include "cli/store/store_directory.h"
-
-#define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+#include "cli/store/store_text.h"
 
 struct object_store {
     struct store_status status;
@@ -18,22 +18,6 @@ struct object_store {
     bool has_key;
     struct store_key key;
 };
-
-/* Whether the text is a valid name. A folder may be empty, and otherwise ends in "/". */
-static bool is_valid(const char *name, bool is_folder)
-{
-    while (*name != '\0') {
-        size_t size = strspn(name, ALPHANUMERIC "-_.");
-        if (size <= 2 && strspn(name, ".") == size) {
-            return false;
-        }
-        if (name[size] != '/') {
-            return name[size] == '\0' && !is_folder;
-        }
-        name += size + 1;
-    }
-    return is_folder;
-}
 
 static enum store_outcome refuse_name(struct object_store *store, const char *name)
 {
@@ -63,7 +47,7 @@ static enum store_outcome explain(struct object_store *store, const char *name,
 /* "s3:/bucket" is a mistyped URL, and must not become a local directory. */
 bool object_store_is_url(const char *location)
 {
-    size_t scheme = strspn(location, ALPHANUMERIC "+-.");
+    size_t scheme = strspn(location, STORE_ALPHANUMERIC "+-.");
     return (scheme > 0 && strncmp(location + scheme, "://", 3) == 0) ||
            strncasecmp(location, "s3:/", 4) == 0;
 }
@@ -84,8 +68,7 @@ enum store_outcome object_store_open(const struct object_store_options *options,
                           "the location is empty; give a directory or s3://BUCKET/PREFIX");
     }
     if (object_store_is_url(options->location)) {
-        return store_fail(&store->status, STORE_REFUSED,
-                          "URLs are not supported; give a directory");
+        return store_bucket_open(&store->status, options->location, &store->backend);
     }
     store->backend = store_directory_open(&store->status, options->location);
     return STORE_OK;
@@ -123,7 +106,7 @@ static const char *const DAMAGE_TEXTS[] = {
 enum store_outcome object_store_get(struct object_store *store, const char *name, object_sink *sink,
                                     void *context)
 {
-    if (!is_valid(name, false)) {
+    if (!store_is_valid_name(name, false)) {
         return refuse_name(store, name);
     }
     struct store_cipher *cipher =
@@ -253,7 +236,7 @@ static enum store_outcome compare_existing(struct object_store *store, const cha
 enum store_outcome object_store_put(struct object_store *store, const char *name, uint64_t size,
                                     object_source *source, void *context)
 {
-    if (!is_valid(name, false)) {
+    if (!store_is_valid_name(name, false)) {
         return refuse_name(store, name);
     }
     struct hashed_source hashed = {
@@ -299,14 +282,14 @@ static bool visit_valid(void *context, const char *child)
     if (store_is_stopping(filter->status)) {
         return false;
     }
-    return !is_valid(child, slice_ends_with(slice_of_string(child), "/")) ||
+    return !store_is_valid_name(child, slice_ends_with(slice_of_string(child), "/")) ||
            filter->listing->visit(filter->listing->context, child);
 }
 
 enum store_outcome object_store_list(struct object_store *store,
                                      const struct object_listing *listing)
 {
-    if (!is_valid(listing->folder, true)) {
+    if (!store_is_valid_name(listing->folder, true)) {
         return refuse_name(store, listing->folder);
     }
     struct filter filter = {&store->status, listing};
@@ -319,7 +302,7 @@ enum store_outcome object_store_delete(struct object_store *store, const char *c
                                        uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
-        if (!is_valid(names[i], false)) {
+        if (!store_is_valid_name(names[i], false)) {
             return refuse_name(store, names[i]);
         }
     }
@@ -329,7 +312,7 @@ enum store_outcome object_store_delete(struct object_store *store, const char *c
 enum store_outcome object_store_abort_uploads(struct object_store *store, const char *folder,
                                               uint64_t age_seconds)
 {
-    if (!is_valid(folder, true)) {
+    if (!store_is_valid_name(folder, true)) {
         return refuse_name(store, folder);
     }
     return explain(store, folder,

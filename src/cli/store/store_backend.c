@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "base/quote.h"
+#include "cli/store/store_text.h"
 
 enum store_outcome store_fail(struct store_status *status, enum store_outcome outcome,
                               const char *format, ...)
@@ -18,6 +19,21 @@ enum store_outcome store_fail(struct store_status *status, enum store_outcome ou
     va_end(arguments);
     (void)quote_line(slice_of_string(text), status->error, sizeof(status->error));
     return outcome;
+}
+
+bool store_is_valid_name(const char *name, bool is_folder)
+{
+    while (*name != '\0') {
+        size_t size = strspn(name, STORE_ALPHANUMERIC "-_.");
+        if (size <= 2 && strspn(name, ".") == size) {
+            return false;
+        }
+        if (name[size] != '/') {
+            return name[size] == '\0' && !is_folder;
+        }
+        name += size + 1;
+    }
+    return is_folder;
 }
 
 void store_children_add(struct store_children *children, const char *name)

@@ -25,6 +25,9 @@ static inline bool store_is_stopping(const struct store_status *status)
     return status->is_stopping != NULL && status->is_stopping();
 }
 
+/* Whether the text is a valid name. A folder may be empty, and otherwise ends in "/". */
+bool store_is_valid_name(const char *name, bool is_folder);
+
 struct store_upload {
     const char *name;
     uint64_t size;
@@ -32,7 +35,7 @@ struct store_upload {
     void *context;
 };
 
-/* The calls are those of object_store.h. A backend records no error for STORE_MISSING,
+/* The calls are those of object_store.h. A backend need not record an error for STORE_MISSING,
  * STORE_DIFFERENT and STORE_STOPPED. */
 struct store_backend {
     /* The location for messages, with "/" at its end. */

@@ -4,6 +4,8 @@
 
 #include "base/buf.h"
 
+#define STORE_ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+
 /* Appends a file or a pipe of up to 1 MiB. Returns 0 or an errno. */
 MUST_CHECK int store_text_read(const char *path, struct buf *out);
 

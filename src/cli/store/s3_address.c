@@ -1,0 +1,130 @@
+/* s3_address.c -- see s3_address.h. Errors repeat no URL, because it may contain a password. */
+#include "cli/store/s3_address.h"
+
+#include <ctype.h>
+#include <curl/curl.h>
+#include <stdio.h>
+
+#include "cli/store/store_text.h"
+
+enum {
+    DNS_LABEL_BYTES_MAX = 63,
+    /* A key may have 1,024 bytes, and the names need some. */
+    PREFIX_BYTES_MAX = 700,
+};
+
+static enum store_outcome parse_prefix(struct store_status *status, const char *text, char *prefix)
+{
+    size_t used = 0;
+    prefix[0] = '\0';
+    for (text += strspn(text, "/"); *text != '\0'; text += strspn(text, "/")) {
+        size_t size = strcspn(text, "/");
+        bool is_bad = (size <= 2 && strspn(text, ".") == size) || used + size > PREFIX_BYTES_MAX;
+        for (size_t i = 0; i < size; i++) {
+            is_bad = is_bad || iscntrl((unsigned char)text[i]);
+        }
+        if (is_bad) {
+            return store_fail(status, STORE_REFUSED,
+                              "the prefix in s3://BUCKET/PREFIX has \".\" or \"..\" as a part, a "
+                              "control character, or more than %d bytes; choose another prefix",
+                              PREFIX_BYTES_MAX);
+        }
+        used += (size_t)snprintf(prefix + used, S3_TEXT_BYTES - used, "%.*s/", (int)size, text);
+        text += size;
+    }
+    return STORE_OK;
+}
+
+enum store_outcome s3_address_parse(struct store_status *status, const char *url,
+                                    struct s3_address *address)
+{
+    if (strncasecmp(url, "s3://", strlen("s3://")) != 0) {
+        return store_fail(status, STORE_REFUSED,
+                          "the location is a URL that does not begin with s3://; write "
+                          "s3://BUCKET/PREFIX, and name another server with AWS_ENDPOINT_URL");
+    }
+    const char *bucket = url + strlen("s3://");
+    size_t size = strspn(bucket, STORE_ALPHANUMERIC "-_.");
+    if (!isalnum((unsigned char)bucket[0]) || size >= sizeof(address->bucket) ||
+        (bucket[size] != '/' && bucket[size] != '\0')) {
+        return store_fail(status, STORE_REFUSED,
+                          "the location has no valid bucket name; write s3://BUCKET/PREFIX, with "
+                          "the server in AWS_ENDPOINT_URL and the credentials in AWS_ACCESS_KEY_ID "
+                          "and AWS_SECRET_ACCESS_KEY");
+    }
+    (void)snprintf(address->bucket, sizeof(address->bucket), "%.*s", (int)size, bucket);
+    enum store_outcome outcome = parse_prefix(status, bucket + size, address->prefix);
+    (void)snprintf(address->location, sizeof(address->location), "s3://%s/%s", address->bucket,
+                   address->prefix);
+    return outcome;
+}
+
+/* Amazon's certificates do not cover a bucket name with dots. */
+static void locate_at_amazon(struct s3_address *address)
+{
+    size_t size = strlen(address->bucket);
+    bool is_label = size <= DNS_LABEL_BYTES_MAX &&
+                    strspn(address->bucket, "abcdefghijklmnopqrstuvwxyz0123456789-") == size;
+    (void)snprintf(address->host, sizeof(address->host), "%s%ss3.%s.amazonaws.com%s",
+                   is_label ? address->bucket : "", is_label ? "." : "", address->region,
+                   strncmp(address->region, "cn-", 3) == 0 ? ".cn" : "");
+    (void)snprintf(address->bucket_path, sizeof(address->bucket_path), "%s%s", is_label ? "" : "/",
+                   is_label ? "" : address->bucket);
+    address->is_https = true;
+}
+
+/* Copies a part of the URL, or "". */
+static void copy_part(CURLU *url, CURLUPart part, char out[S3_NAME_BYTES])
+{
+    char *text = NULL;
+    bool has_part = curl_url_get(url, part, &text, CURLU_NO_DEFAULT_PORT) == CURLUE_OK;
+    (void)snprintf(out, S3_NAME_BYTES, "%s", has_part ? text : "");
+    curl_free(text);
+}
+
+static bool locate_at_endpoint(struct s3_address *address, const char *endpoint)
+{
+    char scheme[S3_NAME_BYTES];
+    char host[S3_NAME_BYTES];
+    char port[S3_NAME_BYTES];
+    char path[S3_NAME_BYTES];
+    CURLU *url = curl_url();
+    bool is_url = strlen(endpoint) < S3_NAME_BYTES && strpbrk(endpoint, "@?#") == NULL &&
+                  curl_url_set(url, CURLUPART_URL, endpoint, 0) == CURLUE_OK;
+    copy_part(url, CURLUPART_SCHEME, scheme);
+    copy_part(url, CURLUPART_HOST, host);
+    copy_part(url, CURLUPART_PORT, port);
+    copy_part(url, CURLUPART_PATH, path);
+    curl_url_cleanup(url);
+    for (size_t size = strlen(path); size > 0 && path[size - 1] == '/'; size--) {
+        path[size - 1] = '\0';
+    }
+    (void)snprintf(address->host, sizeof(address->host), "%s%s%s", host, port[0] == '\0' ? "" : ":",
+                   port);
+    (void)snprintf(address->bucket_path, sizeof(address->bucket_path), "%s/%s", path,
+                   address->bucket);
+    address->is_https = strcmp(scheme, "https") == 0;
+    return is_url && (address->is_https || strcmp(scheme, "http") == 0);
+}
+
+enum store_outcome s3_address_locate(struct store_status *status, const struct s3_profile *profile,
+                                     struct s3_address *address)
+{
+    const char *region =
+        profile->values[S3_REGION] == NULL ? "us-east-1" : profile->values[S3_REGION];
+    size_t size = strspn(region, STORE_ALPHANUMERIC "-_");
+    if (region[size] != '\0' || size > DNS_LABEL_BYTES_MAX) {
+        return store_fail(status, STORE_REFUSED,
+                          "the region is no valid name; set AWS_REGION to one such as eu-west-1");
+    }
+    (void)snprintf(address->region, sizeof(address->region), "%s", region);
+    address->is_amazon = profile->values[S3_ENDPOINT] == NULL;
+    if (address->is_amazon) {
+        locate_at_amazon(address);
+    } else if (!locate_at_endpoint(address, profile->values[S3_ENDPOINT])) {
+        return store_fail(status, STORE_REFUSED,
+                          "the endpoint of S3 is no valid URL; set AWS_ENDPOINT_URL to "
+                          "https://HOST[:PORT] or http://HOST[:PORT], without credentials");
+    }
+    return STORE_OK;
+}
