@@ -62,7 +62,8 @@ coverage:                                ## report the line coverage of the pure
 # for.
 CHECKER  := $(filter-out %/main.c,$(wildcard tests/linear/*.c))
 SIM_MODE := $(if $(filter release,$(MODE)),sim,$(MODE))
-$(BUILD)/simulator: $(call objects,$(wildcard tests/sim/lab*.c tests/sim/sim_*.c) $(CHECKER)) \
+$(BUILD)/simulator: $(call objects,$(wildcard tests/sim/lab*.c tests/sim/sim_*.c) $(CHECKER) \
+                      src/cli/data/shard_owners.c) \
                     $(call archives,$(LAYERS_client))
 	$(call link,-lcrypto -lm)
 sim:                                     ## simulate clusters under faults: SEED=n, or SEEDS=count [SEED=first] [JOBS=n] [SHARDS=3]

@@ -48,6 +48,23 @@ static struct state_row decode_row(struct slice bytes)
     return row;
 }
 
+struct state_row lab_image_row(const struct lab_image *image, uint32_t at)
+{
+    return decode_row(blob_slice(image->rows[at]));
+}
+
+struct replica_restore *lab_image_restore(const struct lab_image *image)
+{
+    struct replica_restore *restore = NULL;
+    enum result result = replica_restore_begin(&image->meta, &restore);
+    for (uint32_t i = 0; i < image->rows_count && result == RESULT_OK; i++) {
+        result = replica_restore_rows(restore, blob_slice(image->rows[i]));
+    }
+    result = result == RESULT_OK ? replica_restore_end(restore) : result;
+    ASSERT(result == RESULT_OK);
+    return restore;
+}
+
 static void image_remove(struct lab_image *image, uint32_t at)
 {
     blob_release(image->rows[at]);

@@ -3,6 +3,7 @@
 #define QUORUM_TESTS_SIM_LAB_IMAGE_H
 
 #include "base/buf.h"
+#include "base/state_row.h"
 #include "replica/replica.h"
 
 /* How a node's state differs from the others', by a fault of the test. */
@@ -27,6 +28,12 @@ void lab_image_copy(const struct lab_image *image, struct lab_image *out);
 void lab_image_deinit(struct lab_image *image);
 
 void lab_image_set_meta(struct lab_image *image, const struct replica_state_meta *meta);
+
+/* Borrowed until the image changes. */
+struct state_row lab_image_row(const struct lab_image *image, uint32_t at);
+
+/* Loads an image whose index is not 0. */
+struct replica_restore *lab_image_restore(const struct lab_image *image);
 
 /* Applies a sequence of encoded rows. */
 void lab_image_put_all(struct lab_image *image, struct slice bytes);

@@ -5,7 +5,9 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/min_max.h"
 #include "replica/replica_internal.h"
+#include "replica/shard/shard_marks.h"
 #include "sim/lab.h"
 #include "sim/lab_bounds.h"
 
@@ -32,6 +34,16 @@ static uint64_t hash_entry(const struct lab_node *node, const struct raft_entry 
     return hash_bytes((uint64_t)entry->type, payload_of(node, entry));
 }
 
+static struct raft_entry keep_entry(const struct lab_node *node, const struct raft_entry *entry)
+{
+    const struct slice payload = payload_of(node, entry);
+    const bool is_kept = node->lab->oracle.keeps_entries && payload.size > 0;
+    return (struct raft_entry){.index = entry->index,
+                               .term = entry->term,
+                               .type = entry->type,
+                               .payload = is_kept ? blob_copy(payload) : NULL};
+}
+
 /* Zeroed room for an item of that number. */
 static void *grow(void *array, uint64_t number, uint64_t *capacity, size_t item_bytes)
 {
@@ -47,6 +59,9 @@ static void *grow(void *array, uint64_t number, uint64_t *capacity, size_t item_
 
 void lab_oracle_deinit(struct lab_oracle *oracle)
 {
+    for (uint64_t index = 1; index <= oracle->committed_count; index++) {
+        blob_release(oracle->committed[index].entry.payload);
+    }
     mem_free(oracle->leaders);
     mem_free(oracle->committed);
     *oracle = (struct lab_oracle){0};
@@ -223,7 +238,8 @@ static void check_commit(struct lab_node *node, const struct raft_status *status
         const struct raft_entry *entry = raft_entry_at(node->replica->raft, index);
         struct lab_committed *known = &oracle->committed[index];
         if (index > oracle->committed_count) {
-            *known = (struct lab_committed){entry->term, status->term, hash_entry(node, entry)};
+            *known = (struct lab_committed){entry->term, status->term, hash_entry(node, entry),
+                                            keep_entry(node, entry)};
             oracle->committed_count = index;
         } else if (known->term != entry->term || known->hash != hash_entry(node, entry)) {
             lab_fail(lab, "node %u commits another entry %" PRIu64, node->number + 1, index);
@@ -315,6 +331,7 @@ void lab_oracle_observe(struct lab_node *node, const struct replica_ready *ready
         check_leases(lab, status.term);
     }
     check_commit(node, &status);
+    lab->oracle.highest_mark = max_u64(lab->oracle.highest_mark, shard_marks_highest(node->replica));
     lab_oracle_hear(node, &ready->outgoing);
     lab_check_bounds(node, ready);
     if (ready->configuration_changed) {

@@ -23,6 +23,7 @@ struct lab_committed {
     uint64_t term;
     uint64_t committed_term; /* it was committed in */
     uint64_t hash;
+    struct raft_entry entry; /* only with keeps_entries */
 };
 
 /* What was last seen of a node. */
@@ -45,6 +46,8 @@ struct lab_oracle {
     uint64_t committed_capacity;
     struct lab_seen seen[LAB_NODES_MAX];
     uint64_t logs_checked_ms;
+    uint64_t highest_mark; /* that any node has had */
+    bool keeps_entries; /* set before anything is committed */
 };
 
 void lab_oracle_deinit(struct lab_oracle *oracle);

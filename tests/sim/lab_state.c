@@ -56,18 +56,10 @@ static uint64_t content_hash(struct lab_node *node)
 struct replica_restore *lab_state_restore(struct lab_node *node)
 {
     const struct lab_image *saved = &node->state.saved;
-    struct replica_restore *restore = NULL;
     if (saved->meta.index == 0) {
         return NULL;
     }
-    enum result result = replica_restore_begin(&saved->meta, &restore);
-    ASSERT(result == RESULT_OK);
-    for (uint32_t i = 0; i < saved->rows_count; i++) {
-        result = replica_restore_rows(restore, blob_slice(saved->rows[i]));
-        ASSERT(result == RESULT_OK);
-    }
-    result = replica_restore_end(restore);
-    ASSERT(result == RESULT_OK);
+    struct replica_restore *restore = lab_image_restore(saved);
     if (keyspace_stored_hash(restore->keyspace) != saved->content_hash &&
         saved->alteration == LAB_SOUND) {
         lab_fail(node->lab, "node %u has saved something else than it had at index %llu",

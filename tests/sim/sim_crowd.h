@@ -84,6 +84,9 @@ void sim_crowd_check_end(struct sim_crowd *crowd);
 /* Closes all connections, judges the recorders' history, and counts what the clients have done. */
 void sim_crowd_close(struct sim_crowd *crowd, struct sim_totals *totals);
 
+/* After that, in a run with an archive: restores its points, and checks the clients' data. */
+void sim_crowd_check_points(struct sim_crowd *crowd);
+
 /* As sim_run_end_history. The history of the lists follows in lines that begin with "#list ". */
 uint64_t sim_crowd_end_history(struct sim_crowd *crowd, uint64_t trace, struct buf *out);
 

@@ -253,6 +253,7 @@ static void add(struct sim_totals *sum, const struct sim_totals *one)
     sum->judged += one->judged;
     sum->typed += one->typed;
     sum->entered += one->entered;
+    sum->points += one->points;
     if (one->configurations_max > sum->configurations_max) {
         sum->configurations_max = one->configurations_max;
     }
@@ -322,6 +323,9 @@ static uint32_t print_summary(const struct plan *plan)
            totals.judged, totals.configurations_max);
     printf("%" PRIu64 " commands of all types, %" PRIu64 " transactions in ledgers\n", totals.typed,
            totals.entered);
+    if (!has_shards) {
+        printf("%" PRIu64 " points of archives restored\n", totals.points);
+    }
     uint32_t under = has_shards ? sim_shards_print(&totals) : print_faults(&totals);
     bool has_failed = has_any_failed(plan);
     printf("%" PRIu64 " passed, %d failed\n", totals.runs - (totals.runs > 0 && has_failed),

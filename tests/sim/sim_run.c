@@ -21,6 +21,7 @@
 #include "linear/checker.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
+#include "sim/sim_archive.h"
 #include "sim/sim_clocks.h"
 #include "sim/sim_damage.h"
 #include "sim/sim_distances.h"
@@ -56,6 +57,7 @@ enum {
     /* A snapshot that is spread over time is looked after every 2 ms. */
     REST_SAVE_TURNS_MAX = REST_MS,
     LOOK_MS_MAX = 2000,
+    ARCHIVED_ONE_IN = 8,
     CONFIGURATIONS_MAX = 5 * 1000 * 1000,
 };
 
@@ -78,6 +80,7 @@ struct run {
     uint64_t look_ms; /* when logs are compared, and a replay is checked */
     enum sim_clocks clocks;
     struct sim_cuts cuts;
+    struct sim_archive archive;
     struct sim_distances distances;
 };
 
@@ -232,6 +235,8 @@ static void draw(struct run *run, uint64_t seed)
         }
     }
     lab_open(&sim->lab, &options);
+    sim_archive_init(&run->archive, sim, seed, ARCHIVED_ONE_IN);
+    sim_archive_add_lab(&run->archive, &sim->lab);
     sim_upgrade_begin(&run->upgrade);
     sim->lab.faults.counts[LAB_CLOCK_DRIFTED] +=
         options.clocks_differ > 0 ? sim->lab.nodes_count : 0;
@@ -296,6 +301,7 @@ static void act(struct run *run)
     }
     sim_retrier_act(&run->retrier);
     sim_damage_tend(&run->chaos);
+    sim_archive_act(&run->archive);
     look(run);
 }
 
@@ -465,6 +471,7 @@ static void run_calm(struct run *run)
         sim_upgrade_check_end(sim);
         check_rest(sim);
         check_clients(run);
+        sim_archive_await(&run->archive);
         sim_slow_disks_check(&sim->lab);
     }
 }
@@ -586,6 +593,8 @@ uint64_t sim_run(uint64_t seed, enum sim_clocks clocks, struct sim_totals *total
     if (is_judged(&run) && ends_calm && !run.distances.is_drawn) {
         run_calm(&run);
     }
+    totals->points += is_judged(&run) ? sim_archive_restore(&run.archive, NULL, NULL) : 0;
+    sim_archive_deinit(&run.archive);
     finish(&run, totals);
     count(totals, &run);
     uint64_t trace = hash_mix(run.sim.lab.trace, run.sim.lab.network.trace);

@@ -55,6 +55,10 @@ enum sim_shard_count {
     SIM_STALE_READS,
     SIM_RECOVERED,
     SIM_CROSSING_RUNS,
+    SIM_POINTS,
+    SIM_MOVING_POINTS,
+    SIM_SETTLED_SHARES,
+    SIM_SETTLED_SHARED,
     SIM_SHARD_COUNTS,
 };
 
@@ -71,6 +75,7 @@ struct sim_totals {
     uint64_t judged;  /* operations, by the checker */
     uint64_t typed;   /* commands of all types answered */
     uint64_t entered; /* transactions in ledgers, acknowledged */
+    uint64_t points;  /* restored, without shards */
     uint64_t configurations_max;
     uint64_t shards[SIM_SHARD_COUNTS];
     struct lab_faults faults;

@@ -19,6 +19,7 @@ enum {
     FAULTLESS_ONE_IN = 8,
     REPLACED_ONE_IN = 2,
     LARGE_ONE_IN = 6,
+    ARCHIVED_ONE_IN = 4,
     UNSPREAD_ONE_IN = 2, /* its clients begin on a single shard */
     SPREAD_MS_MAX = 5000,
     SHUNNING_ONE_IN = 2,
@@ -108,6 +109,7 @@ void sim_world_open_site(struct sim_world *world, const struct lab_node *joins)
     site->upgrade.chaos = &site->chaos;
     shard_state_init(&site->seen);
     lab_shards_open(&world->labs, &site->sim.lab, &options, joins);
+    sim_archive_add_lab(&world->archive, &site->sim.lab);
     sim_upgrade_begin(&site->upgrade);
     int64_t offset_ms = below(2) == 0 ? 0 : (int64_t)below(4000) - 2000;
     for (uint32_t i = 0; i < options.nodes_count; i++) {
@@ -117,11 +119,10 @@ void sim_world_open_site(struct sim_world *world, const struct lab_node *joins)
 
 static bool observe_sender(struct lab_node *from, struct lab_node *to, struct slice message)
 {
-    (void)message;
     if (from->lab != run.world.labs.guest) {
         sim_world_observe(&run.world, from);
     }
-    return !sim_delays_drop(&run.world, from, to);
+    return !sim_delays_drop(&run.world, from, to) && !sim_archive_drops(&run.world.archive, message);
 }
 
 /* A run with delays has no other faults, except for an upgrade. */
@@ -154,6 +155,7 @@ static void draw(uint64_t seed)
     if (!sim->is_faultless) {
         draw_delays();
     }
+    sim_archive_init(&run.world.archive, sim, seed, ARCHIVED_ONE_IN);
     sim_world_open_site(&run.world, NULL);
     sim_mover_init(&run.world);
 }
@@ -287,6 +289,7 @@ static void run_sites(uint64_t ms)
             sim_damage_tend(&site->chaos);
         }
     }
+    sim_archive_act(&run.world.archive);
 }
 
 static void step(uint64_t ms)
@@ -317,6 +320,8 @@ static void spread_keys(void)
 static void run_busy(void)
 {
     uint64_t end_ms = sim->lab.now_ms + BUSY_MS_MIN + below(BUSY_MS_MAX - BUSY_MS_MIN);
+    run.world.archive.busy_from_ms = sim->lab.now_ms;
+    run.world.archive.busy_until_ms = end_ms;
     while (sim->lab.now_ms < end_ms && is_well()) {
         step(1 + below(STEP_MS));
         if (!sim->is_faultless) {
@@ -468,9 +473,14 @@ uint64_t sim_shards_run(uint64_t seed, struct sim_totals *totals, struct buf *hi
     if (is_well()) {
         sim_world_check_end(&run.world);
         sim_crowd_check_end(&run.crowd);
+        sim_archive_await(&run.world.archive);
     }
     lab_client_deinit(&run.world.mover.line.client);
     sim_crowd_close(&run.crowd, totals);
+    if (is_well() && run.world.archive.is_used) {
+        sim_crowd_check_points(&run.crowd);
+    }
+    sim_archive_deinit(&run.world.archive);
     uint64_t trace = 0;
     for (uint32_t i = 0; i < run.world.labs.count; i++) {
         struct sim_site *site = &run.world.sites[i];

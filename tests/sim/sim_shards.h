@@ -11,6 +11,7 @@
  *     sim_shards_mover.c   the operator, who adds, drains and removes shards, and moves slots
  *     sim_shards_delays.c  faults that let one transaction overtake another
  *     sim_shards_oracle.c  who serves each slot, and what must hold in the end
+ *     sim_shards_points.c  what must hold in each point of an archive (sim_archive.h)
  *     sim_shards_summary.c the counts of a search, and their floors
  *     sim_crowd.c          all clients
  */

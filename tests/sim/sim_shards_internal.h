@@ -4,6 +4,7 @@
 
 #include "replica/shard/shards.h"
 #include "sim/lab_shards.h"
+#include "sim/sim_archive.h"
 #include "sim/sim_route.h"
 #include "sim/sim_shards.h"
 #include "sim/sim_upgrade.h"
@@ -56,6 +57,7 @@ struct sim_world {
     struct sim_mover mover;
     struct sim_copy copy;
     struct sim_delays delays;
+    struct sim_archive archive;
     uint64_t counts[SIM_SHARD_COUNTS];
 };
 

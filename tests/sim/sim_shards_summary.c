@@ -57,6 +57,10 @@ static const struct {
     {SIM_UPGRADE_COMMITS, "two-phase commits during an upgrade", 100},
     {SIM_UPGRADE_REFUSALS, "commands refused during an upgrade", 0},
     {SIM_RECOVERED, "transactions ended by recovery", 5},
+    {SIM_POINTS, "points of archives restored", 300},
+    {SIM_MOVING_POINTS, "points of archives restored: with frozen slots", 10},
+    {SIM_SETTLED_SHARES, "shares run in restored points", 50},
+    {SIM_SETTLED_SHARED, "shares run in restored points: of shared locks", 20},
     {SIM_CROSSING_RUNS, "runs with two-phase commits", 100},
     {SIM_FAULTLESS_RUNS, "runs without faults", 5},
 };

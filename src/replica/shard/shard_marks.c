@@ -3,6 +3,7 @@
 
 #include "base/level.h"
 #include "base/min_max.h"
+#include "replica/settings/settings.h"
 #include "replica/write/propose.h"
 #include "wire/shard/shard_mark.h"
 
@@ -11,6 +12,14 @@ enum { MARK_EVERY_MS = 500 };
 uint64_t shard_marks_highest(const struct replica *replica)
 {
     return replica->shards->marks.highest;
+}
+
+uint64_t shard_marks_for_leader(const struct replica *replica)
+{
+    /* A follower that lags may not have applied the level that its leader has. */
+    const bool is_understood = keyspace_level(replica->keyspace) >= LEVEL_ARCHIVE ||
+                               settings_level_of(replica, replica->status.leader) >= LEVEL_ARCHIVE;
+    return is_understood ? shard_marks_highest(replica) : 0;
 }
 
 void shard_marks_receive(struct replica *replica, uint64_t number)
@@ -93,10 +102,10 @@ static void describe_shards(const struct shards *shards, struct shard_mark *mark
 static bool append(struct replica *replica, uint64_t number)
 {
     struct shard_marks *marks = &replica->shards->marks;
-    /* The first mark of a log has no previous one. That fits, because a leader ignores the numbers
-     * that it receives below LEVEL_ARCHIVE. */
+    /* A shard below LEVEL_ARCHIVE may ignore marks, so no point forms while there can be one. */
+    const bool is_point = knows_log(replica) && shard_identity_all_at_level_5(replica);
     struct shard_mark mark = {.number = number,
-                              .previous = knows_log(replica) ? last_in_log(marks) : 0,
+                              .previous = is_point ? last_in_log(marks) : 0,
                               .time_ms = replica->wall_ms,
                               .applied_index = replica->applied_index};
     if (mark.previous != 0) {
@@ -108,7 +117,7 @@ static bool append(struct replica *replica, uint64_t number)
     buf_deinit(&bytes);
     if (is_appended) {
         marks->highest = marks->appended = number;
-        marks->appended_ms = replica->now_ms;
+        marks->due_ms = replica->now_ms + MARK_EVERY_MS;
         marks->has_changes = mark.previous == 0;
     }
     return is_appended;
@@ -136,7 +145,7 @@ void shard_marks_note_step(struct replica *replica, const struct shard_step *ste
 {
     struct shard_marks *marks = &replica->shards->marks;
     marks->has_changes |= !shard_step_is_for_archive(step->type);
-    if (step->type == STEP_REGISTER) {
+    if (step->type == STEP_REGISTER || step->type == STEP_REMOVE) {
         marks->register_index = replica->status.last_index;
     }
 }
@@ -170,13 +179,11 @@ void shard_marks_turn(struct replica *replica)
         return;
     }
     /* A leader that cannot commit must not fill its log. */
-    uint64_t due_ms = marks->appended_ms + MARK_EVERY_MS;
-    if (replica->now_ms >= due_ms && marks->applied >= marks->appended &&
+    if (replica->now_ms >= marks->due_ms && marks->applied >= marks->appended &&
         append(replica, marks->highest + 1)) {
         tell_other_shards(replica);
-        due_ms = replica->now_ms + MARK_EVERY_MS;
     }
-    if (due_ms > replica->now_ms) {
-        shards_wake_at(replica, due_ms);
+    if (marks->has_changes && marks->due_ms > replica->now_ms) {
+        shards_wake_at(replica, marks->due_ms);
     }
 }

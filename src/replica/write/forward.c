@@ -94,7 +94,7 @@ static void send_batch(struct replica *replica, const struct batch *batch)
         .type = PEER_MESSAGE_FORWARD, .from = replica->self, .to = replica->status.leader};
     message.forward.header = forward_header(replica, batch, batch->sequence);
     message.forward.commands = buf_slice(&batch->commands);
-    message.forward.mark = shard_marks_highest(replica);
+    message.forward.mark = shard_marks_for_leader(replica);
     outbox_add_message(&replica->outbox, &message);
     replica->sent_at_ms = replica->now_ms;
     replica->sent_to = replica->status.leader;

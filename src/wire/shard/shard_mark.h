@@ -26,7 +26,8 @@ struct shard_mark {
     uint64_t previous;
     int64_t time_ms; /* Unix time */
     /* The leader had applied this entry. Every entry that decides the outcome of that one or of an
-     * earlier one (wire/entry_decision.h) therefore precedes this mark. */
+     * earlier one (wire/entry_decision.h) therefore precedes this mark. Only a QUORUM SKIP can
+     * come later, and undo a command that this leader had run. */
     uint64_t applied_index;
     uint32_t shard; /* 0 in an unsharded cluster */
     uint32_t tag;   /* tells the shard from earlier shards with its number */

@@ -1,0 +1,153 @@
+/* sim_archive.c -- the archiver: see sim_archive.h. */
+#include "sim/sim_archive.h"
+
+#include "base/hash.h"
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "replica/call/calls.h"
+#include "replica/shard/shards_internal.h"
+
+enum {
+    HURRY_MS_MAX = 200,
+    STEP_MS = 50,
+    /* Longer than the pause between two marks, also by a clock that runs at half speed. */
+    QUIET_MS = 1200,
+    /* Idle shards repair a lost announcement only with their reports, which are 3 s apart. */
+    QUIET_AFTER_MS_MAX = 15000,
+};
+
+void sim_archive_init(struct sim_archive *archive, struct sim *sim, uint64_t seed, uint32_t one_in)
+{
+    *archive = (struct sim_archive){.sim = sim};
+    prng_init(&archive->prng, hash_mix(seed, 62));
+    archive->is_used = prng_below(&archive->prng, one_in) == 0;
+    archive->hurry_ms =
+        prng_below(&archive->prng, 5) == 0 ? 0 : 20 + prng_below(&archive->prng, HURRY_MS_MAX);
+    archive->loses_announcements = prng_below(&archive->prng, 3) > 0;
+}
+
+void sim_archive_add_lab(struct sim_archive *archive, struct lab *lab)
+{
+    lab->oracle.keeps_entries = archive->is_used;
+    archive->labs[archive->labs_count++] = lab;
+}
+
+void sim_archive_deinit(struct sim_archive *archive)
+{
+    mem_free(archive->births);
+}
+
+bool sim_archive_drops(struct sim_archive *archive, struct slice bytes)
+{
+    struct shard_message message;
+    return archive->is_used && archive->loses_announcements &&
+           shard_message_decode(bytes, &message) && message.type == SHARD_MESSAGE_MARK;
+}
+
+static void note_births(struct sim_archive *archive)
+{
+    struct sim_mark_birth now = {archive->sim->lab.now_ms, archive->sim->replies, {0}};
+    uint64_t highest = 0;
+    for (uint32_t site = 0; site < archive->labs_count; site++) {
+        const struct lab *lab = archive->labs[site];
+        now.committed[site] = lab->oracle.committed_count;
+        highest = max_u64(highest, lab->oracle.highest_mark);
+    }
+    while (archive->births_count < highest) {
+        archive->births = mem_grow(archive->births, archive->births_count,
+                                   &archive->births_capacity, sizeof(now));
+        archive->births[archive->births_count++] = archive->seen;
+    }
+    archive->seen = now;
+}
+
+/* NULL: it has none that could take a command now. */
+static struct lab_node *find_leader(struct lab *lab)
+{
+    struct lab_node *leader = lab_leader(lab);
+    return leader != NULL && !replica_is_paused(leader->replica) &&
+                   shard_archives_are_led(leader->replica) &&
+                   keyspace_level(leader->replica->keyspace) >= LEVEL_ARCHIVE
+               ? leader
+               : NULL;
+}
+
+static void register_with(struct lab_node *leader)
+{
+    if (leader != NULL && !shard_archives_are_active(leader->replica)) {
+        lab_begin_turn(leader);
+        (void)shard_archives_report(leader->replica,
+                                    &(struct archive_report){.archive = 1, .archiver = 1});
+        shard_marks_request(leader->replica);
+    }
+}
+
+/* A transaction is half done for a few milliseconds, which other marks seldom hit. */
+static bool has_new_transaction(struct sim_archive *archive)
+{
+    const uint64_t before = archive->records_count;
+    archive->records_count = 0;
+    for (uint32_t site = 0; site < archive->labs_count; site++) {
+        const struct lab_node *leader = lab_leader(archive->labs[site]);
+        struct call_figures figures = {0};
+        if (leader != NULL) {
+            calls_get_figures(leader->replica, &figures);
+        }
+        archive->records_count += figures.decisions + figures.locks;
+    }
+    return archive->records_count > before;
+}
+
+static void hurry(struct sim_archive *archive)
+{
+    struct lab *lab = archive->labs[prng_below(&archive->prng, archive->labs_count)];
+    struct lab_node *leader = find_leader(lab);
+    archive->hurry_at_ms = lab->now_ms + prng_below(&archive->prng, archive->hurry_ms);
+    if (leader != NULL) {
+        lab_begin_turn(leader);
+        leader->replica->shards->marks.due_ms = 0;
+    }
+}
+
+void sim_archive_act(struct sim_archive *archive)
+{
+    if (!archive->is_used) {
+        return;
+    }
+    note_births(archive);
+    for (uint32_t site = 0; site < archive->labs_count; site++) {
+        register_with(find_leader(archive->labs[site]));
+    }
+    if (archive->hurry_ms != 0 && !archive->sim->is_calm &&
+        (archive->sim->lab.now_ms >= archive->hurry_at_ms || has_new_transaction(archive))) {
+        hurry(archive);
+    }
+}
+
+static bool has_spread(const struct sim_archive *archive)
+{
+    bool has_all = true;
+    for (uint32_t site = 0; site < archive->labs_count; site++) {
+        const struct lab_node *leader = lab_leader(archive->labs[site]);
+        has_all &= leader == NULL || leader->replica->shards->state.standing != SHARD_MEMBER ||
+                   leader->replica->shards->marks.applied == archive->births_count;
+    }
+    return has_all;
+}
+
+void sim_archive_await(struct sim_archive *archive)
+{
+    struct lab *lab = &archive->sim->lab;
+    const uint64_t begin_ms = lab->now_ms;
+    uint64_t active_ms = begin_ms;
+    while (archive->is_used && lab->failures == 0 && lab->now_ms < active_ms + QUIET_MS) {
+        const uint32_t count = archive->births_count;
+        lab_run_for(lab, STEP_MS);
+        sim_archive_act(archive);
+        active_ms = archive->births_count > count || !has_spread(archive) ? lab->now_ms : active_ms;
+        if (active_ms > begin_ms + QUIET_AFTER_MS_MAX) {
+            lab_fail(lab, "marks go on although nothing changes, or one does not reach a shard");
+        }
+    }
+    archive->is_complete = true;
+}

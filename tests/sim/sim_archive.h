@@ -1,0 +1,73 @@
+/* sim_archive.h -- the archiver of some runs, and the oracle that restores all their points.
+ *
+ * The archiver registers with each leader, and the labs keep what is committed. In most of these
+ * runs it also makes marks follow each other faster, and has messages that only announce a mark get
+ * lost. It has random numbers of its own, so the other runs are as they would be without it.
+ *
+ * At the end, each point is replayed from the one before, and settled. Its states must have the
+ * hashes that the nodes had, and all that was committed before its first mark was appended. Each
+ * slot must have one owner. The caller checks the data (sim_shards_points.c).
+ */
+#ifndef QUORUM_TESTS_SIM_SIM_ARCHIVE_H
+#define QUORUM_TESTS_SIM_SIM_ARCHIVE_H
+
+#include "sim/sim_client.h"
+#include "wire/shard/shard_state.h"
+
+enum { SIM_ARCHIVE_SITES = LAB_NODES_MAX };
+
+/* What was known at the last look before any node had a mark. */
+struct sim_mark_birth {
+    uint64_t ms;
+    uint64_t replies; /* of struct sim */
+    uint64_t committed[SIM_ARCHIVE_SITES];
+};
+
+struct sim_archive {
+    bool is_used;
+    struct sim *sim;
+    struct prng prng;
+    uint64_t hurry_ms; /* between marks, on average half of it; 0: the leaders decide */
+    uint64_t hurry_at_ms;
+    uint64_t records_count; /* the locks and decisions of all leaders, at the last look */
+    bool loses_announcements;
+    struct lab *labs[SIM_ARCHIVE_SITES]; /* by site */
+    uint32_t labs_count;
+    struct sim_mark_birth seen;
+    struct sim_mark_birth *births; /* of mark 1, and so on */
+    uint32_t births_count;
+    uint32_t births_capacity;
+    uint64_t busy_from_ms, busy_until_ms; /* without faults, points must keep forming meanwhile */
+    bool is_complete;                     /* the last point must have all changes */
+};
+
+/* A restored point. Its keyspaces are settled. */
+struct sim_point {
+    uint64_t number;
+    const struct sim_mark_birth *birth;
+    uint32_t count;
+    struct keyspace *keyspaces[SIM_ARCHIVE_SITES];
+    struct shard_state states[SIM_ARCHIVE_SITES]; /* as shard_owners_settle leaves them */
+    uint32_t shares_count;                        /* that settling has run */
+    uint32_t shared_count;                        /* of those, with shared locks */
+};
+
+/* It is used in one of so many seeds. */
+void sim_archive_init(struct sim_archive *archive, struct sim *sim, uint64_t seed, uint32_t one_in);
+/* Before the lab's first turn. */
+void sim_archive_add_lab(struct sim_archive *archive, struct lab *lab);
+void sim_archive_deinit(struct sim_archive *archive);
+
+/* After every step of the run. */
+void sim_archive_act(struct sim_archive *archive);
+/* Whether a message between shards is lost. */
+bool sim_archive_drops(struct sim_archive *archive, struct slice message);
+
+/* At rest: runs until no further mark is begun, which must be soon. */
+void sim_archive_await(struct sim_archive *archive);
+
+/* Restores all points in order, and returns their number. visit may be NULL. */
+typedef void sim_point_visitor(void *context, const struct sim_point *point);
+uint64_t sim_archive_restore(struct sim_archive *archive, sim_point_visitor *visit, void *context);
+
+#endif

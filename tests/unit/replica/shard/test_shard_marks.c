@@ -1,0 +1,114 @@
+/* test_shard_marks.c -- when leaders append marks, and what the marks say. */
+#include "lib/unit.h"
+#include "replica/shard/shards_internal.h"
+#include "unit/replica/shard_lab.h"
+#include "wire/shard/shard_mark.h"
+
+#define REGISTER "QUORUM BACKUP ARCHIVED 1 1 0 0 0"
+
+static void open_archived(uint32_t shards_count, uint32_t nodes_count)
+{
+    shard_lab_open(shards_count, nodes_count);
+    shard_lab_run(3000);
+    for (uint32_t site = 0; site < shards_count; site++) {
+        shard_lab_expect(site, REGISTER, ":1");
+    }
+    shard_lab_run(3000);
+}
+
+static const struct raft_entry *entry_at(uint32_t site, uint64_t index)
+{
+    return raft_entry_at(shard_lab_leader(site)->replica->raft, index);
+}
+
+static uint64_t last_index(uint32_t site)
+{
+    return shard_lab_leader(site)->replica->status.last_index;
+}
+
+static struct shard_mark last_mark(uint32_t site)
+{
+    struct shard_mark mark = {.number = 0};
+    for (uint64_t index = last_index(site);
+         index > 0 && !shard_mark_read(entry_at(site, index), &mark); index--) {
+    }
+    return mark;
+}
+
+UNIT_TEST(shard_marks, need_an_archive)
+{
+    shard_lab_open(2, 1);
+    shard_lab_expect(0, "SET a 1", "+OK");
+    shard_lab_run(3000);
+    CU_ASSERT_EQUAL(last_mark(0).number, 0);
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_marks, follow_a_change_in_all_shards_and_then_stop)
+{
+    open_archived(2, 3);
+    const uint64_t before = last_mark(0).number;
+    shard_lab_expect(0, "SET a 1", "+OK");
+    shard_lab_run(20); /* sooner than any other message would bring it */
+    CU_ASSERT_EQUAL(last_mark(1).number, before + 1);
+    shard_lab_run(5000);
+    const struct shard_mark first = last_mark(0);
+    const struct shard_mark second = last_mark(1);
+    CU_ASSERT(first.number == before + 1 && shard_mark_cuts(&first, before + 1));
+    CU_ASSERT(second.number == before + 1 && shard_mark_cuts(&second, before + 1));
+    CU_ASSERT(first.members == 3 && second.shard == 1 && first.tags[1] == second.tag);
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_marks, precede_the_batch_that_has_brought_them)
+{
+    struct lab_client client = {.is_plain = false};
+    struct shard_mark mark = {.number = 0};
+    open_archived(1, 3);
+    struct lab_node *follower = lab_follower(shard_lab.labs[0]);
+    const uint64_t index = last_index(0);
+    lab_client_open(&client, follower, NULL);
+    shard_marks_receive(follower->replica, 77);
+    shard_lab_expect_by(&client, "SET a 1", "+OK");
+    CU_ASSERT(shard_mark_read(entry_at(0, index + 1), &mark) && mark.number == 77);
+    lab_client_deinit(&client);
+    shard_lab_close();
+}
+
+/* Version 0.3.0 closes a link on which a batch has further bytes. */
+UNIT_TEST(shard_marks, are_not_forwarded_to_an_older_leader)
+{
+    struct lab_client client = {.is_plain = false};
+    shard_lab_open(1, 1);
+    struct lab *lab = shard_lab_add(&(struct lab_options){.nodes_count = 3, .outdated = 7}, NULL);
+    struct lab_node *follower = lab_follower(lab);
+    lab_client_open(&client, follower, NULL);
+    shard_marks_receive(follower->replica, 77);
+    shard_lab_expect_by(&client, "SET a 1", "+OK");
+    CU_ASSERT_EQUAL(shard_marks_highest(lab_leader(lab)->replica), 0);
+    lab_client_deinit(&client);
+    shard_lab_close();
+}
+
+/* Its leader may ignore marks, so a fact from after a point could fall before it. */
+UNIT_TEST(shard_marks, end_no_point_while_a_shard_may_be_below_their_level)
+{
+    open_archived(2, 1);
+    lab_crash(shard_lab_leader(1));
+    shard_lab_leader(0)->replica->shards->identity.known[1] = (struct shard_record){.id = {{0}}};
+    const uint64_t before = last_mark(0).number;
+    shard_lab_expect(0, "SET a 1", "+OK");
+    CU_ASSERT(last_mark(0).number > before && last_mark(0).previous == 0);
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_marks, do_not_list_a_shard_whose_removal_precedes_them)
+{
+    open_archived(2, 1);
+    lab_crash(shard_lab_leader(1));
+    shard_lab_expect(0, "QUORUM REMOVE-SHARD 1", "+OK");
+    shard_lab_run(3000);
+    const struct shard_mark mark = last_mark(0);
+    CU_ASSERT(mark.previous != 0 && mark.members == 1);
+    shard_lab_close();
+}
