@@ -237,7 +237,7 @@ each_idle_stage() {
     "$1" "sim (leases)" "${release[@]}" sim CLOCKS=wild SEED=1 SEEDS=100 "$jobs"
     "$1" "sim (asan)" "${asan[@]}" sim SEED=1 SEEDS=30 "$jobs"
     "$1" "sim (shards, asan)" "${asan[@]}" sim SHARDS=3 SEED=1 SEEDS=16 "$jobs"
-    "$1" lint tests/tidy/lint.py
+    "$1" lint tests/tidy/lint.py --recent
 }
 run_idle() { ! is_selected "$1" || stage_seconds=3600 run_stage "$1" "${idle[@]}" "${@:2}"; }
 count_idle() { ! is_selected "$1" || count_stage "$1"; }

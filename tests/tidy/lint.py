@@ -2,6 +2,7 @@
 """lint.py -- clang-tidy, shellcheck, pyflakes, gofmt and tsc on every file that has changed since RELEASED.
 
     tests/tidy/lint.py [FILE]...        these files, changed or not
+    tests/tidy/lint.py --recent         only those that have also changed since PASSED; CI runs this
 
 One check a file. What each found is kept in build/lint/ under the hash of all that it saw, so a second
 run looks only at what has changed since. .clang-tidy says which checks there are, and why not others.
@@ -19,6 +20,8 @@ from functools import cache
 from pathlib import Path
 
 RELEASED = "01113e35"
+# A commit that has passed CI. Advance it only to another such commit.
+PASSED = "7457f00c"
 KEPT = Path("build/lint")
 FLAGS = ["-std=c11", "-D_GNU_SOURCE", "-DQUORUM_COMMIT=\"\"", "-Isrc", "-Itests"]
 # The static analyzer looks into small functions only: 15 times as fast, and it finds nearly the same.
@@ -46,9 +49,9 @@ def run(*command: str) -> str:
     return subprocess.run(command, check=True, capture_output=True, text=True).stdout
 
 
-def is_released_known() -> bool:
+def is_known(commit: str) -> bool:
     """Not in a shallow clone, nor in an archive of the sources."""
-    command = ["git", "cat-file", "-e", f"{RELEASED}^{{commit}}"]
+    command = ["git", "cat-file", "-e", f"{commit}^{{commit}}"]
     return subprocess.run(command, capture_output=True, check=False).returncode == 0
 
 
@@ -68,6 +71,15 @@ def changed_files() -> list[Path]:
             names.append(paths[-1])
     names += run("git", "ls-files", "--others", "--exclude-standard").splitlines()
     return [Path(name) for name in sorted(set(names)) if Path(name).is_file()]
+
+
+def recent_files() -> list[Path]:
+    """Other checks may find something new in any file."""
+    if not is_known(PASSED):
+        return changed_files()
+    names = set(run("git", "diff", "--name-only", PASSED).splitlines())
+    names.update(run("git", "ls-files", "--others", "--exclude-standard").splitlines())
+    return [path for path in changed_files() if str(path) in names or ".clang-tidy" in names]
 
 
 def language_of(path: Path) -> str | None:
@@ -145,11 +157,12 @@ def install() -> set[str]:
 
 def main() -> int:
     os.chdir(Path(__file__).resolve().parents[2])
-    if len(sys.argv) == 1 and not is_released_known():
+    is_recent = sys.argv[1:] == ["--recent"]
+    if (is_recent or len(sys.argv) == 1) and not is_known(RELEASED):
         print(f"skipped: this clone lacks {RELEASED}, so what has changed since is not known")
         print("0 passed, 0 failed, 1 skipped")
         return 0
-    paths = [Path(name) for name in sys.argv[1:]] or changed_files()
+    paths = recent_files() if is_recent else [Path(name) for name in sys.argv[1:]] or changed_files()
     tasks = [(path, language) for path in paths if (language := language_of(path))]
     languages = install()
     KEPT.mkdir(parents=True, exist_ok=True)

@@ -64,13 +64,13 @@ includes() { # files
 # ---- The rules: each prints one line a violation, and nothing when it is kept ----
 
 rule_layers_include_downwards() {
-    includes $headers $modules | while read -r file included; do
-        directory=${file#src/}
-        directory=${directory%%/*}
-        case " $(allowed "$directory") " in
-        *" ${included%%/*} "*) ;;
-        *) echo "$file may not include $included" ;;
-        esac
+    for directory in src/*/; do
+        layer=$(basename "$directory")
+        includes $headers $modules | awk -v layer="$layer" -v allowed=" $(allowed "$layer") " '
+            index($1, "src/" layer "/") == 1 {
+                split($2, included, "/")
+                if (!index(allowed, " " included[1] " ")) print $1 " may not include " $2
+            }'
     done
 }
 
@@ -180,38 +180,36 @@ rule_call_cycles_in_client_are_small() {
 }
 
 rule_headers_compile_by_themselves() {
-    for header in $headers; do
-        case " $tables " in *"$header"*) continue ;; esac
-        said=$(cc -std=c11 -D_GNU_SOURCE -Isrc -fsyntax-only -x c "$header" 2>&1) ||
-            echo "$header alone: $(echo "$said" | grep -m 1 'error:' || echo "$said")"
-    done
+    echo "$headers" | grep -vxF "${tables:-none}" |
+        xargs cc -std=c11 -D_GNU_SOURCE -Isrc -fsyntax-only -Wfatal-errors -w -x c 2>&1 |
+        grep -v '^compilation terminated'
 }
 
 rule_header_guards_follow_the_path() {
-    for header in $headers; do
-        case " $tables " in *"$header"*) continue ;; esac
-        guard=QUORUM_$(echo "${header#src/}" | tr 'a-z/.' 'A-Z__')
-        [ "$(grep -c -e "^#ifndef $guard\$" -e "^#define $guard\$" "$header")" -eq 2 ] ||
-            echo "$header: the guard is $guard"
-    done
+    echo "$headers" | grep -vxF "${tables:-none}" | xargs awk '
+        FNR == 1 { guards[FILENAME] = "QUORUM_" toupper(substr(FILENAME, 5)); gsub(/[\/.]/, "_", guards[FILENAME]) }
+        $0 == "#ifndef " guards[FILENAME] || $0 == "#define " guards[FILENAME] { found[FILENAME]++ }
+        END { for (file in guards) if (found[file] != 2) print file ": the guard is " guards[file] }'
 }
 
 rule_own_header_comes_first() {
-    for file in $modules; do
-        own=${file#src/}
-        own=${own%.c}.h
-        [ -f "src/$own" ] || continue
-        first=$(sed -n 's/^#include ["<]\([^">]*\)[">].*/\1/p' "$file" | head -n 1)
-        # An internal header of the same name includes the public one.
-        [ "$first" = "$own" ] || [ "$first" = "${own%.h}_internal.h" ] || echo "$file: includes $first before $own"
-    done
+    # An internal header of the same name includes the public one.
+    awk 'FNR == 1 { seen = 0 }
+        FILENAME ~ /\.h$/ { exists[substr(FILENAME, 5)]; nextfile }
+        /^#include ["<]/ && !seen++ {
+            own = substr(FILENAME, 5, length(FILENAME) - 6); split($0, part, /["<>]/)
+            if ((own ".h") in exists && part[2] != own ".h" && part[2] != own "_internal.h")
+                print FILENAME ": includes " part[2] " before " own ".h"
+        }' $headers $modules
 }
 
 rule_files_begin_by_saying_what_they_are() {
-    for file in $sources; do
-        head -n 1 "$file" | grep -q "^/\* $(basename "$file") -- ." ||
-            echo "$file: the first line is not '/* $(basename "$file") -- what it is'"
-    done
+    awk '{
+        name = FILENAME; sub(/.*\//, "", name); start = "/* " name " -- "
+        if (index($0, start) != 1 || $0 == start)
+            print FILENAME ": the first line is not \047" start "what it is\047"
+        nextfile
+    }' $sources
 }
 
 rule_functions_are_short() {
