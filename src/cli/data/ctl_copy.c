@@ -122,10 +122,10 @@ static redisReply *read_piece(struct ctl_copy *copy, uint64_t offset)
     return reply;
 }
 
-static enum ctl_exit begin_shards(struct ctl_copy *copy)
+static enum ctl_exit begin_shards(struct ctl_copy *copy, uint64_t excluded)
 {
     struct ctl_copy_shards *shards = mem_alloc_zeroed(1, sizeof(*shards));
-    enum ctl_exit answer = ctl_cut_take(copy->target, copy->is_patient, &shards->cut);
+    enum ctl_exit answer = ctl_cut_take(copy->target, copy->is_patient, excluded, &shards->cut);
     struct backup_set set = {.count = shards->cut.count};
     for (uint32_t i = 0; i < set.count; i++) {
         struct ctl_cut_shard *shard = &shards->cut.shards[i];
@@ -173,7 +173,14 @@ enum ctl_exit ctl_copy_begin(struct ctl_copy *copy, const struct ctl_target *tar
         redisFree(copy->context);
         copy->context = NULL;
     }
-    return is_shard ? begin_shards(copy) : answer;
+    return is_shard ? begin_shards(copy, 0) : answer;
+}
+
+enum ctl_exit ctl_copy_begin_without(struct ctl_copy *copy, const struct ctl_target *target,
+                                     uint64_t excluded)
+{
+    *copy = (struct ctl_copy){.target = target};
+    return begin_shards(copy, excluded);
 }
 
 /* The node gives its copy up by itself when the connection ends, so a failure matters to nobody. */
@@ -295,6 +302,19 @@ enum ctl_exit ctl_copy_write(struct ctl_copy *copy, int descriptor, const char *
                                : failed("write", name);
     writing.done = header.size;
     for (uint32_t i = 0; i < copy->shards_count && answer == CTL_OK; i++) {
+        answer = write_node(&copy->shards->copies[i], &writing);
+        end_node(&copy->shards->copies[i]);
+    }
+    return answer;
+}
+
+enum ctl_exit ctl_copy_write_each(struct ctl_copy *copy, const int *descriptors, const char *name)
+{
+    struct writing writing = {copy, -1, name, buf_size(&copy->shards->header),
+                              ctl_clock_ms(CLOCK_MONOTONIC)};
+    enum ctl_exit answer = CTL_OK;
+    for (uint32_t i = 0; i < copy->shards_count && answer == CTL_OK; i++) {
+        writing.descriptor = descriptors[i];
         answer = write_node(&copy->shards->copies[i], &writing);
         end_node(&copy->shards->copies[i]);
     }

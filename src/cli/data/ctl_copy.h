@@ -33,6 +33,12 @@ enum ctl_exit ctl_copy_begin(struct ctl_copy *copy, const struct ctl_target *tar
  * descriptor is, for messages. */
 enum ctl_exit ctl_copy_write(struct ctl_copy *copy, int descriptor, const char *name);
 
+/* Has the leaders of all shards but the excluded ones (a bit for each) make copies, which may have
+ * half-done transactions. The second function writes each shard's state file to its descriptor. */
+enum ctl_exit ctl_copy_begin_without(struct ctl_copy *copy, const struct ctl_target *target,
+                                     uint64_t excluded);
+enum ctl_exit ctl_copy_write_each(struct ctl_copy *copy, const int *descriptors, const char *name);
+
 /* Does nothing when there is nothing to end. */
 void ctl_copy_end(struct ctl_copy *copy);
 

@@ -25,10 +25,18 @@ static void disconnect(struct ctl_cut *cut)
     }
 }
 
+static bool is_excluded(const struct ctl_cut *cut, uint32_t number)
+{
+    return (cut->excluded >> number & 1) != 0;
+}
+
 static bool connect_all(const struct ctl_shards *shards, struct ctl_cut *cut, char *error)
 {
     for (uint32_t i = 0; i < shards->count && i < LIMIT_SHARDS; i++) {
-        struct ctl_cut_shard *shard = &cut->shards[i];
+        if (is_excluded(cut, shards->shards[i].number)) {
+            continue;
+        }
+        struct ctl_cut_shard *shard = &cut->shards[cut->count];
         shard->number = shards->shards[i].number;
         shard->context =
             ctl_shards_connect_leader(shards, &shards->shards[i], &shard->leader, error);
@@ -42,13 +50,15 @@ static bool connect_all(const struct ctl_shards *shards, struct ctl_cut *cut, ch
 
 /* All leaders get the step before any answer is read, so that the holds overlap from the start. A
  * failure shows when the answer is read. */
-static void send_to_all(const struct ctl_cut *cut, const char *step, int timeout_seconds)
+static void send_to_all(const struct ctl_cut *cut, const char *step, const char *word,
+                        int timeout_seconds)
 {
+    const char *words[] = {"QUORUM", "BACKUP", step, word};
     for (uint32_t i = 0; i < cut->count; i++) {
         redisContext *context = cut->shards[i].context;
         int is_sent = 0;
         (void)redisSetTimeout(context, (struct timeval){timeout_seconds, 0});
-        (void)redisAppendCommand(context, "QUORUM BACKUP %s", step);
+        (void)redisAppendCommandArgv(context, word == NULL ? 3 : 4, words, NULL);
         (void)redisBufferWrite(context, &is_sent);
     }
 }
@@ -69,7 +79,7 @@ static redisReply *take_answer(const struct ctl_cut_shard *shard, char *error)
 
 static bool confirm_all(const struct ctl_cut *cut, const char *step, char *error)
 {
-    send_to_all(cut, step, HOLD_SECONDS);
+    send_to_all(cut, step, NULL, HOLD_SECONDS);
     for (uint32_t i = 0; i < cut->count; i++) {
         redisReply *reply = take_answer(&cut->shards[i], error);
         if (reply == NULL) {
@@ -112,22 +122,46 @@ static bool hold_all(struct ctl_cut *cut, struct shard_state *states, char *erro
         freeReplyObject(reply);
     }
     /* A shard that holds its log cannot finish the transactions that another one waits for. */
-    if (!confirm_all(cut, "SETTLE", error)) {
+    if (cut->excluded == 0 && !confirm_all(cut, "SETTLE", error)) {
         return false;
     }
     bool is_held = true;
-    send_to_all(cut, "HOLD", HOLD_SECONDS);
+    send_to_all(cut, "HOLD", cut->excluded != 0 ? "UNSETTLED" : NULL, HOLD_SECONDS);
     for (uint32_t i = 0; i < cut->count && is_held; i++) {
         is_held = take_state(&cut->shards[i], &states[i], error);
     }
     return is_held && confirm_all(cut, "RESUME", error);
 }
 
+/* Slots may be missing only if an excluded shard may own them. */
+static bool check_owners(const struct ctl_shards *shards, const struct ctl_cut *cut,
+                         struct shard_state *states, char *error)
+{
+    struct slot_set missing = {{0}};
+    if (cut->excluded == 0 || !shard_owners_settle_some(states, cut->count, &missing, error)) {
+        return shard_owners_settle(states, cut->count, error);
+    }
+    for (uint32_t i = 0; i < shards->count; i++) {
+        if (is_excluded(cut, shards->shards[i].number)) {
+            slot_set_remove(&missing, &shards->shards[i].slots);
+        }
+    }
+    for (uint32_t i = 0; i < shards->moves_count; i++) {
+        const struct ctl_move *move = &shards->moves[i];
+        if (ctl_move_is_running(move) && is_excluded(cut, move->to)) {
+            slot_set_remove(&missing, &move->slots);
+        }
+    }
+    (void)snprintf(error, CTL_ERROR_BYTES, "%u slots of shards that are not excluded are missing",
+                   slot_set_count(&missing));
+    return slot_set_count(&missing) == 0;
+}
+
 static bool attempt(const struct ctl_shards *shards, struct ctl_cut *cut, char *error)
 {
     struct shard_state *states = mem_alloc_zeroed(LIMIT_SHARDS, sizeof(*states));
     bool is_cut = connect_all(shards, cut, error) && hold_all(cut, states, error) &&
-                  shard_owners_settle(states, cut->count, error);
+                  check_owners(shards, cut, states, error);
     mem_free(states);
     if (!is_cut) {
         disconnect(cut); /* which ends the holds */
@@ -152,15 +186,33 @@ static bool list_shards(const struct ctl_target *asked, struct ctl_shards *shard
     return shards->standing == CTL_STANDING_MEMBER;
 }
 
-enum ctl_exit ctl_cut_take(const struct ctl_target *asked, bool is_patient, struct ctl_cut *out)
+static bool check_excluded(const struct ctl_shards *shards, uint64_t excluded, char *error)
+{
+    uint32_t left = shards->count;
+    for (uint32_t number = 0; number < LIMIT_SHARDS; number++) {
+        if ((excluded >> number & 1) != 0 && ctl_shards_find(shards, number) == NULL) {
+            (void)snprintf(error, CTL_ERROR_BYTES,
+                           "there is no shard %u to exclude; quorumctl shards lists them", number);
+            return false;
+        }
+        left -= (uint32_t)(excluded >> number & 1);
+    }
+    (void)snprintf(error, CTL_ERROR_BYTES, "--exclude leaves no shard to back up");
+    return left > 0;
+}
+
+enum ctl_exit ctl_cut_take(const struct ctl_target *asked, bool is_patient, uint64_t excluded,
+                           struct ctl_cut *out)
 {
     static const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000000L};
     char error[CTL_ERROR_BYTES];
     bool has_conflict = false;
     out->count = 0;
+    out->excluded = excluded;
     for (int attempts = 1;; attempts++) {
         struct ctl_shards shards;
-        bool is_listed = list_shards(asked, &shards, error);
+        bool is_listed =
+            list_shards(asked, &shards, error) && check_excluded(&shards, excluded, error);
         bool is_cut = is_listed && attempt(&shards, out, error);
         for (uint32_t i = 0; i < shards.count; i++) {
             has_conflict = has_conflict || shards.shards[i].has_conflict;
@@ -181,6 +233,6 @@ enum ctl_exit ctl_cut_take(const struct ctl_target *asked, bool is_patient, stru
                         "may know more shards, or else restore an earlier backup; see "
                         "docs/recovery.md"
                       : "Every shard needs a leader that this machine can reach; check with "
-                        "quorumctl shards, and try again");
+                        "quorumctl shards, and try again. --exclude N leaves a lost shard out");
     return CTL_NO;
 }

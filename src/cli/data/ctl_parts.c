@@ -40,6 +40,26 @@ static enum result settle(const char *path, struct shard_state *states, uint32_t
     return RESULT_CONFLICT;
 }
 
+/* Only a backup that was taken with --exclude is a set without all slots. */
+static enum result settle_set(const char *path, struct ctl_parts *parts)
+{
+    char error[CTL_ERROR_BYTES];
+    if (!shard_owners_settle_some(parts->states, parts->count, &parts->missing, error)) {
+        return settle(path, parts->states, parts->count);
+    }
+    if (slot_set_count(&parts->missing) > 0) {
+        struct buf slots = {0};
+        slot_set_format(&parts->missing, ',', &slots);
+        (void)fprintf(stderr,
+                      "quorumctl: warning: this backup was taken with --exclude, and lacks all "
+                      "keys of the %u slots %.*s\n",
+                      slot_set_count(&parts->missing), (int)buf_size(&slots),
+                      (const char *)buf_slice(&slots).bytes);
+        buf_deinit(&slots);
+    }
+    return RESULT_OK;
+}
+
 enum result ctl_parts_check_single(const char *path, bool *is_shard)
 {
     struct buf value = {0};
@@ -77,7 +97,9 @@ enum result ctl_parts_open(const char *path, struct ctl_parts **out)
     while (result == RESULT_OK && (parts->count == 0 || parts->count < parts->set.count)) {
         result = open_next(parts);
     }
-    result = result == RESULT_OK ? settle(path, parts->states, parts->count) : result;
+    if (result == RESULT_OK) {
+        result = is_set ? settle_set(path, parts) : settle(path, parts->states, parts->count);
+    }
     if (result != RESULT_OK) {
         ctl_parts_close(parts);
         parts = NULL;

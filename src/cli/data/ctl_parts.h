@@ -12,15 +12,16 @@ struct ctl_parts {
     struct held_file file;
     struct backup_set set; /* count 0: the file is a single state file */
     uint32_t count;
-    struct state_db dbs[LIMIT_SHARDS]; /* shard 0 first */
+    struct state_db dbs[LIMIT_SHARDS]; /* by ascending shard */
     /* As shard_owners_settle leaves them: only the keys of the owned slots are data. */
     struct shard_state states[LIMIT_SHARDS];
+    struct slot_set missing; /* the slots of the shards that --exclude has left out */
 };
 
 /* All of these report on standard error why they fail. */
 
-/* Opens a backup that is no delta, and checks that it has every slot exactly once. A set is also
- * verified row by row. The result borrows path. */
+/* Opens a backup that is no delta, and checks that it has every slot exactly once. A set may lack
+ * slots, which a warning names, and is verified row by row. The result borrows path. */
 MUST_CHECK enum result ctl_parts_open(const char *path, struct ctl_parts **out);
 /* NULL is allowed. */
 void ctl_parts_close(struct ctl_parts *parts);

@@ -17,7 +17,8 @@ static bool is_accepted(const struct shard_state *source, const struct shard_sta
     return false;
 }
 
-bool shard_owners_settle(struct shard_state *states, uint32_t count, char *error)
+bool shard_owners_settle_some(struct shard_state *states, uint32_t count, struct slot_set *missing,
+                              char *error)
 {
     struct slot_set all = {{0}};
     for (uint32_t i = 0; i < count; i++) {
@@ -37,9 +38,20 @@ bool shard_owners_settle(struct shard_state *states, uint32_t count, char *error
         }
         slot_set_add(&all, &state->owned);
     }
-    if (slot_set_count(&all) < HASH_SLOTS) {
+    slot_set_add_range(missing, (struct slot_range){0, HASH_SLOTS - 1});
+    slot_set_remove(missing, &all);
+    return true;
+}
+
+bool shard_owners_settle(struct shard_state *states, uint32_t count, char *error)
+{
+    struct slot_set missing = {{0}};
+    if (!shard_owners_settle_some(states, count, &missing, error)) {
+        return false;
+    }
+    if (slot_set_count(&missing) > 0) {
         (void)snprintf(error, CTL_ERROR_BYTES, "only %u of the %u slots are present",
-                       slot_set_count(&all), (unsigned)HASH_SLOTS);
+                       HASH_SLOTS - slot_set_count(&missing), (unsigned)HASH_SLOTS);
         return false;
     }
     if (states[0].number != SHARD_FIRST) {

@@ -14,4 +14,8 @@
  * which every slot has exactly one owner. */
 MUST_CHECK bool shard_owners_settle(struct shard_state *states, uint32_t count, char *error);
 
+/* The same for some of the shards. It sets the slots that none of them owns. */
+MUST_CHECK bool shard_owners_settle_some(struct shard_state *states, uint32_t count,
+                                         struct slot_set *missing, char *error);
+
 #endif
