@@ -100,7 +100,7 @@ function judgeVersions(members, info, add) {
   }
   if (info.raft_level_waits_for) {
     add(HINT, `the feature level stays at ${info.raft_level} because of ${info.raft_level_waits_for}`,
-      'upgrade, start or remove the members named');
+      'upgrade, start or remove the members named, or raise their max-feature-level');
   }
 }
 

@@ -37,6 +37,7 @@ def test_a_user_with_only_info_sees_a_dead_shard(new_cluster: Callable[..., Clus
     for command in ("status", "doctor"):
         done = cluster.control(command, *MONITOR)
         assert done.returncode == 1 and "shard 2 is offline" in done.stdout, done
+    assert "shard 2 is offline" in cluster.control("top", "-n", 1, *MONITOR).stdout
     assert grades("is offline") == ["problem"]
     report = json.loads(cluster.control("status", "--json", *MONITOR).stdout)
     assert (report["well"], report["shard"], report["offline_shards"]) == (False, 0, [2])

@@ -222,6 +222,7 @@ static void look_at_all(struct top *top)
         list_shards(top);
     }
     top->named->look->is_of_shard = ctl_shards_are_several(&top->shards);
+    top->named->look->shards = &top->shards;
     for (uint32_t number = 0; number < LIMIT_SHARDS; number++) {
         look_at_shard(top, number);
     }

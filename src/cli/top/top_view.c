@@ -181,6 +181,9 @@ static struct ctl_findings judge(const struct top_look *look)
     if (look->is_of_shard) {
         ctl_shard_verdict_address(&look->survey, &findings);
     }
+    if (look->shards != NULL) {
+        json_decref(ctl_shard_verdict_unlisted(look->shards, &look->survey, &findings));
+    }
     return findings;
 }
 

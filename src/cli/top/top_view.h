@@ -5,12 +5,14 @@
 #include <jansson.h>
 
 #include "cli/cluster/ctl_survey.h"
+#include "cli/ctl_shards.h"
 #include "cli/top/top_load.h"
 
 /* A look: all nodes, and of those that answer what they do. */
 struct top_look {
     int64_t unix_ms;
-    bool is_of_shard; /* of one among several */
+    bool is_of_shard;                /* of one among several */
+    const struct ctl_shards *shards; /* borrowed, if the named node was surveyed; or NULL */
     struct ctl_survey survey;
     struct top_load loads[LIMIT_MEMBERS + 1];  /* in the order of survey.nodes */
     struct top_rates rates[LIMIT_MEMBERS + 1]; /* since the look before */
