@@ -113,7 +113,8 @@ struct replica {
     struct pace *pace;
     struct throttle *throttle;
     struct log_debt *debt;
-    bool is_own_first; /* our own batches came first in the last entry */
+    uint64_t highest_mark; /* that this node has applied or received: shard/shard_marks.h */
+    bool is_own_first;     /* our own batches came first in the last entry */
     /* Nodes whose clients have waited for elements: a leader tells them of every commit at once,
      * for they are to see a push when its client sees the reply. Only a hint, and never taken back.
      */
@@ -160,5 +161,13 @@ struct replica {
 
 /* The seed that all nodes of a cluster hash keys with. */
 uint64_t replica_hash_seed(const uint8_t cluster_id[RAFT_CLUSTER_ID_BYTES]);
+
+static inline void replica_note_mark(struct replica *replica, uint64_t number)
+{
+    /* No leader counts beyond that limit, and the next mark must not overflow. */
+    if (number > replica->highest_mark && number <= INT64_MAX / 2) {
+        replica->highest_mark = number;
+    }
+}
 
 #endif

@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "base/min_max.h"
 #include "replica/replica_internal.h"
-#include "replica/shard/shard_marks.h"
 #include "sim/lab.h"
 #include "sim/lab_bounds.h"
 
@@ -331,7 +330,7 @@ void lab_oracle_observe(struct lab_node *node, const struct replica_ready *ready
         check_leases(lab, status.term);
     }
     check_commit(node, &status);
-    lab->oracle.highest_mark = max_u64(lab->oracle.highest_mark, shard_marks_highest(node->replica));
+    lab->oracle.highest_mark = max_u64(lab->oracle.highest_mark, node->replica->highest_mark);
     lab_oracle_hear(node, &ready->outgoing);
     lab_check_bounds(node, ready);
     if (ready->configuration_changed) {

@@ -186,10 +186,6 @@ void peer_link_send(struct peer_link *link, const struct peer_message *message)
         stamped.node_info.told_more =
             message->node_info.told_more && link->answered_level != LEVEL_FIRST;
         peer_frame_encode(&stamped, queue);
-    } else if (message->type == PEER_MESSAGE_FORWARD && link->answered_level < LEVEL_ARCHIVE) {
-        struct peer_message unmarked = *message;
-        unmarked.forward.mark = 0;
-        peer_frame_encode(&unmarked, queue);
     } else {
         peer_frame_encode(message, queue);
     }

@@ -1,35 +1,13 @@
 /* shard_marks.c -- see shard_marks.h. */
-#include "replica/shard/shards_internal.h"
+#include "replica/shard/shard_marks.h"
 
 #include "base/level.h"
 #include "base/min_max.h"
-#include "replica/settings/settings.h"
+#include "replica/shard/shards_internal.h"
 #include "replica/write/propose.h"
 #include "wire/shard/shard_mark.h"
 
 enum { MARK_EVERY_MS = 500 };
-
-uint64_t shard_marks_highest(const struct replica *replica)
-{
-    return replica->shards->marks.highest;
-}
-
-uint64_t shard_marks_for_leader(const struct replica *replica)
-{
-    /* A follower that lags may not have applied the level that its leader has. */
-    const bool is_understood = keyspace_level(replica->keyspace) >= LEVEL_ARCHIVE ||
-                               settings_level_of(replica, replica->status.leader) >= LEVEL_ARCHIVE;
-    return is_understood ? shard_marks_highest(replica) : 0;
-}
-
-void shard_marks_receive(struct replica *replica, uint64_t number)
-{
-    struct shard_marks *marks = &replica->shards->marks;
-    /* No leader counts that far, and the next mark must not overflow. */
-    if (number <= INT64_MAX / 2) {
-        marks->highest = max_u64(marks->highest, number);
-    }
-}
 
 /* ---- The replicated part ---- */
 
@@ -37,7 +15,7 @@ void shard_marks_load(struct replica *replica)
 {
     struct bytes_reader reader = bytes_reader_of(shard_store_read(replica, SHARD_MARK_ROW));
     replica->shards->marks.applied = bytes_get_u64(&reader);
-    shard_marks_receive(replica, replica->shards->marks.applied);
+    replica_note_mark(replica, replica->shards->marks.applied);
 }
 
 void shard_marks_apply(struct replica *replica, const struct shard_step *step)
@@ -46,7 +24,7 @@ void shard_marks_apply(struct replica *replica, const struct shard_step *step)
     struct buf bytes = {0};
     if (step->token > marks->applied) {
         marks->applied = step->token;
-        shard_marks_receive(replica, step->token);
+        replica_note_mark(replica, step->token);
         bytes_put_u64(&bytes, marks->applied);
         shard_store_row(replica, SHARD_MARK_ROW, &bytes);
         shard_archives_note_mark(replica, step->time_ms);
@@ -60,10 +38,8 @@ static struct shard_marks *marks_of_leader(struct replica *replica)
 {
     struct shard_marks *marks = &replica->shards->marks;
     if (marks->term != replica->status.term) {
-        *marks = (struct shard_marks){.applied = marks->applied,
-                                      .highest = marks->highest,
-                                      .term = replica->status.term,
-                                      .has_changes = true};
+        *marks = (struct shard_marks){
+            .applied = marks->applied, .term = replica->status.term, .has_changes = true};
     }
     return marks;
 }
@@ -116,7 +92,7 @@ static bool append(struct replica *replica, uint64_t number)
     bool is_appended = propose_shard_step(replica, &step);
     buf_deinit(&bytes);
     if (is_appended) {
-        marks->highest = marks->appended = number;
+        replica->highest_mark = marks->appended = number;
         marks->due_ms = replica->now_ms + MARK_EVERY_MS;
         marks->has_changes = mark.previous == 0;
     }
@@ -126,14 +102,14 @@ static bool append(struct replica *replica, uint64_t number)
 bool shard_marks_admit(struct replica *replica)
 {
     const struct shard_marks *marks = marks_of_leader(replica);
-    if (marks->highest <= last_in_log(marks)) {
+    if (replica->highest_mark <= last_in_log(marks)) {
         return true;
     }
     if (keyspace_level(replica->keyspace) < LEVEL_ARCHIVE) {
         /* The entries of earlier terms may raise the level, and contain marks. */
         return replica->applied_term == replica->status.term;
     }
-    return append(replica, marks->highest);
+    return append(replica, replica->highest_mark);
 }
 
 void shard_marks_note_commands(struct replica *replica)
@@ -169,7 +145,7 @@ static void tell_other_shards(struct replica *replica)
 
 void shard_marks_turn(struct replica *replica)
 {
-    if (replica->shards->marks.highest + replica->shards->archives.count == 0 ||
+    if (replica->highest_mark + replica->shards->archives.count == 0 ||
         !shards_is_leading(replica) || shard_cut_holds_log(replica) ||
         keyspace_level(replica->keyspace) < LEVEL_ARCHIVE || !shard_marks_admit(replica)) {
         return;
@@ -180,7 +156,7 @@ void shard_marks_turn(struct replica *replica)
     }
     /* A leader that cannot commit must not fill its log. */
     if (replica->now_ms >= marks->due_ms && marks->applied >= marks->appended &&
-        append(replica, marks->highest + 1)) {
+        append(replica, replica->highest_mark + 1)) {
         tell_other_shards(replica);
     }
     if (marks->has_changes && marks->due_ms > replica->now_ms) {

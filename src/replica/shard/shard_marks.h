@@ -23,7 +23,6 @@ struct shard_step;
 
 struct shard_marks {
     uint64_t applied;
-    uint64_t highest; /* that this node has applied or received */
     /* Of a leader, in term. */
     uint64_t term;
     uint64_t appended;
@@ -31,11 +30,6 @@ struct shard_marks {
     uint64_t register_index; /* of the last STEP_REGISTER or STEP_REMOVE */
     bool has_changes;        /* that no point contains yet */
 };
-
-uint64_t shard_marks_highest(const struct replica *replica);
-/* The same for a forwarded batch; 0: the leader may be of a version that would reject it. */
-uint64_t shard_marks_for_leader(const struct replica *replica);
-void shard_marks_receive(struct replica *replica, uint64_t number);
 
 /* A leader calls this before it appends commands, or a step. It appends the mark that the log
  * lacks. False: that has failed, and nothing else may be appended now. */

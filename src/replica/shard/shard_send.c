@@ -41,7 +41,7 @@ void shard_send_begin_flow(struct replica *replica, enum shard_message_type type
     struct shard_message message = {.position = identity_position(replica),
                                     .sent_ms = replica->now_ms,
                                     .flow = *flow,
-                                    .mark = shards->marks.highest,
+                                    .mark = replica->highest_mark,
                                     .type = type,
                                     .cluster = shards->state.cluster,
                                     .sender = shards_own_id(replica),

@@ -186,7 +186,7 @@ static void receive_for_leader(struct replica *replica, const struct shard_messa
 static void receive_from_cluster(struct replica *replica, const struct shard_message *message)
 {
     const struct shards *shards = replica->shards;
-    shard_marks_receive(replica, message->mark);
+    replica_note_mark(replica, message->mark);
     shard_lag_note_arrival(replica, message, true);
     if (message->type == SHARD_MESSAGE_LAG) {
         return;
@@ -265,10 +265,10 @@ void replica_on_shard_message(struct replica *replica, struct slice bytes)
     } else if (is_of_cluster(shards, &message)) {
         receive_from_cluster(replica, &message);
     } else if (shards->state.standing == SHARD_ALONE && message.type == SHARD_MESSAGE_STEP) {
-        shard_marks_receive(replica, message.mark);
+        replica_note_mark(replica, message.mark);
         receive_for_leader(replica, &message); /* its first catalog */
     } else if (shards->state.standing == SHARD_REMOVED && message.type == SHARD_MESSAGE_ANSWERS) {
-        shard_marks_receive(replica, message.mark);
+        replica_note_mark(replica, message.mark);
         calls_receive(replica, &message);
     }
 }

@@ -6,8 +6,9 @@
  */
 #include "replica/write/forward.h"
 
+#include "base/level.h"
 #include "replica/replica_internal.h"
-#include "replica/shard/shard_marks.h"
+#include "replica/settings/settings.h"
 #include "replica/time/round_trips.h"
 
 enum {
@@ -88,13 +89,22 @@ struct batch_header forward_header(const struct replica *replica, const struct b
                                  .commands_bytes = (uint32_t)buf_size(&batch->commands)};
 }
 
+/* A leader of an earlier version would reject a mark. A follower that lags may not have applied the
+ * level that its leader has. */
+static uint64_t mark_for_leader(const struct replica *replica)
+{
+    const bool is_understood = keyspace_level(replica->keyspace) >= LEVEL_ARCHIVE ||
+                               settings_level_of(replica, replica->status.leader) >= LEVEL_ARCHIVE;
+    return is_understood ? replica->highest_mark : 0;
+}
+
 static void send_batch(struct replica *replica, const struct batch *batch)
 {
     struct peer_message message = {
         .type = PEER_MESSAGE_FORWARD, .from = replica->self, .to = replica->status.leader};
     message.forward.header = forward_header(replica, batch, batch->sequence);
     message.forward.commands = buf_slice(&batch->commands);
-    message.forward.mark = shard_marks_for_leader(replica);
+    message.forward.mark = mark_for_leader(replica);
     outbox_add_message(&replica->outbox, &message);
     replica->sent_at_ms = replica->now_ms;
     replica->sent_to = replica->status.leader;

@@ -3,7 +3,6 @@
 
 #include "base/mem.h"
 #include "replica/replica_internal.h"
-#include "replica/shard/shard_marks.h"
 
 enum {
     /* Followers' batches held for the next entries: more are refused and come again. */
@@ -43,7 +42,7 @@ void inbox_receive(struct replica *replica, uint64_t from, const struct peer_for
     if (!is_sound) {
         return; /* a correct peer never sends it; there is nobody to answer */
     }
-    shard_marks_receive(replica, forward->mark);
+    replica_note_mark(replica, forward->mark);
     if (replica->status.role != RAFT_LEADER || inbox->bytes > INBOX_BYTES_MAX) {
         refuse(replica, from, header);
         return;

@@ -68,7 +68,7 @@ UNIT_TEST(shard_marks, precede_the_batch_that_has_brought_them)
     struct lab_node *follower = lab_follower(shard_lab.labs[0]);
     const uint64_t index = last_index(0);
     lab_client_open(&client, follower, NULL);
-    shard_marks_receive(follower->replica, 77);
+    replica_note_mark(follower->replica, 77);
     shard_lab_expect_by(&client, "SET a 1", "+OK");
     CU_ASSERT(shard_mark_read(entry_at(0, index + 1), &mark) && mark.number == 77);
     lab_client_deinit(&client);
@@ -83,9 +83,9 @@ UNIT_TEST(shard_marks, are_not_forwarded_to_an_older_leader)
     struct lab *lab = shard_lab_add(&(struct lab_options){.nodes_count = 3, .outdated = 7}, NULL);
     struct lab_node *follower = lab_follower(lab);
     lab_client_open(&client, follower, NULL);
-    shard_marks_receive(follower->replica, 77);
+    replica_note_mark(follower->replica, 77);
     shard_lab_expect_by(&client, "SET a 1", "+OK");
-    CU_ASSERT_EQUAL(shard_marks_highest(lab_leader(lab)->replica), 0);
+    CU_ASSERT_EQUAL(lab_leader(lab)->replica->highest_mark, 0);
     lab_client_deinit(&client);
     shard_lab_close();
 }
