@@ -38,6 +38,8 @@ struct relay {
 };
 
 static struct relay *relays;
+/* Several threads may connect. It guards the relays and the hosts that were warned of. */
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
 static void destroy(struct relay *relay)
 {
@@ -311,8 +313,10 @@ int ctl_tls_begin(int descriptor, const char *host, const struct ctl_tls *tls, c
                             .local = -1};
     tls_context_destroy(context);
     const char *failure = shake(relay);
+    (void)pthread_mutex_lock(&lock);
     failure = failure == NULL ? check_name(relay->tls, host, tls) : failure;
     int plain = failure == NULL ? start(relay) : -1;
+    (void)pthread_mutex_unlock(&lock);
     if (plain < 0) {
         (void)snprintf(error, error_bytes, "TLS connection failed: %s",
                        failure == NULL ? strerror(errno) : failure);

@@ -1,25 +1,17 @@
 /* archive_fetch.h -- makes ordinary files from a continuous archive.
  *
- * The functions show their progress, and report failures on standard error. They need room for
- * temporary files beside the path that they write, and leave none of them behind.
+ * The functions show their progress, and report failures on standard error.
  */
 #ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_FETCH_H
 #define QUORUM_CLI_ARCHIVE_ARCHIVE_FETCH_H
 
-#include <stdbool.h>
-#include <stdint.h>
+#include <limits.h>
 
-#include "cli/ctl.h"
-#include "wire/shard/shard_state.h"
+#include "cli/archive/archive_choice.h"
 
-struct archive_source {
-    const char *location;
-    const char *key_file; /* --encryption-key, or NULL */
-    const char *cluster;  /* --cluster, or NULL if there is only one */
-};
-
-/* Whether a SOURCE of the command line is an archive, and not a file or a series of backups. */
-bool archive_is_at(const char *location);
+/* Writes the choice as an ordinary backup. The caller has created the directory of
+ * cli/ctl_scratch.h, and path is a file in it. */
+enum ctl_exit archive_fetch_backup(struct archive_choice *choice, char path[PATH_MAX]);
 
 /* One shard as far as its log is archived, which may be beyond the newest point. */
 struct archived_shard {
@@ -31,7 +23,8 @@ struct archived_shard {
 };
 
 /* Finds how far the shard is archived. If path is not NULL, it also writes that state as one whole
- * state file, with its locks and records. Without --cluster, it uses the cluster that has group. */
+ * state file, with its locks and records. Without --cluster, it uses the cluster that has group.
+ * It needs room for temporary files beside path, and leaves none of them behind. */
 enum ctl_exit archive_fetch_shard(const struct archive_source *source, struct archived_shard *shard,
                                   const char *path);
 

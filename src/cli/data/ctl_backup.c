@@ -7,9 +7,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/archive/archive.h"
+#include "cli/archive/archiver.h"
 #include "cli/ctl_commands.h"
 #include "cli/data/ctl_copy.h"
 #include "cli/data/ctl_series.h"
+#include "cli/data/ctl_upload.h"
 
 enum { PATH_BYTES = 4096 };
 
@@ -53,13 +56,42 @@ static enum ctl_exit pipe_out(const struct ctl_options *options)
     return answer;
 }
 
+static enum ctl_exit run_to(const struct ctl_options *options)
+{
+    if (ctl_options_has(options, CTL_OPTION_FOLLOW)) {
+        return archiver_run(options);
+    }
+    if (object_store_is_url(options->directory)) {
+        return ctl_series_repeat(options, ctl_upload_once);
+    }
+    if (options->encryption_key != NULL) {
+        return ctl_usage("backup", "a series in a directory cannot be encrypted; add --follow");
+    }
+    if (archive_is_at(options->directory)) {
+        return ctl_usage("backup", "that directory holds a continuous archive; add --follow, or "
+                                   "name another directory for a series");
+    }
+    return ctl_series_repeat(options, ctl_series_add);
+}
+
 static enum ctl_exit run(const struct ctl_options *options)
 {
     const char *path = options->arguments[0];
+    if (ctl_options_has(options, CTL_OPTION_FORGET)) {
+        return path == NULL && (options->given & ~CTL_OPTIONS_NODE) == CTL_BIT(CTL_OPTION_FORGET)
+                   ? archiver_forget(options)
+                   : ctl_usage("backup", "--forget takes only the options of the connection");
+    }
     if (ctl_options_has(options, CTL_OPTION_TO_DIRECTORY)) {
         return path == NULL && !ctl_options_has(options, CTL_OPTION_FORCE)
-                   ? ctl_series_run(options)
+                   ? run_to(options)
                    : ctl_usage("backup", "--to DIR cannot be combined with FILE or --force");
+    }
+    if (ctl_options_has(options, CTL_OPTION_FOLLOW) || options->encryption_key != NULL) {
+        return ctl_usage("backup", "--follow and --encryption-key require --to ARCHIVE");
+    }
+    if (path != NULL && object_store_is_url(path)) {
+        return ctl_usage("backup", "to back up to S3, put --to before the URL");
     }
     if (path == NULL) {
         return ctl_usage("backup", "an argument is missing");
@@ -72,8 +104,10 @@ static enum ctl_exit run(const struct ctl_options *options)
 
 const struct ctl_command ctl_command_backup = {
     .name = "backup",
-    .summary = "back up a running cluster to a file, from any node",
+    .summary = "back up a running cluster to a file, or archive it continuously",
     .usage = "FILE|- [--force] | --to DIR [--every TIME] [--keep COUNT]\n"
+             "       | --to ARCHIVE [--follow] [--every TIME] [--keep COUNT]\n"
+             "         [--encryption-key FILE] | --forget\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Copies the data of a running cluster from any node, while the cluster keeps\n"
             "serving. The backup is consistent as of one log index, which is printed. It\n"
@@ -97,13 +131,23 @@ const struct ctl_command ctl_command_backup = {
             "                30s, 5m, 1h or 1d), even after a backup fails\n"
             "  --keep COUNT  keep the newest COUNT backups and delete older ones; default:\n"
             "                keep all. Backups of other clusters are never deleted\n\n"
-            "quorumctl restore creates a cluster from a backup, and quorumctl verify checks a\n"
-            "backup. See docs/backup.md.\n",
+            "ARCHIVE is a directory or s3://BUCKET/PREFIX. With --follow, the command keeps\n"
+            "running, and uploads snapshots and the log of every shard, so that any second\n"
+            "can be restored. Without --follow, S3 gets ordinary backups, by way of $TMPDIR.\n\n"
+            "  --follow      archive continuously. --every is then the time between full\n"
+            "                sets of snapshots (default: 1d), and --keep counts those sets\n"
+            "  --encryption-key FILE\n"
+            "                encrypt the archive with the key in FILE\n"
+            "  --forget      after the last archiver has stopped for good: the nodes keep\n"
+            "                no more log for archives, and report no lag\n\n"
+            "quorumctl restore creates a cluster from a backup or an archive, and quorumctl\n"
+            "verify checks either. See docs/backup.md, docs/archive.md and docs/s3.md.\n",
     .exits = "0 success; 1 the node refused, is unreachable, or sent damaged\n"
              "data; 2 invalid command line; 3 another backup to DIR is running; 4 FILE exists,\n"
-             "or a file cannot be written.",
+             "or a file or the archive cannot be written.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_FORCE) | CTL_BIT(CTL_OPTION_TO_DIRECTORY) |
-               CTL_BIT(CTL_OPTION_EVERY) | CTL_BIT(CTL_OPTION_KEEP),
+               CTL_BIT(CTL_OPTION_EVERY) | CTL_BIT(CTL_OPTION_KEEP) | CTL_BIT(CTL_OPTION_FOLLOW) |
+               CTL_BIT(CTL_OPTION_FORGET) | CTL_BIT(CTL_OPTION_ENCRYPTION_KEY),
     .arguments_min = 0,
     .arguments_max = 1,
     .run = run,

@@ -56,6 +56,15 @@ bool ctl_data_is_directory(const char *path)
     return true;
 }
 
+enum ctl_exit ctl_data_refuse_archive_options(const char *command, const char *location)
+{
+    char why[PATH_BYTES];
+    (void)snprintf(why, sizeof(why),
+                   "%.2000s is not an archive, and one of the options applies only to archives",
+                   location);
+    return ctl_usage(command, why);
+}
+
 static bool has_file(const char *directory, const char *name)
 {
     char path[PATH_BYTES];

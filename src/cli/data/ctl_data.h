@@ -6,7 +6,8 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "cli/ctl.h"
+#include "cli/archive/archive.h"
+#include "cli/ctl_options.h"
 #include "cli/data/ctl_entry.h"
 #include "raft/raft.h"
 #include "storage/offline/offline.h"
@@ -17,6 +18,17 @@ enum ctl_exit ctl_data_exit(enum result result);
 /* Whether path is a directory; one that is missing must not be made by looking into it. Says what
  * it is instead on standard error. */
 bool ctl_data_is_directory(const char *path);
+
+/* The archive at a location, with the options that say how to read it. */
+#define CTL_OPTIONS_ARCHIVE (CTL_BIT(CTL_OPTION_ENCRYPTION_KEY) | CTL_BIT(CTL_OPTION_CLUSTER))
+static inline struct archive_source ctl_data_archive(const struct ctl_options *options,
+                                                     const char *location)
+{
+    return (struct archive_source){location, options->encryption_key, options->cluster};
+}
+
+/* For a command that got such an option without an archive. Returns CTL_USAGE. */
+enum ctl_exit ctl_data_refuse_archive_options(const char *command, const char *location);
 
 /* All that is in a data directory, verified. */
 struct ctl_data {

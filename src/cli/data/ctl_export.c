@@ -7,7 +7,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/archive/archive_fetch.h"
 #include "cli/ctl_commands.h"
+#include "cli/ctl_scratch.h"
 #include "cli/data/ctl_copy.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_input.h"
@@ -128,8 +130,36 @@ static enum ctl_exit open_given(const struct ctl_options *options, char newest[P
 
 /* ---- The RDB file ---- */
 
+static enum ctl_exit write_from_archive(const struct ctl_options *options, struct export_rdb *rdb)
+{
+    const struct archive_source source = ctl_data_archive(options, options->backup);
+    struct archive_choice choice;
+    struct ctl_parts *parts = NULL;
+    char path[PATH_MAX];
+    enum ctl_exit answer = archive_choose(&source, options->until, &choice);
+    answer = answer == CTL_OK && !ctl_scratch_create(NULL, NULL) ? CTL_FAILED : answer;
+    if (answer == CTL_OK) {
+        archive_choice_print(&choice, rdb->descriptor == STDOUT_FILENO ? stderr : stdout);
+        answer = archive_fetch_backup(&choice, path);
+        answer = answer == CTL_OK ? ctl_data_exit(ctl_parts_open(path, &parts)) : answer;
+        answer = answer == CTL_OK ? ctl_data_exit(export_rdb_write(parts, rdb)) : answer;
+        ctl_parts_close(parts);
+        ctl_scratch_remove();
+    }
+    archive_close(&choice.archive);
+    return answer;
+}
+
+static bool is_from_archive(const struct ctl_options *options)
+{
+    return options->backup != NULL && archive_is_at(options->backup);
+}
+
 static enum ctl_exit write_rdb(const struct ctl_options *options, struct export_rdb *rdb)
 {
+    if (is_from_archive(options)) {
+        return write_from_archive(options, rdb);
+    }
     char newest[PATH_MAX];
     struct ctl_parts *parts = NULL;
     enum ctl_exit answer = options->backup == NULL ? open_temporary(options, NULL, &parts)
@@ -215,6 +245,11 @@ static enum ctl_exit run(const struct ctl_options *options)
     if (options->backup != NULL && (options->given & CTL_OPTIONS_NODE) != 0) {
         return ctl_usage("export", "--from reads a backup, so it takes no connection options");
     }
+    if ((options->given & (CTL_OPTIONS_ARCHIVE | CTL_BIT(CTL_OPTION_UNTIL))) != 0 &&
+        !is_from_archive(options)) {
+        return ctl_data_refuse_archive_options(
+            "export", options->backup != NULL ? options->backup : "a running cluster");
+    }
     if (is_pipe && isatty(STDOUT_FILENO) == 1) {
         return ctl_usage("export",
                          "standard output is a terminal; redirect it to a file or a pipe");
@@ -232,16 +267,19 @@ const struct ctl_command ctl_command_export = {
     .name = "export",
     .summary = "write the data of all shards to one RDB file for Redis",
     .usage = "FILE|- [--from BACKUP] [--rdb-version 10|12] [--force]\n"
+             "       [--from ARCHIVE [--until POINT] [--cluster ID] [--encryption-key FILE]]\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "Writes the keys, expiry times and functions of all shards, as of one instant, to\n"
             "an RDB file that redis-server loads. Users and options are not exported.\n\n"
             "Without --from, it first backs up the running cluster to a temporary file in\n"
-            "$TMPDIR or /tmp. A delta or a piped backup is copied there too.\n\n"
+            "$TMPDIR or /tmp. An archive, a delta or a piped backup needs space there too.\n\n"
             "FILE appears only when it is complete, and only its owner can read it. Use '-'\n"
             "to write to standard output; the exit status then reports whether the output is\n"
             "complete. See docs/migrate.md.\n\n"
             "  --from BACKUP    read a backup file, the newest backup in the directory of a\n"
             "                   series, or standard input ('-')\n"
+            "  --from ARCHIVE   read a point of an archive. --until, --cluster and\n"
+            "                   --encryption-key are those of quorumctl restore\n"
             "  --rdb-version N  10 needs Redis 7.0, and drops the TTLs of hash fields. 12\n"
             "                   needs Redis 7.4, and keeps them. Default: 12 if a hash\n"
             "                   field has a TTL, otherwise 10\n"
@@ -250,7 +288,7 @@ const struct ctl_command ctl_command_export = {
              "damaged; 2 invalid command line; 4 FILE exists, or a file cannot be read or\n"
              "written.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_FORCE) | CTL_BIT(CTL_OPTION_FROM_BACKUP) |
-               CTL_BIT(CTL_OPTION_RDB_VERSION),
+               CTL_BIT(CTL_OPTION_RDB_VERSION) | CTL_BIT(CTL_OPTION_UNTIL) | CTL_OPTIONS_ARCHIVE,
     .arguments_min = 1,
     .arguments_max = 1,
     .run = run,

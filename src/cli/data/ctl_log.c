@@ -5,6 +5,7 @@
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_writers.h"
+#include "cli/data/log_archive.h"
 
 enum { SHOWN_MAX = 64, FLUSH_BYTES = 1 << 16 };
 
@@ -69,10 +70,18 @@ static void choose(const struct ctl_options *options, const struct offline_summa
 static enum ctl_exit run(const struct ctl_options *options)
 {
     const char *directory = options->arguments[0];
+    size_t shown_max = ctl_options_has(options, CTL_OPTION_FULL) ? 0 : SHOWN_MAX;
+    if (archive_is_at(directory)) {
+        return ctl_options_has(options, CTL_OPTION_COUNT)
+                   ? ctl_usage("log", "-n does not apply to an archive; use --from and --to")
+                   : log_archive_print(options, shown_max);
+    }
+    if ((options->given & CTL_OPTIONS_ARCHIVE) != 0) {
+        return ctl_data_refuse_archive_options("log", directory);
+    }
     if (!ctl_data_is_directory(directory)) {
         return CTL_FAILED;
     }
-    size_t shown_max = ctl_options_has(options, CTL_OPTION_FULL) ? 0 : SHOWN_MAX;
     if (options->key != NULL) {
         return ctl_options_has(options, CTL_OPTION_COUNT)
                    ? ctl_usage("log", "-n cannot be combined with --key; use --from and --to")
@@ -97,8 +106,9 @@ static enum ctl_exit run(const struct ctl_options *options)
 
 const struct ctl_command ctl_command_log = {
     .name = "log",
-    .summary = "print the Raft log of a stopped node",
-    .usage = "DIR [--from INDEX] [--to INDEX] [-n COUNT] [--full] [--key KEY]",
+    .summary = "print the Raft log of a stopped node or of an archive",
+    .usage = "DIR [--from INDEX] [--to INDEX] [-n COUNT] [--full] [--key KEY]\n"
+             "       [--cluster ID] [--encryption-key FILE]",
     .help = "Prints the Raft log in the data directory DIR. Each entry is shown with its\n"
             "index, term, type and time. A batch shows the node that received its commands,\n"
             "and the commands quoted as in redis-cli. A configuration shows its members.\n"
@@ -116,12 +126,14 @@ const struct ctl_command ctl_command_log = {
             "                 too, if they still exist (see the server option keep-log)\n\n"
             "--key also finds commands inside transactions. For a script or function it\n"
             "checks only the arguments of the call, so it misses a key whose name the script\n"
-            "computes. The expiry of a key is not in the log. See docs/recovery.md.\n",
+            "computes. The expiry of a key is not in the log. See docs/recovery.md.\n\n"
+            "DIR may also be an archive (docs/archive.md). The log of each shard is then\n"
+            "printed in turn. --cluster and --encryption-key are those of quorumctl restore.\n",
     .exits = "0 success; 1 the log is damaged (the message names the row);\n"
              "2 invalid command line; 3 a node is running on DIR; 4 DIR cannot be read or has\n"
              "no raft.db.",
     .options = CTL_BIT(CTL_OPTION_FROM) | CTL_BIT(CTL_OPTION_TO) | CTL_BIT(CTL_OPTION_COUNT) |
-               CTL_BIT(CTL_OPTION_FULL) | CTL_BIT(CTL_OPTION_OF_KEY),
+               CTL_BIT(CTL_OPTION_FULL) | CTL_BIT(CTL_OPTION_OF_KEY) | CTL_OPTIONS_ARCHIVE,
     .arguments_min = 1,
     .arguments_max = 1,
     .run = run,

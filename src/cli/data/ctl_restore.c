@@ -7,12 +7,15 @@
 
 #include "base/mem.h"
 #include "base/node_id.h"
+#include "cli/archive/archive_fetch.h"
+#include "cli/archive/archive_progress.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
 #include "cli/data/ctl_input.h"
 #include "cli/data/ctl_reshard.h"
 #include "cli/data/ctl_until.h"
+#include "cli/data/restore_claim.h"
 #include "cli/data/restore_memory.h"
 #include "storage/offline/backup_file.h"
 
@@ -258,6 +261,49 @@ static enum ctl_exit restore_until(const struct ctl_options *options, const char
     return answer;
 }
 
+static void print_same_point(const struct archive_choice *choice)
+{
+    (void)printf("\nRestore the other shards from the same point, with:\n"
+                 "    --until %s --cluster %s\n",
+                 archive_choice_until(choice).text, archive_id_text(&choice->archive.cluster).text);
+}
+
+static enum ctl_exit restore_choice(const struct ctl_options *options,
+                                    struct archive_choice *choice, struct reshard_place place)
+{
+    char path[PATH_MAX];
+    enum ctl_exit answer = restore_claim_take(options->arguments[1]);
+    if (answer != CTL_OK) {
+        return answer;
+    }
+    archive_choice_print(choice, stdout);
+    answer = archive_fetch_backup(choice, path);
+    if (answer == CTL_OK) {
+        archive_progress_begin(0, "writing the data directory");
+        archive_progress_hide();
+        answer = restore(options, path, place, NULL);
+    }
+    restore_claim_release();
+    if (answer == CTL_OK && place.count > 1) {
+        print_same_point(choice);
+    }
+    return answer;
+}
+
+static enum ctl_exit restore_archive(const struct ctl_options *options, struct reshard_place place)
+{
+    const struct archive_source source = ctl_data_archive(options, options->arguments[0]);
+    struct archive_choice choice;
+    enum ctl_exit answer = restore_claim_clean(options->arguments[1]);
+    if (answer != CTL_OK || !is_free(options->arguments[1])) {
+        return answer == CTL_OK ? CTL_FAILED : answer;
+    }
+    answer = archive_choose(&source, options->until, &choice);
+    answer = answer == CTL_OK ? restore_choice(options, &choice, place) : answer;
+    archive_close(&choice.archive);
+    return answer;
+}
+
 static enum ctl_exit run(const struct ctl_options *options)
 {
     if (options->id == NULL) {
@@ -266,15 +312,25 @@ static enum ctl_exit run(const struct ctl_options *options)
     if (!is_node_name(options->id)) {
         return ctl_usage("restore", "--id takes 1 to 63 letters, digits, '-', '_' or '.'");
     }
-    if ((options->until == NULL) != (options->log == NULL)) {
-        return ctl_usage("restore",
-                         "--until and --log must be used together: --until is the point to restore "
-                         "to, and --log is the data directory whose log reaches it");
-    }
     struct reshard_place place = {0, 1};
     if (options->new_shard != NULL && !reshard_place_parse(options->new_shard, &place)) {
         return ctl_usage("restore", "--shard takes I/N, such as 0/3: N is the number of shards, at "
                                     "most 64, and I is one of 0 to N-1");
+    }
+    const char *source = options->arguments[0];
+    /* A directory may hold both an archive and a series. */
+    if ((options->log == NULL || object_store_is_url(source)) && archive_is_at(source)) {
+        return options->log == NULL ? restore_archive(options, place)
+                                    : ctl_usage("restore", "an archive has its log; omit --log");
+    }
+    if ((options->given & CTL_OPTIONS_ARCHIVE) != 0) {
+        return ctl_data_refuse_archive_options("restore", source);
+    }
+    if ((options->until == NULL) != (options->log == NULL)) {
+        return ctl_usage(
+            "restore", "--until and --log must be used together: --until is the point to restore "
+                       "to, and --log is the data directory whose log reaches it. Only an archive "
+                       "needs no --log, and this source is not an archive");
     }
     if (place.count > 1 && options->until != NULL) {
         return ctl_usage("restore", "--until cannot be combined with --shard. Restore to one node "
@@ -292,9 +348,11 @@ static enum ctl_exit run(const struct ctl_options *options)
 
 const struct ctl_command ctl_command_restore = {
     .name = "restore",
-    .summary = "create a single-node cluster from a backup, or from a point in time",
+    .summary = "create a single-node cluster from a backup or an archive",
     .usage = "FILE|- DIR --id NAME [--raft ADDRESS] [--http ADDRESS] [--redis ADDRESS]\n"
-             "                         [--shard I/N | --until TIME|INDEX --log DATA]",
+             "                         [--shard I/N | --until TIME|INDEX --log DATA]\n"
+             "       quorumctl restore ARCHIVE DIR --id NAME [--until TIME|INDEX|SHARD:INDEX]\n"
+             "                         [--shard I/N] [--cluster ID] [--encryption-key FILE]",
     .help = "Verifies the backup FILE (made by quorumctl backup) row by row and creates the\n"
             "data directory DIR for a new single-node cluster. The cluster gets a new ID, so\n"
             "nodes of the old cluster cannot join it by accident. FILE is not modified. DIR\n"
@@ -311,7 +369,13 @@ const struct ctl_command ctl_command_restore = {
             "Any backup can be restored into any number of shards. Run the command once for\n"
             "each shard, with the same FILE and N; each gets an even share of the slots.\n"
             "Without --shard, DIR gets all data, as an unsharded cluster.\n\n"
-            "Point-in-time recovery: --until and --log restore the backup and replay a node's\n"
+            "ARCHIVE is a directory or s3://BUCKET/PREFIX that quorumctl backup --follow has\n"
+            "written. The newest point is restored, or the newest that is not after --until.\n"
+            "SHARD:INDEX is an entry of one shard's log. Temporary files go into DIR. A\n"
+            "restore from an archive that fails can be run again. See docs/archive.md.\n\n"
+            "  --cluster ID           the cluster to restore, if ARCHIVE holds several\n"
+            "  --encryption-key FILE  the key of an encrypted archive\n\n"
+            "Without an archive, --until and --log restore the backup and replay a node's\n"
             "log up to a chosen point, such as just before an accident. FILE may then be a\n"
             "directory with a series of backups; the newest backup that is old enough is\n"
             "used. This is not available for sharded clusters.\n\n"
@@ -328,15 +392,15 @@ const struct ctl_command ctl_command_restore = {
             "even if SCRIPT KILL stopped it after the chosen point. If the log ends before\n"
             "the outcome was decided, the script is aborted unless it has already written.\n"
             "Keys that have expired in the meantime are gone once the node runs.\n\n"
-            "If the restore fails partway, empty DIR and try again. See docs/backup.md and,\n"
-            "for point-in-time recovery, docs/recovery.md.\n",
-    .exits = "0 success; 1 FILE or the log is damaged (the message names the\n"
-             "row), or the chosen point is not known to be committed; 2 invalid command line;\n"
-             "3 a node is running on DIR or DATA; 4 DIR is not empty, a file cannot be read or\n"
-             "written, or the backups and the log do not reach the chosen point.",
+            "If the restore of FILE fails partway, empty DIR and try again. See\n"
+            "docs/backup.md and, for point-in-time recovery, docs/recovery.md.\n",
+    .exits = "0 success; 1 FILE, ARCHIVE or the log is damaged (the message names\n"
+             "the place), or the chosen point is not known to be committed; 2 invalid command\n"
+             "line; 3 a node is running on DIR or DATA; 4 DIR is not empty, a file cannot be\n"
+             "read or written, or the source does not reach the chosen point.",
     .options = CTL_BIT(CTL_OPTION_ID) | CTL_BIT(CTL_OPTION_RAFT) | CTL_BIT(CTL_OPTION_HTTP) |
                CTL_BIT(CTL_OPTION_REDIS) | CTL_BIT(CTL_OPTION_UNTIL) | CTL_BIT(CTL_OPTION_LOG) |
-               CTL_BIT(CTL_OPTION_NEW_SHARD),
+               CTL_BIT(CTL_OPTION_NEW_SHARD) | CTL_OPTIONS_ARCHIVE,
     .arguments_min = 2,
     .arguments_max = 2,
     .run = run,

@@ -185,7 +185,7 @@ static enum ctl_exit add(struct backup_series *series, const struct ctl_options 
     return answer == CTL_OK ? take_in(series, options, &copy, part) : answer;
 }
 
-static enum ctl_exit run_once(const struct ctl_options *options)
+enum ctl_exit ctl_series_add(const struct ctl_options *options)
 {
     struct data_dir_lock lock;
     struct backup_series series;
@@ -225,7 +225,8 @@ static void wait_for_next(const struct timespec *begin, uint64_t seconds, bool h
     }
 }
 
-enum ctl_exit ctl_series_run(const struct ctl_options *options)
+enum ctl_exit ctl_series_repeat(const struct ctl_options *options,
+                                enum ctl_exit (*run_once)(const struct ctl_options *options))
 {
     struct timespec begin;
     (void)umask(FOREIGN_ACCESS_MASK);

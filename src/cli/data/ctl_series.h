@@ -4,8 +4,11 @@
 
 #include "cli/ctl_options.h"
 
-/* Adds a backup to the directory that --to names, and removes the oldest beyond --keep. With
- * --every it goes on until the process ends, whatever fails. */
-enum ctl_exit ctl_series_run(const struct ctl_options *options);
+/* Adds one backup to the series in the directory of --to. */
+enum ctl_exit ctl_series_add(const struct ctl_options *options);
+
+/* Calls run_once, and again at the interval of --every if that is given. */
+enum ctl_exit ctl_series_repeat(const struct ctl_options *options,
+                                enum ctl_exit (*run_once)(const struct ctl_options *options));
 
 #endif

@@ -5,9 +5,9 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "cli/ctl_moment.h"
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
-#include "cli/data/ctl_moment.h"
 #include "cli/data/ctl_parts.h"
 #include "storage/offline/backup_file.h"
 #include "storage/offline/offline_past.h"
@@ -48,7 +48,8 @@ static enum ctl_exit refuse_shards(const char *what, const char *file)
 {
     return complain(what, file,
                     "point-in-time recovery is not available for a sharded cluster, because the "
-                    "shards' logs have no common order. Restore a backup without --until");
+                    "shards' logs have no common order. Restore a backup without --until, or an "
+                    "archive (quorumctl backup --follow)");
 }
 
 /* ---- The backup ---- */

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "base/mem.h"
+#include "cli/archive/archive_verify.h"
 #include "cli/ctl_commands.h"
 #include "cli/ctl_text.h"
 #include "cli/data/ctl_data.h"
@@ -136,9 +137,31 @@ static enum ctl_exit verify_file(const char *path, const char *name)
     return CTL_OK;
 }
 
+/* Opening a set verifies its rows. */
+static enum ctl_exit check_restored(const char *path)
+{
+    uint8_t replica_state[STATE_REPLICA_STATE_BYTES_MAX];
+    struct state_meta meta;
+    struct ctl_parts *parts = NULL;
+    enum result result = ctl_parts_open(path, &parts);
+    if (result == RESULT_OK && parts->set.count == 0) {
+        result = backup_file_verify(path, &meta, replica_state);
+    }
+    ctl_parts_close(parts);
+    return ctl_data_exit(result);
+}
+
 static enum ctl_exit run(const struct ctl_options *options)
 {
     const char *path = options->arguments[0];
+    if (archive_is_at(path)) {
+        const struct archive_source source = ctl_data_archive(options, path);
+        return archive_verify(&source,
+                              ctl_options_has(options, CTL_OPTION_FULL) ? check_restored : NULL);
+    }
+    if (options->given != 0) {
+        return ctl_data_refuse_archive_options("verify", path);
+    }
     struct stat status;
     bool is_standard_input = strcmp(path, "-") == 0;
     if (is_standard_input ||
@@ -156,8 +179,9 @@ static enum ctl_exit run(const struct ctl_options *options)
 
 const struct ctl_command ctl_command_verify = {
     .name = "verify",
-    .summary = "check a backup, or the data directory of a stopped node, for damage",
-    .usage = "DIR|FILE|-",
+    .summary = "check a backup, an archive, or a stopped node's data for damage",
+    .usage = "DIR|FILE|- | ARCHIVE [--full] [--cluster ID]\n"
+             "       [--encryption-key FILE]",
     .help = "Checks a data directory or a backup for damage. Nothing is modified. See\n"
             "docs/backup.md.\n\n"
             "  DIR   a data directory: checks the checksum and chain of every row of raft.db,\n"
@@ -165,10 +189,17 @@ const struct ctl_command ctl_command_verify = {
             "        combined checksum, and that the two files belong together\n"
             "  FILE  a backup: checks every row and their combined checksum, and that no\n"
             "        shard is missing\n"
-            "  -     a backup that is read from standard input\n",
-    .exits = "0 no damage found; 1 damaged (the message names the row); 2 invalid\n"
-             "command line; 3 a node is running on DIR; 4 the data cannot be read, or has an\n"
-             "unsupported format version.",
+            "  -     a backup that is read from standard input\n\n"
+            "For an archive (docs/archive.md), it reads every object, checks hashes and\n"
+            "chains, and prints the restorable times and the gaps of each cluster. A gap that\n"
+            "the archiver has recorded is not damage.\n\n"
+            "  --full                 also replay both ends of each range, in $TMPDIR or /tmp\n"
+            "  --cluster ID           check only this cluster\n"
+            "  --encryption-key FILE  the key of an encrypted archive\n",
+    .exits = "0 no damage found; 1 damaged (the message names the row or object),\n"
+             "or the archive has no point; 2 invalid command line; 3 a node is running on DIR;\n"
+             "4 the data cannot be read, or has an unsupported format version.",
+    .options = CTL_BIT(CTL_OPTION_FULL) | CTL_OPTIONS_ARCHIVE,
     .arguments_min = 1,
     .arguments_max = 1,
     .run = run,

@@ -15,6 +15,8 @@
 #define LOG_ROWS_CHAIN_START UINT64_C(0x51756f72756d4c67)
 
 uint64_t log_checksum_of(const struct raft_entry *entry);
+/* The seed for the hash of the payload, for a caller that has the payload only in pieces. */
+uint64_t log_checksum_seed(const struct raft_entry *entry);
 uint64_t log_checksum_chain(uint64_t previous_chain, uint64_t checksum);
 
 #endif

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "cli/ctl_commands.h"
-#include "cli/data/ctl_moment.h"
+#include "cli/ctl_moment.h"
 #include "lib/unit_text.h"
 #include "unit/cli/process_state.h"
 

@@ -1,5 +1,5 @@
 /* ctl_moment.c -- see ctl_moment.h. */
-#include "cli/data/ctl_moment.h"
+#include "cli/ctl_moment.h"
 
 #include <stdlib.h>
 #include <string.h>

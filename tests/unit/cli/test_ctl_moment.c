@@ -1,5 +1,5 @@
 /* test_ctl_moment.c -- moments as people type them. */
-#include "cli/data/ctl_moment.h"
+#include "cli/ctl_moment.h"
 
 #include <stdlib.h>
 #include <time.h>

@@ -1,6 +1,6 @@
 /* ctl_moment.h -- a moment of the past as people type it: an index of the log, or a time. */
-#ifndef QUORUM_CLI_DATA_CTL_MOMENT_H
-#define QUORUM_CLI_DATA_CTL_MOMENT_H
+#ifndef QUORUM_CLI_CTL_MOMENT_H
+#define QUORUM_CLI_CTL_MOMENT_H
 
 #include <stdbool.h>
 #include <stdint.h>

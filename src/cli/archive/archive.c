@@ -1,0 +1,303 @@
+/* archive.c -- see archive.h. */
+#include "cli/archive/archive.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "cli/ctl_text.h"
+
+#define MAGIC SLICE_LITERAL("QARC")
+#define CLUSTER_PREFIX "cluster-"
+
+enum { FORMAT = 1, KIND_ID = 'a', ID_OBJECT_BYTES_MAX = 4096, ID_DIGITS = 32 };
+
+bool archive_open(struct archive *archive, const struct archive_source *source,
+                  bool (*is_stopping)(void))
+{
+    const struct object_store_options options = {source->location, source->key_file, is_stopping};
+    *archive = (struct archive){.location = source->location};
+    return archive_check(archive, object_store_open(&options, &archive->store));
+}
+
+void archive_close(struct archive *archive)
+{
+    object_store_close(archive->store);
+    archive->store = NULL;
+}
+
+bool archive_is_at(const char *location)
+{
+    struct stat status;
+    if (object_store_is_url(location)) {
+        return true;
+    }
+    if (stat(location, &status) != 0 || !S_ISDIR(status.st_mode)) {
+        return false;
+    }
+    struct archive archive;
+    struct archive_groups clusters = {0};
+    uint64_t id;
+    bool is_archive = archive_open(&archive, &(struct archive_source){.location = location}, NULL) &&
+                      (archive_read_id(&archive, &id) || archive.outcome == STORE_DAMAGED ||
+                       (archive_list_clusters(&archive, &clusters) && clusters.count > 0));
+    mem_free(clusters.items);
+    archive_close(&archive);
+    return is_archive;
+}
+
+/* ---- Failures ---- */
+
+bool archive_check(struct archive *archive, enum store_outcome outcome)
+{
+    return outcome == STORE_OK ||
+           archive_fail(archive, outcome, "%s", object_store_error(archive->store));
+}
+
+bool archive_fail(struct archive *archive, enum store_outcome outcome, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(archive->error, sizeof(archive->error), format, arguments);
+    va_end(arguments);
+    archive->outcome = outcome;
+    return false;
+}
+
+bool archive_damaged(struct archive *archive, const char *name, const char *what)
+{
+    bool has_slash = slice_ends_with(slice_of_string(archive->location), "/");
+    return archive_fail(archive, STORE_DAMAGED,
+                        "%s%s%s %s; repair that from a copy of the archive, or use a time that "
+                        "quorumctl verify lists as restorable",
+                        archive->location, has_slash ? "" : "/", name, what);
+}
+
+bool archive_is_damaged(const struct archive *archive)
+{
+    return archive->outcome == STORE_MISSING || archive->outcome == STORE_DAMAGED ||
+           archive->outcome == STORE_DIFFERENT;
+}
+
+enum ctl_exit archive_complain(const struct archive *archive)
+{
+    (void)fflush(stdout);
+    (void)fprintf(stderr, "quorumctl: %s\n", archive->error);
+    return archive_is_damaged(archive) ? CTL_NO : CTL_FAILED;
+}
+
+/* ---- The beginning of an object ---- */
+
+static void put_header(const struct shard_id *cluster, char kind, struct buf *out)
+{
+    buf_append_slice(out, MAGIC);
+    bytes_put_u8(out, FORMAT);
+    bytes_put_u8(out, (uint8_t)kind);
+    shard_id_encode(cluster, out);
+}
+
+void archive_put_header(const struct archive *archive, char kind, struct buf *out)
+{
+    put_header(&archive->cluster, kind, out);
+}
+
+bool archive_get_header(struct archive *archive, const char *name, char kind,
+                        struct bytes_reader *reader)
+{
+    struct shard_id cluster;
+    bool has_magic = slice_equals(bytes_get_bytes(reader, MAGIC.size), MAGIC);
+    uint8_t format = bytes_get_u8(reader);
+    if (has_magic && format > FORMAT) {
+        return archive_fail(archive, STORE_REFUSED,
+                            "%s in %s has format version %u, which this quorumctl does not know; "
+                            "use the version that wrote it",
+                            name, archive->location, format);
+    }
+    bool is_kind = bytes_get_u8(reader) == (uint8_t)kind;
+    shard_id_decode(reader, &cluster);
+    if (!has_magic || !is_kind || reader->bad) {
+        return archive_damaged(archive, name, "is truncated, or is another kind of file");
+    }
+    return kind == KIND_ID || shard_id_equals(&cluster, &archive->cluster) ||
+           archive_damaged(archive, name, "belongs to another cluster");
+}
+
+/* ---- The ID ---- */
+
+bool archive_read_id(struct archive *archive, uint64_t *id)
+{
+    struct buf bytes = {0};
+    bool is_read = archive_check(archive, object_store_get_bytes(archive->store, ARCHIVE_ID_NAME,
+                                                                 ID_OBJECT_BYTES_MAX, &bytes));
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&bytes));
+    is_read = is_read && archive_get_header(archive, ARCHIVE_ID_NAME, KIND_ID, &reader);
+    *id = bytes_get_u64(&reader);
+    buf_deinit(&bytes);
+    return is_read && (*id != 0 || archive_damaged(archive, ARCHIVE_ID_NAME, "is truncated"));
+}
+
+/* Without the ID, nothing shows which key the other objects need. */
+static bool draw_id(struct archive *archive, uint64_t *id)
+{
+    struct archive_groups clusters;
+    bool is_listed = archive_list_clusters(archive, &clusters);
+    mem_free(clusters.items);
+    if (is_listed && clusters.count > 0) {
+        return archive_fail(archive, STORE_DAMAGED,
+                            "%s has archived clusters, but lacks the object " ARCHIVE_ID_NAME
+                            "; copy it back, or archive to a new location",
+                            archive->location);
+    }
+    if (is_listed && getrandom(id, sizeof(*id), 0) != sizeof(*id)) {
+        return archive_fail(archive, STORE_REFUSED, "cannot get random numbers");
+    }
+    *id = *id >> 1 | 1; /* The node's log stores it as a positive number. */
+    return is_listed;
+}
+
+bool archive_settle_id(struct archive *archive, uint64_t *id)
+{
+    if (!archive_read_id(archive, id) &&
+        (archive->outcome != STORE_MISSING || !draw_id(archive, id))) {
+        return false;
+    }
+    struct buf bytes = {0};
+    put_header(&(struct shard_id){{0}}, KIND_ID, &bytes);
+    bytes_put_u64(&bytes, *id);
+    enum store_outcome outcome =
+        object_store_put_bytes(archive->store, ARCHIVE_ID_NAME, buf_slice(&bytes));
+    buf_deinit(&bytes);
+    /* Another archiver may have been first. */
+    return (outcome == STORE_DIFFERENT || archive_check(archive, outcome)) &&
+           archive_read_id(archive, id);
+}
+
+/* ---- Folders ---- */
+
+void archive_folder(const struct archive *archive, const struct archive_group *group,
+                    char out[ARCHIVE_FOLDER_BYTES])
+{
+    int size = snprintf(out, ARCHIVE_FOLDER_BYTES, CLUSTER_PREFIX "%.32s/",
+                        archive_id_text(&archive->cluster).text);
+    if (group != NULL) {
+        (void)snprintf(out + size, ARCHIVE_FOLDER_BYTES - (size_t)size, "shard-%02u-%.32s/",
+                       group->number, archive_id_text(&group->id).text);
+    }
+}
+
+static bool add_group(struct archive_groups *groups, uint32_t number, const char *rest)
+{
+    struct archive_group group = {.number = number};
+    if (archive_id_parse(rest, &group.id) && strcmp(rest + ID_DIGITS, "/") == 0) {
+        groups->items = mem_grow(groups->items, groups->count, &groups->capacity, sizeof(group));
+        groups->items[groups->count++] = group;
+    }
+    return true;
+}
+
+static bool visit_cluster(void *context, const char *child)
+{
+    const size_t size = strlen(CLUSTER_PREFIX);
+    return strncmp(child, CLUSTER_PREFIX, size) != 0 || add_group(context, 0, child + size);
+}
+
+static bool visit_group(void *context, const char *child)
+{
+    const size_t size = strlen("shard-");
+    if (strncmp(child, "shard-", size) != 0 || strspn(child + size, "0123456789") != 2) {
+        return true;
+    }
+    char *rest;
+    unsigned long number = strtoul(child + size, &rest, 10);
+    return number >= LIMIT_SHARDS || *rest != '-' || add_group(context, (uint32_t)number, rest + 1);
+}
+
+bool archive_list_clusters(struct archive *archive, struct archive_groups *out)
+{
+    const struct object_listing listing = {"", NULL, visit_cluster, out};
+    *out = (struct archive_groups){0};
+    return archive_check(archive, object_store_list(archive->store, &listing));
+}
+
+bool archive_list_groups(struct archive *archive, struct archive_groups *out)
+{
+    char folder[ARCHIVE_FOLDER_BYTES];
+    const struct object_listing listing = {folder, NULL, visit_group, out};
+    archive_folder(archive, NULL, folder);
+    *out = (struct archive_groups){0};
+    return archive_check(archive, object_store_list(archive->store, &listing));
+}
+
+bool archive_find_clusters(struct archive *archive, const char *prefix, struct archive_groups *out)
+{
+    uint64_t id;
+    *out = (struct archive_groups){0};
+    if ((!archive_read_id(archive, &id) && archive->outcome != STORE_MISSING) ||
+        !archive_list_clusters(archive, out)) {
+        return false;
+    }
+    uint32_t listed = out->count;
+    out->count = 0;
+    for (uint32_t i = 0; i < listed; i++) {
+        if (prefix == NULL ||
+            strncasecmp(archive_id_text(&out->items[i].id).text, prefix, strlen(prefix)) == 0) {
+            out->items[out->count++] = out->items[i];
+        }
+    }
+    if (listed == 0) {
+        return archive_fail(archive, STORE_REFUSED,
+                            "%s holds no archived cluster; give the location that quorumctl backup "
+                            "--to has written",
+                            archive->location);
+    }
+    return out->count > 0 ||
+           archive_fail(archive, STORE_REFUSED,
+                        "%s has no cluster %s; quorumctl verify lists the clusters of an archive",
+                        archive->location, prefix);
+}
+
+/* ---- Texts ---- */
+
+static struct archive_text take_text(struct buf *bytes)
+{
+    struct archive_text out;
+    (void)snprintf(out.text, sizeof(out.text), "%.*s", (int)buf_size(bytes),
+                   (const char *)buf_slice(bytes).bytes);
+    buf_deinit(bytes);
+    return out;
+}
+
+struct archive_text archive_id_text(const struct shard_id *id)
+{
+    struct buf bytes = {0};
+    ctl_text_hex(&bytes, slice_of(id->bytes, sizeof(id->bytes)));
+    return take_text(&bytes);
+}
+
+bool archive_id_parse(const char *text, struct shard_id *out)
+{
+    if (strspn(text, "0123456789abcdef") != ID_DIGITS) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof(out->bytes); i++) {
+        const char digits[] = {text[2 * i], text[2 * i + 1], '\0'};
+        out->bytes[i] = (uint8_t)strtoul(digits, NULL, 16);
+    }
+    return true;
+}
+
+struct archive_text archive_time_text(int64_t unix_ms)
+{
+    struct buf bytes = {0};
+    ctl_text_time(&bytes, unix_ms);
+    struct archive_text out = take_text(&bytes);
+    char *space = strchr(out.text, ' ');
+    if (space != NULL) {
+        *space = 'T';
+    }
+    return out;
+}

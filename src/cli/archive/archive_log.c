@@ -1,0 +1,243 @@
+/* archive_log.c -- see archive_log.h. */
+#include "cli/archive/archive_log.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/min_max.h"
+#include "storage/log/log_checksum.h"
+#include "wire/entry_payload.h"
+
+enum {
+    KIND = 'l',
+    TRAILER_BYTES = 8,
+    KEPT_BYTES_MAX = LIMIT_ENTRY_BYTES + ARCHIVE_SEGMENT_BYTES,
+    /* Another archiver's segment that covers a hole is among this many. */
+    OVERLAP_SEGMENTS_MAX = 1000,
+};
+
+void archive_segment_put_head(const struct archive *archive, const struct archive_group *group,
+                              const struct archive_span *span, struct buf *out)
+{
+    archive_put_header(archive, KIND, out);
+    shard_id_encode(&group->id, out);
+    bytes_put_u64(out, span->first);
+    bytes_put_u64(out, span->last);
+    bytes_put_u64(out, span->start);
+    bytes_put_u64(out, span->previous_checksum);
+}
+
+void archive_entry_set(struct archive_entry *out, const struct entry_run_head *head,
+                       struct slice payload)
+{
+    out->payload = (struct blob){.references = 1,
+                                 .size = (uint32_t)payload.size,
+                                 .bytes = (uint8_t *)(uintptr_t)payload.bytes};
+    out->entry = (struct raft_entry){.index = head->index,
+                                     .term = head->term,
+                                     .type = head->type,
+                                     .payload = payload.size == 0 ? NULL : &out->payload};
+}
+
+int64_t archive_entry_stamp(const struct raft_entry *entry, int64_t fallback_ms)
+{
+    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+    struct entry_header header;
+    return entry->type == RAFT_ENTRY_COMMAND &&
+                   entry_payload_get_header(&reader, &header) == RESULT_OK
+               ? header.stamp_ms
+               : fallback_ms;
+}
+
+/* ---- One segment ---- */
+
+struct loading {
+    struct archive_segment *segment;
+    uint64_t last_bytes; /* the last eight, as a little-endian number */
+};
+
+static bool take_bytes(void *context, struct slice bytes)
+{
+    struct loading *loading = context;
+    struct archive_segment *segment = loading->segment;
+    uint64_t limit = segment->keeps_large ? KEPT_BYTES_MAX : ARCHIVE_SEGMENT_BYTES;
+    buf_append(&segment->bytes, bytes.bytes, min_u64(bytes.size, limit - buf_size(&segment->bytes)));
+    segment->size += bytes.size;
+    for (size_t i = minus_u64(bytes.size, TRAILER_BYTES); i < bytes.size; i++) {
+        loading->last_bytes = loading->last_bytes >> 8 | (uint64_t)bytes.bytes[i] << 56;
+    }
+    return true;
+}
+
+bool archive_segment_next(struct archive_segment *segment, struct archive_entry *out)
+{
+    struct bytes_reader *reader = &segment->entries;
+    struct entry_run_head head;
+    if (bytes_left(reader) == 0 || !entry_run_get_head(reader, &head)) {
+        return false;
+    }
+    bool is_cut = !segment->keeps_large && segment->size > ARCHIVE_SEGMENT_BYTES;
+    uint64_t size = is_cut ? min_u64(head.payload_bytes, bytes_left(reader)) : head.payload_bytes;
+    archive_entry_set(out, &head, bytes_get_bytes(reader, size));
+    return !reader->bad;
+}
+
+static bool has_its_entries(struct archive_segment segment)
+{
+    struct archive_entry entry;
+    uint64_t index = segment.span.first;
+    while (archive_segment_next(&segment, &entry) && entry.entry.index == index) {
+        index++;
+    }
+    return index == segment.span.last + 1 && !segment.entries.bad &&
+           bytes_left(&segment.entries) == 0;
+}
+
+bool archive_segment_load(struct archive *archive, const struct archive_group *group,
+                          const struct archive_object *object, struct archive_segment *segment)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, group);
+    struct loading loading = {.segment = segment};
+    char name[ARCHIVE_NAME_BYTES];
+    buf_clear_and_shrink(&segment->bytes, ARCHIVE_SEGMENT_BYTES);
+    *segment = (struct archive_segment){.keeps_large = segment->keeps_large, .bytes = segment->bytes};
+    if (!archive_tree_get(&tree, object, take_bytes, &loading)) {
+        return false;
+    }
+    buf_truncate(&segment->bytes,
+                 min_u64(buf_size(&segment->bytes), minus_u64(segment->size, TRAILER_BYTES)));
+    struct bytes_reader *reader = &segment->entries;
+    *reader = bytes_reader_of(buf_slice(&segment->bytes));
+    if (!archive_get_header(archive, archive_tree_name(&tree, object, name), KIND, reader)) {
+        return false;
+    }
+    struct archive_span *span = &segment->span;
+    struct shard_id id;
+    shard_id_decode(reader, &id);
+    span->first = bytes_get_u64(reader);
+    span->last = bytes_get_u64(reader);
+    span->start = bytes_get_u64(reader);
+    span->previous_checksum = bytes_get_u64(reader);
+    span->last_checksum = loading.last_bytes;
+    return (shard_id_equals(&id, &group->id) && span->first == object->detail &&
+            span->last == object->key && span->start < span->first && has_its_entries(*segment)) ||
+           archive_damaged(archive, name, "holds another part of a log than its name says");
+}
+
+bool archive_segment_follows(struct archive_segment *segment, uint64_t index, uint64_t checksum)
+{
+    uint64_t found = segment->span.previous_checksum;
+    struct archive_entry entry;
+    for (uint64_t at = segment->span.first; at <= index; at++) {
+        if (archive_segment_next(segment, &entry) && at == index) {
+            found = at == segment->span.last ? segment->span.last_checksum
+                                             : log_checksum_of(&entry.entry);
+        }
+    }
+    return checksum == 0 || found == 0 || found == checksum;
+}
+
+bool archive_log_find_end(struct archive *archive, const struct archive_group *group,
+                          uint64_t index_max, struct archive_log_end *out)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, group);
+    struct archive_segment segment = {.keeps_large = false};
+    struct archive_object object;
+    struct archive_entry entry;
+    bool is_read = archive_tree_find_last(&tree, index_max, &object) &&
+                   (object.key == 0 || archive_segment_load(archive, group, &object, &segment));
+    *out = (struct archive_log_end){.span = segment.span};
+    while (is_read && archive_segment_next(&segment, &entry)) {
+        out->stamp_ms = archive_entry_stamp(&entry.entry, out->stamp_ms);
+    }
+    buf_deinit(&segment.bytes);
+    return is_read;
+}
+
+bool archive_log_lacks(struct archive *archive, const struct archive_group *group, uint64_t first,
+                       uint64_t last)
+{
+    char what[128];
+    if (last == UINT64_MAX) {
+        (void)snprintf(what, sizeof(what), "is missing the segment with entry %" PRIu64, first);
+    } else {
+        (void)snprintf(what, sizeof(what),
+                       "is missing the segments with the entries %" PRIu64 " to %" PRIu64, first,
+                       last);
+    }
+    return archive_damaged(archive, archive_tree_of(archive, ARCHIVE_LOG, group).folder, what);
+}
+
+bool archive_log_differs(const struct archive_tree *tree, const struct archive_object *object)
+{
+    return archive_tree_damaged(
+        tree, object, "does not continue the log before it, so it comes from a copy of the cluster");
+}
+
+/* ---- Reading entries in order ---- */
+
+void archive_log_begin(struct archive_log *log, struct archive *archive,
+                       const struct archive_group *group, uint64_t after_index)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, group);
+    *log = (struct archive_log){.group = *group, .index = after_index};
+    archive_cursor_begin(&log->cursor, &tree, after_index + 1);
+}
+
+void archive_log_close(struct archive_log *log)
+{
+    buf_deinit(&log->segment.bytes);
+}
+
+bool archive_log_lacks_mark(struct archive_log *log)
+{
+    return archive_damaged(log->cursor.tree.archive, log->cursor.tree.folder,
+                           "lacks the mark of the point, so it comes from a copy of the cluster");
+}
+
+/* next is the first segment after the hole, if there is one. */
+static enum archive_log_step explain_hole(struct archive_log *log,
+                                          const struct archive_object *next)
+{
+    struct archive *archive = log->cursor.tree.archive;
+    if (log->cursor.has_failed ||
+        (next->key != 0 && !archive_segment_load(archive, &log->group, next, &log->segment))) {
+        return ARCHIVE_LOG_FAILED;
+    }
+    (void)archive_log_lacks(archive, &log->group, log->index + 1, next->detail - 1);
+    return next->key == 0 || log->segment.span.start > log->index ? ARCHIVE_LOG_END
+                                                                  : ARCHIVE_LOG_FAILED;
+}
+
+static enum archive_log_step load_next(struct archive_log *log)
+{
+    const uint64_t checksum = log->segment.span.last_checksum;
+    struct archive_object after_hole = {.key = 0};
+    struct archive_object object;
+    for (uint32_t skipped = 0;; skipped++) {
+        if (skipped == OVERLAP_SEGMENTS_MAX || !archive_cursor_next(&log->cursor, &object)) {
+            return explain_hole(log, &after_hole);
+        }
+        if (object.key > log->index && object.detail <= log->index + 1) {
+            break;
+        }
+        after_hole = object.key > log->index && after_hole.key == 0 ? object : after_hole;
+    }
+    bool is_loaded =
+        archive_segment_load(log->cursor.tree.archive, &log->group, &object, &log->segment) &&
+        (archive_segment_follows(&log->segment, log->index, checksum) ||
+         archive_log_differs(&log->cursor.tree, &object));
+    return is_loaded ? ARCHIVE_LOG_ENTRY : ARCHIVE_LOG_FAILED;
+}
+
+enum archive_log_step archive_log_next(struct archive_log *log)
+{
+    while (!archive_segment_next(&log->segment, &log->current)) {
+        enum archive_log_step step = load_next(log);
+        if (step != ARCHIVE_LOG_ENTRY) {
+            return step;
+        }
+    }
+    log->index++;
+    return ARCHIVE_LOG_ENTRY;
+}

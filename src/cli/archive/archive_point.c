@@ -1,0 +1,210 @@
+/* archive_point.c -- see archive_point.h. */
+#include "cli/archive/archive_point.h"
+
+#include <stdio.h>
+
+enum { KIND = 'p' };
+
+const struct archive_part *archive_point_part(const struct archive_point *point, uint32_t number)
+{
+    for (uint32_t i = 0; i < point->count; i++) {
+        if (point->parts[i].group.number == number) {
+            return &point->parts[i];
+        }
+    }
+    return NULL;
+}
+
+const char *archive_point_gap_cause(const struct archive_point *point)
+{
+    return point->is_lost ? "a part of a log was lost before it was archived"
+                          : "a shard was down, or had no snapshot in the archive yet";
+}
+
+/* ---- Bytes ---- */
+
+static void encode(const struct archive_point *point, struct buf *out)
+{
+    const uint64_t numbers[] = {point->number,           point->previous, (uint64_t)point->time_ms,
+                                (uint64_t)point->gap_ms, point->is_lost,  point->set,
+                                point->count};
+    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
+        bytes_put_varint(out, numbers[i]);
+    }
+    for (const struct archive_part *part = point->parts; part < point->parts + point->count;
+         part++) {
+        bytes_put_varint(out, part->group.number);
+        shard_id_encode(&part->group.id, out);
+        bytes_put_varint(out, part->snapshot);
+        bytes_put_varint(out, part->cut);
+        bytes_put_varint(out, part->end);
+        bytes_put_u64(out, part->mark_checksum);
+    }
+}
+
+static bool decode(struct bytes_reader *reader, struct archive_point *out)
+{
+    out->number = bytes_get_varint(reader);
+    out->previous = bytes_get_varint(reader);
+    out->time_ms = (int64_t)bytes_get_varint(reader);
+    out->gap_ms = (int64_t)bytes_get_varint(reader);
+    out->is_lost = bytes_get_varint(reader) != 0;
+    out->set = bytes_get_varint(reader);
+    out->count = shard_number_decode(reader, LIMIT_SHARDS + 1);
+    for (struct archive_part *part = out->parts; part < out->parts + out->count; part++) {
+        part->group.number = shard_number_decode(reader, LIMIT_SHARDS);
+        shard_id_decode(reader, &part->group.id);
+        part->snapshot = bytes_get_varint(reader);
+        part->cut = bytes_get_varint(reader);
+        part->end = bytes_get_varint(reader);
+        part->mark_checksum = bytes_get_u64(reader);
+        reader->bad |= part->snapshot > part->cut || part->cut >= part->end;
+    }
+    return !reader->bad && out->number > out->previous && out->count > 0 && out->time_ms > 0;
+}
+
+static bool put(struct archive_tree tree, struct archive_object object,
+                const struct archive_point *points, uint32_t count)
+{
+    struct buf bytes = {0};
+    archive_put_header(tree.archive, KIND, &bytes);
+    for (uint32_t i = 0; i < count; i++) {
+        encode(&points[i], &bytes);
+    }
+    bool is_put = archive_tree_put(&tree, &object, buf_slice(&bytes));
+    buf_deinit(&bytes);
+    return is_put;
+}
+
+bool archive_points_put(struct archive *archive, const struct archive_point *points, uint32_t count)
+{
+    const struct archive_object object = {.key = (uint64_t)points[count - 1].time_ms,
+                                          .detail = (uint64_t)points[0].time_ms};
+    return put(archive_tree_of(archive, ARCHIVE_POINTS, NULL), object, points, count);
+}
+
+/* ---- Sets ---- */
+
+bool archive_set_put(struct archive *archive, const struct archive_point *point)
+{
+    const struct archive_object object = {.key = point->set, .detail = (uint64_t)point->time_ms};
+    return put(archive_tree_of(archive, ARCHIVE_SETS, NULL), object, point, 1);
+}
+
+bool archive_set_load(struct archive *archive, const struct archive_object *object,
+                      struct archive_point *out)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SETS, NULL);
+    struct buf bytes = {0};
+    struct bytes_reader reader;
+    bool is_loaded = archive_tree_load(&tree, object, KIND, &bytes, &reader) &&
+                     ((decode(&reader, out) && out->set == object->key &&
+                       (uint64_t)out->time_ms == object->detail) ||
+                      archive_tree_damaged(&tree, object, "is not the set that its name says"));
+    buf_deinit(&bytes);
+    return is_loaded;
+}
+
+bool archive_set_find_oldest(struct archive *archive, struct archive_object *out)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SETS, NULL);
+    struct archive_cursor cursor;
+    *out = (struct archive_object){.key = 0};
+    archive_cursor_begin(&cursor, &tree, 0);
+    return archive_cursor_next(&cursor, out) || !cursor.has_failed;
+}
+
+/* ---- Reading points in order ---- */
+
+void archive_points_begin(struct archive_points *points, struct archive *archive, int64_t time_ms)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
+    *points = (struct archive_points){.has_failed = false};
+    archive_cursor_begin(&points->cursor, &tree, (uint64_t)time_ms);
+}
+
+void archive_points_close(struct archive_points *points)
+{
+    buf_deinit(&points->bytes);
+}
+
+static bool load_manifest(struct archive_points *points)
+{
+    const struct archive_tree *tree = &points->cursor.tree;
+    buf_clear(&points->bytes);
+    if (!archive_tree_load(tree, &points->object, KIND, &points->bytes, &points->reader)) {
+        return false;
+    }
+    struct bytes_reader reader = points->reader;
+    struct archive_point point;
+    bool is_valid = decode(&reader, &point) && (uint64_t)point.time_ms == points->object.detail;
+    while (is_valid && bytes_left(&reader) > 0) {
+        is_valid = decode(&reader, &point);
+    }
+    return (is_valid && (uint64_t)point.time_ms == points->object.key) ||
+           archive_tree_damaged(tree, &points->object, "has other points than its name says");
+}
+
+bool archive_points_next(struct archive_points *points)
+{
+    struct archive_point point;
+    points->has_failed = false;
+    for (;;) {
+        while (bytes_left(&points->reader) > 0 && decode(&points->reader, &point)) {
+            if (point.number > points->current.number && point.time_ms > points->current.time_ms) {
+                points->current = point;
+                return true;
+            }
+        }
+        if (!archive_cursor_next(&points->cursor, &points->object)) {
+            points->has_failed = points->cursor.has_failed;
+            return false;
+        }
+        if (!load_manifest(points)) {
+            points->reader = bytes_reader_of(slice_of(NULL, 0));
+            points->has_failed = true;
+            return false;
+        }
+    }
+}
+
+bool archive_points_lack(struct archive *archive, int64_t after_ms, int64_t before_ms)
+{
+    char what[160];
+    (void)snprintf(what, sizeof(what), "is missing the points between %s and %s",
+                   archive_time_text(after_ms).text, archive_time_text(before_ms).text);
+    return archive_damaged(archive, archive_tree_of(archive, ARCHIVE_POINTS, NULL).folder, what);
+}
+
+/* Reads from the manifest with that key until the time is passed. */
+static bool read_around(struct archive *archive, int64_t from_ms, int64_t time_ms,
+                        struct archive_point *before, struct archive_point *after)
+{
+    struct archive_points points;
+    archive_points_begin(&points, archive, from_ms);
+    while ((before->number == 0 || before->time_ms < time_ms) && after->number == 0 &&
+           archive_points_next(&points)) {
+        *(points.current.time_ms <= time_ms ? before : after) = points.current;
+    }
+    archive_points_close(&points);
+    return !points.has_failed;
+}
+
+bool archive_points_find(struct archive *archive, int64_t time_ms, struct archive_point *before,
+                         struct archive_point *after)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
+    struct archive_point unused;
+    struct archive_object last;
+    after = after == NULL ? &unused : after;
+    *before = *after = (struct archive_point){.number = 0};
+    time_ms = time_ms < 0 ? 0 : time_ms;
+    /* An earlier manifest is read only if it is needed, because it may be damaged. */
+    bool is_read = read_around(archive, time_ms, time_ms, before, after);
+    if (!is_read || before->number != 0) {
+        return is_read;
+    }
+    after->number = 0;
+    return archive_tree_find_last(&tree, (uint64_t)time_ms, &last) &&
+           read_around(archive, (int64_t)last.key, time_ms, before, after);
+}

@@ -1,0 +1,76 @@
+/* archive_point.h -- the manifests of restorable points (wire/shard/shard_mark.h).
+ *
+ * A manifest has the header of archive.h with the kind 'p', and then one or more points. A point is
+ * the fields of struct archive_point in their order. IDs take 16 bytes, checksums are u64, and all
+ * other numbers are varints. The manifest of a set has one point.
+ *
+ * Numbers and times rise strictly from point to point. The manifests of two archivers may overlap.
+ * Points before that of the oldest set have expired.
+ */
+#ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_POINT_H
+#define QUORUM_CLI_ARCHIVE_ARCHIVE_POINT_H
+
+#include "cli/archive/archive_tree.h"
+
+/* A change that waits longer than this for a point begins a gap. */
+enum { ARCHIVE_GAP_MS = 5000 };
+
+struct archive_part {
+    struct archive_group group;
+    uint64_t snapshot; /* the index of one from which the log is unbroken */
+    uint64_t cut;      /* the last entry that counts; the mark follows it */
+    uint64_t end;      /* no later entry decides the outcome of one that counts */
+    uint64_t mark_checksum;
+};
+
+struct archive_point {
+    uint64_t number;   /* 0: there is no such point */
+    uint64_t previous; /* the number of the point that was published before it, or 0 */
+    int64_t time_ms;
+    int64_t gap_ms; /* the times after this one and before time_ms have no point; 0: no gap */
+    bool is_lost;   /* that gap is due to log that was never archived */
+    uint64_t set;   /* the oldest set among the snapshots of its parts */
+    uint32_t count;
+    struct archive_part parts[LIMIT_SHARDS]; /* by ascending shard */
+};
+
+/* NULL: the point does not have that shard. */
+const struct archive_part *archive_point_part(const struct archive_point *point, uint32_t number);
+/* Why the gap before the point has no points. */
+const char *archive_point_gap_cause(const struct archive_point *point);
+
+MUST_CHECK bool archive_points_put(struct archive *archive, const struct archive_point *points,
+                                   uint32_t count);
+MUST_CHECK bool archive_set_put(struct archive *archive, const struct archive_point *point);
+MUST_CHECK bool archive_set_load(struct archive *archive, const struct archive_object *object,
+                                 struct archive_point *out);
+/* Its key is 0 if there is no set. Its detail is the time from which points are kept. */
+MUST_CHECK bool archive_set_find_oldest(struct archive *archive, struct archive_object *out);
+
+/* ---- Reading points in order ---- */
+
+struct archive_points {
+    struct archive_cursor cursor;
+    struct archive_object object; /* the manifest that is being read */
+    struct buf bytes;
+    struct bytes_reader reader;
+    struct archive_point current;
+    bool has_failed;
+};
+
+/* Begins with the first manifest that reaches the time. */
+void archive_points_begin(struct archive_points *points, struct archive *archive, int64_t time_ms);
+/* False: there are no more, or has_failed is set. After a damaged manifest, the caller may go on.
+ */
+MUST_CHECK bool archive_points_next(struct archive_points *points);
+void archive_points_close(struct archive_points *points);
+
+/* Fails with the error for a manifest that the archive lacks between two times. */
+bool archive_points_lack(struct archive *archive, int64_t after_ms, int64_t before_ms);
+
+/* Finds the newest point that is not after the time. Unless that has exactly this time, it also
+ * finds the next point; after may be NULL. Both may have expired. */
+MUST_CHECK bool archive_points_find(struct archive *archive, int64_t time_ms,
+                                    struct archive_point *before, struct archive_point *after);
+
+#endif

@@ -1,0 +1,164 @@
+/* archive_retention.c -- see archive_retention.h. */
+#include "cli/archive/archive_retention.h"
+
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "cli/archive/archive_log.h"
+#include "cli/archive/archive_point.h"
+#include "cli/archive/archive_snapshot.h"
+#include "storage/log/log_checksum.h"
+
+enum { ABANDONED_SECONDS = 24 * 3600 };
+
+/* Finds the first object of the count-th newest key. Its key is 0 unless there is an older one. */
+static bool find_oldest_kept(const struct archive_tree *tree, uint64_t count,
+                             struct archive_object *out)
+{
+    struct archive_object *firsts = NULL;
+    uint32_t keys = 0;
+    uint32_t capacity = 0;
+    struct archive_cursor cursor;
+    struct archive_object object;
+    archive_cursor_begin(&cursor, tree, 0);
+    while (archive_cursor_next(&cursor, &object)) {
+        if (keys == 0 || firsts[keys - 1].key != object.key) {
+            firsts = mem_grow(firsts, keys, &capacity, sizeof(object));
+            firsts[keys++] = object;
+        }
+    }
+    *out = keys > count ? firsts[keys - count] : (struct archive_object){.key = 0};
+    mem_free(firsts);
+    return !cursor.has_failed;
+}
+
+/* ---- Checking what stays ---- */
+
+static bool check_log(struct archive *archive, const struct archive_part *part, uint64_t after)
+{
+    struct archive_log log;
+    bool is_sound = true;
+    archive_log_begin(&log, archive, &part->group, after);
+    while (is_sound && log.index < part->end) {
+        is_sound = archive_log_next(&log) == ARCHIVE_LOG_ENTRY &&
+                   (log.index != part->cut + 1 ||
+                    log_checksum_of(&log.current.entry) == part->mark_checksum ||
+                    archive_log_lacks_mark(&log));
+    }
+    archive_log_close(&log);
+    return is_sound;
+}
+
+static bool check_part(struct archive *archive, const struct archive_part *part, uint64_t set)
+{
+    const struct archive_tree files = archive_tree_of(archive, ARCHIVE_FILES, &part->group);
+    struct archive_object object;
+    struct archive_snapshot snapshot = {.files = NULL};
+    bool is_sound = archive_snapshot_find(archive, &part->group, part->cut, set, &object) &&
+                    (object.key != 0 || archive_snapshot_lacks(archive, &part->group, part->snapshot)) &&
+                    archive_snapshot_load(archive, &part->group, &object, &snapshot);
+    for (uint32_t i = 0; i < snapshot.count && is_sound; i++) {
+        is_sound = archive_tree_get(&files, &snapshot.files[i], NULL, NULL);
+    }
+    mem_free(snapshot.files);
+    return is_sound && check_log(archive, part, object.key);
+}
+
+static bool check_point(struct archive *archive, const struct archive_point *point)
+{
+    struct archive_point published;
+    struct archive_point after;
+    bool is_sound = archive_points_find(archive, point->time_ms, &published, &after) &&
+                    (published.time_ms == point->time_ms || after.number != 0 ||
+                     archive_fail(archive, STORE_UNAVAILABLE,
+                                  "the point of the oldest set to keep is not published yet"));
+    for (uint32_t i = 0; i < point->count && is_sound; i++) {
+        is_sound = check_part(archive, &point->parts[i], point->set);
+    }
+    return is_sound;
+}
+
+/* ---- Deleting ---- */
+
+/* Finds the index below which no kept snapshot needs the group's log. A group without a kept
+ * snapshot has left the cluster if its log ends before the set. Otherwise it is new. */
+static bool find_log_end(struct archive *archive, const struct archive_group *group, uint64_t set,
+                         uint64_t *out)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group);
+    struct archive_cursor cursor;
+    struct archive_object object;
+    struct archive_log_end end;
+    archive_cursor_begin(&cursor, &tree, 0);
+    while (archive_cursor_next(&cursor, &object)) {
+        if (object.detail >= set) {
+            *out = object.key;
+            return true;
+        }
+    }
+    if (cursor.has_failed || !archive_log_find_end(archive, group, UINT64_MAX, &end)) {
+        return false;
+    }
+    *out = end.stamp_ms < (int64_t)set ? end.span.last + 1 : 0;
+    return true;
+}
+
+static bool delete_from(struct archive *archive, enum archive_kind kind,
+                        const struct archive_group *group, uint64_t key_end, uint64_t detail_end)
+{
+    const struct archive_tree tree = archive_tree_of(archive, kind, group);
+    return archive_tree_delete(&tree, key_end, detail_end);
+}
+
+static bool delete_before(struct archive *archive, const struct archive_point *point)
+{
+    struct archive_groups groups;
+    bool is_done = archive_list_groups(archive, &groups);
+    uint64_t *log_ends = mem_alloc_zeroed(groups.count, sizeof(*log_ends));
+    for (uint32_t i = 0; i < groups.count && is_done; i++) {
+        is_done = find_log_end(archive, &groups.items[i], point->set, &log_ends[i]);
+    }
+    is_done =
+        is_done && delete_from(archive, ARCHIVE_POINTS, NULL, (uint64_t)point->time_ms, UINT64_MAX);
+    for (uint32_t i = 0; i < groups.count && is_done; i++) {
+        const struct archive_group *group = &groups.items[i];
+        is_done = delete_from(archive, ARCHIVE_SNAPSHOTS, group, UINT64_MAX, point->set) &&
+                  delete_from(archive, ARCHIVE_FILES, group, point->set, UINT64_MAX) &&
+                  delete_from(archive, ARCHIVE_LOG, group, log_ends[i], UINT64_MAX);
+    }
+    mem_free(log_ends);
+    mem_free(groups.items);
+    return is_done && delete_from(archive, ARCHIVE_SETS, NULL, point->set, UINT64_MAX);
+}
+
+bool archive_keep_sets(struct archive *archive, uint64_t count, int64_t *kept_from_ms)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SETS, NULL);
+    struct archive_object oldest;
+    struct archive_point point;
+    if (!find_oldest_kept(&tree, count, &oldest)) {
+        return false;
+    }
+    bool is_done = oldest.key == 0 || (archive_set_load(archive, &oldest, &point) &&
+                                       check_point(archive, &point) && delete_before(archive, &point));
+    *kept_from_ms = is_done ? (int64_t)oldest.detail : 0;
+    return is_done;
+}
+
+bool archive_keep_backups(struct archive *archive, uint64_t count)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_BACKUPS, NULL);
+    struct archive_object oldest;
+    struct archive_object newest;
+    return find_oldest_kept(&tree, count, &oldest) &&
+           (oldest.key == 0 || (archive_tree_find_last(&tree, UINT64_MAX, &newest) &&
+                                archive_tree_get(&tree, &newest, NULL, NULL) &&
+                                archive_tree_delete(&tree, oldest.key, UINT64_MAX)));
+}
+
+bool archive_abort_uploads(struct archive *archive)
+{
+    char folder[ARCHIVE_FOLDER_BYTES];
+    archive_folder(archive, NULL, folder);
+    return archive_check(archive,
+                         object_store_abort_uploads(archive->store, folder, ABANDONED_SECONDS));
+}

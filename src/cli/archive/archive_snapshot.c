@@ -1,0 +1,80 @@
+/* archive_snapshot.c -- see archive_snapshot.h. */
+#include "cli/archive/archive_snapshot.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/mem.h"
+
+enum { KIND = 's' };
+
+void archive_snapshot_add_file(struct archive_snapshot *snapshot, uint64_t bytes, uint64_t hash)
+{
+    snapshot->files =
+        mem_grow(snapshot->files, snapshot->count, &snapshot->capacity, sizeof(*snapshot->files));
+    snapshot->files[snapshot->count++] = (struct archive_object){snapshot->set, bytes, hash};
+    snapshot->bytes += bytes;
+}
+
+bool archive_snapshot_put(struct archive *archive, const struct archive_group *group,
+                          const struct archive_snapshot *snapshot)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group);
+    struct archive_object object = {.key = snapshot->index, .detail = snapshot->set};
+    struct buf bytes = {0};
+    archive_put_header(archive, KIND, &bytes);
+    shard_id_encode(&group->id, &bytes);
+    bytes_put_u64(&bytes, snapshot->index);
+    bytes_put_u64(&bytes, snapshot->set);
+    for (uint32_t i = 0; i < snapshot->count; i++) {
+        bytes_put_u64(&bytes, snapshot->files[i].detail);
+        bytes_put_u64(&bytes, snapshot->files[i].hash);
+    }
+    bool is_put = archive_tree_put(&tree, &object, buf_slice(&bytes));
+    buf_deinit(&bytes);
+    return is_put;
+}
+
+bool archive_snapshot_load(struct archive *archive, const struct archive_group *group,
+                           const struct archive_object *object, struct archive_snapshot *out)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group);
+    struct buf bytes = {0};
+    struct bytes_reader reader;
+    struct shard_id id;
+    bool is_loaded = archive_tree_load(&tree, object, KIND, &bytes, &reader);
+    shard_id_decode(&reader, &id);
+    *out = (struct archive_snapshot){.index = bytes_get_u64(&reader)};
+    out->set = bytes_get_u64(&reader);
+    while (is_loaded && !reader.bad && bytes_left(&reader) > 0) {
+        uint64_t size = bytes_get_u64(&reader);
+        archive_snapshot_add_file(out, size, bytes_get_u64(&reader));
+    }
+    buf_deinit(&bytes);
+    return is_loaded &&
+           ((!reader.bad && out->count > 0 && shard_id_equals(&id, &group->id) &&
+             out->index == object->key && out->set == object->detail) ||
+            archive_tree_damaged(&tree, object, "describes another snapshot than its name says"));
+}
+
+bool archive_snapshot_find(struct archive *archive, const struct archive_group *group,
+                           uint64_t index_max, uint64_t set_min, struct archive_object *out)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group);
+    struct archive_cursor cursor;
+    struct archive_object object;
+    *out = (struct archive_object){.key = 0};
+    archive_cursor_begin(&cursor, &tree, 0);
+    while (archive_cursor_next(&cursor, &object) && object.key <= index_max) {
+        *out = object.detail >= set_min ? object : *out;
+    }
+    return !cursor.has_failed;
+}
+
+bool archive_snapshot_lacks(struct archive *archive, const struct archive_group *group,
+                            uint64_t index)
+{
+    char what[96];
+    (void)snprintf(what, sizeof(what), "is missing the snapshot of index %" PRIu64, index);
+    return archive_damaged(archive, archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group).folder, what);
+}

@@ -1,0 +1,354 @@
+/* archive_tree.c -- see archive_tree.h. */
+#include "cli/archive/archive_tree.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/hash.h"
+#include "base/mem.h"
+
+#define NUMBER "%020" PRIu64
+
+enum {
+    DIGITS = 20,
+    HASH_DIGITS = 16,
+    CHILD_BYTES = 2 * (DIGITS + 1) + HASH_DIGITS + 1,
+    MANIFEST_BYTES_MAX = 8 << 20,
+    DELETE_OBJECTS = 500,
+};
+
+static const struct layout {
+    const char *name;
+    uint32_t depth;
+    uint64_t spans[2]; /* the range of keys in a folder of each level */
+} layouts[] = {
+    [ARCHIVE_LOG] = {"log", 2, {10000000, 20000}},
+    [ARCHIVE_SNAPSHOTS] = {"snapshots", 0, {0}},
+    [ARCHIVE_FILES] = {"files", 0, {0}},
+    [ARCHIVE_POINTS] = {"points", 2, {86400000, 600000}},
+    [ARCHIVE_SETS] = {"sets", 0, {0}},
+    [ARCHIVE_BACKUPS] = {"backups", 0, {0}},
+};
+
+/* ---- Names ---- */
+
+struct archive_tree archive_tree_of(struct archive *archive, enum archive_kind kind,
+                                    const struct archive_group *group)
+{
+    char parent[ARCHIVE_FOLDER_BYTES];
+    struct archive_tree tree = {.archive = archive, .kind = kind};
+    archive_folder(archive, group, parent);
+    (void)snprintf(tree.folder, sizeof(tree.folder), "%s%.9s/", parent, layouts[kind].name);
+    return tree;
+}
+
+static uint64_t round_down(const struct archive_tree *tree, uint32_t level, uint64_t key)
+{
+    const struct layout *layout = &layouts[tree->kind];
+    return level == layout->depth ? key : key - key % layout->spans[level];
+}
+
+/* Writes the folder of that level in which the key lies, and returns its length. */
+static size_t put_folder(const struct archive_tree *tree, uint32_t level, uint64_t key,
+                         char out[ARCHIVE_NAME_BYTES])
+{
+    size_t size = (size_t)snprintf(out, ARCHIVE_NAME_BYTES, "%s", tree->folder);
+    for (uint32_t i = 0; i < level; i++) {
+        size += (size_t)snprintf(out + size, DIGITS + 2, NUMBER "/", round_down(tree, i, key));
+    }
+    return size;
+}
+
+static void put_child(const struct archive_object *object, char out[CHILD_BYTES])
+{
+    (void)snprintf(out, CHILD_BYTES, NUMBER "-" NUMBER "-%016" PRIx64, object->key, object->detail,
+                   object->hash);
+}
+
+const char *archive_tree_name(const struct archive_tree *tree, const struct archive_object *object,
+                              char out[ARCHIVE_NAME_BYTES])
+{
+    put_child(object, out + put_folder(tree, layouts[tree->kind].depth, object->key, out));
+    return out;
+}
+
+bool archive_tree_damaged(const struct archive_tree *tree, const struct archive_object *object,
+                          const char *what)
+{
+    char name[ARCHIVE_NAME_BYTES];
+    return archive_damaged(tree->archive, archive_tree_name(tree, object, name), what);
+}
+
+/* ---- Listing ---- */
+
+/* The listing of one folder. */
+struct folder {
+    const struct archive_tree *tree;
+    uint32_t level;
+    uint64_t key; /* any key of its range */
+    bool (*visit)(struct folder *folder, const struct archive_object *child);
+    void *context;
+    bool has_failed;
+};
+
+static bool is_leaf(const struct folder *folder)
+{
+    return folder->level == layouts[folder->tree->kind].depth;
+}
+
+/* A child counts only if it has exactly the name and the place that its numbers give it. */
+static bool visit_child(void *context, const char *child)
+{
+    struct folder *folder = context;
+    char expected[CHILD_BYTES];
+    char *rest;
+    struct archive_object object = {.key = strtoull(child, &rest, 10)};
+    if (is_leaf(folder)) {
+        object.detail = strtoull(rest + (*rest == '-'), &rest, 10);
+        object.hash = strtoull(rest + (*rest == '-'), NULL, 16);
+        put_child(&object, expected);
+    } else {
+        (void)snprintf(expected, sizeof(expected), NUMBER "/",
+                       round_down(folder->tree, folder->level, object.key));
+    }
+    bool is_inside =
+        folder->level == 0 || round_down(folder->tree, folder->level - 1, object.key) ==
+                                  round_down(folder->tree, folder->level - 1, folder->key);
+    return strcmp(child, expected) != 0 || !is_inside || (is_leaf(folder) && object.key == 0) ||
+           folder->visit(folder, &object);
+}
+
+static bool list_folder(struct folder *folder, const char *after)
+{
+    struct archive *archive = folder->tree->archive;
+    char name[ARCHIVE_NAME_BYTES];
+    const struct object_listing listing = {name, after, visit_child, folder};
+    (void)put_folder(folder->tree, folder->level, folder->key, name);
+    enum store_outcome outcome = object_store_list(archive->store, &listing);
+    return !folder->has_failed &&
+           ((outcome == STORE_STOPPED && folder->visit == NULL) || archive_check(archive, outcome));
+}
+
+/* Ends a listing early, as opposed to a stop of the whole program. */
+static bool end_listing(struct folder *folder)
+{
+    folder->visit = NULL;
+    return false;
+}
+
+struct filling {
+    struct archive_cursor *cursor;
+    struct archive_object after; /* key 0: the cursor is at its beginning */
+};
+
+static bool fill(struct filling *filling, uint32_t level, uint64_t key);
+
+static bool fill_with(struct folder *folder, const struct archive_object *child)
+{
+    struct filling *filling = folder->context;
+    struct archive_cursor *cursor = filling->cursor;
+    if (is_leaf(folder)) {
+        cursor->objects[cursor->count++] = *child;
+        return cursor->count < ARCHIVE_CURSOR_OBJECTS || end_listing(folder);
+    }
+    folder->has_failed = !fill(filling, folder->level + 1, child->key);
+    return !folder->has_failed && (cursor->count < cursor->wanted || end_listing(folder));
+}
+
+static bool fill(struct filling *filling, uint32_t level, uint64_t key)
+{
+    const struct archive_cursor *cursor = filling->cursor;
+    struct folder folder = {&cursor->tree, level, key, fill_with, filling, false};
+    char after[CHILD_BYTES];
+    uint64_t from_key = filling->after.key == 0 ? cursor->from_key : filling->after.key;
+    (void)snprintf(after, sizeof(after), NUMBER, round_down(&cursor->tree, level, from_key));
+    if (is_leaf(&folder) && filling->after.key != 0) {
+        put_child(&filling->after, after);
+    }
+    return list_folder(&folder, after);
+}
+
+void archive_cursor_begin(struct archive_cursor *cursor, const struct archive_tree *tree,
+                          uint64_t from_key)
+{
+    *cursor = (struct archive_cursor){.tree = *tree, .from_key = from_key};
+}
+
+bool archive_cursor_next(struct archive_cursor *cursor, struct archive_object *out)
+{
+    if (cursor->taken == cursor->count && !cursor->has_ended) {
+        struct filling filling = {.cursor = cursor};
+        if (cursor->count > 0) {
+            filling.after = cursor->objects[cursor->count - 1];
+        }
+        /* Most callers want one or two objects, and the others want very many. */
+        bool is_flat = layouts[cursor->tree.kind].depth == 0;
+        cursor->wanted = cursor->count == 0 && !is_flat ? 2 : ARCHIVE_CURSOR_OBJECTS;
+        cursor->count = cursor->taken = 0;
+        cursor->has_failed = !fill(&filling, 0, 0);
+        cursor->has_ended = cursor->has_failed || cursor->count < cursor->wanted;
+    }
+    if (cursor->has_failed || cursor->taken == cursor->count) {
+        return false;
+    }
+    *out = cursor->objects[cursor->taken++];
+    return true;
+}
+
+struct search {
+    uint64_t key_max;
+    bool is_found;
+    struct archive_object last;
+};
+
+static bool note_last(struct folder *folder, const struct archive_object *child)
+{
+    struct search *search = folder->context;
+    if (child->key > search->key_max) {
+        return end_listing(folder);
+    }
+    search->is_found = true;
+    search->last = *child;
+    return true;
+}
+
+bool archive_tree_find_last(const struct archive_tree *tree, uint64_t key_max,
+                            struct archive_object *out)
+{
+    struct search search = {.key_max = key_max};
+    *out = (struct archive_object){.key = 0};
+    for (uint32_t level = 0;;) {
+        struct folder folder = {tree, level, search.last.key, note_last, &search, false};
+        search.is_found = false;
+        if (!list_folder(&folder, NULL)) {
+            return false;
+        }
+        if (search.is_found && is_leaf(&folder)) {
+            *out = search.last;
+            return true;
+        }
+        if (!search.is_found && (level == 0 || folder.key == 0)) {
+            return true;
+        }
+        /* Without a match in this folder, the search begins again below it. */
+        search.key_max = search.is_found ? search.key_max : folder.key - 1;
+        level = search.is_found ? level + 1 : 0;
+    }
+}
+
+/* ---- Contents ---- */
+
+bool archive_tree_put(const struct archive_tree *tree, struct archive_object *object,
+                      struct slice bytes)
+{
+    char name[ARCHIVE_NAME_BYTES];
+    object->hash = hash_bytes(0, bytes);
+    (void)archive_tree_name(tree, object, name);
+    return archive_check(tree->archive, object_store_put_bytes(tree->archive->store, name, bytes));
+}
+
+struct transfer {
+    struct hash_stream *hash;
+    object_source *source;
+    object_sink *sink;
+    void *context;
+    uint64_t bytes_left;
+    uint64_t expected_hash;
+};
+
+static bool read_checked(void *context, uint8_t *out, size_t size)
+{
+    struct transfer *transfer = context;
+    if (size == 0 || !transfer->source(transfer->context, out, size)) {
+        return size == 0;
+    }
+    hash_stream_add(transfer->hash, slice_of(out, size));
+    transfer->bytes_left -= size;
+    if (transfer->bytes_left > 0) {
+        return true;
+    }
+    uint64_t hash = hash_stream_finish(transfer->hash);
+    transfer->hash = NULL;
+    return hash == transfer->expected_hash;
+}
+
+bool archive_tree_put_stream(const struct archive_tree *tree, const struct archive_object *object,
+                             uint64_t size, object_source *source, void *context)
+{
+    char name[ARCHIVE_NAME_BYTES];
+    struct transfer transfer = {hash_stream_create(0), source, NULL, context, size, object->hash};
+    enum store_outcome outcome = object_store_put(
+        tree->archive->store, archive_tree_name(tree, object, name), size, read_checked, &transfer);
+    if (transfer.hash != NULL) {
+        (void)hash_stream_finish(transfer.hash);
+    }
+    return archive_check(tree->archive, outcome);
+}
+
+static bool take_hashed(void *context, struct slice bytes)
+{
+    struct transfer *transfer = context;
+    hash_stream_add(transfer->hash, bytes);
+    return transfer->sink == NULL || transfer->sink(transfer->context, bytes);
+}
+
+static bool check_hash(const struct archive_tree *tree, const struct archive_object *object,
+                       uint64_t hash)
+{
+    return hash == object->hash ||
+           archive_tree_damaged(tree, object,
+                                "does not match the hash in its name, so it is truncated, altered "
+                                "or a foreign object");
+}
+
+bool archive_tree_get(const struct archive_tree *tree, const struct archive_object *object,
+                      object_sink *sink, void *context)
+{
+    char name[ARCHIVE_NAME_BYTES];
+    struct transfer transfer = {.hash = hash_stream_create(0), .sink = sink, .context = context};
+    enum store_outcome outcome = object_store_get(
+        tree->archive->store, archive_tree_name(tree, object, name), take_hashed, &transfer);
+    uint64_t hash = hash_stream_finish(transfer.hash);
+    return archive_check(tree->archive, outcome) && check_hash(tree, object, hash);
+}
+
+bool archive_tree_load(const struct archive_tree *tree, const struct archive_object *object,
+                       char kind, struct buf *bytes, struct bytes_reader *reader)
+{
+    char name[ARCHIVE_NAME_BYTES];
+    struct archive *archive = tree->archive;
+    enum store_outcome outcome = object_store_get_bytes(
+        archive->store, archive_tree_name(tree, object, name), MANIFEST_BYTES_MAX, bytes);
+    *reader = bytes_reader_of(buf_slice(bytes));
+    return archive_check(archive, outcome) &&
+           check_hash(tree, object, hash_bytes(0, buf_slice(bytes))) &&
+           archive_get_header(archive, name, kind, reader);
+}
+
+bool archive_tree_delete(const struct archive_tree *tree, uint64_t key_end, uint64_t detail_end)
+{
+    char(*names)[ARCHIVE_NAME_BYTES] = mem_alloc(DELETE_OBJECTS * sizeof(*names));
+    const char *batch[DELETE_OBJECTS];
+    struct archive_cursor cursor;
+    struct archive_object object;
+    bool is_deleted = true;
+    archive_cursor_begin(&cursor, tree, 0);
+    for (uint32_t count = DELETE_OBJECTS; is_deleted && count == DELETE_OBJECTS;) {
+        count = 0;
+        while (count < DELETE_OBJECTS && archive_cursor_next(&cursor, &object) &&
+               object.key < key_end) {
+            if (object.detail < detail_end) {
+                batch[count] = archive_tree_name(tree, &object, names[count]);
+                count++;
+            }
+        }
+        is_deleted = !cursor.has_failed &&
+                     (count == 0 || archive_check(tree->archive, object_store_delete(
+                                                                     tree->archive->store, batch,
+                                                                     count)));
+    }
+    mem_free(names);
+    return is_deleted;
+}

@@ -1,0 +1,105 @@
+/* archive_tree.h -- the objects of one kind in an archive, in the order of their names.
+ *
+ * A name is KEY-DETAIL-HASH: two decimal numbers of 20 digits, and the XXH3 of the contents in 16
+ * hexadecimal digits. Times are Unix milliseconds. A set is known by the time at which it was due.
+ *
+ *     kind       key                      detail
+ *     log        the last index           the first index
+ *     snapshots  the index                the set
+ *     files      the set                  the size
+ *     points     the last point's time    the first point's time
+ *     sets       the set                  its point's time
+ *     backups    the time                 the size
+ *
+ * Log and points grow by an object a second, so they lie in two levels of folders. Each folder is
+ * named by the lowest key of its range. Finding any key then takes three short listings.
+ */
+#ifndef QUORUM_CLI_ARCHIVE_ARCHIVE_TREE_H
+#define QUORUM_CLI_ARCHIVE_ARCHIVE_TREE_H
+
+#include "cli/archive/archive.h"
+
+enum archive_kind {
+    /* Of a group. */
+    ARCHIVE_LOG,
+    ARCHIVE_SNAPSHOTS,
+    ARCHIVE_FILES,
+    /* Of the cluster. */
+    ARCHIVE_POINTS,
+    ARCHIVE_SETS,
+    ARCHIVE_BACKUPS,
+};
+
+struct archive_tree {
+    struct archive *archive;
+    enum archive_kind kind;
+    char folder[ARCHIVE_FOLDER_BYTES + 16];
+};
+
+/* No object has the key 0, which stands for none. */
+struct archive_object {
+    uint64_t key;
+    uint64_t detail;
+    uint64_t hash;
+};
+
+/* group is NULL for the kinds of the cluster. */
+struct archive_tree archive_tree_of(struct archive *archive, enum archive_kind kind,
+                                    const struct archive_group *group);
+
+/* Returns out. */
+const char *archive_tree_name(const struct archive_tree *tree, const struct archive_object *object,
+                              char out[ARCHIVE_NAME_BYTES]);
+/* archive_damaged for an object. */
+bool archive_tree_damaged(const struct archive_tree *tree, const struct archive_object *object,
+                          const char *what);
+
+/* ---- Listing ---- */
+
+enum { ARCHIVE_CURSOR_OBJECTS = 1000 };
+
+struct archive_cursor {
+    struct archive_tree tree;
+    bool has_failed;
+    bool has_ended;
+    uint64_t from_key;
+    uint32_t wanted; /* a listing ends with the folder in which it has found this many */
+    uint32_t count;
+    uint32_t taken;
+    struct archive_object objects[ARCHIVE_CURSOR_OBJECTS];
+};
+
+void archive_cursor_begin(struct archive_cursor *cursor, const struct archive_tree *tree,
+                          uint64_t from_key);
+/* False: there are no more objects, or has_failed is set. */
+MUST_CHECK bool archive_cursor_next(struct archive_cursor *cursor, struct archive_object *out);
+
+/* Finds the last object whose key is at most key_max. */
+MUST_CHECK bool archive_tree_find_last(const struct archive_tree *tree, uint64_t key_max,
+                                       struct archive_object *out);
+
+/* ---- Contents ---- */
+
+/* Sets the object's hash. */
+MUST_CHECK bool archive_tree_put(const struct archive_tree *tree, struct archive_object *object,
+                                 struct slice bytes);
+/* Stores nothing unless the bytes have the object's hash. If they do not, or if the source fails,
+ * the outcome is STORE_STOPPED. */
+MUST_CHECK bool archive_tree_put_stream(const struct archive_tree *tree,
+                                        const struct archive_object *object, uint64_t size,
+                                        object_source *source, void *context);
+
+/* Compares the hash at the end. sink may be NULL. */
+MUST_CHECK bool archive_tree_get(const struct archive_tree *tree,
+                                 const struct archive_object *object, object_sink *sink,
+                                 void *context);
+/* Appends a manifest to bytes, and checks its header. reader is then after the header. */
+MUST_CHECK bool archive_tree_load(const struct archive_tree *tree,
+                                  const struct archive_object *object, char kind, struct buf *bytes,
+                                  struct bytes_reader *reader);
+
+/* Deletes the objects whose key and detail are both below those limits, the lowest keys first. */
+MUST_CHECK bool archive_tree_delete(const struct archive_tree *tree, uint64_t key_end,
+                                    uint64_t detail_end);
+
+#endif

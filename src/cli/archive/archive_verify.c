@@ -1,0 +1,509 @@
+/* archive_verify.c -- see archive_verify.h.
+ *
+ * An archiver may be writing meanwhile. So the newest point is looked up first, and later ones are
+ * ignored.
+ */
+#include "cli/archive/archive_verify.h"
+
+#include <inttypes.h>
+
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "cli/archive/archive_fetch.h"
+#include "cli/archive/archive_log.h"
+#include "cli/archive/archive_progress.h"
+#include "cli/archive/archive_snapshot.h"
+#include "cli/ctl_scratch.h"
+
+#define TIME(unix_ms) archive_time_text(unix_ms).text
+
+enum fault_kind { FAULT_DAMAGE, FAULT_HOLE, FAULT_GAP };
+
+/* Entries that a restore cannot read. A hole is reported once it is known that a point needs it,
+ * because retention leaves holes at the beginning of a log. */
+struct fault {
+    uint64_t first;
+    uint64_t last;
+    enum fault_kind kind;
+};
+
+struct checked {
+    struct archive_object object;
+    bool is_sound;
+};
+
+struct checked_list {
+    struct checked *items;
+    uint32_t count;
+    uint32_t capacity;
+};
+
+struct checked_group {
+    struct archive_group group;
+    struct checked_list snapshots;
+    uint64_t lacked_snapshot; /* the last one that was reported */
+    struct fault *faults;
+    uint32_t faults_count;
+    uint32_t faults_capacity;
+};
+
+struct verifying {
+    struct archive_choice choice; /* has the archive */
+    struct archive *archive;
+    archive_check_backup *check;
+    uint64_t damaged; /* findings */
+    bool has_failed;  /* the store cannot be read; the archive has the error */
+    bool has_any;     /* something can be restored */
+    /* Of one cluster. */
+    struct archive_object oldest_set;
+    struct checked_group *groups;
+    uint32_t groups_count;
+    /* The range of restorable points that is being read. */
+    struct archive_point first;
+    struct archive_point last;
+    int64_t broken_ms; /* the last restorable time before damage; 0: there is no damage now */
+};
+
+/* Takes the result of a check. */
+static bool note(struct verifying *verifying, bool is_sound)
+{
+    if (!is_sound && !verifying->has_failed && archive_is_damaged(verifying->archive)) {
+        archive_progress_hide();
+        (void)archive_complain(verifying->archive);
+        verifying->damaged++;
+    } else if (!is_sound) {
+        verifying->has_failed = true;
+    }
+    return is_sound;
+}
+
+static void add_checked(struct checked_list *list, const struct archive_object *object,
+                        bool is_sound)
+{
+    list->items = mem_grow(list->items, list->count, &list->capacity, sizeof(*list->items));
+    list->items[list->count++] = (struct checked){*object, is_sound};
+}
+
+static bool count_bytes(void *context, struct slice bytes)
+{
+    (void)context;
+    archive_progress_add(bytes.size);
+    return true;
+}
+
+/* ---- Snapshots ---- */
+
+/* The snapshots of a set share files, each of which is read once. */
+static bool check_file(struct verifying *verifying, const struct archive_tree *tree,
+                       const struct archive_object *file, struct checked_list *files)
+{
+    for (uint32_t i = files->count; i > 0 && files->items[i - 1].object.key == file->key; i--) {
+        if (memcmp(&files->items[i - 1].object, file, sizeof(*file)) == 0) {
+            return files->items[i - 1].is_sound;
+        }
+    }
+    bool is_sound = note(verifying, archive_tree_get(tree, file, count_bytes, NULL));
+    add_checked(files, file, is_sound);
+    return is_sound;
+}
+
+static void check_snapshots(struct verifying *verifying, struct checked_group *checked)
+{
+    struct archive *archive = verifying->archive;
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SNAPSHOTS, &checked->group);
+    const struct archive_tree file_tree = archive_tree_of(archive, ARCHIVE_FILES, &checked->group);
+    struct checked_list files = {.items = NULL};
+    struct archive_cursor cursor;
+    struct archive_object object;
+    archive_progress_begin(0, "shard %u: checking the snapshots", checked->group.number);
+    archive_cursor_begin(&cursor, &tree, 0);
+    while (!verifying->has_failed && archive_cursor_next(&cursor, &object)) {
+        struct archive_snapshot snapshot;
+        if (object.detail < verifying->oldest_set.key) {
+            continue;
+        }
+        const bool is_loaded =
+            note(verifying, archive_snapshot_load(archive, &checked->group, &object, &snapshot));
+        bool is_sound = is_loaded;
+        for (uint32_t i = 0; is_loaded && i < snapshot.count && !verifying->has_failed; i++) {
+            is_sound = check_file(verifying, &file_tree, &snapshot.files[i], &files) && is_sound;
+        }
+        add_checked(&checked->snapshots, &object, is_sound);
+        mem_free(snapshot.files);
+    }
+    verifying->has_failed |= cursor.has_failed;
+    mem_free(files.items);
+}
+
+/* ---- The log ---- */
+
+static void add_fault(struct checked_group *checked, struct fault fault)
+{
+    checked->faults = mem_grow(checked->faults, checked->faults_count, &checked->faults_capacity,
+                               sizeof(fault));
+    checked->faults[checked->faults_count++] = fault;
+}
+
+/* Another archiver's segment may cover what earlier ones lack. */
+static void fill_holes(struct checked_group *checked, uint64_t first)
+{
+    for (uint32_t i = checked->faults_count; i > 0 && checked->faults[i - 1].last >= first; i--) {
+        struct fault *fault = &checked->faults[i - 1];
+        fault->last = fault->kind == FAULT_DAMAGE ? fault->last : first - 1;
+    }
+}
+
+static void check_log(struct verifying *verifying, struct checked_group *checked)
+{
+    struct archive *archive = verifying->archive;
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_LOG, &checked->group);
+    struct archive_segment segment = {.keeps_large = false};
+    struct archive_cursor cursor;
+    struct archive_object object;
+    struct archive_span before = {.last = 0};
+    archive_progress_begin(0, "shard %u: checking the log", checked->group.number);
+    archive_cursor_begin(&cursor, &tree, 0);
+    while (!verifying->has_failed && archive_cursor_next(&cursor, &object)) {
+        const bool has_hole = object.detail > before.last + 1;
+        const bool is_sound = note(
+            verifying,
+            archive_segment_load(archive, &checked->group, &object, &segment) &&
+                (has_hole || archive_segment_follows(&segment, before.last, before.last_checksum) ||
+                 archive_log_differs(&tree, &object)));
+        const uint64_t start = is_sound && before.last != 0 ? segment.span.start : 0;
+        if (has_hole && start > before.last) {
+            add_fault(checked, (struct fault){before.last + 1, start, FAULT_GAP});
+        }
+        if (has_hole) {
+            add_fault(checked,
+                      (struct fault){max_u64(start, before.last) + 1, object.detail - 1, FAULT_HOLE});
+        }
+        fill_holes(checked, object.detail);
+        if (!is_sound) {
+            add_fault(checked, (struct fault){object.detail, object.key, FAULT_DAMAGE});
+        }
+        before = is_sound ? segment.span : (struct archive_span){.last = object.key};
+        archive_progress_add(segment.size);
+    }
+    add_fault(checked, (struct fault){before.last + 1, UINT64_MAX, FAULT_HOLE});
+    verifying->has_failed |= cursor.has_failed;
+    buf_deinit(&segment.bytes);
+}
+
+/* ---- Points ---- */
+
+static const struct checked *find_snapshot(const struct checked_group *checked, uint64_t cut)
+{
+    uint32_t low = 0;
+    for (uint32_t high = checked->snapshots.count; low < high;) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (checked->snapshots.items[middle].object.key <= cut) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low == 0 ? NULL : &checked->snapshots.items[low - 1];
+}
+
+/* A group whose folder is missing has neither snapshots nor faults. */
+static struct checked_group *find_group(struct verifying *verifying,
+                                        const struct archive_group *group)
+{
+    for (uint32_t i = 0; i < verifying->groups_count; i++) {
+        if (memcmp(&verifying->groups[i].group, group, sizeof(*group)) == 0) {
+            return &verifying->groups[i];
+        }
+    }
+    verifying->groups =
+        mem_realloc(verifying->groups, (verifying->groups_count + 1) * sizeof(*verifying->groups));
+    verifying->groups[verifying->groups_count] = (struct checked_group){.group = *group};
+    return &verifying->groups[verifying->groups_count++];
+}
+
+static bool is_part_sound(struct verifying *verifying, const struct archive_part *part)
+{
+    struct checked_group *checked = find_group(verifying, &part->group);
+    const struct checked *snapshot = find_snapshot(checked, part->cut);
+    const uint64_t base = snapshot == NULL ? 0 : snapshot->object.key;
+    if (base < part->snapshot && checked->lacked_snapshot != part->snapshot) {
+        checked->lacked_snapshot = part->snapshot;
+        (void)note(verifying, archive_snapshot_lacks(verifying->archive, &part->group, part->snapshot));
+    }
+    bool is_sound = snapshot != NULL && snapshot->is_sound;
+    for (uint32_t i = 0; i < checked->faults_count && snapshot != NULL; i++) {
+        struct fault *fault = &checked->faults[i];
+        if (fault->first > fault->last || fault->last <= base || fault->first > part->end) {
+            continue;
+        }
+        if (fault->kind != FAULT_DAMAGE) {
+            (void)note(verifying, archive_log_lacks(verifying->archive, &part->group,
+                                                    max_u64(fault->first, base + 1), fault->last));
+        }
+        fault->kind = FAULT_DAMAGE;
+        is_sound = false;
+    }
+    return is_sound;
+}
+
+static void restore_choice(struct verifying *verifying)
+{
+    char path[PATH_MAX];
+    (void)fflush(stdout);
+    enum ctl_exit answer = archive_fetch_backup(&verifying->choice, path);
+    answer = answer == CTL_OK ? verifying->check(path) : answer;
+    verifying->damaged += answer == CTL_NO;
+    if (answer != CTL_OK && answer != CTL_NO) {
+        (void)note(verifying, archive_fail(verifying->archive, STORE_REFUSED,
+                                           "the replay could not be finished; it needs disk space "
+                                           "in $TMPDIR or /tmp"));
+    }
+}
+
+static void replay_point(struct verifying *verifying, const struct archive_point *point)
+{
+    const uint64_t damaged = verifying->damaged;
+    verifying->choice.backup.key = 0;
+    verifying->choice.point = *point;
+    restore_choice(verifying);
+    (void)printf("  %s %s\n",
+                 damaged == verifying->damaged && !verifying->has_failed ? "replayed  " : "FAILED at ",
+                 TIME(point->time_ms));
+}
+
+static void end_range(struct verifying *verifying, int64_t until_ms)
+{
+    if (verifying->first.number == 0) {
+        return;
+    }
+    archive_progress_hide();
+    (void)printf("  restorable %s to %s\n", TIME(verifying->first.time_ms), TIME(until_ms));
+    if (verifying->check != NULL) {
+        replay_point(verifying, &verifying->first);
+    }
+    if (verifying->check != NULL && verifying->last.number != verifying->first.number) {
+        replay_point(verifying, &verifying->last);
+    }
+    verifying->has_any = true;
+    verifying->first.number = 0;
+}
+
+static void begin_damage(struct verifying *verifying, int64_t time_ms)
+{
+    if (verifying->broken_ms == 0) {
+        verifying->broken_ms = verifying->first.number != 0 ? verifying->last.time_ms : time_ms;
+    }
+    end_range(verifying, verifying->last.time_ms);
+}
+
+static void end_damage(struct verifying *verifying, int64_t time_ms)
+{
+    if (verifying->broken_ms != 0) {
+        (void)printf("  damaged    %s to %s\n", TIME(verifying->broken_ms), TIME(time_ms));
+        verifying->broken_ms = 0;
+    }
+}
+
+static void check_point(struct verifying *verifying, const struct archive_point *point)
+{
+    bool is_sound = true;
+    for (uint32_t i = 0; i < point->count; i++) {
+        is_sound = is_part_sound(verifying, &point->parts[i]) && is_sound;
+    }
+    if (!is_sound) {
+        begin_damage(verifying, point->time_ms);
+        return;
+    }
+    if (point->gap_ms != 0 && verifying->first.number != 0) {
+        end_range(verifying, point->gap_ms);
+        (void)printf("  gap        %s to %s: %s\n", TIME(point->gap_ms), TIME(point->time_ms),
+                     archive_point_gap_cause(point));
+    }
+    end_damage(verifying, point->time_ms);
+    verifying->first = verifying->first.number == 0 ? *point : verifying->first;
+    verifying->last = *point;
+}
+
+static void check_points(struct verifying *verifying, int64_t newest_ms)
+{
+    struct archive *archive = verifying->archive;
+    const int64_t kept_from_ms = (int64_t)verifying->oldest_set.detail;
+    struct archive_points points;
+    struct archive_point before = {.time_ms = kept_from_ms};
+    bool is_chained = true; /* no damaged manifest explains missing points */
+    archive_progress_begin(0, "checking the points");
+    archive_points_begin(&points, archive, kept_from_ms);
+    while (!verifying->has_failed && before.time_ms < newest_ms + (before.number == 0)) {
+        const struct archive_point *point = &points.current;
+        if (!archive_points_next(&points)) {
+            if (note(verifying, !points.has_failed)) {
+                break;
+            }
+            begin_damage(verifying, (int64_t)points.object.detail);
+            is_chained = false;
+            continue;
+        }
+        if (point->time_ms < kept_from_ms) {
+            continue;
+        }
+        if (is_chained && kept_from_ms != 0 && point->previous > before.number &&
+            point->time_ms > kept_from_ms) {
+            (void)note(verifying, archive_points_lack(archive, before.time_ms, point->time_ms));
+            begin_damage(verifying, before.time_ms);
+        }
+        check_point(verifying, point);
+        before = *point;
+        is_chained = true;
+        archive_progress_add(0);
+    }
+    archive_points_close(&points);
+    end_range(verifying, verifying->last.time_ms);
+    end_damage(verifying, newest_ms);
+}
+
+/* Retention deletes the points before a set sooner than the older sets. */
+static void check_sets(struct verifying *verifying)
+{
+    struct archive *archive = verifying->archive;
+    const struct archive_tree sets = archive_tree_of(archive, ARCHIVE_SETS, NULL);
+    const struct archive_tree points = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
+    const uint64_t kept_from_ms = verifying->oldest_set.detail;
+    struct archive_cursor cursor;
+    struct archive_object object;
+    struct archive_point point;
+    archive_cursor_begin(&cursor, &sets, 0);
+    while (!verifying->has_failed && archive_cursor_next(&cursor, &object)) {
+        (void)note(verifying, archive_set_load(archive, &object, &point));
+    }
+    verifying->has_failed |= cursor.has_failed;
+    if (!verifying->has_failed &&
+        note(verifying, archive_tree_find_last(&points, kept_from_ms - 1, &object)) &&
+        object.key != 0) {
+        (void)note(verifying, archive_damaged(archive, sets.folder, "is missing its oldest set"));
+    }
+}
+
+/* ---- Clusters ---- */
+
+static void check_backups(struct verifying *verifying)
+{
+    const struct archive_tree tree = archive_tree_of(verifying->archive, ARCHIVE_BACKUPS, NULL);
+    struct archive_cursor cursor;
+    struct archive_object *backup = &verifying->choice.backup;
+    archive_cursor_begin(&cursor, &tree, 0);
+    while (!verifying->has_failed && archive_cursor_next(&cursor, backup)) {
+        const uint64_t damaged = verifying->damaged;
+        if (verifying->check != NULL) {
+            restore_choice(verifying);
+        } else {
+            archive_progress_begin(backup->detail, "checking a backup");
+            (void)note(verifying, archive_tree_get(&tree, backup, count_bytes, NULL));
+        }
+        archive_progress_hide();
+        if (!verifying->has_failed) {
+            (void)printf("  %s %s (a backup)\n",
+                         damaged == verifying->damaged ? "restorable" : "damaged   ",
+                         TIME((int64_t)backup->key));
+        }
+        verifying->has_any = true;
+    }
+    verifying->has_failed |= cursor.has_failed;
+}
+
+static void end_groups(struct verifying *verifying)
+{
+    for (uint32_t i = 0; i < verifying->groups_count; i++) {
+        struct checked_group *checked = &verifying->groups[i];
+        for (uint32_t at = 0; at < checked->faults_count; at++) {
+            const struct fault *fault = &checked->faults[at];
+            if (fault->kind == FAULT_GAP && fault->first <= fault->last) {
+                (void)printf("  shard %u: the entries %" PRIu64 " to %" PRIu64
+                             " were lost before they were archived\n",
+                             checked->group.number, fault->first, fault->last);
+            } else if (fault->kind == FAULT_HOLE && fault->first > 1 &&
+                       fault->first <= fault->last && fault->last != UINT64_MAX) {
+                (void)note(verifying, archive_log_lacks(verifying->archive, &checked->group,
+                                                        fault->first, fault->last));
+            }
+        }
+        mem_free(checked->faults);
+        mem_free(checked->snapshots.items);
+    }
+    verifying->groups_count = 0;
+}
+
+static void check_cluster(struct verifying *verifying)
+{
+    struct archive *archive = verifying->archive;
+    const struct archive_tree points = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
+    struct archive_groups groups = {.items = NULL};
+    struct archive_object newest;
+    (void)printf("cluster %s\n", archive_id_text(&archive->cluster).text);
+    (void)note(verifying, archive_tree_find_last(&points, UINT64_MAX, &newest) &&
+                              archive_set_find_oldest(archive, &verifying->oldest_set) &&
+                              archive_list_groups(archive, &groups));
+    for (uint32_t i = 0; i < groups.count && !verifying->has_failed; i++) {
+        struct checked_group *checked = find_group(verifying, &groups.items[i]);
+        check_snapshots(verifying, checked);
+        check_log(verifying, checked);
+    }
+    if (!verifying->has_failed && newest.key != 0) {
+        check_sets(verifying);
+        check_points(verifying, (int64_t)newest.key);
+    }
+    check_backups(verifying);
+    end_groups(verifying);
+    mem_free(groups.items);
+    struct archive_object oldest;
+    if (verifying->damaged > 0 && !verifying->has_failed && archive_set_find_oldest(archive, &oldest) &&
+        oldest.key != verifying->oldest_set.key) {
+        (void)note(verifying, archive_fail(archive, STORE_UNAVAILABLE,
+                                           "an archiver has deleted old objects meanwhile, which "
+                                           "may explain these findings; run verify again"));
+    }
+}
+
+static enum ctl_exit conclude(const struct verifying *verifying)
+{
+    const char *location = verifying->archive->location;
+    archive_progress_hide();
+    if (verifying->has_failed) {
+        return archive_complain(verifying->archive);
+    }
+    if (verifying->damaged == 0 && verifying->has_any) {
+        (void)printf("%s is sound\n", location);
+        return CTL_OK;
+    }
+    (void)fflush(stdout);
+    (void)fprintf(stderr, "quorumctl: %s %s\n", location,
+                  verifying->damaged > 0 ? "is damaged" : "has no restorable point yet");
+    return CTL_NO;
+}
+
+enum ctl_exit archive_verify(const struct archive_source *source, archive_check_backup *check)
+{
+    if (check != NULL && !ctl_scratch_create(NULL, NULL)) {
+        return CTL_FAILED;
+    }
+    struct verifying *verifying = mem_alloc_zeroed(1, sizeof(*verifying));
+    struct archive *archive = verifying->archive = &verifying->choice.archive;
+    struct archive_groups clusters = {.items = NULL};
+    uint64_t id;
+    verifying->check = check;
+    verifying->has_failed = !archive_open(archive, source, NULL) ||
+                            !archive_find_clusters(archive, source->cluster, &clusters);
+    (void)note(verifying, verifying->has_failed || archive_read_id(archive, &id));
+    for (uint32_t i = 0; i < clusters.count && !verifying->has_failed; i++) {
+        archive->cluster = clusters.items[i].id;
+        check_cluster(verifying);
+    }
+    const enum ctl_exit answer = conclude(verifying);
+    if (check != NULL) {
+        ctl_scratch_remove();
+    }
+    archive_close(archive);
+    mem_free(clusters.items);
+    mem_free(verifying->groups);
+    mem_free(verifying);
+    return answer;
+}

@@ -1,0 +1,498 @@
+/* archiver.c -- the main thread of an archiver: see archiver_internal.h. */
+#include "cli/archive/archiver.h"
+
+#include <malloc.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+
+#include "base/mem.h"
+#include "cli/archive/archive_log.h"
+#include "cli/archive/archiver_internal.h"
+
+enum {
+    POLL_MS = 50,
+    /* Without a leader of shard 0, no lease can be had, and the other shards need archiving. */
+    LEADERLESS_START_MS = 2000,
+    LEADERLESS_TAKEOVER_MS = 10 * 1000,
+    /* A new leader knows no lease, so a standby lets the active archiver report first. */
+    STANDBY_DELAY_MS = 2000,
+    /* An archiver whose store has failed for this long reports only this often, so that a standby
+     * can take over. */
+    OUTAGE_MS = 15 * 1000,
+    REFUSAL_MS = 2000, /* a new cluster needs a moment to choose its feature level */
+    DRAIN_MS = 3000,
+    DEFAULT_EVERY_SECONDS = 24 * 3600,
+    MAPPED_BYTES = 256 << 10,
+    WORKERS = 3,
+};
+
+struct watch {
+    struct archiver *archiver;
+    struct archiver_link leader; /* of shard 0 */
+    struct shard_id cluster;     /* shard 0's group, as far as it is known */
+    struct shard_id retired;     /* the one before */
+    struct archive_group asked;  /* of the node on the command line, at the start */
+    bool is_standby;
+    double led_ms; /* when a leader answered last, or when the program started */
+    double connected_ms;
+    double reported_ms;
+    struct complaint complaint;
+    struct archive archive;
+    pthread_t workers[WORKERS];
+    sigset_t signals;
+};
+
+/* The signals are blocked in all threads, so they interrupt no system call. */
+static bool is_signalled(void)
+{
+    sigset_t pending;
+    return sigpending(&pending) == 0 &&
+           (sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1);
+}
+
+static void sleep_ms(long ms)
+{
+    (void)nanosleep(&(struct timespec){ms / 1000, ms % 1000 * 1000000}, NULL);
+}
+
+/* ---- The session ---- */
+
+static bool has_session(const struct watch *watch)
+{
+    return !shard_id_is_zero(&watch->archiver->session.cluster);
+}
+
+static void start_session(struct watch *watch)
+{
+    static void *(*const workers[WORKERS])(void *) = {archiver_publish, archiver_take_snapshots,
+                                                      archiver_expire};
+    struct archiver *archiver = watch->archiver;
+    archiver->session.cluster = watch->cluster;
+    watch->is_standby = false;
+    archiver_say("archiving cluster %s to %s", archive_id_text(&watch->cluster).text,
+                 archiver->source.location);
+    for (int i = 0; i < WORKERS; i++) {
+        watch->workers[i] = archiver_start_thread(workers[i], archiver);
+    }
+}
+
+static void stop_session(struct watch *watch)
+{
+    struct archiver_session *session = &watch->archiver->session;
+    if (!has_session(watch)) {
+        return;
+    }
+    archiver_set_stopping(watch->archiver, true);
+    for (int i = 0; i < WORKERS; i++) {
+        (void)pthread_join(watch->workers[i], NULL);
+    }
+    for (int i = 0; i < LIMIT_SHARDS; i++) {
+        if (session->followers[i] != NULL) {
+            (void)pthread_join(session->followers[i]->thread, NULL);
+            mem_free(session->followers[i]);
+        }
+    }
+    for (int i = 0; i < ARCHIVER_HANDLES; i++) {
+        archive_close(&session->handles[i]);
+    }
+    tracks_sweep(&session->tracks, true);
+    memset(session, 0, sizeof(*session));
+    archiver_set_stopping(watch->archiver, false);
+}
+
+/* With the lock held. Sets are due at fixed intervals, so all archivers give them the same name. */
+static void begin_due_set(struct archiver *archiver)
+{
+    const struct ctl_options *options = archiver->options;
+    struct archiver_session *session = &archiver->session;
+    const uint64_t now_ms = (uint64_t)ctl_clock_ms(CLOCK_REALTIME);
+    const uint64_t every_ms = 1000 * (ctl_options_has(options, CTL_OPTION_EVERY)
+                                          ? options->every_seconds
+                                          : DEFAULT_EVERY_SECONDS);
+    if (session->set != 0 && session->set == session->complete_set &&
+        now_ms >= session->set + every_ms) {
+        session->set += (now_ms - session->set) / every_ms * every_ms;
+        (void)pthread_cond_broadcast(&archiver->changed);
+    }
+}
+
+/* Gives each shard a follower. */
+static void tend_session(struct archiver *archiver)
+{
+    struct archiver_session *session = &archiver->session;
+    archiver_lock(archiver);
+    for (uint32_t i = 0; i < LIMIT_SHARDS && session->is_loaded; i++) {
+        struct follower **follower = &session->followers[i];
+        if (*follower != NULL && (*follower)->is_done) {
+            (void)pthread_join((*follower)->thread, NULL);
+            mem_free(*follower);
+            *follower = NULL;
+        }
+        if (*follower == NULL && ctl_shards_find(&archiver->view, i) != NULL) {
+            *follower = mem_alloc_zeroed(1, sizeof(**follower));
+            (*follower)->archiver = archiver;
+            (*follower)->number = i;
+            (*follower)->thread = archiver_start_thread(archiver_follow, *follower);
+        }
+    }
+    begin_due_set(archiver);
+    archiver_unlock(archiver);
+}
+
+static bool is_drained(const struct archiver_session *session)
+{
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        const struct follower *follower = session->followers[i];
+        const struct archive_part *part = archive_point_part(&session->published, i);
+        if (follower != NULL && !follower->is_done &&
+            (!follower->is_drained || follower->final_index > (part == NULL ? 0 : part->cut))) {
+            return false;
+        }
+    }
+    return session->published.number == session->tracks.newest.number && session->is_loaded;
+}
+
+/* Uploads what was committed before the signal, and waits for the point that has it. */
+static void drain(struct archiver *archiver)
+{
+    struct archiver_session *session = &archiver->session;
+    const double until_ms = archiver_now_ms() + DRAIN_MS;
+    archiver_lock(archiver);
+    session->is_draining = true;
+    (void)pthread_cond_broadcast(&archiver->changed);
+    while (!is_drained(session) && archiver_now_ms() < until_ms) {
+        (void)archiver_wait(archiver, archiver_now_ms() + POLL_MS);
+    }
+    if (!is_drained(session)) {
+        archiver_warn("the newest changes are in no point yet; the nodes keep them for the next run");
+    }
+    if (session->published.number != 0) {
+        archiver_say("stopping; the newest point is that of %s",
+                     archive_time_text(session->published.time_ms).text);
+    }
+    archiver_unlock(archiver);
+}
+
+/* ---- The cluster ---- */
+
+static void set_view(struct archiver *archiver, struct ctl_shards *view)
+{
+    archiver_lock(archiver);
+    ctl_shards_release(&archiver->view);
+    archiver->view = *view;
+    archiver_unlock(archiver);
+}
+
+static bool is_of_first(const struct archiver_link *link)
+{
+    return link->standing == CTL_STANDING_ALONE ||
+           (link->standing == CTL_STANDING_MEMBER && link->shard == SHARD_FIRST);
+}
+
+/* Without a leader of shard 0, the list of shards comes from the first node that answers. */
+static void try_node(struct watch *watch, const struct ctl_target *target, bool *has_view)
+{
+    struct archiver_link *link = &watch->leader;
+    struct ctl_shards view;
+    if (is_signalled() || !link_open(link, target, &view)) {
+        return;
+    }
+    const bool is_first = is_of_first(link) && !shard_id_equals(&link->group, &watch->retired);
+    if (is_first && shard_id_is_zero(&watch->cluster)) {
+        watch->cluster = link->group;
+    }
+    const bool leads = is_first && link->leads;
+    if (leads || (!*has_view && (is_of_first(link) ? shard_id_equals(&link->group, &watch->cluster)
+                                                   : link->standing == CTL_STANDING_MEMBER))) {
+        set_view(watch->archiver, &view);
+        *has_view = true;
+    } else {
+        ctl_shards_release(&view);
+    }
+    if (!leads) {
+        (void)link_fail(link, "TRYAGAIN the node does not lead shard 0");
+    }
+}
+
+static void find_leader(struct watch *watch)
+{
+    struct ctl_target targets[ARCHIVER_TARGETS_MAX];
+    bool has_view = false;
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS && !has_view; shard++) {
+        /* Only this thread changes the view. */
+        const bool is_listed = ctl_shards_find(&watch->archiver->view, shard) != NULL;
+        const int count = is_listed ? archiver_targets(watch->archiver, shard, targets) : 0;
+        for (int i = 0; i < count && watch->leader.context == NULL; i++) {
+            try_node(watch, &targets[i], &has_view);
+        }
+    }
+    watch->connected_ms = archiver_now_ms();
+}
+
+static bool refresh_view(struct watch *watch)
+{
+    struct archiver_link *leader = &watch->leader;
+    struct ctl_shards view;
+    if (ctl_shards_ask(leader->context, &leader->target, &view, leader->error) &&
+        (view.standing != CTL_STANDING_UNKNOWN || link_fail(leader, view.problem))) {
+        set_view(watch->archiver, &view);
+        return true;
+    }
+    ctl_shards_release(&view);
+    return link_fail(leader, leader->error);
+}
+
+/* With shard 0 down from the start, the folder is the one that has the asked node's group. */
+static void find_cluster_in_archive(struct watch *watch)
+{
+    struct archive *archive = &watch->archive;
+    struct archive_groups clusters;
+    struct archive_log_end end;
+    uint64_t newest = 0;
+    bool is_read = archive_list_clusters(archive, &clusters);
+    for (uint32_t i = 0; i < clusters.count && is_read; i++) {
+        archive->cluster = clusters.items[i].id;
+        is_read = archive_log_find_end(archive, &watch->asked, UINT64_MAX, &end);
+        if (is_read && end.span.last > newest) {
+            newest = end.span.last;
+            watch->cluster = archive->cluster;
+        }
+    }
+    mem_free(clusters.items);
+}
+
+static void explain(const struct archiver_link *link, char *out, size_t size)
+{
+    const char *remedy = link_error_is(link, "NOPERM") ? ARCHIVER_PERMISSIONS
+                         : link_error_is(link, "ERR syntax") || link_error_is(link, "ERR unknown")
+                             ? "a continuous archive needs version 0.4.0 on all nodes"
+                             : ctl_remedy(link->error);
+    (void)snprintf(out, size, "%.200s:%d: %s%s%s", link->target.host, link->target.port, link->error,
+                   remedy[0] == '\0' ? "" : "; ", remedy);
+}
+
+static void go_without_leader(struct watch *watch)
+{
+    const struct archiver_link *link = &watch->leader;
+    const double waited_ms = archiver_now_ms() - watch->led_ms;
+    char error[4 * CTL_ERROR_BYTES];
+    explain(link, error, sizeof(error));
+    if (link_error_is(link, "NOPERM") || link_error_is(link, "ERR")) {
+        if ((link_error_is(link, "NOPERM") || waited_ms >= REFUSAL_MS) &&
+            !archiver_refuse(watch->archiver, CTL_NO, error)) {
+            archiver_complain(&watch->complaint, 0, "shard 0 refuses the archiver: %s", error);
+        }
+        return;
+    }
+    archiver_complain(&watch->complaint, LINK_ANSWER_MS,
+                      "cannot reach a leader of shard 0, so no new point forms: %s", error);
+    if (has_session(watch) ||
+        waited_ms < (watch->is_standby ? LEADERLESS_TAKEOVER_MS : LEADERLESS_START_MS)) {
+        return;
+    }
+    if (shard_id_is_zero(&watch->cluster)) {
+        find_cluster_in_archive(watch);
+    }
+    if (!shard_id_is_zero(&watch->cluster)) {
+        start_session(watch);
+    }
+}
+
+static void follow_new_cluster(struct watch *watch)
+{
+    if (has_session(watch)) {
+        archiver_warn("cluster %s has become cluster %s: it was recovered, restored or wiped, or "
+                      "shard 0 was replaced. The archive continues in a new folder, and restore "
+                      "now needs --cluster. The old folder stays until you delete it",
+                      archive_id_text(&watch->cluster).text,
+                      archive_id_text(&watch->leader.group).text);
+    }
+    stop_session(watch);
+    watch->retired = watch->cluster;
+    watch->cluster = watch->leader.group;
+}
+
+static void check_cluster(struct watch *watch)
+{
+    struct archiver *archiver = watch->archiver;
+    struct archiver_link *leader = &watch->leader;
+    const double begun_ms = archiver_now_ms();
+    if (leader->context == NULL || !refresh_view(watch)) {
+        find_leader(watch);
+    }
+    if (leader->context != NULL && !shard_id_equals(&leader->group, &watch->cluster)) {
+        follow_new_cluster(watch);
+    }
+    const bool holds_back = watch->is_standby ? begun_ms < watch->connected_ms + STANDBY_DELAY_MS
+                                              : archiver_outage_ms(archiver) >= OUTAGE_MS &&
+                                                    begun_ms < watch->reported_ms + OUTAGE_MS;
+    if (leader->context != NULL && holds_back) {
+        return;
+    }
+    const int answer = leader->context == NULL ? -1 : archiver_report(archiver, leader);
+    if (answer < 0) {
+        link_close(leader);
+        go_without_leader(watch);
+        return;
+    }
+    watch->led_ms = watch->reported_ms = begun_ms;
+    archiver_relieve(&watch->complaint, "shard 0 has a leader again");
+    archiver_lock(archiver);
+    archiver->confirmed_ms = begun_ms;
+    archiver_unlock(archiver);
+    if (answer == 0 && !watch->is_standby) {
+        archiver_say("on standby, because another archiver is writing this archive");
+        stop_session(watch);
+        watch->is_standby = true;
+        watch->connected_ms = 0;
+    } else if (answer == 1 && !has_session(watch)) {
+        start_session(watch);
+    }
+}
+
+/* ---- The start ---- */
+
+static enum ctl_exit open_archive(struct watch *watch)
+{
+    struct archiver *archiver = watch->archiver;
+    struct archive *archive = &watch->archive;
+    struct complaint complaint = {0, 0};
+    while (!archive_settle_id(archive, &archiver->archive_id) && !is_signalled()) {
+        if (archive->outcome != STORE_UNAVAILABLE) {
+            return archive_complain(archive);
+        }
+        archiver_complain(&complaint, 0, "%s. The archiver keeps trying", archive->error);
+        sleep_ms(ARCHIVER_TICK_MS);
+    }
+    return CTL_OK;
+}
+
+static enum ctl_exit ask_first_node(struct watch *watch)
+{
+    struct archiver_link link = {.context = NULL};
+    struct ctl_shards view;
+    char error[CTL_SHARD_COMPLAINT_BYTES];
+    while (!link_open(&link, &watch->archiver->options->target, &view)) {
+        explain(&link, error, sizeof(error));
+        if (!link_error_is(&link, "TRYAGAIN") && !link_error_is(&link, "LOADING")) {
+            (void)fprintf(stderr, "quorumctl: %s\n", error);
+            return CTL_NO;
+        }
+        archiver_complain(&watch->complaint, LINK_ANSWER_MS, "waiting for %s", error);
+        sleep_ms(ARCHIVER_TICK_MS / 4);
+        if (is_signalled()) {
+            return CTL_OK;
+        }
+    }
+    watch->asked = (struct archive_group){link.shard, link.group};
+    set_view(watch->archiver, &view);
+    link_close(&link);
+    return CTL_OK;
+}
+
+static void prepare_process(struct watch *watch)
+{
+    struct archiver *archiver = watch->archiver;
+    pthread_condattr_t attributes;
+    (void)pthread_mutex_init(&archiver->lock, NULL);
+    (void)pthread_condattr_init(&attributes);
+    (void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+    (void)pthread_cond_init(&archiver->changed, &attributes);
+    (void)pthread_condattr_destroy(&attributes);
+    (void)sigemptyset(&watch->signals);
+    (void)sigaddset(&watch->signals, SIGINT);
+    (void)sigaddset(&watch->signals, SIGTERM);
+    (void)pthread_sigmask(SIG_BLOCK, &watch->signals, NULL);
+    (void)signal(SIGPIPE, SIG_IGN);
+    (void)signal(SIGXFSZ, SIG_IGN);
+    /* Otherwise each thread's heap would keep the largest buffers that it has ever had. */
+    (void)mallopt(M_MMAP_THRESHOLD, MAPPED_BYTES);
+    (void)mallopt(M_ARENA_MAX, 2);
+    if (getrandom(&archiver->id, sizeof(archiver->id), 0) != sizeof(archiver->id)) {
+        archiver->id = (uint64_t)(ctl_clock_ms(CLOCK_REALTIME) * 1000);
+    }
+    archiver->id |= 1;
+}
+
+static enum ctl_exit watch_cluster(struct watch *watch)
+{
+    struct archiver *archiver = watch->archiver;
+    enum ctl_exit failure = CTL_OK;
+    watch->led_ms = archiver_now_ms();
+    for (double due_ms = 0; failure == CTL_OK && !is_signalled();) {
+        if (archiver_now_ms() >= due_ms) {
+            const bool is_settled = has_session(watch) && watch->leader.context != NULL;
+            due_ms = archiver_now_ms() + ARCHIVER_TICK_MS / (is_settled ? 1.0 : 2.0);
+            check_cluster(watch);
+        }
+        tend_session(archiver);
+        archiver_lock(archiver);
+        (void)archiver_wait(archiver, archiver_now_ms() + POLL_MS);
+        failure = archiver->failure;
+        archiver_unlock(archiver);
+    }
+    if (failure == CTL_OK && has_session(watch)) {
+        drain(archiver);
+    }
+    stop_session(watch);
+    return failure;
+}
+
+enum ctl_exit archiver_run(const struct ctl_options *options)
+{
+    struct archiver *archiver = mem_alloc_zeroed(1, sizeof(*archiver));
+    struct watch watch = {.archiver = archiver};
+    archiver->options = options;
+    archiver->source = (struct archive_source){options->directory, options->encryption_key, NULL};
+    prepare_process(&watch);
+    enum ctl_exit answer = archive_open(&watch.archive, &archiver->source, is_signalled)
+                               ? ask_first_node(&watch)
+                               : archive_complain(&watch.archive);
+    answer = answer == CTL_OK ? open_archive(&watch) : answer;
+    answer = answer == CTL_OK ? watch_cluster(&watch) : answer;
+    link_close(&watch.leader);
+    archive_close(&watch.archive);
+    ctl_shards_release(&archiver->view);
+    mem_free(archiver);
+    return answer;
+}
+
+/* ---- backup --forget ---- */
+
+static bool forget_in(const struct ctl_shards *shards, const struct ctl_shard *shard)
+{
+    struct archiver_link link = {.context = NULL};
+    link.context = ctl_shards_connect_leader(shards, shard, &link.target, link.error);
+    redisReply *reply = link_call(&link, "FORGET", NULL, 0);
+    const bool is_done = reply != NULL;
+    if (!is_done) {
+        (void)fprintf(stderr, "quorumctl: shard %u still keeps its log for archives: %s; try again\n",
+                      shard->number, link.error);
+    }
+    freeReplyObject(reply);
+    link_close(&link);
+    return is_done;
+}
+
+enum ctl_exit archiver_forget(const struct ctl_options *options)
+{
+    struct ctl_shards shards;
+    char error[CTL_SHARD_COMPLAINT_BYTES];
+    bool is_done =
+        ctl_shards_read(&options->target, &shards, error) && ctl_shards_are_current(&shards, error);
+    if (!is_done) {
+        ctl_shards_release(&shards);
+        return ctl_complain(&options->target, error);
+    }
+    for (uint32_t i = 0; i < shards.count; i++) {
+        is_done = forget_in(&shards, &shards.shards[i]) && is_done;
+    }
+    if (is_done) {
+        (void)printf("The cluster keeps no log for archives any more. An archiver that still runs "
+                     "registers again.\n");
+    }
+    ctl_shards_release(&shards);
+    return is_done ? CTL_OK : CTL_NO;
+}

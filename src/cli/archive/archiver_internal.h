@@ -1,0 +1,183 @@
+/* archiver_internal.h -- what the threads of an archiver share.
+ *
+ * The main thread (archiver.c) watches the list of shards and holds the lease. While it has the
+ * lease, it runs a session for one cluster, with these threads:
+ *
+ *     archiver_follower.c   one for each shard: finds its nodes, and reports to its leader
+ *     archiver_ship.c       that thread's uploads of the log
+ *     archiver_snapshots.c  uploads snapshots, one at a time
+ *     archiver_points.c     publishes points and sets, and has a second thread for retention
+ *
+ * A session starts from what the archive holds, so it can end at any moment. No thread buffers a
+ * backlog: after a failed upload, it asks a node again.
+ */
+#ifndef QUORUM_CLI_ARCHIVE_ARCHIVER_INTERNAL_H
+#define QUORUM_CLI_ARCHIVE_ARCHIVER_INTERNAL_H
+
+#include <pthread.h>
+
+#include "cli/archive/archiver_link.h"
+#include "cli/archive/archiver_track.h"
+#include "cli/ctl_clock.h"
+#include "cli/ctl_options.h"
+
+enum {
+    ARCHIVER_TICK_MS = 1000,
+    /* Followers take turns at these store handles, which also bounds their buffers. */
+    ARCHIVER_HANDLES = 8,
+    /* What fetching one segment costs a restore, as bytes of log to replay. */
+    ARCHIVER_SEGMENT_COST = 128 << 10,
+};
+
+#define ARCHIVER_PERMISSIONS "the user needs +info +quorum|shards +quorum|backup"
+
+/* A problem that is logged when it begins, now and then while it lasts, and when it ends. */
+struct complaint {
+    double begun_ms; /* 0: there is no problem */
+    double logged_ms;
+};
+
+struct follower {
+    struct archiver *archiver;
+    uint32_t number;
+    pthread_t thread;
+    /* Under the lock. */
+    bool is_done;
+    bool is_drained;      /* it has uploaded what was committed when the signal came, */
+    uint64_t final_index; /* and this is the last change in that */
+    /* The rest belongs to its thread, which writes track only under the lock. */
+    struct track *track;
+    uint64_t checksum;   /* of the track's last entry; 0: it has none yet */
+    uint64_t mark_floor; /* the track has a mark with this number or a higher one */
+    struct shard_id retired; /* the group that it followed before */
+    struct archiver_link leader;
+    struct archiver_link other;
+    struct archiver_link *source; /* one of the two, whose log continues the track; or NULL */
+    struct archive *handle;       /* NULL: it holds none now */
+    uint64_t nodes_hash;
+    int timeout_ms;
+    bool has_matched; /* some node's log has continued the track */
+    double reported_ms;
+    double unlisted_ms;
+    double doubted_ms; /* since when another group leads */
+    double lacking_ms; /* since when no node has the next entry */
+    char problem[2 * CTL_ERROR_BYTES];
+    struct complaint complaint;
+};
+
+struct archiver {
+    const struct ctl_options *options;
+    struct archive_source source;
+    uint64_t archive_id;
+    uint64_t id;
+    pthread_mutex_t lock; /* for all that follows, and for the tracks */
+    pthread_cond_t changed;
+    enum ctl_exit failure; /* not CTL_OK: the program ends */
+    bool has_started;      /* it has uploaded something, so errors no longer end it */
+    struct ctl_shards view;
+    double confirmed_ms; /* when shard 0's leader last proved to be of the session's cluster */
+    /* The session. */
+    struct archiver_session {
+        struct shard_id cluster; /* zero: there is no session */
+        bool is_loaded;          /* the fields below have been read from the archive */
+        bool is_draining;
+        double hurry_until_ms; /* a new snapshot waits for its point */
+        struct tracks tracks;
+        struct archive_point published; /* the newest point that is in the archive */
+        uint64_t oldest_set;
+        uint64_t complete_set; /* the newest that has a point */
+        uint64_t set;          /* to which new snapshots belong; 0: none yet */
+        struct complaint store_complaint;
+        struct follower *followers[LIMIT_SHARDS];
+        struct archive handles[ARCHIVER_HANDLES];
+        bool is_taken[ARCHIVER_HANDLES];
+    } session;
+};
+
+static inline double archiver_now_ms(void)
+{
+    return ctl_clock_ms(CLOCK_MONOTONIC);
+}
+
+/* ---- archiver_shared.c ---- */
+
+void archiver_lock(struct archiver *archiver);
+/* Also wakes the threads that wait. */
+void archiver_unlock_changed(struct archiver *archiver);
+void archiver_unlock(struct archiver *archiver);
+/* With the lock held: waits for a change, until a time of archiver_now_ms. False: that time has
+ * come, or the session is ending. */
+bool archiver_wait(struct archiver *archiver, double until_ms);
+/* Without the lock: sleeps, unless the session ends. */
+void archiver_pause(struct archiver *archiver, double ms);
+
+/* Whether the session is ending. */
+bool archiver_is_stopping(void);
+void archiver_set_stopping(struct archiver *archiver, bool is_stopping);
+
+/* Opens a handle for the session's cluster, and retries. False: the session is ending. */
+MUST_CHECK bool archiver_open(struct archiver *archiver, struct archive *archive);
+pthread_t archiver_start_thread(void *(*run)(void *), void *argument);
+
+/* These write a line with the time: news to standard output, and problems to standard error. */
+void archiver_say(const char *format, ...) PRINTF_LIKE(1, 2);
+void archiver_warn(const char *format, ...) PRINTF_LIKE(1, 2);
+/* Logs the problem once it has lasted for grace_ms. */
+void archiver_complain(struct complaint *complaint, double grace_ms, const char *format, ...)
+    PRINTF_LIKE(3, 4);
+void archiver_relieve(struct complaint *complaint, const char *format, ...) PRINTF_LIKE(2, 3);
+
+/* Ends the program with this error, if it is still starting. Returns whether it is. */
+bool archiver_refuse(struct archiver *archiver, enum ctl_exit failure, const char *error);
+/* Takes the result of a use of the store, without the lock, and returns it. */
+bool archiver_note_store(struct archiver *archiver, const struct archive *archive, bool is_done);
+/* As archiver_note_store, for reading the archive's newest objects. */
+bool archiver_note_resumption(struct archiver *archiver, struct archive *archive, bool is_done);
+/* For how long the store has been failing. */
+double archiver_outage_ms(struct archiver *archiver);
+
+/* Sends QUORUM BACKUP ARCHIVED for a shard. Returns the reply, or -1 after a failure. */
+int archiver_report(struct archiver *archiver, struct archiver_link *leader);
+
+/* Where the shard's nodes may answer, the most promising first. With the lock held. */
+enum { ARCHIVER_TARGETS_MAX = CTL_SHARD_TARGETS_MAX + 1 };
+int archiver_targets(const struct archiver *archiver, uint32_t shard,
+                     struct ctl_target out[ARCHIVER_TARGETS_MAX]);
+
+/* ---- archiver_ship.c ---- */
+
+/* Waits for a store handle unless the follower has one. False: the session is ending. */
+MUST_CHECK bool follower_take_handle(struct follower *follower);
+void follower_release_handle(struct follower *follower);
+
+#define FOLLOWER_DIFFERS                                                                           \
+    "its log differs from the archived log, so the cluster was rolled back, or is a copy. Archive " \
+    "it to a new location"
+
+enum follower_match {
+    MATCH_SAME,
+    MATCH_LACKING, /* the node no longer has the entry */
+    MATCH_BEHIND,  /* the node does not have it yet */
+    MATCH_DIFFERENT,
+    MATCH_FAILED, /* see the link's error */
+};
+
+/* Whether the node's log continues the track. */
+enum follower_match follower_compare(struct follower *follower, struct archiver_link *link);
+
+enum follower_shipment { SHIPPED_ALL, SHIPPED_SOME, SHIPPING_NODE_FAILED, SHIPPING_STORE_FAILED };
+
+/* Uploads the next segment from the source. */
+enum follower_shipment follower_ship(struct follower *follower);
+
+/* ---- Threads ---- */
+
+void *archiver_follow(void *follower);
+void *archiver_take_snapshots(void *archiver);
+void *archiver_publish(void *archiver);
+void *archiver_expire(void *archiver);
+
+/* Raises the session's sets to those in the archive, to which another archiver may have added. */
+MUST_CHECK bool archiver_read_sets(struct archiver *archiver, struct archive *archive);
+
+#endif

@@ -1,0 +1,168 @@
+/* archiver_link.c -- see archiver_link.h. */
+#include "cli/archive/archiver_link.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+
+#include "base/hash.h"
+#include "cli/archive/archive.h"
+#include "cli/ctl_info.h"
+#include "cli/ctl_reply.h"
+
+enum { NUMBERS_MAX = 5, INFO_SECONDS = 2 };
+
+void link_close(struct archiver_link *link)
+{
+    redisFree(link->context);
+    link->context = NULL;
+}
+
+bool link_fail(struct archiver_link *link, const char *error)
+{
+    if (error != link->error) {
+        (void)snprintf(link->error, sizeof(link->error), "%.255s", error);
+    }
+    link_close(link);
+    return false;
+}
+
+bool link_error_is(const struct archiver_link *link, const char *code)
+{
+    return strncmp(link->error, code, strlen(code)) == 0;
+}
+
+static bool read_info(struct archiver_link *link)
+{
+    static const char *words[] = {"INFO", "raft"};
+    char value[64];
+    redisReply *info = ctl_call(link->context, INFO_SECONDS, 2, words, link->error);
+    if (info == NULL) {
+        return link_fail(link, link->error);
+    }
+    const char *text = info->type == REDIS_REPLY_STRING ? info->str : "";
+    link->applied = ctl_info_number(text, "raft_applied_index", 0);
+    link->leads =
+        ctl_info_value(text, "raft_role", value, sizeof(value)) && strcmp(value, "leader") == 0;
+    bool has_group = ctl_info_value(text, "raft_cluster_id", value, sizeof(value)) &&
+                     archive_id_parse(value, &link->group) && !shard_id_is_zero(&link->group);
+    freeReplyObject(info);
+    return has_group || link_fail(link, "TRYAGAIN the node belongs to no cluster yet");
+}
+
+bool link_open(struct archiver_link *link, const struct ctl_target *target, struct ctl_shards *view)
+{
+    struct ctl_shards shards;
+    const struct ctl_target copy = *target;
+    link_close(link);
+    *link = (struct archiver_link){.target = copy};
+    link->context = ctl_connect(&copy, link->error, sizeof(link->error));
+    if (link->context == NULL) {
+        return false;
+    }
+    bool is_open = ctl_shards_ask(link->context, &copy, &shards, link->error)
+                       ? shards.standing != CTL_STANDING_UNKNOWN || link_fail(link, shards.problem)
+                       : link_fail(link, link->error);
+    link->standing = shards.standing;
+    link->shard = shards.own;
+    is_open = is_open && read_info(link);
+    if (is_open && view != NULL) {
+        *view = shards;
+    } else {
+        ctl_shards_release(&shards);
+    }
+    return is_open;
+}
+
+static void set_timeout(const struct archiver_link *link, int timeout_ms)
+{
+    (void)redisSetTimeout(link->context,
+                          (struct timeval){timeout_ms / 1000, timeout_ms % 1000 * 1000L});
+}
+
+bool link_send(struct archiver_link *link, const char *step, const uint64_t *numbers, int count)
+{
+    char texts[NUMBERS_MAX][24];
+    const char *words[3 + NUMBERS_MAX] = {"QUORUM", "BACKUP", step};
+    if (link->context == NULL) {
+        return false;
+    }
+    for (int i = 0; i < count; i++) {
+        (void)snprintf(texts[i], sizeof(texts[i]), "%" PRIu64, numbers[i]);
+        words[3 + i] = texts[i];
+    }
+    (void)redisAppendCommandArgv(link->context, 3 + count, words, NULL);
+    for (int is_sent = 0; !is_sent;) {
+        if (redisBufferWrite(link->context, &is_sent) != REDIS_OK) {
+            return link_fail(link, link->context->errstr);
+        }
+    }
+    return true;
+}
+
+bool link_await(const struct archiver_link *link, int timeout_ms)
+{
+    struct pollfd one = {.fd = link->context->fd, .events = POLLIN};
+    return poll(&one, 1, timeout_ms) > 0;
+}
+
+redisReply *link_receive(struct archiver_link *link, int timeout_ms)
+{
+    void *taken = NULL;
+    set_timeout(link, timeout_ms);
+    if (redisGetReply(link->context, &taken) != REDIS_OK) {
+        bool is_late = link->context->err == REDIS_ERR_IO && errno == EAGAIN;
+        (void)link_fail(link, is_late ? "timed out waiting for a reply" : link->context->errstr);
+        return NULL;
+    }
+    redisReply *reply = taken;
+    if (reply->type == REDIS_REPLY_ERROR) {
+        (void)snprintf(link->error, sizeof(link->error), "%s", reply->str);
+        freeReplyObject(reply);
+        return NULL;
+    }
+    return reply;
+}
+
+redisReply *link_call(struct archiver_link *link, const char *step, const uint64_t *numbers,
+                      int count)
+{
+    return link_send(link, step, numbers, count) ? link_receive(link, LINK_ANSWER_MS) : NULL;
+}
+
+bool link_is_same_group(const struct archiver_link *link, const redisReply *reply)
+{
+    char text[64];
+    struct shard_id group;
+    ctl_reply_text(reply, "group", text, sizeof(text));
+    return archive_id_parse(text, &group) && shard_id_equals(&group, &link->group);
+}
+
+void log_piece_release(struct log_piece *piece)
+{
+    freeReplyObject(piece->reply);
+    *piece = (struct log_piece){.reply = NULL};
+}
+
+bool link_receive_log(struct archiver_link *link, int timeout_ms, struct log_piece *piece)
+{
+    log_piece_release(piece);
+    const redisReply *reply = piece->reply = link_receive(link, timeout_ms);
+    if (reply == NULL) {
+        return false;
+    }
+    const redisReply *entries = ctl_reply_field(reply, "entries");
+    uint64_t hash;
+    if (entries == NULL || entries->type != REDIS_REPLY_STRING ||
+        !ctl_reply_number(reply, "applied", &piece->applied) ||
+        !ctl_reply_number(reply, "commit", &piece->commit) ||
+        !ctl_reply_number(reply, "more", &piece->more) || !ctl_reply_hash(reply, "hash", &hash) ||
+        !link_is_same_group(link, reply)) {
+        return link_fail(link,
+                         "unexpected reply to BACKUP LOG; use a quorumctl of the node's version");
+    }
+    piece->entries = slice_of(entries->str, entries->len);
+    return hash_bytes(0, piece->entries) == hash ||
+           link_fail(link, "log entries were damaged on their way from the node");
+}

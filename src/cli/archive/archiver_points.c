@@ -1,0 +1,216 @@
+/* archiver_points.c -- the threads that publish points and sets, and that apply retention. */
+#include "cli/archive/archiver_internal.h"
+
+#include <inttypes.h>
+
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "cli/archive/archive_log.h"
+#include "cli/archive/archive_retention.h"
+
+enum {
+    BATCH_POINTS = 256,
+    EXPIRY_RETRY_MS = 60 * 1000,
+};
+
+bool archiver_read_sets(struct archiver *archiver, struct archive *archive)
+{
+    const struct archive_tree tree = archive_tree_of(archive, ARCHIVE_SETS, NULL);
+    struct archiver_session *session = &archiver->session;
+    struct archive_object newest;
+    if (!archive_tree_find_last(&tree, UINT64_MAX, &newest)) {
+        return false;
+    }
+    archiver_lock(archiver);
+    session->complete_set = max_u64(session->complete_set, newest.key);
+    session->set = max_u64(session->set, newest.key);
+    archiver_unlock_changed(archiver);
+    return true;
+}
+
+static bool load_session(struct archiver *archiver, struct archive *archive)
+{
+    struct archiver_session *session = &archiver->session;
+    struct archive_point newest;
+    struct archive_object oldest;
+    if (!archiver_read_sets(archiver, archive) || !archive_set_find_oldest(archive, &oldest) ||
+        !archive_points_find(archive, INT64_MAX, &newest, NULL)) {
+        return archiver_note_resumption(archiver, archive, false);
+    }
+    if (newest.number != 0) {
+        archiver_say("continuing after the point of %s", archive_time_text(newest.time_ms).text);
+    }
+    archiver_lock(archiver);
+    session->published = session->tracks.newest = newest;
+    session->tracks.next_number = newest.number + 1;
+    session->oldest_set = oldest.key;
+    session->is_loaded = true;
+    archiver_unlock_changed(archiver);
+    return true;
+}
+
+/* It is called with the lock held, and releases it meanwhile. False: the store has failed. */
+static bool read_marks(struct archiver *archiver, struct archive *archive, struct track *track)
+{
+    struct archive_log log;
+    bool is_read = true;
+    archive_log_begin(&log, archive, &track->group, track->scanned);
+    track->holders++;
+    /* The follower scans a segment itself if the queue has reached it. */
+    for (bool has_room = true; is_read && has_room && track->scanned < track->durable;) {
+        archiver_unlock(archiver);
+        is_read = archive_log_next(&log) == ARCHIVE_LOG_ENTRY;
+        archiver_lock(archiver);
+        has_room = is_read && track_scan(&archiver->session.tracks, track, &log.current.entry);
+    }
+    track->holders--;
+    archive_log_close(&log);
+    if (!is_read && archive_is_damaged(archive)) {
+        archiver_warn("%s. The archiver takes a new snapshot", archive->error);
+        track->is_ended = true;
+        track->scanned = UINT64_MAX;
+        return true;
+    }
+    return is_read;
+}
+
+/* Waits for points, and returns how many it has put into the batch. */
+static uint32_t collect(struct archiver *archiver, struct archive *archive,
+                        struct archive_point *batch)
+{
+    struct tracks *tracks = &archiver->session.tracks;
+    uint32_t count = 0;
+    bool is_read = true;
+    archiver_lock(archiver);
+    while (is_read && count < BATCH_POINTS && !archiver_is_stopping()) {
+        struct track *unscanned;
+        if (tracks_advance(tracks, count > 0)) {
+            count += count == 0 || tracks->newest.time_ms != batch[count - 1].time_ms;
+            batch[count - 1] = tracks->newest;
+        } else if ((unscanned = tracks_find_unscanned(tracks)) != NULL) {
+            is_read = read_marks(archiver, archive, unscanned);
+        } else if (count == 0) {
+            tracks_sweep(tracks, false);
+            (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
+        } else {
+            break;
+        }
+    }
+    archiver_unlock(archiver);
+    if (!archiver_note_store(archiver, archive, is_read)) {
+        archiver_pause(archiver, ARCHIVER_TICK_MS);
+    }
+    return count;
+}
+
+static void say_news(const struct archive_point *batch, uint32_t count,
+                     const struct archive_point *completing)
+{
+    for (const struct archive_point *point = batch; point < batch + count; point++) {
+        if (point->gap_ms != 0) {
+            archiver_warn("the archive has a gap from %s to %s: %s",
+                          archive_time_text(point->gap_ms).text,
+                          archive_time_text(point->time_ms).text, archive_point_gap_cause(point));
+        }
+    }
+    if (completing != NULL) {
+        archiver_say("a full set of snapshots is complete, and restorable from %s",
+                     archive_time_text(completing->time_ms).text);
+    }
+}
+
+static bool publish(struct archiver *archiver, struct archive *archive,
+                    const struct archive_point *batch, uint32_t count)
+{
+    struct archiver_session *session = &archiver->session;
+    const struct archive_point *completing = NULL;
+    archiver_lock(archiver);
+    for (uint32_t i = 0; i < count && completing == NULL; i++) {
+        completing = batch[i].set > session->complete_set ? &batch[i] : NULL;
+    }
+    archiver_unlock(archiver);
+    /* The set comes first, because no point before the oldest set counts. */
+    if ((completing != NULL && !archive_set_put(archive, completing)) ||
+        !archive_points_put(archive, batch, count)) {
+        return archiver_note_store(archiver, archive, false);
+    }
+    archiver_relieve(&session->store_complaint, "the archive can be written again");
+    say_news(batch, count, completing);
+    archiver_lock(archiver);
+    session->published = batch[count - 1];
+    session->complete_set = max_u64(session->complete_set, completing == NULL ? 0 : completing->set);
+    archiver_unlock_changed(archiver);
+    return true;
+}
+
+void *archiver_publish(void *context)
+{
+    struct archiver *archiver = context;
+    struct archive archive;
+    if (!archiver_open(archiver, &archive)) {
+        return NULL;
+    }
+    struct archive_point *batch = mem_alloc(BATCH_POINTS * sizeof(*batch));
+    while (!archiver_is_stopping() && !load_session(archiver, &archive)) {
+        archiver_pause(archiver, ARCHIVER_TICK_MS);
+    }
+    while (!archiver_is_stopping()) {
+        const uint32_t count = collect(archiver, &archive, batch);
+        while (count > 0 && !archiver_is_stopping() && !publish(archiver, &archive, batch, count)) {
+            archiver_pause(archiver, ARCHIVER_TICK_MS);
+        }
+    }
+    mem_free(batch);
+    archive_close(&archive);
+    return NULL;
+}
+
+/* ---- Retention ---- */
+
+/* False: it is to be tried again soon. Damage waits for the next set. */
+static bool expire(struct archiver *archiver, struct archive *archive, struct complaint *complaint)
+{
+    const struct ctl_options *options = archiver->options;
+    int64_t kept_from_ms = 0;
+    bool is_done = !ctl_options_has(options, CTL_OPTION_KEEP) ||
+                   archive_keep_sets(archive, options->keep, &kept_from_ms);
+    if (kept_from_ms != 0) {
+        archiver_say("deleted the archive before %s", archive_time_text(kept_from_ms).text);
+    }
+    is_done = is_done && archive_abort_uploads(archive);
+    if (is_done || archive->outcome == STORE_STOPPED) {
+        archiver_relieve(complaint, "old objects can be deleted again");
+    } else {
+        archiver_complain(complaint, 0, "old objects are kept for now: %s", archive->error);
+    }
+    return is_done || archive_is_damaged(archive);
+}
+
+void *archiver_expire(void *context)
+{
+    struct archiver *archiver = context;
+    struct complaint complaint = {0, 0};
+    struct archive archive;
+    uint64_t done_set = 0;
+    uint64_t tried_set = 0;
+    double retry_ms = 0;
+    if (!archiver_open(archiver, &archive)) {
+        return NULL;
+    }
+    archiver_lock(archiver);
+    while (!archiver_is_stopping()) {
+        const uint64_t set = archiver->session.is_loaded ? archiver->session.complete_set : 0;
+        if (set == done_set || (set == tried_set && archiver_now_ms() < retry_ms)) {
+            (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
+            continue;
+        }
+        archiver_unlock(archiver);
+        done_set = expire(archiver, &archive, &complaint) ? set : done_set;
+        tried_set = set;
+        retry_ms = archiver_now_ms() + EXPIRY_RETRY_MS;
+        archiver_lock(archiver);
+    }
+    archiver_unlock(archiver);
+    archive_close(&archive);
+    return NULL;
+}

@@ -1,0 +1,366 @@
+/* archiver_ship.c -- copies a shard's committed entries from a node to the archive. */
+#include "cli/archive/archiver_internal.h"
+
+#include "base/hash.h"
+#include "base/min_max.h"
+#include "cli/archive/archive_log.h"
+#include "storage/log/log_checksum.h"
+#include "wire/entry_skip.h"
+
+enum {
+    /* A segment is full at this size; the last reply may add ENTRY_RUN_REPLY_BYTES. */
+    FULL_BYTES = 6 << 20,
+    FULL_BYTES_OF_MANY = 2 << 20,
+    FEW_SHARDS = 3,
+    FILLER_BYTES_MAX = 256 << 10,
+    TIMEOUT_MS_MAX = 60 * 1000,
+    AWAIT_MS = 200,
+};
+
+#define ERROR_DISORDER "the node sent other log entries than were requested"
+
+/* ---- Store handles ---- */
+
+bool follower_take_handle(struct follower *follower)
+{
+    struct archiver *archiver = follower->archiver;
+    struct archiver_session *session = &archiver->session;
+    archiver_lock(archiver);
+    while (follower->handle == NULL && !archiver_is_stopping()) {
+        uint32_t at = 0;
+        while (at < ARCHIVER_HANDLES && session->is_taken[at]) {
+            at++;
+        }
+        if (at < ARCHIVER_HANDLES) {
+            session->is_taken[at] = true;
+            follower->handle = &session->handles[at];
+        } else {
+            (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
+        }
+    }
+    archiver_unlock(archiver);
+    return follower->handle != NULL &&
+           (follower->handle->store != NULL || archiver_open(archiver, follower->handle));
+}
+
+void follower_release_handle(struct follower *follower)
+{
+    struct archiver *archiver = follower->archiver;
+    if (follower->handle != NULL) {
+        archiver_lock(archiver);
+        archiver->session.is_taken[follower->handle - archiver->session.handles] = false;
+        follower->handle = NULL;
+        archiver_unlock_changed(archiver);
+    }
+}
+
+/* ---- Reading from a node ---- */
+
+struct reading {
+    struct follower *follower;
+    struct archiver_link *link;
+    struct log_piece piece;
+    uint64_t index;
+    uint64_t offset; /* of the piece, in a large entry */
+};
+
+/* A node that hangs must not occupy a handle, so the handle is taken when the reply begins. A slow
+ * node gets more time at the next attempt. */
+static bool fetch(struct reading *reading, uint64_t index, uint64_t offset)
+{
+    struct follower *follower = reading->follower;
+    const uint64_t numbers[] = {index, offset};
+    reading->index = index;
+    reading->offset = offset;
+    log_piece_release(&reading->piece);
+    if (!link_send(reading->link, "LOG", numbers, 2)) {
+        return false;
+    }
+    for (int waited_ms = 0; !link_await(reading->link, AWAIT_MS); waited_ms += AWAIT_MS) {
+        if (waited_ms >= follower->timeout_ms || archiver_is_stopping()) {
+            follower->timeout_ms = (int)min_u64(2 * (uint64_t)follower->timeout_ms, TIMEOUT_MS_MAX);
+            return link_fail(reading->link, "timed out waiting for a reply");
+        }
+    }
+    return follower_take_handle(follower)
+               ? link_receive_log(reading->link, follower->timeout_ms, &reading->piece)
+               : link_fail(reading->link, "the archiver is stopping");
+}
+
+static bool fetch_next_piece(struct reading *reading)
+{
+    const uint64_t more = reading->piece.more;
+    const struct log_piece *piece = &reading->piece;
+    return fetch(reading, reading->index, reading->offset + piece->entries.size) &&
+           ((piece->entries.size > 0 && piece->entries.size + piece->more == more) ||
+            link_fail(reading->link, ERROR_DISORDER));
+}
+
+/* Reads the rest of the first entry of the piece, and computes its checksum. A large entry is also
+ * added to the stream, unless that is NULL. */
+static bool digest_entry(struct reading *reading, struct hash_stream *stream, uint64_t *checksum)
+{
+    const struct log_piece *piece = &reading->piece;
+    struct bytes_reader reader = bytes_reader_of(piece->entries);
+    struct entry_run_head head;
+    if (!entry_run_get_head(&reader, &head) || head.index != reading->index ||
+        bytes_left(&reader) + piece->more < head.payload_bytes) {
+        return link_fail(reading->link, ERROR_DISORDER);
+    }
+    const struct raft_entry entry = {.index = head.index, .term = head.term, .type = head.type};
+    struct hash_stream *payload = hash_stream_create(log_checksum_seed(&entry));
+    struct slice bytes = slice_of(reader.at, min_u64(bytes_left(&reader), head.payload_bytes));
+    bool is_read = true;
+    for (bool has_more = true; is_read && has_more; bytes = piece->entries) {
+        hash_stream_add(payload, bytes);
+        if (stream != NULL) {
+            hash_stream_add(stream, piece->entries);
+        }
+        has_more = piece->more > 0;
+        is_read = !has_more || fetch_next_piece(reading);
+    }
+    *checksum = hash_stream_finish(payload);
+    return is_read;
+}
+
+enum follower_match follower_compare(struct follower *follower, struct archiver_link *link)
+{
+    struct reading reading = {.follower = follower, .link = link};
+    const uint64_t durable = follower->track->durable;
+    uint64_t checksum = 0;
+    enum follower_match match = MATCH_FAILED;
+    if (!fetch(&reading, follower->checksum == 0 ? durable + 1 : durable, 0)) {
+        match = link_error_is(link, "NOLOG") ? MATCH_LACKING : MATCH_FAILED;
+    } else if (reading.piece.commit < durable) {
+        match = MATCH_BEHIND;
+    } else if (follower->checksum == 0 || digest_entry(&reading, NULL, &checksum)) {
+        match = checksum == follower->checksum ? MATCH_SAME : MATCH_DIFFERENT;
+    }
+    log_piece_release(&reading.piece);
+    follower_release_handle(follower);
+    return match;
+}
+
+/* ---- Segments ---- */
+
+struct shipment {
+    struct reading reading;
+    struct archive_span span;
+    struct buf bytes; /* the segment; of a large entry, only what its first piece has */
+    size_t head_bytes;
+    uint64_t size;
+    uint64_t decided; /* as in struct track, once the segment is uploaded */
+    bool has_skip;
+    bool has_news;
+    bool is_last; /* the node had no further committed entry */
+};
+
+static void put_head(struct shipment *shipment)
+{
+    const struct follower *follower = shipment->reading.follower;
+    struct buf head = {0};
+    archive_segment_put_head(follower->handle, &follower->track->group, &shipment->span, &head);
+    shipment->head_bytes = buf_size(&head);
+    if (buf_size(&shipment->bytes) == 0) {
+        buf_append_slice(&shipment->bytes, buf_slice(&head));
+    } else {
+        memcpy(shipment->bytes.bytes, head.bytes, buf_size(&head));
+    }
+    buf_deinit(&head);
+}
+
+/* A rolled-back cluster repeats the numbers of marks, which shows even across a gap. */
+static bool add_piece(struct shipment *shipment)
+{
+    const struct log_piece *piece = &shipment->reading.piece;
+    struct bytes_reader reader = bytes_reader_of(piece->entries);
+    struct entry_run_head head;
+    struct slice payload;
+    while (entry_run_next(&reader, &head, &payload) && head.index == shipment->span.last + 1) {
+        struct archive_entry entry;
+        struct shard_mark mark;
+        struct command_position command;
+        archive_entry_set(&entry, &head, payload);
+        if (shard_mark_read(&entry.entry, &mark) &&
+            mark.number <= shipment->reading.follower->mark_floor) {
+            return link_fail(shipment->reading.link, FOLLOWER_DIFFERS);
+        }
+        shipment->has_skip |= head.type == RAFT_ENTRY_COMMAND && entry_skip_find(payload, &command);
+        shipment->has_news |= !track_is_filler(&entry.entry);
+        shipment->span.last++;
+        if (bytes_left(&reader) == 0) {
+            shipment->span.last_checksum = log_checksum_of(&entry.entry);
+            buf_append_slice(&shipment->bytes, piece->entries);
+            return true;
+        }
+    }
+    return piece->entries.size == 0 || link_fail(shipment->reading.link, ERROR_DISORDER);
+}
+
+/* Collects entries up to what was committed at the first reply, so that a steady stream of writes
+ * cannot delay the upload. */
+static bool collect(struct shipment *shipment, uint64_t full_bytes)
+{
+    const struct log_piece *piece = &shipment->reading.piece;
+    const uint64_t commit = piece->commit;
+    const uint64_t applied = piece->applied;
+    while (piece->more == 0) {
+        if (!add_piece(shipment)) {
+            return false;
+        }
+        shipment->decided = shipment->span.last >= commit ? applied : 0;
+        shipment->is_last = shipment->span.last >= commit || piece->entries.size == 0;
+        if (shipment->is_last || buf_size(&shipment->bytes) >= full_bytes) {
+            break;
+        }
+        if (!fetch(&shipment->reading, shipment->span.last + 1, 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static enum follower_shipment ship_run(struct shipment *shipment, const struct archive_tree *tree)
+{
+    struct archiver *archiver = shipment->reading.follower->archiver;
+    archiver_lock(archiver);
+    const bool are_few = archiver->view.count <= FEW_SHARDS;
+    archiver_unlock(archiver);
+    if (!collect(shipment, are_few ? FULL_BYTES : FULL_BYTES_OF_MANY)) {
+        return SHIPPING_NODE_FAILED;
+    }
+    log_piece_release(&shipment->reading.piece);
+    /* Uploading only filler would cause a report, which is filler again. */
+    if (shipment->is_last && !shipment->has_news && buf_size(&shipment->bytes) < FILLER_BYTES_MAX) {
+        return SHIPPED_ALL;
+    }
+    struct archive_object object = {.key = shipment->span.last, .detail = shipment->span.first};
+    put_head(shipment);
+    bytes_put_u64(&shipment->bytes, shipment->span.last_checksum);
+    if (!archive_tree_put(tree, &object, buf_slice(&shipment->bytes))) {
+        return SHIPPING_STORE_FAILED;
+    }
+    shipment->size = buf_size(&shipment->bytes);
+    buf_truncate(&shipment->bytes, shipment->size - sizeof(uint64_t));
+    return shipment->is_last ? SHIPPED_ALL : SHIPPED_SOME;
+}
+
+/* ---- An entry that comes in pieces ---- */
+
+struct large_upload {
+    struct shipment *shipment;
+    struct slice rest; /* of the segment's head, of a piece, or of the trailer */
+    bool has_pieces;
+    uint8_t trailer[sizeof(uint64_t)];
+};
+
+static bool refill(struct large_upload *upload)
+{
+    struct reading *reading = &upload->shipment->reading;
+    if (upload->has_pieces && reading->piece.more == 0) {
+        upload->rest = slice_of(upload->trailer, sizeof(upload->trailer));
+        return true;
+    }
+    bool is_read = upload->has_pieces ? fetch_next_piece(reading) : fetch(reading, reading->index, 0);
+    upload->has_pieces = true;
+    upload->rest = reading->piece.entries;
+    return is_read && upload->rest.size > 0;
+}
+
+static bool read_large(void *context, uint8_t *out, size_t size)
+{
+    struct large_upload *upload = context;
+    while (size > 0 && (upload->rest.size > 0 || refill(upload))) {
+        const size_t some = min_u64(size, upload->rest.size);
+        memcpy(out, upload->rest.bytes, some);
+        upload->rest = slice_of(upload->rest.bytes + some, upload->rest.size - some);
+        out += some;
+        size -= some;
+    }
+    return size == 0;
+}
+
+/* The name needs the hash, and the entry may not fit in memory, so the node sends it twice. */
+static enum follower_shipment ship_large(struct shipment *shipment, const struct archive_tree *tree)
+{
+    const struct log_piece *piece = &shipment->reading.piece;
+    struct archive_span *span = &shipment->span;
+    struct large_upload upload = {.shipment = shipment};
+    struct hash_stream *stream = hash_stream_create(0);
+    const uint64_t size =
+        shipment->head_bytes + piece->entries.size + piece->more + sizeof(upload.trailer);
+    span->last++;
+    put_head(shipment);
+    hash_stream_add(stream, buf_slice(&shipment->bytes));
+    buf_append_slice(&shipment->bytes, piece->entries);
+    bool is_read = digest_entry(&shipment->reading, stream, &span->last_checksum);
+    bytes_set_u64(upload.trailer, span->last_checksum);
+    hash_stream_add(stream, slice_of(upload.trailer, sizeof(upload.trailer)));
+    const struct archive_object object = {span->last, span->first, hash_stream_finish(stream)};
+    upload.rest = slice_of(shipment->bytes.bytes, shipment->head_bytes);
+    if (!is_read || !archive_tree_put_stream(tree, &object, size, read_large, &upload)) {
+        return is_read && tree->archive->outcome != STORE_STOPPED ? SHIPPING_STORE_FAILED
+                                                                  : SHIPPING_NODE_FAILED;
+    }
+    shipment->size = size;
+    return SHIPPED_SOME;
+}
+
+/* ---- After the upload ---- */
+
+/* With the lock held. */
+static void note_upload(const struct shipment *shipment)
+{
+    struct follower *follower = shipment->reading.follower;
+    struct track *track = follower->track;
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&shipment->bytes));
+    struct entry_run_head head;
+    (void)bytes_get_bytes(&reader, shipment->head_bytes);
+    while (bytes_left(&reader) > 0 && entry_run_get_head(&reader, &head)) {
+        struct archive_entry entry;
+        archive_entry_set(
+            &entry, &head, bytes_get_bytes(&reader, min_u64(head.payload_bytes, bytes_left(&reader))));
+        (void)track_scan(&follower->archiver->session.tracks, track, &entry.entry);
+    }
+    const struct archive_object *snapshot = track_newest_snapshot(track);
+    if (snapshot != NULL && shipment->span.last > snapshot->key) {
+        track->replay_bytes += max_u64(shipment->size, ARCHIVER_SEGMENT_COST);
+    }
+    /* A snapshot may contain the skipped command, also one that is still being uploaded. */
+    if (shipment->has_skip) {
+        track->wanted_index = shipment->span.last;
+    }
+    track->durable = shipment->span.last;
+    follower->checksum = shipment->span.last_checksum;
+    follower->archiver->has_started = true;
+}
+
+enum follower_shipment follower_ship(struct follower *follower)
+{
+    struct archiver *archiver = follower->archiver;
+    struct track *track = follower->track;
+    struct shipment shipment = {
+        .reading = {.follower = follower, .link = follower->source},
+        .span = {track->durable + 1, track->durable, track->start, follower->checksum, 0}};
+    enum follower_shipment result = SHIPPING_NODE_FAILED;
+    if (fetch(&shipment.reading, shipment.span.first, 0)) {
+        const struct archive_tree tree = archive_tree_of(follower->handle, ARCHIVE_LOG, &track->group);
+        put_head(&shipment);
+        result = shipment.reading.piece.more > 0 ? ship_large(&shipment, &tree)
+                                                 : ship_run(&shipment, &tree);
+        (void)archiver_note_store(archiver, follower->handle, result != SHIPPING_STORE_FAILED);
+    }
+    archiver_lock(archiver);
+    if (shipment.size > 0) {
+        note_upload(&shipment);
+        archiver_relieve(&archiver->session.store_complaint, "the archive can be written again");
+    }
+    if (result == SHIPPED_ALL || result == SHIPPED_SOME) {
+        track->decided = max_u64(track->decided, min_u64(shipment.decided, track->durable));
+    }
+    archiver_unlock(archiver);
+    log_piece_release(&shipment.reading.piece);
+    buf_deinit(&shipment.bytes);
+    follower_release_handle(follower); /* which wakes the other threads */
+    return result;
+}

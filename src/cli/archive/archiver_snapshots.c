@@ -1,0 +1,274 @@
+/* archiver_snapshots.c -- the thread that uploads snapshots, one shard at a time. */
+#include "cli/archive/archiver_internal.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "cli/archive/archive_snapshot.h"
+#include "cli/ctl_reply.h"
+#include "cli/ctl_text.h"
+
+enum {
+    PIECE_BYTES = 1 << 20,
+    FILES_MS = 3600 * 1000, /* the node saves and hashes its state first */
+    READ_MS = 60 * 1000,
+    AWAIT_MS = 200,
+    RETRY_MS = 1000,
+    GRACE_MS = 10 * 1000,
+    HURRY_MS = 1000,
+    REPLAY_BYTES_MIN = 64 << 20,
+};
+
+struct upload {
+    struct archiver *archiver;
+    struct archive *archive;
+    struct track *track;
+    struct archiver_link link;
+    uint64_t index_min;
+    struct archive_snapshot snapshot;
+    uint64_t sent_bytes;
+    /* The position in the node's files, and the piece that begins before it. */
+    uint64_t offset;
+    uint64_t end;
+    redisReply *piece;
+    size_t piece_taken;
+};
+
+/* ---- Which shard ---- */
+
+static bool needs_snapshot(const struct archiver_session *session, const struct track *track)
+{
+    const struct archive_object *newest = track_newest_snapshot(track);
+    return newest == NULL || newest->detail < session->set || newest->key < track->wanted_index ||
+           track->replay_bytes >= max_u64(REPLAY_BYTES_MIN, track->state_bytes / 2);
+}
+
+/* With the lock held. A shard without any snapshot holds up all points, so it comes first. */
+static struct track *choose_track(const struct archiver_session *session)
+{
+    struct track *chosen = NULL;
+    const double now_ms = archiver_now_ms();
+    for (struct track *track = session->tracks.first; track != NULL; track = track->next) {
+        if (track->is_ended || track->node.port == 0 || track->retry_ms > now_ms ||
+            !needs_snapshot(session, track)) {
+            continue;
+        }
+        if (track->snapshots_count == 0) {
+            return track;
+        }
+        chosen = chosen == NULL || track->retry_ms < chosen->retry_ms ? track : chosen;
+    }
+    return chosen;
+}
+
+/* ---- The node ---- */
+
+/* A node that hangs must not hold up the other shards. The follower notices that it does. */
+static bool is_still_wanted(const struct upload *upload)
+{
+    archiver_lock(upload->archiver);
+    const struct track *track = upload->track;
+    bool is_wanted = !track->is_ended && track->node.port == upload->link.target.port &&
+                     strcmp(track->node.host, upload->link.target.host) == 0;
+    archiver_unlock(upload->archiver);
+    return is_wanted;
+}
+
+static redisReply *await_reply(struct upload *upload, int timeout_ms)
+{
+    for (int waited_ms = 0; !link_await(&upload->link, AWAIT_MS); waited_ms += AWAIT_MS) {
+        if (waited_ms >= timeout_ms || archiver_is_stopping() ||
+            (waited_ms >= LINK_ANSWER_MS && !is_still_wanted(upload))) {
+            (void)link_fail(&upload->link, "timed out waiting for a reply");
+            return NULL;
+        }
+    }
+    return link_receive(&upload->link, LINK_ANSWER_MS);
+}
+
+static bool read_files(struct upload *upload, const redisReply *reply)
+{
+    const redisReply *files = ctl_reply_field(reply, "files");
+    bool is_read = files != NULL && files->type == REDIS_REPLY_ARRAY && files->elements > 0 &&
+                   ctl_reply_number(reply, "index", &upload->snapshot.index);
+    for (size_t i = 0; is_read && i < files->elements; i++) {
+        uint64_t bytes = 0;
+        uint64_t hash = 0;
+        is_read = ctl_reply_number(files->element[i], "bytes", &bytes) && bytes > 0 &&
+                  ctl_reply_hash(files->element[i], "hash", &hash);
+        archive_snapshot_add_file(&upload->snapshot, bytes, hash);
+    }
+    if (!is_read) {
+        return link_fail(&upload->link,
+                         "unexpected reply to BACKUP FILES; use a quorumctl of the node's version");
+    }
+    return (link_is_same_group(&upload->link, reply) &&
+            shard_id_equals(&upload->link.group, &upload->track->group.id) &&
+            upload->snapshot.index >= upload->index_min) ||
+           link_fail(&upload->link, "the node's state is older than the archive, or not this shard's");
+}
+
+static bool open_files(struct upload *upload)
+{
+    if (!link_open(&upload->link, &upload->link.target, NULL) ||
+        !link_send(&upload->link, "FILES", NULL, 0)) {
+        return false;
+    }
+    redisReply *reply = await_reply(upload, FILES_MS);
+    bool is_open = reply != NULL && read_files(upload, reply);
+    freeReplyObject(reply);
+    return is_open;
+}
+
+static bool read_piece(struct upload *upload)
+{
+    const uint64_t numbers[] = {upload->offset, min_u64(upload->end - upload->offset, PIECE_BYTES)};
+    freeReplyObject(upload->piece);
+    upload->piece = link_send(&upload->link, "READ", numbers, 2) ? await_reply(upload, READ_MS) : NULL;
+    upload->piece_taken = 0;
+    return upload->piece != NULL &&
+           ((upload->piece->type == REDIS_REPLY_STRING && upload->piece->len > 0 &&
+             upload->piece->len <= numbers[1]) ||
+            link_fail(&upload->link, "the node sent a piece of an unexpected size"));
+}
+
+static bool read_file(void *context, uint8_t *out, size_t size)
+{
+    struct upload *upload = context;
+    while (size > 0) {
+        if ((upload->piece == NULL || upload->piece_taken == upload->piece->len) &&
+            !read_piece(upload)) {
+            return false;
+        }
+        const size_t some = min_u64(size, upload->piece->len - upload->piece_taken);
+        memcpy(out, upload->piece->str + upload->piece_taken, some);
+        upload->piece_taken += some;
+        upload->offset += some;
+        out += some;
+        size -= some;
+    }
+    return true;
+}
+
+/* ---- The archive ---- */
+
+/* Marks each file that the set has already. */
+static bool find_present(const struct upload *upload, const struct archive_tree *tree,
+                         bool *is_present)
+{
+    const struct archive_snapshot *snapshot = &upload->snapshot;
+    struct archive_cursor cursor;
+    struct archive_object object;
+    archive_cursor_begin(&cursor, tree, snapshot->set);
+    while (archive_cursor_next(&cursor, &object) && object.key == snapshot->set) {
+        for (uint32_t i = 0; i < snapshot->count; i++) {
+            is_present[i] |= memcmp(&snapshot->files[i], &object, sizeof(object)) == 0;
+        }
+    }
+    return !cursor.has_failed;
+}
+
+static bool put_snapshot(struct upload *upload)
+{
+    const struct archive_snapshot *snapshot = &upload->snapshot;
+    const struct archive_group *group = &upload->track->group;
+    const struct archive_tree tree = archive_tree_of(upload->archive, ARCHIVE_FILES, group);
+    bool *is_present = mem_alloc_zeroed(snapshot->count, sizeof(*is_present));
+    bool is_put = find_present(upload, &tree, is_present);
+    for (uint32_t i = 0; i < snapshot->count && is_put; i++) {
+        const struct archive_object *file = &snapshot->files[i];
+        upload->offset = upload->end;
+        upload->end += file->detail;
+        upload->sent_bytes += is_present[i] ? 0 : file->detail;
+        is_put = is_present[i] || archive_tree_put_stream(&tree, file, file->detail, read_file, upload);
+    }
+    mem_free(is_present);
+    return is_put && archive_snapshot_put(upload->archive, group, snapshot);
+}
+
+/* With the lock held. The hash of the manifest is not needed any more. */
+static void note_snapshot(const struct upload *upload)
+{
+    struct archiver *archiver = upload->archiver;
+    const struct archive_snapshot *snapshot = &upload->snapshot;
+    struct track *track = upload->track;
+    const struct archive_object *before = track_newest_snapshot(track);
+    char size[CTL_SIZE_BYTES];
+    ctl_text_size(size, upload->sent_bytes);
+    archiver_say("shard %u: %s snapshot of index %" PRIu64 ", %s uploaded", track->group.number,
+                 before != NULL && before->detail == snapshot->set ? "incremental" : "full",
+                 snapshot->index, size);
+    track_add_snapshot(track, &(struct archive_object){snapshot->index, snapshot->set, 0});
+    track->state_bytes = snapshot->bytes;
+    track->unmarked_index = max_u64(snapshot->index, track->durable);
+    archiver->session.hurry_until_ms = archiver_now_ms() + HURRY_MS;
+    archiver->has_started = true;
+}
+
+/* It is called with the lock held, and releases it meanwhile. */
+static void take_snapshot(struct upload *upload, struct complaint *complaint)
+{
+    struct archiver *archiver = upload->archiver;
+    struct track *track = upload->track;
+    const struct archive_object *before = track_newest_snapshot(track);
+    const uint64_t replay_bytes = track->replay_bytes;
+    upload->index_min = max_u64(track->start, before == NULL ? 0 : before->key);
+    upload->link.target = track->node;
+    track->holders++;
+    archiver_unlock(archiver);
+    bool is_stored = archiver_read_sets(archiver, upload->archive);
+    archiver_lock(archiver);
+    if (is_stored && archiver->session.set == 0) {
+        archiver->session.set = (uint64_t)ctl_clock_ms(CLOCK_REALTIME);
+    }
+    upload->snapshot.set = archiver->session.set;
+    archiver_unlock(archiver);
+    const bool is_open = is_stored && open_files(upload);
+    is_stored = is_stored && (!is_open || put_snapshot(upload));
+    const bool is_done = archiver_note_store(archiver, upload->archive, is_stored) && is_open;
+    if (is_done) {
+        archiver_relieve(complaint, "snapshots work again");
+        archiver_relieve(&archiver->session.store_complaint, "the archive can be written again");
+    } else if (is_stored || upload->archive->outcome == STORE_STOPPED) {
+        archiver_complain(complaint, GRACE_MS, "cannot take a snapshot of shard %u from %s:%d: %s",
+                          track->group.number, upload->link.target.host, upload->link.target.port,
+                          upload->link.error[0] != '\0' ? upload->link.error
+                                                        : "a file does not match its hash");
+    }
+    link_close(&upload->link); /* The node then releases the files. */
+    archiver_lock(archiver);
+    if (is_done) {
+        note_snapshot(upload);
+        track->replay_bytes -= replay_bytes;
+    }
+    track->retry_ms = archiver_now_ms() + (is_done ? 0 : RETRY_MS);
+    track->holders--;
+    (void)pthread_cond_broadcast(&archiver->changed);
+}
+
+void *archiver_take_snapshots(void *context)
+{
+    struct archiver *archiver = context;
+    struct complaint complaint = {0, 0};
+    struct archive archive;
+    if (!archiver_open(archiver, &archive)) {
+        return NULL;
+    }
+    archiver_lock(archiver);
+    while (!archiver_is_stopping()) {
+        struct upload upload = {
+            .archiver = archiver, .archive = &archive, .track = choose_track(&archiver->session)};
+        if (upload.track == NULL || archiver->session.is_draining) {
+            (void)archiver_wait(archiver, archiver_now_ms() + ARCHIVER_TICK_MS);
+            continue;
+        }
+        take_snapshot(&upload, &complaint);
+        freeReplyObject(upload.piece);
+        mem_free(upload.snapshot.files);
+    }
+    archiver_unlock(archiver);
+    archive_close(&archive);
+    return NULL;
+}

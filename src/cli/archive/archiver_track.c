@@ -1,0 +1,361 @@
+/* archiver_track.c -- see archiver_track.h. */
+#include "cli/archive/archiver_track.h"
+
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "cli/archive/archive_log.h"
+#include "storage/log/log_checksum.h"
+#include "wire/entry_payload.h"
+
+/* Either holds the marks of about 15 minutes. Those of shard 0 list all shards. */
+enum { QUEUE_BYTES = 112 << 10, FIRST_QUEUE_BYTES = 960 << 10 };
+
+/* In the queue, it is lead_ms as a varint, and then the entry as in wire/entry_run.h. */
+struct queued_mark {
+    uint64_t lead_ms; /* how long before the mark the first commands after the previous one ran */
+    uint64_t index;
+    uint64_t checksum;
+    struct shard_mark mark;
+};
+
+/* ---- Tracks ---- */
+
+struct track *tracks_add(struct tracks *tracks, const struct archive_group *group, uint64_t start)
+{
+    struct track **link = &tracks->first;
+    while (*link != NULL) {
+        link = &(*link)->next;
+    }
+    *link = mem_alloc(sizeof(**link));
+    **link = (struct track){
+        .group = *group, .holders = 1, .start = start, .durable = start, .scanned = start};
+    return *link;
+}
+
+static bool is_spent(const struct track *track)
+{
+    return track->is_ended && track->holders == 0 &&
+           (track->snapshots_count == 0 ||
+            (buf_size(&track->marks) == 0 && track->scanned >= track->durable));
+}
+
+void tracks_sweep(struct tracks *tracks, bool frees_all)
+{
+    for (struct track **link = &tracks->first; *link != NULL;) {
+        struct track *track = *link;
+        if (frees_all || is_spent(track)) {
+            *link = track->next;
+            buf_deinit(&track->marks);
+            mem_free(track);
+        } else {
+            link = &track->next;
+        }
+    }
+}
+
+/* The oldest snapshot stays for as long as a point that is not published may need it. */
+void track_add_snapshot(struct track *track, const struct archive_object *snapshot)
+{
+    if (track->snapshots_count == TRACK_SNAPSHOTS) {
+        uint32_t at = track->snapshots[1].key <= track->cut ? 0 : 1;
+        memmove(&track->snapshots[at], &track->snapshots[at + 1],
+                (--track->snapshots_count - at) * sizeof(*snapshot));
+    }
+    track->snapshots[track->snapshots_count++] = *snapshot;
+}
+
+const struct archive_object *track_newest_snapshot(const struct track *track)
+{
+    return track->snapshots_count == 0 ? NULL : &track->snapshots[track->snapshots_count - 1];
+}
+
+/* ---- The queue ---- */
+
+static bool read_header(const struct raft_entry *entry, struct entry_header *out)
+{
+    struct bytes_reader reader = bytes_reader_of(blob_slice(entry->payload));
+    return entry->type == RAFT_ENTRY_COMMAND && entry_payload_get_header(&reader, out) == RESULT_OK;
+}
+
+bool track_is_filler(const struct raft_entry *entry)
+{
+    struct entry_header header;
+    struct shard_mark mark;
+    return read_header(entry, &header) &&
+           (header.kind == ENTRY_CHECK ||
+            (header.kind == ENTRY_BATCHES && header.batches_count == 0) ||
+            (shard_mark_is_for_archive(entry) && !shard_mark_read(entry, &mark)));
+}
+
+bool track_scan(struct tracks *tracks, struct track *track, const struct raft_entry *entry)
+{
+    struct entry_header header = {.batches_count = 0};
+    struct shard_mark mark;
+    const bool is_first = track->group.number == SHARD_FIRST;
+    const bool is_mark = read_header(entry, &header) && header.kind == ENTRY_SHARD &&
+                         shard_mark_read(entry, &mark);
+    if (header.batches_count > 0) {
+        track->change_index = max_u64(track->change_index, entry->index);
+    }
+    if (is_mark && mark.previous != 0) {
+        track->mark_index = max_u64(track->mark_index, entry->index);
+        track->decided = max_u64(track->decided, mark.applied_index);
+        tracks->roster = is_first && mark.number > tracks->roster.number ? mark : tracks->roster;
+    }
+    if (entry->index != track->scanned + 1 ||
+        buf_size(&track->marks) >= (is_first ? FIRST_QUEUE_BYTES : QUEUE_BYTES)) {
+        return false;
+    }
+    track->scanned++;
+    if (header.batches_count > 0 && track->changed_ms == 0) {
+        track->changed_ms = header.stamp_ms;
+    }
+    if (is_mark) {
+        bool has_lead = track->changed_ms != 0 && header.stamp_ms > track->changed_ms;
+        bytes_put_varint(&track->marks,
+                         has_lead ? (uint64_t)(header.stamp_ms - track->changed_ms) : 0);
+        entry_run_put(&track->marks, entry);
+        track->changed_ms = 0;
+    }
+    return true;
+}
+
+static bool read_queued(struct bytes_reader *reader, struct queued_mark *out)
+{
+    struct entry_run_head head;
+    struct slice payload;
+    struct archive_entry entry;
+    if (bytes_left(reader) == 0) {
+        return false;
+    }
+    out->lead_ms = bytes_get_varint(reader);
+    if (!entry_run_next(reader, &head, &payload)) {
+        return false;
+    }
+    archive_entry_set(&entry, &head, payload);
+    out->index = head.index;
+    out->checksum = log_checksum_of(&entry.entry);
+    return shard_mark_read(&entry.entry, &out->mark);
+}
+
+static bool peek(const struct track *track, struct queued_mark *out)
+{
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&track->marks));
+    return read_queued(&reader, out);
+}
+
+static void note_change(struct tracks *tracks, const struct queued_mark *queued)
+{
+    const int64_t time_ms = queued->mark.time_ms - (int64_t)queued->lead_ms;
+    if (queued->mark.number > tracks->newest.number &&
+        (tracks->changed_ms == 0 || time_ms < tracks->changed_ms)) {
+        tracks->changed_ms = time_ms;
+    }
+}
+
+static void drop_passed(struct tracks *tracks, struct track *track)
+{
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&track->marks));
+    struct queued_mark queued;
+    size_t left = bytes_left(&reader);
+    while (read_queued(&reader, &queued) && queued.mark.number < tracks->next_number) {
+        note_change(tracks, &queued);
+        left = bytes_left(&reader);
+    }
+    buf_consume(&track->marks, buf_size(&track->marks) - left);
+}
+
+struct track *tracks_find_unscanned(const struct tracks *tracks)
+{
+    struct track *track = tracks->first;
+    while (track != NULL && (buf_size(&track->marks) > 0 || track->scanned >= track->durable)) {
+        track = track->next;
+    }
+    return track;
+}
+
+/* ---- Points ---- */
+
+/* One shard's answer to the question whether a point can be published. */
+struct answer {
+    struct track *track; /* has its part; NULL: none has */
+    struct queued_mark queued;
+    struct archive_part part;
+    uint64_t set;
+    bool waits;
+    uint64_t skip_to; /* otherwise: it has no part in the points below this one */
+};
+
+/* The earliest index up to which the log is known to have the decisions; 0: none is known. */
+static uint64_t find_end(const struct track *track, uint64_t cut)
+{
+    struct bytes_reader reader = bytes_reader_of(buf_slice(&track->marks));
+    struct queued_mark queued;
+    while (read_queued(&reader, &queued)) {
+        if (queued.mark.applied_index >= cut) {
+            return queued.index;
+        }
+    }
+    return track->decided >= cut ? track->durable : 0;
+}
+
+/* The track's first mark, which answer->queued holds, cuts the point. */
+static void take_part(struct track *track, struct answer *answer)
+{
+    const uint64_t cut = answer->queued.index - 1;
+    uint32_t count = track->snapshots_count;
+    while (count > 0 && track->snapshots[count - 1].key > cut) {
+        count--;
+    }
+    const uint64_t end = count == 0 ? 0 : find_end(track, cut);
+    if (end != 0) {
+        const struct archive_object *snapshot = &track->snapshots[count - 1];
+        answer->track = track;
+        answer->set = snapshot->detail;
+        answer->part =
+            (struct archive_part){track->group, snapshot->key, cut, end, answer->queued.checksum};
+    }
+    answer->waits |= !track->is_ended && (count > 0 || track->snapshots_count == 0);
+}
+
+static struct answer ask_shard(const struct tracks *tracks, const struct shard_mark *first,
+                               uint32_t shard)
+{
+    const uint64_t number = tracks->next_number;
+    const struct shard_mark *roster = &tracks->roster;
+    struct answer answer = {.skip_to = UINT64_MAX};
+    bool may_come = (roster->members >> shard & 1) != 0 && roster->tags[shard] == first->tags[shard];
+    for (struct track *track = tracks->first; track != NULL && answer.track == NULL;
+         track = track->next) {
+        const struct shard_mark *mark = &answer.queued.mark;
+        if (track->group.number != shard) {
+            continue;
+        }
+        if (!peek(track, &answer.queued)) {
+            may_come |= !track->is_ended;
+            continue;
+        }
+        if (shard_mark_cuts(mark, number) && mark->shard == shard &&
+            mark->tag == first->tags[shard]) {
+            take_part(track, &answer);
+        }
+        answer.skip_to = min_u64(answer.skip_to,
+                                 (mark->previous >= number ? mark->previous : mark->number) + 1);
+    }
+    if (answer.skip_to == UINT64_MAX) {
+        answer.waits = may_come;
+        answer.skip_to = first->number + 1;
+    }
+    return answer;
+}
+
+/* A point has shard 0's part, so any mark of shard 0 that cuts it lists its shards. */
+static bool find_first_mark(const struct tracks *tracks, struct queued_mark *out)
+{
+    for (const struct track *track = tracks->first; track != NULL; track = track->next) {
+        if (track->group.number == SHARD_FIRST && peek(track, out)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct candidate {
+    struct archive_point point;
+    struct track *tracks[LIMIT_SHARDS];
+};
+
+/* Adds the parts of all shards. False: it has to wait, or it has raised next_number. */
+static bool gather(struct tracks *tracks, const struct shard_mark *first, struct candidate *out)
+{
+    struct archive_point *point = &out->point;
+    uint64_t skip_to = tracks->next_number;
+    bool is_whole = true;
+    *point = (struct archive_point){.number = first->number, .set = UINT64_MAX};
+    for (uint32_t shard = 0; shard < LIMIT_SHARDS; shard++) {
+        if ((first->members >> shard & 1) == 0) {
+            continue;
+        }
+        const struct answer answer = ask_shard(tracks, first, shard);
+        const struct shard_mark *mark = &answer.queued.mark;
+        if (answer.track == NULL) {
+            is_whole = false;
+            skip_to = answer.waits ? skip_to
+                                   : max_u64(skip_to, min_u64(answer.skip_to, first->number + 1));
+            continue;
+        }
+        note_change(tracks, &answer.queued);
+        out->tracks[point->count] = answer.track;
+        point->parts[point->count++] = answer.part;
+        point->number = min_u64(point->number, mark->number);
+        point->set = min_u64(point->set, answer.set);
+        point->time_ms = mark->time_ms > point->time_ms ? mark->time_ms : point->time_ms;
+    }
+    tracks->next_number = skip_to;
+    return is_whole;
+}
+
+static void find_gap(const struct tracks *tracks, struct candidate *candidate)
+{
+    const struct archive_point *before = &tracks->newest;
+    struct archive_point *point = &candidate->point;
+    for (uint32_t i = 0; i < point->count; i++) {
+        const struct track *track = candidate->tracks[i];
+        const struct archive_part *part = archive_point_part(before, track->group.number);
+        point->is_lost |= part != NULL && shard_id_equals(&part->group.id, &track->group.id) &&
+                          track->start > part->cut;
+    }
+    /* The log of a single shard can be restored to any time, with or without points. */
+    const bool is_late = before->number != 0 && (before->count > 1 || point->count > 1) &&
+                         point->time_ms - tracks->changed_ms > ARCHIVE_GAP_MS;
+    if (point->is_lost || is_late) {
+        point->gap_ms = point->is_lost || tracks->changed_ms < before->time_ms ? before->time_ms
+                                                                               : tracks->changed_ms;
+    }
+}
+
+static void take_point(struct tracks *tracks, struct candidate *candidate, bool may_replace)
+{
+    struct archive_point *point = &candidate->point;
+    const struct archive_point *before = &tracks->newest;
+    point->previous = before->number;
+    find_gap(tracks, candidate);
+    if (point->time_ms <= before->time_ms && may_replace) {
+        point->previous = before->previous;
+        point->time_ms = before->time_ms;
+        point->gap_ms = before->gap_ms;
+        point->is_lost = before->is_lost;
+    } else if (point->time_ms <= before->time_ms) {
+        point->time_ms = before->time_ms + 1;
+        point->gap_ms = point->is_lost ? point->gap_ms : 0;
+    }
+    for (uint32_t i = 0; i < point->count; i++) {
+        candidate->tracks[i]->cut = point->parts[i].cut;
+    }
+    tracks->newest = *point;
+    tracks->next_number = point->number + 1;
+    tracks->changed_ms = 0;
+}
+
+bool tracks_advance(struct tracks *tracks, bool may_replace)
+{
+    struct candidate candidate;
+    struct queued_mark first;
+    for (uint64_t tried = UINT64_MAX; tried != tracks->next_number;) {
+        tried = tracks->next_number;
+        for (struct track *track = tracks->first; track != NULL; track = track->next) {
+            drop_passed(tracks, track);
+        }
+        if (tracks_find_unscanned(tracks) != NULL || !find_first_mark(tracks, &first)) {
+            return false;
+        }
+        if (!shard_mark_cuts(&first.mark, tried)) {
+            tracks->next_number =
+                (first.mark.previous == 0 ? first.mark.number : first.mark.previous) + 1;
+        } else if (gather(tracks, &first.mark, &candidate)) {
+            take_point(tracks, &candidate, may_replace);
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,75 @@
+/* archiver_track.h -- what an archiver knows about its uploads, and which points they make.
+ *
+ * A track is an unbroken stretch of one Raft group's archived log, with the snapshots in it. A gap
+ * or another group begins a new track. The marks of a track wait in a bounded queue until their
+ * points are published. Marks that did not fit are read back from the archive later.
+ *
+ * Nothing here does I/O or takes a lock.
+ */
+#ifndef QUORUM_CLI_ARCHIVE_ARCHIVER_TRACK_H
+#define QUORUM_CLI_ARCHIVE_ARCHIVER_TRACK_H
+
+#include "cli/archive/archive_point.h"
+#include "wire/shard/shard_mark.h"
+
+enum { TRACK_SNAPSHOTS = 16 };
+
+struct track {
+    struct track *next; /* a later one */
+    struct archive_group group;
+    uint32_t holders; /* threads that use it; it is not freed before they are done */
+    bool is_ended;    /* it gets no more log or snapshots */
+    /* The log. */
+    uint64_t start;   /* the entries after this index are in the archive, */
+    uint64_t durable; /* up to this one, */
+    uint64_t decided; /* with all that decide the outcome of the entries up to this one */
+    uint64_t mark_index;   /* of the last mark that can cut a point */
+    uint64_t change_index; /* of the last entry with commands */
+    /* The queue. */
+    struct buf marks;
+    uint64_t scanned;   /* the entries up to this index have been searched for marks */
+    int64_t changed_ms; /* the stamp of the first commands after the last mark; 0: none */
+    uint64_t cut;       /* of the newest point */
+    /* Snapshots, by ascending index. */
+    struct archive_object snapshots[TRACK_SNAPSHOTS];
+    uint32_t snapshots_count;
+    uint64_t state_bytes;
+    uint64_t replay_bytes;   /* the cost of replaying the log after the newest snapshot */
+    uint64_t wanted_index;   /* a snapshot is needed at this index or later */
+    uint64_t unmarked_index; /* a mark is needed after this index; 0: none is */
+    /* For the thread that takes snapshots. */
+    struct ctl_target node; /* has this log; port 0: no node is known now */
+    double retry_ms;
+};
+
+struct tracks {
+    struct track *first;
+    struct shard_mark roster; /* the newest mark of shard 0 that lists the shards */
+    uint64_t next_number;     /* lower points are published or skipped */
+    int64_t changed_ms;       /* the time of the first change that no point has; 0: none */
+    struct archive_point newest;
+};
+
+/* Adds a track that is archived up to start, with one holder. */
+struct track *tracks_add(struct tracks *tracks, const struct archive_group *group, uint64_t start);
+/* Frees the tracks that no thread holds and no point needs, or all of them. */
+void tracks_sweep(struct tracks *tracks, bool frees_all);
+
+void track_add_snapshot(struct track *track, const struct archive_object *snapshot);
+/* NULL: it has none. */
+const struct archive_object *track_newest_snapshot(const struct track *track);
+
+/* Whether the entry changes no data, decides nothing, and is not worth an upload by itself. */
+bool track_is_filler(const struct raft_entry *entry);
+/* Takes note of an entry that is in the archive, and queues it if it is the next mark. False: the
+ * entry is not the next one to scan, or the queue is full. */
+bool track_scan(struct tracks *tracks, struct track *track, const struct raft_entry *entry);
+
+/* A track whose next marks have to be read from the archive; NULL: there is none. */
+struct track *tracks_find_unscanned(const struct tracks *tracks);
+
+/* Makes the next point the newest. False: there is none yet, or a track is unscanned. If the point
+ * is no later than the newest and may_replace is set, it takes that point's place and time. */
+MUST_CHECK bool tracks_advance(struct tracks *tracks, bool may_replace);
+
+#endif
