@@ -26,9 +26,10 @@ RUN make \
 
 FROM ${BASE}
 COPY --from=build /src/bin/packages /usr/share/quorum/packages
-# The Helm chart sets cluster-wide options with redis-cli.
+# The Helm chart sets cluster-wide options with redis-cli. quorumctl verifies S3 with ca-certificates.
 RUN apt-get update \
-    && xargs apt-get install -y --no-install-recommends redis-tools < /usr/share/quorum/packages \
+    && xargs apt-get install -y --no-install-recommends redis-tools ca-certificates \
+        < /usr/share/quorum/packages \
     && rm -rf /var/lib/apt/lists/* \
     && groupadd --system --gid 999 quorum \
     && useradd --system --uid 999 --gid quorum --home-dir /data --no-create-home quorum \
