@@ -163,7 +163,7 @@ def build_server(build: Path, is_optimized: bool) -> Path:
     """Without optimization, Go compiles its standard library much faster."""
     source = Path(__file__).with_name("s3_server")
     program = build.resolve() / ("s3-server-optimized" if is_optimized else "s3-server")
-    with open(source / "go.mod", "rb") as lock:
+    with open(program.with_suffix(".lock"), "wb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         newest = max(path.stat().st_mtime for path in source.iterdir())
         if not program.exists() or program.stat().st_mtime < newest:
