@@ -258,7 +258,11 @@ static void free_disk(void)
     struct disk_space space;
     disk_reserve_check(living.reserve, &space);
     if (!storage_threads_are_stalled()) {
+        uint64_t needed_after = below(living.model->log.last_index + 1);
+        storage_threads_hold();
+        log_store_keep_for_archives(living.log, below(2) == 0 ? needed_after : UINT64_MAX);
         (void)log_store_keep(living.log, living.keep_days, below(3) == 0);
+        storage_threads_release();
         life_settle();
     }
 }

@@ -267,12 +267,16 @@ void kept_log_remove_older(struct kept_log *kept, uint32_t days)
 
 /* ---- Taking ---- */
 
-static void leave_room(struct kept_log *kept)
+bool kept_log_exceeds_bound(const char *directory, uint64_t bytes)
 {
     struct statvfs status;
-    while (statvfs(kept->directory, &status) == 0 &&
-           kept->bytes > (uint64_t)status.f_bavail * status.f_frsize / 2 &&
-           kept_log_remove_oldest(kept)) {
+    return statvfs(directory, &status) == 0 &&
+           bytes > (uint64_t)status.f_bavail * status.f_frsize / 2;
+}
+
+static void leave_room(struct kept_log *kept)
+{
+    while (kept_log_exceeds_bound(kept->directory, kept->bytes) && kept_log_remove_oldest(kept)) {
         if (!kept->is_bounded) {
             logger_log(LOGGER_NOTICE,
                        "keep-log: %s has reached a third of the available disk space: deleting its "

@@ -65,6 +65,9 @@ bool kept_log_remove_oldest(struct kept_log *kept);
 /* Removes the files that nothing was written to for this many days, unless they are needed. */
 void kept_log_remove_older(struct kept_log *kept, uint32_t days);
 
+/* Whether this many bytes of old files are too much for the file system of that directory. */
+bool kept_log_exceeds_bound(const char *directory, uint64_t bytes);
+
 /* Whether two paths name the same file. */
 bool kept_log_is_same(const char *a, const char *b);
 

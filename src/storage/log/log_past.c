@@ -132,9 +132,10 @@ static bool is_usable(struct log_past *past, struct log_past_file *file)
         bool is_ours = result == RESULT_OK && memcmp(db->state.cluster_id, past->view->cluster_id,
                                                      RAFT_CLUSTER_ID_BYTES) == 0;
         file->commit_index = is_ours ? db->state.commit_index : 0;
+        file->after_index = is_ours ? file->after_index : UINT64_MAX;
         file->is_known = result != RESULT_IO;
     }
-    return file->commit_index != 0 && file->after_index != UINT64_MAX;
+    return file->after_index != UINT64_MAX;
 }
 
 static enum result read_link(struct log_past *past, const struct log_past_file *file,

@@ -16,8 +16,8 @@ struct log_past_file {
     uint32_t number;
     bool is_kept;
     bool is_known;         /* the next two are */
-    uint64_t after_index;  /* as in struct raft_db_full */
-    uint64_t commit_index; /* 0: the file is of no use */
+    uint64_t after_index;  /* its rows begin after it; UINT64_MAX: it has none that can be used */
+    uint64_t commit_index;
 };
 
 /* The files at one moment, as the store's thread saw them. Any of them may be gone by now. */

@@ -42,6 +42,23 @@ bool log_kept_give_up(struct log_store *store)
     return count > 0;
 }
 
+/* Files that wait in the log count towards the bound of the kept files. The answer changes little
+ * until a file is added or removed, and this runs after every commit. */
+static bool may_wait(struct log_store *store)
+{
+    const struct raft_db *db = &store->db;
+    if (store->waiting.first != db->full[0].number || store->waiting.last != db->number) {
+        uint64_t bytes = store->kept.bytes;
+        for (uint32_t i = 0; i < db->full_count; i++) {
+            bytes += db->full[i].bytes;
+        }
+        store->waiting.first = db->full[0].number;
+        store->waiting.last = db->number;
+        store->waiting.fits = !kept_log_exceeds_bound(db->directory, bytes);
+    }
+    return store->waiting.fits;
+}
+
 bool log_kept_releases_file(struct log_store *store)
 {
     if (!raft_db_has_old_file(&store->db)) {
@@ -52,8 +69,8 @@ bool log_kept_releases_file(struct log_store *store)
     worker_unlock(store->worker);
     store->kept.needed_after = archives.needed_after;
     uint64_t held_after = max_u64(archives.needed_after, archives.base_indexes[archives.oldest]);
-    return archives.is_room_short ||
-           (!archives.is_unknown && raft_db_full_end(&store->db, 0) <= held_after);
+    bool is_wanted = archives.is_unknown || raft_db_full_end(&store->db, 0) > held_after;
+    return !is_wanted || archives.is_room_short || !may_wait(store);
 }
 
 bool log_kept_tend(struct log_store *store)

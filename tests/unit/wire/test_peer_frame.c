@@ -204,6 +204,12 @@ UNIT_TEST(peer_frame, forwards_round_trip)
     for (size_t i = 0; i < 3; i++) {
         struct peer_message forward = sample_forward(payloads[i]);
         sample_round_trip(&forward, &scratch, &out, &frame);
+        CU_ASSERT_EQUAL(out.forward.mark, 0);
+        size_t unmarked_bytes = buf_size(&frame);
+        forward.forward.mark = UINT64_C(1) << (20 * i);
+        sample_round_trip(&forward, &scratch, &out, &frame);
+        CU_ASSERT_EQUAL(out.forward.mark, forward.forward.mark);
+        CU_ASSERT_EQUAL(buf_size(&frame), unmarked_bytes + 8); /* older nodes get no mark */
         CU_ASSERT_EQUAL(out.forward.header.origin, 3);
         CU_ASSERT_EQUAL(out.forward.header.incarnation, 4);
         CU_ASSERT_EQUAL(out.forward.header.sequence, 5);

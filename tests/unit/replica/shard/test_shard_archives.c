@@ -1,0 +1,98 @@
+/* test_shard_archives.c -- what archivers report, and what the nodes conclude from it. */
+#include <stdio.h>
+
+#include "lib/unit.h"
+#include "replica/shard/shards_internal.h"
+#include "unit/replica/shard_lab.h"
+
+enum { DAY_MS = 24 * 3600 * 1000 };
+
+static struct replica *leader(void)
+{
+    return shard_lab_leader(0)->replica;
+}
+
+/* Waits until the leader would log another report, and reports the newest point or none. */
+static void report(unsigned archive, unsigned index, bool is_current)
+{
+    char words[128];
+    shard_lab_run(2000);
+    (void)snprintf(words, sizeof(words), "QUORUM BACKUP ARCHIVED %u 1 %u %llu %lld", archive, index,
+                   is_current ? (unsigned long long)leader()->shards->marks.applied : 0,
+                   is_current ? (long long)leader()->wall_ms : 0);
+    shard_lab_expect(0, words, ":1");
+    shard_lab_run(100);
+}
+
+UNIT_TEST(shard_archives, the_slowest_archive_decides_until_all_are_forgotten)
+{
+    shard_lab_open(1, 3);
+    CU_ASSERT_EQUAL(shard_archives_needed_after(leader()), UINT64_MAX);
+    report(7, 5, false);
+    report(8, 3, false);
+    CU_ASSERT(shard_archives_count(leader()) == 2 && shard_archives_needed_after(leader()) == 3);
+    report(8, 6, false);
+    CU_ASSERT_EQUAL(shard_archives_needed_after(leader()), 5);
+    struct shard_archives before = leader()->shards->archives;
+    shard_archives_load(leader());
+    CU_ASSERT(shard_archives_count(leader()) == 2 &&
+              memcmp(before.records, leader()->shards->archives.records,
+                     2 * sizeof(before.records[0])) == 0);
+    shard_lab_expect(0, "QUORUM BACKUP FORGET", "+OK");
+    shard_lab_run(100);
+    CU_ASSERT(!shard_archives_are_active(leader()) && shard_archives_lag_ms(leader()) == 0);
+    report(7, 5, false);
+    CU_ASSERT_EQUAL(shard_archives_count(leader()), 1);
+    leader()->shards->archives.group.bytes[0] ^= 1; /* as in a restored cluster */
+    CU_ASSERT(shard_archives_count(leader()) == 0 && !shard_archives_are_active(leader()));
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_archives, a_lease_keeps_a_second_archiver_and_a_fifth_archive_waiting)
+{
+    shard_lab_open(1, 1);
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 1 1 1 0 0", ":1");
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 1 2 2 0 0", ":0");
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 2 1 2 0 0", ":1");
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 3 1 3 0 0", ":1");
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 4 1 4 0 0", ":1");
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 5 1 5 0 0", "-ERR this cluster already has 4");
+    shard_lab_run(3100);
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 1 2 9 0 0", ":1");
+    shard_lab_run(100);
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 5 1 5 0 0", ":1"); /* replaces archive 2 */
+    shard_lab_run(100);
+    CU_ASSERT(shard_archives_count(leader()) == 4 && shard_archives_needed_after(leader()) == 3);
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_archives, only_changes_make_an_archive_lag)
+{
+    shard_lab_open(1, 1);
+    report(7, 1, false);
+    report(7, 2, true);
+    uint64_t last_index = leader()->status.last_index;
+    report(7, 2, true);
+    CU_ASSERT(shard_archives_lag_ms(leader()) == 0 && leader()->status.last_index == last_index);
+    shard_lab_expect(0, "QUORUM BACKUP MARK", "+OK");
+    shard_lab_run(5000);
+    shard_lab_expect(0, "PING", "+PONG");
+    CU_ASSERT(shard_archives_lag_ms(leader()) > 4000 && shard_archives_lag_ms(leader()) < 6000);
+    report(7, 3, true);
+    CU_ASSERT_EQUAL(shard_archives_lag_ms(leader()), 0);
+    leader()->wall_ms += DAY_MS; /* An inactive archive gets no marks, and must not look current. */
+    CU_ASSERT(!shard_archives_are_active(leader()) && shard_archives_lag_ms(leader()) >= DAY_MS);
+    leader()->wall_ms -= DAY_MS;
+    shard_lab_close();
+}
+
+UNIT_TEST(shard_archives, a_point_from_the_future_does_not_hide_the_lag)
+{
+    shard_lab_open(1, 1);
+    report(7, 1, false);
+    shard_lab_run(2000);
+    shard_lab_expect(0, "QUORUM BACKUP ARCHIVED 7 1 2 0 9000000000000000", ":1");
+    shard_lab_run(3000);
+    CU_ASSERT(shard_archives_lag_ms(leader()) > 1000);
+    shard_lab_close();
+}
