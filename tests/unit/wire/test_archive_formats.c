@@ -48,7 +48,9 @@ UNIT_TEST(entry_run, invalid_heads_are_refused)
 static struct raft_entry entry_of(const struct shard_step *step)
 {
     struct buf bytes = {0};
-    entry_payload_put_header(&bytes, &(struct entry_header){.kind = ENTRY_SHARD});
+    entry_payload_set_header(buf_reserve(&bytes, ENTRY_PAYLOAD_HEADER_BYTES),
+                             &(struct entry_header){.kind = ENTRY_SHARD});
+    buf_commit(&bytes, ENTRY_PAYLOAD_HEADER_BYTES);
     shard_step_encode(step, &bytes);
     struct raft_entry entry = {1, 1, RAFT_ENTRY_COMMAND, 0, blob_copy(buf_slice(&bytes))};
     buf_deinit(&bytes);

@@ -94,8 +94,8 @@ UNIT_TEST(replica_settings, the_epoch_moves_for_a_command_when_the_clock_is_over
         settings_note_peer(lone, 2, level);
         lone_lead();
         CU_ASSERT_FALSE(is_epoch_due(501));
-        struct peer_forward forward = {{2, 1, 1, 1, (uint32_t)buf_size(&commands)},
-                                       buf_slice(&commands)};
+        struct peer_forward forward = {.header = {2, 1, 1, 1, (uint32_t)buf_size(&commands)},
+                                       .commands = buf_slice(&commands)};
         inbox_receive(lone, 2, &forward);
         CU_ASSERT(!is_epoch_due(500) && !is_epoch_due(-500));
         CU_ASSERT_EQUAL(is_epoch_due(501), level == LEVEL_EPOCH);

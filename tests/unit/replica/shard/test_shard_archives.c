@@ -71,9 +71,10 @@ UNIT_TEST(shard_archives, only_changes_make_an_archive_lag)
     shard_lab_open(1, 1);
     report(7, 1, false);
     report(7, 2, true);
-    uint64_t last_index = leader()->status.last_index;
+    int64_t reported_ms = leader()->shards->archives.records[0].reported_ms;
     report(7, 2, true);
-    CU_ASSERT(shard_archives_lag_ms(leader()) == 0 && leader()->status.last_index == last_index);
+    CU_ASSERT_EQUAL(leader()->shards->archives.records[0].reported_ms, reported_ms);
+    CU_ASSERT_EQUAL(shard_archives_lag_ms(leader()), 0);
     shard_lab_expect(0, "QUORUM BACKUP MARK", "+OK");
     shard_lab_run(5000);
     shard_lab_expect(0, "PING", "+PONG");

@@ -177,7 +177,7 @@ UNIT_TEST(log_fetch, a_file_waits_in_the_log_for_an_archiver_that_keeps_up)
 
 UNIT_TEST(log_fetch, only_files_that_were_kept_for_an_archive_go_when_it_has_them)
 {
-    open_with("a|b<|c|d|e|f!"); /* keep-log has kept a, and is off now */
+    open_with("a!|b<|c|d|e|f!"); /* keep-log has kept a, and is off now */
     log_store_keep_for_archives(fixture.store, 2);
     log_store_compact(fixture.store, 5);
     tick_until("raft.db.4", false, 0);
