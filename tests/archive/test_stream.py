@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 
-from lib.cluster import Error, eventually, fields, wait_until
+from lib.cluster import Cluster, Error, eventually, fields, wait_until
 
 MB = 1 << 20
 # Log files of 256 KB, and little of the log in memory.
@@ -348,6 +348,18 @@ def test_a_node_that_installs_a_snapshot_serves_no_stale_entry(new_cluster):
         assert read_files(client, ask_files(client))
     assert 0 < missing < len(truth)
     assert all(read_log(node, first)[:len(truth)] == truth for node in others)
+
+
+@ONE_NODE
+def test_a_log_in_one_file_is_served_but_takes_no_archive(build):
+    with Cluster(build, options=[*SMALL, "--max-feature-level=2"]) as cluster:
+        node = cluster.running()
+        values = write(node, 60)
+        node.ask("SAVE")
+        assert not log_files(node)
+        assert_has(read_log(node, 1), values)
+        wait_until("it names the cause", lambda: "feature level 5" in node.text(
+            "QUORUM", "BACKUP", "ARCHIVED", 1, 1, 1, 0, 0))
 
 
 @ONE_NODE

@@ -46,7 +46,8 @@ KINDS = (Healthy, Incomplete, HalfUpgraded, Cut, Restless, Distant, SlowDisk, Wr
 ONLY_SIMULATED = {
     "QuorumSlotsFrozen", "QuorumLockOld", "QuorumNodeQuarantined", "QuorumSafeMemoryLimitNear",
     "QuorumSafeMemoryLimitReached", "QuorumCertificateExpiring", "QuorumCertificateExpiryImminent",
-    "QuorumNoTargets", "QuorumVotersNotScraped", "QuorumShardNotScraped",
+    "QuorumNoTargets", "QuorumVotersNotScraped", "QuorumShardNotScraped", "QuorumArchiveLags",
+    "QuorumBackupOld",
 }
 
 

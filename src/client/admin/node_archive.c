@@ -13,11 +13,15 @@
 static bool may_take_step(struct session *session)
 {
     struct replica *replica = session->executor->replica;
-    if (!shard_archives_are_led(replica)) {
+    const struct raft_status *status = replica_raft_status(replica);
+    bool knows_level = status->role == RAFT_LEADER && status->own_term_committed &&
+                       replica_applied_index(replica) == status->commit_index;
+    bool has_level = keyspace_level(replica_keyspace(replica)) >= LEVEL_ARCHIVE;
+    if (has_level ? !shard_archives_are_led(replica) : !knows_level) {
         reply_error(&session->reply, ERROR_NOT_LEADING);
         return false;
     }
-    if (keyspace_level(replica_keyspace(replica)) < LEVEL_ARCHIVE) {
+    if (!has_level) {
         reply_error(&session->reply,
                     "ERR a continuous archive needs feature level 5. Upgrade all nodes, and remove "
                     "max-feature-level");

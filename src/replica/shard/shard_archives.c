@@ -1,7 +1,8 @@
 /* shard_archives.c -- see shard_archives.h. */
-#include "replica/shard/shards_internal.h"
+#include "replica/shard/shard_archives.h"
 
 #include "base/min_max.h"
+#include "replica/shard/shards_internal.h"
 #include "wire/shard/shard_mark.h"
 
 enum {

@@ -68,10 +68,6 @@ struct log_store {
     bool is_full;           /* the last try found no room */
     bool has_given_up;      /* the store is to stop, and there was no room for the rest */
     struct kept_log kept;   /* files that the log no longer begins in */
-    struct {
-        uint32_t first, last; /* the numbers of the log's files at the last check */
-        bool fits;            /* the disk had space for them to wait for an archive */
-    } waiting;                /* the store thread's too */
     uint64_t wal_bytes_max;
     struct disk_reserve *reserve;
     uint32_t promise_ms; /* that this run may have made */
@@ -95,6 +91,10 @@ struct log_store {
     struct log_archives archives;
     struct log_reader reader;
     struct log_spares spares;
+    struct {
+        uint32_t first, last; /* the numbers of the log's files at the last check */
+        bool fits;            /* the disk had space for them to wait for an archive */
+    } waiting;                /* the store thread's */
     struct log_store_stats stats;
 };
 
