@@ -17,18 +17,9 @@
 
 #include "base/buf.h"
 #include "base/result.h"
+#include "cli/store/store_types.h"
 
 struct object_store;
-
-enum store_outcome {
-    STORE_OK,
-    STORE_MISSING,     /* there is no such object */
-    STORE_DIFFERENT,   /* an object with this name exists, and has other contents */
-    STORE_DAMAGED,     /* the object is truncated or altered, or needs a key, another key or none */
-    STORE_UNAVAILABLE, /* an outage, an overload or a full disk; a later call may succeed */
-    STORE_REFUSED,     /* the location, the credentials, a permission or the bucket is wrong */
-    STORE_STOPPED,     /* a callback has returned false */
-};
 
 struct object_store_options {
     const char *location; /* s3://bucket/prefix, or a directory, which the first put creates */
@@ -50,33 +41,17 @@ void object_store_close(struct object_store *store);
  */
 const char *object_store_error(const struct object_store *store);
 
-/* Fills out with the next size bytes. It is called in order, and once for each byte. */
-typedef bool object_source(void *context, uint8_t *out, size_t size);
-
 /* It is no failure if the object exists with the same contents. */
 MUST_CHECK enum store_outcome object_store_put(struct object_store *store, const char *name,
                                                uint64_t size, object_source *source, void *context);
 MUST_CHECK enum store_outcome object_store_put_bytes(struct object_store *store, const char *name,
                                                      struct slice bytes);
 
-/* Takes the next bytes. It is called in order and once for each byte, also if a download resumes.
- */
-typedef bool object_sink(void *context, struct slice bytes);
-
 MUST_CHECK enum store_outcome object_store_get(struct object_store *store, const char *name,
                                                object_sink *sink, void *context);
 /* Appends the object, or nothing after a failure. One that exceeds bytes_max is STORE_DAMAGED. */
 MUST_CHECK enum store_outcome object_store_get_bytes(struct object_store *store, const char *name,
                                                      uint64_t bytes_max, struct buf *out);
-
-struct object_listing {
-    const char *folder; /* "", or a name with "/" at its end; a missing one is empty */
-    const char *after;  /* only children that sort after this one; NULL: all */
-    /* Gets each direct child in the order of strcmp; a folder has "/" at its end. It may use the
-     * store. Invalid names are skipped. A folder may hold nothing but an unfinished put. */
-    bool (*visit)(void *context, const char *child);
-    void *context;
-};
 
 MUST_CHECK enum store_outcome object_store_list(struct object_store *store,
                                                 const struct object_listing *listing);

@@ -9,6 +9,7 @@
 
 #include <time.h>
 
+#include "base/buf.h"
 #include "cli/store/s3_profile.h"
 
 /* Appends text in the canonical percent-encoding of a path, which keeps "/". */
