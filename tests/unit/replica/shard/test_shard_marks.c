@@ -75,6 +75,19 @@ UNIT_TEST(shard_marks, precede_the_batch_that_has_brought_them)
     shard_lab_close();
 }
 
+UNIT_TEST(shard_marks, precede_the_step_that_has_brought_them)
+{
+    struct shard_mark mark = {.number = 0};
+    open_archived(2, 1);
+    struct lab_node *leader = shard_lab_leader(1);
+    const uint64_t index = last_index(1);
+    lab_begin_turn(leader);
+    shard_marks_receive(leader->replica, 77);
+    CU_ASSERT(shards_propose(leader->replica, &(struct shard_step){.type = STEP_ALLOW_COMMITS}));
+    CU_ASSERT(shard_mark_read(entry_at(1, index + 1), &mark) && mark.number == 77);
+    shard_lab_close();
+}
+
 /* Version 0.3.0 closes a link on which a batch has further bytes. */
 UNIT_TEST(shard_marks, are_not_forwarded_to_an_older_leader)
 {
