@@ -47,7 +47,7 @@ struct lab_oracle {
     struct lab_seen seen[LAB_NODES_MAX];
     uint64_t logs_checked_ms;
     uint64_t highest_mark; /* that any node has had */
-    bool keeps_entries; /* set before anything is committed */
+    bool keeps_entries;    /* set before anything is committed */
 };
 
 void lab_oracle_deinit(struct lab_oracle *oracle);

@@ -180,8 +180,9 @@ static void read_rows(struct restoring *restoring, uint32_t at)
         const struct state_row row = lab_image_row(&site->image, i);
         const bool is_state =
             row.slot == STATE_ROW_LIBRARY_SLOT && slice_equals(row.key, SHARD_STATE_ROW);
-        if ((is_state ? shard_state_decode(row.value, state)
-                      : replay_shares_add(&restoring->shares, site->mark.shard, &row)) != RESULT_OK) {
+        if ((is_state
+                 ? shard_state_decode(row.value, state)
+                 : replay_shares_add(&restoring->shares, site->mark.shard, &row)) != RESULT_OK) {
             fail(restoring, "a row is malformed");
         }
     }

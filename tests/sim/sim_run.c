@@ -18,7 +18,6 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
-#include "linear/checker.h"
 #include "replica/replica_internal.h"
 #include "replica/snapshot/snapshot.h"
 #include "sim/sim_archive.h"
@@ -58,7 +57,6 @@ enum {
     REST_SAVE_TURNS_MAX = REST_MS,
     LOOK_MS_MAX = 2000,
     ARCHIVED_ONE_IN = 8,
-    CONFIGURATIONS_MAX = 5 * 1000 * 1000,
 };
 
 struct run {
@@ -478,24 +476,6 @@ static void run_calm(struct run *run)
 
 /* ---- The end ---- */
 
-void sim_run_judge(struct sim_record *record, struct sim_totals *totals)
-{
-    struct checker_report report;
-    checker_check(&record->history, CONFIGURATIONS_MAX, &report);
-    totals->not_linearizable += report.verdict == CHECKER_NOT_LINEARIZABLE;
-    if (report.verdict != CHECKER_LINEARIZABLE) {
-        lab_fail(&record->sim->lab, "the history is %s:\n%.*s",
-                 report.verdict == CHECKER_UNDECIDED ? "undecided" : "not linearizable",
-                 (int)buf_size(&report.explanation),
-                 (const char *)buf_slice(&report.explanation).bytes);
-    }
-    totals->judged += report.operations;
-    if (report.configurations > totals->configurations_max) {
-        totals->configurations_max = report.configurations;
-    }
-    buf_deinit(&report.explanation);
-}
-
 static void finish(struct run *run, struct sim_totals *totals)
 {
     struct lab *lab = &run->sim.lab;
@@ -561,21 +541,6 @@ static void count(struct sim_totals *totals, const struct run *run)
         totals->entered += run->ledgers[i].done;
     }
     sim_run_count(totals, &run->chaos);
-}
-
-uint64_t sim_run_end_history(struct history *history, uint64_t trace, struct buf *out)
-{
-    struct buf text = {0};
-    for (uint32_t i = 0; i < history->count; i++) {
-        history_print(&history->operations[i], &text);
-    }
-    trace = hash_bytes(trace, buf_slice(&text));
-    if (out != NULL) {
-        buf_append_slice(out, buf_slice(&text));
-    }
-    buf_deinit(&text);
-    history_deinit(history);
-    return trace;
 }
 
 uint64_t sim_run(uint64_t seed, enum sim_clocks clocks, struct sim_totals *totals,

@@ -122,7 +122,8 @@ static bool observe_sender(struct lab_node *from, struct lab_node *to, struct sl
     if (from->lab != run.world.labs.guest) {
         sim_world_observe(&run.world, from);
     }
-    return !sim_delays_drop(&run.world, from, to) && !sim_archive_drops(&run.world.archive, message);
+    return !sim_delays_drop(&run.world, from, to) &&
+           !sim_archive_drops(&run.world.archive, message);
 }
 
 /* A run with delays has no other faults, except for an upgrade. */

@@ -82,7 +82,7 @@ UNIT_TEST(shard_marks, precede_the_step_that_has_brought_them)
     struct lab_node *leader = shard_lab_leader(1);
     const uint64_t index = last_index(1);
     lab_begin_turn(leader);
-    shard_marks_receive(leader->replica, 77);
+    replica_note_mark(leader->replica, 77);
     CU_ASSERT(shards_propose(leader->replica, &(struct shard_step){.type = STEP_ALLOW_COMMITS}));
     CU_ASSERT(shard_mark_read(entry_at(1, index + 1), &mark) && mark.number == 77);
     shard_lab_close();
