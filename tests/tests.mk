@@ -251,7 +251,7 @@ test-store: store-programs               ## test the object store in a directory
 	pytest-3 --build=$(BUILD) tests/store
 .PHONY: test-backup-shards
 test-backup-shards: $(BUILD)/quorum $(PRELOADED) $(BUILD)/quorumctl    ## test backups, restores and recovery of shards
-	pytest-3 --build=$(BUILD) tests/shards/test_backup.py
+	pytest-3 --build=$(BUILD) tests/shards/test_backup.py tests/shards/test_survivors.py
 contract-list:                           ## regenerate the list of what a release offered: RELEASE=01113e35
 	sources=$$(tests/lib/released.sh $(or $(RELEASE),01113e35)) && \
 	    version=$$(sed -n 's/^#define QUORUM_VERSION "\(.*\)"$$/\1/p' "$$sources/src/base/version.h") && \

@@ -20,6 +20,7 @@ import sys
 import tempfile
 import time
 
+import archive
 import forwarding
 import loads
 import memory
@@ -61,7 +62,7 @@ class Plan:
             self.phases += ["overload", "types", "growth", "nodes", "values", "dataset", "storage",
                             "amplification", "start", "containers", "snapshots", "network",
                             "pipelines", "writes", "memory", "shards", "forwarding", "spanning",
-                            "scaling"]
+                            "scaling", "archive"]
 
 
 class Bench:
@@ -462,6 +463,9 @@ class Bench:
 
     def phase_scaling(self) -> None:
         self.texts.extend(scaling.run(self.build, self.directory))
+
+    def phase_archive(self) -> None:
+        self.texts.append(archive.run(self.build, self.directory))
 
     def run(self, phases):
         try:

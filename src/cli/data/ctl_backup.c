@@ -12,6 +12,7 @@
 #include "cli/ctl_commands.h"
 #include "cli/data/ctl_copy.h"
 #include "cli/data/ctl_series.h"
+#include "cli/data/ctl_survivors.h"
 #include "cli/data/ctl_upload.h"
 
 enum { PATH_BYTES = 4096 };
@@ -26,6 +27,9 @@ static enum ctl_exit save(const struct ctl_options *options, const char *path)
     }
     if (ctl_copy_is_taken(path, ctl_options_has(options, CTL_OPTION_FORCE))) {
         return CTL_FAILED;
+    }
+    if (options->excluded_shards != 0) {
+        return ctl_survivors_back_up(options, path);
     }
     enum ctl_exit answer = ctl_copy_save(&copy, &options->target, part);
     if (answer == CTL_OK) {
@@ -45,6 +49,9 @@ static enum ctl_exit pipe_out(const struct ctl_options *options)
         return ctl_usage("backup",
                          "standard output is a terminal; redirect it to a file or a pipe");
     }
+    if (options->excluded_shards != 0) {
+        return ctl_survivors_back_up(options, NULL);
+    }
     enum ctl_exit answer = ctl_copy_begin(&copy, &options->target);
     if (answer == CTL_OK) {
         answer = ctl_copy_write(&copy, STDOUT_FILENO, name);
@@ -58,6 +65,9 @@ static enum ctl_exit pipe_out(const struct ctl_options *options)
 
 static enum ctl_exit run_to(const struct ctl_options *options)
 {
+    if (options->excluded_shards != 0) {
+        return ctl_usage("backup", "--exclude needs a FILE, because --to keeps only whole backups");
+    }
     if (ctl_options_has(options, CTL_OPTION_FOLLOW)) {
         return archiver_run(options);
     }
@@ -105,7 +115,8 @@ static enum ctl_exit run(const struct ctl_options *options)
 const struct ctl_command ctl_command_backup = {
     .name = "backup",
     .summary = "back up a running cluster to a file, or archive it continuously",
-    .usage = "FILE|- [--force] | --to DIR [--every TIME] [--keep COUNT]\n"
+    .usage = "FILE|- [--force] [--exclude N]\n"
+             "       | --to DIR [--every TIME] [--keep COUNT]\n"
              "       | --to ARCHIVE [--follow] [--every TIME] [--keep COUNT]\n"
              "         [--encryption-key FILE] | --forget\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
@@ -120,7 +131,9 @@ const struct ctl_command ctl_command_backup = {
             "Use '-' to write to standard output: quorumctl backup - | gzip >FILE.gz. The\n"
             "exit status then reports whether the output is complete. The rows are checked\n"
             "later, by verify or restore.\n\n"
-            "  -f, --force  replace FILE if it exists\n\n"
+            "  -f, --force  replace FILE if it exists\n"
+            "  --exclude N  leave out the lost shard N, which may be a list: 0,4-5. The backup\n"
+            "               then lacks its slots\n\n"
             "With --to, DIR holds a series of backups, named by time and log index. Unchanged\n"
             "data is stored once, and no new file is added if nothing has changed. The newest\n"
             "file is always a full backup. Older files may be reverse deltas that need the\n"
@@ -147,7 +160,8 @@ const struct ctl_command ctl_command_backup = {
              "or a file or the archive cannot be written.",
     .options = CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_FORCE) | CTL_BIT(CTL_OPTION_TO_DIRECTORY) |
                CTL_BIT(CTL_OPTION_EVERY) | CTL_BIT(CTL_OPTION_KEEP) | CTL_BIT(CTL_OPTION_FOLLOW) |
-               CTL_BIT(CTL_OPTION_FORGET) | CTL_BIT(CTL_OPTION_ENCRYPTION_KEY),
+               CTL_BIT(CTL_OPTION_EXCLUDE) | CTL_BIT(CTL_OPTION_FORGET) |
+               CTL_BIT(CTL_OPTION_ENCRYPTION_KEY),
     .arguments_min = 0,
     .arguments_max = 1,
     .run = run,

@@ -178,6 +178,8 @@ static bool list_shards(const struct ctl_target *asked, struct ctl_shards *shard
         (void)snprintf(error, CTL_ERROR_BYTES,
                        "a backup of all shards needs the command QUORUM SHARDS: %.190s",
                        shards->problem);
+    } else if (shards->standing == CTL_STANDING_ALONE) {
+        (void)snprintf(error, CTL_ERROR_BYTES, "the cluster has no shards; leave --exclude out");
     } else {
         (void)snprintf(error, CTL_ERROR_BYTES,
                        "the node's shard has not joined its cluster yet, or was removed from it; "

@@ -1,0 +1,106 @@
+/* ctl_survivors.c -- see ctl_survivors.h.
+ *
+ * A home keeps the record of a transaction for as long as a participant is lost, so the cut cannot
+ * wait until all records are gone. The copies are settled here instead, like a point of an archive.
+ */
+#include "cli/data/ctl_survivors.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/mem.h"
+#include "base/min_max.h"
+#include "cli/ctl_scratch.h"
+#include "cli/data/ctl_copy.h"
+#include "cli/data/ctl_data.h"
+#include "cli/data/ctl_input.h"
+#include "cli/data/ctl_parts.h"
+#include "cli/replay/shard_replay.h"
+#include "storage/file/file_copy.h"
+
+enum { FILE_MODE = 0600, PIECE_BYTES = 64 * 1024 };
+
+struct copies {
+    uint32_t count; /* of those that were created */
+    int descriptors[LIMIT_SHARDS];
+    const char *paths[LIMIT_SHARDS];
+    char texts[LIMIT_SHARDS][PATH_MAX];
+};
+
+static enum ctl_exit download(struct ctl_copy *copy, struct copies *copies)
+{
+    for (; copies->count < copy->shards_count; copies->count++) {
+        char name[32];
+        (void)snprintf(name, sizeof(name), "shard-%u", copies->count);
+        const char *path = ctl_scratch_path(name, copies->texts[copies->count]);
+        int descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, FILE_MODE);
+        if (descriptor < 0) {
+            (void)fprintf(stderr, "quorumctl: cannot create %s: %s\n", path, strerror(errno));
+            return CTL_FAILED;
+        }
+        copies->descriptors[copies->count] = descriptor;
+        copies->paths[copies->count] = path;
+    }
+    return ctl_copy_write_each(copy, copies->descriptors, "a temporary copy");
+}
+
+static enum ctl_exit write_settled(const struct ctl_options *options, struct ctl_copy *copy,
+                                   const char *path)
+{
+    struct copies *copies = mem_alloc_zeroed(1, sizeof(*copies));
+    enum ctl_exit answer = ctl_copy_begin_without(copy, &options->target, options->excluded_shards);
+    answer = answer == CTL_OK ? download(copy, copies) : answer;
+    ctl_copy_end(copy);
+    for (uint32_t i = 0; i < copies->count; i++) {
+        (void)close(copies->descriptors[i]);
+    }
+    if (answer == CTL_OK) {
+        const struct replayed_point point = {copies->paths, copies->count, copy->hash | 1};
+        answer = ctl_data_exit(shard_replay_write_backup(&point, path));
+    }
+    mem_free(copies);
+    return answer;
+}
+
+static enum ctl_exit pipe_out(const struct backup_set *set)
+{
+    uint8_t piece[PIECE_BYTES];
+    for (uint64_t done = 0; done < set->bytes; done += PIECE_BYTES) {
+        const size_t size = min_u64(set->bytes - done, PIECE_BYTES);
+        if (!file_read_at(set->file.descriptor, done, piece, size) ||
+            !ctl_write_all(STDOUT_FILENO, (const char *)piece, size)) {
+            (void)fprintf(stderr, "quorumctl: cannot copy the backup to standard output: %s\n",
+                          strerror(errno));
+            return CTL_FAILED;
+        }
+    }
+    return CTL_OK;
+}
+
+enum ctl_exit ctl_survivors_back_up(const struct ctl_options *options, const char *path)
+{
+    struct ctl_copy copy = {.context = NULL};
+    struct ctl_parts *parts = NULL;
+    char settled[PATH_MAX];
+    (void)snprintf(settled, sizeof(settled), "%s", path == NULL ? "" : path);
+    if (!ctl_scratch_create(path == NULL ? NULL : dirname(settled), NULL)) {
+        return CTL_FAILED;
+    }
+    enum ctl_exit answer = write_settled(options, &copy, ctl_scratch_path("backup", settled));
+    answer = answer == CTL_OK ? ctl_data_exit(ctl_parts_open(settled, &parts)) : answer;
+    if (answer == CTL_OK) {
+        copy.bytes = parts->set.bytes;
+        copy.hash = parts->set.hash;
+        answer = path == NULL ? pipe_out(&parts->set) : ctl_copy_put_in_place(settled, path);
+    }
+    if (answer == CTL_OK) {
+        ctl_copy_print(&copy, path == NULL ? stderr : stdout,
+                       path == NULL ? "standard output" : path, ", every row verified");
+    }
+    ctl_parts_close(parts);
+    ctl_scratch_remove();
+    return answer;
+}

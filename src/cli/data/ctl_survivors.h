@@ -1,0 +1,12 @@
+/* ctl_survivors.h -- a backup of some of the shards, while the others are lost (--exclude). */
+#ifndef QUORUM_CLI_DATA_CTL_SURVIVORS_H
+#define QUORUM_CLI_DATA_CTL_SURVIVORS_H
+
+#include "cli/ctl_options.h"
+
+/* Writes the backup to a path that may be replaced, or to standard output if path is NULL. It has
+ * the shares of all transactions that the included shards know to have committed. Temporary files
+ * lie beside the path, or else in $TMPDIR. */
+enum ctl_exit ctl_survivors_back_up(const struct ctl_options *options, const char *path);
+
+#endif
