@@ -1,0 +1,183 @@
+"""archives.py -- archives, archivers and restored clusters for the tests of this directory."""
+
+import re
+import signal
+import subprocess
+import uuid
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any
+
+from lib.cluster import (DIES_WITH_PARENT, PATIENCE_SECONDS, Cluster, Node, environment, eventually,
+                         quorumctl, wait_until)
+from lib.s3 import BUCKET, S3
+
+TIME = r"\d{4}-\S+Z"
+
+
+def time_text(seconds: float) -> str:
+    return datetime.fromtimestamp(seconds, timezone.utc).isoformat(timespec="milliseconds")[:-6] + "Z"
+
+
+def seconds_of(text: str) -> float:
+    return datetime.fromisoformat(text).timestamp()
+
+
+def data_of(node: Node) -> dict[bytes, bytes]:
+    """Returns all keys of a cluster that has only strings."""
+    with node.client() as client:
+        keys = client.ask("KEYS", "*")
+        return dict(zip(keys, client.pipeline(("GET", key) for key in keys)))
+
+
+def write(cluster: Cluster, name: str = "key", shards: Any = range(3)) -> bytes:
+    """Sets keys in these shards to a value that no other call uses."""
+    value = uuid.uuid4().hex[:20].encode()  # RDB files do not compress so short a value
+    for shard in shards:
+        eventually("the write succeeds",
+                   lambda i=shard: cluster.running(i).ask("SET", cluster.key_in(i, name), value))
+    return value
+
+
+class Archiver:
+    def __init__(self, archive: "Archive", *arguments: Any) -> None:
+        self.log_file = archive.directory / f"archiver-{uuid.uuid4().hex}.log"
+        with self.log_file.open("wb") as log:
+            self.process = subprocess.Popen(
+                [*DIES_WITH_PARENT, archive.build / "quorumctl", "backup", "--to", archive.location,
+                 "--follow", *map(str, (*archive.options, *arguments))],
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment(**archive.variables))
+
+    def log(self) -> str:
+        return self.log_file.read_text()
+
+    def wait_for_log(self, text: str, count: int = 1) -> None:
+        def has_logged() -> bool:
+            has_ended = self.process.poll() is not None
+            is_there = self.log().count(text) >= count
+            assert is_there or not has_ended, self.log()
+            return is_there
+        wait_until(f"the archiver logs '{text}'", has_logged)
+
+    def wait_for_set(self, count: int = 1) -> None:
+        self.wait_for_log("set of snapshots is complete", count)
+
+    def stop(self, number: int = signal.SIGTERM) -> None:
+        self.process.send_signal(number)
+        assert self.process.wait(PATIENCE_SECONDS) == 0, self.log()
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def peak_bytes(self) -> int:
+        status = Path(f"/proc/{self.process.pid}/status").read_text()
+        return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) * 1024
+
+
+class Archive(ExitStack):
+    """A location in a directory, or in S3. Every command gets its options and variables."""
+
+    def __init__(self, build: Path, directory: Path, s3: S3 | None = None) -> None:
+        super().__init__()
+        self.build, self.directory, self.s3 = build, directory, s3
+        self.prefix = f"archive-{uuid.uuid4().hex[:8]}/"
+        self.location = f"s3://{BUCKET}/{self.prefix}" if s3 else str(directory / self.prefix)
+        self.variables = {**(s3.variables if s3 else {}), "TMPDIR": str(directory)}
+        self.options: list[Any] = []
+
+    # ---- Objects ----
+
+    def names(self, part: str = "") -> list[str]:
+        if self.s3:
+            names = [key.removeprefix(self.prefix) for key in self.s3.keys(self.prefix)]
+        else:
+            found = subprocess.run(["find", self.location, "-type", "f", "-printf", "%P\n"],
+                                   capture_output=True, text=True, check=False)
+            names = found.stdout.splitlines()
+        return sorted(name for name in names if part in name)
+
+    def read(self, name: str) -> bytes:
+        return self.s3.read(self.prefix + name) if self.s3 else Path(self.location, name).read_bytes()
+
+    def write(self, name: str, contents: bytes | None) -> None:
+        """None deletes the object."""
+        path = Path(self.location, name)
+        if self.s3 and contents is None:
+            self.s3.delete(self.prefix + name)
+        elif self.s3:
+            self.s3.write(self.prefix + name, contents)
+        elif contents is None:
+            path.unlink()
+        else:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(contents)
+
+    # ---- Commands ----
+
+    def run(self, *words: Any, status: int | None = 0, **variables: str) -> str:
+        """Runs quorumctl, and returns its output and its errors."""
+        done = quorumctl(self.build, *words, *self.options, **{**self.variables, **variables})
+        assert status in (None, done.returncode), (done.returncode, done.stdout, done.stderr)
+        return done.stdout + done.stderr
+
+    def follow(self, cluster: Cluster, *arguments: Any) -> Archiver:
+        port = () if "-p" in arguments else ("-p", cluster.running().port)
+        archiver = Archiver(self, "-h", "127.0.0.1", *port, *arguments)
+        self.callback(lambda: print(archiver.log()))  # shown after a failure
+        self.callback(archiver.kill)
+        return archiver
+
+    def verify(self, *arguments: Any, status: int = 0) -> str:
+        return self.run("verify", self.location, *arguments, status=status)
+
+    def wait_for(self, value: bytes, count: int, *arguments: Any) -> None:
+        """Waits until the newest point has the value that many times."""
+        seen, file = [], self.directory / "newest.rdb"
+
+        def has_value() -> bool:
+            if (points := self.names("/points/")) == seen:
+                return False
+            seen[:] = points
+            file.write_bytes(b"")
+            self.run("export", file, "--force", "--from", self.location, *arguments, status=None)
+            return file.read_bytes().count(value) >= count
+        wait_until("the archive has the newest writes", has_value)
+
+    def catch_up(self, cluster: Cluster, *arguments: Any) -> None:
+        """Waits until the newest point has all that the cluster has acknowledged."""
+        self.wait_for(write(cluster, "caught-up"), 3, *arguments)
+
+    def restore_into(self, node: Node, *arguments: Any, status: int | None = 0) -> str:
+        return self.run("restore", self.location, node.data, "--id", node.name,
+                        "--raft", f"127.0.0.1:{node.raft}", "--http", f"127.0.0.1:{node.http}",
+                        "--redis", f"127.0.0.1:{node.port}", *arguments, status=status)
+
+    def refusal(self, *arguments: Any, status: int) -> str:
+        """Runs a restore that fails, and checks that it leaves nothing behind."""
+        with Cluster(self.build, 0) as cluster:
+            [node] = cluster.prepare()
+            output = self.restore_into(node, *arguments, status=status)
+            assert {path.name for path in node.data.glob("*")} <= {"lock"}
+            return output
+
+    @contextmanager
+    def restored(self, *arguments: Any) -> Iterator[tuple[Node, str]]:
+        """Yields a running node with the restored data, and the output of the restore."""
+        with Cluster(self.build, 0) as cluster:
+            [node] = cluster.prepare()
+            output = self.restore_into(node, *arguments)
+            assert {path.name for path in node.data.iterdir()} == {"lock", "raft.db", "state.db"}
+            cluster.start([node])
+            yield node, output
+
+    def data(self, *arguments: Any) -> dict[bytes, bytes]:
+        with self.restored(*arguments) as (node, _):
+            return data_of(node)
+
+
+def ranges(output: str, kind: str = "restorable") -> list[tuple[str, str]]:
+    """Reads the lines of one kind from the output of verify."""
+    return re.findall(rf"{kind} +({TIME}) to ({TIME})", output)

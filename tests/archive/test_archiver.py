@@ -1,0 +1,305 @@
+"""test_archiver.py -- quorumctl backup --follow under crashes, outages and changes of the cluster."""
+
+import os
+import re
+import shutil
+import signal
+import time
+
+import pytest
+
+from archives import data_of, ranges, seconds_of, time_text, write
+from lib import s3
+from lib.cluster import eventually, wait_until
+
+MB = 1 << 20
+# Log files of 256 KB, and little of the log in memory.
+SMALL = ["--wal-max-bytes=64kb", "--snapshot-log-bytes=256kb", "--log-memory-bytes=64kb"]
+SAME_ON_SHARDS = pytest.mark.one_topology(1, "each shard is archived alike")
+NEEDS_SHARDS = pytest.mark.one_topology(3, "one shard fails while others serve")
+
+
+def assert_is_whole(archive, cluster, *arguments):
+    """The newest point has the cluster's data, and all times before it can be restored."""
+    archive.catch_up(cluster, *arguments)
+    assert archive.data(*arguments) == data_of(cluster.running())
+    output = archive.verify(*arguments)
+    assert "lost" not in output
+    return output
+
+
+def has_no_lag(cluster):
+    return all(node.info("persistence")["archive_lag_ms"] == "0" for node in cluster.nodes)
+
+
+def group_of(node):
+    return node.info("raft")["raft_cluster_id"]
+
+
+def test_an_idle_cluster_causes_no_uploads_and_a_signal_loses_nothing(new_cluster, archive):
+    cluster = new_cluster()
+    archiver = archive.follow(cluster)
+    archive.catch_up(cluster)
+    last = [archive.names(), time.monotonic()]
+
+    def is_quiet():
+        """A report is logged every two seconds at most, and would be uploaded a second later."""
+        if (names := archive.names()) != last[0] or not has_no_lag(cluster):
+            last[:] = names, time.monotonic()
+        return time.monotonic() > last[1] + 3.5
+    wait_until("the uploads end", is_quiet)
+
+    write(cluster)
+    archiver.stop()
+    if "in no point yet" not in archiver.log():  # The machine may be too slow for the deadline.
+        assert archive.data() == data_of(cluster.running())
+    write(cluster)
+    wait_until("the nodes report the lag", lambda: not has_no_lag(cluster))
+    assert cluster.control("backup", "--forget").returncode == 0
+    wait_until("the archive is forgotten", lambda: all(
+        node.info("persistence")["archives"] == "0" for node in cluster.nodes))
+
+
+def test_points_outlast_a_crash_and_an_outage(new_cluster, in_s3):
+    cluster = new_cluster(options=SMALL)
+    archiver = in_s3.follow(cluster)
+    in_s3.catch_up(cluster)
+    snapshots = in_s3.names("/snapshots/")
+
+    # The marks are uploaded, but their points are not.
+    failure = in_s3.s3.inject(s3.stall, "PUT .*/points/", s3.ALWAYS)
+    value = write(cluster, "unpublished")
+    wait_until("a point is held up", lambda: failure.hits)
+    archiver.kill()
+    failure.times = 0
+    # The nodes keep more than their logs would hold.
+    for shard in range(3):
+        for _ in range(30):
+            cluster.running().ask("SET", cluster.key_in(shard, "large"), os.urandom(20000))
+    killed = time.time()
+
+    archiver = in_s3.follow(cluster)
+    archiver.wait_for_log("continuing after")
+    in_s3.catch_up(cluster)
+    in_s3.s3.is_down = True
+    write(cluster, "outage")
+    archiver.wait_for_log("keeps trying")
+    in_s3.s3.is_down = False
+    in_s3.s3.fail_randomly(0.1)
+    archiver.wait_for_log("can be written again")
+    output = assert_is_whole(in_s3, cluster)
+    assert archiver.log().count("keeps trying") == 1
+    assert in_s3.names("/snapshots/") == snapshots
+    assert seconds_of(ranges(output)[0][0]) < killed
+    assert value in in_s3.data("--until", time_text(killed)).values()
+
+
+def test_a_standby_takes_over_and_both_may_write(new_cluster, archive):
+    cluster = new_cluster()
+    first = archive.follow(cluster)
+    first.wait_for_set()
+    second = archive.follow(cluster)
+    second.wait_for_log("on standby")
+    first.process.send_signal(signal.SIGSTOP)
+    write(cluster, "meanwhile")
+    second.wait_for_log("archiving cluster")
+    archive.catch_up(cluster)
+    write(cluster, "overlap")
+    first.process.send_signal(signal.SIGCONT)
+    wait_until("one of them yields", lambda: (first.log() + second.log()).count("on standby") > 1)
+    assert_is_whole(archive, cluster)
+
+
+def test_it_follows_leaders_and_members(new_cluster, archive):
+    cluster = new_cluster(nodes=[3, 1, 1])
+    named = cluster.leader()
+    archiver = archive.follow(cluster, "-p", named.port)
+    archive.catch_up(cluster)
+    named.kill()
+    archive.catch_up(cluster)
+    [member] = cluster.start([cluster.prepare_member()])
+    eventually("the new member leads", lambda: cluster.control("transfer", member.name).returncode == 0)
+    assert_is_whole(archive, cluster)
+    assert archiver.log().count("full snapshot") == len(cluster.shards)
+
+
+@pytest.mark.one_topology(1, "it adds the shards itself")
+def test_shards_come_and_go(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    archiver = archive.follow(cluster)
+    cluster.running().ask("MSET", "a", 1, "b", 2, "c", 3)
+    archive.catch_up(cluster)
+    unsharded = time_text(time.time()), data_of(cluster.running())
+    cluster.add_shard()
+    cluster.move("8192-16383", 1)
+    assert_is_whole(archive, cluster)
+    assert archive.data("--until", unsharded[0]) == unsharded[1]
+
+    assert cluster.control("shard", "drain", 1, "--yes").returncode == 0
+    eventually("the shard is removed", lambda: cluster.control("shard", "remove", 1).returncode == 0)
+    cluster.shards.pop()[0].kill()
+    assert_is_whole(archive, cluster)
+    cluster.add_shard()  # It gets the number 1 again.
+    cluster.move("0-8191", 1)
+    assert_is_whole(archive, cluster)
+    assert archiver.log().count("shard 1: full snapshot") == 2
+
+
+@NEEDS_SHARDS
+def test_a_shard_that_is_down_leaves_a_gap(new_cluster, archive):
+    cluster = new_cluster()
+    archiver = archive.follow(cluster)
+    archive.catch_up(cluster)
+    key, first = cluster.key_in(1, "meanwhile"), cluster.running()
+    archiver.kill()
+    first.kill()
+    archiver = archive.follow(cluster, "-p", cluster.running(1).port)
+    archiver.wait_for_log("archiving cluster")
+    value = os.urandom(16)
+    cluster.running(1).ask("SET", key, value)
+    changed = time.time()
+    wait_until("the other logs are archived", lambda: any(
+        value in archive.read(name) for name in archive.names("shard-01") if "/log/" in name))
+    archiver.wait_for_log("cannot archive shard 0")
+    time.sleep(max(0.0, changed + 5.5 - time.time()))  # A shorter wait for a point is no gap.
+    first.start()
+    archiver.wait_for_log("the archive has a gap")
+    [(begin, end)] = ranges(assert_is_whole(archive, cluster), "gap")
+    assert seconds_of(begin) <= changed + 0.5 < changed + 5 < seconds_of(end)
+    refusal = archive.refusal("--until", time_text(changed + 3), status=4)
+    before, after = re.findall(r"--until (\S+Z)", refusal)
+    assert value not in archive.data("--until", before).values()
+    assert value in archive.data("--until", after).values()
+
+
+@NEEDS_SHARDS
+def test_recovered_shards_get_new_snapshots(new_cluster, archive):
+    cluster = new_cluster()
+    archiver = archive.follow(cluster)
+    archive.catch_up(cluster)
+
+    def recover(node):
+        node.kill()
+        assert cluster.control("recover", node.data, "--yes", "--force").returncode == 0
+        node.start()
+        cluster.settle()
+
+    recover(cluster.running(1))
+    archiver.wait_for_log("shard 1 is now the Raft group")
+    assert_is_whole(archive, cluster)
+    old, old_data = group_of(cluster.running()), data_of(cluster.running())
+    recover(cluster.running())
+    new = group_of(cluster.running())
+    archiver.wait_for_log(f"cluster {old} has become cluster {new}")
+    assert_is_whole(archive, cluster, "--cluster", new)
+    refusal = archive.refusal(status=4)
+    assert f"--cluster {old}" in refusal and f"--cluster {new}" in refusal
+    assert archive.data("--cluster", old[:8]) == old_data
+
+
+def test_lost_log_is_reported_as_a_gap(new_cluster, archive):
+    cluster = new_cluster(options=SMALL)
+    archiver = archive.follow(cluster)
+    archive.catch_up(cluster)
+    archiver.stop()
+    before, node = data_of(cluster.running()), cluster.running(2)
+    index = node.info("raft")["raft_commit_index"]
+    assert cluster.control("backup", "--forget").returncode == 0
+
+    def is_lost():
+        node.ask("SET", cluster.key_in(2, "large"), os.urandom(100000))
+        return node.text("QUORUM", "BACKUP", "LOG", int(index) + 1).startswith("NOLOG")
+    wait_until("the node has dropped its log", is_lost)
+    inside = time_text(time.time())
+    archiver = archive.follow(cluster)
+    archiver.wait_for_log("gap in the archive")
+    archive.catch_up(cluster)
+    assert archive.data() == data_of(cluster.running())
+    output = archive.verify("--full")
+    [(begin, _)] = ranges(output, "gap")
+    assert "were lost before they were archived" in output and len(ranges(output)) == 2
+    assert "is in a gap" in archive.refusal("--until", inside, status=4)
+    assert archive.data("--until", time_text(seconds_of(begin))) == before
+
+
+@SAME_ON_SHARDS
+def test_a_rolled_back_cluster_is_not_mixed_in(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    node = cluster.running()
+    node.stop()
+    image = shutil.copytree(node.data, cluster.directory / "image")
+    node.start()
+    node.wait_ready()
+    archiver = archive.follow(cluster)
+    archive.catch_up(cluster)
+    archiver.stop()
+    names, index = archive.names(), int(node.info("raft")["raft_commit_index"])
+    node.stop()
+    shutil.rmtree(node.data)
+    image.rename(node.data)
+    node.start()
+    for _ in range(index):
+        write(cluster, shards=[0])
+    archiver = archive.follow(cluster)
+    assert archiver.process.wait() == 1 and "was rolled back, or is a copy" in archiver.log()
+    assert archive.names() == names
+
+
+@SAME_ON_SHARDS
+def test_large_entries_need_little_memory_and_much_log_gets_a_snapshot(new_cluster, in_directory):
+    archive, cluster = in_directory, new_cluster()
+    node = cluster.running()
+    node.ask("SET", "base", os.urandom(MB))
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    idle_bytes = archiver.peak_bytes()
+    node.ask("SET", "large", os.urandom(MB) * 70)
+    node.ask("SET", "large", node.ask("GETRANGE", "large", 60 * MB, 62 * MB))
+    archiver.wait_for_log("incremental snapshot")
+    assert_is_whole(archive, cluster)
+    assert archiver.peak_bytes() - idle_bytes < 40 * MB or "asan" in str(cluster.build)
+    archive.write(archive.names("/snapshots/")[-1], None)  # The restore then replays the entry.
+    assert archive.data()[b"large"] == node.ask("GET", "large")
+    assert len(archive.names("/sets/")) == 1
+
+
+def test_retention(new_cluster, in_s3):
+    archive, cluster = in_s3, new_cluster()
+    archiver = archive.follow(cluster, "--every", "1s")
+    archiver.wait_for_set()
+    write(cluster)
+    archiver.wait_for_set(3)
+    archiver.stop()
+    folder = archive.names("/sets/")[0].split("/")[0]
+    unrelated = [f"{folder}/sets/notes", f"{archive.names('/log/')[0]}.bak",
+                 archive.names("/points/")[0].replace(folder, "cluster-" + "a" * 32)]
+    for name in unrelated:
+        archive.write(name, b"unrelated")
+    names, own = set(archive.names()), ("--cluster", folder.removeprefix("cluster-"))
+
+    def keeps_everything():
+        archiver = archive.follow(cluster, "--keep", 1)
+        archiver.wait_for_log("old objects are kept for now")
+        archiver.kill()
+        return names <= set(archive.names())
+
+    fault = archive.s3.inject(s3.access_denied, "GET .*prefix=[^&]*" + folder + "%2F(&|$)", s3.ALWAYS)
+    assert keeps_everything(), "a listing has failed"
+    fault.times = 0
+    fault = archive.s3.inject(s3.rewrite(b"SQLite", b"sqlite"), "GET [^?]*/files/", s3.ALWAYS)
+    assert keeps_everything(), "the set to keep is damaged"
+    fault.times = 0
+
+    # The deletion is interrupted after its first request, which takes only manifests.
+    fault = archive.s3.inject(s3.access_denied, r"POST .*\?delete|DELETE ", s3.ALWAYS, skip=1)
+    assert not keeps_everything()
+    assert all("/points/" in name for name in names - set(archive.names()))
+    fault.times = 0
+    archiver = archive.follow(cluster, "--keep", 1)
+    archiver.wait_for_log("deleted the archive before")
+    [kept] = (name.split("/")[-1].split("-") for name in archive.names("/sets/0"))
+    assert all(kept[0] in name for name in archive.names("/files/") + archive.names("/snapshots/"))
+    assert set(unrelated) <= set(archive.names()) and unrelated[1].removesuffix(".bak") not in archive.names()
+    [(first, _), *_] = ranges(assert_is_whole(archive, cluster, *own))
+    assert first == time_text(int(kept[1]) / 1000)
+    archive.data("--until", first, *own)

@@ -1,0 +1,164 @@
+"""test_bank.py -- bank transfers under faults, restored to random times.
+
+    BANK_FAULTS=40 BANK_RESTORES=500 BANK_SEED=7 pytest-3 tests/archive/test_bank.py
+
+Each transfer adds itself to a ledger in the same transaction, so the ledgers of a restored cluster
+determine every balance.
+"""
+
+import itertools
+import os
+import random
+import re
+import threading
+import time
+
+import pytest
+
+from archives import TIME, ranges, seconds_of, time_text
+from lib.cluster import Error, ReplyError, wait_until
+
+FAULTS = int(os.environ.get("BANK_FAULTS", "8"))
+RESTORES = int(os.environ.get("BANK_RESTORES", "50"))
+SEED = int(os.environ.get("BANK_SEED", random.SystemRandom().randrange(1 << 32)))
+ACCOUNTS = [f"account-{i}" for i in range(12)]
+LEDGERS = [f"ledger-{i}" for i in range(3)]
+BALANCE = 1000
+SCRIPT = """redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('INCRBY', KEYS[2], ARGV[1])
+            return redis.call('RPUSH', KEYS[3], ARGV[2])"""
+SMOOTH_SECONDS = 0.15
+
+
+class Teller(threading.Thread):
+    def __init__(self, cluster, ledger):
+        super().__init__()
+        self.cluster, self.ledger, self.random = cluster, ledger, random.Random(f"{SEED}{ledger}")
+        self.acknowledged = {}  # times by transfer
+        self.is_stopping = False
+
+    def transfer(self, client, number):
+        source, target = self.random.sample(ACCOUNTS, 2)
+        amount = self.random.randint(1, 50)
+        line = f"{self.ledger}:{number} {source} {target} {amount}"
+        if number % 2:
+            reply = client("EVAL", SCRIPT, 3, source, target, self.ledger, amount, line)
+        else:
+            reply = client.pipeline([["MULTI"], ["DECRBY", source, amount], ["INCRBY", target, amount],
+                                     ["RPUSH", self.ledger, line], ["EXEC"]])[-1]
+        if reply is not None and not isinstance(reply, Error):
+            self.acknowledged[line] = time.time()
+
+    def run(self):
+        numbers = itertools.count()
+        while not self.is_stopping:
+            try:
+                with self.random.choice(self.cluster.nodes).client() as client:
+                    for _ in range(20):
+                        self.transfer(client, next(numbers))
+                        time.sleep(0.02)
+            except (OSError, ReplyError):
+                time.sleep(0.02)
+
+
+def smooth_times(tellers):
+    """Returns times before which every teller was served without a stall for over a second."""
+    rows = [list(teller.acknowledged.values()) for teller in tellers]
+
+    def is_smooth(row, end):
+        inside = [end - 1.2, *(at for at in row if end - 1.2 < at < end), end]
+        return max(b - a for a, b in itertools.pairwise(inside)) < SMOOTH_SECONDS
+    return [end for end in rows[0][::10] if all(is_smooth(row, end) for row in rows)]
+
+
+def cause_faults(cluster, archive, archiver, choices):
+    for number in range(FAULTS):
+        if number % 4 == 0:
+            node = choices.choice([cluster.leader(choices.randrange(3)), choices.choice(cluster.nodes)])
+            node.kill()
+            time.sleep(choices.random())
+            node.start()
+            node.wait_ready()
+        elif number % 4 == 1:
+            rows = cluster.running().shards()["shards"]
+            source = choices.choice([row for row in rows if row["slots"]])
+            first, last = (int(end) for end in (source["slots"].split(",")[0].split("-") * 2)[:2])
+            cluster.move(f"{first}-{(first + last) // 2}", (source["shard"] + choices.randint(1, 2)) % 3)
+        elif number % 4 == 2:
+            archiver.kill()
+            archiver = archive.follow(cluster)
+            archiver.wait_for_log("archiving cluster")
+        else:
+            archive.s3.is_down = True
+            time.sleep(2 * choices.random())
+            archive.s3.is_down = False
+        time.sleep(choices.random())
+    return archiver
+
+
+def read_beginnings(archive):
+    """Returns the time of the first mark with each number, in any shard."""
+    beginnings = {}
+    pattern = r"(\d{4}-\S+ \S+Z).*shard step mark (\d+)"
+    for stamp, number in re.findall(pattern, archive.run("log", archive.location), re.IGNORECASE):
+        beginnings[int(number)] = min(seconds_of(stamp), beginnings.get(int(number), float("inf")))
+    return beginnings
+
+
+def check_restore(archive, until, tellers, beginnings):
+    """Returns the time of the restored point."""
+    with archive.restored("--until", time_text(until)) as (node, output), node.client() as client:
+        balances = [int(value) for value in client.ask("MGET", *ACCOUNTS)]
+        lines = [line.decode() for ledger in LEDGERS for line in client.ask("LRANGE", ledger, 0, -1)]
+    point, number = re.search(rf"point of ({TIME}) \(number (\d+)", output).groups()
+    assert seconds_of(point) <= until
+    expected = dict.fromkeys(ACCOUNTS, BALANCE)
+    for _, source, target, amount in map(str.split, lines):
+        expected[source] -= int(amount)
+        expected[target] += int(amount)
+    assert sum(balances) == BALANCE * len(ACCOUNTS) and balances == list(expected.values())
+    assert len(set(lines)) == len(lines)
+    # The log's clock may be a few milliseconds ahead.
+    began = min(at for mark, at in beginnings.items() if mark >= int(number)) - 0.02
+    for teller in tellers:
+        assert {line for line, at in teller.acknowledged.items() if at < began} <= set(lines)
+    return seconds_of(point)
+
+
+@pytest.mark.one_topology(3, "transfers span shards, and slots move")
+def test_every_restore_has_whole_transfers(new_cluster, in_s3):
+    print(f"BANK_SEED={SEED}")
+    archive, cluster, choices = in_s3, new_cluster(nodes=3), random.Random(SEED)
+    cluster.running().ask("MSET", *(word for account in ACCOUNTS for word in (account, BALANCE)))
+    archiver = archive.follow(cluster, "--every", "8s")
+    archiver.wait_for_set()
+    tellers = [Teller(cluster, ledger) for ledger in LEDGERS]
+    begin = time.time()
+    try:
+        for teller in tellers:
+            teller.start()
+        wait_until("transfers run without stalls", lambda: time.sleep(0.2) or len(smooth_times(tellers)) >= 3)
+        smooth = smooth_times(tellers)[:3]
+        time.sleep(1)
+        archiver = cause_faults(cluster, archive, archiver, choices)
+        end = time.time()
+    finally:
+        for teller in tellers:
+            teller.is_stopping = True
+        for teller in tellers:
+            teller.join()
+    archive.catch_up(cluster)
+    archiver.stop()
+    for node in cluster.nodes:
+        node.kill()
+    assert all(len(teller.acknowledged) > 20 for teller in tellers)
+
+    output = archive.verify()
+    assert "lost" not in output
+    beginnings = read_beginnings(archive)
+    for until in smooth:
+        assert until - check_restore(archive, until, tellers, beginnings) < 1
+    restorable = [(seconds_of(first), seconds_of(last)) for first, last in ranges(output)]
+    times = (choices.uniform(begin, end) for _ in itertools.count())
+    inside = (at for at in times if any(first <= at <= last for first, last in restorable))
+    for until in itertools.islice(inside, RESTORES):
+        check_restore(archive, until, tellers, beginnings)

@@ -1,0 +1,255 @@
+"""test_restore.py -- what an archive restores, and how it reports damage and mistakes."""
+
+import os
+import re
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+import pytest
+
+from archives import TIME, Archive, data_of, ranges, seconds_of, time_text, write
+from lib import s3
+from lib.cluster import Cluster, environment, wait_until
+
+SAME_ON_SHARDS = pytest.mark.one_topology(1, "the store does not depend on the shards")
+
+
+def now():
+    """Returns a time that differs by a millisecond from all before and after it."""
+    time.sleep(0.002)
+    text = time_text(time.time())
+    time.sleep(0.002)
+    return text
+
+
+def test_an_accident_is_undone(new_cluster, shards, in_directory, in_s3, tmp_path):
+    archive = in_directory if shards == 1 else in_s3
+    cluster = new_cluster()
+    node = cluster.running()
+    archive.write("notes.txt", b"unrelated")
+    write(cluster, "early")
+    too_early = now()
+    archiver = archive.follow(cluster)
+    archiver.wait_for_set()
+    node.ask("MSET", "a", 1, "b", 2, "c", 3)
+    archive.catch_up(cluster)
+    before, good = now(), data_of(node)
+    node.ask("DEL", "a")
+    write(cluster, "late")
+    archive.catch_up(cluster)
+    archiver.stop(signal.SIGINT)
+    assert "quorumctl:" not in archiver.log()
+
+    assert archive.data() == data_of(node)
+    assert archive.data("--until", before) == good
+    log = archive.run("log", archive.location, "--key", "a")
+    section = next(part for part in log.split("# shard ") if '"DEL"' in part)
+    shard, index = int(section.split(",")[0]), int(re.search(r'(?m)^(\d+) .*"DEL"', section)[1])
+    assert archive.data("--until", f"{shard}:{index - 1}") == good
+    if shards == 1:  # any entry is a point
+        assert archive.data("--until", index) == {key: good[key] for key in good if key != b"a"}
+        assert "stops at entry" in archive.refusal("--until", index + 1000, status=4)
+    else:
+        assert "SHARD:INDEX" in archive.refusal("--until", index, status=4)
+
+    [(first, last)] = ranges(output := archive.verify("--full"))
+    assert output.count("replayed") == 2 and "is sound" in output
+    assert f"--until {first}" in archive.refusal("--until", too_early, status=4)
+    late = time_text(seconds_of(last) + 60)
+    assert f"--until {last}" in archive.refusal("--until", late, status=4)
+    assert "precedes the first point" in archive.refusal("--until", "0:1", status=4)
+    assert "no recent log of shard 17" in archive.refusal("--until", "17:30", status=4)
+    assert "--until takes" in archive.refusal("--until", "yesterday", status=2)
+    assert "has no cluster" in archive.refusal("--cluster", "x", status=4)
+
+    archive.run("export", tmp_path / "dump.rdb", "--from", archive.location, "--until", before)
+    assert b"early" in (rdb := (tmp_path / "dump.rdb").read_bytes()) and b"late" not in rdb
+    assert not list(archive.directory.glob("quorumctl-*"))
+
+
+def test_shards_are_restored_from_one_point_while_the_archive_grows(new_cluster, archive, build):
+    cluster = new_cluster()
+    archive.follow(cluster)
+    archive.catch_up(cluster)
+    expected = data_of(cluster.running())
+    with Cluster(build, 0) as copy:
+        [first], [second] = copy.prepare(), copy.prepare()
+        same_point = archive.restore_into(first, "--shard", "0/2").splitlines()[-1].split()
+        archive.catch_up(cluster)
+        archive.restore_into(second, "--shard", "1/2", *same_point)
+        first.start()
+        copy.start([second])
+        assert data_of(second) == expected
+
+
+def test_damage_is_named_and_never_skipped(new_cluster, archive):
+    cluster = new_cluster()
+    archiver = archive.follow(cluster)
+    for _ in range(3):
+        archive.catch_up(cluster)
+    archiver.stop()
+    expected = data_of(cluster.running())
+    shard = f"shard-{len(cluster.shards) - 1:02}"
+    log = [name for name in archive.names("/log/") if shard in name]
+    points = archive.names("/points/")
+    for name, restore_needs in ((log[-2], True), (log[-1], True), (archive.names("/files/")[-1], True),
+                                (archive.names("/snapshots/")[-1], True), (points[-2], False)):
+        original = archive.read(name)
+        for contents in (None, original[:-1], archive.read(log[0] if name != log[0] else log[-1])):
+            archive.write(name, contents)
+            named = name if contents else re.match(r".*/(log|files|snapshots|points)/", name)[0]
+            assert named in archive.verify(status=1)
+            if restore_needs:
+                assert named in archive.refusal(status=1)
+            else:
+                until = time_text(int(name.split("/")[-1].split("-")[0]) / 1000)
+                assert named in archive.refusal("--until", until, status=1)
+        archive.write(name, original)
+
+    # A damaged newest point is not replaced by an older one, and the archiver does not build on it.
+    original = archive.read(points[-1])
+    archive.write(points[-1], original[:10])
+    assert points[-1] in archive.refusal(status=1)
+    [(first, _)] = ranges(archive.verify(status=1))
+    archive.data("--until", first)
+    refused = archive.follow(cluster)
+    assert refused.process.wait() == 1 and points[-1] in refused.log()
+    archive.write(points[-1], original)
+
+    # A sound object of another log has the right hash in its name, and the wrong place.
+    last, first, _ = log[-2].split("/")[-1].split("-")
+    foreign = f"{log[-2].rsplit('/', 1)[0]}/{last}-{first}-{log[-1].split('-')[-1]}"
+    original = archive.read(log[-2])
+    archive.write(log[-2], None)
+    archive.write(foreign, archive.read(log[-1]))
+    assert foreign in archive.verify(status=1) and foreign in archive.refusal(status=1)
+    archive.write(foreign, None)
+    archive.write(log[-2], original)
+
+    archive.write(log[-1] + ".bak", b"unrelated")
+    assert "is sound" in archive.verify() and archive.data() == expected
+
+
+@SAME_ON_SHARDS
+def test_an_interrupted_restore_cannot_start_and_can_be_repeated(new_cluster, in_s3, build):
+    cluster = new_cluster()
+    archiver = in_s3.follow(cluster)
+    in_s3.catch_up(cluster)
+    archiver.stop()
+    with Cluster(build, 0) as copy:
+        [node] = copy.prepare()
+        for number in (signal.SIGINT, signal.SIGKILL):
+            stall = in_s3.s3.inject(s3.stall, "GET [^?]*/log/")
+            with subprocess.Popen([build / "quorumctl", "restore", in_s3.location, node.data, "--id", "a"],
+                                  env=environment(**in_s3.variables), stdout=subprocess.DEVNULL,
+                                  preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as restore:
+                wait_until("the restore downloads the log", lambda hit=stall: hit.hits)
+                assert "another restore" in in_s3.restore_into(node, status=3)
+                restore.send_signal(number)
+            assert (os.listdir(node.data) == ["lock"]) == (number == signal.SIGINT)
+        node.start()
+        assert node.process.wait() != 0 and "did not finish" in node.log()
+        in_s3.restore_into(node)
+        copy.start([node])
+        assert data_of(node) == data_of(cluster.running())
+        node.stop()
+        assert "is not empty" in in_s3.restore_into(node, status=4)
+
+
+@SAME_ON_SHARDS
+def test_mistakes_end_the_start_with_a_remedy(cluster, in_s3, in_directory, tmp_path):
+    port = ("-p", cluster.running().port)
+    for follow in ((), ("--follow",)):
+        start = ("backup", "--to", in_s3.location, *follow, *port)
+        assert "AWS_SECRET_ACCESS_KEY" in in_s3.run(*start, status=4, AWS_SECRET_ACCESS_KEY="wrong")
+        assert "bucket" in in_s3.run("backup", "--to", "s3://absent/x", *follow, *port, status=4)
+        denial = in_s3.s3.inject(s3.access_denied, "PUT", s3.ALWAYS)
+        assert "s3:PutObject" in in_s3.run(*start, status=4)
+        denial.times = 0
+    assert not in_s3.names() and cluster.running().info("persistence")["archives"] == "0"
+    assert "holds no archived cluster" in in_s3.verify(status=4)
+    assert "holds no archived cluster" in in_s3.refusal(status=4)
+
+    key = tmp_path / "key"
+    key.write_text(os.urandom(32).hex())
+    for words in ((tmp_path / "file", "--encryption-key", key), (tmp_path / "file", "--follow"),
+                  ("--to", tmp_path / "series", "--encryption-key", key), (in_s3.location,),
+                  ("--forget", "--to", tmp_path / "series")):
+        in_s3.run("backup", *words, *port, status=2)
+    assert not (tmp_path / "file").exists() and not (tmp_path / "series").exists()
+    in_directory.write("quorum-archive", b"")
+    assert "--follow" in in_directory.run("backup", "--to", in_directory.location, *port, status=2)
+
+
+def test_backups_without_follow(new_cluster, in_s3):
+    cluster = new_cluster()
+    states = []
+    for _ in range(3):
+        write(cluster)
+        output = in_s3.run("backup", "--to", in_s3.location, "--keep", 2, "-p", cluster.running().port)
+        states.append((re.search(TIME, output)[0], data_of(cluster.running())))
+    assert all(node.info("persistence")["archives"] == "0" for node in cluster.nodes)
+    assert re.findall(rf"restorable ({TIME})", in_s3.verify("--full")) == [states[1][0], states[2][0]]
+    assert in_s3.data() == states[2][1]
+    assert in_s3.data("--until", time_text(seconds_of(states[2][0]) - 0.002)) == states[1][1]
+    assert f"--until {states[1][0]}" in in_s3.refusal("--until", states[0][0], status=4)
+    with in_s3.restored("--until", time_text(time.time() + 3600)) as (_, output):
+        assert "has no log for" in output
+    newest = in_s3.names("/backups/")[-1]
+    in_s3.write(newest, in_s3.read(newest)[:-1])
+    assert newest in in_s3.verify(status=1) and newest in in_s3.refusal(status=1)
+    assert not list(in_s3.directory.glob("quorumctl-*"))
+
+
+def test_encryption_tls_only_and_no_default_user(new_cluster, archive: Archive, tmp_path):
+    subprocess.run(["bash", "-c", '. "$0" && make_authority ca && make_certificate node ca 90',
+                    Path(__file__).parents[1] / "tls/certificates.sh"], cwd=tmp_path, check=True)
+    cluster = new_cluster()
+    node = cluster.running()
+    value = write(cluster, "secret")
+    expected = data_of(node)
+    node.ask("ACL", "SETUSER", "archiver", "on", ">hush-hush", "+info", "+quorum|shards", "+quorum|backup")
+    node.ask("ACL", "SETUSER", "weak", "on", ">hush-hush", "+info", "+quorum|shards")
+    node.ask("ACL", "SETUSER", "admin", "on", ">admin", "~*", "&*", "+@all")
+    node.ask("ACL", "SETUSER", "default", "off")
+    cluster.login = ("admin", "admin")
+    for other in cluster.nodes:
+        wait_until("the users are known", lambda n=other: "off" in n.text("ACL", "GETUSER", "default"), Exception)
+        other.stop()
+        other.start("--redis=0", f"--tls-port={other.port}", f"--tls-cert-file={tmp_path}/node.crt",
+                    f"--tls-key-file={tmp_path}/node.key", f"--tls-ca-cert-file={tmp_path}/ca.crt")
+    tls = ("--tls", "--cacert", tmp_path / "ca.crt", "--cert", tmp_path / "node.crt", "--key", tmp_path / "node.key")
+    keys = [tmp_path / "key", tmp_path / "other-key"]
+    for key in keys:
+        key.write_text(os.urandom(32).hex())
+    archive.variables["REDISCLI_AUTH"] = "hush-hush"
+    wait_until("the node serves", lambda: "PONG" in archive.run(
+        "ping", "--ready", "-h", "127.0.0.1", "-p", node.port, *tls, "--user", "admin", status=None,
+        REDISCLI_AUTH="admin"))
+
+    def refusal(*arguments):
+        archiver = archive.follow(cluster, *tls, *arguments)
+        assert archiver.process.wait() == 1
+        return archiver.log()
+
+    archive.options = ["--encryption-key", keys[0]]
+    assert "REDISCLI_AUTH" in refusal("--user", "archiver", "-a", "wrong")
+    assert "+quorum|backup" in refusal("--user", "weak")
+    archiver = archive.follow(cluster, *tls, "--user", "archiver")
+    archiver.wait_for_set()
+    archiver.stop()
+    assert all(secret not in archiver.log() for secret in ("hush-hush", s3.SECRET, keys[0].read_text()))
+    names = archive.names()
+    assert not any(value in archive.read(name) or b"QARC" in archive.read(name) for name in names)
+    with Cluster(archive.build, 0, login=cluster.login) as copy:
+        [restored] = copy.prepare()
+        archive.restore_into(restored)
+        copy.start([restored])
+        assert data_of(restored) == expected
+
+    for archive.options, error in (([], "is encrypted"), (["--encryption-key", keys[1]], "another key")):
+        assert error in refusal("--user", "archiver")
+        assert error in archive.verify(status=1) and error in archive.refusal(status=1)
+    assert archive.names() == names

@@ -1,0 +1,119 @@
+/* test_archive_log.c -- finding objects across folders, and reading segments that overlap. */
+#include "cli/archive/archive_log.h"
+
+#include "lib/unit.h"
+#include "storage/log/log_checksum.h"
+#include "unit/storage/fixture.h"
+
+static struct fixture fixture;
+static struct archive archive;
+static struct archive_tree tree;
+static const struct archive_group group = {2, {{7}}};
+
+static void begin(void)
+{
+    fixture_init(&fixture);
+    CU_ASSERT_FATAL(
+        archive_open(&archive, &(struct archive_source){.location = fixture.directory}, NULL));
+    tree = archive_tree_of(&archive, ARCHIVE_LOG, &group);
+}
+
+static void end(void)
+{
+    archive_close(&archive);
+    fixture_deinit(&fixture);
+}
+
+static uint64_t last_key(uint64_t key_max)
+{
+    struct archive_object object;
+    CU_ASSERT(archive_tree_find_last(&tree, key_max, &object));
+    return object.key;
+}
+
+static uint64_t count_from(uint64_t key)
+{
+    struct archive_cursor cursor;
+    struct archive_object object;
+    uint64_t count = 0;
+    archive_cursor_begin(&cursor, &tree, key);
+    for (; archive_cursor_next(&cursor, &object); count++) {
+        CU_ASSERT(object.key >= key);
+        key = object.key + 1;
+    }
+    CU_ASSERT_FALSE(cursor.has_failed);
+    return count;
+}
+
+UNIT_TEST(archive_tree, finds_keys_across_folders)
+{
+    static const uint64_t far[] = {40000, 9999999, 10000000, 50020000, INT64_MAX};
+    begin();
+    CU_ASSERT_EQUAL(last_key(UINT64_MAX), 0);
+    for (uint64_t i = 0; i < 1205; i++) {
+        struct archive_object object = {.key = i < 1200 ? 18900 + i : far[i - 1200]};
+        CU_ASSERT(archive_tree_put(&tree, &object, SLICE_LITERAL("x")));
+    }
+    CU_ASSERT_EQUAL(count_from(0), 1205);
+    CU_ASSERT_EQUAL(count_from(19999), 106);
+    CU_ASSERT_EQUAL(count_from(10000000), 3);
+    CU_ASSERT_EQUAL(last_key(UINT64_MAX), INT64_MAX);
+    CU_ASSERT_EQUAL(last_key(50019999), 10000000);
+    CU_ASSERT_EQUAL(last_key(9999998), 40000);
+    CU_ASSERT_EQUAL(last_key(20000), 20000);
+    CU_ASSERT_EQUAL(last_key(18899), 0);
+    CU_ASSERT(archive_tree_delete(&tree, 9999999, UINT64_MAX));
+    CU_ASSERT_EQUAL(count_from(0), 4);
+    CU_ASSERT_EQUAL(last_key(9999998), 0);
+    end();
+}
+
+/* Logs of different terms are different histories. */
+static void put_segment(uint64_t start, uint64_t first, uint64_t last, uint64_t term)
+{
+    struct raft_entry entry = {.index = first - 1, .term = term, .type = RAFT_ENTRY_NOOP};
+    const struct archive_span span = {first, last, start, log_checksum_of(&entry), 0};
+    struct buf bytes = {0};
+    archive_segment_put_head(&archive, &group, &span, &bytes);
+    while (entry.index < last) {
+        entry.index++;
+        entry_run_put(&bytes, &entry);
+    }
+    bytes_put_u64(&bytes, log_checksum_of(&entry));
+    CU_ASSERT(archive_tree_put(&tree, &(struct archive_object){last, first, 0}, buf_slice(&bytes)));
+    buf_deinit(&bytes);
+}
+
+static void expect_stop(uint64_t after, uint64_t last, enum archive_log_step expected)
+{
+    struct archive_log log;
+    enum archive_log_step step;
+    archive_log_begin(&log, &archive, &group, after);
+    while ((step = archive_log_next(&log)) == ARCHIVE_LOG_ENTRY) {
+        CU_ASSERT_EQUAL(log.current.entry.index, ++after);
+    }
+    CU_ASSERT_EQUAL(after, last);
+    CU_ASSERT_EQUAL(step, expected);
+    archive_log_close(&log);
+}
+
+UNIT_TEST(archive_log, joins_overlaps_and_distinguishes_gaps_from_damage)
+{
+    begin();
+    put_segment(0, 1, 10, 1);
+    put_segment(0, 5, 10, 1);
+    put_segment(0, 8, 14, 1);
+    put_segment(17, 18, 20, 1); /* One archiver has a gap, */
+    expect_stop(0, 14, ARCHIVE_LOG_END);
+    put_segment(0, 11, 25, 1); /* and another has the entries. */
+    expect_stop(3, 25, ARCHIVE_LOG_END);
+    put_segment(0, 30, 40, 1);
+    expect_stop(0, 25, ARCHIVE_LOG_FAILED);
+    CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, "entries 26 to 29"));
+    put_segment(0, 35, 50, 2);
+    expect_stop(29, 40, ARCHIVE_LOG_FAILED);
+    put_segment(0, 51, 60, 3);
+    expect_stop(45, 50, ARCHIVE_LOG_FAILED);
+    CU_ASSERT_PTR_NOT_NULL(strstr(archive.error, "does not continue"));
+    end();
+}

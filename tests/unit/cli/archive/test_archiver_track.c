@@ -1,0 +1,141 @@
+/* test_archiver_track.c -- which points an archiver publishes for the marks of two shards. */
+#include "cli/archive/archiver_track.h"
+
+#include "lib/unit.h"
+#include "wire/entry_payload.h"
+
+static struct tracks tracks;
+static struct track *first;
+static struct track *second;
+
+static struct track *add_track(uint32_t number, uint64_t start)
+{
+    struct track *track = tracks_add(&tracks, &(struct archive_group){number, {{1}}}, start);
+    track_add_snapshot(track, &(struct archive_object){.key = start, .detail = 1});
+    return track;
+}
+
+static void begin(void)
+{
+    tracks_sweep(&tracks, true);
+    tracks = (struct tracks){.next_number = 1};
+    first = add_track(0, 10);
+    second = add_track(1, 20);
+}
+
+/* Uploads a mark. Unless the mark says otherwise, its leader had applied all earlier entries. */
+static bool upload(struct track *track, struct shard_mark mark)
+{
+    struct buf bytes = {0};
+    struct buf payload = {0};
+    mark.shard = track->group.number;
+    mark.members = mark.members == 0 && mark.shard == 0 ? 3 : mark.members;
+    mark.applied_index = mark.applied_index == 0 ? track->durable : mark.applied_index;
+    const struct shard_step step = shard_mark_encode(&mark, &bytes);
+    entry_payload_set_header(buf_reserve(&payload, ENTRY_PAYLOAD_HEADER_BYTES),
+                             &(struct entry_header){.kind = ENTRY_SHARD, .stamp_ms = mark.time_ms});
+    buf_commit(&payload, ENTRY_PAYLOAD_HEADER_BYTES);
+    shard_step_encode(&step, &payload);
+    const struct raft_entry entry = {++track->durable, 1, RAFT_ENTRY_COMMAND, 0,
+                                     blob_copy(buf_slice(&payload))};
+    bool is_queued = track_scan(&tracks, track, &entry);
+    blob_release(entry.payload);
+    buf_deinit(&bytes);
+    buf_deinit(&payload);
+    return is_queued;
+}
+
+static bool mark(struct track *track, uint64_t previous, uint64_t number, int64_t time_ms)
+{
+    return upload(track,
+                  (struct shard_mark){.number = number, .previous = previous, .time_ms = time_ms});
+}
+
+/* Returns the number of the next point, or 0. */
+static uint64_t advance(void)
+{
+    return tracks_advance(&tracks, false) ? tracks.newest.number : 0;
+}
+
+UNIT_TEST(archiver_track, a_point_waits_for_every_shard_and_for_decisions)
+{
+    begin();
+    mark(first, 1, 2, 1000);
+    CU_ASSERT_EQUAL(advance(), 0);
+    upload(second,
+           (struct shard_mark){.number = 2, .previous = 1, .time_ms = 1005, .applied_index = 15});
+    CU_ASSERT_EQUAL(advance(), 0);
+    mark(second, 2, 3, 1500);
+    CU_ASSERT_EQUAL(advance(), 2);
+    const struct archive_part *part = &tracks.newest.parts[1];
+    CU_ASSERT(tracks.newest.time_ms == 1005 && part->cut == 20 && part->end == 22);
+    CU_ASSERT_EQUAL(advance(), 0);
+}
+
+UNIT_TEST(archiver_track, skips_what_a_shard_cannot_cut)
+{
+    begin();
+    for (uint64_t number = 2; number <= 5; number++) {
+        mark(first, number - 1, number, 1000 + (int64_t)number);
+    }
+    mark(second, 0, 2, 1000);
+    upload(second, (struct shard_mark){.number = 3, .previous = 2, .time_ms = 1000, .tag = 9});
+    mark(second, 3, 4, 1000);
+    mark(second, 4, 5, 1000);
+    second->snapshots[0].key = 23; /* after the mark 4 */
+    CU_ASSERT_EQUAL(advance(), 5);
+}
+
+UNIT_TEST(archiver_track, a_late_shard_makes_one_point_after_a_gap)
+{
+    begin();
+    mark(first, 1, 2, 1000);
+    mark(second, 1, 2, 1000);
+    CU_ASSERT_EQUAL(advance(), 2);
+    for (uint64_t number = 3; number <= 9; number++) {
+        mark(first, number - 1, number, 1000 * (int64_t)number);
+    }
+    mark(second, 2, 9, 20000);
+    CU_ASSERT_EQUAL(advance(), 3);
+    while (tracks_advance(&tracks, true)) {
+    }
+    const struct archive_point *point = &tracks.newest;
+    CU_ASSERT(point->number == 9 && point->previous == 2 && point->time_ms == 20000);
+    CU_ASSERT(point->gap_ms == 3000 && !point->is_lost);
+    mark(first, 9, 10, 500); /* The clocks were set back. */
+    mark(second, 9, 10, 500);
+    CU_ASSERT(advance() == 10 && point->time_ms == 20001 && point->gap_ms == 0);
+}
+
+UNIT_TEST(archiver_track, lost_log_and_a_removed_shard_hold_up_nothing)
+{
+    begin();
+    for (uint64_t number = 2; number <= 5; number++) {
+        mark(first, number - 1, number, 1000 + (int64_t)number);
+    }
+    mark(second, 1, 2, 1000);
+    second->is_ended = true;
+    second = add_track(1, 90);
+    mark(second, 3, 4, 1000);
+    CU_ASSERT_EQUAL(advance(), 2);
+    CU_ASSERT(advance() == 4 && tracks.newest.is_lost && tracks.newest.gap_ms == 1002);
+    second->is_ended = true;
+    CU_ASSERT_EQUAL(advance(), 0);
+    upload(first, (struct shard_mark){.number = 6, .previous = 5, .time_ms = 1100, .members = 1});
+    CU_ASSERT(advance() == 6 && tracks.newest.count == 1);
+}
+
+UNIT_TEST(archiver_track, the_queue_is_bounded)
+{
+    uint64_t number = 2;
+    begin();
+    for (; mark(second, number - 1, number, 1000); number++) {
+        CU_ASSERT_FATAL(number < 10000);
+    }
+    CU_ASSERT_PTR_NULL(tracks_find_unscanned(&tracks));
+    mark(first, 1, number, 1000);
+    while (advance() != 0) {
+    }
+    CU_ASSERT(tracks.newest.number == number - 1 && tracks_find_unscanned(&tracks) == second);
+    tracks_sweep(&tracks, true);
+}
