@@ -66,7 +66,10 @@ class Archiver:
 
     def stop(self, number: int = signal.SIGTERM) -> None:
         self.process.send_signal(number)
-        assert self.process.wait(PATIENCE_SECONDS) == 0, self.log()
+        assert self.wait() == 0, self.log()
+
+    def wait(self) -> int:
+        return self.process.wait(PATIENCE_SECONDS)
 
     def kill(self) -> None:
         self.process.kill()

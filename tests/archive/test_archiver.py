@@ -137,7 +137,9 @@ def test_shards_come_and_go(new_cluster, in_directory):
 
     assert cluster.control("shard", "drain", 1, "--yes").returncode == 0
     eventually("the shard is removed", lambda: cluster.control("shard", "remove", 1).returncode == 0)
-    cluster.shards.pop()[0].kill()
+    [removed] = cluster.shards.pop()
+    removed.kill()
+    shutil.rmtree(removed.data)
     assert_is_whole(archive, cluster)
     cluster.add_shard()  # It gets the number 1 again.
     cluster.move("0-8191", 1)
@@ -241,7 +243,7 @@ def test_a_rolled_back_cluster_is_not_mixed_in(new_cluster, in_directory):
     for _ in range(index):
         write(cluster, shards=[0])
     archiver = archive.follow(cluster)
-    assert archiver.process.wait() == 1 and "was rolled back, or is a copy" in archiver.log()
+    assert archiver.wait() == 1 and "was rolled back, or is a copy" in archiver.log()
     assert archive.names() == names
 
 
@@ -294,9 +296,14 @@ def test_retention(new_cluster, in_s3):
     fault = archive.s3.inject(s3.access_denied, r"POST .*\?delete|DELETE ", s3.ALWAYS, skip=1)
     assert not keeps_everything()
     assert all("/points/" in name for name in names - set(archive.names()))
+    archive.verify(*own)
     fault.times = 0
+    archive.s3.ask("POST", f"/{s3.BUCKET}/{archive.prefix}{folder}/abandoned?uploads")
+    archive.s3.inject(s3.rewrite(rb"<Initiated>\d+", b"<Initiated>2001"), "GET .*uploads", s3.ALWAYS)
+    assert archive.s3.uploads(archive.prefix)
     archiver = archive.follow(cluster, "--keep", 1)
     archiver.wait_for_log("deleted the archive before")
+    wait_until("the abandoned upload is aborted", lambda: not archive.s3.uploads(archive.prefix))
     [kept] = (name.split("/")[-1].split("-") for name in archive.names("/sets/0"))
     assert all(kept[0] in name for name in archive.names("/files/") + archive.names("/snapshots/"))
     assert set(unrelated) <= set(archive.names()) and unrelated[1].removesuffix(".bak") not in archive.names()

@@ -11,7 +11,7 @@ import pytest
 
 from archives import TIME, Archive, data_of, ranges, seconds_of, time_text, write
 from lib import s3
-from lib.cluster import Cluster, environment, wait_until
+from lib.cluster import PATIENCE_SECONDS, Cluster, environment, wait_until
 
 SAME_ON_SHARDS = pytest.mark.one_topology(1, "the store does not depend on the shards")
 
@@ -87,7 +87,8 @@ def test_shards_are_restored_from_one_point_while_the_archive_grows(new_cluster,
 def test_damage_is_named_and_never_skipped(new_cluster, archive):
     cluster = new_cluster()
     archiver = archive.follow(cluster)
-    for _ in range(3):
+    archiver.wait_for_set()
+    for _ in range(2):
         archive.catch_up(cluster)
     archiver.stop()
     expected = data_of(cluster.running())
@@ -115,7 +116,7 @@ def test_damage_is_named_and_never_skipped(new_cluster, archive):
     [(first, _)] = ranges(archive.verify(status=1))
     archive.data("--until", first)
     refused = archive.follow(cluster)
-    assert refused.process.wait() == 1 and points[-1] in refused.log()
+    assert refused.wait() == 1 and points[-1] in refused.log()
     archive.write(points[-1], original)
 
     # A sound object of another log has the right hash in its name, and the wrong place.
@@ -150,7 +151,7 @@ def test_an_interrupted_restore_cannot_start_and_can_be_repeated(new_cluster, in
                 restore.send_signal(number)
             assert (os.listdir(node.data) == ["lock"]) == (number == signal.SIGINT)
         node.start()
-        assert node.process.wait() != 0 and "did not finish" in node.log()
+        assert node.process.wait(PATIENCE_SECONDS) != 0 and "did not finish" in node.log()
         in_s3.restore_into(node)
         copy.start([node])
         assert data_of(node) == data_of(cluster.running())
@@ -231,7 +232,7 @@ def test_encryption_tls_only_and_no_default_user(new_cluster, archive: Archive, 
 
     def refusal(*arguments):
         archiver = archive.follow(cluster, *tls, *arguments)
-        assert archiver.process.wait() == 1
+        assert archiver.wait() == 1
         return archiver.log()
 
     archive.options = ["--encryption-key", keys[0]]

@@ -155,6 +155,11 @@ static enum result replay(struct feeding *feeding, const struct archive_object *
     archive_progress_begin(0, "shard %u: replaying %" PRIu64 " entries on the snapshot",
                            part->group.number, part->cut - snapshot->key);
     enum result result = shard_replay_write(&input, path);
+    /* A replay may stop before the mark, which proves that the log belongs to the point. */
+    struct raft_entry entry;
+    while (result == RESULT_OK && next_entry(feeding, &entry) == RESULT_OK) {
+        blob_release(entry.payload);
+    }
     archive_log_close(&feeding->log);
     (void)unlink(base);
     feeding->answer = feeding->answer == CTL_OK ? exit_of(result) : feeding->answer;
@@ -174,7 +179,8 @@ static enum ctl_exit fetch_part(struct archive *archive, const struct archive_pa
     }
     while (replay(&feeding, &snapshot, path) == RESULT_CONFLICT) {
         (void)unlink(path);
-        if (!archive_snapshot_find(archive, &part->group, snapshot.key - 1, oldest.key, &snapshot)) {
+        if (!archive_snapshot_find(archive, &part->group, snapshot.key - 1, oldest.key,
+                                   &snapshot)) {
             return complain(archive);
         }
         if (snapshot.key == 0) {
@@ -193,8 +199,8 @@ static uint64_t identity_of(const struct archive_point *point)
     uint64_t hash = 0;
     for (uint32_t i = 0; i < point->count; i++) {
         const struct shard_id *id = &point->parts[i].group.id;
-        hash = hash_mix(hash_bytes(hash, slice_of(id->bytes, sizeof(id->bytes))),
-                        point->parts[i].cut);
+        hash =
+            hash_mix(hash_bytes(hash, slice_of(id->bytes, sizeof(id->bytes))), point->parts[i].cut);
     }
     return max_u64(hash, 1);
 }

@@ -53,9 +53,10 @@ static bool check_part(struct archive *archive, const struct archive_part *part,
     const struct archive_tree files = archive_tree_of(archive, ARCHIVE_FILES, &part->group);
     struct archive_object object;
     struct archive_snapshot snapshot = {.files = NULL};
-    bool is_sound = archive_snapshot_find(archive, &part->group, part->cut, set, &object) &&
-                    (object.key != 0 || archive_snapshot_lacks(archive, &part->group, part->snapshot)) &&
-                    archive_snapshot_load(archive, &part->group, &object, &snapshot);
+    bool is_sound =
+        archive_snapshot_find(archive, &part->group, part->cut, set, &object) &&
+        (object.key != 0 || archive_snapshot_lacks(archive, &part->group, part->snapshot)) &&
+        archive_snapshot_load(archive, &part->group, &object, &snapshot);
     for (uint32_t i = 0; i < snapshot.count && is_sound; i++) {
         is_sound = archive_tree_get(&files, &snapshot.files[i], NULL, NULL);
     }
@@ -80,7 +81,8 @@ static bool check_point(struct archive *archive, const struct archive_point *poi
 /* ---- Deleting ---- */
 
 /* Finds the index below which no kept snapshot needs the group's log. A group without a kept
- * snapshot has left the cluster if its log ends before the set. Otherwise it is new. */
+ * snapshot has left the cluster if its log ends before the set. One without any snapshot may be
+ * new, and have a slow clock, so its log must be older still. */
 static bool find_log_end(struct archive *archive, const struct archive_group *group, uint64_t set,
                          uint64_t *out)
 {
@@ -88,17 +90,21 @@ static bool find_log_end(struct archive *archive, const struct archive_group *gr
     struct archive_cursor cursor;
     struct archive_object object;
     struct archive_log_end end;
+    int64_t slack_ms = ABANDONED_SECONDS * INT64_C(1000);
     archive_cursor_begin(&cursor, &tree, 0);
     while (archive_cursor_next(&cursor, &object)) {
         if (object.detail >= set) {
             *out = object.key;
             return true;
         }
+        slack_ms = 0;
     }
     if (cursor.has_failed || !archive_log_find_end(archive, group, UINT64_MAX, &end)) {
         return false;
     }
-    *out = end.stamp_ms < (int64_t)set ? end.span.last + 1 : 0;
+    const bool has_left =
+        end.stamp_ms != 0 ? end.stamp_ms + slack_ms < (int64_t)set : slack_ms == 0;
+    *out = has_left ? end.span.last + 1 : 0;
     return true;
 }
 
@@ -138,8 +144,9 @@ bool archive_keep_sets(struct archive *archive, uint64_t count, int64_t *kept_fr
     if (!find_oldest_kept(&tree, count, &oldest)) {
         return false;
     }
-    bool is_done = oldest.key == 0 || (archive_set_load(archive, &oldest, &point) &&
-                                       check_point(archive, &point) && delete_before(archive, &point));
+    bool is_done =
+        oldest.key == 0 || (archive_set_load(archive, &oldest, &point) &&
+                            check_point(archive, &point) && delete_before(archive, &point));
     *kept_from_ms = is_done ? (int64_t)oldest.detail : 0;
     return is_done;
 }

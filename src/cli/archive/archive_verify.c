@@ -56,6 +56,7 @@ struct verifying {
     bool has_any;     /* something can be restored */
     /* Of one cluster. */
     struct archive_object oldest_set;
+    int64_t newest_set_ms; /* the time of its point */
     struct checked_group *groups;
     uint32_t groups_count;
     /* The range of restorable points that is being read. */
@@ -139,8 +140,8 @@ static void check_snapshots(struct verifying *verifying, struct checked_group *c
 
 static void add_fault(struct checked_group *checked, struct fault fault)
 {
-    checked->faults = mem_grow(checked->faults, checked->faults_count, &checked->faults_capacity,
-                               sizeof(fault));
+    checked->faults =
+        mem_grow(checked->faults, checked->faults_count, &checked->faults_capacity, sizeof(fault));
     checked->faults[checked->faults_count++] = fault;
 }
 
@@ -175,8 +176,8 @@ static void check_log(struct verifying *verifying, struct checked_group *checked
             add_fault(checked, (struct fault){before.last + 1, start, FAULT_GAP});
         }
         if (has_hole) {
-            add_fault(checked,
-                      (struct fault){max_u64(start, before.last) + 1, object.detail - 1, FAULT_HOLE});
+            add_fault(checked, (struct fault){max_u64(start, before.last) + 1, object.detail - 1,
+                                              FAULT_HOLE});
         }
         fill_holes(checked, object.detail);
         if (!is_sound) {
@@ -228,7 +229,8 @@ static bool is_part_sound(struct verifying *verifying, const struct archive_part
     const uint64_t base = snapshot == NULL ? 0 : snapshot->object.key;
     if (base < part->snapshot && checked->lacked_snapshot != part->snapshot) {
         checked->lacked_snapshot = part->snapshot;
-        (void)note(verifying, archive_snapshot_lacks(verifying->archive, &part->group, part->snapshot));
+        (void)note(verifying,
+                   archive_snapshot_lacks(verifying->archive, &part->group, part->snapshot));
     }
     bool is_sound = snapshot != NULL && snapshot->is_sound;
     for (uint32_t i = 0; i < checked->faults_count && snapshot != NULL; i++) {
@@ -267,7 +269,8 @@ static void replay_point(struct verifying *verifying, const struct archive_point
     verifying->choice.point = *point;
     restore_choice(verifying);
     (void)printf("  %s %s\n",
-                 damaged == verifying->damaged && !verifying->has_failed ? "replayed  " : "FAILED at ",
+                 damaged == verifying->damaged && !verifying->has_failed ? "replayed  "
+                                                                         : "FAILED at ",
                  TIME(point->time_ms));
 }
 
@@ -346,8 +349,9 @@ static void check_points(struct verifying *verifying, int64_t newest_ms)
         if (point->time_ms < kept_from_ms) {
             continue;
         }
-        if (is_chained && kept_from_ms != 0 && point->previous > before.number &&
-            point->time_ms > kept_from_ms) {
+        /* Retention may be at work, or may have been interrupted. */
+        const bool has_expired = before.number == 0 && point->time_ms <= verifying->newest_set_ms;
+        if (is_chained && kept_from_ms != 0 && point->previous > before.number && !has_expired) {
             (void)note(verifying, archive_points_lack(archive, before.time_ms, point->time_ms));
             begin_damage(verifying, before.time_ms);
         }
@@ -374,6 +378,7 @@ static void check_sets(struct verifying *verifying)
     archive_cursor_begin(&cursor, &sets, 0);
     while (!verifying->has_failed && archive_cursor_next(&cursor, &object)) {
         (void)note(verifying, archive_set_load(archive, &object, &point));
+        verifying->newest_set_ms = (int64_t)object.detail;
     }
     verifying->has_failed |= cursor.has_failed;
     if (!verifying->has_failed &&
@@ -438,6 +443,7 @@ static void check_cluster(struct verifying *verifying)
     const struct archive_tree points = archive_tree_of(archive, ARCHIVE_POINTS, NULL);
     struct archive_groups groups = {.items = NULL};
     struct archive_object newest;
+    verifying->newest_set_ms = 0;
     (void)printf("cluster %s\n", archive_id_text(&archive->cluster).text);
     (void)note(verifying, archive_tree_find_last(&points, UINT64_MAX, &newest) &&
                               archive_set_find_oldest(archive, &verifying->oldest_set) &&
@@ -455,8 +461,8 @@ static void check_cluster(struct verifying *verifying)
     end_groups(verifying);
     mem_free(groups.items);
     struct archive_object oldest;
-    if (verifying->damaged > 0 && !verifying->has_failed && archive_set_find_oldest(archive, &oldest) &&
-        oldest.key != verifying->oldest_set.key) {
+    if (verifying->damaged > 0 && !verifying->has_failed &&
+        archive_set_find_oldest(archive, &oldest) && oldest.key != verifying->oldest_set.key) {
         (void)note(verifying, archive_fail(archive, STORE_UNAVAILABLE,
                                            "an archiver has deleted old objects meanwhile, which "
                                            "may explain these findings; run verify again"));
