@@ -26,7 +26,6 @@ LEDGERS = [f"ledger-{i}" for i in range(3)]
 BALANCE = 1000
 SCRIPT = """redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('INCRBY', KEYS[2], ARGV[1])
             return redis.call('RPUSH', KEYS[3], ARGV[2])"""
-SMOOTH_SECONDS = 0.15
 
 
 class Teller(threading.Thread):
@@ -60,14 +59,11 @@ class Teller(threading.Thread):
                 time.sleep(0.02)
 
 
-def smooth_times(tellers):
-    """Returns times before which every teller was served without a stall for over a second."""
-    rows = [list(teller.acknowledged.values()) for teller in tellers]
-
-    def is_smooth(row, end):
-        inside = [end - 1.2, *(at for at in row if end - 1.2 < at < end), end]
-        return max(b - a for a, b in itertools.pairwise(inside)) < SMOOTH_SECONDS
-    return [end for end in rows[0][::10] if all(is_smooth(row, end) for row in rows)]
+def longest_stall(tellers, begin, end):
+    """Returns the longest time between two replies to one teller, of those that touch this period."""
+    return max(later - earlier for teller in tellers
+               for earlier, later in itertools.pairwise(teller.acknowledged.values())
+               if later >= begin and earlier <= end)
 
 
 def cause_faults(cluster, archive, archiver, choices):
@@ -136,9 +132,12 @@ def test_every_restore_has_whole_transfers(new_cluster, in_s3):
     try:
         for teller in tellers:
             teller.start()
-        wait_until("transfers run without stalls", lambda: time.sleep(0.2) or len(smooth_times(tellers)) >= 3)
-        smooth = smooth_times(tellers)[:3]
-        time.sleep(1)
+        wait_until("all tellers work", lambda: all(teller.acknowledged for teller in tellers))
+        calm = time.time()
+        time.sleep(3)
+        counts = [len(teller.acknowledged) for teller in tellers]
+        wait_until("all tellers go on", lambda: all(
+            len(teller.acknowledged) > count for teller, count in zip(tellers, counts)))
         archiver = cause_faults(cluster, archive, archiver, choices)
         end = time.time()
     finally:
@@ -150,13 +149,14 @@ def test_every_restore_has_whole_transfers(new_cluster, in_s3):
     archiver.stop()
     for node in cluster.nodes:
         node.kill()
-    assert all(len(teller.acknowledged) > 20 for teller in tellers)
 
     output = archive.verify()
     assert "lost" not in output
     beginnings = read_beginnings(archive)
-    for until in smooth:
-        assert until - check_restore(archive, until, tellers, beginnings) < 1
+    for until in (calm + 1.5, calm + 2, calm + 2.5):
+        point = check_restore(archive, until, tellers, beginnings)
+        # Marks are half a second apart, and take longer only where the machine has stalled.
+        assert until - point < max(1, 0.5 + 3 * longest_stall(tellers, point, until))
     restorable = [(seconds_of(first), seconds_of(last)) for first, last in ranges(output)]
     times = (choices.uniform(begin, end) for _ in itertools.count())
     inside = (at for at in times if any(first <= at <= last for first, last in restorable))

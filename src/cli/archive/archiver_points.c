@@ -56,8 +56,9 @@ static bool read_marks(struct archiver *archiver, struct archive *archive, struc
     bool is_read = true;
     archive_log_begin(&log, archive, &track->group, track->scanned);
     track->holders++;
-    /* The follower scans a segment itself if the queue has reached it. */
-    for (bool has_room = true; is_read && has_room && track->scanned < track->durable;) {
+    /* The follower goes on uploading, but the listing may not have its new segments. */
+    const uint64_t durable = track->durable;
+    for (bool has_room = true; is_read && has_room && track->scanned < durable;) {
         archiver_unlock(archiver);
         is_read = archive_log_next(&log) == ARCHIVE_LOG_ENTRY;
         archiver_lock(archiver);
