@@ -8,7 +8,7 @@
 #include "replica/shard/shards_internal.h"
 
 enum {
-    HURRY_MS_MAX = 200,
+    HURRY_MS_MAX = 400,
     STEP_MS = 50,
     /* Longer than the pause between two marks, also by a clock that runs at half speed. */
     QUIET_MS = 1200,

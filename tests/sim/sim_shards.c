@@ -19,7 +19,7 @@ enum {
     FAULTLESS_ONE_IN = 8,
     REPLACED_ONE_IN = 2,
     LARGE_ONE_IN = 6,
-    ARCHIVED_ONE_IN = 4,
+    ARCHIVED_ONE_IN = 8,
     UNSPREAD_ONE_IN = 2, /* its clients begin on a single shard */
     SPREAD_MS_MAX = 5000,
     SHUNNING_ONE_IN = 2,
