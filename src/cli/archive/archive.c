@@ -42,9 +42,10 @@ bool archive_is_at(const char *location)
     struct archive archive;
     struct archive_groups clusters = {0};
     uint64_t id;
-    bool is_archive = archive_open(&archive, &(struct archive_source){.location = location}, NULL) &&
-                      (archive_read_id(&archive, &id) || archive.outcome == STORE_DAMAGED ||
-                       (archive_list_clusters(&archive, &clusters) && clusters.count > 0));
+    bool is_archive =
+        archive_open(&archive, &(struct archive_source){.location = location}, NULL) &&
+        (archive_read_id(&archive, &id) || archive.outcome == STORE_DAMAGED ||
+         (archive_list_clusters(&archive, &clusters) && clusters.count > 0));
     mem_free(clusters.items);
     archive_close(&archive);
     return is_archive;

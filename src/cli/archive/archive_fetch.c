@@ -220,7 +220,7 @@ static enum ctl_exit fetch_point(struct archive_choice *choice, const char *path
     }
     if (answer == CTL_OK) {
         const struct replayed_point replayed = {paths, count, identity_of(point)};
-        archive_progress_begin(0, "finishing transactions, and joining the shards");
+        archive_progress_announce("finishing transactions, and joining the shards");
         answer = exit_of(shard_replay_write_backup(&replayed, path));
     }
     for (uint32_t i = 0; i < count; i++) {

@@ -61,7 +61,8 @@ static bool take_bytes(void *context, struct slice bytes)
     struct loading *loading = context;
     struct archive_segment *segment = loading->segment;
     uint64_t limit = segment->keeps_large ? KEPT_BYTES_MAX : ARCHIVE_SEGMENT_BYTES;
-    buf_append(&segment->bytes, bytes.bytes, min_u64(bytes.size, limit - buf_size(&segment->bytes)));
+    buf_append(&segment->bytes, bytes.bytes,
+               min_u64(bytes.size, limit - buf_size(&segment->bytes)));
     segment->size += bytes.size;
     for (size_t i = minus_u64(bytes.size, TRAILER_BYTES); i < bytes.size; i++) {
         loading->last_bytes = loading->last_bytes >> 8 | (uint64_t)bytes.bytes[i] << 56;
@@ -100,7 +101,8 @@ bool archive_segment_load(struct archive *archive, const struct archive_group *g
     struct loading loading = {.segment = segment};
     char name[ARCHIVE_NAME_BYTES];
     buf_clear_and_shrink(&segment->bytes, ARCHIVE_SEGMENT_BYTES);
-    *segment = (struct archive_segment){.keeps_large = segment->keeps_large, .bytes = segment->bytes};
+    *segment =
+        (struct archive_segment){.keeps_large = segment->keeps_large, .bytes = segment->bytes};
     if (!archive_tree_get(&tree, object, take_bytes, &loading)) {
         return false;
     }
@@ -171,7 +173,8 @@ bool archive_log_lacks(struct archive *archive, const struct archive_group *grou
 bool archive_log_differs(const struct archive_tree *tree, const struct archive_object *object)
 {
     return archive_tree_damaged(
-        tree, object, "does not continue the log before it, so it comes from a copy of the cluster");
+        tree, object,
+        "does not continue the log before it, so it comes from a copy of the cluster");
 }
 
 /* ---- Reading entries in order ---- */

@@ -25,8 +25,12 @@ const char *archive_point_gap_cause(const struct archive_point *point)
 
 static void encode(const struct archive_point *point, struct buf *out)
 {
-    const uint64_t numbers[] = {point->number,           point->previous, (uint64_t)point->time_ms,
-                                (uint64_t)point->gap_ms, point->is_lost,  point->set,
+    const uint64_t numbers[] = {point->number,
+                                point->previous,
+                                (uint64_t)point->time_ms,
+                                (uint64_t)point->gap_ms,
+                                point->is_lost,
+                                point->set,
                                 point->count};
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
         bytes_put_varint(out, numbers[i]);

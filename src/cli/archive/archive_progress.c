@@ -18,6 +18,7 @@ static struct {
     double shown_ms;
     bool is_terminal;
     bool has_line;
+    bool is_long; /* progress has been shown */
 } progress;
 
 void archive_progress_begin(uint64_t total_bytes, const char *format, ...)
@@ -56,6 +57,15 @@ void archive_progress_add(uint64_t bytes)
     buf_deinit(&line);
     progress.shown_ms = now_ms;
     progress.has_line = progress.is_terminal;
+    progress.is_long = true;
+}
+
+void archive_progress_announce(const char *step)
+{
+    archive_progress_hide();
+    if (progress.is_long) {
+        (void)fprintf(stderr, "%s\n", step);
+    }
 }
 
 void archive_progress_hide(void)

@@ -12,6 +12,8 @@
 /* Begins a step. total_bytes is 0 if it is not known. */
 void archive_progress_begin(uint64_t total_bytes, const char *format, ...) PRINTF_LIKE(2, 3);
 void archive_progress_add(uint64_t bytes);
+/* Names a step that reports no bytes on a line of its own, if the work so far has been long. */
+void archive_progress_announce(const char *step);
 /* Erases the line of a terminal. Call it before printing anything else. */
 void archive_progress_hide(void);
 

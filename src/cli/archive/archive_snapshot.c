@@ -76,5 +76,6 @@ bool archive_snapshot_lacks(struct archive *archive, const struct archive_group 
 {
     char what[96];
     (void)snprintf(what, sizeof(what), "is missing the snapshot of index %" PRIu64, index);
-    return archive_damaged(archive, archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group).folder, what);
+    return archive_damaged(archive, archive_tree_of(archive, ARCHIVE_SNAPSHOTS, group).folder,
+                           what);
 }

@@ -344,10 +344,10 @@ bool archive_tree_delete(const struct archive_tree *tree, uint64_t key_end, uint
                 count++;
             }
         }
-        is_deleted = !cursor.has_failed &&
-                     (count == 0 || archive_check(tree->archive, object_store_delete(
-                                                                     tree->archive->store, batch,
-                                                                     count)));
+        is_deleted =
+            !cursor.has_failed &&
+            (count == 0 ||
+             archive_check(tree->archive, object_store_delete(tree->archive->store, batch, count)));
     }
     mem_free(names);
     return is_deleted;

@@ -108,9 +108,9 @@ static void begin_due_set(struct archiver *archiver)
     const struct ctl_options *options = archiver->options;
     struct archiver_session *session = &archiver->session;
     const uint64_t now_ms = (uint64_t)ctl_clock_ms(CLOCK_REALTIME);
-    const uint64_t every_ms = 1000 * (ctl_options_has(options, CTL_OPTION_EVERY)
-                                          ? options->every_seconds
-                                          : DEFAULT_EVERY_SECONDS);
+    const uint64_t every_ms =
+        1000 * (ctl_options_has(options, CTL_OPTION_EVERY) ? options->every_seconds
+                                                           : DEFAULT_EVERY_SECONDS);
     if (session->set != 0 && session->set == session->complete_set &&
         now_ms >= session->set + every_ms) {
         session->set += (now_ms - session->set) / every_ms * every_ms;
@@ -166,7 +166,8 @@ static void drain(struct archiver *archiver)
         (void)archiver_wait(archiver, archiver_now_ms() + POLL_MS);
     }
     if (!is_drained(session)) {
-        archiver_warn("the newest changes are in no point yet; the nodes keep them for the next run");
+        archiver_warn(
+            "the newest changes are in no point yet; the nodes keep them for the next run");
     }
     if (session->published.number != 0) {
         archiver_say("stopping; the newest point is that of %s",
@@ -269,8 +270,8 @@ static void explain(const struct archiver_link *link, char *out, size_t size)
                          : link_error_is(link, "ERR syntax") || link_error_is(link, "ERR unknown")
                              ? "a continuous archive needs version 0.4.0 on all nodes"
                              : ctl_remedy(link->error);
-    (void)snprintf(out, size, "%.200s:%d: %s%s%s", link->target.host, link->target.port, link->error,
-                   remedy[0] == '\0' ? "" : "; ", remedy);
+    (void)snprintf(out, size, "%.200s:%d: %s%s%s", link->target.host, link->target.port,
+                   link->error, remedy[0] == '\0' ? "" : "; ", remedy);
 }
 
 static void go_without_leader(struct watch *watch)
@@ -468,7 +469,8 @@ static bool forget_in(const struct ctl_shards *shards, const struct ctl_shard *s
     redisReply *reply = link_call(&link, "FORGET", NULL, 0);
     const bool is_done = reply != NULL;
     if (!is_done) {
-        (void)fprintf(stderr, "quorumctl: shard %u still keeps its log for archives: %s; try again\n",
+        (void)fprintf(stderr,
+                      "quorumctl: shard %u still keeps its log for archives: %s; try again\n",
                       shard->number, link.error);
     }
     freeReplyObject(reply);

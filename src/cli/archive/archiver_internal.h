@@ -47,8 +47,8 @@ struct follower {
     uint64_t final_index; /* and this is the last change in that */
     /* The rest belongs to its thread, which writes track only under the lock. */
     struct track *track;
-    uint64_t checksum;   /* of the track's last entry; 0: it has none yet */
-    uint64_t mark_floor; /* the track has a mark with this number or a higher one */
+    uint64_t checksum;       /* of the track's last entry; 0: it has none yet */
+    uint64_t mark_floor;     /* the track has a mark with this number or a higher one */
     struct shard_id retired; /* the group that it followed before */
     struct archiver_link leader;
     struct archiver_link other;
@@ -151,7 +151,8 @@ MUST_CHECK bool follower_take_handle(struct follower *follower);
 void follower_release_handle(struct follower *follower);
 
 #define FOLLOWER_DIFFERS                                                                           \
-    "its log differs from the archived log, so the cluster was rolled back, or is a copy. Archive " \
+    "its log differs from the archived log, so the cluster was rolled back, or is a copy. "        \
+    "Archive "                                                                                     \
     "it to a new location"
 
 enum follower_match {

@@ -139,7 +139,8 @@ static bool publish(struct archiver *archiver, struct archive *archive,
     say_news(batch, count, completing);
     archiver_lock(archiver);
     session->published = batch[count - 1];
-    session->complete_set = max_u64(session->complete_set, completing == NULL ? 0 : completing->set);
+    session->complete_set =
+        max_u64(session->complete_set, completing == NULL ? 0 : completing->set);
     archiver_unlock_changed(archiver);
     return true;
 }

@@ -261,7 +261,8 @@ static bool refill(struct large_upload *upload)
         upload->rest = slice_of(upload->trailer, sizeof(upload->trailer));
         return true;
     }
-    bool is_read = upload->has_pieces ? fetch_next_piece(reading) : fetch(reading, reading->index, 0);
+    bool is_read =
+        upload->has_pieces ? fetch_next_piece(reading) : fetch(reading, reading->index, 0);
     upload->has_pieces = true;
     upload->rest = reading->piece.entries;
     return is_read && upload->rest.size > 0;
@@ -319,7 +320,8 @@ static void note_upload(const struct shipment *shipment)
     while (bytes_left(&reader) > 0 && entry_run_get_head(&reader, &head)) {
         struct archive_entry entry;
         archive_entry_set(
-            &entry, &head, bytes_get_bytes(&reader, min_u64(head.payload_bytes, bytes_left(&reader))));
+            &entry, &head,
+            bytes_get_bytes(&reader, min_u64(head.payload_bytes, bytes_left(&reader))));
         (void)track_scan(&follower->archiver->session.tracks, track, &entry.entry);
     }
     const struct archive_object *snapshot = track_newest_snapshot(track);
@@ -344,7 +346,8 @@ enum follower_shipment follower_ship(struct follower *follower)
         .span = {track->durable + 1, track->durable, track->start, follower->checksum, 0}};
     enum follower_shipment result = SHIPPING_NODE_FAILED;
     if (fetch(&shipment.reading, shipment.span.first, 0)) {
-        const struct archive_tree tree = archive_tree_of(follower->handle, ARCHIVE_LOG, &track->group);
+        const struct archive_tree tree =
+            archive_tree_of(follower->handle, ARCHIVE_LOG, &track->group);
         put_head(&shipment);
         result = shipment.reading.piece.more > 0 ? ship_large(&shipment, &tree)
                                                  : ship_run(&shipment, &tree);

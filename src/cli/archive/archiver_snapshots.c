@@ -107,7 +107,8 @@ static bool read_files(struct upload *upload, const redisReply *reply)
     return (link_is_same_group(&upload->link, reply) &&
             shard_id_equals(&upload->link.group, &upload->track->group.id) &&
             upload->snapshot.index >= upload->index_min) ||
-           link_fail(&upload->link, "the node's state is older than the archive, or not this shard's");
+           link_fail(&upload->link,
+                     "the node's state is older than the archive, or not this shard's");
 }
 
 static bool open_files(struct upload *upload)
@@ -126,7 +127,8 @@ static bool read_piece(struct upload *upload)
 {
     const uint64_t numbers[] = {upload->offset, min_u64(upload->end - upload->offset, PIECE_BYTES)};
     freeReplyObject(upload->piece);
-    upload->piece = link_send(&upload->link, "READ", numbers, 2) ? await_reply(upload, READ_MS) : NULL;
+    upload->piece =
+        link_send(&upload->link, "READ", numbers, 2) ? await_reply(upload, READ_MS) : NULL;
     upload->piece_taken = 0;
     return upload->piece != NULL &&
            ((upload->piece->type == REDIS_REPLY_STRING && upload->piece->len > 0 &&
@@ -182,7 +184,8 @@ static bool put_snapshot(struct upload *upload)
         upload->offset = upload->end;
         upload->end += file->detail;
         upload->sent_bytes += is_present[i] ? 0 : file->detail;
-        is_put = is_present[i] || archive_tree_put_stream(&tree, file, file->detail, read_file, upload);
+        is_put =
+            is_present[i] || archive_tree_put_stream(&tree, file, file->detail, read_file, upload);
     }
     mem_free(is_present);
     return is_put && archive_snapshot_put(upload->archive, group, snapshot);

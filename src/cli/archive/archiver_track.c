@@ -92,8 +92,8 @@ bool track_scan(struct tracks *tracks, struct track *track, const struct raft_en
     struct entry_header header = {.batches_count = 0};
     struct shard_mark mark;
     const bool is_first = track->group.number == SHARD_FIRST;
-    const bool is_mark = read_header(entry, &header) && header.kind == ENTRY_SHARD &&
-                         shard_mark_read(entry, &mark);
+    const bool is_mark =
+        read_header(entry, &header) && header.kind == ENTRY_SHARD && shard_mark_read(entry, &mark);
     if (header.batches_count > 0) {
         track->change_index = max_u64(track->change_index, entry->index);
     }
@@ -224,7 +224,8 @@ static struct answer ask_shard(const struct tracks *tracks, const struct shard_m
     const uint64_t number = tracks->next_number;
     const struct shard_mark *roster = &tracks->roster;
     struct answer answer = {.skip_to = UINT64_MAX};
-    bool may_come = (roster->members >> shard & 1) != 0 && roster->tags[shard] == first->tags[shard];
+    bool may_come =
+        (roster->members >> shard & 1) != 0 && roster->tags[shard] == first->tags[shard];
     for (struct track *track = tracks->first; track != NULL && answer.track == NULL;
          track = track->next) {
         const struct shard_mark *mark = &answer.queued.mark;
@@ -239,8 +240,8 @@ static struct answer ask_shard(const struct tracks *tracks, const struct shard_m
             mark->tag == first->tags[shard]) {
             take_part(track, &answer);
         }
-        answer.skip_to = min_u64(answer.skip_to,
-                                 (mark->previous >= number ? mark->previous : mark->number) + 1);
+        answer.skip_to =
+            min_u64(answer.skip_to, (mark->previous >= number ? mark->previous : mark->number) + 1);
     }
     if (answer.skip_to == UINT64_MAX) {
         answer.waits = may_come;

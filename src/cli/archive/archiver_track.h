@@ -20,9 +20,9 @@ struct track {
     uint32_t holders; /* threads that use it; it is not freed before they are done */
     bool is_ended;    /* it gets no more log or snapshots */
     /* The log. */
-    uint64_t start;   /* the entries after this index are in the archive, */
-    uint64_t durable; /* up to this one, */
-    uint64_t decided; /* with all that decide the outcome of the entries up to this one */
+    uint64_t start;        /* the entries after this index are in the archive, */
+    uint64_t durable;      /* up to this one, */
+    uint64_t decided;      /* with all that decide the outcome of the entries up to this one */
     uint64_t mark_index;   /* of the last mark that can cut a point */
     uint64_t change_index; /* of the last entry with commands */
     /* The queue. */

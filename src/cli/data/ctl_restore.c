@@ -279,8 +279,7 @@ static enum ctl_exit restore_choice(const struct ctl_options *options,
     archive_choice_print(choice, stdout);
     answer = archive_fetch_backup(choice, path);
     if (answer == CTL_OK) {
-        archive_progress_begin(0, "writing the data directory");
-        archive_progress_hide();
+        archive_progress_announce("verifying the rows, and writing the data directory");
         answer = restore(options, path, place, NULL);
     }
     restore_claim_release();
