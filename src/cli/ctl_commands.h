@@ -25,7 +25,8 @@ extern const struct ctl_command ctl_command_transfer; /* ctl_members.c */
 extern const struct ctl_command ctl_command_skip;     /* ctl_members.c */
 extern const struct ctl_command ctl_command_shards;   /* ctl_shard_list.c */
 extern const struct ctl_command ctl_command_rebalance;
-extern const struct ctl_command ctl_command_shard; /* ctl_rebalance.c */
+extern const struct ctl_command ctl_command_shard;                  /* ctl_rebalance.c */
+enum ctl_exit ctl_shard_replace(const struct ctl_options *options); /* one of its actions */
 extern const struct ctl_command ctl_command_backup;
 extern const struct ctl_command ctl_command_import;
 extern const struct ctl_command ctl_command_export;

@@ -78,6 +78,9 @@ struct shard_request {
     uint64_t id;
     uint64_t resend_ms;
     uint32_t attempts;
+    /* QUORUM REPLACE-SHARD: the entry of its step; 0: none is proposed yet. */
+    uint64_t index;
+    uint64_t term;
 };
 
 struct script_target {

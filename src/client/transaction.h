@@ -44,8 +44,8 @@ struct transaction {
     size_t noted_bytes;
     uint32_t watches_count;
     struct buf watches;       /* as watches_put writes them */
-    struct buf shard_watches; /* if forwarded: for each WATCH and shard, a varint shard, and slices
-                               * with the claims and the watches */
+    struct buf shard_watches; /* if forwarded: for each WATCH and shard, varints with the shard and
+                               * calls_replacement, and slices with the claims and the watches */
     struct absence *absences; /* those of them that are not there, as absences.h has them */
     bool has_changed;         /* one of these was created, or a WATCH failed */
     uint32_t queued_watches;  /* WATCH commands in the session's queue with notes_keys */

@@ -153,6 +153,7 @@ EQUIVALENTS = {
     "QUORUM MOVE-SLOTS 1 1": ["-cluster|setslot"],
     "QUORUM REBALANCE-LOCK nobody 0": ["-cluster|setslot"],
     "QUORUM REMOVE-SHARD 1": ["-cluster|forget"],
+    "QUORUM REPLACE-SHARD STEP 1 x": ["-acl", "-cluster|failover", "-flushall"],
     "QUORUM PROMOTE nobody": ["-cluster|meet"],
     "QUORUM REMOVE nobody": ["-cluster|forget"],
     "QUORUM LOCKS": ["-slowlog", "-slowlog|get"],

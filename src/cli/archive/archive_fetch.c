@@ -269,6 +269,7 @@ static bool find_group(struct archive *archive, const struct archived_shard *sha
     return is_listed;
 }
 
+/* Leaves out as it is if the archive lacks the shard. */
 static bool find_shard(struct archive *archive, const struct archive_source *source,
                        const struct archived_shard *shard, struct archive_group *out)
 {
@@ -286,11 +287,7 @@ static bool find_shard(struct archive *archive, const struct archive_source *sou
     }
     mem_free(clusters.items);
     archive->cluster = cluster;
-    return is_read && (found_ms >= 0 ||
-                       archive_fail(archive, STORE_REFUSED,
-                                    "%s has no snapshot of this cluster's shard %u; check that it "
-                                    "is this cluster's archive, with quorumctl verify",
-                                    archive->location, shard->number));
+    return is_read;
 }
 
 /* The log after a gap is of no use until a snapshot follows the gap. */
@@ -326,12 +323,13 @@ enum ctl_exit archive_fetch_shard(const struct archive_source *source, struct ar
 {
     struct archive archive;
     struct archive_part part = {.mark_checksum = 0};
-    enum ctl_exit answer = find_shard(&archive, source, shard, &part.group) &&
-                                   find_end(&archive, &part, &shard->time_ms)
-                               ? CTL_OK
-                               : complain(&archive);
+    enum ctl_exit answer =
+        find_shard(&archive, source, shard, &part.group) &&
+                (shard_id_is_zero(&part.group.id) || find_end(&archive, &part, &shard->time_ms))
+            ? CTL_OK
+            : complain(&archive);
     shard->index = part.cut;
-    if (answer == CTL_OK && path != NULL) {
+    if (answer == CTL_OK && shard->index != 0) {
         char *copy = mem_copy_string(path);
         answer = CTL_FAILED;
         if (ctl_scratch_create(dirname(copy), NULL)) {

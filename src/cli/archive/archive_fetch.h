@@ -18,12 +18,12 @@ struct archived_shard {
     uint32_t number;
     struct shard_id group; /* the ID of its Raft group; all zero: the last one with that number */
     /* The results: */
-    uint64_t index;
+    uint64_t index;  /* 0: the archive has no snapshot of it, so no file was written */
     int64_t time_ms; /* of its last change or mark */
 };
 
-/* Finds how far the shard is archived. If path is not NULL, it also writes that state as one whole
- * state file, with its locks and records. Without --cluster, it uses the cluster that has group.
+/* Finds how far the shard is archived, and writes that state as one whole state file, with its
+ * locks and records. Without --cluster, it uses the cluster that has group.
  * It needs room for temporary files beside path, and leaves none of them behind. */
 enum ctl_exit archive_fetch_shard(const struct archive_source *source, struct archived_shard *shard,
                                   const char *path);

@@ -12,7 +12,7 @@ enum { UNEVEN_SLOTS_PERCENT = 10, UNEVEN_MEMORY_BYTES = 64 * 1024 * 1024 };
 
 #define OFFLINE_REMEDY                                                                             \
     "start its nodes; if they run, ask one of them with quorumctl doctor, and check that all "     \
-    "shards reach each other's Raft ports"
+    "shards reach each other's Raft ports; if all are lost, run quorumctl shard replace"
 
 static void judge_shard(const struct ctl_shards *shards, const struct ctl_shard *shard,
                         struct ctl_findings *out)

@@ -70,18 +70,20 @@ enum result ctl_parts_check_single(const char *path, bool *is_shard)
     return result == RESULT_OK ? settle(path, &state, 1) : result;
 }
 
-static enum result open_next(struct ctl_parts *parts)
+enum result ctl_parts_read_state(struct state_db *db, const char *path, struct shard_state *out)
 {
     struct buf value = {0};
+    return decode_state(path, state_db_find_row(db, WANTED_ROW, &value), &value, out);
+}
+
+static enum result open_next(struct ctl_parts *parts)
+{
     uint32_t at = parts->count++;
     struct state_db *db = &parts->dbs[at];
     enum result result = parts->set.count == 0 ? state_db_open_held(db, parts->file)
                                                : backup_set_open_part(&parts->set, at, db);
-    if (result != RESULT_OK) {
-        return result;
-    }
-    enum result found = state_db_find_row(db, WANTED_ROW, &value);
-    return decode_state(parts->file.path, found, &value, &parts->states[at]);
+    return result == RESULT_OK ? ctl_parts_read_state(db, parts->file.path, &parts->states[at])
+                               : result;
 }
 
 enum result ctl_parts_open(const char *path, struct ctl_parts **out)

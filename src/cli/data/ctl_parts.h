@@ -26,6 +26,10 @@ MUST_CHECK enum result ctl_parts_open(const char *path, struct ctl_parts **out);
 /* NULL is allowed. */
 void ctl_parts_close(struct ctl_parts *parts);
 
+/* The slots and the move of one open state. path is for messages. */
+MUST_CHECK enum result ctl_parts_read_state(struct state_db *db, const char *path,
+                                            struct shard_state *out);
+
 /* For a backup that is no set, and may be a delta: whether it is the state of a shard.
  * RESULT_CONFLICT: it is, and lacks the other shards' data. */
 MUST_CHECK enum result ctl_parts_check_single(const char *path, bool *is_shard);

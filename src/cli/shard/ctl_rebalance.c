@@ -383,6 +383,9 @@ static enum ctl_exit run_rebalance(const struct ctl_options *options)
 #define OPTIONS_OF_MOVES                                                                           \
     (CTL_BIT(CTL_OPTION_DRY_RUN) | CTL_BIT(CTL_OPTION_YES) | CTL_BIT(CTL_OPTION_IGNORE_MEMORY))
 #define OPTIONS_OF_DRAIN (CTL_BIT(CTL_OPTION_TO) | CTL_BIT(CTL_OPTION_EXCLUDE))
+#define OPTIONS_OF_REPLACE                                                                         \
+    (CTL_BIT(CTL_OPTION_WITH) | CTL_BIT(CTL_OPTION_FROM_BACKUP) | CTL_BIT(CTL_OPTION_EMPTY) |      \
+     CTL_BIT(CTL_OPTION_CLUSTER) | CTL_BIT(CTL_OPTION_ENCRYPTION_KEY))
 
 /* These return what is wrong with the command line, or NULL. */
 
@@ -401,7 +404,7 @@ static const char *read_action(const struct ctl_options *options, struct job *jo
                    : "remove takes only the options of the connection";
     }
     if (strcmp(action, "move") != 0 || count != 3) {
-        return "the arguments must be drain N, move SLOTS N, remove N, or admit";
+        return "the arguments must be drain N, move SLOTS N, remove N, replace N, or admit";
     }
     job->goal = GOAL_MOVE;
     if (!slot_set_parse(slice_of_string(options->arguments[1]), &job->slots)) {
@@ -432,6 +435,13 @@ static const char *read_shards(const struct ctl_options *options, struct job *jo
 static enum ctl_exit run_shard(const struct ctl_options *options)
 {
     struct job job = {.options = options};
+    if (strcmp(options->arguments[0], "replace") == 0) {
+        return ctl_shard_replace(options);
+    }
+    if ((options->given & OPTIONS_OF_REPLACE) != 0) {
+        return ctl_usage(
+            "shard", "only replace takes --with, --from, --empty, --cluster and --encryption-key");
+    }
     if (strcmp(options->arguments[0], "admit") == 0) {
         bool is_bare = options->arguments_count == 1 &&
                        (options->given & ~(CTL_OPTIONS_NODE | CTL_BIT(CTL_OPTION_YES) |
@@ -441,7 +451,7 @@ static enum ctl_exit run_shard(const struct ctl_options *options)
                                             "name one of the rejected nodes");
     }
     if (ctl_options_has(options, CTL_OPTION_FORCE)) {
-        return ctl_usage("shard", "only admit takes --force");
+        return ctl_usage("shard", "only admit and replace take --force");
     }
     const char *mistake = read_action(options, &job);
     mistake = mistake != NULL ? mistake : read_shards(options, &job);
@@ -488,8 +498,10 @@ const struct ctl_command ctl_command_rebalance = {
 
 const struct ctl_command ctl_command_shard = {
     .name = "shard",
-    .summary = "drain a shard, move slots to it, remove it, or admit it",
+    .summary = "drain, fill, remove, replace or admit a shard",
     .usage = "drain N | move SLOTS N | remove N | admit [--force]\n"
+             "       | replace N --with HOST:PORT (--from SOURCE | --empty) [--force]\n"
+             "       [--cluster ID] [--encryption-key FILE]\n"
              "       [--to N] [--exclude N] [--dry-run] [--ignore-memory] [--yes]\n"
              "       [-h HOST] [-p PORT] [-a PASSWORD]",
     .help = "  drain N       move all slots of shard N to the shards that have the fewest.\n"
@@ -497,17 +509,30 @@ const struct ctl_command ctl_command_shard = {
             "  move SLOTS N  move slots, such as 0-99,105, to shard N\n"
             "  remove N      remove shard N, which must own no slots. Then stop its nodes and\n"
             "                delete their data. Shard 0 can be drained, but not removed\n"
+            "  replace N     make new, empty nodes shard N, whose nodes are all lost. It\n"
+            "                shows what will be lost, and asks unless --yes is given. -h\n"
+            "                and -p name a node of another shard. Run it again to\n"
+            "                continue. See docs/recovery.md\n"
             "  admit         let the nodes at HOST:PORT serve as their shard, although they\n"
             "                were rejected as a copy. See docs/generations.md\n\n"
             "Slots move as with quorumctl rebalance: the cluster keeps serving, Ctrl-C cancels\n"
             "the running moves, and running the command again continues. See\n"
             "docs/sharding.md.\n\n"
-            "  -f, --force          admit even if the shard is running on other nodes\n"
+            "  --with HOST:PORT     the Redis or TLS address of one of the new nodes\n"
+            "  --from SOURCE        take the data from an archive, a backup file, or the\n"
+            "                       newest backup of a series. It may need space in $TMPDIR\n"
+            "  --empty              give the new nodes no data\n"
+            "  --cluster ID         the cluster to read, if the archive has several\n"
+            "  --encryption-key FILE  the key of an encrypted archive\n"
+            "  -f, --force          admit even if the shard is running on other nodes.\n"
+            "                       Replace even if other new nodes have begun to, or if\n"
+            "                       these took keys before they were rejected\n"
             "  --to N               drain to shard N only\n"
-            "  --exclude N          do not drain to shard N, which may be a list: "
-            "0,4-5\n" HELP_OF_MOVES,
+            "  --exclude N          do not drain to shard N, which may be a list: 0,4-5.\n"
+            "                       For replace: shard N is lost for good too\n" HELP_OF_MOVES,
     .exits = exits,
-    .options = CTL_OPTIONS_NODE | OPTIONS_OF_MOVES | OPTIONS_OF_DRAIN | CTL_BIT(CTL_OPTION_FORCE),
+    .options = CTL_OPTIONS_NODE | OPTIONS_OF_MOVES | OPTIONS_OF_DRAIN | OPTIONS_OF_REPLACE |
+               CTL_BIT(CTL_OPTION_FORCE),
     .arguments_min = 1,
     .arguments_max = 3,
     .run = run_shard,

@@ -246,6 +246,9 @@ static void note_break(void *context, struct shard_place place, enum shard_break
 {
     struct executor *executor = context;
     bool has_begun = kind == SHARD_BREAK_BEGUN || kind == SHARD_BREAK_BEGUN_LATE;
+    if (place.index == 0) { /* the next indexes may be those of another log */
+        executor->forward_events->changes[place.shard].read_index = 0;
+    }
     if ((classes & NOTIFY_CHANGED) != 0) {
         forward_note_floor(executor, place.shard, place.index);
         tracking_tell_shard_changed(executor, place.shard);

@@ -236,7 +236,10 @@ static void decide(struct joint *joint)
             continue;
         }
         buf_clear(finish);
-        call_encode(&(struct call){.kind = CALL_FINISH, .lock = calls_number(share->lock)}, finish);
+        call_encode(&(struct call){.kind = CALL_FINISH,
+                                   .lock = calls_number(share->lock),
+                                   .decision = calls_replacement(share->lock)},
+                    finish);
         bytes_put_varint(&participants, share->shard);
         bytes_put_slice(&participants, buf_slice(finish));
     }

@@ -249,6 +249,7 @@ static struct call finish_call_of(const struct run *run, const struct share *sha
     struct call call = run_call(run, share, CALL_FINISH);
     call.subject = run->origin;
     call.lock = calls_number(share->first);
+    call.decision = calls_replacement(share->first);
     call.commands = buf_slice(&share->commands);
     call.effects = buf_slice(&share->effects);
     return call;

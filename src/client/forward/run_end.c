@@ -256,6 +256,7 @@ static void keep_watches(struct run *run)
     for (uint32_t i = 0; i < run->shares_count; i++) {
         const struct share *share = run->shares[i];
         bytes_put_varint(out, share->shard);
+        bytes_put_varint(out, calls_replacement(share->first));
         bytes_put_slice(out, buf_slice(&share->claims));
         bytes_put_slice(out, share->answer->watches);
         transaction->watches_count +=

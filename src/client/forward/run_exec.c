@@ -81,6 +81,8 @@ static bool add_watches(struct run *run, struct slice watches, uint32_t *place)
     struct bytes_reader reader = bytes_reader_of(watches);
     while (bytes_left(&reader) > 0) {
         uint32_t shard = shard_number_decode(&reader, LIMIT_SHARDS);
+        const uint64_t replaced = bytes_get_varint(&reader);
+        reader.bad |= replaced != shards_replacement(run->replica, shard).generation;
         struct slice claims = bytes_get_slice(&reader);
         struct slice watch = bytes_get_slice(&reader);
         for (size_t at = 0; at < claims.size; at += CLAIM_BYTES) {

@@ -60,7 +60,7 @@ static struct reply *begin_message(struct change_feed *feed, const char *kind,
     if (feed->merge != NULL) {
         reply_bulk(&session->reply, change_merge_position(feed->merge));
     } else {
-        change_place_write(place, text);
+        change_place_write(place, change_place_own_base(session->executor->replica), text);
         reply_bulk_string(&session->reply, text);
     }
     feed->told_ms = executor_now_ms(session->executor);

@@ -31,6 +31,7 @@
 
 struct acl_user;
 struct executor;
+struct replica;
 struct session;
 
 struct change_feed;
@@ -79,8 +80,13 @@ uint64_t change_feeds_due_ms(const struct executor *executor);
 
 enum { CHANGE_PLACE_BYTES = 32 };
 
-/* "12": behind all of entry 12; "12-3": behind its third change. */
-void change_place_write(struct change_place place, char text[CHANGE_PLACE_BYTES]);
+/* What the places of a shard's log add to its indexes as text. It is 0 until the shard is replaced,
+ * and then tells the new log's places from those of the lost one. */
+uint64_t change_place_base(const struct replica *replica, uint32_t shard);
+uint64_t change_place_own_base(const struct replica *replica); /* of this node's shard */
+
+/* "12": after all of entry 12; "12-3": after its third change. */
+void change_place_write(struct change_place place, uint64_t base, char text[CHANGE_PLACE_BYTES]);
 /* Reads that; is_from: the change of that place is to come, too. False: it is no place. */
 bool change_place_read(struct slice text, bool is_from, struct change_place *out);
 

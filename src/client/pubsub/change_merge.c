@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "client/executor_internal.h"
 #include "client/pubsub/change_batch.h"
+#include "client/pubsub/change_feed.h"
 #include "replica/shard/shard_mail.h"
 #include "replica/shard/shards.h"
 
@@ -97,6 +98,13 @@ static void follow_catalog(struct change_merge *merge)
         return;
     }
     merge->seen_version = catalog->version;
+    for (uint32_t number = 0; number < LIMIT_SHARDS; number++) {
+        if (catalog->shards[number].replacement.generation != 0 &&
+            find_source(merge, number, shards_tag(catalog, number)) == position->count) {
+            fail(merge, MERGE_REPLACED, number);
+            return;
+        }
+    }
     for (uint32_t i = 1; i < position->count; i++) {
         const struct shard_position *shard = &position->shards[i];
         bool exists = catalog->shards[shard->number].exists &&
@@ -146,6 +154,8 @@ struct change_merge *change_merge_create(struct executor *executor,
     struct change_merge *merge = mem_alloc_zeroed(1, sizeof(*merge) + filter->pattern.size);
     merge->executor = executor;
     merge->position = *position;
+    merge->position.first_base = change_place_base(executor->replica, SHARD_FIRST);
+    merge->position.shards[0].tag = shards_tag(shards_catalog(executor->replica), SHARD_FIRST);
     merge->filter = *filter;
     if (filter->pattern.size > 0) {
         memcpy(merge->pattern, filter->pattern.bytes, filter->pattern.size);
@@ -346,8 +356,9 @@ enum merge_state change_merge_state(const struct change_merge *merge,
     static const char *const causes[] = {
         [MERGE_LOST] = "no longer has the next changes on any node that answers",
         [MERGE_REMOVED] = "was removed before all its changes were read",
-        [MERGE_FOREIGN] = "has a log that ends before the position, which is from another cluster "
-                          "or from before a restore"};
+        [MERGE_REPLACED] = "was replaced, and has lost changes",
+        [MERGE_FOREIGN] = ("has a log that ends before the position, which is from another cluster "
+                           "or from before a restore")};
     if (merge->state != MERGE_READS) {
         (void)snprintf(reason, CHANGE_MERGE_REASON_BYTES,
                        "shard %u %s. Start a new feed without a position, and read all data again",

@@ -32,9 +32,10 @@ void change_merge_set_waker(struct change_merge *merge, void (*wake)(void *conte
 
 enum merge_state {
     MERGE_READS,
-    MERGE_LOST,    /* no node of a shard has the next changes */
-    MERGE_REMOVED, /* a shard was removed before its changes were read */
-    MERGE_FOREIGN, /* the position is after the end of a shard's log */
+    MERGE_LOST,     /* no node of a shard has the next changes */
+    MERGE_REMOVED,  /* a shard was removed before its changes were read */
+    MERGE_REPLACED, /* the position is in the log of a shard's lost nodes */
+    MERGE_FOREIGN,  /* the position is after the end of a shard's log */
 };
 
 /* Fetches batches without handing out events. Returns whether every shard has sent one. */

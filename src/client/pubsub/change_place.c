@@ -3,9 +3,21 @@
 
 #include "base/number.h"
 #include "client/pubsub/change_feed.h"
+#include "replica/shard/shards.h"
 
-void change_place_write(struct change_place place, char text[CHANGE_PLACE_BYTES])
+uint64_t change_place_base(const struct replica *replica, uint32_t shard)
 {
+    return shards_replacement(replica, shard).token;
+}
+
+uint64_t change_place_own_base(const struct replica *replica)
+{
+    return change_place_base(replica, shards_state(replica)->number);
+}
+
+void change_place_write(struct change_place place, uint64_t base, char text[CHANGE_PLACE_BYTES])
+{
+    place.index += base;
     char digits[2 * NUMBER_INT64_BYTES];
     size_t size = number_format_uint64(place.part == 0 ? place.index - 1 : place.index, digits);
     if (place.part != 0) {

@@ -11,17 +11,17 @@ static void put_number(struct buf *out, uint8_t before, uint64_t number)
     buf_append(out, digits, number_format_uint64(number, digits));
 }
 
-static void put_place(struct buf *out, struct change_place place)
+static void put_place(struct buf *out, struct change_place place, uint64_t base)
 {
     char text[CHANGE_PLACE_BYTES];
-    change_place_write(place, text);
+    change_place_write(place, base, text);
     buf_append_slice(out, slice_of_string(text));
 }
 
 void change_position_write(const struct change_position *position, uint32_t named, struct buf *out)
 {
     bool has_version = false;
-    put_place(out, position->shards[0].place);
+    put_place(out, position->shards[0].place, position->first_base);
     for (uint32_t i = 1; i < position->count; i++) {
         const struct shard_position *shard = &position->shards[i];
         if (shard->place.index == 0) {
@@ -34,7 +34,7 @@ void change_position_write(const struct change_position *position, uint32_t name
         put_number(out, i == named ? '~' : '_', shard->number);
         put_number(out, '.', shard->tag);
         buf_append_byte(out, '.');
-        put_place(out, shard->place);
+        put_place(out, shard->place, 0);
     }
 }
 
@@ -81,7 +81,7 @@ static bool take_shard(struct slice *text, bool is_from, struct change_position 
 bool change_position_read(struct slice text, bool is_from, struct change_position *out)
 {
     bool names_first = text.size == 0 || memchr(text.bytes, '~', text.size) == NULL;
-    out->catalog_version = 0;
+    out->catalog_version = out->first_base = 0;
     out->count = 1;
     out->shards[0] = (struct shard_position){.number = 0};
     if (!change_place_read(take_field(&text), is_from && names_first, &out->shards[0].place)) {

@@ -22,6 +22,7 @@ struct shard_position {
 
 struct change_position {
     uint64_t catalog_version; /* a node with an older one may not know all these shards */
+    uint64_t first_base;      /* change_place_base of shard 0; 0 in a position that was just read */
     uint32_t count;
     struct shard_position shards[POSITION_SHARDS_MAX]; /* the first is shard 0 */
 };

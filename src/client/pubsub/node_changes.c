@@ -83,8 +83,9 @@ static void refuse_place(struct session *session, struct change_place place,
 {
     char wanted[CHANGE_PLACE_BYTES];
     char first[CHANGE_PLACE_BYTES];
-    change_place_write(place, wanted);
-    change_place_write(begin, first);
+    const uint64_t base = change_place_own_base(session->executor->replica);
+    change_place_write(place, base, wanted);
+    change_place_write(begin, base, first);
     reply_error_format(&session->reply,
                        "GONE changes right after %s are no longer on this node, only those after "
                        "%s. Use another node, or start over: run QUORUM CHANGES without a "
@@ -118,9 +119,29 @@ static enum execute_result wait_for_log(struct session *session)
     return EXECUTE_TAKEN;
 }
 
-static enum execute_result begin_in_log(struct session *session, const struct feed_request *request)
+/* Makes the first place of a position one of that shard's log. False: it has replied with an error,
+ * because the place is in the log of nodes that were replaced. */
+static bool locate(struct session *session, struct change_position *position, uint32_t shard)
+{
+    const uint64_t base = change_place_base(session->executor->replica, shard);
+    if (position->count > 0 && position->shards[0].place.index <= base) {
+        session_wait_end(session);
+        reply_error_format(&session->reply,
+                           "GONE shard %u was replaced, and has lost changes. Start a new feed "
+                           "without a position, and read all data again",
+                           shard);
+        return false;
+    }
+    position->shards[0].place.index -= position->count > 0 ? base : 0;
+    return true;
+}
+
+static enum execute_result begin_in_log(struct session *session, struct feed_request *request)
 {
     const struct replica *replica = session->executor->replica;
+    if (!locate(session, &request->position, shards_state(replica)->number)) {
+        return EXECUTE_TAKEN;
+    }
     const struct change_place end = {.index = replica_applied_index(replica) + 1};
     const struct change_feed_options options = {
         .filter = request->filter,
@@ -185,8 +206,7 @@ static void release_merge(struct session_wait *wait)
 
 /* Changes that are gone cause an error if that is known soon, and otherwise a gap. So a shard that
  * is down does not keep the feed from starting. */
-static enum execute_result resume_in_shards(struct session *session,
-                                            const struct feed_request *request)
+static enum execute_result resume_in_shards(struct session *session, struct feed_request *request)
 {
     enum { PATIENCE_MS = 1000 };
     struct executor *executor = session->executor;
@@ -202,6 +222,9 @@ static enum execute_result resume_in_shards(struct session *session,
                                      "from before a restore, start over without a position");
     }
     if (wait->merge == NULL) {
+        if (!locate(session, &request->position, SHARD_FIRST)) {
+            return EXECUTE_TAKEN;
+        }
         wait->merge = change_merge_create(executor, &request->position, &request->filter);
         wait->release = release_merge;
         wait->until_ms = now_ms + PATIENCE_MS;

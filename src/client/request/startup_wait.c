@@ -49,6 +49,7 @@ static bool reaches_cluster(const struct session *session, const struct command 
                                                     COMMAND_QUORUM_MOVE_SLOTS,
                                                     COMMAND_QUORUM_REBALANCE_LOCK,
                                                     COMMAND_QUORUM_REMOVE_SHARD,
+                                                    COMMAND_QUORUM_REPLACE_SHARD,
                                                     COMMAND_QUORUM_ADMIT_SHARD};
     for (size_t i = 0; i < sizeof(node_commands) / sizeof(node_commands[0]); i++) {
         if (command->id == node_commands[i]) {

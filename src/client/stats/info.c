@@ -99,7 +99,7 @@ static void clients(struct info *info)
     node_count_clients(info->executor, info->out);
     const struct change_log *changes = replica_changes(info->replica);
     char place[CHANGE_PLACE_BYTES];
-    change_place_write(change_log_begin(changes), place);
+    change_place_write(change_log_begin(changes), change_place_own_base(info->replica), place);
     LINE("change_feeds:%u\r\nchanges_after:%s\r\nchanges_bytes:%llu\r\n",
          info->executor->feeds->count, place, (u64)changes->bytes);
 }

@@ -57,7 +57,8 @@ static int compare(const void *wanted, const void *row)
 static uint32_t level_of(struct slice name)
 {
     if (slice_is_word(name, "quorum|admit-shard") || slice_is_word(name, "quorum|locks") ||
-        slice_is_word(name, "quorum|spanning-scripts")) {
+        slice_is_word(name, "quorum|spanning-scripts") ||
+        slice_is_word(name, "quorum|replace-shard")) {
         return LEVEL_GENERATIONS;
     }
     uint8_t lower[32];

@@ -286,6 +286,13 @@ SUBCOMMAND(QUORUM_RENEW_SCRIPTS, "quorum", "renew-scripts", WRITE, handle_quorum
         .complexity = "O(N), N being the scripts.",
         .syntax = "sha1...",
         .summary = "Marks cached scripts as used. Nodes send it for scripts that ran as reads.")
+SUBCOMMAND(QUORUM_REPLACE_SHARD, "quorum", "replace-shard", NODE,
+        ON_NODE(node_quorum_replace_shard), 5, 0, 0, 0, ADMIN | NOSCRIPT | NO_ASYNC | STALE,
+        .since = "7.0.15", .group = "cluster",
+        .complexity = "O(N), N being the size of the data.",
+        .tips = "nondeterministic_output",
+        .syntax = "(request=REPORT|DEFINITIONS|STEP) shard:integer data",
+        .summary = "Takes one step of replacing a lost shard.")
 SUBCOMMAND(QUORUM_RETRY, "quorum", "retry", NODE, ON_NODE(node_quorum_retry), -3, 0, 0, 0,
         ADMIN | NOSCRIPT | ANYTIME,
         .since = "7.0.15", .group = "cluster", .complexity = "O(1)",

@@ -317,6 +317,10 @@ static void commit(struct replica *replica, struct applied_call *applied)
         applied->answer.outcome = CALL_CHANGED;
         return;
     }
+    if (!call_gate_trusts_participants(replica, call)) {
+        applied->answer.outcome = CALL_ABORTED;
+        return;
+    }
     if (call->participants.size > 0 && shard_cut_defers_commits(replica)) {
         applied->answer.outcome = CALL_LATER;
         return;
@@ -528,6 +532,12 @@ uint64_t calls_apply(struct replica *replica, bool is_own, struct prng *prng)
     const struct call_header *header = &applied.entry.header;
     if (!call_entry_get(&replica->arguments, &applied.entry) || replica->work->is_ending ||
         replica->shards->catalog == NULL) {
+        return 0;
+    }
+    /* A group may have been another shard before it replaced this one. */
+    const uint32_t own = replica->shards->state.number;
+    if (shards_replacement(replica, own).generation != 0 &&
+        header->target != call_map_target(replica, own)) {
         return 0;
     }
     applied.name = (struct call_name){header->origin, applied.entry.call.number};

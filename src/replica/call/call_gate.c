@@ -3,6 +3,7 @@
 
 #include "base/level.h"
 #include "replica/apply/effort.h"
+#include "replica/call/decisions.h"
 
 /* Of a share that cannot stop: a few milliseconds of work. */
 enum { WEIGHT_BYTES_MAX = 4 * 1024 * 1024 };
@@ -71,6 +72,20 @@ bool call_gate_admits_decision(const struct replica *replica, struct call_answer
                                          (state->move.phase == MOVE_FROZEN &&
                                           slot_set_contains(&state->move_slots, &state->owned)));
     return !is_leaving || refuse(answer, CALL_FROZEN);
+}
+
+bool call_gate_trusts_participants(const struct replica *replica, const struct call *call)
+{
+    struct bytes_reader participants = bytes_reader_of(call->participants);
+    struct slice bytes;
+    for (uint32_t shard; decisions_next_participant(&participants, &shard, &bytes);) {
+        const uint64_t replaced = shards_replacement(replica, shard).generation;
+        struct call finish;
+        if (replaced != 0 && call_decode(bytes, &finish) && finish.decision < replaced) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool call_may_escape(const struct replica *replica, const struct call *call)

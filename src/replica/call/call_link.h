@@ -9,7 +9,8 @@ struct open_call {
     struct call_link *to;
     void *owner;
     uint64_t number;
-    uint32_t target; /* of the link, when the call was opened */
+    uint32_t target;   /* of the link, when the call was opened */
+    uint64_t replaced; /* calls_replacement */
     bool is_read;
     bool is_unheard;
     bool is_impatient; /* calls_give_up_when_down */

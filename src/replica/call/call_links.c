@@ -70,6 +70,7 @@ struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_re
                                .owner = owner,
                                .number = window->first + window_size(window),
                                .target = link->target,
+                               .replaced = shards_replacement(replica, shard).generation,
                                .is_read = is_read};
     list_init(&open->link);
     buf_append(&window->calls, &open, sizeof(struct open_call *));
@@ -84,6 +85,11 @@ uint64_t calls_number(const struct open_call *open)
 uint32_t calls_shard(const struct open_call *open)
 {
     return open->to->shard;
+}
+
+uint64_t calls_replacement(const struct open_call *open)
+{
+    return open->replaced;
 }
 
 bool calls_is_shard_gone(const struct replica *replica, const struct open_call *open)

@@ -6,7 +6,8 @@
 uint32_t call_map_target(const struct replica *replica, uint32_t shard)
 {
     const struct catalog_shard *listed = &replica->shards->catalog->shards[shard];
-    return listed->exists ? bytes_read_u32(listed->id.bytes) | 1 : 0;
+    const uint32_t replaced = (uint32_t)listed->replacement.generation;
+    return listed->exists ? (bytes_read_u32(listed->id.bytes) + 2 * replaced) | 1 : 0;
 }
 
 static uint8_t *find_owners(struct replica *replica)

@@ -14,6 +14,7 @@
  *     locks.h           the locks of transactions
  *     decisions.h       the records of committed transactions
  *     sequencer.h       a leader orders the transactions that have shared locks
+ *     call_restore.h    the locks and records of a lost shard, on the nodes that replace it
  *     call_recovery.c   a leader ends the transactions whose origin is gone
  */
 #ifndef QUORUM_REPLICA_CALL_CALLS_H
@@ -56,7 +57,10 @@ struct call_origin calls_origin(const struct replica *replica);
 struct open_call *calls_open(struct replica *replica, uint32_t shard, bool is_read, void *owner);
 uint64_t calls_number(const struct open_call *open);
 uint32_t calls_shard(const struct open_call *open);
-/* Whether its shard was removed since it was opened. Another one may have that number now. */
+/* The generation of its shard's last replacement when it was opened; 0: there was none. */
+uint64_t calls_replacement(const struct open_call *open);
+/* Whether its shard was removed or replaced since it was opened. Another one may have that number
+ * now. */
 bool calls_is_shard_gone(const struct replica *replica, const struct open_call *open);
 
 /* Sends it, once. Its number and catalog are filled in, and it is copied. Unless an answer comes

@@ -10,18 +10,18 @@
 #include "base/min_max.h"
 #include "kv/keyspace/keyspace_seed.h"
 
-static void publish(struct replica *replica)
+void catalog_publish(struct replica *replica)
 {
-    replica->shards->catalog->version++;
+    replica->shards->catalog->version += replica->shards->state.number == SHARD_FIRST;
     shard_store_catalog(replica);
     move_apply_catalog(replica);
 }
 
 /* ---- Shards ---- */
 
-/* All shards hash keys with one seed, so that a SCAN cursor is valid on each of them. Even shard 0
- * takes it from the log: quorumctl recover changes the ID from which its first seed was derived. */
-static void adopt_hash_seed(struct replica *replica, uint64_t hash_seed)
+/* Even shard 0 takes the seed from the log: quorumctl recover changes the ID from which its first
+ * seed was derived. */
+void catalog_adopt_hash_seed(struct replica *replica, uint64_t hash_seed)
 {
     replica->hash_seed = hash_seed;
     keyspace_set_hash_seed(replica->keyspace, hash_seed);
@@ -67,8 +67,10 @@ static uint32_t find_place(const struct shard_catalog *catalog, const struct sha
     if (step->type == STEP_ROSTER) {
         const struct catalog_shard *shard = &catalog->shards[step->shard];
         bool is_unclaimed = found == SHARD_NONE && shard->exists && shard_id_is_zero(&shard->id);
-        return found == step->shard || is_unclaimed ? step->shard : SHARD_NONE;
+        bool is_current = step->index == shard->replacement.generation;
+        return (found == step->shard && is_current) || is_unclaimed ? step->shard : SHARD_NONE;
     }
+    found = found == SHARD_NONE ? shard_catalog_find_replaced(catalog, id) : found;
     for (uint32_t i = 0; found == SHARD_NONE && i < LIMIT_SHARDS; i++) {
         if (!catalog->shards[i].exists) {
             return i;
@@ -89,7 +91,7 @@ static void record_shard(struct replica *replica, const struct shard_step *step)
     shard_id_decode(&reader, &first);
     uint64_t hash_seed = bytes_get_u64(&reader);
     if (!reader.bad && shards->catalog == NULL && step->type == STEP_REGISTER) {
-        adopt_hash_seed(replica, hash_seed);
+        catalog_adopt_hash_seed(replica, hash_seed);
         become_first_shard(replica, &first);
     }
     uint32_t number =
@@ -107,8 +109,9 @@ static void record_shard(struct replica *replica, const struct shard_step *step)
     shard->exists = true;
     shard->id = id;
     shard->roster = roster;
+    shard->replacement.is_pending = false; /* only nodes that serve report their roster */
     shards->catalog->version = max_u64(shards->catalog->version, step->token);
-    publish(replica);
+    catalog_publish(replica);
 }
 
 /* ---- Moves ---- */
@@ -153,7 +156,7 @@ static void end_move(struct replica *replica, const struct shard_step *step)
         slot_set_add(&catalog->shards[move->to].slots, &move->slots);
     }
     forget_ended_move(catalog, step->move);
-    publish(replica);
+    catalog_publish(replica);
 }
 
 /* ---- Requests ---- */
@@ -194,6 +197,10 @@ static void plan(struct shard_catalog *catalog, const struct shard_step *step,
         refuse(answer, "ERR the request names no slots");
     } else if (!check_idle(catalog, move.to, answer) || !check_idle(catalog, move.from, answer)) {
         return;
+    } else if (catalog->shards[move.from].replacement.is_pending ||
+               catalog->shards[move.to].replacement.is_pending) {
+        refuse(answer, "ERR shard %u is being replaced. Complete quorumctl shard replace first",
+               catalog->shards[move.to].replacement.is_pending ? move.to : move.from);
     } else if (!slot_set_contains(&catalog->shards[move.from].slots, &move.slots)) {
         refuse(answer, "ERR these slots belong to several shards. Move those of one at a time");
     } else if (move.from == move.to) {
@@ -230,8 +237,7 @@ static void remove_shard(struct shard_catalog *catalog, uint32_t number,
                "ERR shard %u still owns %u slots. Move them away first: quorumctl shard drain %u",
                number, slot_set_count(&shard->slots), number);
     } else {
-        shard_roster_deinit(&shard->roster);
-        *shard = (struct catalog_shard){.exists = false};
+        shard_catalog_remove(catalog, number);
     }
 }
 
@@ -278,10 +284,22 @@ static void carry_out(struct replica *replica, const struct shard_step *step)
         memmove(catalog->answers, catalog->answers + 1, catalog->answers_count * sizeof(answer));
     }
     catalog->answers[catalog->answers_count++] = answer;
-    publish(replica);
+    catalog_publish(replica);
 }
 
 /* ---- A copy in another shard ---- */
+
+/* Whether a catalog was sent before a STEP_FENCE that this shard has applied. */
+static bool lacks_replacement(const struct shard_catalog *catalog, const struct shard_catalog *own)
+{
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        if (catalog->shards[i].replacement.generation < own->shards[i].replacement.generation &&
+            shard_id_equals(&catalog->shards[i].id, &own->shards[i].id)) {
+            return true;
+        }
+    }
+    return false;
+}
 
 /* Updates the state for a catalog. False: the catalog is not for this shard. */
 static bool follow(struct replica *replica, const struct shard_id *cluster,
@@ -300,7 +318,8 @@ static bool follow(struct replica *replica, const struct shard_id *cluster,
         }
     } else if (state->standing == SHARD_REMOVED || state->number == SHARD_FIRST ||
                !shard_id_equals(cluster, &state->cluster) ||
-               catalog->version <= replica->shards->catalog->version) {
+               catalog->version <= replica->shards->catalog->version ||
+               lacks_replacement(catalog, replica->shards->catalog)) {
         return false;
     } else if (number == state->number || number == SHARD_FIRST ||
                slot_set_count(&state->owned) > 0) {
@@ -308,10 +327,14 @@ static bool follow(struct replica *replica, const struct shard_id *cluster,
     } else if (number != SHARD_NONE) {
         state->number = number; /* It was removed, and a repeated JOIN has registered it again. */
     } else {
+        const struct shard_id *id = &replica->shards->catalog->shards[state->number].id;
         state->standing = SHARD_REMOVED;
-        logger_log(LOGGER_WARNING,
-                   "shard %u was removed from its cluster: stop its nodes, and delete their data",
-                   state->number);
+        if (shard_catalog_find_replaced(catalog, id) == SHARD_NONE) {
+            logger_log(
+                LOGGER_WARNING,
+                "shard %u was removed from its cluster: stop its nodes, and delete their data",
+                state->number);
+        }
     }
     replica->shards->losses++;
     shard_store_state(replica);
@@ -353,7 +376,7 @@ static void take_copy(struct replica *replica, const struct shard_step *step)
         return;
     }
     if (shards->catalog == NULL) {
-        adopt_hash_seed(replica, hash_seed);
+        catalog_adopt_hash_seed(replica, hash_seed);
     }
     shard_catalog_destroy(shards->catalog);
     shards->catalog = catalog;

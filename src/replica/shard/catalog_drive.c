@@ -59,6 +59,9 @@ void catalog_drive_record(struct replica *replica, struct shard_step step,
     shard_id_encode(&own, &bytes);
     bytes_put_u64(&bytes, replica->hash_seed);
     step.bytes = buf_slice(&bytes);
+    if (step.type == STEP_ROSTER) {
+        step.index = shards_replacement(replica, step.shard).generation;
+    }
     shards_decide(replica, &step);
     buf_deinit(&bytes);
 }
@@ -133,7 +136,7 @@ static void follow_roster(struct replica *replica, uint32_t shard)
     }
     /* After a recovery from quorum loss, shard 0 may lack versions that it has sent. */
     uint64_t version = contact->status.catalog_version;
-    contact->is_unchecked = shard_id_is_zero(&recorded->id) ||
+    contact->is_unchecked = shard_id_is_zero(&recorded->id) || recorded->replacement.is_pending ||
                             version > replica->shards->catalog->version ||
                             !shard_roster_equals(&recorded->roster, &contact->status.roster);
     if (contact->is_unchecked) {

@@ -102,7 +102,8 @@ static bool read_copy(const struct replica *replica, const struct shard_step *st
     copy->rows = bytes_get_slice(&reader);
     /* The staged rows lack those that had changed again by their version, so an older step cannot
      * complete them. */
-    return !reader.bad && state->standing == SHARD_MEMBER && state->number != SHARD_FIRST &&
+    return !reader.bad && state->standing == SHARD_MEMBER &&
+           (state->number != SHARD_FIRST || shards_is_unopened(replica->shards)) &&
            copy->level <= keyspace_level(replica->keyspace) && step->move <= version &&
            step->token <= reached && step->chunk > reached && step->chunk <= step->definitions &&
            (starts_over || step->definitions >= state->definitions_staged_at);

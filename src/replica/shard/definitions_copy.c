@@ -88,15 +88,18 @@ static uint64_t put_rows(struct selection *selection, uint64_t version, struct b
     return version;
 }
 
-/* Returns the size of the message. */
-static size_t begin_copy(struct replica *replica, uint32_t shard, uint64_t base, uint64_t from)
+/* Appends the encoded step. Only in shard 0 is the version an index of the same log as the rows'.
+ */
+static void put_step(struct replica *replica, uint64_t base, uint64_t from, struct buf *out)
 {
+    const struct shard_state *state = &replica->shards->state;
     struct selection selection = {.from = from};
     struct shard_step step = {.type = STEP_DEFINITIONS,
                               .request = definitions_own_history(replica),
                               .move = base,
                               .token = from,
-                              .definitions = replica->shards->state.definitions};
+                              .definitions = state->number == SHARD_FIRST ? state->definitions
+                                                                          : replica->applied_index};
     struct buf rows = {0};
     struct buf bytes = {0};
     keyspace_for_each(replica->keyspace, KEYSPACE_LIBRARY, select_row, &selection);
@@ -110,11 +113,33 @@ static size_t begin_copy(struct replica *replica, uint32_t shard, uint64_t base,
     bytes_put_slice(&bytes, has_names ? buf_slice(&selection.names) : slice_of(NULL, 0));
     bytes_put_slice(&bytes, buf_slice(&rows));
     step.bytes = buf_slice(&bytes);
-    shard_send_begin_step(replica, shard, &step);
+    shard_step_encode(&step, out);
     buf_deinit(&bytes);
     buf_deinit(&rows);
     buf_deinit(&selection.items);
     buf_deinit(&selection.names);
+}
+
+void definitions_put_copy(struct replica *replica, const struct shard_state *lacking,
+                          struct buf *out)
+{
+    const struct shard_state *state = &replica->shards->state;
+    if (lacking->definitions_history != definitions_own_history(replica)) {
+        put_step(replica, 0, 0, out);
+    } else if (lacking->definitions == 0 ||
+               (state->number == SHARD_FIRST && lacking->definitions < state->definitions)) {
+        put_step(replica, lacking->definitions,
+                 max_u64(lacking->definitions, lacking->definitions_staged), out);
+    }
+}
+
+/* Returns the size of the message. */
+static size_t begin_copy(struct replica *replica, uint32_t shard, uint64_t base, uint64_t from)
+{
+    struct buf step = {0};
+    put_step(replica, base, from, &step);
+    shard_send_begin(replica, SHARD_MESSAGE_STEP, shard, buf_slice(&step));
+    buf_deinit(&step);
     return buf_size(&replica->shards->message);
 }
 

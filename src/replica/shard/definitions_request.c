@@ -16,6 +16,9 @@ enum { SCRIPT_WAIT_MS = 1000 };
 bool definitions_are_awaited(const struct replica *replica)
 {
     const struct shard_state *state = &replica->shards->state;
+    if (shards_is_unopened(replica->shards)) {
+        return true;
+    }
     return state->standing == SHARD_ALONE
                ? shard_join_is_pending(replica)
                : state->standing == SHARD_MEMBER && state->number != SHARD_FIRST &&

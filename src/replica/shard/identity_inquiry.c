@@ -2,9 +2,9 @@
  *
  * SHARD_MESSAGE_INQUIRY has one byte: 1 if the receiver should look for a leader of that shard.
  * SHARD_MESSAGE_RECORD answers it, and any message of an outdated generation. It has the ID of the
- * shard that it concerns. Within a cluster, the known position follows, and as a varint the
- * milliseconds since the last report of that shard's leader. For a node of another cluster, the
- * roster follows that lists the node's address.
+ * shard that it concerns. Within a cluster, the known position follows, and as varints the
+ * milliseconds since the last report of that shard's leader and the generation of its last
+ * replacement. For a node of another cluster, the roster follows that lists the node's address.
  */
 #include "replica/shard/shards_internal.h"
 
@@ -138,6 +138,7 @@ static void put_known(const struct replica *replica, uint32_t shard, struct buf 
     }
     generation_position_encode(&position, out);
     bytes_put_varint(out, shards_silent_ms(replica, shard));
+    bytes_put_varint(out, shards_replacement(replica, shard).generation);
 }
 
 void identity_answer(struct replica *replica, const struct shard_message *message)
@@ -178,7 +179,10 @@ static void take_known(struct replica *replica, struct bytes_reader *reader)
     struct generation_position position;
     generation_position_decode(reader, &position);
     uint64_t silent_ms = bytes_get_varint(reader);
+    uint64_t replaced = bytes_get_varint(reader);
     if (!reader->bad) {
+        replica->shards->identity.is_replaced |=
+            replaced > shards_replacement(replica, replica->shards->state.number).generation;
         inquiry->has_found_original |=
             silent_ms < minus_u64(replica->now_ms, inquiry->begun_ms + UNDER_WAY_MS);
         identity_note_position(replica, &position);

@@ -3,6 +3,7 @@
 #define QUORUM_REPLICA_SHARD_IDENTITY_INTERNAL_H
 
 #include "replica/shard/shard_identity.h"
+#include "wire/shard/shard_catalog.h"
 #include "wire/shard/shard_message.h"
 #include "wire/shard/shard_step.h"
 
@@ -28,6 +29,7 @@ struct shard_identity {
     bool has_started; /* the first inquiry is answered, or has timed out */
     /* What another shard knows and this node's log lacks; generation number 0: nothing. */
     struct generation_position missing;
+    bool is_replaced;                  /* another shard knows a later replacement of this one */
     struct shard_id expecting_cluster; /* it has a shard at this group's addresses; or zero */
     uint64_t resend_ms;                /* of a request for admission */
     /* identity_review derives these two from the rest. */
@@ -50,6 +52,10 @@ const struct generation_position *identity_known(const struct replica *replica, 
 
 /* Whether a message from a shard of the catalog is of that shard's current generation. */
 bool identity_check_sender(struct replica *replica, const struct shard_message *message);
+
+/* The catalog has this replacement for a shard. It prevails over a rival with the same number. */
+void identity_note_replacement(struct replica *replica, uint32_t shard,
+                               const struct catalog_replacement *replacement);
 
 /* For the leader. Each proposes a step, unless an earlier one is still under way. */
 void identity_log_own(struct replica *replica, const struct shard_generation *generation);

@@ -140,6 +140,22 @@ static void learn(struct replica *replica, uint32_t shard, const struct shard_re
     *known = *record;
 }
 
+void identity_note_replacement(struct replica *replica, uint32_t shard,
+                               const struct catalog_replacement *replacement)
+{
+    struct shards *shards = replica->shards;
+    const struct shard_generation generation = {replacement->generation, replacement->group, 0};
+    const struct generation_position *known = identity_known(replica, shard);
+    if (generation.number == 0 || shard == shards->state.number ||
+        (known != NULL && (known->generation.number > generation.number ||
+                           shard_generation_equals(&known->generation, &generation)))) {
+        return;
+    }
+    shards->identity.known[shard] =
+        (struct shard_record){shards->catalog->shards[shard].id, {.generation = generation}};
+    shards->identity.has_unlogged = true;
+}
+
 bool identity_check_sender(struct replica *replica, const struct shard_message *message)
 {
     const struct shard_generation *generation = &message->position.generation;

@@ -127,6 +127,9 @@ static enum shard_rejection find_rejection(const struct replica *replica)
     if (identity->logged.rejection != REJECTION_NONE) {
         return identity->logged.rejection;
     }
+    if (identity->is_replaced) {
+        return REJECTION_REPLACED;
+    }
     if (has_other_shards(replica) && may_be_copy(replica)) {
         return REJECTION_RELOCATED;
     }
@@ -152,7 +155,8 @@ void identity_review(struct replica *replica)
         if (rejection == REJECTION_NONE) {
             logger_log(LOGGER_NOTICE, "this node is admitted, and serves again");
         } else {
-            logger_log(LOGGER_ERROR, "serving nothing: %s", shard_rejection_text(rejection));
+            logger_log(rejection == REJECTION_UNOPENED ? LOGGER_NOTICE : LOGGER_ERROR,
+                       "serving nothing: %s", shard_rejection_text(rejection));
         }
     }
     identity->is_unconfirmed = rejection != REJECTION_NONE ||
@@ -202,8 +206,10 @@ static void log_generation(struct replica *replica)
 static void lead(struct replica *replica)
 {
     const struct shard_identity *identity = &replica->shards->identity;
-    enum shard_rejection rejection =
-        has_lost_data(replica->shards) ? REJECTION_LOST_DATA : compare(replica, &identity->missing);
+    enum shard_rejection rejection = identity->is_replaced ? REJECTION_REPLACED
+                                     : has_lost_data(replica->shards)
+                                         ? REJECTION_LOST_DATA
+                                         : compare(replica, &identity->missing);
     if (identity->logged.rejection != REJECTION_NONE ||
         identity->rejection == REJECTION_RELOCATED) {
         return;
@@ -261,9 +267,19 @@ const char *shard_identity_admit(struct replica *replica, bool is_forced)
 {
     struct shard_identity *identity = &replica->shards->identity;
     const struct peer_node_info *leader = replica_peer_info(replica, replica->status.leader);
+    if (identity->rejection == REJECTION_UNOPENED) {
+        return "ERR these nodes are replacing a lost shard. Run quorumctl shard replace again to "
+               "complete that";
+    }
+    if (identity->is_replaced) {
+        return "ERR quorumctl shard replace has given this shard to other nodes, so these can "
+               "never "
+               "serve again. Stop them";
+    }
     if (identity->rejection == REJECTION_LOST_DATA && !is_forced) {
-        return "ERR these nodes lack the shard's data, and cannot take its place. With FORCE "
-               "(--force) they serve as a separate cluster, without the other shards' keys";
+        return "ERR these nodes lack the shard's data, and cannot take its place without quorumctl "
+               "shard replace. With FORCE (--force) they serve as a separate cluster, without the "
+               "other shards' keys";
     }
     if (identity->rejection == REJECTION_NONE || leader == NULL || !is_inquiry_over(replica) ||
         replica->now_ms < identity->resend_ms) {

@@ -83,6 +83,16 @@ static void note_loss(struct shards *shards, bool is_first)
 
 /* ---- The source ---- */
 
+static void release(struct replica *replica)
+{
+    struct shard_state *state = &replica->shards->state;
+    slot_set_remove(&state->owned, &state->move_slots);
+    slot_set_add(&state->purging, &state->move_slots);
+    note_loss(replica->shards, false);
+    tell_change_feeds(replica, CHANGE_BY_SLOTS_REMOVED, slice_of(NULL, 0));
+    end(replica, MOVE_RELEASED, MOVE_DONE);
+}
+
 /* Returns whether the state has changed. */
 static bool apply_on_source(struct replica *replica, uint64_t term, const struct shard_step *step)
 {
@@ -96,17 +106,15 @@ static bool apply_on_source(struct replica *replica, uint64_t term, const struct
         state->move_term = term;
         if (!slot_set_contains(&state->owned, &move->slots)) {
             end(replica, MOVE_THAWED, MOVE_MISMATCH);
+        } else if (shards_replacement(replica, move->to).is_pending) {
+            end(replica, MOVE_THAWED, MOVE_CANCELLED);
         }
     } else if (step->type == STEP_FREEZE && is_exporting && term == state->move_term &&
                !locks_hold_moves(replica)) {
         state->move.phase = MOVE_FROZEN;
         note_loss(shards, true);
     } else if (step->type == STEP_RELEASE && is_frozen) {
-        slot_set_remove(&state->owned, &state->move_slots);
-        slot_set_add(&state->purging, &state->move_slots);
-        note_loss(shards, false);
-        tell_change_feeds(replica, CHANGE_BY_SLOTS_REMOVED, slice_of(NULL, 0));
-        end(replica, MOVE_RELEASED, MOVE_DONE);
+        release(replica);
     } else if (step->outcome != MOVE_DONE &&
                ((step->type == STEP_ABANDON && is_exporting) ||
                 (step->type == STEP_THAW && (is_exporting || is_frozen)))) {
@@ -201,6 +209,7 @@ static bool apply_on_target(struct replica *replica, const struct shard_step *st
     const struct catalog_move *move = move_apply_awaited(replica, step->move);
     bool is_importing = is_in(state, step->move, MOVE_IMPORTING);
     if (step->type == STEP_IMPORT && move != NULL &&
+        !shards_replacement(replica, move->from).is_pending &&
         !slot_set_overlaps(&state->purging, &move->slots) &&
         !slot_set_overlaps(&state->owned, &move->slots)) {
         begin(state, move, MOVE_IMPORTING);
@@ -227,6 +236,24 @@ void move_apply(struct replica *replica, uint64_t term, const struct shard_step 
                                  : apply_on_target(replica, step)) {
         shard_store_state(replica);
     }
+}
+
+void move_apply_loss(struct replica *replica, uint32_t lost, uint64_t accepted)
+{
+    struct shard_state *state = &replica->shards->state;
+    const enum move_phase phase = state->move_partner == lost ? state->move.phase : MOVE_NONE;
+    if (phase == MOVE_FROZEN && state->move.number == accepted) {
+        release(replica);
+    } else if (phase == MOVE_FROZEN) {
+        /* The lost shard may have accepted the slots, and given out tokens for their keys. */
+        state->token_offset = max_u64(state->token_offset, shards_replacement(replica, lost).token);
+        end(replica, MOVE_THAWED, MOVE_CANCELLED);
+    } else if (phase == MOVE_EXPORTING) {
+        end(replica, MOVE_THAWED, MOVE_CANCELLED);
+    } else if (phase == MOVE_IMPORTING) {
+        reject(replica, MOVE_CANCELLED);
+    }
+    shard_store_state(replica);
 }
 
 /* The source has ended the move without the target, so it has never frozen the slots. */

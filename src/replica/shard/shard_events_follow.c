@@ -188,15 +188,21 @@ static void follow_catalog(struct replica *replica, const struct shard_listener 
         struct event_link *link = &shards->follower.links[shard];
         const struct shard_id *id = &shards->catalog->shards[shard].id;
         bool exists = is_followed(shards, shard);
-        if (link->exists == exists && (!exists || shard_id_equals(&link->id, id))) {
+        const uint64_t replaced = shards_replacement(replica, shard).generation;
+        const bool is_same_shard = exists && shard_id_equals(&link->id, id);
+        if (link->exists == exists && (!exists || (is_same_shard && link->replaced == replaced))) {
             continue;
         }
         if (link->exists) {
             listener->note_break(listener->context, (struct shard_place){shard, 0},
-                                 SHARD_BREAK_REMOVED, link->classes);
+                                 is_same_shard ? SHARD_BREAK_LOST : SHARD_BREAK_REMOVED,
+                                 link->classes);
         }
-        *link = (struct event_link){
-            .exists = exists, .id = *id, .asked_ms = replica->now_ms, .heard_ms = replica->now_ms};
+        *link = (struct event_link){.exists = exists,
+                                    .id = *id,
+                                    .replaced = replaced,
+                                    .asked_ms = replica->now_ms,
+                                    .heard_ms = replica->now_ms};
     }
 }
 

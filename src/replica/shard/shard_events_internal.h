@@ -61,6 +61,7 @@ struct event_source {
 struct event_link {
     bool exists;
     struct shard_id id;
+    uint64_t replaced; /* the generation of the shard's last replacement */
     uint64_t position; /* 0: none yet */
     uint32_t classes;  /* that are complete up to the position */
     uint64_t asked_ms; /* since when a wanted class is missing */

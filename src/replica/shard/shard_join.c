@@ -32,7 +32,7 @@ static const char *const problems[SHARD_REFUSALS] = {
         "was restored twice, stop these nodes and delete their data",
     [SHARD_REFUSAL_ADDRESS] =
         "that cluster already has a shard at this address, whose data these nodes do not have. "
-        "Start them with that data. If it is lost, restore all shards from a backup; a shard that "
+        "Start them with that data. If it is lost, run quorumctl shard replace; a shard that "
         "owned no slots only needs quorumctl shard remove",
     [SHARD_REFUSAL_PASSWORD] = "that cluster has requirepass, and this node has none, so it would "
                                "let anybody in. Set requirepass on every node of this shard",
@@ -40,7 +40,8 @@ static const char *const problems[SHARD_REFUSALS] = {
 
 static const char stale_first[] =
     "the other shards follow another copy of shard 0, so this restored shard is out of date. "
-    "A single shard cannot be restored into a running cluster: restore all shards";
+    "To restore one shard of a running cluster, start it with empty data directories, and run "
+    "quorumctl shard replace";
 
 const char *shards_join_problem(const struct replica *replica)
 {
@@ -208,6 +209,9 @@ static void take(struct replica *replica, const struct shard_message *join,
 {
     const struct shard_catalog *catalog = replica->shards->catalog;
     uint32_t shard = catalog == NULL ? SHARD_NONE : shard_catalog_find(catalog, &join->sender);
+    if (catalog != NULL && shard_catalog_find_replaced(catalog, &join->sender) != SHARD_NONE) {
+        return; /* quorumctl shard replace is about to make it a shard */
+    }
     if (shard != SHARD_NONE && shard_roster_equals(&catalog->shards[shard].roster, roster)) {
         answer(replica, join, SHARD_REFUSAL_NONE);
     } else if (shard != SHARD_NONE) {
@@ -276,6 +280,8 @@ void shard_join_receive(struct replica *replica, const struct shard_message *mes
         receive_as_first_leader(replica, message);
     } else if (has_older_leader(replica)) {
         answer(replica, message, SHARD_REFUSAL_LEVEL);
+    } else if (shards_replacement(replica, SHARD_FIRST).is_pending) {
+        return; /* the new nodes of shard 0 would get their own request, and stop waiting */
     } else if (shard_send_begin_relay(replica, message)) {
         shard_send_to_leader(replica, SHARD_FIRST, replica->shards->join.relays++);
     }

@@ -56,7 +56,7 @@ static bool knows_log(const struct replica *replica)
     return replica->applied_term == replica->status.term && !replica->is_state_missing &&
            replica->applied_index >= shards->marks.register_index &&
            shards->state.standing != SHARD_REMOVED && !shards->is_restoring &&
-           !shard_join_is_pending(replica);
+           !shard_join_is_pending(replica) && !shards_is_unopened(shards);
 }
 
 static void describe_shards(const struct shards *shards, struct shard_mark *mark)

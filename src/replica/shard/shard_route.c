@@ -45,8 +45,17 @@ uint32_t shards_tag(const struct shard_catalog *catalog, uint32_t shard)
 {
     enum { TAGS = 10 * 1000 * 1000 }; /* positions of the change feed show it in decimal */
     const struct shard_id *id = &catalog->shards[shard].id;
-    uint64_t hash = hash_bytes(0, slice_of(id->bytes, sizeof(id->bytes)));
-    return shard == SHARD_FIRST ? 0 : (uint32_t)(hash % TAGS);
+    const uint64_t replaced = catalog->shards[shard].replacement.generation;
+    const uint64_t hash =
+        shard == SHARD_FIRST ? 0 : hash_bytes(0, slice_of(id->bytes, sizeof(id->bytes)));
+    return (uint32_t)((hash % TAGS + replaced) % TAGS);
+}
+
+struct catalog_replacement shards_replacement(const struct replica *replica, uint32_t shard)
+{
+    const struct shard_catalog *catalog = replica->shards->catalog;
+    return catalog == NULL ? (struct catalog_replacement){.generation = 0}
+                           : catalog->shards[shard].replacement;
 }
 
 uint64_t shards_losses(const struct replica *replica)

@@ -20,6 +20,10 @@ static void put_in_force(struct replica *replica)
     if (generations->rejection != REJECTION_NONE) {
         served = (struct slot_set){{0}};
     }
+    const bool is_loading = shards_is_unopened(replica->shards);
+    if (is_loading) {
+        hidden = state->owned;
+    }
     replica->shards->is_purging = slot_set_count(&state->purging) > 0;
     replica->lacks_slots = slot_set_count(&served) < HASH_SLOTS;
     if (state->standing != SHARD_ALONE || replica->lacks_slots ||
@@ -30,7 +34,26 @@ static void put_in_force(struct replica *replica)
     }
     /* The shard that serves the slots after the decision expires their keys. */
     bool is_undecided = state->move.phase == MOVE_FROZEN || state->move.phase == MOVE_IMPORTING;
-    keyspace_hold_expiry(replica->keyspace, is_undecided ? &state->move_slots : NULL);
+    keyspace_hold_expiry(replica->keyspace, is_loading     ? &state->owned
+                                            : is_undecided ? &state->move_slots
+                                                           : NULL);
+}
+
+/* What this node has heard from the nodes of a replaced shard no longer holds. */
+static void note_replacements(struct replica *replica)
+{
+    struct shards *shards = replica->shards;
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        struct shard_contact *contact = &shards->contacts[i];
+        const struct catalog_replacement replacement = shards_replacement(replica, i);
+        if (contact->replaced != replacement.generation) {
+            shard_roster_deinit(&contact->status.roster);
+            *contact = (struct shard_contact){.replaced = replacement.generation};
+            shards->follower.catalog_version = 0;
+            shards->losses++;
+        }
+        identity_note_replacement(replica, i, &replacement);
+    }
 }
 
 static void note_claims(struct shards *shards)
@@ -75,6 +98,7 @@ void shard_store_catalog(struct replica *replica)
     shard_catalog_encode(replica->shards->catalog, &bytes);
     shard_store_row(replica, SHARD_CATALOG_ROW, &bytes);
     note_claims(replica->shards);
+    note_replacements(replica);
 }
 
 void shard_store_generations(struct replica *replica)
@@ -118,6 +142,7 @@ void shards_load(struct replica *replica)
     }
     note_claims(shards);
     identity_load(replica);
+    note_replacements(replica);
     shard_marks_load(replica);
     shard_archives_load(replica);
     put_in_force(replica);

@@ -86,7 +86,8 @@ bool shards_propose(struct replica *replica, const struct shard_step *step)
         return false;
     }
     shard_marks_note_step(replica, step);
-    if (step->type != STEP_DATA && step->type != STEP_PURGE) { /* clients of any node may wait */
+    /* Clients of any node may wait for the other steps. */
+    if (step->type != STEP_DATA && step->type != STEP_PURGE && step->type != STEP_LOAD) {
         const struct raft_configuration *configuration = replica_configuration(replica);
         for (uint32_t i = 0; i < configuration->members_count; i++) {
             raft_announce_commit(replica->raft, configuration->members[i].id,
@@ -115,7 +116,12 @@ void shards_apply(struct replica *replica, uint64_t term, struct bytes_reader *r
     ASSERT(result == RESULT_OK); /* entry_payload_judge has seen it */
     replica->settings->has_history = true;
     divergence_note_change(replica);
-    if (step.type <= STEP_CATALOG) {
+    if (shard_step_replaces(step.type)) {
+        replace_apply(replica, &step);
+    } else if (shards_is_unopened(replica->shards) && step.type != STEP_DEFINITIONS &&
+               !shard_step_is_for_archive(step.type)) {
+        return; /* it was proposed for what this group was before */
+    } else if (step.type <= STEP_CATALOG) {
         catalog_apply(replica, &step);
     } else if (step.type == STEP_PURGE) {
         shard_purge_apply(replica, step.bytes);

@@ -7,6 +7,7 @@
  *
  *     shard_join.c      a cluster becomes a shard
  *     shard_identity.h  keeps copies and former nodes of a shard out
+ *     shard_replace.h   new nodes take the place of a lost shard
  *     catalog_apply.c   steps that change the catalog; catalog_drive.c proposes and spreads them
  *     move_apply.c      steps that move slots; move_source.c and move_target.c propose them
  *     shard_purge.c     removes the keys that a move leaves behind
@@ -53,9 +54,13 @@ uint64_t shards_ended_moves(const struct replica *replica, enum move_outcome out
 /* The fencing token for an index of this shard's log. A key's token never falls when it moves. */
 uint64_t shards_token(const struct replica *replica, uint64_t index);
 
-/* A short hash of a shard's ID, which tells it from earlier shards with its number. It is 0 for
- * shard 0. */
+/* A short hash that tells a shard from earlier shards with its number, and from the nodes that it
+ * has replaced. It is 0 for a shard 0 that was never replaced. */
 uint32_t shards_tag(const struct shard_catalog *catalog, uint32_t shard);
+
+/* The shard's last replacement, which is all zero if there was none. Indexes of its log can be
+ * compared only within one replacement. */
+struct catalog_replacement shards_replacement(const struct replica *replica, uint32_t shard);
 
 /* ---- Routing ---- */
 

@@ -11,6 +11,7 @@
 #include "replica/shard/shard_marks.h"
 #include "replica/shard/shards.h"
 #include "replica/shard/shards_turn.h"
+#include "wire/shard/shard_replacement.h"
 
 struct definitions;
 struct transfer_sender;
@@ -30,6 +31,7 @@ struct shard_contact {
     uint64_t heard_ms;
     struct shard_id id; /* of the shard that has sent the status */
     struct shard_status status;
+    uint64_t replaced; /* the generation of the replacement that all this concerns */
     uint32_t asks;
     uint64_t urged_ms; /* of the last shards_urge_status */
     struct node_lag lags[LIMIT_MEMBERS];
@@ -184,6 +186,12 @@ void shard_store_generations(struct replica *replica);
 /* The same if only token_offset has changed. */
 void shard_store_token(struct replica *replica);
 
+/* Whether this group is replacing a lost shard, and does not serve yet. */
+static inline bool shards_is_unopened(const struct shards *shards)
+{
+    return shards->identity.logged.rejection == REJECTION_UNOPENED;
+}
+
 /* ---- shard_send.c ---- */
 
 /* Prepares a message of this node. Each function below then sends it. */
@@ -227,6 +235,10 @@ void shard_join_refused(struct replica *replica, const struct shard_message *mes
 /* ---- catalog_apply.c, catalog_drive.c ---- */
 
 void catalog_apply(struct replica *replica, const struct shard_step *step);
+/* Stores a catalog that the applied step has changed. On shard 0 it gets its next version. */
+void catalog_publish(struct replica *replica);
+/* All shards hash keys with one seed, so that a SCAN cursor is valid on each of them. */
+void catalog_adopt_hash_seed(struct replica *replica, uint64_t hash_seed);
 /* Whether this shard owns other slots than the catalog lists for it, outside a move. That happens
  * only if quorumctl recover has lost steps of a move. */
 bool catalog_has_conflict(const struct replica *replica);
@@ -242,6 +254,9 @@ void catalog_drive_record(struct replica *replica, struct shard_step step,
 void move_apply(struct replica *replica, uint64_t term, const struct shard_step *step);
 /* The catalog has changed: an import that it no longer lists is over. */
 void move_apply_catalog(struct replica *replica);
+/* Ends this shard's part in a move with a lost shard. accepted: the last move that the saved state
+ * of that shard has accepted, or 0. */
+void move_apply_loss(struct replica *replica, uint32_t lost, uint64_t accepted);
 /* The catalog's move with this number, if this shard is to be its target and has not begun. */
 const struct catalog_move *move_apply_awaited(const struct replica *replica, uint64_t move);
 
@@ -265,10 +280,20 @@ uint64_t definitions_own_history(const struct replica *replica);
 /* On shard 0: a shard whose definitions are of another history counts as having none. */
 void definitions_check_history(const struct replica *replica, struct shard_status *status);
 
+/* Appends an encoded STEP_DEFINITIONS with the next rows that a shard with this state lacks, or
+ * nothing. Another shard than 0 gives its own copy, in a history of its own. */
+void definitions_put_copy(struct replica *replica, const struct shard_state *lacking,
+                          struct buf *out);
+
 void definitions_receive_call(struct replica *replica, const struct shard_message *message);
 void definitions_receive_answer(struct replica *replica, struct slice body);
 void definitions_receive_copy(struct replica *replica, const struct shard_step *step);
 void definitions_apply_copy(struct replica *replica, const struct shard_step *step);
+
+/* ---- replace_apply.c ---- */
+
+void replace_apply(struct replica *replica, const struct shard_step *step);
+struct load_progress replace_load_progress(const struct replica *replica);
 
 /* ---- shard_purge.c ---- */
 

@@ -161,10 +161,12 @@ struct call {
     uint64_t number;
     /* FINISH, UNLOCK, RESOLVE and FORGET: the origin of the transaction. */
     struct call_origin subject;
-    uint64_t lock;     /* the number of the transaction's LOCK at this shard */
-    uint64_t decision; /* LOCK, RESOLVE, FORGET: the number of its RUN at home */
-    uint32_t shard;    /* LOCK: the transaction's home. RESOLVE: the shard that asks */
-    uint64_t catalog;  /* the version of the origin's catalog */
+    uint64_t lock; /* the number of the transaction's LOCK at this shard */
+    /* LOCK, RESOLVE, FORGET: the number of its RUN at home. A FINISH among participants: the
+     * generation of that shard's last replacement when it was locked. */
+    uint64_t decision;
+    uint32_t shard;   /* LOCK: the transaction's home. RESOLVE: the shard that asks */
+    uint64_t catalog; /* the version of the origin's catalog */
     /* The version of the users by which the origin has checked permissions, plus 1. A shard with
      * newer ones refuses the call. 0: the commands name their user. */
     uint64_t definitions;
@@ -299,7 +301,7 @@ enum { CALL_NUMBER_PROGRESS = 0 };
 
 struct call_header {
     struct call_origin origin;
-    uint32_t target; /* a hash of the ID of the shard that is called */
+    uint32_t target; /* a hash of the called shard's ID, and of its last replacement */
     /* Calls: the origin is done with all logged calls below this number, and those that have not
      * taken effect never may. Answers: the origin's highest incarnation that the shard knows. */
     uint64_t mark;

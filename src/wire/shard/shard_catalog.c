@@ -3,7 +3,7 @@
 
 #include "base/mem.h"
 
-enum { FORMAT = 1 };
+enum { FORMAT = 1, FORMAT_REPLACED = 2 };
 
 struct shard_catalog *shard_catalog_create(void)
 {
@@ -16,6 +16,12 @@ void shard_catalog_destroy(struct shard_catalog *catalog)
         shard_roster_deinit(&catalog->shards[i].roster);
     }
     mem_free(catalog);
+}
+
+void shard_catalog_remove(struct shard_catalog *catalog, uint32_t shard)
+{
+    shard_roster_deinit(&catalog->shards[shard].roster);
+    catalog->shards[shard] = (struct catalog_shard){.exists = false};
 }
 
 /* ---- Bytes ---- */
@@ -31,9 +37,39 @@ static void encode_move(const struct catalog_move *move, struct buf *out)
     bytes_put_varint(out, move->outcome);
 }
 
+void catalog_replacement_encode(const struct catalog_replacement *replacement, struct buf *out)
+{
+    bytes_put_varint(out, replacement->generation);
+    shard_id_encode(&replacement->group, out);
+    shard_id_encode(&replacement->lost_group, out);
+    bytes_put_varint(out, replacement->token);
+    bytes_put_varint(out, replacement->is_pending);
+}
+
+void catalog_replacement_decode(struct bytes_reader *reader, struct catalog_replacement *out)
+{
+    out->generation = bytes_get_varint(reader);
+    shard_id_decode(reader, &out->group);
+    shard_id_decode(reader, &out->lost_group);
+    out->token = bytes_get_varint(reader);
+    out->is_pending = shard_number_decode(reader, 2) == 1;
+    reader->bad |=
+        out->generation == 0 || out->generation > UINT32_MAX || out->token > INT64_MAX / 2;
+}
+
+static bool has_replacements(const struct shard_catalog *catalog)
+{
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        if (catalog->shards[i].replacement.generation != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void shard_catalog_encode(const struct shard_catalog *catalog, struct buf *out)
 {
-    bytes_put_u8(out, FORMAT);
+    bytes_put_u8(out, has_replacements(catalog) ? FORMAT_REPLACED : FORMAT);
     bytes_put_varint(out, catalog->version);
     bytes_put_varint(out, catalog->last_move);
     bytes_put_varint(out, shard_catalog_count(catalog));
@@ -58,6 +94,12 @@ void shard_catalog_encode(const struct shard_catalog *catalog, struct buf *out)
     }
     bytes_put_slice(out, slice_of_string(catalog->lock_holder));
     bytes_put_varint(out, (uint64_t)catalog->lock_until_ms);
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        if (catalog->shards[i].replacement.generation != 0) {
+            bytes_put_varint(out, i);
+            catalog_replacement_encode(&catalog->shards[i].replacement, out);
+        }
+    }
 }
 
 static void decode_move(struct bytes_reader *reader, struct catalog_move *move)
@@ -75,7 +117,8 @@ struct shard_catalog *shard_catalog_decode(struct slice bytes)
 {
     struct bytes_reader reader = bytes_reader_of(bytes);
     struct shard_catalog *catalog = shard_catalog_create();
-    bool is_known = bytes_get_u8(&reader) == FORMAT;
+    const uint8_t format = bytes_get_u8(&reader);
+    const bool is_known = format == FORMAT || format == FORMAT_REPLACED;
     catalog->version = bytes_get_varint(&reader);
     catalog->last_move = bytes_get_varint(&reader);
     for (uint32_t left = shard_number_decode(&reader, LIMIT_SHARDS + 1); left > 0; left--) {
@@ -98,6 +141,11 @@ struct shard_catalog *shard_catalog_decode(struct slice bytes)
     }
     shard_text_decode(&reader, catalog->lock_holder, sizeof(catalog->lock_holder));
     catalog->lock_until_ms = (int64_t)bytes_get_varint(&reader);
+    while (format == FORMAT_REPLACED && bytes_left(&reader) > 0 && !reader.bad) {
+        struct catalog_shard *shard = &catalog->shards[shard_number_decode(&reader, LIMIT_SHARDS)];
+        catalog_replacement_decode(&reader, &shard->replacement);
+        reader.bad |= !shard->exists;
+    }
     if (!is_known || reader.bad || bytes_left(&reader) > 0) {
         shard_catalog_destroy(catalog);
         return NULL;
@@ -130,6 +178,18 @@ uint32_t shard_catalog_find(const struct shard_catalog *catalog, const struct sh
 {
     for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
         if (catalog->shards[i].exists && shard_id_equals(&catalog->shards[i].id, id)) {
+            return i;
+        }
+    }
+    return SHARD_NONE;
+}
+
+uint32_t shard_catalog_find_replaced(const struct shard_catalog *catalog,
+                                     const struct shard_id *group)
+{
+    for (uint32_t i = 0; i < LIMIT_SHARDS; i++) {
+        const struct catalog_replacement *replacement = &catalog->shards[i].replacement;
+        if (replacement->generation != 0 && shard_id_equals(&replacement->group, group)) {
             return i;
         }
     }

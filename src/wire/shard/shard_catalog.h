@@ -4,7 +4,9 @@
  * keeps the newest one as a row of the keyspace's library.
  *
  * Bytes: u8 format 1, then the fields of struct shard_catalog in their order. Numbers are varints.
- * Each array has its count in front, and each shard its number.
+ * Each array has its count in front, and each shard its number. Format 2, from level 5 on, is
+ * used once a shard was replaced: the replacements follow at the end, each after its shard's
+ * number.
  */
 #ifndef QUORUM_WIRE_SHARD_SHARD_CATALOG_H
 #define QUORUM_WIRE_SHARD_SHARD_CATALOG_H
@@ -25,11 +27,21 @@ enum {
     CATALOG_HOLDER_BYTES = 128,
 };
 
+/* The last time that new nodes took the place of a shard: replica/shard/shard_replace.h. */
+struct catalog_replacement {
+    uint64_t generation;        /* their first one; 0: the shard was never replaced */
+    struct shard_id group;      /* their Raft group */
+    struct shard_id lost_group; /* that of their predecessors, whose archive has the data */
+    uint64_t token;             /* above every fencing token and log index of their predecessors */
+    bool is_pending;            /* they do not serve yet */
+};
+
 struct catalog_shard {
     bool exists;
     struct shard_id id; /* zero after a restore: the first shard that has this number claims it */
     struct slot_set slots;
     struct shard_roster roster;
+    struct catalog_replacement replacement;
 };
 
 struct catalog_move {
@@ -72,11 +84,20 @@ void shard_catalog_encode(const struct shard_catalog *catalog, struct buf *out);
 /* NULL: the bytes are malformed, or of a later format. */
 struct shard_catalog *shard_catalog_decode(struct slice bytes);
 
+void catalog_replacement_encode(const struct catalog_replacement *replacement, struct buf *out);
+void catalog_replacement_decode(struct bytes_reader *reader, struct catalog_replacement *out);
+
 uint32_t shard_catalog_count(const struct shard_catalog *catalog);
 
 /* The shard with that slot, or with that ID; SHARD_NONE: there is none. */
 uint32_t shard_catalog_owner(const struct shard_catalog *catalog, uint32_t slot);
 uint32_t shard_catalog_find(const struct shard_catalog *catalog, const struct shard_id *id);
+/* The shard that this Raft group has replaced, or is replacing; SHARD_NONE: there is none. */
+uint32_t shard_catalog_find_replaced(const struct shard_catalog *catalog,
+                                     const struct shard_id *group);
+
+/* Takes a shard off the list. */
+void shard_catalog_remove(struct shard_catalog *catalog, uint32_t shard);
 
 /* The move in which a shard takes part now, or NULL. */
 const struct catalog_move *shard_catalog_move_of(const struct shard_catalog *catalog,

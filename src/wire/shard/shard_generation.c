@@ -84,7 +84,8 @@ const char *shard_rejection_text(enum shard_rejection rejection)
 {
     static const char *const texts[REJECTIONS] = {
         [REJECTION_REPLACED] =
-            "other nodes have replaced this shard, by quorumctl recover or quorumctl shard admit, "
+            "other nodes have replaced this shard, by quorumctl recover, shard admit or shard "
+            "replace, "
             "so this node's data is out of date. Stop the node. To use its machine again, join it "
             "to the new nodes with an empty data directory",
         [REJECTION_ROLLED_BACK] =
@@ -97,12 +98,15 @@ const char *shard_rejection_text(enum shard_rejection rejection)
             "other nodes are lost by now, run quorumctl shard admit on this node",
         [REJECTION_LOST_DATA] =
             "other shards expect one of their cluster at this address, so this shard has lost its "
-            "data. Start it with that data, or restore all shards from a backup. To use these "
+            "data. Start it with that data, or run quorumctl shard replace. To use these "
             "nodes as a separate cluster, run quorumctl shard admit --force on this node",
         [REJECTION_RELOCATED] =
             "all nodes of this shard run at new addresses, so they may be a copy of a running "
             "shard. For a separate copy of the cluster, use quorumctl backup and restore. If the "
             "shard has moved and its old nodes are gone, run quorumctl shard admit on this node",
+        [REJECTION_UNOPENED] =
+            "these nodes are replacing a lost shard, and serve once quorumctl shard replace has "
+            "loaded its data. If that command was interrupted, run it again",
     };
     return texts[rejection];
 }

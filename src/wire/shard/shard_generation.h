@@ -1,8 +1,8 @@
 /* shard_generation.h -- what tells a shard from its copies, predecessors and successors.
  *
  * A shard keeps its ID (shard_catalog.h) for life. A generation is one history of its log. Only
- * quorumctl recover and QUORUM ADMIT-SHARD begin a new one. From LEVEL_GENERATIONS on, each shard
- * keeps its own generation and those of all other shards in one row of the keyspace's library.
+ * quorumctl recover, shard admit and shard replace begin a new one. From LEVEL_GENERATIONS on, each
+ * shard keeps its own generation and those of all other shards in a row of the keyspace's library.
  *
  * Bytes of the row: u8 format 1, then the fields of struct shard_generations in their order. The
  * records that are in use follow up to the end, each after its shard's number. Numbers are varints.
@@ -44,6 +44,7 @@ enum shard_rejection {
     REJECTION_ORIGINAL_LIVES, /* it was recovered while the shard still had a leader */
     REJECTION_LOST_DATA,      /* it was bootstrapped at the addresses of an existing shard */
     REJECTION_RELOCATED,      /* it runs on copied disks at other addresses; never stored */
+    REJECTION_UNOPENED,       /* it is replacing a lost shard, and may lack some of the data */
     REJECTIONS,
 };
 

@@ -69,6 +69,10 @@ const char *shard_step_name(enum shard_step_type type)
                                                   [STEP_REJECTION] = "REJECTION",
                                                   [STEP_RECORDS] = "RECORDS",
                                                   [STEP_MARK] = "MARK",
-                                                  [STEP_ARCHIVED] = "ARCHIVED"};
+                                                  [STEP_ARCHIVED] = "ARCHIVED",
+                                                  [STEP_FENCE] = "FENCE",
+                                                  [STEP_ADOPT] = "ADOPT",
+                                                  [STEP_LOAD] = "LOAD",
+                                                  [STEP_OPEN] = "OPEN"};
     return names[type];
 }

@@ -21,7 +21,8 @@ enum shard_step_type {
     STEP_REGISTER, /* bytes: the ID and the roster of a new shard, and the ID of shard 0; then a
                     * u64, the hash seed of shard 0 */
     STEP_ROSTER,   /* shard, and bytes as before: it has other nodes or addresses now. token: a
-                    * version that the catalog is to exceed */
+                    * version that the catalog is to exceed. index: the generation of the shard's
+                    * last replacement */
     STEP_END,      /* move, outcome: the source has released or thawed the slots */
     /* Requests of an operator, also in the log of shard 0. All have a request. */
     STEP_PLAN,   /* shard: the target; bytes: the slots */
@@ -58,6 +59,12 @@ enum shard_step_type {
     /* request: an archive, or 0 to forget all; index; token: its newest point; chunk: the time of
      * that point; time_ms: the time of the report; bytes: the ID of this Raft group */
     STEP_ARCHIVED,
+    /* From LEVEL_GENERATIONS on: shard_replacement.h. In the log of each surviving shard: */
+    STEP_FENCE,
+    /* In the log of the new group: */
+    STEP_ADOPT,
+    STEP_LOAD,
+    STEP_OPEN,
     STEP_TYPES,
 };
 
@@ -87,6 +94,11 @@ const char *shard_step_name(enum shard_step_type type);
 static inline bool shard_step_is_request(enum shard_step_type type)
 {
     return type >= STEP_PLAN && type <= STEP_LOCK;
+}
+
+static inline bool shard_step_replaces(enum shard_step_type type)
+{
+    return type >= STEP_FENCE && type <= STEP_OPEN;
 }
 
 static inline bool shard_step_is_for_archive(enum shard_step_type type)

@@ -189,9 +189,11 @@ UNIT_TEST(ctl_rebalance, bad_input_changes_nothing)
 {
     static const struct command_line lines[] = {
         {"shard admit 1", CTL_USAGE, "", "...admit takes only..."},
-        {"shard drain 1 --force", CTL_USAGE, "", "...only admit takes --force..."},
-        {"shard split 1", CTL_USAGE, "", "...drain N, move SLOTS N, remove N, or admit..."},
-        {"shard drain 1 2", CTL_USAGE, "", "...drain N, move SLOTS N, remove N, or admit..."},
+        {"shard drain 1 --force", CTL_USAGE, "", "...only admit and replace take --force..."},
+        {"shard split 1", CTL_USAGE, "",
+         "...drain N, move SLOTS N, remove N, replace N, or admit..."},
+        {"shard drain 1 2", CTL_USAGE, "",
+         "...drain N, move SLOTS N, remove N, replace N, or admit..."},
         {"shard drain 64", CTL_USAGE, "", "...0 to 63..."},
         {"shard drain 1 --to 64", CTL_USAGE, "", "...0 to 63..."},
         {"shard drain 1 --to 1", CTL_USAGE, "", "...another shard..."},

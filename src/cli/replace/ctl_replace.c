@@ -1,0 +1,215 @@
+/* ctl_replace.c -- quorumctl shard replace: shows the plan, asks, and runs it. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/mem.h"
+#include "base/number.h"
+#include "cli/archive/archive.h"
+#include "cli/ctl_clock.h"
+#include "cli/ctl_commands.h"
+#include "cli/ctl_text.h"
+#include "cli/replace/replace_link.h"
+#include "cli/replace/replace_text.h"
+#include "cli/shard/shard_link.h"
+#include "cli/shard/shard_progress.h"
+
+enum {
+    SURVEY_PATIENCE_MS = 5000, /* enough for an election */
+    DRAW_EVERY_MS = 200,
+};
+
+struct job {
+    const struct ctl_options *options;
+    struct replace replace;
+    struct replace_link link;
+    struct replace_source source;
+    uint32_t shown_stages; /* a bit for each */
+    double loading_since_ms;
+    double drawn_ms;
+};
+
+/* ---- The host ---- */
+
+static enum replace_answer ask(void *context, uint32_t shard, const struct slice *words,
+                               struct buf *reply)
+{
+    return replace_link_ask(&((struct job *)context)->link, shard, words, reply);
+}
+
+static uint64_t pause_briefly(void *context)
+{
+    (void)context;
+    shard_link_pause();
+    return (uint64_t)ctl_clock_ms(CLOCK_MONOTONIC);
+}
+
+static void show_progress(void *context, enum replace_stage stage, uint64_t keys)
+{
+    static const char *const lines[] = {[REPLACE_AWAITS_SILENCE] =
+                                            "Checking that the shard has no leader.",
+                                        [REPLACE_FENCES] = "Shutting out the former nodes.",
+                                        [REPLACE_LOADS] = "Loading the new nodes.",
+                                        [REPLACE_OPENS] = "Opening the shard.",
+                                        [REPLACE_SETTLES] = "Waiting for the other shards."};
+    struct job *job = context;
+    const double now_ms = ctl_clock_ms(CLOCK_MONOTONIC);
+    const uint64_t all = job->replace.plan.keys;
+    if ((job->shown_stages >> stage & 1) == 0) {
+        job->shown_stages |= 1u << stage;
+        job->loading_since_ms = now_ms;
+        shard_progress_hide();
+        printf("%s\n", lines[stage]);
+        (void)fflush(stdout);
+    } else if (keys > 0 && keys <= all && now_ms >= job->drawn_ms + DRAW_EVERY_MS) {
+        job->drawn_ms = now_ms;
+        shard_progress_show(&(struct shard_progress){(double)keys / (double)all, all,
+                                                     (now_ms - job->loading_since_ms) / 1000});
+    }
+}
+
+/* ---- The command ---- */
+
+static enum ctl_exit fail(const struct job *job)
+{
+    const struct slice error = buf_slice(&job->replace.error);
+    shard_progress_hide();
+    (void)shard_complain("%.*s", (int)error.size, (const char *)error.bytes);
+    return shard_complain("%s",
+                          (job->shown_stages >> REPLACE_FENCES & 1) != 0
+                              ? "the replacement is not complete; the same command continues it"
+                              : "nothing was changed");
+}
+
+static bool fits_memory(const struct job *job)
+{
+    const uint64_t limit = job->replace.group->memory_limit_bytes;
+    char needed[CTL_SIZE_BYTES];
+    char available[CTL_SIZE_BYTES];
+    if (limit == 0 || job->replace.plan.memory_bytes <= limit ||
+        ctl_options_has(job->options, CTL_OPTION_IGNORE_MEMORY)) {
+        return true;
+    }
+    ctl_text_size(needed, job->replace.plan.memory_bytes);
+    ctl_text_size(available, limit);
+    (void)shard_complain(
+        "the data takes about %s, and the new nodes can hold %s; nothing was changed. "
+        "Give them more memory, or try with --ignore-memory",
+        needed, available);
+    return false;
+}
+
+static void print_plan(const struct job *job)
+{
+    struct buf text = {0};
+    replace_text_put_plan(&job->replace, &job->source, &text);
+    ctl_text_flush(&text);
+    buf_deinit(&text);
+}
+
+/* Returns CTL_OK if the operator wants the plan, and with --dry-run. */
+static enum ctl_exit propose(struct job *job)
+{
+    struct replace *replace = &job->replace;
+    const enum ctl_exit answer = job->options->backup == NULL
+                                     ? CTL_OK
+                                     : replace_source_open(&job->source, job->options, replace);
+    if (answer != CTL_OK) {
+        return answer;
+    }
+    if (!replace_plan(replace)) {
+        return fail(job);
+    }
+    print_plan(job);
+    if (!fits_memory(job)) {
+        return CTL_NO;
+    }
+    printf("The former nodes of shard %u can never serve again. Shut down any that still run.\n",
+           replace->shard);
+    const bool asks =
+        (job->options->given & (CTL_BIT(CTL_OPTION_YES) | CTL_BIT(CTL_OPTION_DRY_RUN))) == 0;
+    return !asks || ctl_confirm("Type 'replace' to continue: ", "replace")
+               ? CTL_OK
+               : shard_complain("not confirmed; nothing was changed");
+}
+
+static enum ctl_exit run_job(struct job *job)
+{
+    struct replace *replace = &job->replace;
+    for (uint32_t i = 0; i < job->link.view.count; i++) {
+        replace->known_shards |= UINT64_C(1) << job->link.view.shards[i].number;
+    }
+    job->link.patience_ms = SURVEY_PATIENCE_MS;
+    if (!replace_survey(replace)) {
+        return fail(job);
+    }
+    const bool was_open = replace_is_open(replace);
+    const enum ctl_exit answer = was_open ? CTL_OK : propose(job);
+    if (was_open) {
+        printf("These nodes have already replaced shard %u, and keep their data.\n",
+               replace->shard);
+    }
+    if (answer != CTL_OK || ctl_options_has(job->options, CTL_OPTION_DRY_RUN)) {
+        return answer;
+    }
+    const struct slot_set planned = replace->plan.slots;
+    job->link.patience_ms = SHARD_LINK_PATIENCE_MS;
+    if (!replace_run(replace)) {
+        return fail(job);
+    }
+    if (memcmp(&planned, &replace->plan.slots, sizeof(planned)) != 0) {
+        printf("A move ended meanwhile, which has changed the plan.\n");
+        print_plan(job);
+    }
+    printf("Shard %u serves again, as generation %llu.\n", replace->shard,
+           (unsigned long long)replace->group->generations.own.number);
+    return CTL_OK;
+}
+
+/* Returns what is wrong with the command line, or NULL. */
+static const char *read_line(const struct ctl_options *options, struct ctl_target *new_node,
+                             uint64_t *shard)
+{
+    if (options->arguments_count != 2 ||
+        !number_parse_uint64(slice_of_string(options->arguments[1]), shard) ||
+        *shard >= LIMIT_SHARDS) {
+        return "replace needs the number of the lost shard, as quorumctl shards lists it";
+    }
+    if (options->with == NULL || !ctl_target_set_address(new_node, options->with)) {
+        return "replace needs --with HOST:PORT, the Redis address of one of the new nodes";
+    }
+    if ((options->backup != NULL) == ctl_options_has(options, CTL_OPTION_EMPTY)) {
+        return "replace needs either --from with an archive or a backup, or --empty";
+    }
+    if ((options->cluster != NULL || options->encryption_key != NULL) &&
+        (options->backup == NULL || !archive_is_at(options->backup))) {
+        return "--cluster and --encryption-key belong to --from ARCHIVE";
+    }
+    if (*shard != SHARD_FIRST && (options->excluded_shards >> SHARD_FIRST & 1) != 0) {
+        return "if shard 0 is lost too, replace it first, and name the other lost shards with "
+               "--exclude";
+    }
+    return ctl_options_has(options, CTL_OPTION_TO) ? "only drain takes --to" : NULL;
+}
+
+enum ctl_exit ctl_shard_replace(const struct ctl_options *options)
+{
+    struct ctl_target new_node = options->target;
+    uint64_t shard = 0;
+    const char *mistake = read_line(options, &new_node, &shard);
+    if (mistake != NULL) {
+        return ctl_usage("shard", mistake);
+    }
+    struct job *job = mem_alloc_zeroed(1, sizeof(*job));
+    job->options = options;
+    job->replace.host = (struct replace_host){job, ask, pause_briefly, show_progress};
+    job->replace.shard = job->link.lost_shard = (uint32_t)shard;
+    job->replace.also_lost = options->excluded_shards & ~(UINT64_C(1) << shard);
+    job->replace.is_forced = ctl_options_has(options, CTL_OPTION_FORCE);
+    const enum ctl_exit answer =
+        replace_link_open(&job->link, &options->target, &new_node) ? run_job(job) : CTL_NO;
+    replace_link_close(&job->link);
+    replace_source_close(&job->source);
+    replace_deinit(&job->replace);
+    mem_free(job);
+    return answer;
+}

@@ -1,0 +1,224 @@
+/* replace_source.c -- see replace_source.h. */
+#include "cli/replace/replace_source.h"
+
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/level.h"
+#include "cli/archive/archive_fetch.h"
+#include "cli/ctl_scratch.h"
+#include "cli/data/ctl_data.h"
+#include "cli/data/ctl_input.h"
+#include "cli/data/ctl_reshard.h"
+#include "cli/shard/shard_link.h"
+#include "storage/offline/backup_file.h"
+#include "storage/offline/backup_series.h"
+
+static enum result read_rows(void *db, saved_on_row *on_row, void *row_context)
+{
+    return state_db_load(db, on_row, row_context);
+}
+
+static enum ctl_exit add_saved(struct replace_source *source, struct state_db *db,
+                               const struct shard_state *state)
+{
+    struct reshard_settings settings;
+    if (!reshard_read_settings(db->meta.replica_state, &settings) ||
+        settings.level > LEVEL_LATEST) {
+        return shard_complain("the saved data has an unknown format; use the quorumctl of the "
+                              "version that wrote it");
+    }
+    struct saved_shard *saved = &source->saved[source->count];
+    *saved = (struct saved_shard){.read = read_rows,
+                                  .context = db,
+                                  .meta.next_slot = db->meta.next_slot,
+                                  .index = db->meta.index,
+                                  .hash_seed = settings.hash_seed,
+                                  .level = settings.level,
+                                  .epoch_ms = settings.epoch_ms,
+                                  .state = *state};
+    memcpy(saved->meta.slots, db->meta.slots, sizeof(saved->meta.slots));
+    source->times_ms[source->count++] = db->meta.clock_ms - settings.epoch_ms;
+    return CTL_OK;
+}
+
+/* ---- Backups ---- */
+
+/* The backup may be from before the cluster was sharded, or be the one that it was restored from.
+ */
+static bool is_of_cluster(const struct ctl_parts *parts, const struct shard_id *cluster)
+{
+    struct shard_id id = parts->states[0].cluster;
+    if (parts->states[0].standing == SHARD_ALONE) {
+        memcpy(id.bytes, parts->dbs[0].meta.configuration.cluster_id, sizeof(id.bytes));
+    }
+    for (uint32_t count = 2; !shard_id_equals(&id, cluster) && count <= LIMIT_SHARDS; count++) {
+        id = ctl_reshard_cluster(parts, count);
+    }
+    return shard_id_equals(&id, cluster);
+}
+
+static enum ctl_exit find_backup(const char *given, char path[PATH_MAX])
+{
+    struct stat status;
+    struct backup_series series;
+    (void)snprintf(path, PATH_MAX, "%s", given);
+    if (stat(given, &status) != 0 || !S_ISDIR(status.st_mode)) {
+        return CTL_OK;
+    }
+    enum ctl_exit answer = ctl_data_exit(backup_series_open(&series, given));
+    if (answer == CTL_OK && series.count == 0) {
+        answer =
+            shard_complain("%s has no archive and no series of backups; name a backup file, or "
+                           "what quorumctl backup --to has written",
+                           given);
+    } else if (answer == CTL_OK) {
+        backup_series_path(&series, &series.names[series.count - 1], path);
+    }
+    backup_series_close(&series);
+    return answer;
+}
+
+/* A delta is made whole in a temporary file, which needs no name once it is open. */
+static enum ctl_exit open_backup(struct replace_source *source, const char *given)
+{
+    char whole[CTL_INPUT_PATH_BYTES];
+    enum ctl_exit answer = find_backup(given, source->path);
+    answer =
+        answer == CTL_OK ? ctl_data_exit(ctl_parts_open(source->path, &source->parts)) : answer;
+    if (answer != CTL_OK || !source->parts->dbs[0].holds_changes) {
+        return answer;
+    }
+    ctl_parts_close(source->parts);
+    source->parts = NULL;
+    const int descriptor = ctl_input_create(whole);
+    if (descriptor < 0) {
+        return CTL_FAILED;
+    }
+    (void)close(descriptor);
+    answer = ctl_data_exit(backup_file_copy(source->path, whole));
+    (void)snprintf(source->path, sizeof(source->path), "%s", whole);
+    answer =
+        answer == CTL_OK ? ctl_data_exit(ctl_parts_open(source->path, &source->parts)) : answer;
+    (void)unlink(whole);
+    return answer;
+}
+
+static enum ctl_exit refuse_foreign(const char *given)
+{
+    return shard_complain("%s has the data of another cluster; nothing was changed", given);
+}
+
+static enum ctl_exit add_parts(struct replace_source *source, const char *given,
+                               const struct replace *replace)
+{
+    enum ctl_exit answer =
+        is_of_cluster(source->parts, &replace->cluster) ? CTL_OK : refuse_foreign(given);
+    for (uint32_t i = 0; answer == CTL_OK && i < source->parts->count; i++) {
+        answer = add_saved(source, &source->parts->dbs[i], &source->parts->states[i]);
+    }
+    return answer;
+}
+
+static enum ctl_exit use_backup(struct replace_source *source, const char *given,
+                                const struct replace *replace)
+{
+    const enum ctl_exit answer = open_backup(source, given);
+    return answer == CTL_OK ? add_parts(source, given, replace) : answer;
+}
+
+/* ---- Archives ---- */
+
+/* The file needs no name once it is open. */
+static enum ctl_exit open_archived(struct replace_source *source,
+                                   const struct archive_source *archive,
+                                   struct archived_shard *shard)
+{
+    const int descriptor = ctl_input_create(source->archived_path);
+    if (descriptor < 0) {
+        return CTL_FAILED;
+    }
+    (void)close(descriptor);
+    (void)unlink(source->archived_path);
+    enum ctl_exit answer = archive_fetch_shard(archive, shard, source->archived_path);
+    if (answer == CTL_OK && shard->index != 0) {
+        source->has_archived = true;
+        answer = ctl_data_exit(state_db_open_still(&source->archived, source->archived_path));
+        (void)unlink(source->archived_path);
+    }
+    return answer;
+}
+
+static enum ctl_exit use_log(struct replace_source *source, const struct archive_source *archive,
+                             const struct replace *replace)
+{
+    struct archived_shard shard = {.number = replace->shard, .group = replace_lost_group(replace)};
+    struct shard_state state;
+    enum ctl_exit answer = open_archived(source, archive, &shard);
+    if (answer != CTL_OK || !source->has_archived) {
+        return answer;
+    }
+    answer = ctl_data_exit(ctl_parts_read_state(&source->archived, archive->location, &state));
+    if (answer == CTL_OK && state.standing != SHARD_ALONE &&
+        !shard_id_equals(&state.cluster, &replace->cluster)) {
+        return refuse_foreign(archive->location);
+    }
+    answer = answer == CTL_OK ? add_saved(source, &source->archived, &state) : answer;
+    source->times_ms[0] = shard.time_ms;
+    return answer;
+}
+
+/* Uses the newest point, or else the newest backup that was uploaded. */
+static enum ctl_exit use_newest(struct replace_source *source, const struct archive_source *archive,
+                                const struct replace *replace)
+{
+    struct archive_choice choice;
+    enum ctl_exit answer = archive_choose(archive, NULL, &choice);
+    answer = answer == CTL_OK && !ctl_scratch_create(NULL, NULL) ? CTL_FAILED : answer;
+    if (answer == CTL_OK) {
+        answer = archive_fetch_backup(&choice, source->path);
+        answer =
+            answer == CTL_OK ? ctl_data_exit(ctl_parts_open(source->path, &source->parts)) : answer;
+        ctl_scratch_remove();
+    }
+    archive_close(&choice.archive);
+    return answer == CTL_OK ? add_parts(source, archive->location, replace) : answer;
+}
+
+static bool lacks_slots(struct replace_source *source, struct replace *replace)
+{
+    struct slot_set slots;
+    replace->saved_count = source->count;
+    replace_find_slots(replace, &slots);
+    slot_set_remove(&slots, &source->saved[0].state.owned);
+    return source->count == 0 || slot_set_count(&slots) > 0;
+}
+
+static enum ctl_exit use_archive(struct replace_source *source, const struct ctl_options *options,
+                                 struct replace *replace)
+{
+    const struct archive_source archive = ctl_data_archive(options, options->backup);
+    const enum ctl_exit answer = use_log(source, &archive, replace);
+    return answer == CTL_OK && lacks_slots(source, replace) ? use_newest(source, &archive, replace)
+                                                            : answer;
+}
+
+enum ctl_exit replace_source_open(struct replace_source *source, const struct ctl_options *options,
+                                  struct replace *replace)
+{
+    replace->saved = source->saved;
+    const enum ctl_exit answer = archive_is_at(options->backup)
+                                     ? use_archive(source, options, replace)
+                                     : use_backup(source, options->backup, replace);
+    replace->saved_count = source->count;
+    return answer;
+}
+
+void replace_source_close(struct replace_source *source)
+{
+    ctl_parts_close(source->parts);
+    if (source->has_archived) {
+        state_db_close(&source->archived, false);
+    }
+}

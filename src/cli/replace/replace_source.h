@@ -1,0 +1,30 @@
+/* replace_source.h -- opens what --from names as the saved shards of a replacement. */
+#ifndef QUORUM_CLI_REPLACE_REPLACE_SOURCE_H
+#define QUORUM_CLI_REPLACE_REPLACE_SOURCE_H
+
+#include <limits.h>
+
+#include "cli/ctl_options.h"
+#include "cli/data/ctl_input.h"
+#include "cli/data/ctl_parts.h"
+#include "replica/replace/replace.h"
+
+/* Begins zeroed. */
+struct replace_source {
+    char path[PATH_MAX];     /* of the backup */
+    struct ctl_parts *parts; /* NULL: there is none */
+    char archived_path[CTL_INPUT_PATH_BYTES];
+    bool has_archived;
+    struct state_db archived; /* the lost shard, as far as its log is archived */
+    struct saved_shard saved[1 + LIMIT_SHARDS];
+    int64_t times_ms[1 + LIMIT_SHARDS]; /* of each, as Unix time */
+    uint32_t count;
+};
+
+/* After replace_survey: sets the replacement's saved shards, which borrow from the source. It
+ * reports failures on standard error. Close the source in any case. */
+enum ctl_exit replace_source_open(struct replace_source *source, const struct ctl_options *options,
+                                  struct replace *replace);
+void replace_source_close(struct replace_source *source);
+
+#endif
